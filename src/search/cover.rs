@@ -1,28 +1,40 @@
-//! Searches a monotone system for the goals that its states can violate, without storing
-//! transitions.
+//! The coverability search: finds the goals that a monotone system can violate, without storing
+//! transitions. It is the forward algorithm of Karp and Miller (*Parallel program schemata*, 1969,
+//! <https://doi.org/10.1016/S0022-0000(69)80011-5>), with subsumption between branches.
 //!
 //! A state *covers* another if it can take all its steps, and they lead to states that cover their
 //! targets and violate at least the same goals. For example, it has the same local states and more
-//! messages in flight.
+//! messages in flight. A *class* consists of the states that agree on all that must be equal for
+//! covering, such as the local states.
+//!
+//! **Example.** Node `a` sends `ping` to node `b` at every step, and `b` remembers whether it has
+//! received one. Write a state as the memory of `b` and the number of pings in flight.
+//!
+//! 1. From (no, 0), a step of `a` leads to (no, 1). That covers its parent, so the search also adds
+//!    (no, ω), where ω means "arbitrarily many".
+//! 2. (no, ω) covers (no, 1), which is therefore never expanded.
+//! 3. A delivery leads from (no, ω) to (yes, ω). All further successors are covered, so the search
+//!    ends, although the system has infinitely many states.
 //!
 //! **Covered states are skipped.** When the search ends, each state that it has met is covered by
 //! an expanded state. So the successors of expanded states are covered too, and by induction so is
 //! every reachable state. Nothing is ever removed because its ancestor is covered, which is the
-//! mistake in the minimal coverability graph that Geeraerts, Raskin and Van Begin describe (2007).
+//! mistake in the minimal coverability graph that Geeraerts, Raskin and Van Begin describe (*On the
+//! efficient computation of the minimal coverability set for Petri nets*, ATVA 2007).
 //!
-//! **Loops are accelerated** (Karp and Miller, *Parallel program schemata*, 1969). If a new state
-//! covers one of its ancestors, the path between them can repeat forever. The system then replaces
-//! the counts that have grown by ω. The new state is the limit of reachable states, so it violates
-//! nothing that they do not. By Dickson's lemma, the search ends if the system has finitely many
-//! classes of states.
+//! **Loops are accelerated.** If a new state covers one of its ancestors, the path between them can
+//! repeat forever. The system then replaces the counts that have grown by ω. The new state is the
+//! limit of reachable states, so it violates nothing that they do not. By Dickson's lemma, the
+//! search ends if the system has finitely many classes of states.
 //!
 //! **States can be joined** if a system allows it. A new state is then replaced by one that also
-//! covers a stored state, which may add runs but loses none.
+//! covers a stored state, which may add runs but loses none. For example, two states in which `b`
+//! can receive only `ping` and only `pong` become one in which it can receive both.
 //!
-//! **Rounds.** A round expands the next states, and then offers all their successors to a
-//! [`Store`]. States of different classes do not affect each other, so threads or processes can
-//! each store some classes. All that changes the system happens on one thread, in the order of the
-//! states. So the result is the same for any number of threads and processes.
+//! **Rounds.** A round expands the next states, and then offers all their successors, the
+//! *candidates*, to a [`Store`]. States of different classes do not affect each other, so threads
+//! or processes can each store some classes. All that changes the system happens on one thread, in
+//! the order of the states. So the result is the same for any number of threads and processes.
 
 mod index;
 mod order;
@@ -33,6 +45,7 @@ pub use store::{Added, Address, Fetched, Offer, Shards, Store};
 
 use crate::system::Stop;
 use crate::words::{growth_of, number};
+use itertools::izip;
 use rustc_hash::FxHashMap;
 use semantics::budget::{Bound, Budget};
 use serde::{Deserialize, Serialize};
@@ -42,6 +55,7 @@ use std::collections::{BTreeMap, VecDeque};
 /// same length.
 ///
 /// A state covers another if each of its [`Word`]s does.
+// RENAME: MonotoneSystem
 pub trait Monotone: Sync {
     /// Writes the successors of a state and the goals that it violates into `expansion`. It must be
     /// empty, or be what [`Self::try_expand`] has left.
@@ -50,19 +64,19 @@ pub trait Monotone: Sync {
     /// Returns an error if a limit is reached.
     fn expand(&mut self, state: &[u32], expansion: &mut Expansion) -> Result<(), Stop>;
 
-    /// Like [`Self::expand`], as far as that does not change the system. Returns whether the
-    /// expansion is complete.
+    /// Does as much of [`Self::expand`] as is possible without changing the system, so that threads
+    /// can call it in parallel. Returns whether the expansion is complete.
     fn try_expand(&self, state: &[u32], expansion: &mut Expansion) -> bool;
 
     /// Returns how each word of a state is compared.
     fn words(&self) -> Vec<Word>;
 
-    /// Returns the multiset that a word of a kind stands for: its members in ascending order, each
-    /// with its count.
+    /// Returns the multiset of this kind ([`Word`]) that `word` stands for, as pairs
+    /// `[member, count]` in ascending order.
     fn multiset(&self, kind: u32, word: u32) -> Vec<[u32; 2]>;
 
     /// Replaces `later`, which covers its ancestor `earlier`, by the limit of repeating the path
-    /// between them. Returns whether that is another state.
+    /// between them. Returns whether `later` has changed.
     fn accelerate(&mut self, _earlier: &[u32], _later: &mut [u32]) -> bool {
         false
     }
@@ -81,14 +95,15 @@ pub trait Monotone: Sync {
     fn growth(&self) -> usize;
 }
 
-/// What follows from one state.
+/// The result of expanding one state.
 #[derive(Debug, Clone, Default)]
 pub struct Expansion {
     /// The words of the successors, one after another.
     pub successors: Vec<u32>,
     /// The goals that the state violates.
     pub violated: Vec<u32>,
-    /// What the system wants to find in [`Cover::notes`] about the state.
+    /// Annotations of the state, which the search passes on to [`Cover::notes`] without reading
+    /// them.
     pub notes: Vec<Vec<u32>>,
 }
 
@@ -103,6 +118,7 @@ impl Expansion {
 
 /// How the search has reached a state.
 #[derive(Debug, Clone, Copy, Default, Serialize, Deserialize)]
+// RENAME: ParentLink
 pub struct Arrival {
     /// The state from which it was discovered.
     pub parent: u32,
@@ -111,62 +127,160 @@ pub struct Arrival {
 }
 
 /// The number of states that a thread expands at a time.
-const SHARE: usize = 1 << 5;
+const CHUNK_SIZE: usize = 1 << 5;
 
-/// The maximum number of states in a round, and about the maximum number of their successors.
-const MAX_ROUND: usize = 1 << 12;
+/// A round may expand one state for every so many stored states.
+const STORED_PER_EXPANDED: usize = 128;
+
+/// The maximum number of states in a round.
+const MAX_ROUND_SIZE: usize = 1 << 12;
+
+/// The approximate maximum number of successors in a round.
 const MAX_SUCCESSORS: usize = 1 << 15;
 
-/// A successor of a state often covers one of the next states, which then need not be expanded. So
-/// neighbors get different rounds.
+/// The usual number of rounds among which a [`Block`] is divided.
 const STRIDE: usize = 16;
 
-/// Once rounds may have this many states, keeping all threads busy matters more, so a short queue
-/// gets a shorter stride.
-const MIN_SHARED_ROUND: usize = 1 << 8;
+/// Once rounds may have this many states, keeping all threads busy matters more than separating
+/// neighbors, so a short queue gets a shorter stride.
+const MIN_PARALLEL_ROUND_SIZE: usize = 1 << 8;
 
-/// The expansion of a state of a round, and the digests of its first successors.
+/// Returns one state from a concatenation of states that have `width` words each.
+#[inline]
+fn nth_state(words: &[u32], width: usize, index: usize) -> &[u32] {
+    &words[index * width..][..width]
+}
+
+/// States from the front of a queue, which are expanded in several interleaved rounds.
+///
+/// A successor of a state often covers a neighbor of that state in the queue, which then need not
+/// be expanded. So neighbors get different rounds: with a stride of 16, the first round takes
+/// positions 0, 16, 32, …, and the second takes 1, 17, 33, ….
+#[derive(Debug, Default, Serialize, Deserialize)]
+struct Block {
+    states: Vec<u32>,
+    stride: usize,
+    /// The number of finished rounds, which is also the first position of the next round.
+    rounds_done: usize,
+}
+
+impl Block {
+    fn next_round(&self) -> impl Iterator<Item = u32> {
+        self.states.iter().copied().skip(self.rounds_done).step_by(self.stride)
+    }
+
+    fn is_done(&self) -> bool {
+        self.rounds_done >= self.stride.min(self.states.len())
+    }
+}
+
+/// The expansion of one state, which any thread can begin, and the calling thread completes.
 #[derive(Debug, Default)]
-struct Prepared {
+struct ExpansionBuffer {
+    /// The result of [`Monotone::try_expand`].
     is_complete: bool,
     expansion: Expansion,
+    /// The digests of the successors, up to the first one with an unknown multiset.
     digests: Vec<Digest>,
 }
 
-/// The states that wait to be offered to the store, in their order.
+impl ExpansionBuffer {
+    /// Does the part of the work that only reads the system and the order.
+    fn begin(&mut self, system: &dyn Monotone, order: &Order, state: &[u32]) {
+        self.expansion.clear();
+        self.is_complete = system.try_expand(state, &mut self.expansion);
+
+        let successors = self.expansion.successors.chunks_exact(order.width());
+        self.digests.clear();
+        self.digests.extend(successors.map_while(|successor| order.digest(successor)));
+    }
+
+    /// Adds the successors and digests that [`Self::begin`] could not compute.
+    fn complete(
+        &mut self,
+        system: &mut dyn Monotone,
+        order: &mut Order,
+        state: &[u32],
+    ) -> Result<(), Stop> {
+        if !self.is_complete {
+            system.expand(state, &mut self.expansion)?;
+        }
+
+        let successors = self.expansion.successors.chunks_exact(order.width());
+        for successor in successors.skip(self.digests.len()) {
+            self.digests.push(order.learn(system, successor));
+        }
+        Ok(())
+    }
+}
+
+/// The states that the current round offers to the store, as parallel arrays.
 #[derive(Debug, Default, Serialize, Deserialize)]
 struct Candidates {
     words: Vec<u32>,
     digests: Vec<Digest>,
     arrivals: Vec<Arrival>,
-    /// The loops of those that were accelerated, by their indices.
+    /// For the index of each accelerated candidate, the ancestors at which its loops start.
     loops: BTreeMap<usize, Vec<u32>>,
-    /// The number of those that were offered.
+    /// How many candidates were offered already.
     offered: usize,
 }
 
-/// A search, without the words of its states. After a pause or a limit, it goes on as if it had
-/// never stopped.
+impl Candidates {
+    fn len(&self) -> usize {
+        self.arrivals.len()
+    }
+
+    fn add_successors(&mut self, parent: u32, buffer: &ExpansionBuffer) {
+        self.words.extend_from_slice(&buffer.expansion.successors);
+        self.digests.extend_from_slice(&buffer.digests);
+        let successors = 0..number(buffer.digests.len());
+        self.arrivals.extend(successors.map(|successor| Arrival { parent, successor }));
+    }
+
+    fn clear(&mut self) {
+        self.words.clear();
+        self.digests.clear();
+        self.arrivals.clear();
+        self.loops.clear();
+        self.offered = 0;
+    }
+}
+
+/// A newly stored candidate that may cover some of its ancestors.
+struct PossibleLoop {
+    /// An index into the [`Candidates`].
+    candidate: usize,
+    /// The ancestors whose class has the same hash, nearest first.
+    ancestors: Vec<u32>,
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+struct StoredState {
+    arrival: Arrival,
+    address: Address,
+}
+
+/// A coverability search. It numbers its states in the order in which they are stored, and leaves
+/// their words to a [`Store`]. After a pause or a limit, it goes on as if it had never stopped.
 #[derive(Debug, Default, Serialize, Deserialize)]
+// RENAME: CoverSearch
 pub struct Cover {
     order: Order,
-    states: Vec<(Arrival, Address)>,
+    states: Vec<StoredState>,
     /// For each accelerated state, the ancestors at which its loops start, in the order of the
     /// accelerations.
     loops: FxHashMap<u32, Vec<u32>>,
     candidates: Candidates,
     /// The states that wait to be expanded, by priority.
     queues: BTreeMap<u32, VecDeque<u32>>,
-    /// The states of the current rounds. This one takes one in `stride`, from the offset `phase`
-    /// on.
-    block: Vec<u32>,
-    stride: usize,
-    phase: usize,
+    block: Block,
     /// The number of states in the queues and in the block.
     waiting: usize,
-    /// The notes of expansions, each with its state. The caller may take them.
+    /// The [`Expansion::notes`] so far, each with its state. The caller may take them.
     pub notes: Vec<(u32, Vec<u32>)>,
-    /// The accelerated states that wait. They go first, because they cover many others.
+    /// The accelerated states that wait to be expanded. They go first, because they cover many
+    /// others. They are in the queues too, but are skipped there.
     urgent: Vec<u32>,
     /// For each violated goal, the first state that violates it.
     pub violations: BTreeMap<u32, u32>,
@@ -174,16 +288,16 @@ pub struct Cover {
     pub expanded: usize,
     /// The number of their successors.
     pub transitions: usize,
-    /// Buffers for reuse.
+    /// One buffer for each state of a round, kept to avoid allocations.
     #[serde(skip)]
-    prepared: Vec<Prepared>,
+    buffers: Vec<ExpansionBuffer>,
 }
 
 impl Cover {
     /// Starts a search of `system` from the state with these words. Its store must be empty.
     pub fn new(system: &dyn Monotone, initial: Vec<u32>) -> Self {
-        let mut cover =
-            Cover { order: Order::new(system.words()), stride: STRIDE, ..Cover::default() };
+        let block = Block { stride: STRIDE, ..Block::default() };
+        let mut cover = Cover { order: Order::new(system.words()), block, ..Cover::default() };
         cover.add_candidate(system, &initial, Arrival::default());
         cover
     }
@@ -194,14 +308,23 @@ impl Cover {
         self.candidates.arrivals.push(arrival);
     }
 
+    fn candidate_words(&self, index: usize) -> &[u32] {
+        nth_state(&self.candidates.words, self.order.width(), index)
+    }
+
+    fn address(&self, state: u32) -> Address {
+        self.states[state as usize].address
+    }
+
     fn enqueue(&mut self, state: u32, priority: u32) {
         self.queues.entry(priority).or_default().push_back(state);
         self.waiting += 1;
     }
 
-    /// Queues expanded states again, because the system now has more successors for them.
+    /// Queues expanded states again, because the system now has more successors for them. This has
+    /// no effect on accelerated states, which are expanded only once.
     pub fn expand_again(&mut self, states: &[u32]) {
-        for &state in states.iter() {
+        for &state in states {
             self.enqueue(state, 0);
         }
     }
@@ -216,7 +339,8 @@ impl Cover {
         self.waiting
     }
 
-    /// Whether the search has begun, and no limit has ended the latest round.
+    /// Whether no candidates are pending. This is false before the initial state is stored, and
+    /// after a limit has kept the successors of a round from being stored.
     pub fn is_between_rounds(&self) -> bool {
         self.candidates.arrivals.is_empty()
     }
@@ -228,15 +352,18 @@ impl Cover {
 
     /// How the search has reached a state other than the initial state 0.
     pub fn arrival(&self, state: u32) -> Arrival {
-        self.states[state as usize].0
+        self.states[state as usize].arrival
     }
 
     /// Iterates over a state and its ancestors, back to the initial state.
     pub fn path(&self, state: u32) -> impl Iterator<Item = u32> {
-        std::iter::successors(Some(state), |&state| (state > 0).then(|| self.arrival(state).parent))
+        std::iter::successors(Some(state), |&state| {
+            if state == 0 { None } else { Some(self.arrival(state).parent) }
+        })
     }
 
-    /// The ancestors with which a state was accelerated, in this order.
+    /// The ancestors at which the accelerated loops of a state start, in the order of the
+    /// accelerations. Empty if the state was not accelerated.
     pub fn loops(&self, state: u32) -> &[u32] {
         self.loops.get(&state).map_or(&[], Vec::as_slice)
     }
@@ -246,13 +373,12 @@ impl Cover {
     /// # Errors
     /// Returns an error if the store cannot be reached.
     pub fn fetch(&self, store: &mut dyn Store, states: &[u32]) -> Result<Fetched, Bound> {
-        store.fetch(
-            &self.order,
-            &states.iter().map(|&state| self.states[state as usize].1).collect::<Vec<_>>(),
-        )
+        let addresses: Vec<Address> = states.iter().map(|&state| self.address(state)).collect();
+        store.fetch(&self.order, &addresses)
     }
 
-    /// Expands some of the next states in one round. Rounds grow with the search.
+    /// Runs one round, or finishes the one that a limit has interrupted. Rounds grow with the
+    /// search.
     ///
     /// # Errors
     /// Returns an error if a limit is reached.
@@ -263,50 +389,84 @@ impl Cover {
         budget: &Budget,
     ) -> Result<(), Stop> {
         budget.check_growth(system.growth() + growth_of(&self.states) + self.order.growth())?;
+
         if self.is_between_rounds() {
-            let fitting = MAX_SUCCESSORS * (self.expanded + 1) / (self.transitions + 1);
-            let size = (self.states() / 128).min(fitting).clamp(1, MAX_ROUND);
             if self.urgent.is_empty() {
-                if self.block.is_empty()
-                    && let Some(mut queue) = self.queues.first_entry()
-                {
-                    let count = queue.get().len().min(STRIDE * size);
-                    self.block.extend(queue.get_mut().drain(..count));
-                    self.stride =
-                        if size < MIN_SHARED_ROUND { STRIDE } else { count.div_ceil(size) };
-                    if queue.get().is_empty() {
-                        queue.remove();
-                    }
-                }
-                let round = self.block.iter().copied().skip(self.phase).step_by(self.stride);
-                let states: Vec<u32> =
-                    round.filter(|state| !self.loops.contains_key(state)).collect();
-                self.expand(system, store, &states, budget)?;
-                self.phase += 1;
-                if self.phase >= self.stride.min(self.block.len()) {
-                    self.waiting -= self.block.drain(..).len();
-                    self.phase = 0;
-                }
+                self.expand_queued(system, store, budget)?;
             } else {
-                let states = self.urgent[..size.min(self.urgent.len())].to_vec();
-                self.expand(system, store, &states, budget)?;
-                self.urgent.drain(..states.len());
+                self.expand_urgent(system, store, budget)?;
             }
         }
-        while self.candidates.offered < self.candidates.arrivals.len() {
+
+        // An offer can add further candidates, by joins and accelerations.
+        while self.candidates.offered < self.candidates.len() {
             self.offer(system, store, budget)?;
         }
-        let Candidates { words, digests, arrivals, loops, offered } = &mut self.candidates;
-        words.clear();
-        digests.clear();
-        arrivals.clear();
-        *offered = 0;
-        loops.clear();
+        self.candidates.clear();
         Ok(())
     }
 
-    /// Makes candidates of the successors of the states that nothing covers. After an error, there
-    /// are no candidates.
+    /// How many states the next round should expand.
+    fn round_size(&self) -> usize {
+        let by_search_size = self.states() / STORED_PER_EXPANDED;
+        let by_branching_factor = MAX_SUCCESSORS * (self.expanded + 1) / (self.transitions + 1);
+        by_search_size.min(by_branching_factor).clamp(1, MAX_ROUND_SIZE)
+    }
+
+    fn expand_urgent(
+        &mut self,
+        system: &mut dyn Monotone,
+        store: &mut dyn Store,
+        budget: &Budget,
+    ) -> Result<(), Stop> {
+        let count = self.round_size().min(self.urgent.len());
+        let states = self.urgent[..count].to_vec();
+        self.expand(system, store, &states, budget)?;
+        // They are removed only now, so that they still wait after an error.
+        self.urgent.drain(..count);
+        Ok(())
+    }
+
+    fn expand_queued(
+        &mut self,
+        system: &mut dyn Monotone,
+        store: &mut dyn Store,
+        budget: &Budget,
+    ) -> Result<(), Stop> {
+        if self.block.states.is_empty() {
+            self.refill_block();
+        }
+
+        // Accelerated states were already expanded as urgent ones.
+        let states: Vec<u32> =
+            self.block.next_round().filter(|state| !self.loops.contains_key(state)).collect();
+        self.expand(system, store, &states, budget)?;
+
+        self.block.rounds_done += 1;
+        if self.block.is_done() {
+            self.waiting -= self.block.states.len();
+            self.block.states.clear();
+            self.block.rounds_done = 0;
+        }
+        Ok(())
+    }
+
+    /// Moves states from the front of the first queue into the empty block.
+    fn refill_block(&mut self) {
+        let round_size = self.round_size();
+        let Some(mut queue) = self.queues.first_entry() else { return };
+        let count = queue.get().len().min(STRIDE * round_size);
+        self.block.states.extend(queue.get_mut().drain(..count));
+        if queue.get().is_empty() {
+            queue.remove();
+        }
+
+        self.block.stride =
+            if round_size < MIN_PARALLEL_ROUND_SIZE { STRIDE } else { count.div_ceil(round_size) };
+    }
+
+    /// Expands those of `states` that nothing covers, and adds their successors to the candidates.
+    /// After an error, there are no candidates.
     fn expand(
         &mut self,
         system: &mut dyn Monotone,
@@ -314,141 +474,177 @@ impl Cover {
         states: &[u32],
         budget: &Budget,
     ) -> Result<(), Stop> {
-        let Fetched { words, is_covered } = self.fetch(store, states)?;
-        let width = self.order.width();
-        let waiting = states.iter().copied().zip(words.chunks_exact(width)).zip(is_covered);
-        let waiting: Vec<(u32, &[u32])> =
-            waiting.filter(|(_, is_covered)| !is_covered).map(|found| found.0).collect();
-        self.prepared.resize_with(self.prepared.len().max(waiting.len()), Prepared::default);
-        let prepared = &mut self.prepared[..waiting.len()];
-        let order = &self.order;
-        let reader = &*system;
-        let mut shares: Vec<_> = prepared.chunks_mut(SHARE).zip(waiting.chunks(SHARE)).collect();
-        budget.threads.share(&mut shares, |_, (prepared, states)| {
-            for (Prepared { is_complete, expansion, digests }, (_, state)) in
-                prepared.iter_mut().zip(*states)
-            {
-                expansion.clear();
-                digests.clear();
-                *is_complete = reader.try_expand(state, expansion);
-                digests.extend(
-                    expansion.successors.chunks_exact(width).map_while(|next| order.digest(next)),
-                );
+        let fetched = self.fetch(store, states)?;
+        let state_words = fetched.words.chunks_exact(self.order.width());
+        let mut uncovered = Vec::new();
+        for (&state, words, is_covered) in izip!(states, state_words, fetched.is_covered) {
+            if !is_covered {
+                uncovered.push((state, words));
+            }
+        }
+        if self.buffers.len() < uncovered.len() {
+            self.buffers.resize_with(uncovered.len(), ExpansionBuffer::default);
+        }
+        let buffers = &mut self.buffers[..uncovered.len()];
+
+        // All threads expand as far as they can without changing the system.
+        let mut chunks: Vec<_> =
+            buffers.chunks_mut(CHUNK_SIZE).zip(uncovered.chunks(CHUNK_SIZE)).collect();
+        budget.threads.share(&mut chunks, |_, (buffers, states)| {
+            for (buffer, (_, words)) in buffers.iter_mut().zip(*states) {
+                buffer.begin(system, &self.order, words);
             }
         });
+
+        // This thread does the rest in the order of the states, which keeps it deterministic.
         let mut transitions = self.transitions;
-        for (Prepared { is_complete, expansion, digests }, &(state, words)) in
-            prepared.iter_mut().zip(&waiting)
-        {
-            if !*is_complete {
-                system.expand(words, expansion)?;
-            }
-            let unknown = expansion.successors.chunks_exact(width).skip(digests.len());
-            digests.extend(unknown.map(|next| self.order.learn(system, next)));
-            for &goal in &expansion.violated {
+        for (buffer, &(state, words)) in buffers.iter_mut().zip(&uncovered) {
+            buffer.complete(system, &mut self.order, words)?;
+            for &goal in &buffer.expansion.violated {
                 self.violations.entry(goal).or_insert(state);
             }
-            transitions += digests.len();
+            transitions += buffer.digests.len();
             if transitions > budget.max_transitions {
                 return Err(Bound::Transitions.into());
             }
         }
-        for (Prepared { expansion, digests, .. }, &(parent, _)) in prepared.iter_mut().zip(&waiting)
-        {
-            self.notes.extend(expansion.notes.drain(..).map(|note| (parent, note)));
-            self.candidates.words.extend_from_slice(&expansion.successors);
-            self.candidates.digests.extend_from_slice(digests);
-            self.candidates
-                .arrivals
-                .extend((0..number(digests.len())).map(|successor| Arrival { parent, successor }));
+
+        // Nothing can fail any more, so commit the results.
+        for (buffer, &(state, _)) in buffers.iter_mut().zip(&uncovered) {
+            self.notes.extend(buffer.expansion.notes.drain(..).map(|note| (state, note)));
+            self.candidates.add_successors(state, buffer);
         }
-        self.expanded += waiting.len();
+        self.expanded += uncovered.len();
         self.transitions = transitions;
         Ok(())
     }
 
-    /// Offers as many candidates to the store as the limit on states allows.
+    /// Offers the next candidates to the store, and queues those that it stores. Their joins and
+    /// accelerations become further candidates.
     fn offer(
         &mut self,
         system: &mut dyn Monotone,
         store: &mut dyn Store,
         budget: &Budget,
     ) -> Result<(), Bound> {
-        let start = self.candidates.offered;
-        let width = self.order.width();
-        let known = number(self.states());
-        let room = budget.max_states.saturating_sub(self.states());
-        let end = self.candidates.arrivals.len().min(start.saturating_add(if room == 0 {
-            usize::MAX
-        } else {
-            room
-        }));
-        let words = &self.candidates.words[start * width..end * width];
-        let digests = &self.candidates.digests[start..end];
-        let offer =
-            Offer { words: words.into(), digests: digests.into(), known, may_add: room > 0 };
-        let added = store.offer(&self.order, &offer, budget)?;
-        self.candidates.offered = end;
-        // Each new state with the ancestors that may be in its class.
-        let mut repeating: Vec<(usize, Vec<u32>)> = Vec::new();
-        let (joinable, added): (Vec<Added>, Vec<Added>) =
-            added.into_iter().partition(|added| added.is_joinable);
-        for Added { index, address, first, .. } in added {
-            let index = start + index as usize;
-            let new = number(self.states());
-            let arrival = self.candidates.arrivals[index];
-            self.states.push((arrival, address));
-            self.enqueue(new, system.priority(&self.candidates.words[index * width..][..width]));
-            if let Some(loops) = self.candidates.loops.remove(&index) {
-                self.loops.insert(new, loops);
-                self.urgent.push(new);
+        let offer_start = self.candidates.offered;
+        let offer = self.next_offer(budget);
+        let uncovered = store.offer(&self.order, &offer, budget)?;
+        self.candidates.offered += offer.digests.len();
+
+        let mut joinable = Vec::new();
+        let mut possible_loops = Vec::new();
+        for Added { index, is_joinable, address, class_start } in uncovered {
+            let candidate = offer_start + index as usize;
+            if is_joinable {
+                joinable.push((candidate, address));
                 continue;
             }
-            let ancestors = self.path(new).skip(1).take_while(|&ancestor| ancestor >= first);
-            let alike: Vec<u32> = ancestors
-                .filter(|&other| self.states[other as usize].1.class == address.class)
-                .collect();
-            repeating.extend((!alike.is_empty()).then_some((index, alike)));
-        }
-        if !joinable.is_empty() {
-            let stored = store.fetch(
-                &self.order,
-                &joinable.iter().map(|found| found.address).collect::<Vec<_>>(),
-            )?;
-            for (found, stored) in joinable.iter().zip(stored.words.chunks_exact(width)) {
-                let index = start + found.index as usize;
-                let mut state = self.candidates.words[index * width..][..width].to_vec();
-                system.join(stored, &mut state);
-                self.add_candidate(system, &state, self.candidates.arrivals[index]);
+
+            let state = number(self.states());
+            self.states.push(StoredState { arrival: self.candidates.arrivals[candidate], address });
+            self.enqueue(state, system.priority(self.candidate_words(candidate)));
+
+            if let Some(loops) = self.candidates.loops.remove(&candidate) {
+                self.loops.insert(state, loops);
+                self.urgent.push(state);
+            } else {
+                let ancestors = self.ancestors_in_class(state, class_start);
+                if !ancestors.is_empty() {
+                    possible_loops.push(PossibleLoop { candidate, ancestors });
+                }
             }
         }
-        if repeating.is_empty() { Ok(()) } else { self.accelerate(system, store, &repeating) }
+
+        if !joinable.is_empty() {
+            self.join(system, store, &joinable)?;
+        }
+        if !possible_loops.is_empty() {
+            self.accelerate(system, store, &possible_loops)?;
+        }
+        Ok(())
     }
 
-    /// Adds a further candidate for each one that covers some of its ancestors.
+    /// Returns as many of the pending candidates as the limit on states has room for. If there is
+    /// no room, it returns all of them, because the search can go on as long as they are covered.
+    fn next_offer(&self, budget: &Budget) -> Offer<'_> {
+        let room = budget.max_states.saturating_sub(self.states());
+        let may_add = room > 0;
+        let start = self.candidates.offered;
+        let pending = self.candidates.len() - start;
+        let count = if may_add { pending.min(room) } else { pending };
+        let end = start + count;
+
+        let width = self.order.width();
+        Offer {
+            words: self.candidates.words[start * width..end * width].into(),
+            digests: self.candidates.digests[start..end].into(),
+            known: number(self.states()),
+            may_add,
+        }
+    }
+
+    /// Returns the ancestors of `state` whose class has the same hash, back to `class_start`.
+    fn ancestors_in_class(&self, state: u32, class_start: u32) -> Vec<u32> {
+        let class = self.address(state).class;
+        self.path(state)
+            .skip(1)
+            .take_while(|&ancestor| ancestor >= class_start)
+            .filter(|&ancestor| self.address(ancestor).class == class)
+            .collect()
+    }
+
+    /// For each pair of a candidate and a stored state, adds their join as a further candidate.
+    fn join(
+        &mut self,
+        system: &mut dyn Monotone,
+        store: &mut dyn Store,
+        pairs: &[(usize, Address)],
+    ) -> Result<(), Bound> {
+        let addresses: Vec<Address> = pairs.iter().map(|&(_, address)| address).collect();
+        let fetched = store.fetch(&self.order, &addresses)?;
+        let partners = fetched.words.chunks_exact(self.order.width());
+
+        for (&(candidate, _), partner) in pairs.iter().zip(partners) {
+            let mut state = self.candidate_words(candidate).to_vec();
+            system.join(partner, &mut state);
+            self.add_candidate(system, &state, self.candidates.arrivals[candidate]);
+        }
+        Ok(())
+    }
+
+    /// For each candidate that covers some of its ancestors, adds the limit of repeating those
+    /// loops as a further candidate.
     fn accelerate(
         &mut self,
         system: &mut dyn Monotone,
         store: &mut dyn Store,
-        repeating: &[(usize, Vec<u32>)],
+        possible_loops: &[PossibleLoop],
     ) -> Result<(), Bound> {
-        let ancestors: Vec<u32> =
-            repeating.iter().flat_map(|(_, ancestors)| ancestors).copied().collect();
-        let Fetched { words, .. } = self.fetch(store, &ancestors)?;
-        let width = self.order.width();
-        let mut earlier = words.chunks_exact(width);
-        for (index, ancestors) in repeating {
-            let mut state = self.candidates.words[index * width..][..width].to_vec();
-            let mut loops = Vec::new();
-            for (&start, words) in ancestors.iter().zip(&mut earlier) {
-                if self.order.covers(&state, words) && system.accelerate(words, &mut state) {
+        // The store may be remote, so fetch all ancestors at once, in the order of their use below.
+        let all_ancestors: Vec<u32> =
+            possible_loops.iter().flat_map(|possible| &possible.ancestors).copied().collect();
+        let fetched = self.fetch(store, &all_ancestors)?;
+        let mut ancestor_words = fetched.words.chunks_exact(self.order.width());
+
+        for PossibleLoop { candidate, ancestors } in possible_loops {
+            let mut state = self.candidate_words(*candidate).to_vec();
+            let mut loop_starts = Vec::new();
+            for (&ancestor, words) in ancestors.iter().zip(&mut ancestor_words) {
+                if !self.order.covers(&state, words) {
+                    continue;
+                }
+                let has_grown = system.accelerate(words, &mut state);
+                if has_grown {
+                    // The next comparison needs the new multisets.
                     self.order.learn(system, &state);
-                    loops.push(start);
+                    loop_starts.push(ancestor);
                 }
             }
-            if !loops.is_empty() {
-                self.candidates.loops.insert(self.candidates.arrivals.len(), loops);
-                self.add_candidate(system, &state, self.candidates.arrivals[*index]);
+
+            if !loop_starts.is_empty() {
+                self.candidates.loops.insert(self.candidates.len(), loop_starts);
+                self.add_candidate(system, &state, self.candidates.arrivals[*candidate]);
             }
         }
         Ok(())

@@ -1,9 +1,8 @@
 //! Explores all states of a [`System`](crate::system::System), or as many as the limits allow.
 //!
 //! This is the reference search. It has no reductions and one thread, and stores every transition.
-//!
-//! These modules know nothing about Datalog, local states or facts. They see states as words and
-//! choices as numbers.
+//! A state is *discovered* when it is first reached, and *expanded* once its transitions are
+//! stored.
 
 pub mod components;
 mod graph;
@@ -28,8 +27,9 @@ pub struct Exploration {
     pub statistics: Statistics,
 }
 
-/// Search statistics.
+/// The size of a reference search, and whether it has seen an invariant fail.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+// RENAME: ExplorationStatistics
 pub struct Statistics {
     /// The number of states discovered.
     pub states: usize,
@@ -40,11 +40,13 @@ pub struct Statistics {
     /// Whether a `never` relation holds in some transition.
     pub violates_invariant: bool,
     /// Whether this happens in a state whose message counts are all exact.
+    // RENAME: violates_with_exact_counts
     pub violates_exactly: bool,
 }
 
 /// Why a search ended early.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+// RENAME: ExplorationStop
 pub enum Stopped {
     /// A limit was reached, a rule failed, or a state has too many choices.
     At {
@@ -53,7 +55,8 @@ pub enum Stopped {
         /// The state that was being expanded.
         state: u32,
     },
-    /// A self-covering loop pumps these messages.
+    /// The search found a loop that adds copies of these messages in each iteration, so the state
+    /// space is infinite unless their counts are capped.
     Pumped(Vec<MessageKey>),
     /// The caller does not need the rest of the search.
     Dismissed,
@@ -61,6 +64,7 @@ pub enum Stopped {
 
 /// The progress of a search, for display.
 #[derive(Debug, Clone, Copy, Default, Serialize, Deserialize)]
+// RENAME: SearchProgress
 pub struct Progress {
     /// The number of states discovered.
     pub states: usize,
@@ -74,8 +78,7 @@ pub struct Progress {
 }
 
 impl Progress {
-    /// Returns the progress of several searches, of which the earlier ones have this many states
-    /// and transitions.
+    /// Adds the states and transitions of earlier searches. All their states count as expanded.
     #[must_use]
     pub fn after(self, states: usize, transitions: usize) -> Progress {
         Progress {

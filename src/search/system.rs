@@ -1,11 +1,11 @@
 //! The transition system of a program (semantics §2), as a trait.
 //!
 //! [`System`] separates what a program does from how its runs are searched. Three further traits
-//! add [`Outcomes`], message counts ([`Counted`]) and saving ([`Stored`]).
+//! add fairness and outputs ([`Outcomes`]), message counts ([`Counted`]) and saving ([`Stored`]).
 //!
 //! A search sees states as words and choices as numbers. It learns just enough about a transition
 //! to decide which runs are fair and which facts become permanently true. Searches know nothing
-//! about Datalog. The implementation (in the crate `engine`) knows nothing about searches.
+//! about Datalog, and the implementation in `explorer::system` knows nothing about searches.
 
 use crate::checkpoint::{Reader, Writer};
 pub use dedalus::program::NodeId;
@@ -22,26 +22,29 @@ dedalus::define_id! {
     pub struct BufferId;
 }
 
-/// The number of copies of one message in flight. [`OMEGA`] means "more than the cap".
+/// How many copies of one message are in flight, or [`OMEGA`].
+// RENAME: CopyCount
 pub type Copies = u32;
 
-/// The number of copies of a message if there are more than the cap. See
-/// `explorer::system::network`.
+/// The count ω, which stands for any number of copies above the cap up to which the system counts
+/// exactly. See `explorer::system::network`.
 pub const OMEGA: Copies = u32::MAX;
 
-/// The number of a message: an addressee and a fact. The system numbers messages in the order in
-/// which the analysis of a graph meets them.
+/// Identifies a message, which is an addressee and a fact. The system numbers messages in the order
+/// in which the analysis of a graph meets them.
+// RENAME: MessageNumber
 pub type Message = u32;
 
 /// A message as its link and its fact. Unlike its number, this is the same in all copies of a
 /// system.
 pub type MessageKey = (u32, FactId);
 
-/// The number of an output fact at a node. The system numbers output facts in order of first
+/// Identifies an output fact at a node. The system numbers output facts in order of first
 /// appearance.
+// RENAME: OutputNumber
 pub type Output = u32;
 
-/// The number of a set of output facts that hold in a step of a node. Equal sets of one node have
+/// Identifies a set of output facts that hold in a step of a node. Equal sets of one node have
 /// equal numbers. Each node has its own numbering.
 pub type OutputSet = u32;
 
@@ -51,15 +54,16 @@ pub const NO_OUTPUTS: OutputSet = OutputSet::MAX;
 /// The choice that determines a transition: which node takes a step, what is delivered, and what
 /// stays in flight to that node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+// RENAME: TransitionChoice
 pub struct Choice {
     /// The node that takes the step.
     pub node: NodeId,
-    /// The number of the set of delivered facts. 0 is the empty set.
+    /// Identifies the set of delivered facts. 0 is the empty set.
     pub inbox: u32,
-    /// The number of the node's buffer after the delivery, and before the step sends anything.
+    /// The node's buffer after the delivery, and before the step sends anything.
     pub rest: BufferId,
-    /// The number of what happens in the step although a fair run need not have it: faults, and an
-    /// input that may come. 0 stands for none of these.
+    /// Identifies the faults and optional inputs that are injected into the step, which fairness
+    /// never requires. 0 means that there are none.
     pub injections: u32,
 }
 
@@ -67,6 +71,7 @@ pub struct Choice {
 #[derive(
     Debug, Clone, Copy, PartialEq, Eq, serde::Serialize, serde::Deserialize, thiserror::Error,
 )]
+// RENAME: TransitionError
 pub enum Stop {
     /// A limit was reached.
     #[error("bound: {0}")]
@@ -83,12 +88,13 @@ pub enum Stop {
 
 impl From<EvalError> for Stop {
     fn from(error: EvalError) -> Self {
-        match (error.bound(), error) {
-            (None, EvalError::RuntimeError { rule, error }) => Stop::RuntimeError { rule, error },
-            (bound, _) => Stop::Bound(
-                bound.expect("internal error: an error of the evaluation without a reason"),
-            ),
+        if let Some(bound) = error.bound() {
+            return Stop::Bound(bound);
         }
+        let EvalError::RuntimeError { rule, error } = error else {
+            panic!("internal error: an error of the evaluation without a reason");
+        };
+        Stop::RuntimeError { rule, error }
     }
 }
 
@@ -135,15 +141,16 @@ pub trait System: Send + Sync {
 }
 
 /// What a search needs to judge fairness and ultimate facts.
+// RENAME: SystemOutcomes
 pub trait Outcomes: System {
     /// Whether a node has stopped forever. Then a fair run needs no step of it.
-    fn has_stopped(&self, state: &[u32], node: NodeId) -> bool {
-        let _ = (state, node);
+    fn has_stopped(&self, _state: &[u32], _node: NodeId) -> bool {
         false
     }
 
-    /// Returns the weakly fair steps that are possible in `state`. Each counts as a message that is
-    /// in flight there, and that the step delivers.
+    /// Returns the weakly fair steps (`must` rules) that are enabled in `state`. Each is
+    /// represented as a message that is in flight there, and that the step delivers, so that one
+    /// fairness condition serves for both.
     ///
     /// # Errors
     /// Returns an error if a local step fails.
@@ -151,8 +158,9 @@ pub trait Outcomes: System {
         Ok(Vec::new())
     }
 
-    /// Whether timeouts are eventually long enough, but `choice` fires a timer although `state` is
-    /// not quiet. Such a transition needs waiting loops to repeat ([`crate::ultimate::timely`]).
+    /// Whether `choice` is *early*: the program assumes `timely` timeouts, and `choice` fires a
+    /// timer although the system still has other work in `state`. A run can repeat such a
+    /// transition forever only under the conditions in [`crate::ultimate::timely`].
     ///
     /// # Errors
     /// Returns an error if a local step fails.
@@ -176,11 +184,10 @@ pub trait Outcomes: System {
         state.to_vec()
     }
 
-    /// Returns a number for the inputs that led to a state, if ultimate models are listed for each
-    /// such number apart. It is the same in all states of a cycle. A system returns `None` for all
-    /// its states or for none.
-    fn inputs(&mut self, state: &[u32]) -> Option<u32> {
-        let _ = state;
+    /// Identifies the inputs that led to a state, if ultimate models are grouped by their inputs.
+    /// The result is the same in all states of a cycle. A system returns `None` for all its states
+    /// or for none.
+    fn inputs(&mut self, _state: &[u32]) -> Option<u32> {
         None
     }
 
@@ -190,8 +197,7 @@ pub trait Outcomes: System {
     ///
     /// # Errors
     /// Returns an error if an observer rule fails.
-    fn contradicted(&mut self, state: &[u32]) -> Result<Vec<u32>, Stop> {
-        let _ = state;
+    fn contradicted(&mut self, _state: &[u32]) -> Result<Vec<u32>, Stop> {
         Ok(Vec::new())
     }
 
@@ -215,21 +221,22 @@ pub trait Outcomes: System {
     /// There must be at least one set.
     fn output_bounds(&mut self, node: NodeId, sets: &[OutputSet]) -> OutputBounds;
 
-    /// Returns what steps with these sets of output facts have in common, if a run takes all of
-    /// them forever: the intersection. The union contains a fact that is not in the intersection
-    /// for each way in which the facts can differ if a run takes only some of the steps forever.
+    /// Like [`Self::output_bounds`], but aware of columns that merge (lattices §3).
     ///
-    /// If no column merges, these are the bounds of the sets. For a column that merges, the
-    /// intersection has the greatest value that the cell never falls below (lattices §3), and the
-    /// union has parts of its values.
+    /// `sets` are the outputs of steps that a run repeats forever, and the `intersection` has the
+    /// facts that are then permanently true. For a cell that merges, that is the greatest value
+    /// that it never falls below: steps with the sets `{1, 2}` and `{1, 3}` have `{1}` in common.
+    ///
+    /// The `union` has a further fact for each way in which the outcome can grow if a run repeats
+    /// only some of the steps. For a cell that merges, these facts are parts of its values.
     fn common_outputs(&mut self, node: NodeId, sets: &[OutputSet]) -> OutputBounds {
         self.output_bounds(node, sets)
     }
 
-    /// Whether `output` holds wherever `other` does: they are equal, or values of the same cell,
-    /// and the value of `output` is below that of `other`.
-    fn is_below(&self, output: Output, other: Output) -> bool {
-        output == other
+    /// Whether `lesser` holds wherever `greater` does: they are equal, or they are values of the
+    /// same cell, and `lesser` is below `greater` in its lattice.
+    fn is_below(&self, lesser: Output, greater: Output) -> bool {
+        lesser == greater
     }
 
     /// The node at which an output fact holds.
@@ -237,6 +244,7 @@ pub trait Outcomes: System {
 }
 
 /// The counts of the messages in flight.
+// RENAME: CountsMessages
 pub trait Counted: System {
     /// Writes the messages in flight in `state` into `messages`, sorted. `messages` is cleared
     /// first.
@@ -259,7 +267,8 @@ pub trait Counted: System {
     fn pumped(&self, earlier: &[u32], later: &[u32]) -> Option<Vec<MessageKey>>;
 }
 
-/// The tables of a system, which a search can fill ahead, measure and save.
+/// The tables of a system, which a search can measure and save.
+// RENAME: SystemTables
 pub trait Stored {
     /// Frees the memory that only a search needs.
     fn release_caches(&mut self);
@@ -272,8 +281,7 @@ pub trait Stored {
     ///
     /// # Errors
     /// Returns an error if writing fails or if this system does not support checkpoints.
-    fn save(&self, to: &mut Writer) -> io::Result<()> {
-        let _ = to;
+    fn save(&self, _writer: &mut Writer) -> io::Result<()> {
         Err(io::ErrorKind::Unsupported.into())
     }
 
@@ -283,8 +291,7 @@ pub trait Stored {
     /// # Errors
     /// Returns an error if reading fails or if this system does not support checkpoints. After an
     /// error, the system must not be used.
-    fn restore(&mut self, from: &mut Reader) -> io::Result<()> {
-        let _ = from;
+    fn restore(&mut self, _reader: &mut Reader) -> io::Result<()> {
         Err(io::ErrorKind::Unsupported.into())
     }
 }
@@ -294,6 +301,7 @@ pub trait Explorable: Outcomes + Counted + Stored {}
 
 /// The parts of a transition that fairness and ultimate models depend on.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
+// RENAME: TransitionEffect
 pub struct Effect {
     /// The messages delivered, sorted. A message appears once, however many copies are delivered.
     pub delivered: Vec<Message>,

@@ -12,18 +12,27 @@
 //! facts are in every model, and which are in some model. It lists the models themselves up to a
 //! given number.
 //!
-//! If a column merges, a run has a value for each cell that becomes permanently true: the greatest
-//! one that the cell never falls below from some step on (lattices §3). [`keeping`] restricts a
-//! component to the steps with at least a given value. Let c be the value of a component, and let a
-//! run in it have another value u. Then u is greater than c, and has a part that is not below c.
-//! All steps of the run have at least this part, so the restriction by it leaves a component with
-//! another value than c. So the parts decide whether there is another model. They find all models
-//! if there are fewer than the given number.
+//! **Example.** Node `a` sends `ping` to node `b` forever, and the output `busy` holds in exactly
+//! the steps of `b` that receive one. The maximal fair component has steps of `b` with and without
+//! a ping, so its model is empty. Restricting it to the transitions that keep `busy` removes the
+//! idle steps of `b`. The rest is still fair, so {`busy`} is a second model.
 //!
-//! A fact belongs to a node, so a model consists of one set of output facts per node. The system
-//! numbers these sets. A model is stored as a row of these numbers until its facts are needed. This
-//! matters because large systems have a component, and often a model, for every second state.
+//! **Lattices.** If a column merges, a run has a value for each cell that becomes permanently true:
+//! the greatest one that the cell never falls below from some step on (lattices §3). [`keeping`]
+//! restricts a component to the steps with at least a given value. The values to try are the
+//! *pieces* into which [`common_outputs`](crate::system::Outcomes::common_outputs) splits the
+//! values of the steps. Let c be the value of a component, and let a run in it have another value
+//! u. Then u is greater than c, and has a piece that is not below c. All steps of the run have at
+//! least this piece, so the restriction by it leaves a component with another value than c. So the
+//! pieces decide whether there is another model. They find all models if there are fewer than the
+//! given number.
+//!
+//! **Representation.** A fact belongs to a node, so a model consists of one set of output facts per
+//! node. The system numbers these sets. A model is stored as a row of these numbers until its facts
+//! are needed. This matters because large systems have a component, and often a model, for every
+//! second state.
 
+mod adjacency;
 pub mod fairness;
 pub mod lasso;
 mod rates;
@@ -32,11 +41,13 @@ pub mod timely;
 use crate::system::{BufferId, Choice, Explorable, NO_OUTPUTS, NodeId, Output, OutputSet, Stop};
 use crate::words::Slices;
 use fairness::{Component, Region};
+use itertools::Itertools;
 use rustc_hash::{FxHashMap, FxHashSet};
 use std::collections::BTreeMap;
 
 /// The facts that become permanently true in the fair runs of a region, and the ultimate models.
 #[derive(Debug)]
+// RENAME: FairRunAnalysis
 pub struct Analysis {
     /// The facts that become permanently true in every fair run, sorted.
     pub certain: Vec<Output>,
@@ -67,9 +78,10 @@ impl Analysis {
 
 /// Distinct ultimate models, in the order of their components.
 #[derive(Debug)]
+// RENAME: UltimateModels
 pub struct Models {
-    /// For each model, the set of facts of each node. The inputs follow, if the system has a number
-    /// for them.
+    /// A row for each model: the [`OutputSet`] of each node, followed by [`Self::inputs`] if models
+    /// are grouped by inputs.
     rows: Slices,
     nodes: usize,
     /// For each model, the smallest state of a component that has this model.
@@ -88,13 +100,61 @@ impl Models {
         }
     }
 
+    /// Records the model of a component whose smallest state is `state`.
     fn add(&mut self, region: &mut Region<'_>, model: &[OutputSet], state: u32) {
         let inputs = region.system.inputs(region.graph.states.get(state));
-        let id = self.rows.intern(&[model, inputs.as_slice()].concat()) as usize;
+        let row = [model, inputs.as_slice()].concat();
+        let id = self.rows.intern(&row) as usize;
         match self.first_states.get_mut(id) {
             Some(first) => *first = state.min(*first),
             None => self.first_states.push(state),
         }
+    }
+
+    /// Adds the models of a maximal fair component. It always examines the restrictions of the
+    /// component by one fact, because they decide which facts are possible. Deeper restrictions
+    /// only give further models, so they end once `max_models` are known.
+    fn add_component(
+        &mut self,
+        region: &mut Region<'_>,
+        component: Component,
+        max_models: usize,
+    ) -> Result<(), Stop> {
+        let outputs = common(region, &component);
+        self.add(region, &outputs.model, component.states[0]);
+        if outputs.sometimes.is_empty() {
+            return Ok(());
+        }
+
+        let mut seen = FxHashSet::default();
+        let mut worklist = vec![(component, outputs)];
+        let mut is_maximal = true;
+        while let Some((component, outputs)) = worklist.pop() {
+            for &fact in &outputs.sometimes {
+                if !is_maximal && self.len() >= max_models {
+                    self.complete = false;
+                    return Ok(());
+                }
+
+                for part in keeping(region, &component, fact)? {
+                    if !seen.insert(edge_keys(&part)) {
+                        continue;
+                    }
+                    let part_outputs = common(region, &part);
+                    self.add(region, &part_outputs.model, part.states[0]);
+                    if !part_outputs.sometimes.is_empty() {
+                        worklist.push((part, part_outputs));
+                    }
+                }
+            }
+            is_maximal = false;
+        }
+        Ok(())
+    }
+
+    /// The set of output facts of each node in a model.
+    fn output_sets(&self, model: usize) -> &[OutputSet] {
+        &self.rows.get(model as u32)[..self.nodes]
     }
 
     /// The number of models found.
@@ -109,18 +169,12 @@ impl Models {
 
     /// Returns the facts of a model, sorted. `system` must be the system that was analyzed.
     pub fn facts(&self, system: &mut dyn Explorable, model: usize) -> Vec<Output> {
-        let mut facts = Vec::new();
-        for (node, &set) in NodeId::range(self.nodes)
-            .zip(self.rows.get(model as u32))
-            .filter(|pair| *pair.1 != NO_OUTPUTS)
-        {
-            system.members(node, set, &mut facts);
-        }
+        let mut facts = model_facts(system, self.output_sets(model));
         facts.sort_unstable();
         facts
     }
 
-    /// The number of the inputs of the runs with this model
+    /// Identifies the inputs of the runs with this model
     /// ([`Outcomes::inputs`](crate::system::Outcomes::inputs)).
     pub fn inputs(&self, model: usize) -> Option<u32> {
         self.rows.get(model as u32).get(self.nodes).copied()
@@ -129,19 +183,19 @@ impl Models {
     /// Whether a node has stopped forever in the runs with this model, so that the model does not
     /// contain its facts.
     pub fn has_stopped(&self, model: usize, node: NodeId) -> bool {
-        self.rows.get(model as u32)[node] == NO_OUTPUTS
+        self.output_sets(model)[node] == NO_OUTPUTS
     }
 
     /// Returns the facts that are in all models, and those that are in some model. Both are sorted.
     /// Models of runs in which a node has stopped say nothing about its facts.
-    fn output_bounds(&self, system: &mut dyn Explorable) -> (Vec<Output>, Vec<Output>) {
+    fn certain_and_possible(&self, system: &mut dyn Explorable) -> (Vec<Output>, Vec<Output>) {
         let mut certain = Vec::new();
         let mut possible = Vec::new();
-        for node in NodeId::range(if self.is_empty() { 0 } else { system.nodes() }) {
-            let sets = (0..self.len()).map(|model| self.rows.get(model as u32)[node]);
-            let mut previous = NO_OUTPUTS;
-            let sets: Vec<OutputSet> = sets
-                .filter(|&set| set != NO_OUTPUTS && set != std::mem::replace(&mut previous, set))
+        for node in NodeId::range(self.nodes) {
+            let sets: Vec<OutputSet> = (0..self.len())
+                .map(|model| self.output_sets(model)[node])
+                .filter(|&set| set != NO_OUTPUTS)
+                .dedup()
                 .collect();
             if sets.is_empty() {
                 continue;
@@ -150,6 +204,7 @@ impl Models {
             system.members(node, bounds.intersection, &mut certain);
             system.members(node, bounds.union, &mut possible);
         }
+
         certain.sort_unstable();
         possible.sort_unstable();
         (certain, possible)
@@ -170,9 +225,9 @@ impl Models {
     }
 }
 
-/// What the steps of a component have in common.
+/// The output facts that hold in the steps of a component.
 #[derive(Debug, PartialEq, Eq)]
-pub struct Common {
+pub struct ComponentOutputs {
     /// For each node, the output facts that hold in all its steps. This is the ultimate model of a
     /// run that uses the whole component.
     pub model: Vec<OutputSet>,
@@ -180,12 +235,13 @@ pub struct Common {
     pub sometimes: Vec<Output>,
 }
 
-impl Common {
+impl ComponentOutputs {
     /// Whether a fact holds in all steps of its node.
+    // RENAME: always_holds
     pub fn keeps(&self, system: &mut dyn Explorable, fact: Output) -> bool {
         let node = system.output_node(fact);
         let set = self.model[node];
-        set != NO_OUTPUTS && has(system, node, set, fact)
+        set != NO_OUTPUTS && set_contains(system, node, set, fact)
     }
 }
 
@@ -197,114 +253,91 @@ impl Common {
 ///
 /// # Errors
 /// Returns an error if a limit is reached or a local step fails.
+// RENAME: find_part_with_model
 pub fn with_model(
     region: &mut Region<'_>,
     component: Component,
     model: &[Output],
 ) -> Result<Option<Component>, Stop> {
-    let mut open = vec![component];
-    let mut seen: FxHashSet<Signature> = FxHashSet::default();
-    while let Some(part) = open.pop() {
-        let common = common(region, &part);
-        let mut kept = Vec::new();
-        for (node, &set) in NodeId::enumerate(&common.model).filter(|pair| *pair.1 != NO_OUTPUTS) {
-            region.system.members(node, set, &mut kept);
-        }
-        // A part of this part has at least the same facts in common.
-        if kept
-            .iter()
-            .any(|&fact| !model.iter().any(|&wanted| region.system.is_below(fact, wanted)))
-        {
+    let mut worklist = vec![component];
+    let mut seen = FxHashSet::default();
+    while let Some(part) = worklist.pop() {
+        let outputs = common(region, &part);
+        let permanent = model_facts(region.system, &outputs.model);
+
+        // Restricting a part only adds permanent facts, so an unwanted one never goes away.
+        let is_wanted =
+            |&fact: &Output| model.iter().any(|&wanted| region.system.is_below(fact, wanted));
+        if !permanent.iter().all(is_wanted) {
             continue;
         }
-        let Some(&fact) = model.iter().find(|fact| !kept.contains(fact)) else {
+
+        let Some(&missing) = model.iter().find(|fact| !permanent.contains(fact)) else {
             return Ok(Some(part));
         };
-        open.extend(
-            keeping(region, &part, fact)?.into_iter().filter(|part| seen.insert(signature(part))),
-        );
+        for restricted in keeping(region, &part, missing)? {
+            if seen.insert(edge_keys(&restricted)) {
+                worklist.push(restricted);
+            }
+        }
     }
     Ok(None)
 }
 
+/// Returns the facts of a model that is given as one set for each node. They are not sorted.
+fn model_facts(system: &mut dyn Explorable, model: &[OutputSet]) -> Vec<Output> {
+    let mut facts = Vec::new();
+    for (node, &set) in NodeId::enumerate(model) {
+        if set != NO_OUTPUTS {
+            system.members(node, set, &mut facts);
+        }
+    }
+    facts
+}
+
 /// Finds the facts that become permanently true in every fair run of the region, and in some fair
 /// run. Also finds the distinct ultimate models. To find more models, it examines parts of
-/// components while fewer than `most_models` models are known.
+/// components while fewer than `max_models` models are known.
 ///
 /// # Errors
 /// Returns an error if a limit is reached or a local step fails.
-pub fn analyse(region: &mut Region<'_>, most_models: usize) -> Result<Analysis, Stop> {
-    let mut tally = Tally { models: Models::new(region), most_models };
+// RENAME: analyze_fair_runs
+pub fn analyse(region: &mut Region<'_>, max_models: usize) -> Result<Analysis, Stop> {
+    let mut models = Models::new(region);
     let mut contradicted = BTreeMap::new();
     let mut components = 0;
     for states in region.strongly_connected() {
         let whole = region.component(states)?;
         for part in region.fair_parts(whole)? {
             components += 1;
-            contradictions(region, &part, &mut contradicted)?;
-            tally.add(region, part)?;
+            add_contradicted(region, &part, &mut contradicted)?;
+            models.add_component(region, part, max_models)?;
         }
     }
+    tracing::debug!(components, models = models.len(), "analyzed the fair components");
+
     // Every model of a component contains the component's smallest one. So the facts that are in
     // all smallest models are in all models. The restrictions of each component by one fact decide
     // which facts are possible, and all of them are among the models.
-    let (certain, possible) = tally.models.output_bounds(region.system);
-    Ok(Analysis { certain, possible, models: tally.models, components, contradicted })
+    let (certain, possible) = models.certain_and_possible(region.system);
+    Ok(Analysis { certain, possible, models, components, contradicted })
 }
 
-/// Adds the `finally` properties that a run in a maximal fair component can violate. A fair run can
-/// take all its paths infinitely often.
-fn contradictions(
+/// Adds the `finally` properties that a run in a maximal fair component can violate. One state that
+/// contradicts a property is enough, because some fair run visits all states of the component
+/// infinitely often.
+fn add_contradicted(
     region: &mut Region<'_>,
     part: &Component,
-    found: &mut BTreeMap<u32, u32>,
+    first_states: &mut BTreeMap<u32, u32>,
 ) -> Result<(), Stop> {
     for &state in &part.states {
         for property in region.system.contradicted(region.graph.states.get(state))? {
-            let first = found.entry(property).or_insert(state);
+            let first = first_states.entry(property).or_insert(state);
             *first = state.min(*first);
         }
     }
     Ok(())
-}
-
-struct Tally {
-    models: Models,
-    most_models: usize,
-}
-
-impl Tally {
-    /// Adds the models of a maximal fair component. It always examines the restrictions of the
-    /// component by one fact, because they decide which facts are possible. Deeper restrictions
-    /// only give further models.
-    fn add(&mut self, region: &mut Region<'_>, component: Component) -> Result<(), Stop> {
-        let common = common(region, &component);
-        self.models.add(region, &common.model, component.states[0]);
-        if common.sometimes.is_empty() {
-            return Ok(());
-        }
-        let mut seen: FxHashSet<Signature> = FxHashSet::default();
-        let mut open = vec![(component, common, true)];
-        while let Some((component, common, top)) = open.pop() {
-            for &fact in &common.sometimes {
-                if !top && self.models.len() >= self.most_models {
-                    self.models.complete = false;
-                    return Ok(());
-                }
-                for part in keeping(region, &component, fact)? {
-                    if !seen.insert(signature(&part)) {
-                        continue;
-                    }
-                    let inner = self::common(region, &part);
-                    self.models.add(region, &inner.model, part.states[0]);
-                    if !inner.sometimes.is_empty() {
-                        open.push((part, inner, false));
-                    }
-                }
-            }
-        }
-        Ok(())
-    }
 }
 
 /// Returns the maximal fair components that remain if only transitions that keep `fact` are
@@ -313,72 +346,85 @@ impl Tally {
 ///
 /// # Errors
 /// Returns an error if a limit is reached or a local step fails.
+// RENAME: fair_parts_keeping
 pub fn keeping(
     region: &mut Region<'_>,
     component: &Component,
     fact: Output,
 ) -> Result<Vec<Component>, Stop> {
     let node = region.system.output_node(fact);
-    let mut holds: FxHashMap<u32, bool> = FxHashMap::default();
-    let edges = component
-        .edges
-        .iter()
-        .filter(|edge| {
-            edge.choice.node != node
-                || *holds
-                    .entry(edge.outputs)
-                    .or_insert_with(|| keeps(region.system, node, edge.outputs, fact))
-        })
-        .copied()
-        .collect();
+    let mut cache: FxHashMap<OutputSet, bool> = FxHashMap::default();
+    let mut holds_in =
+        |set| *cache.entry(set).or_insert_with(|| set_implies(region.system, node, set, fact));
+
+    let mut edges = Vec::new();
+    for edge in &component.edges {
+        if edge.choice.node != node || holds_in(edge.outputs) {
+            edges.push(*edge);
+        }
+    }
     region.fair_parts(Component { states: component.states.clone(), edges })
 }
 
-/// Identifies the transitions of a part, each by its state, node, inbox and remaining buffer.
-type Signature = Vec<(u32, NodeId, u32, BufferId)>;
+/// Identifies a transition independently of the part that contains it.
+#[derive(PartialEq, Eq, Hash)]
+struct EdgeKey {
+    source: u32,
+    node: NodeId,
+    inbox: u32,
+    rest: BufferId,
+}
 
-fn signature(part: &Component) -> Signature {
-    let edges = part.edges.iter().map(|edge| (part.states[edge.from as usize], edge.choice));
-    edges.map(|(state, Choice { node, inbox, rest, .. })| (state, node, inbox, rest)).collect()
+/// Identifies a part, which restrictions in different orders can reach more than once.
+fn edge_keys(part: &Component) -> Vec<EdgeKey> {
+    let mut keys = Vec::with_capacity(part.edges.len());
+    for edge in &part.edges {
+        let Choice { node, inbox, rest, .. } = edge.choice;
+        keys.push(EdgeKey { source: part.source(edge), node, inbox, rest });
+    }
+    keys
 }
 
 /// Finds the facts that hold in all steps of their node in `component`, and those that hold in some
 /// but not in all. Every node that has not stopped must take a step in `component`.
-pub fn common(region: &mut Region<'_>, component: &Component) -> Common {
+// RENAME: component_outputs
+pub fn common(region: &mut Region<'_>, component: &Component) -> ComponentOutputs {
     let mut steps: Vec<(NodeId, OutputSet)> =
         component.edges.iter().map(|edge| (edge.choice.node, edge.outputs)).collect();
     steps.sort_unstable();
     steps.dedup();
-    let mut common = Common { model: Vec::new(), sometimes: Vec::new() };
+
+    // Nodes that have stopped take no step, and so keep `NO_OUTPUTS`.
+    let mut model = vec![NO_OUTPUTS; region.system.nodes()];
     let mut always = Vec::new();
+    let mut sometimes = Vec::new();
     let mut sets = Vec::new();
-    for group in steps.chunk_by(|a, b| a.0 == b.0) {
-        let node = group[0].0;
-        // Only nodes that have stopped take no step.
-        common.model.resize(node.index(), NO_OUTPUTS);
+    for node_steps in steps.chunk_by(|(left, _), (right, _)| left == right) {
+        let (node, _) = node_steps[0];
         sets.clear();
-        sets.extend(group.iter().map(|&(_, set)| set));
+        sets.extend(node_steps.iter().map(|&(_, set)| set));
+
         let bounds = region.system.common_outputs(node, &sets);
-        common.model.push(bounds.intersection);
+        model[node] = bounds.intersection;
         region.system.members(node, bounds.intersection, &mut always);
-        region.system.members(node, bounds.union, &mut common.sometimes);
+        region.system.members(node, bounds.union, &mut sometimes);
     }
-    common.model.resize(region.system.nodes(), NO_OUTPUTS);
+
     always.sort_unstable();
-    common.sometimes.retain(|fact| always.binary_search(fact).is_err());
-    common.sometimes.sort_unstable();
-    common
+    sometimes.retain(|fact| always.binary_search(fact).is_err());
+    sometimes.sort_unstable();
+    ComponentOutputs { model, sometimes }
 }
 
-/// Whether a fact holds in a step with these output facts.
-fn keeps(system: &mut dyn Explorable, node: NodeId, set: OutputSet, fact: Output) -> bool {
+/// Whether a set of output facts at `node` contains `fact`, or a greater value of the same cell.
+fn set_implies(system: &mut dyn Explorable, node: NodeId, set: OutputSet, fact: Output) -> bool {
     let mut facts = Vec::new();
     system.members(node, set, &mut facts);
     facts.into_iter().any(|held| system.is_below(fact, held))
 }
 
 /// Whether a set of output facts at `node` contains a fact.
-pub fn has(system: &mut dyn Explorable, node: NodeId, set: OutputSet, fact: Output) -> bool {
+fn set_contains(system: &mut dyn Explorable, node: NodeId, set: OutputSet, fact: Output) -> bool {
     let mut facts = Vec::new();
     system.members(node, set, &mut facts);
     facts.contains(&fact)

@@ -1,43 +1,60 @@
-//! Tables that store each distinct slice of words once, and identify it by a small number.
+//! Interning: tables that store each distinct slice of words (`u32`) once, and identify it by a
+//! small number. Numbers are assigned in order of first appearance.
 //!
-//! Numbers are assigned in order of first appearance. A set of small numbers is stored as bits or
-//! as a sorted list, whichever is shorter. So a dense set needs one bit per member, and a sparse
-//! set one word.
+//! The `growth` functions predict how much a table is about to allocate, so that a search can stop
+//! before it exceeds its memory limit.
 
 mod index;
 mod lists;
 
-pub use index::{Index, equal, hash};
+pub use index::{HashIndex, equal, hash};
 pub use lists::Lists;
 use serde::{Deserialize, Serialize};
+
+/// Whether a table has filled 7/8 of its capacity, so that it will probably grow soon.
+#[inline]
+fn is_nearly_full(len: usize, capacity: usize) -> bool {
+    len >= capacity / 8 * 7
+}
 
 /// The number of bytes that a vector allocates if it grows soon. The new memory has twice the
 /// capacity, and the old memory is in use until the contents are copied.
 pub fn growth_of<T>(vector: &Vec<T>) -> usize {
-    if vector.len() < vector.capacity() / 8 * 7 {
-        0
-    } else {
+    if is_nearly_full(vector.len(), vector.capacity()) {
         2 * vector.capacity() * size_of::<T>()
+    } else {
+        0
     }
 }
 
 /// Like [`growth_of`], for a hash map.
 pub fn map_growth<K, V, H>(map: &std::collections::HashMap<K, V, H>) -> usize {
-    if map.len() < map.capacity() / 8 * 7 {
-        0
-    } else {
-        2 * map.capacity() * (size_of::<(K, V)>() + 1)
-    }
+    // Each bucket has a control byte besides its entry.
+    let bucket_size = size_of::<(K, V)>() + 1;
+    if is_nearly_full(map.len(), map.capacity()) { 2 * map.capacity() * bucket_size } else { 0 }
 }
 
 /// A table of distinct slices of any length.
+///
+/// ```
+/// use search::words::Slices;
+///
+/// let mut states = Slices::default();
+/// assert_eq!(states.intern(&[7, 8]), 0);
+/// assert_eq!(states.intern(&[9]), 1);
+/// assert_eq!(states.intern(&[7, 8]), 0);
+/// assert_eq!(states.get(1), [9]);
+/// ```
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 #[serde(from = "StoredSlices")]
+// RENAME: SliceInterner
 pub struct Slices {
+    /// All slices, concatenated.
     words: Vec<u32>,
+    /// For each slice, where it ends in `words`.
     ends: Vec<usize>,
     #[serde(skip)]
-    index: Index,
+    index: HashIndex,
 }
 
 /// The stored form of [`Slices`]. The index is rebuilt from it.
@@ -49,8 +66,9 @@ struct StoredSlices {
 
 impl From<StoredSlices> for Slices {
     fn from(StoredSlices { words, ends }: StoredSlices) -> Self {
-        let mut index = Index::default();
+        let mut index = HashIndex::default();
         for id in 0..ends.len() as u32 {
+            // The slices are distinct, so there is no need to compare them.
             index.intern(hash(slice_of(&words, &ends, id)), |_| false, || id);
         }
         Slices { words, ends, index }
@@ -121,7 +139,7 @@ fn slice_of<'a>(words: &'a [u32], ends: &[usize], id: u32) -> &'a [u32] {
     &words[start..ends[id]]
 }
 
-/// Returns the next number of a table with `len` entries.
+/// Converts the length of a table to `u32`, for example to number its next entry.
 ///
 /// # Panics
 /// Panics if there are 2³² entries. They would need more than 64 GiB here, so a search reaches its
@@ -130,17 +148,23 @@ pub fn number(len: usize) -> u32 {
     u32::try_from(len).expect("internal error: a table of 2^32 entries")
 }
 
-/// A table of distinct sets of numbers. Each set has a small number as its mark: a local clock,
-/// or 0.
+/// A table of distinct sets of numbers. A set can carry a *mark*, such as a local clock, which is
+/// part of its identity.
+///
+/// A set is stored as a header word followed by a bitmap or a sorted list, whichever is shorter.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
+// RENAME: SetInterner
 pub struct Sets {
     slices: Slices,
     #[serde(skip)]
     scratch: Vec<u32>,
 }
 
-const BITS: u32 = 0;
-const LIST: u32 = 1;
+/// The bit of a header that tells how the set is stored. The bits above it hold the mark.
+const FORMAT_MASK: u32 = 1;
+const BITMAP_FORMAT: u32 = 0;
+const LIST_FORMAT: u32 = 1;
+const MARK_SHIFT: u32 = 1;
 
 impl Sets {
     /// Returns the number of a set with mark 0. `sorted` contains its members, sorted and without
@@ -153,44 +177,45 @@ impl Sets {
     /// members, sorted and without duplicates.
     pub fn intern_marked(&mut self, mark: u32, sorted: &[u32]) -> u32 {
         debug_assert!(sorted.is_sorted_by(|a, b| a < b));
-        let mut scratch = std::mem::take(&mut self.scratch);
-        scratch.clear();
-        let dense_words = sorted.last().map_or(0, |&last| last as usize / 32 + 1);
-        if dense_words <= sorted.len() {
-            scratch.resize(dense_words + 1, 0);
-            scratch[0] = mark << 1 | BITS;
+        let encoded = &mut self.scratch;
+        encoded.clear();
+
+        let bitmap_words = sorted.last().map_or(0, |&last| last as usize / 32 + 1);
+        if bitmap_words <= sorted.len() {
+            encoded.resize(1 + bitmap_words, 0);
+            encoded[0] = (mark << MARK_SHIFT) | BITMAP_FORMAT;
+            let bitmap = &mut encoded[1..];
             for &member in sorted {
-                scratch[member as usize / 32 + 1] |= 1 << (member % 32);
+                bitmap[member as usize / 32] |= 1 << (member % 32);
             }
         } else {
-            scratch.push(mark << 1 | LIST);
-            scratch.extend_from_slice(sorted);
+            encoded.push((mark << MARK_SHIFT) | LIST_FORMAT);
+            encoded.extend_from_slice(sorted);
         }
-        let id = self.slices.intern(&scratch);
-        self.scratch = scratch;
-        id
+        self.slices.intern(encoded)
     }
 
     /// The mark of a set.
     pub fn mark(&self, id: u32) -> u32 {
-        self.slices.get(id)[0] >> 1
+        self.slices.get(id)[0] >> MARK_SHIFT
     }
 
     /// Appends the members of a set to `members`, sorted.
+    // RENAME: append_members
     pub fn read(&self, id: u32, members: &mut Vec<u32>) {
-        let slice = self.slices.get(id);
-        match slice.split_first() {
-            Some((tag, list)) if tag & 1 == LIST => members.extend_from_slice(list),
-            Some((_, words)) => {
-                for (at, &word) in words.iter().enumerate() {
-                    let mut word = word;
-                    while word != 0 {
-                        members.push(at as u32 * 32 + word.trailing_zeros());
-                        word &= word - 1;
-                    }
-                }
+        let Some((header, body)) = self.slices.get(id).split_first() else { return };
+        if header & FORMAT_MASK == LIST_FORMAT {
+            members.extend_from_slice(body);
+            return;
+        }
+
+        for (index, &word) in body.iter().enumerate() {
+            let mut remaining = word;
+            while remaining != 0 {
+                members.push(index as u32 * 32 + remaining.trailing_zeros());
+                // Clear the lowest set bit.
+                remaining &= remaining - 1;
             }
-            None => {}
         }
     }
 

@@ -1,109 +1,156 @@
-//! An index of states by their bits, which finds the few that can cover a given state or be covered
-//! by it.
+//! An index of states by their signatures, which finds the few that can cover a given state or be
+//! covered by it.
 //!
-//! It is a signature tree (Deppisch, *S-tree*, 1986): each branch knows which bits some or all of
-//! its members have, so a search for supersets or subsets skips most branches. Most classes have so
-//! few states that their index is a single leaf.
+//! It is a signature tree (Deppisch, *S-tree: a dynamic balanced signature index for office
+//! retrieval*, SIGIR 1986): each branch knows which bits some or all of its members have, so a
+//! search for supersets or subsets skips most branches. Most classes have so few states that their
+//! index is a single leaf.
 
 use serde::{Deserialize, Serialize};
 
-/// The bits of a [`Digest`](super::Digest). Two words need less padding than one wide integer.
-pub type Bits = [u64; 2];
+/// The 128-bit signature in a [`Digest`](super::Digest). Two halves need less padding than `u128`.
+pub type Signature = [u64; 2];
 
-/// A leaf is split at each multiple of this size, unless all its members have the same bits.
-const LEAF: usize = 32;
+/// The signature that every signature includes.
+pub const NO_BITS: Signature = [0; 2];
+const ALL_BITS: Signature = [u64::MAX; 2];
 
-/// A set of slots, each with its bits. Every level tests another bit, so the depth is at most 128.
+/// A leaf is split at each multiple of this size, unless all its members have the same signature.
+const LEAF_SIZE: usize = 32;
+
+/// A set of states with their signatures. Every level tests another bit, so the depth is at
+/// most 128.
 #[derive(Debug, Serialize, Deserialize)]
-pub enum Index {
+pub enum SignatureTree {
     /// The members, oldest first.
-    Leaf(Vec<(Bits, u32)>),
-    Branch(Box<Branch>),
+    Leaf(Vec<SignatureEntry>),
+    Branch(Box<SignatureBranch>),
 }
 
 #[derive(Debug, Serialize, Deserialize)]
-pub struct Branch {
-    /// The members without this bit, and those with it.
+pub struct SignatureEntry {
+    signature: Signature,
+    /// The index of the state in its shard.
+    slot: u32,
+}
+
+/// An inner node, which divides its members by one bit of their signatures.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct SignatureBranch {
     bit: usize,
-    children: [Index; 2],
-    /// For each child, at least the bits that some member has, and at most those that all have.
-    some: [Bits; 2],
-    all: [Bits; 2],
+    /// Indexed by the value of that bit.
+    children: [Child; 2],
 }
 
-fn includes(more: Bits, fewer: Bits) -> bool {
-    (fewer[0] & !more[0]) | (fewer[1] & !more[1]) == 0
+/// A subtree, with bounds on all signatures that were ever inserted into it. Removing a member
+/// leaves the bounds valid, although less tight.
+#[derive(Debug, Serialize, Deserialize)]
+struct Child {
+    tree: SignatureTree,
+    union: Signature,
+    intersection: Signature,
 }
 
-fn side(bits: Bits, bit: usize) -> usize {
-    (bits[bit / 64] >> (bit % 64)) as usize & 1
-}
-
-/// Returns the bit that divides members most evenly, unless all have the same bits.
-fn dividing_bit(members: &[(Bits, u32)]) -> Option<usize> {
-    let counts =
-        (0..128).map(|bit| (bit, members.iter().map(|member| side(member.0, bit)).sum::<usize>()));
-    let dividing = counts.filter(|(_, count)| (1..members.len()).contains(count));
-    dividing.min_by_key(|(_, count)| count.abs_diff(members.len() / 2)).map(|(bit, _)| bit)
-}
-
-impl Index {
-    pub fn new() -> Self {
-        Index::Leaf(Vec::with_capacity(1))
+impl Child {
+    fn new() -> Self {
+        Child { tree: SignatureTree::new(), union: NO_BITS, intersection: ALL_BITS }
     }
 
-    pub fn insert(&mut self, bits: Bits, slot: u32) {
+    fn insert(&mut self, signature: Signature, slot: u32) {
+        for (half, bits) in signature.into_iter().enumerate() {
+            self.union[half] |= bits;
+            self.intersection[half] &= bits;
+        }
+        self.tree.insert(signature, slot);
+    }
+}
+
+fn includes(superset: Signature, subset: Signature) -> bool {
+    let missing_bits = (subset[0] & !superset[0]) | (subset[1] & !superset[1]);
+    missing_bits == 0
+}
+
+/// Returns 1 if `signature` has this bit, and 0 otherwise.
+fn bit_value(signature: Signature, bit: usize) -> usize {
+    (signature[bit / 64] >> (bit % 64)) as usize & 1
+}
+
+/// Returns the bit that divides `members` most evenly, unless all have the same signature.
+fn dividing_bit(members: &[SignatureEntry]) -> Option<usize> {
+    let count_members_with =
+        |bit| -> usize { members.iter().map(|member| bit_value(member.signature, bit)).sum() };
+    let (bit, _) = (0..128)
+        .map(|bit| (bit, count_members_with(bit)))
+        .filter(|&(_, count)| 0 < count && count < members.len())
+        .min_by_key(|(_, count)| count.abs_diff(members.len() / 2))?;
+    Some(bit)
+}
+
+impl SignatureTree {
+    pub fn new() -> Self {
+        Self::Leaf(Vec::with_capacity(1))
+    }
+
+    pub fn insert(&mut self, signature: Signature, slot: u32) {
         match self {
-            Index::Leaf(members) => {
-                members.push((bits, slot));
-                if members.len().is_multiple_of(LEAF)
+            Self::Leaf(members) => {
+                members.push(SignatureEntry { signature, slot });
+                if members.len().is_multiple_of(LEAF_SIZE)
                     && let Some(bit) = dividing_bit(members)
                 {
-                    let members = std::mem::take(members);
-                    let children = [Index::new(), Index::new()];
-                    *self = Index::Branch(Box::new(Branch {
-                        bit,
-                        children,
-                        some: [[0; 2]; 2],
-                        all: [[!0; 2]; 2],
-                    }));
-                    for (bits, slot) in members {
-                        self.insert(bits, slot);
-                    }
+                    *self = Self::split(members, bit);
                 }
             }
-            Index::Branch(branch) => {
-                let side = side(bits, branch.bit);
-                branch.some[side] = [0, 1].map(|at| branch.some[side][at] | bits[at]);
-                branch.all[side] = [0, 1].map(|at| branch.all[side][at] & bits[at]);
-                branch.children[side].insert(bits, slot);
+            Self::Branch(branch) => {
+                branch.children[bit_value(signature, branch.bit)].insert(signature, slot);
             }
         }
     }
 
-    /// Returns a member that has all of `bits`, and passes a test.
-    pub fn find_superset(&self, bits: Bits, test: &impl Fn(u32) -> bool) -> Option<u32> {
+    /// Returns a branch that divides the members of a leaf by `bit`.
+    fn split(members: &[SignatureEntry], bit: usize) -> Self {
+        let children = [Child::new(), Child::new()];
+        let mut tree = Self::Branch(Box::new(SignatureBranch { bit, children }));
+        for member in members {
+            tree.insert(member.signature, member.slot);
+        }
+        tree
+    }
+
+    /// Returns a slot whose signature includes `query`, and for which `accept` returns true.
+    pub fn find_superset(&self, query: Signature, accept: &impl Fn(u32) -> bool) -> Option<u32> {
         match self {
-            Index::Leaf(members) => members
+            Self::Leaf(members) => members
                 .iter()
-                .rfind(|&&(own, slot)| includes(own, bits) && test(slot))
-                .map(|found| found.1),
-            Index::Branch(branch) => {
-                let mut sides = (0..2).filter(|&side| includes(branch.some[side], bits));
-                sides.find_map(|side| branch.children[side].find_superset(bits, test))
-            }
+                .rfind(|member| includes(member.signature, query) && accept(member.slot))
+                .map(|member| member.slot),
+            Self::Branch(branch) => branch
+                .children
+                .iter()
+                .filter(|child| includes(child.union, query))
+                .find_map(|child| child.tree.find_superset(query, accept)),
         }
     }
 
-    /// Removes the members that have only some of `bits`, and pass a test.
-    pub fn remove_subsets(&mut self, bits: Bits, test: &mut impl FnMut(u32) -> bool) {
+    /// Calls `should_remove` once for each slot whose signature is included in `query`, and removes
+    /// those for which it returns true.
+    pub fn remove_subsets(
+        &mut self,
+        query: Signature,
+        should_remove: &mut impl FnMut(u32) -> bool,
+    ) {
         match self {
-            Index::Leaf(members) => {
-                members.retain(|&(own, slot)| !(includes(bits, own) && test(slot)))
-            }
-            Index::Branch(branch) => {
-                for side in (0..2).filter(|&side| includes(bits, branch.all[side])) {
-                    branch.children[side].remove_subsets(bits, test);
+            Self::Leaf(members) => members.retain(|member| {
+                if !includes(query, member.signature) {
+                    return true;
+                }
+                !should_remove(member.slot)
+            }),
+            Self::Branch(branch) => {
+                for child in &mut branch.children {
+                    if includes(query, child.intersection) {
+                        child.tree.remove_subsets(query, should_remove);
+                    }
                 }
             }
         }
@@ -117,21 +164,27 @@ mod tests {
 
     proptest! {
         #[test]
-        fn the_index_agrees_with_a_list(sets in prop::collection::vec([0..256u64, 0..256u64], 0..600)) {
-            let mut index = Index::new();
+        fn the_index_agrees_with_a_list(
+            sets in prop::collection::vec([0..256u64, 0..256u64], 0..600)
+        ) {
+            let mut index = SignatureTree::new();
             let mut list: Vec<u32> = Vec::new();
             for (slot, &bits) in (0..).zip(&sets) {
                 let is_even = |other: u32| other.is_multiple_of(2);
-                let has_superset = list.iter().any(|&other| is_even(other) && includes(sets[other as usize], bits));
+                let is_superset = |other: u32| includes(sets[other as usize], bits);
+                let has_superset = list.iter().any(|&other| is_even(other) && is_superset(other));
                 prop_assert_eq!(index.find_superset(bits, &is_even).is_some(), has_superset);
+
                 let mut removed = Vec::new();
                 index.remove_subsets(bits, &mut |other| {
                     removed.push(other);
                     true
                 });
                 removed.sort_unstable();
-                let subsets: Vec<u32> = list.extract_if(.., |other| includes(bits, sets[*other as usize])).collect();
+                let subsets: Vec<u32> =
+                    list.extract_if(.., |other| includes(bits, sets[*other as usize])).collect();
                 prop_assert_eq!(removed, subsets);
+
                 index.insert(bits, slot);
                 list.push(slot);
             }

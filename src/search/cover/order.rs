@@ -1,28 +1,35 @@
-//! Which states cover which, as data. So a process can compare states without the system that has
-//! produced them.
+//! The covering order on states. It is plain data, so that another process can compare states
+//! without the system that has produced them.
+//!
+//! States are compared word by word. A word can stand for a multiset, such as the messages in a
+//! buffer. The system may number several *kinds* of multisets independently, so it takes a kind,
+//! which is a small integer, and a word to identify one.
 
 use super::Monotone;
+use super::index::Signature;
 use crate::words::{growth_of, number};
+use itertools::izip;
 use serde::{Deserialize, Serialize};
 
-/// How a word of a state compares with the same word of a state that it covers. A number is the
-/// kind of multiset that the word stands for, and is small.
+/// How a word of a state compares with the same word of a state that it covers. The argument of a
+/// variant is the kind of multiset that the word stands for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+// RENAME: WordOrder
 pub enum Word {
     /// The words are equal.
     Equal,
-    /// It includes the other multiset.
+    /// The multiset of the covering state includes that of the covered state.
     More(u32),
     /// Like `More`, and states that differ only in such words are joined.
     Joined(u32),
-    /// The other multiset includes it.
+    /// The multiset of the covering state is included in that of the covered state.
     Fewer(u32),
-    /// The word is only stored.
+    /// The word is stored, but not compared.
     Ignored,
 }
 
 impl Word {
-    fn kind(self) -> Option<u32> {
+    fn multiset_kind(self) -> Option<u32> {
         match self {
             Word::More(kind) | Word::Joined(kind) | Word::Fewer(kind) => Some(kind),
             Word::Equal | Word::Ignored => None,
@@ -30,65 +37,134 @@ impl Word {
     }
 }
 
-/// If a state covers another, both have the same class, and it has all bits of the other.
+/// A summary of a state, which rules out most pairs before [`Order::covers`] compares them. If a
+/// state covers another, both have the same class, and its signature includes that of the other.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+// RENAME: StateDigest
 pub struct Digest {
     /// A hash of the words that must be equal.
     pub class: u64,
-    /// Hashes of the members of the multisets.
-    pub bits: [u64; 2],
+    /// A Bloom filter of the members of the [`Word::More`] and [`Word::Joined`] multisets.
+    pub signature: Signature,
 }
 
-/// The words of a definition before its multiset: its kind, its word, the number of its members,
-/// and its bits.
-const HEADER: usize = 7;
+/// A view of words that begin with the definition of a multiset:
+///
+/// ```text
+/// kind, word, number of members, signature (4 words), member, count, member, count, …
+/// ```
+#[derive(Clone, Copy)]
+struct Definition<'d>(&'d [u32]);
 
-const UNKNOWN: u32 = u32::MAX;
+impl<'d> Definition<'d> {
+    const LENGTH_OFFSET: usize = 2;
+    const SIGNATURE_OFFSET: usize = 3;
+    const MEMBERS_OFFSET: usize = 7;
 
-/// The multisets that the words of states stand for.
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
-pub struct Order {
-    /// See [`Monotone::words`].
-    kinds: Vec<Word>,
-    /// For each kind and word, where its definition starts.
-    starts: Vec<Vec<u32>>,
-    definitions: Vec<u32>,
+    fn encode(kind: u32, word: u32, members: &[[u32; 2]]) -> Vec<u32> {
+        let header = [kind, word, number(members.len())];
+        let signature = multiset_signature(kind, members);
+        let signature_words = [0, 32, 64, 96].map(|shift| (signature >> shift) as u32);
+        [&header[..], &signature_words, members.as_flattened()].concat()
+    }
+
+    /// The number of words that belong to this definition.
+    #[inline]
+    fn size(self) -> usize {
+        Self::MEMBERS_OFFSET + 2 * self.0[Self::LENGTH_OFFSET] as usize
+    }
+
+    #[inline]
+    fn signature(self) -> u128 {
+        let words = &self.0[Self::SIGNATURE_OFFSET..Self::MEMBERS_OFFSET];
+        words.iter().rev().fold(0, |high, &word| (high << 32) | u128::from(word))
+    }
+
+    /// The pairs `[member, count]`, in ascending order.
+    #[inline]
+    fn members(self) -> &'d [[u32; 2]] {
+        let (pairs, _) = self.0[Self::MEMBERS_OFFSET..self.size()].as_chunks();
+        pairs
+    }
 }
 
+/// Sets a bit for each of the first few copies of each member, so that a larger multiset has all
+/// the bits of a smaller one.
+fn multiset_signature(kind: u32, members: &[[u32; 2]]) -> u128 {
+    const MAX_COPIES: u32 = 3;
+    // Each copy uses up this many bits from the top of the hash to select one of 128 positions.
+    const POSITION_BITS: u32 = 7;
+
+    let mut signature = 0u128;
+    for &[member, count] in members {
+        let mut hash = mix(mix(1, kind), member);
+        for _ in 0..count.min(MAX_COPIES) {
+            let position = hash >> (u64::BITS - POSITION_BITS);
+            signature |= 1 << position;
+            hash <<= POSITION_BITS;
+        }
+    }
+    signature
+}
+
+/// Adds a word to a multiplicative hash.
 fn mix(hash: u64, word: u32) -> u64 {
     (hash.rotate_left(26) ^ u64::from(word)).wrapping_mul(0x9e37_79b9_7f4a_7c15)
 }
 
+/// The signature of a state is rotated by this many bits between two multisets, so that a member
+/// sets different bits in each.
+const ROTATION: u32 = 37;
+
+/// The start of a multiset that has no definition yet.
+const UNKNOWN: u32 = u32::MAX;
+
+/// The covering order of a system: how each word is compared, and the multisets seen so far.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+// RENAME: CoverOrder
+pub struct Order {
+    word_orders: Vec<Word>,
+    /// For each kind and word, where its multiset starts in `definitions`.
+    starts: Vec<Vec<u32>>,
+    /// The [`Definition`]s of all multisets, concatenated.
+    definitions: Vec<u32>,
+}
+
 impl Order {
-    /// Creates the order of a system with these kinds of words. It knows no multiset yet.
-    pub fn new(kinds: Vec<Word>) -> Self {
-        let count =
-            kinds.iter().filter_map(|word| word.kind()).max().map_or(0, |last| last as usize + 1);
-        Order { kinds, starts: vec![Vec::new(); count], definitions: Vec::new() }
+    /// Creates the order for the result of [`Monotone::words`]. It knows no multiset yet.
+    pub fn new(word_orders: Vec<Word>) -> Self {
+        let max_kind = word_orders.iter().filter_map(|order| order.multiset_kind()).max();
+        let kinds = max_kind.map_or(0, |kind| kind as usize + 1);
+        Order { word_orders, starts: vec![Vec::new(); kinds], definitions: Vec::new() }
     }
 
     /// The number of words of a state.
     pub fn width(&self) -> usize {
-        self.kinds.len()
+        self.word_orders.len()
     }
 
-    /// See [`Monotone::words`].
+    /// How each word of a state is compared.
+    // RENAME: word_orders
     pub fn kinds(&self) -> &[Word] {
-        &self.kinds
+        &self.word_orders
     }
 
-    /// All multisets so far. The list only grows, and [`Self::define`] reads what was added to it.
+    /// The encoding of all known multisets. It only grows, so a copy of the order can be kept up to
+    /// date by passing the new suffix to [`Self::define`].
     pub fn definitions(&self) -> &[u32] {
         &self.definitions
     }
 
-    /// Adds definitions of multisets.
+    /// Adds multisets, which are encoded as in [`Self::definitions`].
     pub fn define(&mut self, mut definitions: &[u32]) {
-        while let [kind, word, members, ..] = *definitions {
+        while let [kind, word, _length, ..] = *definitions {
             let starts = &mut self.starts[kind as usize];
-            starts.resize(starts.len().max(word as usize + 1), UNKNOWN);
+            if starts.len() <= word as usize {
+                starts.resize(word as usize + 1, UNKNOWN);
+            }
             starts[word as usize] = number(self.definitions.len());
-            let (first, rest) = definitions.split_at(HEADER + 2 * members as usize);
+
+            let (first, rest) = definitions.split_at(Definition(definitions).size());
             self.definitions.extend_from_slice(first);
             definitions = rest;
         }
@@ -100,95 +176,96 @@ impl Order {
     }
 
     #[inline]
-    fn definition(&self, kind: u32, word: u32) -> Option<&[u32]> {
-        let start =
-            *self.starts[kind as usize].get(word as usize).filter(|&&start| start != UNKNOWN)?;
-        Some(&self.definitions[start as usize..])
+    fn definition(&self, kind: u32, word: u32) -> Option<Definition<'_>> {
+        let start = *self.starts[kind as usize].get(word as usize)?;
+        if start == UNKNOWN {
+            return None;
+        }
+        Some(Definition(&self.definitions[start as usize..]))
     }
 
-    /// Adds the multisets of a state, and returns its digest.
+    /// Asks `system` for the unknown multisets of a state, and returns the digest of the state.
     pub fn learn(&mut self, system: &dyn Monotone, state: &[u32]) -> Digest {
-        for (at, &word) in state.iter().enumerate() {
-            let Some(kind) =
-                self.kinds[at].kind().filter(|&kind| self.definition(kind, word).is_none())
-            else {
-                continue;
-            };
-            let members = system.multiset(kind, word);
-            let mut bits = 0u128;
-            // A count has a bit for each of its first units.
-            for &[member, count] in &members {
-                for unit in 0..count.min(3) {
-                    bits |= 1 << (mix(mix(1, kind), member) << (7 * unit) >> 57);
-                }
+        for (position, &word) in state.iter().enumerate() {
+            if let Some(kind) = self.word_orders[position].multiset_kind()
+                && self.definition(kind, word).is_none()
+            {
+                let members = system.multiset(kind, word);
+                self.define(&Definition::encode(kind, word, &members));
             }
-            let header = [kind, word, number(members.len())]
-                .into_iter()
-                .chain([0, 32, 64, 96].map(|at| (bits >> at) as u32));
-            self.define(&header.chain(members.into_iter().flatten()).collect::<Vec<u32>>());
         }
         self.digest(state).expect("all multisets are known")
     }
 
-    /// Returns what rules out most pairs of states before [`Self::covers`] compares them. `None` if
-    /// a multiset is unknown.
+    /// Returns the digest of a state, or `None` if one of its multisets is unknown.
     #[inline]
     pub fn digest(&self, state: &[u32]) -> Option<Digest> {
         let mut class = 0;
-        let mut bits = 0u128;
-        for (&word, kind) in state.iter().zip(&self.kinds) {
-            match *kind {
+        let mut signature = 0u128;
+        for (&word, order) in state.iter().zip(&self.word_orders) {
+            match *order {
                 Word::Equal => class = mix(class, word),
                 Word::Ignored => {}
-                Word::Fewer(kind) => _ = self.definition(kind, word)?,
+                Word::Fewer(kind) => {
+                    // It adds nothing to the digest, but `covers` will need its definition.
+                    self.definition(kind, word)?;
+                }
                 Word::More(kind) | Word::Joined(kind) => {
-                    let own = &self.definition(kind, word)?[HEADER - 4..HEADER];
-                    bits = bits.rotate_left(37)
-                        | own.iter().rev().fold(0, |all, &word| all << 32 | u128::from(word));
+                    let multiset = self.definition(kind, word)?;
+                    signature = signature.rotate_left(ROTATION) | multiset.signature();
                 }
             }
         }
-        Some(Digest { class, bits: [bits as u64, (bits >> 64) as u64] })
+        Some(Digest { class, signature: [signature as u64, (signature >> 64) as u64] })
     }
 
-    /// Whether a state covers another one. Each state covers itself.
+    /// Whether the state `greater` covers the state `lesser`. Each state covers itself.
     ///
     /// # Panics
     /// Panics if a multiset is unknown.
     #[inline]
     pub fn covers(&self, greater: &[u32], lesser: &[u32]) -> bool {
-        let includes = |kind: u32, pair: [u32; 2]| {
-            let [mut more, mut fewer] = pair.map(|word| {
-                let definition = self
-                    .definition(kind, word)
-                    .expect("internal error: a multiset without a definition");
-                definition[HEADER..][..2 * definition[2] as usize].as_chunks::<2>().0.iter()
-            });
-            fewer.all(|&[member, count]| {
-                more.find(|other| other[0] >= member)
-                    .is_some_and(|other| other[0] == member && other[1] >= count)
-            })
-        };
-        let mut words = greater.iter().zip(lesser).zip(&self.kinds);
-        words.all(|((&one, &other), &word)| match word {
-            _ if one == other => true,
-            Word::Equal => false,
-            Word::More(kind) | Word::Joined(kind) => includes(kind, [one, other]),
-            Word::Fewer(kind) => includes(kind, [other, one]),
-            Word::Ignored => true,
+        izip!(greater, lesser, &self.word_orders).all(|(&greater, &lesser, &order)| {
+            if greater == lesser {
+                return true;
+            }
+            match order {
+                Word::Equal => false,
+                Word::More(kind) | Word::Joined(kind) => self.includes(kind, greater, lesser),
+                Word::Fewer(kind) => self.includes(kind, lesser, greater),
+                Word::Ignored => true,
+            }
         })
     }
 
+    /// Whether the multiset `superset` has at least as many copies of each member as `subset`.
+    #[inline]
+    fn includes(&self, kind: u32, superset: u32, subset: u32) -> bool {
+        let members = |word| {
+            let definition = self.definition(kind, word);
+            definition.expect("internal error: a multiset without a definition").members()
+        };
+
+        // Both lists are sorted, so one pass over each is enough.
+        let mut available = members(superset).iter();
+        for &[member, needed] in members(subset) {
+            match available.find(|&&[candidate, _]| candidate >= member) {
+                Some(&[candidate, count]) if candidate == member && count >= needed => {}
+                _ => return false,
+            }
+        }
+        true
+    }
+
     /// Whether states are ever joined.
-    pub fn joins(&self) -> bool {
-        self.kinds.iter().any(|word| matches!(word, Word::Joined(_)))
+    pub fn has_joins(&self) -> bool {
+        self.word_orders.iter().any(|order| matches!(order, Word::Joined(_)))
     }
 
     /// Whether two states differ only in words that are joined or ignored.
-    pub fn can_join(&self, one: &[u32], other: &[u32]) -> bool {
-        let mut words = one.iter().zip(other).zip(&self.kinds);
-        words.all(|((one, other), word)| {
-            one == other || matches!(word, Word::Joined(_) | Word::Ignored)
+    pub fn can_join(&self, left: &[u32], right: &[u32]) -> bool {
+        izip!(left, right, &self.word_orders).all(|(left, right, order)| {
+            left == right || matches!(order, Word::Joined(_) | Word::Ignored)
         })
     }
 }

@@ -1,6 +1,12 @@
 //! Stores the states of a search, and finds those that others cover.
+//!
+//! Only states of the same class ([`Digest::class`]) can cover each other. So the classes are
+//! divided among *workers*, which can be in other processes, and each worker divides its classes
+//! among *shards*, which threads update in parallel. A covered state is flagged but not deleted,
+//! because it may lie on the path to a violation.
 
-use super::index::Index;
+use super::index::{NO_BITS, SignatureTree};
+use super::nth_state;
 use super::order::{Digest, Order};
 use crate::sorting::SharedSort;
 use crate::words::{growth_of, map_growth, number};
@@ -11,8 +17,9 @@ use std::borrow::Cow;
 
 /// Where a state is stored.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+// RENAME: StateAddress
 pub struct Address {
-    /// A part of the hash of its class. It selects the worker and the shard.
+    /// The upper half of the hash of its class. It selects the worker and the shard.
     pub class: u32,
     /// Its index in the shard.
     slot: u32,
@@ -20,12 +27,14 @@ pub struct Address {
 
 /// States to be stored one after another, unless a stored state covers them.
 #[derive(Debug, Serialize, Deserialize)]
+// RENAME: OfferedBatch
 pub struct Offer<'c> {
     /// The words of the states.
     pub words: Cow<'c, [u32]>,
     /// The digest of each state.
     pub digests: Cow<'c, [Digest]>,
     /// The number of states that were stored before.
+    // RENAME: stored_before
     pub known: u32,
     /// If this is false, a state that nothing covers is the error [`Bound::States`].
     pub may_add: bool,
@@ -33,19 +42,22 @@ pub struct Offer<'c> {
 
 /// A state of an offer that nothing covers.
 #[derive(Debug, Clone, Copy, Serialize, Deserialize)]
+// RENAME: AcceptedState
 pub struct Added {
     /// Its index in the offer.
     pub index: u32,
     /// Whether it was not stored, because it can be joined with a stored state.
     pub is_joinable: bool,
-    /// Where it is now, or else where that state is.
+    /// Where it was stored. If it is joinable, this is the address of the state to join it with.
     pub address: Address,
-    /// At least this many states were stored before the first one of its class.
-    pub first: u32,
+    /// A lower bound on the numbers of the states in its class. A search for ancestors in the class
+    /// can stop there.
+    pub class_start: u32,
 }
 
-/// Stored states.
+/// The states that [`Store::fetch`] was asked for, in the same order.
 #[derive(Debug, Default, Serialize, Deserialize)]
+// RENAME: FetchedBatch
 pub struct Fetched {
     /// Their words, one state after another.
     pub words: Vec<u32>,
@@ -53,9 +65,11 @@ pub struct Fetched {
     pub is_covered: Vec<bool>,
 }
 
-/// The place of the states of a search: this process, or several.
+/// Holds the states of a search, in this process or across several.
+// RENAME: StateStore
 pub trait Store {
-    /// Stores the states that nothing covers, and returns them in their order.
+    /// Returns the offered states that nothing covers, in the order of the offer, and stores those
+    /// that are not joinable.
     ///
     /// # Errors
     /// Returns an error if a limit is reached. A store in this process is then unchanged.
@@ -72,47 +86,60 @@ pub trait Store {
     /// Returns an error if another process does not reply.
     fn fetch(&mut self, order: &Order, addresses: &[Address]) -> Result<Fetched, Bound>;
 
-    /// Drops all states. The next call may have another order.
+    /// Drops all states. The next call may use another covering order.
     fn clear(&mut self);
 }
 
-/// Threads work on different shards.
+/// The number of shards of each worker.
 const SHARDS: usize = 32;
+
+/// When deciding whether threads pay off, an offered state counts as this many transitions.
+const WORK_PER_STATE: usize = 16;
 
 /// The states of one class that nothing covers.
 #[derive(Debug, Serialize, Deserialize)]
 struct Antichain {
-    /// See [`Added::first`].
-    first: u32,
-    members: Index,
+    /// The number of states that were stored before the offer that created the class.
+    class_start: u32,
+    members: SignatureTree,
 }
 
+/// The states of some classes. The alignment keeps threads from sharing a cache line.
 #[derive(Debug, Default, Serialize, Deserialize)]
 #[repr(align(64))]
 struct Shard {
+    /// The words of the states, in the order of their slots.
     words: Vec<u32>,
+    /// For each slot, whether a later state covers it.
     is_covered: Vec<bool>,
     classes: FxHashMap<u64, Antichain>,
-    /// The indices of the offered states that belong to this shard, and those that were stored.
+    /// The indices of the states in the current offer that belong to this shard.
     #[serde(skip)]
     offered: Vec<u32>,
+    /// Those of them that nothing covers.
     #[serde(skip)]
     added: Vec<Added>,
 }
 
-/// The states that one worker stores.
+/// The states that one worker stores. By default, it is the only worker.
 #[derive(Debug, Serialize, Deserialize)]
+// RENAME: ShardedStore
 pub struct Shards {
     shards: Vec<Shard>,
-    /// The number of this worker, and the number of all workers.
-    worker: (usize, usize),
-}
-
-fn short(class: u64) -> u32 {
-    (class >> 32) as u32
+    /// The index of this worker.
+    worker: usize,
+    worker_count: usize,
 }
 
 impl Address {
+    fn new(digest: Digest, slot: u32) -> Self {
+        Address { class: (digest.class >> 32) as u32, slot }
+    }
+
+    fn shard(self) -> usize {
+        self.class as usize % SHARDS
+    }
+
     /// Which of this many workers stores the state.
     pub fn worker(self, workers: usize) -> usize {
         self.class as usize / SHARDS % workers
@@ -120,57 +147,91 @@ impl Address {
 }
 
 impl Shard {
-    fn is_covered(&self, order: &Order, state: &[u32], digest: Digest) -> bool {
-        let stored = |slot: u32| &self.words[slot as usize * state.len()..][..state.len()];
-        let covers = |slot| order.covers(stored(slot), state);
-        self.classes
-            .get(&digest.class)
-            .is_some_and(|class| class.members.find_superset(digest.bits, &covers).is_some())
+    /// Whether some stored state covers `state`.
+    fn covers(&self, order: &Order, state: &[u32], digest: Digest) -> bool {
+        let Some(class) = self.classes.get(&digest.class) else { return false };
+        let stored = |slot: u32| nth_state(&self.words, state.len(), slot as usize);
+        let covers_state = |slot| order.covers(stored(slot), state);
+        class.members.find_superset(digest.signature, &covers_state).is_some()
     }
 
-    fn add(&mut self, order: &Order, state: &[u32], digest: Digest, (index, known): (u32, u32)) {
-        let class = self
-            .classes
-            .entry(digest.class)
-            .or_insert_with(|| Antichain { first: known, members: Index::new() });
-        let stored = |slot: u32| &self.words[slot as usize * state.len()..][..state.len()];
+    /// Stores the offered state with this index, unless it is covered or can be joined.
+    fn add_if_uncovered(&mut self, order: &Order, offer: &Offer<'_>, index: u32) {
+        let state = nth_state(&offer.words, order.width(), index as usize);
+        let digest = offer.digests[index as usize];
+        if self.covers(order, state, digest) {
+            return;
+        }
+
+        let new_class = || Antichain { class_start: offer.known, members: SignatureTree::new() };
+        let class = self.classes.entry(digest.class).or_insert_with(new_class);
+        let class_start = class.class_start;
+        let stored = |slot: u32| nth_state(&self.words, state.len(), slot as usize);
+
+        // Only the system can compute a join, so the caller does that and offers the result.
         let is_partner =
             |slot| order.can_join(stored(slot), state) && !order.covers(state, stored(slot));
-        let partner =
-            order.joins().then(|| class.members.find_superset([0; 2], &is_partner)).flatten();
-        let address = Address {
-            class: short(digest.class),
-            slot: partner.unwrap_or(number(self.is_covered.len())),
-        };
-        self.added.push(Added {
-            index,
-            is_joinable: partner.is_some(),
-            address,
-            first: class.first,
-        });
-        if partner.is_none() {
-            class.members.remove_subsets(digest.bits, &mut |other| {
-                self.is_covered[other as usize] = order.covers(state, stored(other));
-                self.is_covered[other as usize]
-            });
-            class.members.insert(digest.bits, address.slot);
-            self.words.extend_from_slice(state);
-            self.is_covered.push(false);
+        if order.has_joins()
+            && let Some(partner) = class.members.find_superset(NO_BITS, &is_partner)
+        {
+            let address = Address::new(digest, partner);
+            self.added.push(Added { index, is_joinable: true, address, class_start });
+            return;
         }
+
+        // The new state displaces those that it covers from the antichain.
+        class.members.remove_subsets(digest.signature, &mut |slot| {
+            let is_covered = order.covers(state, stored(slot));
+            self.is_covered[slot as usize] = is_covered;
+            is_covered
+        });
+
+        let address = Address::new(digest, number(self.is_covered.len()));
+        class.members.insert(digest.signature, address.slot);
+        self.words.extend_from_slice(state);
+        self.is_covered.push(false);
+        self.added.push(Added { index, is_joinable: false, address, class_start });
+    }
+
+    fn growth(&self) -> usize {
+        growth_of(&self.words) + map_growth(&self.classes)
     }
 }
 
 impl Shards {
     /// Creates the empty store of one among several workers. It ignores the states of the others.
-    pub fn of(worker: usize, workers: usize) -> Self {
-        Shards {
-            shards: (0..SHARDS).map(|_| Shard::default()).collect(),
-            worker: (worker, workers),
-        }
+    // RENAME: for_worker
+    pub fn of(worker: usize, worker_count: usize) -> Self {
+        let shards = (0..SHARDS).map(|_| Shard::default()).collect();
+        Shards { shards, worker, worker_count }
     }
 
-    fn is_own(&self, address: Address) -> bool {
-        self.worker.1 == 1 || address.worker(self.worker.1) == self.worker.0
+    fn owns(&self, address: Address) -> bool {
+        self.worker_count == 1 || address.worker(self.worker_count) == self.worker
+    }
+
+    /// Assigns the offered states to their shards. If the offer may not add states, this only
+    /// checks that all of them are covered.
+    fn distribute(&mut self, order: &Order, offer: &Offer<'_>) -> Result<(), Bound> {
+        for shard in &mut self.shards {
+            shard.offered.clear();
+        }
+
+        for (index, &digest) in offer.digests.iter().enumerate() {
+            // The worker and the shard do not depend on the slot.
+            let address = Address::new(digest, 0);
+            if !self.owns(address) {
+                continue;
+            }
+
+            let shard = &mut self.shards[address.shard()];
+            if offer.may_add {
+                shard.offered.push(index as u32);
+            } else if !shard.covers(order, nth_state(&offer.words, order.width(), index), digest) {
+                return Err(Bound::States);
+            }
+        }
+        Ok(())
     }
 }
 
@@ -187,56 +248,39 @@ impl Store for Shards {
         offer: &Offer<'_>,
         budget: &Budget,
     ) -> Result<Vec<Added>, Bound> {
-        let state = |index: u32| &offer.words[index as usize * order.width()..][..order.width()];
+        // Measuring every shard is not worth it for a small offer.
         if offer.digests.len() >= SHARDS {
-            budget.check_growth(
-                self.shards
-                    .iter()
-                    .map(|own| growth_of(&own.words) + map_growth(&own.classes))
-                    .sum(),
-            )?;
+            budget.check_growth(self.shards.iter().map(Shard::growth).sum())?;
         }
-        for shard in &mut self.shards {
-            shard.offered.clear();
-        }
-        for (index, &digest) in (0..).zip(&*offer.digests) {
-            let class = short(digest.class);
-            if self.is_own(Address { class, slot: 0 }) {
-                let shard = &mut self.shards[class as usize % SHARDS];
-                if offer.may_add {
-                    shard.offered.push(index);
-                } else if !shard.is_covered(order, state(index), digest) {
-                    return Err(Bound::States);
-                }
-            }
-        }
-        budget.threads.for_work(16 * offer.digests.len()).share(&mut self.shards, |_, shard| {
-            for at in 0..shard.offered.len() {
-                let index = shard.offered[at];
-                let digest = offer.digests[index as usize];
-                if !shard.is_covered(order, state(index), digest) {
-                    shard.add(order, state(index), digest, (index, offer.known));
-                }
+
+        self.distribute(order, offer)?;
+        let threads = budget.threads.for_work(WORK_PER_STATE * offer.digests.len());
+        threads.share(&mut self.shards, |_, shard| {
+            for position in 0..shard.offered.len() {
+                shard.add_if_uncovered(order, offer, shard.offered[position]);
             }
         });
-        let mut added: Vec<Added> =
-            self.shards.iter_mut().flat_map(|shard| shard.added.drain(..)).collect();
-        added.shared_sort_by_key(|added| added.index);
+
+        let mut added = Vec::new();
+        for shard in &mut self.shards {
+            added.append(&mut shard.added);
+        }
+        added.shared_sort_by_key(|state| state.index);
         Ok(added)
     }
 
     fn fetch(&mut self, order: &Order, addresses: &[Address]) -> Result<Fetched, Bound> {
         let mut fetched = Fetched::default();
-        for address in addresses.iter().filter(|&&address| self.is_own(address)) {
-            let shard = &self.shards[address.class as usize % SHARDS];
+        for address in addresses.iter().filter(|&&address| self.owns(address)) {
+            let shard = &self.shards[address.shard()];
             let slot = address.slot as usize;
-            fetched.words.extend_from_slice(&shard.words[slot * order.width()..][..order.width()]);
+            fetched.words.extend_from_slice(nth_state(&shard.words, order.width(), slot));
             fetched.is_covered.push(shard.is_covered[slot]);
         }
         Ok(fetched)
     }
 
     fn clear(&mut self) {
-        *self = Shards::of(self.worker.0, self.worker.1);
+        *self = Shards::of(self.worker, self.worker_count);
     }
 }

@@ -1,11 +1,11 @@
-//! The explored part of a transition system, stored as compressed rows.
+//! The explored part of a transition system, stored as compressed sparse rows.
 //!
 //! States are numbered in the order of discovery, which is also the order of their distance from
 //! the initial state. The transitions of a state are in the order of its choices, so each stores
 //! only its target.
 
 use super::components::components;
-use super::label::Label;
+use super::label::StateLabel;
 use crate::words::{Slices, growth_of};
 use bitvec::vec::BitVec;
 use serde::{Deserialize, Serialize};
@@ -13,14 +13,18 @@ use std::sync::OnceLock;
 
 /// The states and transitions of a transition system that were explored so far.
 #[derive(Debug, Default, Serialize, Deserialize)]
+// RENAME: StateGraph
 pub struct Graph {
     /// The words of each state.
     pub states: Slices,
+    /// For each state, the state from which it was discovered.
     parents: Vec<u32>,
-    /// For each expanded state, its label, and where its transitions start in `targets`.
-    labels: Vec<Label>,
+    /// The label of each expanded state.
+    labels: Vec<StateLabel>,
+    /// For each expanded state, where its transitions start in `targets`.
     starts: Vec<usize>,
     targets: Vec<u32>,
+    /// The cached result of [`Self::cycles`].
     #[serde(skip)]
     cycles: OnceLock<BitVec>,
 }
@@ -49,14 +53,14 @@ impl Graph {
     }
 
     /// Sets the transitions of the first state of the frontier.
-    pub(super) fn expand(&mut self, targets: &[u32], label: Label) {
+    pub(super) fn expand(&mut self, targets: &[u32], label: StateLabel) {
         self.labels.push(label);
         self.starts.push(self.targets.len());
         self.targets.extend_from_slice(targets);
     }
 
     /// What the search noted about an expanded state.
-    pub fn label(&self, state: u32) -> Label {
+    pub fn label(&self, state: u32) -> StateLabel {
         self.labels[state as usize]
     }
 
@@ -64,10 +68,10 @@ impl Graph {
     /// linear time.
     pub fn cycles(&self) -> &BitVec {
         self.cycles.get_or_init(|| {
-            let mut found = BitVec::repeat(false, self.expanded());
+            let mut is_on_cycle = BitVec::repeat(false, self.expanded());
             let mark = |members: &[u32]| {
                 for &state in members {
-                    found.set(state as usize, members.len() > 1);
+                    is_on_cycle.set(state as usize, members.len() > 1);
                 }
             };
             let all = 0..self.expanded() as u32;
@@ -78,7 +82,7 @@ impl Graph {
                 |state| self.is_expanded(state),
                 mark,
             );
-            found
+            is_on_cycle
         })
     }
 
@@ -89,7 +93,10 @@ impl Graph {
 
     /// Returns a state, its parent, and so on, up to the initial state.
     pub fn ancestors(&self, state: u32) -> impl Iterator<Item = u32> {
-        std::iter::successors(Some(state), |&state| (state > 0).then(|| self.parent(state)))
+        std::iter::successors(
+            Some(state),
+            |&state| if state == 0 { None } else { Some(self.parent(state)) },
+        )
     }
 
     /// The number of bytes that the tables may allocate at their next growth.

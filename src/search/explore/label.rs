@@ -1,33 +1,34 @@
-//! What a search notes about a state while it has the choices at hand. Listing them again would
-//! take as long again.
+//! Flags that the search records when it expands a state. Computing them later would mean listing
+//! the choices of every state a second time.
 
 use crate::system::{Choice, Explorable};
 use serde::{Deserialize, Serialize};
 
-/// The notes about an expanded state.
+/// The flags of an expanded state.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Label {
+pub struct StateLabel {
     /// Whether a `never` relation holds in some transition.
     pub violates_invariant: bool,
-    /// Whether a fair run may stay in the state forever.
+    /// Whether the state has a self-loop that a fair run might repeat forever. This is only a
+    /// necessary condition, with which the fairness analysis skips most states.
     pub may_stay: bool,
 }
 
-impl Label {
-    /// Returns the label of `state`. `loops` says for each of its choices whether it leads back to
-    /// the state.
+impl StateLabel {
+    /// Returns the label of `state`. `is_self_loop` says for each of its choices whether it leads
+    /// back to the state.
     pub fn new(
         system: &dyn Explorable,
         state: &[u32],
         choices: &[Choice],
-        loops: impl Iterator<Item = bool>,
+        is_self_loop: impl Iterator<Item = bool>,
         violates_invariant: bool,
-    ) -> Label {
-        let mut looping = choices.iter().zip(loops).filter(|&(_, loops)| loops);
-        // A run that stays here has to deliver the messages in flight.
-        Label {
-            violates_invariant,
-            may_stay: looping.any(|(choice, _)| choice.inbox != 0 || system.at_rest(state)),
-        }
+    ) -> StateLabel {
+        // A run that stays here has to deliver the messages in flight, if there are any.
+        let may_stay = choices.iter().zip(is_self_loop).any(|(choice, is_self_loop)| {
+            let delivers = choice.inbox != 0;
+            is_self_loop && (delivers || system.at_rest(state))
+        });
+        StateLabel { violates_invariant, may_stay }
     }
 }

@@ -1,4 +1,4 @@
-//! The definition of the search: one transition after another, on one thread. Tests compare all
+//! The reference search, which takes one transition after another, on one thread. Tests compare all
 //! other searches with it.
 //!
 //! The search is breadth-first, because that finds the shortest schedules, which are the easiest to
@@ -6,11 +6,16 @@
 //!
 //! **Pumping.** While copies are counted exactly, a message that is sent again and again would make
 //! the system infinite. When the count of a message grows
-//! ([`Counted::grew`](crate::system::Counted::grew)), the search looks for a self-covering loop on
-//! the path to the new state (Karp and Miller). It stops at the first such loop, and reports the
-//! messages that the loop pumps. The caller can then count these messages up to a cap.
+//! ([`Counted::grew`](crate::system::Counted::grew)), the search looks for an ancestor of the new
+//! state with the same local states and fewer messages. The path between them is a *self-covering*
+//! loop (Karp and Miller, *Parallel program schemata*, 1969,
+//! <https://doi.org/10.1016/S0022-0000(69)80011-5>). The search stops at the first such loop, and
+//! reports the messages that it *pumps*, so that the caller can count them only up to a cap.
+//!
+//! For example, if node `a` sends `ping` to node `b` at every step without changing its own state,
+//! each step of `a` is such a loop, and pumps `ping`.
 
-use super::label::Label;
+use super::label::StateLabel;
 use super::{Exploration, Graph, Progress, Slot, Statistics, Stopped};
 use crate::checkpoint::{Reader, Writer};
 use crate::system::{Explorable, Stop};
@@ -38,7 +43,8 @@ pub struct ReferenceSearch {
 }
 
 impl ReferenceSearch {
-    /// Prepares a search. With a slot, it resumes from its checkpoint, and is saved.
+    /// Prepares a search. Given a slot, it resumes from the checkpoint there, if any, and saves new
+    /// ones. If the checkpoint cannot be read, the search ends as if it had been interrupted.
     pub fn new(system: &mut dyn Explorable, budget: Budget, slot: Option<Slot>) -> Self {
         let mut initial = Vec::new();
         system.initial(&mut initial);
@@ -50,10 +56,14 @@ impl ReferenceSearch {
             stopped: None,
             slot: None,
         };
-        if slot.as_ref().is_none_or(|slot| slot.resume(|from| search.restore(system, from))) {
-            search.slot = slot;
-        } else {
-            search.stopped = Some(Stopped::At { stop: Bound::Interrupt.into(), state: 0 });
+
+        if let Some(slot) = slot {
+            let is_intact = slot.resume(|reader| search.restore(system, reader));
+            if is_intact {
+                search.slot = Some(slot);
+            } else {
+                search.stopped = Some(Stopped::At { stop: Bound::Interrupt.into(), state: 0 });
+            }
         }
         search
     }
@@ -64,72 +74,94 @@ impl ReferenceSearch {
         Progress { states, expanded, transitions, violates_invariant: violates_exactly }
     }
 
-    fn can_go_on(&self) -> bool {
+    fn can_continue(&self) -> bool {
         self.stopped.is_none() && self.statistics.expanded < self.statistics.states
     }
 
     /// Expands the next state. Returns `false` if the search has ended instead.
     pub fn step(&mut self, system: &mut dyn Explorable) -> bool {
-        if !self.can_go_on() {
+        if !self.can_continue() {
             return false;
         }
-        self.stopped = self.expand(system, self.statistics.expanded as u32).err();
-        if let Some(slot) =
-            self.slot.as_ref().filter(|slot| self.stopped.is_none() && slot.is_due())
-        {
-            slot.save(|to| self.save(system, to));
+
+        let state = self.statistics.expanded as u32;
+        if let Err(reason) = self.expand(system, state) {
+            self.stopped = Some(reason);
+            return false;
         }
-        self.stopped.is_none()
+
+        if let Some(slot) = &self.slot
+            && slot.is_due()
+        {
+            slot.save(|writer| self.save(system, writer));
+        }
+        true
     }
 
     /// Returns the result. A search that could go on counts as dismissed.
     pub fn finish(self, system: &dyn Explorable) -> Exploration {
-        let bound = if let Some(Stopped::At { stop: Stop::Bound(bound), .. }) = self.stopped {
-            Some(bound)
-        } else {
-            None
+        let bound = match self.stopped {
+            Some(Stopped::At { stop: Stop::Bound(bound), .. }) => Some(bound),
+            _ => None,
         };
-        if let Some(slot) = self.slot.as_ref().filter(|slot| slot.keeps_ended(bound)) {
-            slot.save(|to| self.save(system, to));
+        if let Some(slot) = &self.slot {
+            let should_save = slot.keeps_ended(bound);
+            if should_save {
+                slot.save(|writer| self.save(system, writer));
+            }
         }
-        let stopped = if self.can_go_on() { Some(Stopped::Dismissed) } else { self.stopped };
+
+        let stopped = if self.can_continue() { Some(Stopped::Dismissed) } else { self.stopped };
+        tracing::debug!(states = self.statistics.states, ?stopped, "the reference search ended");
         Exploration { graph: self.graph, stopped, statistics: self.statistics }
     }
 
+    /// Adds the transitions of `state` to the graph. After an error, the state remains unexpanded.
     fn expand(&mut self, system: &mut dyn Explorable, state: u32) -> Result<(), Stopped> {
-        let stop = |stop: Stop| Stopped::At { stop, state };
+        let stop_here = |stop: Stop| Stopped::At { stop, state };
         let words = self.graph.states.get(state).to_vec();
         let mut choices = Vec::new();
-        let [mut targets, mut next] = [const { Vec::new() }; 2];
+        system.enabled(&words, &mut choices).map_err(stop_here)?;
+
+        let mut targets = Vec::new();
+        let mut next = Vec::new();
         let mut violates_invariant = false;
-        system.enabled(&words, &mut choices).map_err(stop)?;
         for &choice in &choices {
             if targets.len().is_multiple_of(CHECK_EVERY) {
-                self.budget
-                    .check_growth(self.graph.growth() + system.growth())
-                    .map_err(|bound| stop(bound.into()))?;
+                let growth = self.graph.growth() + system.growth();
+                self.budget.check_growth(growth).map_err(|bound| stop_here(bound.into()))?;
             }
-            violates_invariant |= system.step(&words, choice, &mut next).map_err(stop)?;
+
+            let step_violates = system.step(&words, choice, &mut next).map_err(stop_here)?;
+            violates_invariant |= step_violates;
             if self.statistics.transitions + targets.len() >= self.budget.max_transitions {
-                return Err(stop(Bound::Transitions.into()));
+                return Err(stop_here(Bound::Transitions.into()));
             }
-            targets.push(
-                self.graph
-                    .states
-                    .find(&next)
-                    .map_or_else(|| self.discover(system, state, &next), Ok)?,
-            );
+
+            let target = match self.graph.states.find(&next) {
+                Some(known) => known,
+                None => self.discover(system, state, &next)?,
+            };
+            targets.push(target);
         }
-        let loops = targets.iter().map(|&target| target == state);
-        let label = Label::new(system, &words, &choices, loops, violates_invariant);
+
+        let is_self_loop = targets.iter().map(|&target| target == state);
+        let label = StateLabel::new(system, &words, &choices, is_self_loop, violates_invariant);
+        self.graph.expand(&targets, label);
+
         self.statistics.expanded += 1;
         self.statistics.transitions += targets.len();
-        self.statistics.violates_invariant |= violates_invariant;
-        self.statistics.violates_exactly |= violates_invariant && !system.saturated(&words);
-        self.graph.expand(&targets, label);
+        if violates_invariant {
+            self.statistics.violates_invariant = true;
+            if !system.saturated(&words) {
+                self.statistics.violates_exactly = true;
+            }
+        }
         Ok(())
     }
 
+    /// Adds the new state `next` and returns its number, unless the limit on states is reached or
+    /// the state closes a self-covering loop.
     fn discover(
         &mut self,
         system: &mut dyn Explorable,
@@ -139,26 +171,28 @@ impl ReferenceSearch {
         if self.statistics.states >= self.budget.max_states {
             return Err(Stopped::At { stop: Bound::States.into(), state: parent });
         }
+
         if system.grew(self.graph.states.get(parent), next) {
             let pumped = |earlier| system.pumped(self.graph.states.get(earlier), next);
             if let Some(messages) = self.graph.ancestors(parent).find_map(pumped) {
                 return Err(Stopped::Pumped(messages));
             }
         }
+
         self.statistics.states += 1;
         Ok(self.graph.discover(next, parent))
     }
 
-    fn save(&self, system: &dyn Explorable, to: &mut Writer) -> io::Result<()> {
-        to.put(&self.graph)?;
-        to.put(&self.statistics)?;
-        system.save(to)
+    fn save(&self, system: &dyn Explorable, writer: &mut Writer) -> io::Result<()> {
+        writer.put(&self.graph)?;
+        writer.put(&self.statistics)?;
+        system.save(writer)
     }
 
-    fn restore(&mut self, system: &mut dyn Explorable, from: &mut Reader) -> io::Result<()> {
-        let graph = from.get()?;
-        let statistics = from.get()?;
-        system.restore(from)?;
+    fn restore(&mut self, system: &mut dyn Explorable, reader: &mut Reader) -> io::Result<()> {
+        let graph = reader.get()?;
+        let statistics = reader.get()?;
+        system.restore(reader)?;
         self.graph = graph;
         self.statistics = statistics;
         Ok(())

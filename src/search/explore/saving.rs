@@ -8,8 +8,10 @@ use std::io;
 
 /// Where one search is saved.
 #[derive(Debug)]
+// RENAME: CheckpointSlot
 pub struct Slot {
     checkpoints: Checkpoints,
+    /// The position of the search among those of the answer.
     number: u64,
     /// A hash of what is searched. With other limits, another search may have had this number.
     identity: u64,
@@ -26,11 +28,27 @@ impl Slot {
     /// Calls `restore` if this search was saved. Returns `false` if that fails. The search is then
     /// only partly restored, and cannot continue. The caller of the search reports the error.
     pub fn resume(&self, restore: impl FnOnce(&mut Reader) -> io::Result<()>) -> bool {
-        let restored = self.checkpoints.load(self.number).and_then(|from| {
-            let Some(mut from) = from else { return Ok(()) };
-            if from.get::<u64>()? == self.identity { restore(&mut from) } else { Ok(()) }
-        });
-        restored.map_err(|error| self.checkpoints.give_up(error)).is_ok()
+        match self.try_resume(restore) {
+            Ok(()) => true,
+            Err(error) => {
+                tracing::info!(search = self.number, %error, "cannot resume from the checkpoint");
+                self.checkpoints.give_up(error);
+                false
+            }
+        }
+    }
+
+    fn try_resume(&self, restore: impl FnOnce(&mut Reader) -> io::Result<()>) -> io::Result<()> {
+        let search = self.number;
+        let Some(mut reader) = self.checkpoints.load(search)? else { return Ok(()) };
+        let saved_identity: u64 = reader.get()?;
+        if saved_identity != self.identity {
+            tracing::info!(search, "starting over, because the checkpoint is of another search");
+            return Ok(());
+        }
+
+        tracing::info!(search, "resuming from the checkpoint");
+        restore(&mut reader)
     }
 
     /// Returns whether it is time for a regular checkpoint.
@@ -38,8 +56,9 @@ impl Slot {
         self.checkpoints.is_due()
     }
 
-    /// Returns whether to save a search that has ended, perhaps at a limit. If the same command may
-    /// get further next time, this also keeps the file from being deleted.
+    /// Records that the search has ended, at `bound` if any, and returns whether to save it. If the
+    /// same command may get further next time, this also keeps the file from being deleted.
+    // RENAME: should_save_at_end
     pub fn keeps_ended(&self, bound: Option<Bound>) -> bool {
         if matches!(bound, Some(Bound::Time | Bound::Memory | Bound::Interrupt)) {
             self.checkpoints.note_cut();
@@ -49,6 +68,9 @@ impl Slot {
 
     /// Saves the search with `save`.
     pub fn save(&self, save: impl FnOnce(&mut Writer<'_>) -> io::Result<()>) {
-        self.checkpoints.keep(self.number, |to| to.put(&self.identity).and_then(|()| save(to)));
+        self.checkpoints.keep(self.number, |writer| {
+            writer.put(&self.identity)?;
+            save(writer)
+        });
     }
 }

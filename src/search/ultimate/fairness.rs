@@ -1,5 +1,14 @@
 //! Fair components: the parts of the graph in which a fair run can stay forever (semantics §3).
 //!
+//! This is fair-cycle detection by repeated decomposition into strongly connected components, as in
+//! Emerson and Lei, *Modalities for model checking: branching time logic strikes back*, Science of
+//! Computer Programming, 1987. A *part* is any subgraph, and ω is the count of a message with more
+//! copies than the system counts exactly.
+//!
+//! **Example.** Node `a` has sent one `ping` to node `b`. While it is in flight, the idle steps of
+//! both nodes form a strongly connected part. That part is unfair, because `ping` is always in
+//! flight and never delivered. The idle steps after the delivery form a fair component.
+//!
 //! **Necessary conditions.** Let E be the set of transitions that a fair run uses infinitely often.
 //! E forms a strongly connected part of the graph. It has these properties:
 //!
@@ -21,6 +30,7 @@
 //! Fairness depends on transitions, not on states. If a node has two steps from one state, E may
 //! contain one or both.
 
+use super::adjacency::EdgeOffsets;
 use super::rates;
 use super::timely::WaitingParts;
 use crate::explore::Graph;
@@ -33,18 +43,21 @@ use rustc_hash::FxHashMap;
 use semantics::budget::Budget;
 use std::rc::Rc;
 
+/// The limits on time and memory are checked once for this many states.
+const CHECK_EVERY: u32 = 256;
+
 /// A transition inside a component.
 #[derive(Debug, Clone, Copy)]
-pub struct Edge {
+pub struct ComponentEdge {
     /// The source, as an index into the component's states.
     pub from: u32,
     /// The target, as an index into the component's states.
     pub to: u32,
     /// The choice that leads from the source to the target.
     pub choice: Choice,
-    /// The number of the set of messages delivered. The sets are in [`Marks`].
+    /// The messages delivered, as a set in [`Region::message_sets`].
     pub delivered: u32,
-    /// The number of the set of messages sent. The sets are in [`Marks`].
+    /// The messages sent, as a set in [`Region::message_sets`].
     pub sent: u32,
     /// The set of output facts that hold in the step.
     pub outputs: OutputSet,
@@ -52,22 +65,27 @@ pub struct Edge {
 
 /// A part of the graph: some states, and some of the transitions between them.
 #[derive(Debug, Clone)]
+// RENAME: GraphComponent
 pub struct Component {
     /// The numbers of the states, sorted.
     pub states: Vec<u32>,
     /// The transitions, ordered by source.
-    pub edges: Vec<Edge>,
+    pub edges: Vec<ComponentEdge>,
 }
 
-/// Sets of messages that transitions refer to by number. The system stores the sets of output
-/// facts.
-#[derive(Debug, Default)]
-pub struct Marks {
-    /// The sets of messages.
-    pub messages: Sets,
+impl Component {
+    /// The number that the source of `edge` has in the whole graph.
+    pub(super) fn source(&self, edge: &ComponentEdge) -> u32 {
+        self.states[edge.from as usize]
+    }
+
+    pub(super) fn edge_offsets(&self) -> EdgeOffsets {
+        EdgeOffsets::new(self.states.len(), self.edges.iter().map(|edge| edge.from))
+    }
 }
 
 /// The part of a graph in which to look for fair components.
+// RENAME: GraphRegion
 pub struct Region<'a> {
     /// The explored graph.
     pub graph: &'a Graph,
@@ -79,7 +97,7 @@ pub struct Region<'a> {
     /// The limits of the analysis.
     pub budget: &'a Budget,
     /// The sets of messages of the transitions analyzed so far.
-    pub marks: Marks,
+    pub message_sets: Sets,
     /// The weakly fair steps of the states analyzed so far, if they have any.
     obligations: FxHashMap<u32, Vec<Message>>,
     /// The waiting parts of the whole region, once a system with history has needed them.
@@ -100,35 +118,43 @@ impl<'a> Region<'a> {
             system,
             within,
             budget,
-            marks: Marks::default(),
+            message_sets: Sets::default(),
             obligations: FxHashMap::default(),
             waiting: None,
         }
     }
 
     /// Whether a state belongs to the region.
-    pub fn has(&self, state: u32) -> bool {
+    pub fn contains(&self, state: u32) -> bool {
         self.graph.is_expanded(state) && self.within.is_none_or(|within| within[state as usize])
     }
 
-    /// Returns the strongly connected components that contain all fair components. The
+    /// Returns the strongly connected components that might contain a fair component. The
     /// components and their states are sorted.
     pub fn strongly_connected(&self) -> Vec<Vec<u32>> {
-        let graph = self.graph;
-        let cycles = self.graph.cycles();
-        let alone = (0..graph.expanded() as u32).filter(|&state| {
-            graph.label(state).may_stay && self.has(state) && !cycles[state as usize]
-        });
-        let mut found: Vec<Vec<u32>> = alone.map(|state| vec![state]).collect();
-        if cycles.any() {
-            self.cycles_from(0..graph.expanded() as u32, |members| {
-                if members.len() > 1 || graph.label(members[0]).may_stay {
-                    found.push(members.to_vec());
+        let expanded = 0..self.graph.expanded() as u32;
+        let is_on_cycle = self.graph.cycles();
+        let may_stay = |state| self.graph.label(state).may_stay;
+
+        // A state that lies on no cycle with other states is a component by itself.
+        let mut candidates = Vec::new();
+        for state in expanded.clone() {
+            if may_stay(state) && self.contains(state) && !is_on_cycle[state as usize] {
+                candidates.push(vec![state]);
+            }
+        }
+
+        // The cycles of the whole graph can fall apart within the region.
+        if is_on_cycle.any() {
+            self.visit_components(expanded, |members| {
+                if members.len() > 1 || may_stay(members[0]) {
+                    candidates.push(members.to_vec());
                 }
             });
         }
-        found.sort_unstable();
-        found
+
+        candidates.sort_unstable();
+        candidates
     }
 
     /// Returns the states of the strongly connected component of `state`, sorted. `state` must
@@ -136,7 +162,7 @@ impl<'a> Region<'a> {
     pub fn strongly_connected_with(&self, state: u32) -> Vec<u32> {
         let mut states = vec![state];
         if self.graph.cycles()[state as usize] {
-            self.cycles_from(state..state + 1, |members| {
+            self.visit_components(state..state + 1, |members| {
                 if members.binary_search(&state).is_ok() {
                     states = members.to_vec();
                 }
@@ -145,11 +171,13 @@ impl<'a> Region<'a> {
         states
     }
 
-    fn cycles_from(&self, roots: std::ops::Range<u32>, found: impl FnMut(&[u32])) {
+    /// Reports the strongly connected components that are reachable from `roots`, using only the
+    /// states of the region that lie on a cycle of the whole graph.
+    fn visit_components(&self, roots: std::ops::Range<u32>, report: impl FnMut(&[u32])) {
         let graph = self.graph;
-        let cycles = self.graph.cycles();
-        let keep = |state: u32| self.has(state) && cycles[state as usize];
-        components(graph.expanded(), roots, |state| graph.successors(state), keep, found);
+        let is_on_cycle = graph.cycles();
+        let keep = |state: u32| self.contains(state) && is_on_cycle[state as usize];
+        components(graph.expanded(), roots, |state| graph.successors(state), keep, report);
     }
 
     /// Returns the component with the given states and all transitions between them that can
@@ -161,45 +189,52 @@ impl<'a> Region<'a> {
         let (mut component, mut early) = self.transitions(states)?;
         if !early.is_empty() {
             let waiting = WaitingParts::new(self, &component)?;
-            early.retain(|edge| {
-                waiting.justifying(self, component.states[edge.from as usize], edge).is_some()
-            });
+            early.retain(|edge| waiting.loop_starts(self, component.source(edge), edge).is_some());
             component.edges.append(&mut early);
             component.edges.shared_sort_by_key(|edge| edge.from);
         }
         Ok(component)
     }
 
-    /// Returns the component with the transitions between `states` that can repeat in any case, and
-    /// the early ones.
-    pub(super) fn transitions(&mut self, states: Vec<u32>) -> Result<(Component, Vec<Edge>), Stop> {
+    /// Returns the transitions between `states` in two groups: a component with the ordinary ones,
+    /// and a list of those that fire a timer early ([`super::timely`]).
+    pub(super) fn transitions(
+        &mut self,
+        states: Vec<u32>,
+    ) -> Result<(Component, Vec<ComponentEdge>), Stop> {
         let mut edges = Vec::new();
         let mut early = Vec::new();
         let mut choices = Vec::new();
         let mut effect = Effect::default();
         for (from, &state) in (0u32..).zip(&states) {
-            if from % 256 == 255 {
+            if (from + 1).is_multiple_of(CHECK_EVERY) {
                 self.budget.check()?;
             }
+
             let words = self.graph.states.get(state);
             let obligations = self.system.obligations(words)?;
             if !obligations.is_empty() {
                 self.obligations.insert(state, obligations);
             }
+
             self.system.enabled(words, &mut choices)?;
             for (&choice, target) in choices.iter().zip(self.graph.successors(state)) {
                 let Ok(to) = states.binary_search(target) else { continue };
                 self.system.effect(words, choice, &mut effect)?;
-                let list =
-                    if self.system.is_early(words, choice)? { &mut early } else { &mut edges };
-                list.push(Edge {
+                let is_early = self.system.is_early(words, choice)?;
+                let edge = ComponentEdge {
                     from,
                     to: to as u32,
                     choice,
-                    delivered: self.marks.messages.intern(&effect.delivered),
-                    sent: self.marks.messages.intern(&effect.sent),
+                    delivered: self.message_sets.intern(&effect.delivered),
+                    sent: self.message_sets.intern(&effect.sent),
                     outputs: effect.outputs,
-                });
+                };
+                if is_early {
+                    early.push(edge);
+                } else {
+                    edges.push(edge);
+                }
             }
         }
         Ok((Component { states, edges }, early))
@@ -223,127 +258,141 @@ impl<'a> Region<'a> {
         self.parts_fair_to(component, |_, _| true)
     }
 
-    /// Like [`Self::fair_parts`], but only some messages have to arrive.
+    /// Like [`Self::fair_parts`], but only the messages that `must_arrive` accepts have to arrive.
     pub(super) fn parts_fair_to(
         &mut self,
         component: Component,
         must_arrive: fn(&dyn Explorable, Message) -> bool,
     ) -> Result<Vec<Component>, Stop> {
         let mut fair = Vec::new();
-        let mut open = vec![component];
-        while let Some(part) = open.pop() {
+        let mut worklist = vec![component];
+        while let Some(subgraph) = worklist.pop() {
             self.budget.check()?;
-            for part in split(&part) {
+            for part in split(&subgraph) {
                 let mut in_flight = self.in_flight(&part);
                 in_flight.retain(|&(message, _)| must_arrive(self.system, message));
-                let saturated = in_flight.iter().any(|(_, always)| always.omega);
-                let usable = if saturated {
-                    rates::usable(&part, &in_flight, &self.marks, self.budget)?
-                } else {
-                    None
-                };
-                match usable {
-                    Some(edges) => open.push(Component { states: part.states, edges }),
-                    None if self.is_just(&part, &in_flight) => fair.push(part),
-                    None => {}
+
+                let has_omega = in_flight.iter().any(|(_, presence)| presence.has_omega);
+                if has_omega
+                    && let Some(edges) =
+                        rates::prune(&part, &in_flight, &self.message_sets, self.budget)?
+                {
+                    // What remains need not be strongly connected, so it is split again.
+                    worklist.push(Component { states: part.states, edges });
+                } else if self.is_fair_to_nodes(&part)
+                    && self.is_fair_to_messages(&part, &in_flight)
+                {
+                    fair.push(part);
                 }
             }
         }
+
         fair.shared_sort_by(|a, b| a.states.cmp(&b.states));
         Ok(fair)
     }
 
-    /// Returns all messages that are in flight in some state of the part, sorted. For each one,
-    /// tells whether it is in flight in all states, and whether its count is ω in some state.
-    fn in_flight(&mut self, part: &Component) -> Vec<(Message, InFlight)> {
-        let mut found: FxHashMap<Message, (usize, bool)> = FxHashMap::default();
-        let mut messages: Vec<(Message, Copies)> = Vec::new();
+    /// Returns all messages that are in flight in some state of the part, sorted.
+    fn in_flight(&mut self, part: &Component) -> Vec<(Message, MessagePresence)> {
+        let mut presences: FxHashMap<Message, MessagePresence> = FxHashMap::default();
+        let mut pending = Vec::new();
         for &state in &part.states {
-            self.pending(state, &mut messages);
-            for &(message, copies) in &messages {
-                let entry = found.entry(message).or_default();
-                entry.0 += 1;
-                entry.1 |= copies == OMEGA;
+            self.pending(state, &mut pending);
+            for &(message, copies) in &pending {
+                let presence = presences.entry(message).or_default();
+                presence.states += 1;
+                if copies == OMEGA {
+                    presence.has_omega = true;
+                }
             }
         }
-        let mut list: Vec<(Message, InFlight)> = found
-            .into_iter()
-            .map(|(message, (states, omega))| {
-                (message, InFlight { always: states == part.states.len(), omega })
-            })
-            .collect();
-        list.shared_sort_by_key(|&(message, _)| message);
-        list
+
+        let mut in_flight: Vec<_> = presences.into_iter().collect();
+        in_flight.shared_sort_by_key(|&(message, _)| message);
+        in_flight
     }
 
-    fn is_just(&self, part: &Component, in_flight: &[(Message, InFlight)]) -> bool {
+    /// For each node, whether it still runs in a strongly connected part. Stopping is permanent, so
+    /// all states of the part agree on that.
+    pub(super) fn running_nodes(&self, part: &Component) -> Vec<bool> {
         let state = self.graph.states.get(part.states[0]);
-        let mut steps: Vec<bool> = NodeId::range(self.system.nodes())
-            .map(|node| self.system.has_stopped(state, node))
-            .collect();
-        let mut delivered: Vec<u32> = Vec::new();
+        NodeId::range(self.system.nodes())
+            .map(|node| !self.system.has_stopped(state, node))
+            .collect()
+    }
+
+    /// Whether each running node takes a step in `part`.
+    fn is_fair_to_nodes(&self, part: &Component) -> bool {
+        let mut needs_step = self.running_nodes(part);
         for edge in &part.edges {
-            steps[edge.choice.node] = true;
-            delivered.push(edge.delivered);
+            needs_step[edge.choice.node] = false;
+        }
+        !needs_step.contains(&true)
+    }
+
+    /// Whether `part` delivers each message that is in flight in all its states.
+    fn is_fair_to_messages(
+        &self,
+        part: &Component,
+        in_flight: &[(Message, MessagePresence)],
+    ) -> bool {
+        let mut delivered_sets: Vec<u32> = part.edges.iter().map(|edge| edge.delivered).collect();
+        delivered_sets.sort_unstable();
+        delivered_sets.dedup();
+
+        let mut delivered = Vec::new();
+        for set in delivered_sets {
+            self.message_sets.read(set, &mut delivered);
         }
         delivered.sort_unstable();
-        delivered.dedup();
-        let mut messages = Vec::new();
-        for set in delivered {
-            self.marks.messages.read(set, &mut messages);
-        }
-        messages.sort_unstable();
-        steps.iter().all(|&stepped| stepped)
-            && in_flight
-                .iter()
-                .all(|(message, state)| !state.always || messages.binary_search(message).is_ok())
+
+        in_flight
+            .iter()
+            .filter(|(_, presence)| presence.states == part.states.len())
+            .all(|(message, _)| delivered.binary_search(message).is_ok())
     }
 }
 
 /// How a message is in flight in the states of a part.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct InFlight {
-    /// Whether it is in flight in all states.
-    pub always: bool,
+#[derive(Debug, Clone, Copy, Default)]
+pub(super) struct MessagePresence {
+    /// The number of states in which it is in flight.
+    pub states: usize,
     /// Whether its count is ω in some state.
-    pub omega: bool,
+    pub has_omega: bool,
 }
 
-/// Returns the strongly connected components of a part that have a transition, with the transitions
-/// inside them.
-pub(super) fn split(part: &Component) -> Vec<Component> {
-    let count = part.states.len();
-    let mut starts = vec![0usize; count + 1];
-    for edge in &part.edges {
-        starts[edge.from as usize + 1] += 1;
+/// Returns the strongly connected components of `whole` that have a transition, with the
+/// transitions inside them.
+pub(super) fn split(whole: &Component) -> Vec<Component> {
+    /// The part in which a state ends up, and its index among the states of that part.
+    #[derive(Clone, Copy, Default)]
+    struct Position {
+        part: u32,
+        index: u32,
     }
-    for at in 0..count {
-        starts[at + 1] += starts[at];
-    }
-    let targets: Vec<u32> = part.edges.iter().map(|edge| edge.to).collect();
-    let mut place = vec![(u32::MAX, 0u32); count];
+
+    let count = whole.states.len();
+    let offsets = whole.edge_offsets();
+    let targets: Vec<u32> = whole.edges.iter().map(|edge| edge.to).collect();
+    let successors = |state| &targets[offsets.outgoing(state)];
+
+    let mut positions = vec![Position::default(); count];
     let mut parts: Vec<Component> = Vec::new();
-    components(
-        count,
-        0..count as u32,
-        |state| &targets[starts[state as usize]..starts[state as usize + 1]],
-        |_| true,
-        |members| {
-            let number = parts.len() as u32;
-            for (at, &member) in (0u32..).zip(members) {
-                place[member as usize] = (number, at);
-            }
-            parts.push(Component {
-                states: members.iter().map(|&member| part.states[member as usize]).collect(),
-                edges: Vec::new(),
-            });
-        },
-    );
-    for edge in &part.edges {
-        let source = place[edge.from as usize];
-        let target = place[edge.to as usize];
-        if source.0 == target.0 {
-            parts[source.0 as usize].edges.push(Edge { from: source.1, to: target.1, ..*edge });
+    let add_part = |members: &[u32]| {
+        for (index, &member) in (0u32..).zip(members) {
+            positions[member as usize] = Position { part: parts.len() as u32, index };
+        }
+        let states = members.iter().map(|&member| whole.states[member as usize]).collect();
+        parts.push(Component { states, edges: Vec::new() });
+    };
+    components(count, 0..count as u32, successors, |_| true, add_part);
+
+    for edge in &whole.edges {
+        let source = positions[edge.from as usize];
+        let target = positions[edge.to as usize];
+        if source.part == target.part {
+            let renumbered = ComponentEdge { from: source.index, to: target.index, ..*edge };
+            parts[source.part as usize].edges.push(renumbered);
         }
     }
     parts.retain(|part| !part.edges.is_empty());

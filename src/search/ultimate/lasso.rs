@@ -2,7 +2,8 @@
 //! fair by itself.
 //!
 //! A closed walk in a fair component need not be fair. A message may be absent from some state of
-//! the component, but in flight in every state of the walk. So the walk must contain:
+//! the component, but in flight in every state of the walk. So the walk has *goals*, which it must
+//! contain:
 //!
 //! - for each node, a step of the node;
 //! - for each message, a state without the message, or a delivery of it;
@@ -12,21 +13,24 @@
 //! The walk reaches each goal by a shortest path from its current state, and takes the nearest goal
 //! first. Unnecessary parts of the walk are removed later, when the lasso is replayed.
 
-use super::fairness::{Component, Edge, Region};
-use super::has;
+use super::adjacency::EdgeOffsets;
+use super::fairness::{Component, ComponentEdge, Region};
+use super::set_contains;
 use crate::explore::Graph;
-use crate::system::{Choice, Explorable, Message, NodeId, Output};
+use crate::system::{Choice, Explorable, Message, NodeId, Output, OutputSet};
 use bitvec::vec::BitVec;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 /// A path: transitions in order, each as its source state and the choice.
+// RENAME: ChoicePath
 pub type Path = Vec<(u32, Choice)>;
 
 /// What a lasso must show about a fact.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+// RENAME: LoopClaim
 pub enum Claim {
-    /// The fact holds in every step of its node in the loop. This is true for every walk in the
-    /// component.
+    /// The fact holds in every step of its node in the loop. The component must already ensure
+    /// this, so any fair walk will do.
     Holds,
     /// The fact does not hold in some step of its node in the loop.
     Lacks(Output),
@@ -44,20 +48,21 @@ pub fn stem(
     within: Option<&BitVec>,
     goal: impl Fn(u32) -> bool,
 ) -> Option<(Path, u32)> {
-    let has = |state: u32| within.is_none_or(|within| within[state as usize]);
-    let end = match within {
-        None => (0..graph.states.len() as u32).find(|&state| goal(state))?,
-        Some(_) => {
-            let tree = reach(graph, has);
-            let end = *tree.order.iter().find(|&&state| goal(state))?;
-            return Some((path_to(graph, system, |state| tree.parents[state as usize], end), end));
-        }
-    };
-    Some((path_to(graph, system, |state| graph.parent(state), end), end))
+    if let Some(within) = within {
+        let tree = reach(graph, |state| within[state as usize]);
+        let end = *tree.order.iter().find(|&&state| goal(state))?;
+        let path = path_to(graph, system, |state| tree.parents[state as usize], end);
+        Some((path, end))
+    } else {
+        // The graph was built breadth first, so its own parents give shortest paths.
+        let end = (0..graph.states.len() as u32).find(|&state| goal(state))?;
+        let path = path_to(graph, system, |state| graph.parent(state), end);
+        Some((path, end))
+    }
 }
 
 /// The states that a breadth-first search reached.
-pub struct Reached {
+pub struct BreadthFirstTree {
     /// The states, in the order of the search.
     pub order: Vec<u32>,
     /// The parent of each state. The entry has no meaning if the state was not reached.
@@ -65,25 +70,29 @@ pub struct Reached {
 }
 
 /// Searches the explored graph breadth-first from the initial state. Visits only states for which
-/// `has` returns true.
-pub fn reach(graph: &Graph, has: impl Fn(u32) -> bool) -> Reached {
-    let mut parents = vec![u32::MAX; graph.states.len()];
+/// `keep` returns true.
+// RENAME: breadth_first_tree
+pub fn reach(graph: &Graph, keep: impl Fn(u32) -> bool) -> BreadthFirstTree {
+    const UNREACHED: u32 = u32::MAX;
+    let mut parents = vec![UNREACHED; graph.states.len()];
     let mut order = Vec::new();
-    if has(0) {
+    if keep(0) {
         parents[0] = 0;
         order.push(0);
     }
-    let mut at = 0;
-    while let Some(&state) = order.get(at) {
-        at += 1;
+
+    // `order` doubles as the queue.
+    let mut expanded = 0;
+    while let Some(&state) = order.get(expanded) {
+        expanded += 1;
         for &target in graph.successors(state) {
-            if parents[target as usize] == u32::MAX && has(target) {
+            if parents[target as usize] == UNREACHED && keep(target) {
                 parents[target as usize] = state;
                 order.push(target);
             }
         }
     }
-    Reached { order, parents }
+    BreadthFirstTree { order, parents }
 }
 
 /// Returns the path from the initial state to `end` that follows the parents of the states.
@@ -97,14 +106,16 @@ pub fn path_to(
     let mut choices = Vec::new();
     let mut state = end;
     while state != 0 {
-        let parent = parent(state);
-        let at = graph.successors(parent).iter().position(|&target| target == state);
-        if system.enabled(graph.states.get(parent), &mut choices).is_ok()
-            && let Some(at) = at
+        // The graph stores no choices, but lists successors in the same order as the system does.
+        let source = parent(state);
+        let index = graph.successors(source).iter().position(|&target| target == state);
+        let listed = system.enabled(graph.states.get(source), &mut choices);
+        if listed.is_ok()
+            && let Some(index) = index
         {
-            path.push((parent, choices[at]));
+            path.push((source, choices[index]));
         }
-        state = parent;
+        state = source;
     }
     path.reverse();
     path
@@ -117,163 +128,167 @@ pub fn path_to(
 /// # Panics
 /// Panics if `start` is not in `component`, or if `component` is not strongly connected.
 pub fn cycle(region: &mut Region<'_>, component: &Component, start: u32, claim: Claim) -> Path {
-    let mut walk = Walk::new(region, component, claim);
-    let home = component
+    let start_index = component
         .states
         .binary_search(&start)
-        .expect("internal error: the walk starts outside its component");
-    let mut at = home as u32;
-    walk.pass(at);
-    while let Some(path) = walk.nearest(at, |walk, edge| walk.serves(edge)) {
-        for edge in path {
-            walk.take(edge);
-            at = component.edges[edge].to;
-        }
+        .expect("internal error: the walk starts outside its component")
+        as u32;
+    let mut walk = Walk::new(region, component, start_index, claim);
+
+    while let Some(path) = walk.shortest_path(|edge| walk.reaches_goal(edge)) {
+        walk.follow(path);
     }
-    if at != home as u32 {
-        let back = walk.nearest(at, |_, edge| component.edges[edge].to == home as u32);
-        for edge in back.expect("internal error: a component that is not strongly connected") {
-            walk.take(edge);
-        }
+
+    if walk.current != start_index {
+        let way_back = walk
+            .shortest_path(|edge| component.edges[edge].to == start_index)
+            .expect("internal error: a component that is not strongly connected");
+        walk.follow(way_back);
     }
-    walk.taken
-        .iter()
-        .map(|&edge| {
-            (component.states[component.edges[edge].from as usize], component.edges[edge].choice)
-        })
-        .collect()
+    walk.path
 }
 
-/// A walk under construction, and the goals that it has not reached yet.
+/// Numbers the goals of `claim`, and returns for each transition the goal that it reaches, if any.
+fn claim_goals(
+    system: &mut dyn Explorable,
+    edges: &[ComponentEdge],
+    claim: Claim,
+) -> Vec<Option<u32>> {
+    let mut goals = vec![None; edges.len()];
+    match claim {
+        Claim::Holds => {}
+        // A single goal, which any step of the node without the fact reaches.
+        Claim::Lacks(fact) => {
+            let node = system.output_node(fact);
+            for (edge, goal) in edges.iter().zip(&mut goals) {
+                if edge.choice.node == node && !set_contains(system, node, edge.outputs, fact) {
+                    *goal = Some(0);
+                }
+            }
+        }
+        // One goal for each node and each set of facts that holds in one of its steps.
+        Claim::Exactly => {
+            let mut numbers: BTreeMap<(NodeId, OutputSet), u32> = BTreeMap::new();
+            for (edge, goal) in edges.iter().zip(&mut goals) {
+                let next = numbers.len() as u32;
+                *goal = Some(*numbers.entry((edge.choice.node, edge.outputs)).or_insert(next));
+            }
+        }
+    }
+    goals
+}
+
+/// A walk under construction, and the goals that it has not reached yet. Except in `path`, states
+/// and transitions are indices into the lists of the component.
 struct Walk<'c> {
     component: &'c Component,
-    /// Where the transitions of each source begin in the component's list of transitions.
-    starts: Vec<usize>,
-    nodes: Vec<bool>,
-    messages: Vec<Message>,
-    /// For each transition, the part of the claim that it shows, if any. `unshown` contains the
-    /// parts that are still missing.
-    shows: Vec<Option<u32>>,
-    unshown: BTreeSet<u32>,
+    offsets: EdgeOffsets,
+    /// For each state, the messages in flight, sorted.
     in_flight: Vec<Vec<Message>>,
+    /// For each transition, the messages that it delivers, sorted.
     delivered: Vec<Vec<Message>>,
-    taken: Vec<usize>,
+    /// For each transition, the goal of the claim that it reaches, if any.
+    claim_goals: Vec<Option<u32>>,
+
+    /// For each node, whether it still has to take a step.
+    needs_step: Vec<bool>,
+    /// The messages that were in flight in all states so far, and were never delivered.
+    starved: Vec<Message>,
+    open_claim_goals: BTreeSet<u32>,
+
+    path: Path,
+    /// The state in which `path` ends.
+    current: u32,
 }
 
 impl<'c> Walk<'c> {
-    fn new(region: &mut Region<'_>, component: &'c Component, claim: Claim) -> Self {
-        let mut starts = vec![0usize; component.states.len() + 1];
-        for edge in &component.edges {
-            starts[edge.from as usize + 1] += 1;
+    fn new(region: &mut Region<'_>, component: &'c Component, start: u32, claim: Claim) -> Self {
+        let mut in_flight: Vec<Vec<Message>> = Vec::with_capacity(component.states.len());
+        let mut pending = Vec::new();
+        for &state in &component.states {
+            region.pending(state, &mut pending);
+            in_flight.push(pending.iter().map(|&(message, _)| message).collect());
         }
-        for at in 0..component.states.len() {
-            starts[at + 1] += starts[at];
-        }
-        let mut found = Vec::new();
-        let in_flight: Vec<Vec<Message>> = component
-            .states
-            .iter()
-            .map(|&state| {
-                region.pending(state, &mut found);
-                found.iter().map(|&(message, _)| message).collect()
-            })
-            .collect();
-        let mut messages: Vec<Message> = in_flight.iter().flatten().copied().collect();
-        messages.sort_unstable();
-        messages.dedup();
-        let first = region.graph.states.get(component.states[0]);
-        let mut sets: BTreeMap<(NodeId, u32), u32> = BTreeMap::new();
-        let shows: Vec<Option<u32>> = match claim {
-            Claim::Holds => vec![None; component.edges.len()],
-            Claim::Lacks(fact) => {
-                let node = region.system.output_node(fact);
-                let system = &mut *region.system;
-                let mut lacks =
-                    |e: &Edge| e.choice.node == node && !has(system, node, e.outputs, fact);
-                component.edges.iter().map(|edge| lacks(edge).then_some(0)).collect()
-            }
-            // One goal for each node and each set of facts that holds in one of its steps.
-            Claim::Exactly => {
-                let mut number = |edge: &Edge| {
-                    let next = sets.len() as u32;
-                    *sets.entry((edge.choice.node, edge.outputs)).or_insert(next)
-                };
-                component.edges.iter().map(|edge| Some(number(edge))).collect()
-            }
-        };
+
+        let edges = &component.edges;
+        let delivered =
+            edges.iter().map(|edge| region.message_sets.members(edge.delivered)).collect();
+        let claim_goals = claim_goals(region.system, edges, claim);
         Walk {
             component,
-            starts,
-            nodes: NodeId::range(region.system.nodes())
-                .map(|node| !region.system.has_stopped(first, node))
-                .collect(),
-            messages,
-            unshown: shows.iter().copied().flatten().collect(),
-            shows,
+            offsets: component.edge_offsets(),
+            needs_step: region.running_nodes(component),
+            starved: in_flight[start as usize].clone(),
+            open_claim_goals: claim_goals.iter().copied().flatten().collect(),
             in_flight,
-            delivered: component
-                .edges
-                .iter()
-                .map(|edge| region.marks.messages.members(edge.delivered))
-                .collect(),
-            taken: Vec::new(),
+            delivered,
+            claim_goals,
+            path: Vec::new(),
+            current: start,
         }
     }
 
-    /// Removes the goals for messages that are not in flight in `state`.
-    fn pass(&mut self, state: u32) {
-        let here = &self.in_flight[state as usize];
-        self.messages.retain(|message| here.binary_search(message).is_ok());
+    /// Whether a transition delivers `message`, or leads to a state without it.
+    fn is_fair_to(&self, edge: usize, message: Message) -> bool {
+        let target = self.component.edges[edge].to;
+        self.delivered[edge].binary_search(&message).is_ok()
+            || self.in_flight[target as usize].binary_search(&message).is_err()
     }
 
-    fn serves(&self, edge: usize) -> bool {
-        let Some(step) = self.component.edges.get(edge) else { return false };
-        let target = &self.in_flight[step.to as usize];
-        self.nodes[step.choice.node]
-            || self.shows[edge].is_some_and(|shown| self.unshown.contains(&shown))
-            || self.messages.iter().any(|m| {
-                self.delivered[edge].binary_search(m).is_ok() || target.binary_search(m).is_err()
-            })
+    /// Whether a transition reaches some goal that is still open.
+    fn reaches_goal(&self, edge: usize) -> bool {
+        let node = self.component.edges[edge].choice.node;
+        self.needs_step[node]
+            || self.claim_goals[edge].is_some_and(|goal| self.open_claim_goals.contains(&goal))
+            || self.starved.iter().any(|&message| self.is_fair_to(edge, message))
     }
 
-    fn take(&mut self, edge: usize) {
-        let step = &self.component.edges[edge];
-        self.nodes[step.choice.node] = false;
-        let delivered = &self.delivered[edge];
-        self.messages.retain(|message| delivered.binary_search(message).is_err());
-        if let Some(shown) = self.shows[edge] {
-            self.unshown.remove(&shown);
+    /// Appends transitions to the walk, and removes the goals that they reach.
+    fn follow(&mut self, edges: Vec<usize>) {
+        for index in edges {
+            let edge = &self.component.edges[index];
+            self.path.push((self.component.source(edge), edge.choice));
+            self.current = edge.to;
+
+            self.needs_step[edge.choice.node] = false;
+            if let Some(goal) = self.claim_goals[index] {
+                self.open_claim_goals.remove(&goal);
+            }
+            let mut starved = std::mem::take(&mut self.starved);
+            starved.retain(|&message| !self.is_fair_to(index, message));
+            self.starved = starved;
         }
-        self.pass(step.to);
-        self.taken.push(edge);
     }
 
-    /// Returns a shortest path from `from` whose last transition satisfies `goal`. Returns `None`
-    /// if there is none.
-    fn nearest(&self, from: u32, goal: impl Fn(&Self, usize) -> bool) -> Option<Vec<usize>> {
-        let mut by: Vec<Option<usize>> = vec![None; self.component.states.len()];
-        let mut queue = VecDeque::from([from]);
+    /// Returns a shortest path from the current state whose last transition satisfies `is_goal`, or
+    /// `None` if there is none.
+    fn shortest_path(&self, is_goal: impl Fn(usize) -> bool) -> Option<Vec<usize>> {
+        let mut parent_edges = vec![None; self.component.states.len()];
+        let mut queue = VecDeque::from([self.current]);
         while let Some(state) = queue.pop_front() {
-            for edge in self.starts[state as usize]..self.starts[state as usize + 1] {
-                if goal(self, edge) {
-                    let mut path = vec![edge];
-                    let mut back = state;
-                    while back != from {
-                        let edge = by[back as usize]
-                            .expect("internal error: a visited state without a way to it");
-                        path.push(edge);
-                        back = self.component.edges[edge].from;
-                    }
-                    path.reverse();
-                    return Some(path);
+            for edge in self.offsets.outgoing(state) {
+                if is_goal(edge) {
+                    return Some(self.path_ending_with(edge, &parent_edges));
                 }
-                let to = self.component.edges[edge].to;
-                if to != from && by[to as usize].is_none() {
-                    by[to as usize] = Some(edge);
-                    queue.push_back(to);
+                let target = self.component.edges[edge].to;
+                if target != self.current && parent_edges[target as usize].is_none() {
+                    parent_edges[target as usize] = Some(edge);
+                    queue.push_back(target);
                 }
             }
         }
         None
+    }
+
+    /// Reconstructs a path from the root of a search tree, which has no parent edge.
+    fn path_ending_with(&self, last_edge: usize, parent_edges: &[Option<usize>]) -> Vec<usize> {
+        let mut path = vec![last_edge];
+        let mut state = self.component.edges[last_edge].from;
+        while let Some(edge) = parent_edges[state as usize] {
+            path.push(edge);
+            state = self.component.edges[edge].from;
+        }
+        path.reverse();
+        path
     }
 }

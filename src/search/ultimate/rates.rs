@@ -1,12 +1,23 @@
 //! Rates: copies drawn from ω must be sent at least as fast as they are delivered (semantics §3).
 //!
+//! The count ω stands for "many copies", and can remain ω after a delivery. So the graph has cycles
+//! that deliver more than they send, which no real run can repeat forever. Removing them amounts to
+//! finding the nonnegative cycles of a vector addition system with states. The method is closest to
+//! that of Kosaraju and Sullivan, *Detecting cycles in dynamic graphs in polynomial time*,
+//! STOC 1988.
+//!
+//! **Example.** Node `a` sends `ping` to node `b` for a while and then stops, leaving ω copies in
+//! flight. The graph now has a self-loop in which `b` receives a `ping`. Each iteration loses a
+//! copy, and no cycle of the component gains one, so the self-loop is dropped. In the terms below,
+//! the certificate has price 1 for `ping`, and height 0 for every state.
+//!
 //! **The condition.** Let E be the transitions that a fair run uses infinitely often. Choose
 //! moments at which the run passes one state of E, and between which it uses all of E. By Dickson's
 //! lemma, there are two of them where the later exact counts are no smaller than the earlier ones.
-//! Let x(e) ≥ 1 be how often transition e is used between them. Then x is a circulation on E. Let
-//! g_m(e) = [e sends m] − [e delivers m], the *gain* of message m in transition e. Because a
-//! delivery takes at least one copy, Σ x(e)·g_m(e) ≥ 0 for each message m. A circulation with this
-//! property is *balanced*.
+//! Let x(e) ≥ 1 be how often transition e is used between them. Then x is a *circulation* on E: it
+//! enters each state as often as it leaves it. Let g_m(e) = [e sends m] − [e delivers m], the
+//! *gain* of message m in transition e. Because a delivery takes at least one copy, Σ x(e)·g_m(e) ≥
+//! 0 for each message m. A circulation with this property is *balanced*.
 //!
 //! So if no balanced circulation uses a transition, no fair run uses it infinitely often, and it
 //! can be dropped. The rest may consist of smaller components, so the caller repeats this analysis.
@@ -53,10 +64,11 @@ mod quotient;
 #[cfg(test)]
 mod tests;
 
-use super::fairness::{Component, Edge, InFlight, Marks};
+use super::fairness::{Component, ComponentEdge, MessagePresence};
 use crate::system::Message;
-use heights::Search;
-use prices::Prices;
+use crate::words::Sets;
+use heights::HeightsResult;
+use prices::Simplex;
 use quotient::Quotient;
 use rustc_hash::FxHashMap;
 use semantics::budget::{Bound, Budget};
@@ -66,20 +78,29 @@ use semantics::budget::{Bound, Budget};
 ///
 /// # Errors
 /// Returns an error if a limit is reached.
-pub fn usable(
+pub fn prune(
     part: &Component,
-    in_flight: &[(Message, InFlight)],
-    marks: &Marks,
+    in_flight: &[(Message, MessagePresence)],
+    message_sets: &Sets,
     budget: &Budget,
-) -> Result<Option<Vec<Edge>>, Bound> {
-    let omega: Vec<Message> =
-        in_flight.iter().filter(|(_, state)| state.omega).map(|&(message, _)| message).collect();
-    let Some(quotient) = Quotient::of(part, &omega, marks) else { return Ok(None) };
-    let Some(certificate) = certificate(&quotient, budget)? else { return Ok(None) };
-    let Some(tight) = certificate.tight(part, marks) else { return Ok(None) };
-    let kept: Vec<Edge> =
-        part.edges.iter().zip(&tight).filter(|&(_, &tight)| tight).map(|(edge, _)| *edge).collect();
-    Ok((kept.len() < part.edges.len()).then_some(kept))
+) -> Result<Option<Vec<ComponentEdge>>, Bound> {
+    let omega: Vec<Message> = in_flight
+        .iter()
+        .filter(|(_, presence)| presence.has_omega)
+        .map(|&(message, _)| message)
+        .collect();
+    let Some(quotient) = Quotient::new(part, &omega, message_sets) else { return Ok(None) };
+    let Some(certificate) = find_certificate(&quotient, budget)? else { return Ok(None) };
+
+    // The check uses the original part, so soundness does not depend on the two steps above.
+    let Some(is_tight) = certificate.tight(part, message_sets) else { return Ok(None) };
+    let mut kept = Vec::new();
+    for (edge, is_tight) in part.edges.iter().zip(is_tight) {
+        if is_tight {
+            kept.push(*edge);
+        }
+    }
+    if kept.len() < part.edges.len() { Ok(Some(kept)) } else { Ok(None) }
 }
 
 /// A proof that no balanced circulation uses certain transitions.
@@ -91,66 +112,91 @@ struct Certificate {
 }
 
 impl Certificate {
-    /// For each transition, returns whether (1) holds with equality. Returns `None` if the
-    /// certificate is invalid.
-    fn tight(&self, part: &Component, marks: &Marks) -> Option<Vec<bool>> {
-        if self.heights.len() != part.states.len()
-            || self.prices.iter().any(|&(_, price)| price < 0)
-        {
+    /// Turns prices and heights for a quotient into a certificate for its component.
+    fn lift(quotient: &Quotient, prices: Vec<i64>, heights: &[i64]) -> Self {
+        Certificate {
+            prices: quotient.messages.iter().copied().zip(prices).collect(),
+            heights: quotient.group_of.iter().map(|&group| heights[group as usize]).collect(),
+        }
+    }
+
+    /// For each transition, returns whether it is *tight*, which means that (1) holds with
+    /// equality. Returns `None` if the certificate is invalid.
+    fn tight(&self, part: &Component, message_sets: &Sets) -> Option<Vec<bool>> {
+        let has_negative_price = self.prices.iter().any(|&(_, price)| price < 0);
+        if has_negative_price || self.heights.len() != part.states.len() {
             return None;
         }
-        let price = |set: u32| -> i128 {
-            let at =
-                |message| self.prices.binary_search_by_key(&message, |&(message, _)| message).ok();
-            let priced = marks.messages.members(set).into_iter().filter_map(at);
-            priced.map(|at| i128::from(self.prices[at].1)).sum()
-        };
-        let mut known: FxHashMap<(u32, u32), i128> = FxHashMap::default();
-        let holds = |edge: &Edge| {
-            let key = (edge.sent, edge.delivered);
-            let gain =
-                *known.entry(key).or_insert_with(|| price(edge.sent) - price(edge.delivered));
-            let rise = i128::from(self.heights[edge.to as usize])
-                - i128::from(self.heights[edge.from as usize]);
-            (gain <= rise).then_some(gain == rise)
-        };
-        part.edges.iter().map(holds).collect()
+
+        let mut cached_gains = FxHashMap::default();
+        let mut is_tight = Vec::with_capacity(part.edges.len());
+        for edge in &part.edges {
+            let gain = *cached_gains.entry((edge.sent, edge.delivered)).or_insert_with(|| {
+                let sent = self.total_price(&message_sets.members(edge.sent));
+                let delivered = self.total_price(&message_sets.members(edge.delivered));
+                sent - delivered
+            });
+            let rise = self.height(edge.to) - self.height(edge.from);
+            if gain > rise {
+                return None;
+            }
+            is_tight.push(gain == rise);
+        }
+        Some(is_tight)
+    }
+
+    fn height(&self, state: u32) -> i128 {
+        i128::from(self.heights[state as usize])
+    }
+
+    fn total_price(&self, messages: &[Message]) -> i128 {
+        let mut total = 0;
+        for message in messages {
+            if let Ok(index) = self.prices.binary_search_by_key(message, |&(priced, _)| priced) {
+                let (_, price) = self.prices[index];
+                total += i128::from(price);
+            }
+        }
+        total
     }
 }
 
 /// Returns a certificate in which (1) is strict for some transition. Returns `None` if there is
 /// none, or if numbers become too large.
-fn certificate(quotient: &Quotient, budget: &Budget) -> Result<Option<Certificate>, Bound> {
-    let mut prices = Prices::against(&quotient.gain_of_all());
+fn find_certificate(quotient: &Quotient, budget: &Budget) -> Result<Option<Certificate>, Bound> {
+    let mut simplex = Simplex::new(&quotient.full_circulation_gain());
+    // Each cycle found so far, as its gain of each message.
     let mut cycles: Vec<Vec<i128>> = Vec::new();
     loop {
         budget.check()?;
-        if prices.all_is_paid() {
+        if simplex.is_balanced() {
             return Ok(None);
         }
-        let Some(list) = prices.current() else { return Ok(None) };
-        let at_these = |gain: &[i128]| {
-            gain.iter().zip(&list).map(|(gain, &price)| gain * i128::from(price)).sum()
-        };
-        let mut gaining: Option<&Vec<i128>> = cycles.iter().find(|cycle| 0i128 < at_these(cycle));
-        if gaining.is_none() {
-            match heights::search(quotient, &list, budget)? {
-                Search::Cycle(cycle) => {
+        let Some(prices) = simplex.next_prices() else { return Ok(None) };
+
+        // A cycle with a positive gain refutes these prices. Try known cycles before searching.
+        let refuting = match cycles.iter().position(|cycle| priced_gain(cycle, &prices) > 0) {
+            Some(known) => known,
+            None => match heights::search(quotient, &prices, budget)? {
+                HeightsResult::PositiveCycle(cycle) => {
                     cycles.push(cycle);
-                    gaining = cycles.last();
+                    cycles.len() - 1
                 }
-                Search::Heights(heights) => {
-                    let prices = quotient.messages.iter().copied().zip(list).collect();
-                    let heights =
-                        quotient.group.iter().map(|&group| heights[group as usize]).collect();
-                    return Ok(Some(Certificate { prices, heights }));
+                HeightsResult::Heights(heights) => {
+                    return Ok(Some(Certificate::lift(quotient, prices, &heights)));
                 }
-                Search::OutOfRange => return Ok(None),
-            }
-        }
-        let entered = gaining.and_then(|cycle| prices.enter(cycle));
-        if entered.is_none() {
+                HeightsResult::Overflow => return Ok(None),
+            },
+        };
+
+        let has_overflowed = simplex.add_cycle(&cycles[refuting]).is_none();
+        if has_overflowed {
             return Ok(None);
         }
     }
+}
+
+/// Returns Σ_m λ_m·g_m.
+fn priced_gain(gains: &[i128], prices: &[i64]) -> i128 {
+    gains.iter().zip(prices).map(|(gain, &price)| gain * i128::from(price)).sum()
 }

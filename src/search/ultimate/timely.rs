@@ -1,6 +1,16 @@
 //! Finds the states in which a busy system could wait for a timer forever, so that `timely` lets it
 //! fire (semantics §2).
 //!
+//! `timely` assumes that timeouts are eventually long enough. It is our own, untimed counterpart of
+//! partial synchrony (Dwork, Lynch and Stockmeyer, *Consensus in the presence of partial
+//! synchrony*, JACM, 1988). A transition is *early* if it fires a timer while the system has other
+//! work. A run may repeat it forever only if that work could go on forever too, in a waiting loop.
+//!
+//! **Example.** Node `a` sends a request to node `b`, and sets a timer. If all work ends with the
+//! reply, the timer eventually stops firing before the reply arrives. But if the nodes pass a token
+//! back and forth forever while the timer stays set, no timeout is long enough, and it may keep
+//! firing.
+//!
 //! A *waiting loop* for a timer fires no timer, leaves this one set, and is fair to everything
 //! else. The states on such loops are those of the *waiting parts*: the fair components of the
 //! graph without the steps that fire timers, and without the states in which this timer is not set.
@@ -10,10 +20,11 @@
 //! and again, and insert the waiting loop each time. The result is a fair run too, so both loops
 //! lie in one strongly connected component.
 //!
-//! **Snapshots do not count.** A state may remember that a timer has just fired, and no waiting
-//! loop returns to that. But every node steps in the loop, so a second iteration ends with the
-//! snapshot of the first. So the component has a state on a waiting loop that differs only in its
-//! snapshot, and from which the same steps are possible.
+//! **Snapshots do not count.** The *snapshot* in a state is what properties see of the latest step
+//! of each node. It may record that a timer has just fired, and no waiting loop returns to that.
+//! But every node steps in the loop, so a second iteration ends with the snapshot of the first. So
+//! the component has a state on a waiting loop that differs only in its snapshot, and from which
+//! the same steps are possible.
 //!
 //! **Nor does history.** If a waiting loop records something, the run with the inserted loops ends
 //! in a component with a larger history than the run without them. So with history we collect the
@@ -22,75 +33,97 @@
 //! **Approximated counts.** A graph with ω contains every waiting loop of the program, so it keeps
 //! all timely runs. Its part without ω has only real loops, so its runs are timely.
 
-use super::fairness::{Component, Edge, Region};
+use super::fairness::{Component, ComponentEdge, Region};
 use super::lasso::{Claim, Path, cycle};
 use crate::system::{Choice, Message, Stop};
 use rustc_hash::FxHashMap;
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-/// Where a waiting loop starts: the index of a waiting part, and one of its states.
-type Start = (usize, u32);
+/// Where a waiting loop starts.
+#[derive(Clone, Copy)]
+pub(super) struct LoopStart {
+    /// An index into [`WaitingParts::parts`].
+    part: usize,
+    /// A state of that part, numbered as in the whole graph.
+    state: u32,
+}
 
 /// The waiting parts of some strongly connected components.
 #[derive(Default)]
 pub(super) struct WaitingParts {
     parts: Vec<Component>,
     /// For each state without its snapshot and history, the timers for which it has a waiting loop.
-    starts: FxHashMap<Vec<u32>, BTreeMap<Message, Start>>,
+    starts: FxHashMap<Vec<u32>, BTreeMap<Message, LoopStart>>,
 }
 
 impl WaitingParts {
-    /// Returns the waiting parts that can justify the timers of `component`.
+    /// Returns the waiting parts that can justify the early transitions of `component`.
     pub fn new(region: &mut Region<'_>, component: &Component) -> Result<Rc<Self>, Stop> {
-        if let Some(known) = &region.waiting {
-            return Ok(known.clone());
+        if let Some(cached) = &region.waiting {
+            return Ok(Rc::clone(cached));
         }
-        let mut found = WaitingParts::default();
+
+        let mut waiting = WaitingParts::default();
         if !region.system.has_history() {
-            found.add(region, component.clone())?;
-            return Ok(Rc::new(found));
+            waiting.add_component(region, component.clone())?;
+            return Ok(Rc::new(waiting));
         }
+
+        // With history, the result is the same for all components, so it is cached.
         for states in region.strongly_connected() {
-            let (other, _) = region.transitions(states)?;
-            found.add(region, other)?;
+            let (component, _early) = region.transitions(states)?;
+            waiting.add_component(region, component)?;
         }
-        Ok(region.waiting.insert(Rc::new(found)).clone())
+        let waiting = Rc::new(waiting);
+        region.waiting = Some(Rc::clone(&waiting));
+        Ok(waiting)
     }
 
     /// Adds the waiting parts among the transitions of a component.
-    fn add(&mut self, region: &mut Region<'_>, mut component: Component) -> Result<(), Stop> {
-        component.edges.retain(|edge| fired(region, edge).next().is_none());
+    fn add_component(
+        &mut self,
+        region: &mut Region<'_>,
+        mut component: Component,
+    ) -> Result<(), Stop> {
+        component.edges.retain(|edge| fired_timers(region, edge).next().is_none());
         for part in fair_apart_from_timers(region, component)? {
-            for (timer, is_set) in timers(region, &part) {
+            for (timer, is_set) in pending_timers(region, &part) {
                 let mut while_set = part.clone();
                 while_set.edges.retain(|edge| is_set[edge.from as usize]);
-                for waiting in fair_apart_from_timers(region, while_set)? {
-                    for &state in &waiting.states {
-                        let words =
-                            region.system.without_observations(region.graph.states.get(state));
-                        self.starts
-                            .entry(words)
-                            .or_default()
-                            .entry(timer)
-                            .or_insert((self.parts.len(), state));
-                    }
-                    self.parts.push(waiting);
+                for waiting_part in fair_apart_from_timers(region, while_set)? {
+                    self.add_part(region, timer, waiting_part);
                 }
             }
         }
         Ok(())
     }
 
+    /// Records that each state of `part` has a waiting loop for `timer`.
+    fn add_part(&mut self, region: &Region<'_>, timer: Message, part: Component) {
+        for &state in &part.states {
+            let key = region.system.without_observations(region.graph.states.get(state));
+            let starts = self.starts.entry(key).or_default();
+            starts.entry(timer).or_insert(LoopStart { part: self.parts.len(), state });
+        }
+        self.parts.push(part);
+    }
+
     /// Returns the start of a waiting loop for each timer that `edge` fires in `state`, or `None`
-    /// if one has none.
-    pub fn justifying(&self, region: &Region<'_>, state: u32, edge: &Edge) -> Option<Vec<Start>> {
-        let starts =
-            self.starts.get(&region.system.without_observations(region.graph.states.get(state)))?;
-        fired(region, edge).map(|timer| starts.get(&timer).copied()).collect()
+    /// if some timer has no such loop.
+    pub fn loop_starts(
+        &self,
+        region: &Region<'_>,
+        state: u32,
+        edge: &ComponentEdge,
+    ) -> Option<Vec<LoopStart>> {
+        let key = region.system.without_observations(region.graph.states.get(state));
+        let starts = self.starts.get(&key)?;
+        fired_timers(region, edge).map(|timer| starts.get(&timer).copied()).collect()
     }
 }
 
+/// Returns the maximal parts of `component` that are fair, except that timers need not fire.
 fn fair_apart_from_timers(
     region: &mut Region<'_>,
     component: Component,
@@ -99,32 +132,30 @@ fn fair_apart_from_timers(
 }
 
 /// Iterates over the timers that a transition fires.
-fn fired(region: &Region<'_>, edge: &Edge) -> impl Iterator<Item = Message> {
-    region
-        .marks
-        .messages
-        .members(edge.delivered)
-        .into_iter()
-        .filter(|&message| region.system.is_timeout(message))
+fn fired_timers(region: &Region<'_>, edge: &ComponentEdge) -> impl Iterator<Item = Message> {
+    let delivered = region.message_sets.members(edge.delivered);
+    delivered.into_iter().filter(|&message| region.system.is_timeout(message))
 }
 
 /// Returns the timers of a component, and for each of its states whether the timer is set there.
-fn timers(region: &mut Region<'_>, component: &Component) -> BTreeMap<Message, Vec<bool>> {
+fn pending_timers(region: &mut Region<'_>, component: &Component) -> BTreeMap<Message, Vec<bool>> {
     let mut timers = BTreeMap::new();
     let mut pending = Vec::new();
     for (index, &state) in component.states.iter().enumerate() {
         region.pending(state, &mut pending);
-        for &(timer, _) in pending.iter().filter(|&&(message, _)| region.system.is_timeout(message))
-        {
-            timers.entry(timer).or_insert_with(|| vec![false; component.states.len()])[index] =
-                true;
+        for &(message, _) in &pending {
+            if region.system.is_timeout(message) {
+                let is_set =
+                    timers.entry(message).or_insert_with(|| vec![false; component.states.len()]);
+                is_set[index] = true;
+            }
         }
     }
     timers
 }
 
-/// Returns the waiting loops that a closed walk in a fair component needs, each with the index of
-/// its step.
+/// Returns the waiting loops that justify the early steps of a closed walk in a fair component,
+/// each with the index of its step.
 ///
 /// # Errors
 /// Returns an error if a limit is reached or a local step fails.
@@ -132,17 +163,18 @@ pub fn waiting_loops(
     region: &mut Region<'_>,
     walk: &[(u32, Choice)],
 ) -> Result<Vec<(usize, Path)>, Stop> {
-    let (component, early) = region.transitions(region.strongly_connected_with(walk[0].0))?;
+    let (first_state, _) = walk[0];
+    let (component, early) = region.transitions(region.strongly_connected_with(first_state))?;
     let waiting = WaitingParts::new(region, &component)?;
+
     let mut loops = Vec::new();
     for (index, &(state, choice)) in walk.iter().enumerate() {
-        let edge = early
-            .iter()
-            .find(|edge| edge.choice == choice && component.states[edge.from as usize] == state);
-        for (part, start) in
-            edge.and_then(|edge| waiting.justifying(region, state, edge)).unwrap_or_default()
-        {
-            loops.push((index, cycle(region, &waiting.parts[part], start, Claim::Holds)));
+        let early_edge =
+            early.iter().find(|edge| edge.choice == choice && component.source(edge) == state);
+        let Some(edge) = early_edge else { continue };
+        for start in waiting.loop_starts(region, state, edge).unwrap_or_default() {
+            let path = cycle(region, &waiting.parts[start.part], start.state, Claim::Holds);
+            loops.push((index, path));
         }
     }
     Ok(loops)

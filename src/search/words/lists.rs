@@ -9,6 +9,7 @@ use std::marker::PhantomData;
 ///
 /// `Id` must be one word, and `T` must consist of words.
 #[derive(Debug, Clone, Serialize, Deserialize)]
+// RENAME: ListInterner
 pub struct Lists<T, Id = u32> {
     slices: Slices,
     types: PhantomData<(T, Id)>,

@@ -1,5 +1,6 @@
-//! For given prices, finds heights that satisfy (1), or a cycle with a positive gain. It searches
-//! for longest walks by label correction (Bellman, Ford, Moore).
+//! For given prices, finds heights that satisfy inequality (1) of the [parent module](super), or a
+//! cycle with a positive gain. It searches for longest walks by label correction (Bellman, Ford,
+//! Moore).
 //!
 //! Every height starts at 0. If a transition violates (1), the height of its target is raised to
 //! h(from) + gain, and the transition becomes the *parent* of the target.
@@ -13,99 +14,118 @@
 //! must appear. The algorithm looks for one each time it has processed as many states as there are.
 //! That costs no more than processing them.
 
-use super::quotient::{Arc, Quotient};
+use super::quotient::{Quotient, QuotientArc};
+use crate::ultimate::adjacency::EdgeOffsets;
 use semantics::budget::{Bound, Budget};
 use std::collections::VecDeque;
 
 /// The result of the search.
-pub enum Search {
+pub enum HeightsResult {
     /// A height for each state of the quotient, such that (1) holds.
     Heights(Vec<i64>),
     /// The gain of a cycle, as one number per message. At the given prices, its value is greater
     /// than 0.
-    Cycle(Vec<i128>),
+    PositiveCycle(Vec<i128>),
     /// Some numbers may not fit into 64 bits.
-    OutOfRange,
+    Overflow,
 }
 
 /// Searches for heights. `prices` contains one price for each message of the quotient.
 ///
 /// # Errors
 /// Returns an error if a limit is reached.
-pub fn search(quotient: &Quotient, prices: &[i64], budget: &Budget) -> Result<Search, Bound> {
-    let Some(worth) = worth(quotient, prices) else { return Ok(Search::OutOfRange) };
-    let mut starts = vec![0usize; quotient.groups + 1];
-    for arc in &quotient.arcs {
-        starts[arc.from as usize + 1] += 1;
-    }
-    for at in 0..quotient.groups {
-        starts[at + 1] += starts[at];
-    }
+pub fn search(
+    quotient: &Quotient,
+    prices: &[i64],
+    budget: &Budget,
+) -> Result<HeightsResult, Bound> {
+    let Some(weights) = priced_gains(quotient, prices) else { return Ok(HeightsResult::Overflow) };
+    let offsets = EdgeOffsets::new(quotient.groups, quotient.arcs.iter().map(|arc| arc.from));
+
     let mut heights = vec![0i64; quotient.groups];
-    let mut parents: Vec<Option<u32>> = vec![None; quotient.groups];
-    let mut waits = vec![true; quotient.groups];
+    let mut parents: Vec<Option<&QuotientArc>> = vec![None; quotient.groups];
     let mut queue: VecDeque<u32> = (0..quotient.groups as u32).collect();
-    let mut done = 0;
+    let mut is_queued = vec![true; quotient.groups];
+    let mut processed = 0;
     while let Some(state) = queue.pop_front() {
-        waits[state as usize] = false;
-        for at in starts[state as usize]..starts[state as usize + 1] {
-            let Arc { to, gain, .. } = quotient.arcs[at];
-            let height = heights[state as usize] + worth[gain as usize];
-            if height > heights[to as usize] {
-                heights[to as usize] = height;
-                parents[to as usize] = Some(at as u32);
-                if !std::mem::replace(&mut waits[to as usize], true) {
-                    queue.push_back(to);
+        is_queued[state as usize] = false;
+        for arc in &quotient.arcs[offsets.outgoing(state)] {
+            let target = arc.to as usize;
+            let height = heights[state as usize] + weights[arc.gain as usize];
+            if height > heights[target] {
+                heights[target] = height;
+                parents[target] = Some(arc);
+                if !is_queued[target] {
+                    is_queued[target] = true;
+                    queue.push_back(arc.to);
                 }
             }
         }
-        done += 1;
-        if done % quotient.groups == 0 {
+
+        processed += 1;
+        if processed % quotient.groups == 0 {
             budget.check()?;
-            if let Some(cycle) = cycle(quotient, &parents) {
-                return Ok(Search::Cycle(cycle));
+            if let Some(cycle) = find_parent_cycle(&parents) {
+                let gain = quotient.total_gain(cycle.into_iter().map(|arc| (arc, 1)));
+                return Ok(HeightsResult::PositiveCycle(gain));
             }
         }
     }
-    Ok(Search::Heights(heights))
+    Ok(HeightsResult::Heights(heights))
 }
 
-/// Returns the value of each gain at these prices, or `None` if heights may overflow. Without a
-/// cycle of parents, a height is at most the number of states times the greatest value. A cycle of
-/// parents may be found only after as many further steps, and one step may raise a state twice.
-fn worth(quotient: &Quotient, prices: &[i64]) -> Option<Vec<i64>> {
-    let of = |gain: &Vec<i64>| {
-        gain.iter()
-            .zip(prices)
-            .try_fold(0i64, |sum, (&gain, &price)| sum.checked_add(gain.checked_mul(price)?))
-    };
-    let worth: Vec<i64> = quotient.gains.iter().map(of).collect::<Option<_>>()?;
-    let most = worth.iter().map(|worth| worth.unsigned_abs()).max().unwrap_or(0);
-    let bound = most.checked_mul(quotient.groups as u64)?.checked_mul(8)?;
-    i64::try_from(bound).ok().map(|_| worth)
-}
+/// Without a cycle of parents, a height is at most the number of states times the greatest weight.
+/// A cycle of parents may be found only after as many further steps, and one step may raise a state
+/// twice. So we leave room for this multiple of that bound.
+const OVERFLOW_MARGIN: u64 = 8;
 
-/// Returns the gain of a cycle of parents, if there is one.
-fn cycle(quotient: &Quotient, parents: &[Option<u32>]) -> Option<Vec<i128>> {
-    let parent = |state: u32| parents[state as usize].map(|arc| &quotient.arcs[arc as usize]);
-    let mut seen_from = vec![u32::MAX; parents.len()];
-    for root in 0..parents.len() as u32 {
-        let mut state = root;
-        while seen_from[state as usize] == u32::MAX {
-            seen_from[state as usize] = root;
-            let Some(arc) = parent(state) else { break };
-            state = arc.from;
+/// Returns the *weight* of each gain, which is its value at these prices, or `None` if heights may
+/// overflow.
+fn priced_gains(quotient: &Quotient, prices: &[i64]) -> Option<Vec<i64>> {
+    let mut weights = Vec::with_capacity(quotient.gains.len());
+    for gain in &quotient.gains {
+        let mut weight = 0i64;
+        for (&copies, &price) in gain.iter().zip(prices) {
+            weight = weight.checked_add(copies.checked_mul(price)?)?;
         }
-        if seen_from[state as usize] == root && parent(state).is_some() {
-            let mut arcs = Vec::new();
-            let mut at = state;
-            while let Some(arc) = parent(at) {
-                arcs.push(arc);
-                at = arc.from;
-                if at == state {
-                    return Some(quotient.sum(arcs.into_iter().map(|arc| (arc, 1))));
-                }
+        weights.push(weight);
+    }
+
+    let max_weight = weights.iter().map(|weight| weight.unsigned_abs()).max().unwrap_or(0);
+    let max_height =
+        max_weight.checked_mul(quotient.groups as u64)?.checked_mul(OVERFLOW_MARGIN)?;
+    if i64::try_from(max_height).is_ok() { Some(weights) } else { None }
+}
+
+/// Returns the transitions of a cycle of parents, if there is one.
+fn find_parent_cycle<'q>(parents: &[Option<&'q QuotientArc>]) -> Option<Vec<&'q QuotientArc>> {
+    let start = find_state_on_cycle(parents)?;
+    let mut cycle = Vec::new();
+    let mut state = start;
+    loop {
+        let arc = parents[state]?;
+        cycle.push(arc);
+        state = arc.from as usize;
+        if state == start {
+            return Some(cycle);
+        }
+    }
+}
+
+/// Follows the parents from each state in turn, until such a walk runs into itself.
+fn find_state_on_cycle(parents: &[Option<&QuotientArc>]) -> Option<usize> {
+    // For each state, the start of the walk that has visited it.
+    let mut visited_from = vec![None; parents.len()];
+    for start in 0..parents.len() {
+        let mut state = start;
+        while let Some(arc) = parents[state] {
+            match visited_from[state] {
+                None => visited_from[state] = Some(start),
+                Some(walk) if walk == start => return Some(state),
+                // An earlier walk has found no cycle from here.
+                Some(_) => break,
             }
+            state = arc.from as usize;
         }
     }
     None

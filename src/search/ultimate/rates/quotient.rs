@@ -1,4 +1,5 @@
-//! Reduces a component to a small quotient that has the same certificates.
+//! Reduces a component to a small quotient that has the same certificates. The [parent
+//! module](super) defines gains, prices, heights and inequality (1).
 //!
 //! 1. Copies of a message can be missing only if some transition draws the message from ω without
 //!    sending it. Only these messages are considered.
@@ -8,14 +9,16 @@
 //!    and the step is repeated. Usually, no messages remain.
 //! 3. Now cycles of free transitions gain nothing. Along such a cycle, the sum of (1) is 0 ≤ 0. So
 //!    (1) holds with equality, and all heights on the cycle are equal. Therefore each strongly
-//!    connected part of the free transitions becomes one state.
+//!    connected part of the free transitions becomes one state, called a *group*.
 //! 4. If several transitions have the same source, target and gain, one of them is enough.
 //!    Transitions from a state to itself that gain nothing are removed.
 
 use crate::explore::components::components;
 use crate::sorting::SharedSort;
 use crate::system::Message;
-use crate::ultimate::fairness::{Component, Edge, Marks};
+use crate::ultimate::adjacency::EdgeOffsets;
+use crate::ultimate::fairness::{Component, ComponentEdge};
+use crate::words::Sets;
 use rustc_hash::FxHashMap;
 
 /// The quotient of a component.
@@ -25,16 +28,16 @@ pub struct Quotient {
     /// The distinct gains of transitions, each with one number per message.
     pub gains: Vec<Vec<i64>>,
     /// For each state of the component, its state in the quotient.
-    pub group: Vec<u32>,
+    pub group_of: Vec<u32>,
     /// The number of states of the quotient. They are strongly connected.
     pub groups: usize,
     /// The transitions of the quotient, sorted.
-    pub arcs: Vec<Arc>,
+    pub arcs: Vec<QuotientArc>,
 }
 
 /// A transition of the quotient.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Arc {
+pub struct QuotientArc {
     pub from: u32,
     pub to: u32,
     /// The gain, as an index into [`Quotient::gains`].
@@ -44,156 +47,223 @@ pub struct Arc {
 impl Quotient {
     /// Creates the quotient of `part`. `omega` contains the messages whose count is ω in some
     /// state, sorted. Returns `None` if no message can run short. Then nothing can be dropped.
-    pub fn of(part: &Component, omega: &[Message], marks: &Marks) -> Option<Quotient> {
-        let (kinds, gains) = kinds(part, omega, marks);
-        let mut live: Vec<usize> =
-            (0..omega.len()).filter(|&m| gains.iter().any(|gain| gain[m] < 0)).collect();
-        let (group, groups) = loop {
-            if live.is_empty() {
+    pub fn new(part: &Component, omega: &[Message], message_sets: &Sets) -> Option<Quotient> {
+        let kinds = EdgeKinds::new(part, omega, message_sets);
+
+        // Step 1. The messages that may run short are called scarce, and are indices into `omega`.
+        let mut scarce: Vec<usize> = (0..omega.len()).collect();
+        scarce.retain(|&message| kinds.gains.iter().any(|gain| gain[message] < 0));
+
+        // Steps 2 and 3.
+        let Condensation { group_of, groups } = loop {
+            if scarce.is_empty() {
                 return None;
             }
-            let free: Vec<bool> =
-                gains.iter().map(|gain| live.iter().all(|&m| gain[m] >= 0)).collect();
-            let (group, groups) = condense(part, |edge| free[kinds[edge] as usize]);
-            let mut inside = vec![false; gains.len()];
-            for (edge, &kind) in part.edges.iter().zip(&kinds) {
-                inside[kind as usize] |=
-                    free[kind as usize] && group[edge.from as usize] == group[edge.to as usize];
+            let is_free = kinds.free_kinds(&scarce);
+            let condensation = condense(part, |edge| is_free[kinds.by_edge[edge] as usize]);
+            let free_gains = kinds.gains_on_free_cycles(part, &is_free, &condensation.group_of);
+
+            let count_before = scarce.len();
+            scarce.retain(|&message| free_gains.iter().all(|gain| gain[message] <= 0));
+            if scarce.len() == count_before {
+                break condensation;
             }
-            let short = |&m: &usize| {
-                !gains.iter().zip(&inside).any(|(gain, &inside)| inside && gain[m] > 0)
-            };
-            let left: Vec<usize> = live.iter().copied().filter(short).collect();
-            if left.len() == live.len() {
-                break (group, groups);
+        };
+
+        // Step 4.
+        let EdgeKinds { by_edge, gains } = kinds.project(&scarce);
+        let mut arcs = Vec::new();
+        for (edge, gain) in part.edges.iter().zip(by_edge) {
+            let from = group_of[edge.from as usize];
+            let to = group_of[edge.to as usize];
+            let has_no_effect =
+                from == to && gains[gain as usize].iter().all(|&copies| copies == 0);
+            if !has_no_effect {
+                arcs.push(QuotientArc { from, to, gain });
             }
-            live = left;
-        };
-        let mut numbers: FxHashMap<Vec<i64>, u32> = FxHashMap::default();
-        let mut distinct: Vec<Vec<i64>> = Vec::new();
-        let mut number = |gain: &Vec<i64>| {
-            let gain: Vec<i64> = live.iter().map(|&m| gain[m]).collect();
-            *numbers.entry(gain).or_insert_with_key(|gain| {
-                distinct.push(gain.clone());
-                distinct.len() as u32 - 1
-            })
-        };
-        let numbers: Vec<u32> = gains.iter().map(&mut number).collect();
-        let arc = |(edge, &kind): (&Edge, &u32)| Arc {
-            from: group[edge.from as usize],
-            to: group[edge.to as usize],
-            gain: numbers[kind as usize],
-        };
-        let says_nothing = |arc: &Arc| {
-            arc.from == arc.to && distinct[arc.gain as usize].iter().all(|&gain| gain == 0)
-        };
-        let mut arcs: Vec<Arc> =
-            part.edges.iter().zip(&kinds).map(arc).filter(|arc| !says_nothing(arc)).collect();
+        }
         arcs.shared_sort();
         arcs.dedup();
-        let messages = live.iter().map(|&m| omega[m]).collect();
-        Some(Quotient { messages, gains: distinct, group, groups, arcs })
+
+        let messages = scarce.iter().map(|&message| omega[message]).collect();
+        Some(Quotient { messages, gains, group_of, groups, arcs })
     }
 
     /// Returns the gain of a circulation that uses every transition. It combines one closed walk
-    /// for each transition: from the first state to the transition, and back to the first state.
-    /// The walks follow the trees of two breadth-first searches.
-    pub fn gain_of_all(&self) -> Vec<i128> {
+    /// for each transition: from state 0 to the transition, through it, and back to state 0.
+    pub fn full_circulation_gain(&self) -> Vec<i128> {
         let mut uses = vec![1u64; self.arcs.len()];
-        for backward in [false, true] {
-            let ends = |arc: &Arc| if backward { (arc.to, arc.from) } else { (arc.from, arc.to) };
-            let mut around: Vec<Vec<u32>> = vec![Vec::new(); self.groups];
-            for (at, arc) in (0u32..).zip(&self.arcs) {
-                around[ends(arc).0 as usize].push(at);
-            }
-            let mut by: Vec<Option<u32>> = vec![None; self.groups];
-            let mut order = vec![0u32];
-            let mut at = 0;
-            while let Some(&state) = order.get(at) {
-                at += 1;
-                for &arc in &around[state as usize] {
-                    let next = ends(&self.arcs[arc as usize]).1;
-                    if next != 0 && by[next as usize].is_none() {
-                        by[next as usize] = Some(arc);
-                        order.push(next);
-                    }
-                }
-            }
-            // For each state, count the walks that pass it. A walk passes it once.
-            let mut over: Vec<u64> = around.iter().map(|arcs| arcs.len() as u64).collect();
-            for &state in order.iter().rev() {
-                if let Some(arc) = by[state as usize] {
-                    uses[arc as usize] += over[state as usize];
-                    over[ends(&self.arcs[arc as usize]).0 as usize] += over[state as usize];
-                }
-            }
-        }
-        self.sum(self.arcs.iter().zip(&uses).map(|(arc, &uses)| (arc, uses)))
+        add_paths_to_sources(self.groups, &self.arcs, &mut uses);
+
+        // A way back from a target is a path to a source in the reversed graph.
+        let reversed: Vec<QuotientArc> = self
+            .arcs
+            .iter()
+            .map(|arc| QuotientArc { from: arc.to, to: arc.from, ..*arc })
+            .collect();
+        add_paths_to_sources(self.groups, &reversed, &mut uses);
+
+        self.total_gain(self.arcs.iter().zip(uses))
     }
 
     /// Returns the total gain of some transitions, each taken a number of times.
-    pub fn sum<'a>(&self, arcs: impl Iterator<Item = (&'a Arc, u64)>) -> Vec<i128> {
-        let mut sum = vec![0i128; self.messages.len()];
+    pub fn total_gain<'a>(&self, arcs: impl Iterator<Item = (&'a QuotientArc, u64)>) -> Vec<i128> {
+        let mut totals = vec![0i128; self.messages.len()];
         for (arc, uses) in arcs {
-            for (sum, &gain) in sum.iter_mut().zip(&self.gains[arc.gain as usize]) {
-                *sum += i128::from(gain) * i128::from(uses);
+            for (total, &gain) in totals.iter_mut().zip(&self.gains[arc.gain as usize]) {
+                *total += i128::from(gain) * i128::from(uses);
             }
         }
-        sum
+        totals
     }
 }
 
-/// Numbers the distinct pairs of delivered and sent messages. Returns the number for each
-/// transition, and the gain for each number.
-fn kinds(part: &Component, omega: &[Message], marks: &Marks) -> (Vec<u32>, Vec<Vec<i64>>) {
-    let mut numbers: FxHashMap<(u32, u32), u32> = FxHashMap::default();
-    let mut gains: Vec<Vec<i64>> = Vec::new();
-    let mut kind = |edge: &Edge| {
-        *numbers.entry((edge.delivered, edge.sent)).or_insert_with(|| {
-            let mut gain = vec![0; omega.len()];
-            for (set, copies) in [(edge.delivered, -1), (edge.sent, 1)] {
-                for message in marks.messages.members(set) {
-                    if let Ok(at) = omega.binary_search(&message) {
-                        gain[at] += copies;
-                    }
-                }
-            }
-            gains.push(gain);
-            gains.len() as u32 - 1
-        })
-    };
-    let kinds = part.edges.iter().map(&mut kind).collect();
-    (kinds, gains)
-}
+/// Takes a shortest path from state 0 to the source of each arc, and adds to `uses` how many of
+/// these paths use each arc.
+fn add_paths_to_sources(states: usize, arcs: &[QuotientArc], uses: &mut [u64]) {
+    let mut outgoing: Vec<Vec<u32>> = vec![Vec::new(); states];
+    for (index, arc) in (0u32..).zip(arcs) {
+        outgoing[arc.from as usize].push(index);
+    }
 
-/// Computes the strongly connected components of the graph with only the transitions for which
-/// `keep` returns true. `keep` receives the index of a transition. Returns the component of each
-/// state, and the number of components.
-fn condense(part: &Component, keep: impl Fn(usize) -> bool) -> (Vec<u32>, usize) {
-    let mut targets: Vec<u32> = Vec::new();
-    let mut starts: Vec<usize> = Vec::with_capacity(part.states.len() + 1);
-    for (at, edge) in part.edges.iter().enumerate() {
-        while starts.len() <= edge.from as usize {
-            starts.push(targets.len());
-        }
-        if keep(at) {
-            targets.push(edge.to);
+    // Build a breadth-first tree, with `order` as the queue.
+    let mut parent_arcs: Vec<Option<u32>> = vec![None; states];
+    let mut order = vec![0];
+    let mut expanded = 0;
+    while let Some(&state) = order.get(expanded) {
+        expanded += 1;
+        for &arc in &outgoing[state] {
+            let target = arcs[arc as usize].to as usize;
+            if target != 0 && parent_arcs[target].is_none() {
+                parent_arcs[target] = Some(arc);
+                order.push(target);
+            }
         }
     }
-    starts.resize(part.states.len() + 1, targets.len());
-    let mut group = vec![0u32; part.states.len()];
+
+    // From the leaves up, count the paths that end in or below each state. They all use its parent
+    // arc.
+    let mut paths: Vec<u64> = outgoing.iter().map(|arcs| arcs.len() as u64).collect();
+    for &state in order.iter().rev() {
+        if let Some(arc) = parent_arcs[state] {
+            let parent = arcs[arc as usize].from as usize;
+            uses[arc as usize] += paths[state];
+            paths[parent] += paths[state];
+        }
+    }
+}
+
+/// The gains of the transitions of a component. Transitions of one *kind* share their gain, which
+/// is stored only once.
+struct EdgeKinds {
+    /// The kind of each transition.
+    by_edge: Vec<u32>,
+    /// For each kind, its gain of each message.
+    gains: Vec<Vec<i64>>,
+}
+
+impl EdgeKinds {
+    /// Makes a kind for each distinct pair of delivered and sent messages.
+    fn new(part: &Component, omega: &[Message], message_sets: &Sets) -> Self {
+        let mut kinds = FxHashMap::default();
+        let mut gains = Vec::new();
+        let mut by_edge = Vec::with_capacity(part.edges.len());
+        for edge in &part.edges {
+            let kind = *kinds.entry((edge.delivered, edge.sent)).or_insert_with(|| {
+                gains.push(edge_gain(edge, omega, message_sets));
+                gains.len() as u32 - 1
+            });
+            by_edge.push(kind);
+        }
+        EdgeKinds { by_edge, gains }
+    }
+
+    /// For each kind, whether it loses none of the `scarce` messages.
+    fn free_kinds(&self, scarce: &[usize]) -> Vec<bool> {
+        self.gains.iter().map(|gain| scarce.iter().all(|&message| gain[message] >= 0)).collect()
+    }
+
+    /// Returns the gains of the kinds that occur on some cycle of free transitions. A free
+    /// transition lies on such a cycle if it stays within its group.
+    fn gains_on_free_cycles(
+        &self,
+        part: &Component,
+        is_free: &[bool],
+        group_of: &[u32],
+    ) -> Vec<&[i64]> {
+        let mut is_listed = vec![false; self.gains.len()];
+        let mut gains = Vec::new();
+        for (edge, &kind) in part.edges.iter().zip(&self.by_edge) {
+            let kind = kind as usize;
+            let is_on_free_cycle =
+                is_free[kind] && group_of[edge.from as usize] == group_of[edge.to as usize];
+            if is_on_free_cycle && !is_listed[kind] {
+                is_listed[kind] = true;
+                gains.push(self.gains[kind].as_slice());
+            }
+        }
+        gains
+    }
+
+    /// Restricts the gains to `messages`, and merges the kinds whose gains are then equal.
+    fn project(mut self, messages: &[usize]) -> Self {
+        let mut kinds = FxHashMap::default();
+        let mut gains = Vec::new();
+        let mut new_kinds = Vec::with_capacity(self.gains.len());
+        for gain in &self.gains {
+            let projected: Vec<i64> = messages.iter().map(|&message| gain[message]).collect();
+            let kind = *kinds.entry(projected).or_insert_with_key(|projected| {
+                gains.push(projected.clone());
+                gains.len() as u32 - 1
+            });
+            new_kinds.push(kind);
+        }
+
+        for kind in &mut self.by_edge {
+            *kind = new_kinds[*kind as usize];
+        }
+        EdgeKinds { by_edge: self.by_edge, gains }
+    }
+}
+
+/// Returns how many copies of each message in `omega` a transition gains: −1, 0 or 1.
+fn edge_gain(edge: &ComponentEdge, omega: &[Message], message_sets: &Sets) -> Vec<i64> {
+    let mut gain = vec![0; omega.len()];
+    for (set, copies) in [(edge.delivered, -1), (edge.sent, 1)] {
+        for message in message_sets.members(set) {
+            if let Ok(index) = omega.binary_search(&message) {
+                gain[index] += copies;
+            }
+        }
+    }
+    gain
+}
+
+/// A division of states into strongly connected groups.
+struct Condensation {
+    /// The group of each state.
+    group_of: Vec<u32>,
+    /// The number of groups.
+    groups: usize,
+}
+
+/// Computes the strongly connected components of `part`, using only the transitions whose index
+/// `keep` accepts.
+fn condense(part: &Component, keep: impl Fn(usize) -> bool) -> Condensation {
+    let count = part.states.len();
+    let kept = (0..part.edges.len()).filter(|&index| keep(index)).map(|index| &part.edges[index]);
+    let offsets = EdgeOffsets::new(count, kept.clone().map(|edge| edge.from));
+    let targets: Vec<u32> = kept.map(|edge| edge.to).collect();
+    let successors = |state| &targets[offsets.outgoing(state)];
+
+    let mut group_of = vec![0; count];
     let mut groups = 0;
-    components(
-        part.states.len(),
-        0..part.states.len() as u32,
-        |state| &targets[starts[state as usize]..starts[state as usize + 1]],
-        |_| true,
-        |members| {
-            for &member in members {
-                group[member as usize] = groups;
-            }
-            groups += 1;
-        },
-    );
-    (group, groups as usize)
+    let add_group = |members: &[u32]| {
+        for &member in members {
+            group_of[member as usize] = groups as u32;
+        }
+        groups += 1;
+    };
+    components(count, 0..count as u32, successors, |_| true, add_group);
+    Condensation { group_of, groups }
 }

@@ -9,124 +9,148 @@ use std::collections::BTreeSet;
 
 const MESSAGES: usize = 4;
 
-/// A transition: its source, its target, and for each message whether it is delivered and whether
-/// it is sent.
-type Plain = (u32, u32, [bool; MESSAGES], [bool; MESSAGES]);
+/// For each message, whether it is in the set.
+type MessageSet = [bool; MESSAGES];
 
-/// Creates a component. `choice.rest` identifies each transition.
-fn part(states: u32, list: &[Plain], marks: &mut Marks) -> Component {
-    let mut set = |members: &[bool; MESSAGES]| {
+#[derive(Debug, Clone, Copy)]
+struct Step {
+    from: u32,
+    to: u32,
+    delivered: MessageSet,
+    sent: MessageSet,
+}
+
+fn step(from: u32, to: u32, delivered: MessageSet, sent: MessageSet) -> Step {
+    Step { from, to, delivered, sent }
+}
+
+/// Creates a component. Each transition carries the index of its step in `choice.rest`.
+fn component(states: u32, steps: &[Step], message_sets: &mut Sets) -> Component {
+    let mut intern = |set: MessageSet| {
         let members: Vec<Message> =
-            (0..MESSAGES as u32).filter(|&message| members[message as usize]).collect();
-        marks.messages.intern(&members)
+            (0..MESSAGES as u32).filter(|&message| set[message as usize]).collect();
+        message_sets.intern(&members)
     };
-    let mut edges: Vec<Edge> = (0u32..)
-        .zip(list)
-        .map(|(number, (from, to, delivered, sent))| Edge {
-            from: *from,
-            to: *to,
-            choice: Choice { node: NodeId(0), inbox: 0, rest: BufferId(number), injections: 0 },
-            delivered: set(delivered),
-            sent: set(sent),
+
+    let mut edges = Vec::new();
+    for (id, step) in BufferId::enumerate(steps) {
+        edges.push(ComponentEdge {
+            from: step.from,
+            to: step.to,
+            choice: Choice { node: NodeId(0), inbox: 0, rest: id, injections: 0 },
+            delivered: intern(step.delivered),
+            sent: intern(step.sent),
             outputs: 0,
-        })
-        .collect();
+        });
+    }
     edges.sort_by_key(|edge| edge.from);
     Component { states: (0..states).collect(), edges }
 }
 
-fn names(edges: &[Edge]) -> BTreeSet<u32> {
-    edges.iter().map(|edge| edge.choice.rest.0).collect()
+fn step_indices(edges: &[ComponentEdge]) -> BTreeSet<usize> {
+    edges.iter().map(|edge| edge.choice.rest.index()).collect()
 }
 
-/// Repeats [`usable`] as the search for fair components does. Returns the remaining transitions,
+fn select(edges: &[ComponentEdge], is_selected: &[bool]) -> Vec<ComponentEdge> {
+    (0..edges.len()).filter(|&index| is_selected[index]).map(|index| edges[index]).collect()
+}
+
+/// Repeats [`prune`] as the search for fair components does. Returns the remaining transitions,
 /// and the greatest number of nested rounds that dropped something.
 fn by_certificates(
     part: Component,
-    omega: &[bool; MESSAGES],
-    marks: &Marks,
-) -> (BTreeSet<u32>, usize) {
-    let in_flight: Vec<(Message, InFlight)> = (0u32..)
+    omega: &MessageSet,
+    message_sets: &Sets,
+) -> (BTreeSet<usize>, usize) {
+    let in_flight: Vec<(Message, MessagePresence)> = (0u32..)
         .zip(omega)
-        .map(|(message, &omega)| (message, InFlight { always: false, omega }))
+        .map(|(message, &has_omega)| (message, MessagePresence { states: 1, has_omega }))
         .collect();
-    let mut left = BTreeSet::new();
-    let mut most = 0;
-    let mut open: Vec<(Component, usize)> =
+
+    let mut remaining = BTreeSet::new();
+    let mut max_rounds = 0;
+    let mut worklist: Vec<(Component, usize)> =
         split(&part).into_iter().map(|part| (part, 0)).collect();
-    while let Some((part, rounds)) = open.pop() {
-        most = most.max(rounds);
-        match usable(&part, &in_flight, marks, &Budget::default()).expect("no bound") {
-            None => left.extend(names(&part.edges)),
+    while let Some((part, rounds)) = worklist.pop() {
+        max_rounds = max_rounds.max(rounds);
+        match prune(&part, &in_flight, message_sets, &Budget::default()).expect("no bound") {
+            None => remaining.extend(step_indices(&part.edges)),
             Some(edges) => {
                 assert!(edges.len() < part.edges.len());
                 let parts = split(&Component { states: part.states, edges });
-                open.extend(parts.into_iter().map(|part| (part, rounds + 1)));
-                most = most.max(rounds + 1);
+                worklist.extend(parts.into_iter().map(|part| (part, rounds + 1)));
+                max_rounds = max_rounds.max(rounds + 1);
             }
         }
     }
-    (left, most)
+    (remaining, max_rounds)
 }
 
 /// Computes the remaining transitions from the definition: in each strongly connected part, drops
 /// the transitions whose cycles are all in no balanced circulation.
-fn by_definition(part: &Component, list: &[Plain], omega: &[bool; MESSAGES]) -> BTreeSet<u32> {
-    let mut left = BTreeSet::new();
-    let mut open = split(part);
-    while let Some(part) = open.pop() {
+fn by_definition(part: &Component, steps: &[Step], omega: &MessageSet) -> BTreeSet<usize> {
+    let mut remaining = BTreeSet::new();
+    let mut worklist = split(part);
+    while let Some(part) = worklist.pop() {
         let cycles = simple_cycles(&part);
-        let gain = |cycle: &Vec<usize>| -> Vec<i128> {
-            let mut gain = vec![0; MESSAGES];
-            for &edge in cycle {
-                let (_, _, delivered, sent) = list[part.edges[edge].choice.rest];
-                for m in (0..MESSAGES).filter(|&m| omega[m]) {
-                    gain[m] += i128::from(sent[m]) - i128::from(delivered[m]);
-                }
-            }
-            gain
-        };
-        let gains: Vec<Vec<i128>> = cycles.iter().map(gain).collect();
+        let gains: Vec<Vec<i128>> =
+            cycles.iter().map(|cycle| cycle_gain(&part, cycle, steps, omega)).collect();
         let mut used = vec![false; part.edges.len()];
         for (cycle, gain) in cycles.iter().zip(&gains) {
-            if !is_beyond_help(&gains, gain) {
-                for &edge in cycle.iter() {
+            if !cannot_be_balanced(&gains, gain) {
+                for &edge in cycle {
                     used[edge] = true;
                 }
             }
         }
+
         if used.iter().all(|&used| used) {
-            left.extend(names(&part.edges));
+            remaining.extend(step_indices(&part.edges));
         } else {
-            let edges = part
-                .edges
-                .iter()
-                .zip(&used)
-                .filter(|&(_, &used)| used)
-                .map(|(edge, _)| *edge)
-                .collect();
-            open.extend(split(&Component { states: part.states, edges }));
+            let edges = select(&part.edges, &used);
+            worklist.extend(split(&Component { states: part.states, edges }));
         }
     }
-    left
+    remaining
+}
+
+/// Returns the gain of each message along a cycle. Only the messages in `omega` count.
+fn cycle_gain(part: &Component, cycle: &[usize], steps: &[Step], omega: &MessageSet) -> Vec<i128> {
+    let mut gain = vec![0; MESSAGES];
+    for &edge in cycle {
+        let step = steps[part.edges[edge].choice.rest];
+        for message in (0..MESSAGES).filter(|&message| omega[message]) {
+            if step.sent[message] {
+                gain[message] += 1;
+            }
+            if step.delivered[message] {
+                gain[message] -= 1;
+            }
+        }
+    }
+    gain
 }
 
 /// Lists all cycles that visit no state twice. Each one starts at its smallest state.
 fn simple_cycles(part: &Component) -> Vec<Vec<usize>> {
     let mut cycles = Vec::new();
-    let mut open: Vec<Vec<usize>> = (0..part.edges.len()).map(|edge| vec![edge]).collect();
-    while let Some(path) = open.pop() {
+    let mut worklist: Vec<Vec<usize>> = (0..part.edges.len()).map(|edge| vec![edge]).collect();
+    while let Some(path) = worklist.pop() {
         let first = &part.edges[path[0]];
         let last = &part.edges[path[path.len() - 1]];
         if last.to == first.from {
             cycles.push(path);
             continue;
         }
-        if last.to < first.from || path.iter().any(|&edge| part.edges[edge].from == last.to) {
+
+        let repeats_state = path.iter().any(|&edge| part.edges[edge].from == last.to);
+        if last.to < first.from || repeats_state {
             continue;
         }
-        for (at, _) in part.edges.iter().enumerate().filter(|(_, edge)| edge.from == last.to) {
-            open.push(path.iter().copied().chain([at]).collect());
+        for (index, edge) in part.edges.iter().enumerate() {
+            if edge.from == last.to {
+                worklist.push([path.as_slice(), &[index]].concat());
+            }
         }
     }
     cycles
@@ -134,65 +158,83 @@ fn simple_cycles(part: &Component) -> Vec<Vec<usize>> {
 
 /// Whether some λ ≥ 0 satisfies λ·gain ≤ 0 for all `gains` and λ·lost < 0, which can be scaled to
 /// λ·lost ≤ −1. By Farkas' lemma, this is true exactly if no balanced circulation contains the
-/// cycle `lost`. Eliminates one price after another from the inequalities a·λ ≤ b.
-fn is_beyond_help(gains: &[Vec<i128>], lost: &[i128]) -> bool {
-    let mut system: BTreeSet<(Vec<i128>, i128)> =
-        gains.iter().map(|gain| (gain.clone(), 0)).collect();
-    system.insert((lost.to_vec(), -1));
-    for m in 0..MESSAGES {
-        let mut negated = vec![0; MESSAGES];
-        negated[m] = -1;
-        system.insert((negated, 0));
+/// cycle `lost`.
+fn cannot_be_balanced(gains: &[Vec<i128>], lost: &[i128]) -> bool {
+    let mut system = BTreeSet::new();
+    for gain in gains {
+        system.insert(Inequality { row: gain.clone(), bound: 0 });
     }
-    for m in 0..MESSAGES {
-        let (with, mut next): (BTreeSet<_>, BTreeSet<_>) =
-            system.into_iter().partition(|(row, _)| row[m] != 0);
-        for (up, b) in with.iter().filter(|(row, _)| row[m] > 0) {
-            for (down, c) in with.iter().filter(|(row, _)| row[m] < 0) {
-                let x = -down[m];
-                let y = up[m];
-                let mut row: Vec<i128> =
-                    up.iter().zip(down).map(|(up, down)| x * up + y * down).collect();
-                let mut bound = x * b + y * c;
-                let factor = row.iter().fold(bound.abs(), |a, &b| gcd(a, b.abs())).max(1);
-                for entry in row.iter_mut() {
-                    *entry /= factor;
-                }
-                bound /= factor;
-                next.insert((row, bound));
+    system.insert(Inequality { row: lost.to_vec(), bound: -1 });
+    for message in 0..MESSAGES {
+        let mut row = vec![0; MESSAGES];
+        row[message] = -1;
+        system.insert(Inequality { row, bound: 0 });
+    }
+
+    // Eliminate one price after another, by combining each upper bound with each lower bound.
+    for message in 0..MESSAGES {
+        let (bounds, mut rest): (BTreeSet<_>, BTreeSet<_>) =
+            system.into_iter().partition(|inequality| inequality.row[message] != 0);
+        for upper in bounds.iter().filter(|inequality| inequality.row[message] > 0) {
+            for lower in bounds.iter().filter(|inequality| inequality.row[message] < 0) {
+                rest.insert(eliminate(message, upper, lower));
             }
         }
-        system = next;
+        system = rest;
     }
-    system.iter().all(|&(_, bound)| bound >= 0)
+    system.iter().all(|inequality| inequality.bound >= 0)
+}
+
+/// The inequality row·λ ≤ bound.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Inequality {
+    row: Vec<i128>,
+    bound: i128,
+}
+
+/// Adds multiples of an upper and a lower bound on the price of `message`, so that it cancels.
+fn eliminate(message: usize, upper: &Inequality, lower: &Inequality) -> Inequality {
+    let upper_factor = -lower.row[message];
+    let lower_factor = upper.row[message];
+    let combine = |a: i128, b: i128| upper_factor * a + lower_factor * b;
+    let row: Vec<i128> = upper.row.iter().zip(&lower.row).map(|(&a, &b)| combine(a, b)).collect();
+    let bound = combine(upper.bound, lower.bound);
+
+    let divisor = row.iter().fold(bound.abs(), |a, &b| gcd(a, b.abs())).max(1);
+    Inequality { row: row.iter().map(|entry| entry / divisor).collect(), bound: bound / divisor }
 }
 
 fn gcd(a: i128, b: i128) -> i128 {
     if b == 0 { a } else { gcd(b, a % b) }
 }
 
-fn plain(states: u32) -> impl Strategy<Value = Plain> {
-    let some = || prop::array::uniform4(prop::bool::weighted(0.3));
-    (0..states, 0..states, some(), some())
+fn any_step(states: u32) -> impl Strategy<Value = Step> {
+    let messages = || prop::array::uniform4(prop::bool::weighted(0.3));
+    (0..states, 0..states, messages(), messages()).prop_map(|(from, to, delivered, sent)| Step {
+        from,
+        to,
+        delivered,
+        sent,
+    })
 }
 
-fn small() -> impl Strategy<Value = (u32, Vec<Plain>)> {
-    (1u32..5).prop_flat_map(|states| (Just(states), prop::collection::vec(plain(states), 1..9)))
+fn small_graph() -> impl Strategy<Value = (u32, Vec<Step>)> {
+    (1u32..5).prop_flat_map(|states| (Just(states), prop::collection::vec(any_step(states), 1..9)))
 }
 
 proptest! {
     #![proptest_config(ProptestConfig { cases: 2_000, ..ProptestConfig::default() })]
 
     #[test]
-    fn what_is_left_is_what_paid_for_circulations_use(
-        (states, list) in small(),
+    fn exactly_the_transitions_of_balanced_circulations_remain(
+        (states, steps) in small_graph(),
         omega in prop::array::uniform4(prop::bool::weighted(0.9))
     ) {
-        let mut marks = Marks::default();
-        let part = part(states, &list, &mut marks);
-        let expected = by_definition(&part, &list, &omega);
-        let (left, rounds) = by_certificates(part, &omega, &marks);
-        prop_assert_eq!(left, expected);
+        let mut message_sets = Sets::default();
+        let part = component(states, &steps, &mut message_sets);
+        let expected = by_definition(&part, &steps, &omega);
+        let (remaining, rounds) = by_certificates(part, &omega, &message_sets);
+        prop_assert_eq!(remaining, expected);
         prop_assert!(rounds <= MESSAGES);
     }
 
@@ -200,108 +242,130 @@ proptest! {
     /// definition.
     #[test]
     fn a_wrong_certificate_drops_nothing_that_is_used(
-        (states, list) in small(),
+        (states, steps) in small_graph(),
         prices in prop::array::uniform4(-1i64..4),
         heights in prop::collection::vec(-3i64..4, 4),
     ) {
-        let mut marks = Marks::default();
-        let part = part(states, &list, &mut marks);
-        let used = by_definition(&part, &list, &[true; MESSAGES]);
-        let certificate = Certificate { prices: (0u32..).zip(prices).collect(), heights: heights[..states as usize].to_vec() };
-        if let Some(tight) = certificate.tight(&part, &marks) {
-            let kept = part.edges.iter().zip(&tight).filter(|&(_, &tight)| tight).map(|(edge, _)| edge.choice.rest.0);
-            prop_assert!(used.is_subset(&kept.collect()));
+        let mut message_sets = Sets::default();
+        let part = component(states, &steps, &mut message_sets);
+        let used = by_definition(&part, &steps, &[true; MESSAGES]);
+        let certificate = Certificate {
+            prices: (0u32..).zip(prices).collect(),
+            heights: heights[..states as usize].to_vec(),
+        };
+        if let Some(is_tight) = certificate.tight(&part, &message_sets) {
+            let kept = step_indices(&select(&part.edges, &is_tight));
+            prop_assert!(used.is_subset(&kept));
         }
     }
 }
 
-const NONE: [bool; MESSAGES] = [false; MESSAGES];
-const A: [bool; MESSAGES] = [true, false, false, false];
-const B: [bool; MESSAGES] = [false, true, false, false];
+const NONE: MessageSet = [false; MESSAGES];
+const A: MessageSet = [true, false, false, false];
+const B: MessageSet = [false, true, false, false];
 
 /// The message is sent at every second step, so it cannot be delivered at every step.
-fn every_second_step() -> Vec<Plain> {
-    vec![(0, 1, NONE, A), (1, 0, NONE, NONE), (0, 1, A, A), (1, 0, A, NONE)]
+fn every_second_step() -> Vec<Step> {
+    vec![step(0, 1, NONE, A), step(1, 0, NONE, NONE), step(0, 1, A, A), step(1, 0, A, NONE)]
 }
 
 #[test]
 fn planted_certificates_are_refused() {
-    let mut marks = Marks::default();
-    let whole = part(2, &every_second_step(), &mut marks);
+    let mut message_sets = Sets::default();
+    let whole = component(2, &every_second_step(), &mut message_sets);
     let tight = |prices: &[(Message, i64)], heights: &[i64]| {
-        Certificate { prices: prices.to_vec(), heights: heights.to_vec() }.tight(&whole, &marks)
+        Certificate { prices: prices.to_vec(), heights: heights.to_vec() }
+            .tight(&whole, &message_sets)
     };
-    // Sending has a gain on the way up, and nothing is lost on the way down.
+
+    // The cycle that only sends has a positive gain, so no heights fit a positive price.
     assert_eq!(tight(&[(0, 1)], &[0, 1]), None);
     assert_eq!(tight(&[(0, 1)], &[0, 0]), None);
     // At a negative price, the cycle that only sends would have a negative gain.
     assert_eq!(tight(&[(0, -1)], &[0, 0]), None);
+    // Without prices, each state needs a height, and the heights must be equal.
     assert_eq!(tight(&[], &[0]), None);
     assert_eq!(tight(&[], &[0, 1]), None);
     assert_eq!(tight(&[], &[0, 0]), Some(vec![true; 4]));
 
-    let without_pause: Vec<Plain> = every_second_step().into_iter().skip(2).collect();
-    let part = part(2, &without_pause, &mut marks);
+    let without_pause: Vec<Step> = every_second_step().into_iter().skip(2).collect();
+    let part = component(2, &without_pause, &mut message_sets);
     let right = Certificate { prices: vec![(0, 1)], heights: vec![0, 0] };
-    assert_eq!(right.tight(&part, &marks), Some(vec![true, false]));
+    assert_eq!(right.tight(&part, &message_sets), Some(vec![true, false]));
 }
 
-/// Two cycles must be weighed against each other, with short and long cycles. One turns 2 a into 5
-/// b. The other turns 5 b into 3, 2 or 1 a.
+/// Returns a cycle that delivers `lost` in its first `losses` steps, and then sends `gained` in
+/// `gains` steps.
+fn exchange(losses: u32, lost: MessageSet, gains: u32, gained: MessageSet) -> Vec<Step> {
+    let length = losses + gains;
+    let mut cycle = Vec::new();
+    for from in 0..length {
+        let to = (from + 1) % length;
+        if from < losses {
+            cycle.push(step(from, to, lost, NONE));
+        } else {
+            cycle.push(step(from, to, NONE, gained));
+        }
+    }
+    cycle
+}
+
+/// Joins two cycles so that they share only state 0.
+fn figure_eight(first: Vec<Step>, second: Vec<Step>) -> Vec<Step> {
+    let shift = first.len() as u32 - 1;
+    let renumber = |state: u32| if state == 0 { 0 } else { state + shift };
+    let mut steps = first;
+    for step in second {
+        steps.push(Step { from: renumber(step.from), to: renumber(step.to), ..step });
+    }
+    steps
+}
+
+/// One cycle turns 2 copies of `A` into 5 of `B`, and the other turns those into 3, 2 or 1 of `A`.
+/// Together they are balanced unless `A` is lost. `scale` makes both cycles longer.
 #[test]
 fn prices_other_than_one_are_found() {
-    let exchange = |a: usize, b: usize, gains_b: bool| -> Vec<Plain> {
-        let (lost, gained) = if gains_b { (A, B) } else { (B, A) };
-        let (losses, wins) = if gains_b { (a, b) } else { (b, a) };
-        let count = (losses + wins) as u32;
-        let step = |at: u32| {
-            let from = at;
-            let to = (at + 1) % count;
-            if (at as usize) < losses { (from, to, lost, NONE) } else { (from, to, NONE, gained) }
-        };
-        (0..count).map(step).collect()
-    };
-    let joined = |one: Vec<Plain>, other: Vec<Plain>| {
-        let shift = one.len() as u32 - 1;
-        let far = |state: u32| if state == 0 { 0 } else { state + shift };
-        let moved = other
-            .into_iter()
-            .map(|(from, to, delivered, sent)| (far(from), far(to), delivered, sent));
-        let list: Vec<Plain> = one.into_iter().chain(moved).collect();
-        let states = list.iter().map(|edge| edge.0).max().expect("not empty") + 1;
-        (states, list)
-    };
     for (gained, scale) in [(3, 1), (2, 1), (1, 1), (3, 1000), (2, 1000), (1, 1000)] {
         let kept = gained >= 2;
-        let (states, list) = joined(
-            exchange(2 * scale, 5 * scale, true),
-            exchange(gained * scale, 5 * scale, false),
+        let steps = figure_eight(
+            exchange(2 * scale, A, 5 * scale, B),
+            exchange(5 * scale, B, gained * scale, A),
         );
-        let mut marks = Marks::default();
-        let part = part(states, &list, &mut marks);
-        let (left, rounds) = by_certificates(part.clone(), &[true; MESSAGES], &marks);
-        assert_eq!(left.len(), if kept { list.len() } else { 0 });
+        let states = steps.len() as u32 - 1;
+
+        let mut message_sets = Sets::default();
+        let part = component(states, &steps, &mut message_sets);
+        let (remaining, rounds) = by_certificates(part.clone(), &[true; MESSAGES], &message_sets);
+        assert_eq!(remaining.len(), if kept { steps.len() } else { 0 });
         assert_eq!(rounds > 0, !kept);
         if scale == 1 {
-            assert_eq!(left, by_definition(&part, &list, &[true; MESSAGES]));
+            assert_eq!(remaining, by_definition(&part, &steps, &[true; MESSAGES]));
         }
     }
 }
 
-/// A large component. Each of its rings gains one a at the end. It also loses one a at every second
-/// step, or can avoid that.
+/// A long ring sends `A` once at its end, and delivers it at every second step. It is balanced only
+/// if each of those steps has an alternative that sends `A` again.
 #[test]
 fn a_long_ring_is_decided() {
     let length = 200_000u32;
-    for (last, kept) in [(A, true), (NONE, false)] {
-        let mut list: Vec<Plain> =
-            (0..length).map(|at| (at, at + 1, if at % 2 == 0 { A } else { B }, B)).collect();
-        list.push((length, 0, NONE, A));
-        list.extend((0..length / 2).map(|at| (2 * at, 2 * at + 1, A, last)));
-        list.push((length, 0, NONE, last));
-        let mut marks = Marks::default();
-        let part = part(length + 1, &list, &mut marks);
-        let (left, _) = by_certificates(part, &[true; MESSAGES], &marks);
-        assert_eq!(left.is_empty(), !kept, "{} of {} are left", left.len(), list.len());
+    for (resent, kept) in [(A, true), (NONE, false)] {
+        let mut steps = Vec::new();
+        for from in 0..length {
+            let delivered = if from % 2 == 0 { A } else { B };
+            steps.push(step(from, from + 1, delivered, B));
+        }
+        steps.push(step(length, 0, NONE, A));
+
+        // The alternatives.
+        for from in (0..length).step_by(2) {
+            steps.push(step(from, from + 1, A, resent));
+        }
+        steps.push(step(length, 0, NONE, resent));
+
+        let mut message_sets = Sets::default();
+        let part = component(length + 1, &steps, &mut message_sets);
+        let (remaining, _) = by_certificates(part, &[true; MESSAGES], &message_sets);
+        assert_eq!(remaining.is_empty(), !kept, "{} of {} remain", remaining.len(), steps.len());
     }
 }
