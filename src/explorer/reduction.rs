@@ -20,15 +20,17 @@
 //!
 //! | Reduction | Leaves out | File | Switch |
 //! |---|---|---|---|
-//! | persistent sets | moves of other nodes | `liveness/partial_order.rs` | `persistent` |
-//! | eager steps† | alternatives to a step that commutes | `liveness/partial_order.rs` | `eager` |
+//! | persistent sets | other nodes | `liveness/partial_order/persistent.rs` | `persistent` |
+//! | eager steps† | rivals of a commuting step | `liveness/partial_order/eager.rs` | `eager` |
 //! | Lipton's reduction | interleavings of unnoticed steps | `liveness/moves.rs` | `tables` |
 //! | coverability | states that another state subsumes | `liveness/stems.rs` | `tables` |
 //! | lasting messages† | counts of resent messages | `liveness/configurations.rs` | `tables` |
 //! | dead messages† | messages without any future effect | `liveness/dead.rs` | `eager` |
-//! | staging† | batches of messages that a node keeps | `liveness/monotonicity.rs` | `batches` |
-//! | early facts† | delays that change nothing | `liveness/monotonicity.rs` | `batches`, `eager` |
+//! | staging† | batches of kept messages | `liveness/monotonicity/staging.rs` | `batches` |
+//! | early facts† | harmless delays | `liveness/monotonicity/early.rs` | `batches`, `eager` |
 //! | symmetry reduction | states that differ only in names | `liveness/symmetry.rs` | `symmetry` |
+//!
+//! `liveness/monotonicity/additivity.rs` and `liveness/symmetry/orbits.rs` refine the last three.
 //!
 //! † The name is our own. Eager steps are closest to singleton ample sets, lasting messages to
 //! counter abstraction, and dead messages to dead-variable reduction.

@@ -38,7 +38,11 @@ pub fn executable() -> PathBuf {
 /// Returns a command for the binary, in an environment without color.
 pub fn binary() -> Command {
     let mut command = Command::new(executable());
-    command.current_dir(root()).env_remove("CLICOLOR_FORCE").env("NO_COLOR", "1");
+    command
+        .current_dir(root())
+        .env_remove("CLICOLOR_FORCE")
+        .env_remove("WATERSHED_LOG")
+        .env("NO_COLOR", "1");
     command
 }
 
@@ -146,6 +150,7 @@ pub fn shell(command: &str, before: i32, directory: &Path) -> (String, i32) {
         .args(["-c", &format!("exec 2>&1; (exit {before}); {command}")])
         .current_dir(directory)
         .env("PATH", path)
+        .env_remove("WATERSHED_LOG")
         .env("NO_COLOR", "1")
         .output()
         .expect("sh runs");

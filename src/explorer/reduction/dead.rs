@@ -4,10 +4,10 @@
 //! *State space reduction based on live variables analysis*, SAS 1999), but learns what is dead
 //! from the explored steps instead of the text of the program.
 //!
-//! A message is *quiet* in a local state if the step that delivers it has the same result as the
+//! A message is *ignored* in a local state if the step that delivers it has the same result as the
 //! *idle step*, which delivers nothing: the same next local state, messages, snapshot and
-//! violations. It is *dead* there if it is quiet in this local state and in all that follow it. A
-//! message that is quiet by itself may matter in a batch, so only `serial` nodes drop messages.
+//! violations. It is *dead* there if it is ignored in this local state and in all that follow it. A
+//! message that is ignored by itself may matter in a batch, so only `serial` nodes drop messages.
 //!
 //! # Example
 //!
@@ -20,7 +20,7 @@
 //! ```
 //!
 //! Once `b` has stopped, `ping` is dead, so states that differ only in the pings in flight become
-//! one. But if `b` can restart and forget `stopped`, a ping is merely quiet, and has to stay.
+//! one. But if `b` can restart and forget `stopped`, a ping is merely ignored, and has to stay.
 //!
 //! # Soundness
 //!
@@ -76,10 +76,10 @@ pub struct LocalEdge {
 /// What is known about a [`PendingMessage`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 enum Status {
-    /// Known steps lead to a local state in which the message is not quiet. This is final.
+    /// Known steps lead to a local state in which the message is not ignored. This is final.
     Alive,
-    /// The message is quiet here. `traversal` is the last one that has visited it, or 0.
-    Quiet { traversal: u32 },
+    /// The message is ignored here. `traversal` is the last one that has visited it, or 0.
+    Ignored { traversal: u32 },
     /// The message was found to be dead in this epoch. A later epoch has to test it again.
     Dead { epoch: u32 },
 }
@@ -113,7 +113,7 @@ pub struct DeadMessages {
     epoch: u32,
     /// The number of calls of [`Self::is_dead`].
     traversal: u32,
-    /// The number of calls of [`Self::is_quiet`].
+    /// The number of calls of [`Self::is_ignored`].
     evaluations: usize,
     #[serde(skip)]
     pub(crate) budget: Budget,
@@ -243,11 +243,11 @@ impl DeadMessages {
         messages.collect::<FxHashSet<_>>().len()
     }
 
-    /// Returns whether the message is quiet in all local states that known steps lead to. The
+    /// Returns whether the message is ignored in all local states that known steps lead to. The
     /// search for them is depth first, and caches its result for the local states on the way.
     fn is_dead(&mut self, steps: &mut LocalSteps, message: PendingMessage) -> Result<bool, Bound> {
         self.traversal += 1;
-        let visited = Status::Quiet { traversal: self.traversal };
+        let visited = Status::Ignored { traversal: self.traversal };
         let dead = Status::Dead { epoch: self.epoch };
         let message_in = |local| PendingMessage { local, ..message };
 
@@ -295,7 +295,7 @@ impl DeadMessages {
         self.successors[node].get(local.index())?.get(index).copied()
     }
 
-    /// Returns what is known about a message, which at least says whether it is quiet.
+    /// Returns what is known about a message, which at least says whether it is ignored.
     fn status(&mut self, steps: &mut LocalSteps, message: PendingMessage) -> Result<Status, Bound> {
         if let Some(&status) = self.statuses.get(&message) {
             return Ok(status);
@@ -305,8 +305,8 @@ impl DeadMessages {
         if self.evaluations.is_multiple_of(EVALUATIONS_BETWEEN_CHECKS) {
             self.budget.check()?;
         }
-        let status = if self.is_quiet(steps, message) {
-            Status::Quiet { traversal: 0 }
+        let status = if self.is_ignored(steps, message) {
+            Status::Ignored { traversal: 0 }
         } else {
             Status::Alive
         };
@@ -315,7 +315,7 @@ impl DeadMessages {
     }
 
     /// Whether delivering the message has the same result as the idle step.
-    fn is_quiet(&self, steps: &mut LocalSteps, message: PendingMessage) -> bool {
+    fn is_ignored(&self, steps: &mut LocalSteps, message: PendingMessage) -> bool {
         const EMPTY_INBOX: u32 = 0;
         let PendingMessage { node, local, fact } = message;
         let idle = steps.moved(node, local, EMPTY_INBOX, &[]);

@@ -7,7 +7,9 @@
 //! *Observer rules* derive the properties across nodes from a *snapshot* of each node (semantics
 //! §3). One snapshot *subsumes* another if it has all of the other's facts that these rules read
 //! positively, and no additional fact that they read negatively. By monotonicity, the rules then
-//! derive every violation with the first that they derive with the second.
+//! derive every violation with the first that they derive with the second. This fails for
+//! aggregates, negated observer relations, lattice heads and rules that can fail, so
+//! `ObserverPolarities::new` lets no snapshot that differs in what such rules read subsume another.
 //!
 //! # Example
 //!

@@ -140,7 +140,7 @@ fn transient_relations(program: &Program) -> RelationSubset {
     for relation in relation_ids(program).filter(|&relation| !program.relation(relation).builtin) {
         without_static_facts.insert(relation);
     }
-    for given in program.facts.iter().filter(|given| given.when == When::Always) {
+    for given in program.facts.iter().filter(|given| !matches!(given.when, When::Step(_))) {
         without_static_facts.remove(given.fact.relation);
     }
 

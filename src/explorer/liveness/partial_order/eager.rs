@@ -4,11 +4,14 @@
 //! Concurrent Systems*, 1996, <https://doi.org/10.1007/3-540-60761-7>), an eager step is a
 //! persistent set with a single transition. A step is *eager* in a state if
 //!
-//! 1. it receives one due message, which no [cyclic](crate::liveness::cycles) step sends,
+//! 1. it receives one due message, which is not also lasting, which no
+//!    [cyclic](crate::liveness::cycles) step sends, and which is unordered or goes to a `serial`
+//!    node,
 //! 2. it sends something (silent steps are postponed instead),
 //! 3. its node can neither crash nor restart, and gets no early facts, and
 //! 4. it [commutes](super::commutation) with each step that its node can take while the message is
-//!    withheld. That includes the steps for messages that have yet to be sent.
+//!    withheld. That includes the steps for messages that have yet to be sent. Nor may it withdraw
+//!    an offer or conflict with dropping dead messages (`has_conflict_outside_diamonds`).
 //!
 //! # Example
 //!

@@ -4,7 +4,8 @@
 //! of times, unless it is unique. Without this exception, a node that counts votes would count the
 //! same vote again and again, and the test would fail in local states that no run reaches.
 //!
-//! A message is unique if no fault can duplicate it, only one node sends it, and either
+//! A message is unique if no fault can duplicate it, only one node sends it, that node gets no
+//! early facts, and either
 //!
 //! - no path of known steps sends it twice, as when `a` sends `request` only in its first step, or
 //! - all steps that send it receive the same unique message, as when `b` answers that `request`.
