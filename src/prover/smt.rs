@@ -9,9 +9,9 @@
 //! | [`script`] | Z3 on a whole script in SMT-LIB, for certificates and lattice laws. |
 //! | [`cvc5`] | A second opinion on certificates. |
 //!
-//! Effort is measured in *work* instead of seconds, so that answers do not depend on the machine.
-//! The unit is that of Z3's resource counter (`rlimit`), to which we add estimates for our own
-//! computations. About two million units take a second.
+//! Effort is measured in *work* instead of seconds, so that answers do not depend on the machine
+//! unless time runs out first. The unit is that of Z3's resource counter (`rlimit`), to which we
+//! add estimates for our own computations. About two million units take a second.
 //!
 //! Without the feature `z3`, the files `no_*.rs` replace the three modules that call Z3.
 

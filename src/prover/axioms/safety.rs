@@ -22,8 +22,9 @@
 //! never ends. But if X is the first negative counter in the run, then X − 1 at b already
 //! contradicts the hypothesis.
 //!
-//! [`Prover::prove_together`] applies this rule. The rest of this file decides which claim gets how
-//! much work, and cannot make a proof wrong.
+//! [`Prover::prove_together`] applies this rule, and `open_hypotheses` decides whether its result
+//! still depends on other claims. The rest of this file decides which claim gets how much work, and
+//! cannot make a proof wrong.
 
 use super::guess::guess_lemmas;
 use crate::claims::strengthen::Strengthening;

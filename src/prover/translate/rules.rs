@@ -67,7 +67,7 @@ pub enum Summary {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 // RENAME: PredicateKind
 pub enum Role {
-    /// They are exactly those that its clauses derive.
+    /// They are exactly those that its local clauses derive, that it keeps, and that arrive.
     Derived,
     /// They are some of those that its clauses derive.
     Subset,
