@@ -1,5 +1,10 @@
 //! Finds the cheapest coordination that makes a program confluent (`coordinate`).
 //!
+//! A *plan* either adds *seals*, with which a rule that negates or aggregates a relation waits
+//! until the relation is complete, or it changes how messages are sent: only once, or in a fixed
+//! order. Sealing and ordering are the two strategies of Alvaro et al., *Blazes* (ICDE 2014,
+//! <https://arxiv.org/pdf/1309.3324>). [`rewrite`] writes a plan as Dedalus rules.
+//!
 //! **The intended outcome.** A program in DedalusS has a stratified model, which does not depend on
 //! when messages arrive (semantics §4). Seals lead to this model. Other programs may have such a
 //! model if their events and messages are made permanent. There is none if a rule changes state in
@@ -25,7 +30,8 @@
 //! plan. After 64 failed plans, only the plan that seals everything is tried, which may not be the
 //! cheapest.
 //!
-//! **Other instances.** A plan is checked on the given instance only.
+//! **Other instances.** The search checks plans on the given instance only. Afterwards,
+//! [`limits()`] tries to prove the chosen plan for all instances.
 //!
 //! **Nothing is printed without a check.** Each rewritten program passes through the parser, the
 //! resolver and the classification. Then `check` explores it on the instance, with all properties
@@ -33,19 +39,20 @@
 
 mod aim;
 pub mod answer;
-pub mod cheapest;
+mod cheapest;
 pub mod json;
 mod limits;
 mod price;
 pub mod rewrite;
+mod seal_selection;
 mod search;
 mod trial;
 pub mod view;
 
-pub use aim::{Aim, Shown};
-pub use limits::{Limits, Loss, limits};
+pub use aim::{Aim, KnownModels, PrintedModel};
+pub use limits::{Limits, LossRegression, limits};
 pub use price::{Measured, Price, Prices};
 pub use search::{
-    Answered, Attempt, Coordinated, PlanResult, as_it_is, coordinate, everything, full,
+    Answered, Coordinated, PlanAttempt, PlanResult, as_it_is, coordinate, everything, full,
 };
-pub use trial::{Failure, Trial};
+pub use trial::{Failure, PlanCheck};

@@ -1,31 +1,62 @@
 //! Computes the outcomes to which coordination may lead.
 
-use crate::coordinate::rewrite::lasting;
-use dedalus::program::{FaultLimits, LocatedFact, Order, Program, resolve};
+use crate::coordinate::rewrite::with_permanent_inputs;
+use dedalus::program::{FaultLimits, LocatedFact, Order, Program, Rule, resolve};
 use dedalus::syntax::ast::Ast;
 use dedalus::syntax::load::Input;
 use search::explore::Progress;
-use semantics::budget::{Bound, Budget};
-use semantics::eval::EvalError;
+use semantics::budget::Budget;
 use std::collections::BTreeSet;
 use verify::datalog_model::stratified_model;
 use verify::instance::explore_instance;
 use verify::read::read;
-use verify::{Answer, instance};
+use verify::{Answer, Evidence, instance};
 
 /// The maximum number of states of the search for the outcomes of the program itself.
 const MAX_STATES: usize = 1 << 20;
 
 /// The facts of a model, written as in the program.
-pub type Shown = BTreeSet<String>;
+pub type PrintedModel = BTreeSet<String>;
 
 /// Returns the facts as the program writes them.
-pub fn shown<'a>(program: &Program, facts: impl IntoIterator<Item = &'a LocatedFact>) -> Shown {
+pub fn print_model<'a>(
+    program: &Program,
+    facts: impl IntoIterator<Item = &'a LocatedFact>,
+) -> PrintedModel {
     facts.into_iter().map(|fact| program.show_fact(fact.node, &fact.fact)).collect()
 }
 
-pub fn has_all(model: &Shown, facts: &[String]) -> bool {
+/// Returns whether a model contains all of these facts.
+pub fn has_all(model: &PrintedModel, facts: &[String]) -> bool {
     facts.iter().all(|fact| model.contains(fact))
+}
+
+/// The ultimate models that a search has found.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct KnownModels {
+    /// The models.
+    pub models: Vec<PrintedModel>,
+    /// Whether there are no others.
+    pub is_complete: bool,
+}
+
+impl KnownModels {
+    /// Takes the models from the evidence about `program`.
+    pub fn new(program: &Program, evidence: &Evidence) -> Self {
+        let models = evidence.models.iter().map(|model| print_model(program, model)).collect();
+        KnownModels { models, is_complete: evidence.models_complete }
+    }
+
+    /// Returns whether `model` is one of the ultimate models, or `None` if that is unknown.
+    pub fn contains(&self, model: &PrintedModel) -> Option<bool> {
+        if self.models.contains(model) {
+            Some(true)
+        } else if self.is_complete {
+            Some(false)
+        } else {
+            None
+        }
+    }
 }
 
 /// The outcomes that a coordinated program may have.
@@ -33,83 +64,64 @@ pub fn has_all(model: &Shown, facts: &[String]) -> bool {
 pub enum Aim {
     /// The stratified model. If the program is not in DedalusS, its events and messages are made
     /// permanent.
-    Stratified(Shown),
-    /// One of these ultimate models of the program itself. The flag says whether the program has no
-    /// others.
-    OneOf(Vec<Shown>, bool),
+    Stratified(PrintedModel),
+    /// One of these ultimate models of the program itself.
+    OneOf(KnownModels),
 }
 
 impl Aim {
     /// Returns whether `model` is an intended outcome, or `None` if that is unknown.
-    pub fn meets(&self, model: &Shown) -> Option<bool> {
+    pub fn is_met_by(&self, model: &PrintedModel) -> Option<bool> {
         match self {
             Aim::Stratified(aim) => Some(aim == model),
-            Aim::OneOf(models, complete) => {
-                let is_one = models.contains(model);
-                (is_one || *complete).then_some(is_one)
-            }
+            Aim::OneOf(models) => models.contains(model),
         }
     }
 }
 
-/// Why there is no stratified model to aim at.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum NoModel {
-    /// A cycle of rules passes through negation, a rule fails, or a rule changes state in place.
-    Undefined,
-    /// The computation reached a limit.
-    Limit(Bound),
-}
-
 /// Returns the stratified model. If the program is not in DedalusS, its events and messages are
-/// made permanent ([`lasting`]).
+/// made permanent first.
 ///
-/// # Errors
-/// Returns the reason if there is no such model.
-pub fn stratified(program: &Program, trees: &[Ast], budget: &Budget) -> Result<Shown, NoModel> {
-    let failed = |error: EvalError| error.bound().map_or(NoModel::Undefined, NoModel::Limit);
+/// Returns `None` if a cycle of rules passes through negation, if a rule fails or changes state in
+/// place, or if the computation reaches a limit.
+pub fn stratified(program: &Program, trees: &[Ast], budget: &Budget) -> Option<PrintedModel> {
     if let Some(model) = stratified_model(program, budget) {
-        return Ok(shown(program, &model.map_err(failed)?));
+        return Some(print_model(program, &model.ok()?));
     }
-    let in_place = |rule: &dedalus::program::Rule| {
-        rule.repeated_atom().is_some() && !rule.is_exact_persistence()
-    };
-    if program.rules.iter().any(in_place) {
-        return Err(NoModel::Undefined);
+
+    let updates_in_place =
+        |rule: &Rule| rule.repeated_atom().is_some() && !rule.is_exact_persistence();
+    if program.rules.iter().any(updates_in_place) {
+        return None;
     }
-    let input = Input::Text { name: "<lasting>".to_string(), text: lasting(program, trees) };
+
+    let text = with_permanent_inputs(program, trees);
+    let input = Input::Text { name: "<lasting>".to_string(), text };
     let options = resolve::Options { order: Some(Order::Any), ..resolve::Options::default() };
-    let (lasting, _) = read(&[input], &options).program.ok_or(NoModel::Undefined)?;
-    let model = stratified_model(&lasting, budget).ok_or(NoModel::Undefined)?;
-    Ok(shown(&lasting, &model.map_err(failed)?))
+    let (permanent, _) = read(&[input], &options).program?;
+    let model = stratified_model(&permanent, budget)?.ok()?;
+    Some(print_model(&permanent, &model))
 }
 
-/// Returns the ultimate models of the program itself without faults, and whether it has no others.
-/// Uses the answer `before` if it has all models, and searches for them otherwise.
-pub fn own_models(
+/// Returns the ultimate models of the program without faults. Uses the answer `before` if it has
+/// all of them, and searches for them otherwise.
+pub fn ultimate_models(
     program: &Program,
     before: &Answer,
     budget: &Budget,
     options: instance::Options,
     watch: &mut dyn FnMut(Progress),
-) -> (Vec<Shown>, bool) {
-    let as_shown = |findings: &verify::Evidence| {
-        let models = findings.models.iter().map(|model| shown(program, model)).collect();
-        (models, findings.models_complete)
-    };
+) -> KnownModels {
     if before.known.models_complete && !program.faults.allow_any() {
-        return as_shown(&before.known);
+        return KnownModels::new(program, &before.known);
     }
-    let options = instance::Options { detail: instance::Detail::Models, ..options };
+
     // The plans need most of the time, and work without all models.
-    let (program, half) = (
-        Program { faults: FaultLimits::default(), properties: Vec::new(), ..program.clone() },
-        budget.half(),
-    );
-    as_shown(&explore_instance(
-        &program,
-        &Budget { max_states: half.max_states.min(MAX_STATES), ..half },
-        options,
-        watch,
-    ))
+    let mut budget = budget.half();
+    budget.max_states = budget.max_states.min(MAX_STATES);
+
+    let fault_free =
+        Program { faults: FaultLimits::default(), properties: Vec::new(), ..program.clone() };
+    let options = instance::Options { detail: instance::Detail::Models, ..options };
+    KnownModels::new(program, &explore_instance(&fault_free, &budget, options, watch))
 }

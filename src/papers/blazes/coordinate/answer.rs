@@ -1,12 +1,13 @@
 //! Describes answers of `coordinate` in words, for all output formats.
 
-use crate::coordinate::rewrite::{Acknowledge, Channels, Copies, Plan, Queue};
+use crate::coordinate::rewrite::{Acknowledge, Channels, Plan, QueueSite, QueuedCopies, Sealing};
 use crate::coordinate::{
-    Aim, Answered, Attempt, Coordinated, Limits, PlanResult, Price, Prices, Shown, Trial,
+    Aim, Answered, Coordinated, KnownModels, Limits, Measured, PlanAttempt, PlanCheck, PlanResult,
+    Price, Prices, PrintedModel,
 };
 use crate::keywords::CoordinateVerdict;
 use analysis::Class;
-use dedalus::program::{LocatedFact, Program, RuleId, RuleKind};
+use dedalus::program::{Program, RuleId};
 use dedalus::source::SourceMap;
 use report::words::{counted, listed};
 use std::collections::BTreeSet;
@@ -33,6 +34,7 @@ pub struct CoordinateCase<'a> {
     /// tried, or if the program has no stratified model.
     pub full: Option<&'a Coordinated>,
     /// What the chosen plan does for other networks, and with a lost message.
+    // RENAME: robustness
     pub limits: Limits,
     /// Whether the user requested the published rewrite (`--full`).
     pub wants_full: bool,
@@ -42,20 +44,22 @@ pub struct CoordinateCase<'a> {
 
 /// One change that a plan makes.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Measure {
+pub struct PlanChange {
     /// The rule that the change is about.
     pub rule: RuleId,
     /// The change, in words.
-    pub what: String,
+    pub description: String,
 }
 
 impl CoordinateCase<'_> {
     /// Returns the plan to print, if there is one.
     pub fn chosen(&self) -> Option<&Coordinated> {
-        match (&self.answered.outcome, self.wants_full) {
-            (_, true) => self.full.filter(|full| full.trial.failure.is_none()),
-            (PlanResult::Found(found), false) => Some(found),
-            _ => None,
+        if self.wants_full {
+            return self.full.filter(|full| full.trial.failure.is_none());
+        }
+        match &self.answered.outcome {
+            PlanResult::Found(cheapest) => Some(cheapest),
+            PlanResult::Unneeded | PlanResult::NotFound(_) => None,
         }
     }
 
@@ -63,7 +67,8 @@ impl CoordinateCase<'_> {
     pub fn text(&self) -> Option<&str> {
         match self.chosen() {
             Some(chosen) => Some(&chosen.trial.text),
-            None => (self.verdict() == CoordinateVerdict::Unneeded).then_some(self.unchanged),
+            None if self.verdict() == CoordinateVerdict::Unneeded => Some(self.unchanged),
+            None => None,
         }
     }
 
@@ -89,231 +94,199 @@ impl CoordinateCase<'_> {
         if self.class <= Class::DedalusS && matches!(self.answered.aim, Some(Aim::Stratified(_))) {
             return Some(true);
         }
-        let findings = &self.answered.before.known;
-        let is_shown = |own: &BTreeSet<LocatedFact>| {
-            own.len() == model.len()
-                && own
-                    .iter()
-                    .all(|fact| model.contains(&self.program.show_fact(fact.node, &fact.fact)))
+        let known = match self.answered.own.clone() {
+            Some((models, is_complete)) => KnownModels { models, is_complete },
+            None => KnownModels::new(self.program, &self.answered.before.known),
         };
-        let (contained, complete) = match &self.answered.own {
-            Some((own, complete)) => (own.contains(model), *complete),
-            None => (findings.models.iter().any(is_shown), findings.models_complete),
-        };
-        (contained || complete).then_some(contained)
-    }
-
-    /// Returns the position of a rule as `file:line`.
-    pub fn place(&self, rule: RuleId) -> String {
-        self.sources.place(self.program.rules[rule.0 as usize].span)
+        known.contains(model)
     }
 
     /// Returns the changes that a plan makes, rule by rule.
-    pub fn measures(&self, plan: &Plan) -> Vec<Measure> {
-        measures(self.program, &self.answered.channels, plan)
+    pub fn changes(&self, plan: &Plan) -> Vec<PlanChange> {
+        let (chosen, effect) = match plan {
+            Plan::Nothing => return Vec::new(),
+            Plan::Seals(sealing) => return self.sealing_changes(sealing),
+            Plan::Once(chosen) => (chosen, "are sent once each"),
+            Plan::Order(chosen, QueueSite::Sender, _) => (
+                chosen,
+                "are numbered by their sender, and received in this order, one in each step",
+            ),
+            Plan::Order(chosen, QueueSite::Sequencer, _) => (
+                chosen,
+                "go through the smallest node, which waits for all of them and sends them on in a \
+                 fixed order",
+            ),
+        };
+        chosen.iter().map(|&channel| self.channel_change(channel, effect)).collect()
+    }
+
+    fn channel_change(&self, channel: usize, effect: &str) -> PlanChange {
+        let channel = &self.answered.channels.channels[channel];
+        let name = &self.program.relation(channel.relation).name;
+        PlanChange { rule: channel.rule, description: format!("messages of `{name}` {effect}") }
+    }
+
+    fn sealing_changes(&self, sealing: &Sealing) -> Vec<PlanChange> {
+        let channels = &self.answered.channels;
+        let mut changes = Vec::new();
+        for (id, rule) in (0..).map(RuleId).zip(&self.program.rules) {
+            if sealing.makes_deductive(rule) {
+                let description = "applies in the same step, without `@next`".to_string();
+                changes.push(PlanChange { rule: id, description });
+            }
+        }
+
+        for &index in &sealing.points {
+            let point = &channels.points[index];
+            let names: Vec<String> = point
+                .reads
+                .iter()
+                .map(|(read, _)| format!("`{}`", self.program.relation(*read).name))
+                .collect();
+            let mut description = format!("waits until {} is complete", listed(&names, 4));
+            if sealing.by_sender.contains(&index) {
+                description.push_str(" for the sender that the rule names");
+            }
+            changes.push(PlanChange { rule: point.rule, description });
+        }
+
+        for channel in channels.awaited_by(&sealing.points) {
+            let effect = if channels.channels[channel].group.is_some() {
+                "are acknowledged, and a vote detects termination"
+            } else if sealing.channels.get(&channel) == Some(&Acknowledge::Counts) {
+                "are counted, and senders announce how many they have sent"
+            } else {
+                "are acknowledged, and senders announce when none is outstanding"
+            };
+            changes.push(self.channel_change(channel, effect));
+        }
+        changes
     }
 
     /// Iterates over the plans that were checked and are not known to work.
-    pub fn rejected(&self) -> impl Iterator<Item = &Attempt> {
+    pub fn rejected(&self) -> impl Iterator<Item = &PlanAttempt> {
         self.answered.attempts.iter().filter(|attempt| attempt.failure.is_some())
     }
 }
 
 /// Returns a short name for a plan, such as ``seal `vote` by counts: 1 rule waits``.
+// RENAME: plan_name
 pub fn named(program: &Program, channels: &Channels, plan: &Plan) -> String {
-    let messages = |chosen: &BTreeSet<usize>| {
-        let names: BTreeSet<String> = chosen
-            .iter()
-            .map(|&channel| format!("`{}`", head(program, channels, channel)))
-            .collect();
-        listed(&names.into_iter().collect::<Vec<_>>(), 4)
-    };
+    let messages = |chosen| list_messages(program, channels, chosen);
     match plan {
         Plan::Nothing => "nothing".to_string(),
         Plan::Once(chosen) => format!("send {} once", messages(chosen)),
-        Plan::Order(chosen, _, Copies::Retries) => {
+        Plan::Order(chosen, _, QueuedCopies::Retries) => {
             format!("number {} at the sender, once for all retries", messages(chosen))
         }
-        Plan::Order(chosen, Queue::Sender, _) => {
+        Plan::Order(chosen, QueueSite::Sender, _) => {
             format!("number {} at the sender", messages(chosen))
         }
-        Plan::Order(chosen, Queue::Sequencer, _) => {
+        Plan::Order(chosen, QueueSite::Sequencer, _) => {
             format!("order {} by a sequencer", messages(chosen))
         }
         Plan::Seals(sealing) if sealing.points.is_empty() => {
             "keep events and messages, wait for nothing".to_string()
         }
-        Plan::Seals(sealing) => {
-            let needed = channels.needed(sealing.points.iter().copied());
-            let mut how: Vec<&str> = Vec::new();
-            if sealing.channels.values().any(|&how| how == Acknowledge::Counts) {
-                how.push("counts");
-            }
-            if sealing.channels.values().any(|&how| how == Acknowledge::Messages) {
-                how.push("acknowledgements");
-            }
-            if needed.iter().any(|&channel| channels.channels[channel].group.is_some()) {
-                how.push("votes");
-            }
-            let sealed = if needed.is_empty() {
-                String::new()
-            } else {
-                format!(" {} by {}", messages(&needed), how.join(" and "))
-            };
-            let points = sealing.points.len();
-            let rules = counted(points as u64, "rule");
-            let for_one = match sealing.by_sender.len() {
-                0 => String::new(),
-                some => format!(" ({some} for a single sender)"),
-            };
-            let steps = if sealing.keeps_steps { ", `@next` rules stay unchanged" } else { "" };
-            format!(
-                "seal{sealed}: {rules} wait{}{for_one}{steps}",
-                if points == 1 { "s" } else { "" }
-            )
-        }
+        Plan::Seals(sealing) => sealing_name(program, channels, sealing),
     }
 }
 
-fn head<'p>(program: &'p Program, channels: &Channels, channel: usize) -> &'p str {
-    let rule = &program.rules[channels.channels[channel].rule.0 as usize];
-    &program.relation(rule.head.relation).name
-}
-
-fn measures(program: &Program, channels: &Channels, plan: &Plan) -> Vec<Measure> {
-    let mut measures = Vec::new();
-    let of_channels = |chosen: &BTreeSet<usize>, what: &str, measures: &mut Vec<Measure>| {
-        for &channel in chosen {
-            let what = format!("messages of `{}` {what}", head(program, channels, channel));
-            measures.push(Measure { rule: channels.channels[channel].rule, what });
-        }
+fn sealing_name(program: &Program, channels: &Channels, sealing: &Sealing) -> String {
+    let sealed = channels.awaited_by(&sealing.points);
+    let mut methods = Vec::new();
+    if sealing.channels.values().any(|&method| method == Acknowledge::Counts) {
+        methods.push("counts");
+    }
+    if sealing.channels.values().any(|&method| method == Acknowledge::Messages) {
+        methods.push("acknowledgements");
+    }
+    if sealed.iter().any(|&channel| channels.channels[channel].group.is_some()) {
+        methods.push("votes");
+    }
+    let seals = if sealed.is_empty() {
+        String::new()
+    } else {
+        format!(" {} by {}", list_messages(program, channels, &sealed), methods.join(" and "))
     };
-    match plan {
-        Plan::Nothing => {}
-        Plan::Once(chosen) => of_channels(chosen, "are sent once each", &mut measures),
-        Plan::Order(chosen, Queue::Sender, _) => {
-            of_channels(
-                chosen,
-                "are numbered by their sender, and received in this order, one in each step",
-                &mut measures,
-            );
-        }
-        Plan::Order(chosen, Queue::Sequencer, _) => {
-            of_channels(
-                chosen,
-                "go through the smallest node, which waits for all of them and sends them on in a fixed order",
-                &mut measures,
-            );
-        }
-        Plan::Seals(sealing) => {
-            let inductive = |rule: &&dedalus::program::Rule| {
-                rule.kind == RuleKind::Inductive && !rule.is_exact_persistence()
-            };
-            let read = (0..)
-                .map(RuleId)
-                .zip(&program.rules)
-                .filter(|(_, rule)| inductive(rule) && !sealing.keeps_steps);
-            measures.extend(read.map(|(rule, _)| Measure {
-                rule,
-                what: "applies in the same step, without `@next`".to_string(),
-            }));
-            for &index in &sealing.points {
-                let point = &channels.points[index];
-                let names: Vec<String> = point
-                    .reads
-                    .iter()
-                    .map(|(read, _)| format!("`{}`", program.relation(*read).name))
-                    .collect();
-                let until = if sealing.by_sender.contains(&index) {
-                    "is complete for the sender that the rule names"
-                } else {
-                    "is complete"
-                };
-                let what = format!("waits until {} {until}", listed(&names, 4));
-                measures.push(Measure { rule: point.rule, what });
-            }
-            for channel in channels.needed(sealing.points.iter().copied()) {
-                let how = match (channels.channels[channel].group, sealing.channels.get(&channel)) {
-                    (Some(_), _) => "are acknowledged, and a vote detects termination",
-                    (None, Some(Acknowledge::Counts)) => {
-                        "are counted, and senders announce how many they have sent"
-                    }
-                    (None, _) => "are acknowledged, and senders announce when none is outstanding",
-                };
-                of_channels(&BTreeSet::from([channel]), how, &mut measures);
-            }
-        }
-    }
-    measures
+
+    let rules = counted(sealing.points.len() as u64, "rule");
+    let wait = if sealing.points.len() == 1 { "waits" } else { "wait" };
+    let by_sender = match sealing.by_sender.len() {
+        0 => String::new(),
+        count => format!(" ({count} for a single sender)"),
+    };
+    let next = if sealing.keeps_next { ", `@next` rules stay unchanged" } else { "" };
+    format!("seal{seals}: {rules} {wait}{by_sender}{next}")
 }
 
-/// Describes a price.
-pub fn price(price: Price, prices: Prices) -> String {
-    let Price { messages, rounds, waits } = price;
-    let [messages, rounds, waits] = [(messages, "message"), (rounds, "round"), (waits, "wait")]
-        .map(|(count, noun)| counted(count, noun));
+/// Lists the relations that the chosen channels send, sorted by name.
+fn list_messages(program: &Program, channels: &Channels, chosen: &BTreeSet<usize>) -> String {
+    let relations = chosen.iter().map(|&channel| channels.channels[channel].relation);
+    let names: BTreeSet<String> =
+        relations.map(|id| format!("`{}`", program.relation(id).name)).collect();
+    listed(&Vec::from_iter(names), 4)
+}
+
+/// Describes a price, as in `11 (4 messages, 1 round, 2 waits)`.
+pub fn describe_price(price: Price, prices: Prices) -> String {
+    let messages = counted(price.messages, "message");
+    let rounds = counted(price.rounds, "round");
+    let waits = counted(price.waits, "wait");
     format!("{} ({messages}, {rounds}, {waits})", price.total(prices))
 }
 
 /// Describes the cost of a run. `None` means that the run did not start to repeat itself.
-pub fn measured(trial: Option<crate::coordinate::Measured>) -> String {
-    match trial {
-        None => "more than 400 rounds".to_string(),
-        Some(measured) => {
-            let more = match measured.resent {
-                0 => String::new(),
-                resent => format!(", then {resent} in each round forever"),
-            };
-            let messages = counted(measured.messages as u64, "message");
-            format!("{messages} in {}{more}", counted(measured.rounds as u64, "round"))
-        }
+pub fn describe_run(run: Option<Measured>) -> String {
+    let Some(run) = run else { return "more than 400 rounds".to_string() };
+    let messages = counted(run.messages as u64, "message");
+    let rounds = counted(run.rounds as u64, "round");
+    match run.resent {
+        0 => format!("{messages} in {rounds}"),
+        resent => format!("{messages} in {rounds}, then {resent} in each round forever"),
     }
 }
 
 /// Lists the facts of a model in one line, and at most 8 of them.
-pub fn model(model: &Shown) -> String {
+pub fn describe_model(model: &PrintedModel) -> String {
     listed(&model.iter().cloned().collect::<Vec<_>>(), 8)
 }
 
 /// Describes the result of the check of a plan.
-pub fn rechecked(trial: &Trial) -> String {
+pub fn describe_check(trial: &PlanCheck) -> String {
+    if let Some(failure) = &trial.failure {
+        return failure.to_string();
+    }
+    let states = counted(trial.search.states as u64, "state");
+    let transitions = counted(trial.search.transitions as u64, "transition");
     let class = trial.class.map_or("", |class| class.name());
-    match &trial.failure {
-        None => {
-            let search = &trial.search;
-            let states = counted(search.states as u64, "state");
-            format!(
-                "confluent, {states}, {}, class {class}",
-                counted(search.transitions as u64, "transition")
-            )
+    format!("confluent, {states}, {transitions}, class {class}")
+}
+
+/// Describes the intended outcome.
+pub fn describe_aim(aim: &Aim) -> String {
+    let known = match aim {
+        Aim::Stratified(model) => {
+            return format!("the stratified model: {}", describe_model(model));
         }
-        Some(failure) => failure.to_string(),
+        Aim::OneOf(known) => known,
+    };
+    let caveat = if known.is_complete { "" } else { " (not all are known)" };
+    match known.models.len() {
+        0 if known.is_complete => {
+            "none: the program has no outcome with the requested facts".to_string()
+        }
+        0 => "a model that the program can end with (none is known yet)".to_string(),
+        1 => format!("the only model that the program can end with{caveat}"),
+        count => format!(
+            "one of the {count} models that the program can end with{caveat}; `--aim FACT` \
+             chooses another"
+        ),
     }
 }
 
-/// Describes the intended outcome. Returns `None` if no plan was tried.
-pub fn aim(case: &CoordinateCase<'_>) -> Option<String> {
-    Some(match case.answered.aim.as_ref()? {
-        Aim::Stratified(aim) => format!("the stratified model: {}", model(aim)),
-        Aim::OneOf(models, complete) => {
-            let all = if *complete { "" } else { " (not all are known)" };
-            let choose = if models.len() > 1 { "; `--aim FACT` chooses another" } else { "" };
-            match models.len() {
-                0 if *complete => {
-                    "none: the program has no outcome with the requested facts".to_string()
-                }
-                0 => "a model that the program can end with (none is known yet)".to_string(),
-                1 => format!("the only model that the program can end with{all}"),
-                several => format!(
-                    "one of the {several} models that the program can end with{all}{choose}"
-                ),
-            }
-        }
-    })
-}
-
 /// Returns a note if the chosen plan does not lead to an intended outcome, or if that is unknown.
-pub fn note(case: &CoordinateCase<'_>) -> Option<&'static str> {
+pub fn aim_note(case: &CoordinateCase<'_>) -> Option<&'static str> {
     case.chosen()?;
     match case.meets_aim() {
         Some(true) => None,
@@ -326,27 +299,29 @@ pub fn note(case: &CoordinateCase<'_>) -> Option<&'static str> {
 
 /// Returns a warning if the chosen plan fails with a lost message, and the program without it may
 /// not.
+// RENAME: loss_warning
 pub fn loss(case: &CoordinateCase<'_>) -> Option<String> {
     let loss = case.limits.loss.as_ref()?;
-    let what = loss
-        .property
-        .as_ref()
-        .map_or("leads to a new outcome".to_string(), |property| format!("violates `{property}`"));
+    let effect = match &loss.property {
+        Some(property) => format!("violates `{property}`"),
+        None => "leads to a new outcome".to_string(),
+    };
     let before = if loss.survived {
         "without the plan, it does not"
     } else {
         "without the plan, no run was found in which it does"
     };
-    Some(format!("with the plan, one lost message {what}; {before}"))
+    Some(format!("with the plan, one lost message {effect}; {before}"))
 }
 
 /// Describes the published rewrite P(S): its price, the result of its check, and the cost of a run.
-pub fn in_full(case: &CoordinateCase<'_>, full: &Coordinated) -> String {
+pub fn describe_full_rewrite(case: &CoordinateCase<'_>, full: &Coordinated) -> String {
     // A plan that does not work is not measured.
     let run = match full.trial.failure {
-        None => format!("; a run takes {}", measured(full.trial.measured)),
+        None => format!("; a run takes {}", describe_run(full.trial.measured)),
         Some(_) => String::new(),
     };
-    let (price, checked) = (price(full.price, case.prices), rechecked(&full.trial));
+    let price = describe_price(full.price, case.prices);
+    let checked = describe_check(&full.trial);
     format!("price {price}; {checked}{run}; {} new rules", full.trial.rules_added)
 }

@@ -1,82 +1,95 @@
-//! Finds the cheapest selection of options that meets some demands, by integer programming (good_lp
-//! with microlp).
+//! Finds the cheapest selection of options that meets some constraints, by integer programming
+//! (good_lp with microlp).
 
 use good_lp::{
     Expression, ProblemVariables, Solution, SolverModel, Variable, constraint, microlp, variable,
 };
 
-/// A demand that at least one of several options is selected.
+/// A constraint that at cheapest_selection one of several options is selected.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Demand {
-    /// If set, the demand applies only if this option is selected.
-    pub because: Option<usize>,
-    /// The options. At least one of them must be selected.
-    pub any: Vec<usize>,
+pub struct SelectionConstraint {
+    /// If set, the constraint applies only if this option is selected.
+    pub if_selected: Option<usize>,
+    /// The options. At cheapest_selection one of them must be selected.
+    pub any_of: Vec<usize>,
 }
 
-/// Returns for each option whether to select it, so that all demands are met at the lowest total
-/// cost. Returns `None` if this is impossible, or if the solver fails. The same input always gives
-/// the same selection.
-pub fn least(costs: &[u64], demands: &[Demand]) -> Option<Vec<bool>> {
+impl SelectionConstraint {
+    fn is_met(&self, selected: &[bool]) -> bool {
+        let applies = self.if_selected.is_none_or(|option| selected[option]);
+        !applies || self.any_of.iter().any(|&option| selected[option])
+    }
+}
+
+/// Returns for each option whether to select it, so that all constraints are met at the lowest
+/// total cost. Returns `None` if this is impossible, or if the solver fails. The same input always
+/// gives the same selection.
+pub fn cheapest_selection(costs: &[u64], constraints: &[SelectionConstraint]) -> Option<Vec<bool>> {
     let mut problem = ProblemVariables::new();
     let options: Vec<Variable> = costs.iter().map(|_| problem.add(variable().binary())).collect();
     let total: Expression =
         options.iter().zip(costs).map(|(&option, &cost)| option * cost as f64).sum();
+
     let mut model = problem.minimise(total).using(microlp);
-    for demand in demands {
-        let any: Expression =
-            demand.any.iter().map(|&option| Expression::from(options[option])).sum();
-        model = match demand.because {
-            Some(because) => model.with(constraint!(any >= options[because])),
-            None => model.with(constraint!(any >= 1)),
+    for constraint in constraints {
+        let count: Expression =
+            constraint.any_of.iter().map(|&option| Expression::from(options[option])).sum();
+        model = match constraint.if_selected {
+            Some(if_selected) => model.with(constraint!(count >= options[if_selected])),
+            None => model.with(constraint!(count >= 1)),
         };
     }
+
+    // The solver uses floating-point numbers, so its solution is rounded and checked.
     let solution = model.solve().ok()?;
-    let chosen: Vec<bool> = options.iter().map(|&option| solution.value(option) > 0.5).collect();
-    // The solver uses floating-point numbers, so its solution is checked.
-    let is_met = |demand: &Demand| {
-        demand.because.is_some_and(|because| !chosen[because])
-            || demand.any.iter().any(|&option| chosen[option])
-    };
-    demands.iter().all(is_met).then_some(chosen)
+    let selected: Vec<bool> = options.iter().map(|&option| solution.value(option) > 0.5).collect();
+    if constraints.iter().all(|constraint| constraint.is_met(&selected)) {
+        Some(selected)
+    } else {
+        None
+    }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use itertools::Itertools;
+    use proptest::collection::vec;
 
-    /// Returns the lowest cost by trying every selection.
-    fn by_force(costs: &[u64], demands: &[Demand]) -> Option<u64> {
-        (0..1u32 << costs.len())
-            .filter(|set| {
-                let has = |option: &usize| set & (1 << option) != 0;
-                demands.iter().all(|demand| {
-                    demand.because.is_some_and(|because| !has(&because))
-                        || demand.any.iter().any(has)
-                })
+    fn lowest_cost_by_brute_force(
+        costs: &[u64],
+        constraints: &[SelectionConstraint],
+    ) -> Option<u64> {
+        let is_feasible = |selection: &Vec<usize>| {
+            constraints.iter().all(|constraint| {
+                constraint.if_selected.is_some_and(|option| !selection.contains(&option))
+                    || constraint.any_of.iter().any(|option| selection.contains(option))
             })
-            .map(|set| {
-                (0..costs.len())
-                    .filter(|option| set & (1 << option) != 0)
-                    .map(|option| costs[option])
-                    .sum()
-            })
-            .min()
+        };
+        let selections = (0..costs.len()).powerset().filter(is_feasible);
+        selections.map(|selection| selection.iter().map(|&option| costs[option]).sum()).min()
     }
 
     proptest::proptest! {
         #[test]
-        fn the_least_is_the_least(
-            costs in proptest::collection::vec(0u64..20, 1..9),
-            demands in proptest::collection::vec((proptest::option::of(0usize..9), proptest::collection::vec(0usize..9, 0..4)), 0..8),
+        fn the_solver_agrees_with_brute_force(
+            costs in vec(0u64..20, 1..9),
+            drawn in vec((proptest::option::of(0usize..9), vec(0usize..9, 0..4)), 0..8),
         ) {
-            let n = costs.len();
-            let demands: Vec<Demand> = (demands.into_iter())
-                .map(|(because, any)| Demand { because: because.map(|b| b % n), any: any.into_iter().map(|a| a % n).collect::<std::collections::BTreeSet<_>>().into_iter().collect() })
-                .collect();
-            let found = least(&costs, &demands)
-                .map(|chosen| costs.iter().zip(&chosen).filter(|(_, chosen)| **chosen).map(|(cost, _)| *cost).sum::<u64>());
-            proptest::prop_assert_eq!(found, by_force(&costs, &demands));
+            let wrap = |option: usize| option % costs.len();
+            let mut constraints = Vec::new();
+            for (if_selected, any_of) in drawn {
+                constraints.push(SelectionConstraint {
+                    if_selected: if_selected.map(wrap),
+                    any_of: any_of.into_iter().map(wrap).sorted().dedup().collect(),
+                });
+            }
+
+            let cost = cheapest_selection(&costs, &constraints).map(|selected| {
+                let options = (0..costs.len()).filter(|&option| selected[option]);
+                options.map(|option| costs[option]).sum::<u64>()
+            });
+            proptest::prop_assert_eq!(cost, lowest_cost_by_brute_force(&costs, &constraints));
         }
     }
 }

@@ -1,7 +1,7 @@
 //! The JSON object of `coordinate`.
 
-use crate::coordinate::answer::{CoordinateCase, named};
-use crate::coordinate::{Aim, Attempt, Coordinated, Measured, Price};
+use crate::coordinate::answer::{CoordinateCase, loss, named};
+use crate::coordinate::{Aim, Coordinated, Measured, PlanAttempt, Price};
 use crate::keywords::CoordinateVerdict;
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -146,16 +146,16 @@ impl CoordinateObject {
             },
             meets_aim: case.meets_aim(),
             proved: case.limits.is_proved,
-            loss: crate::coordinate::answer::loss(case),
+            loss: loss(case),
             plan: case.chosen().map(plan),
             full: case.full.map(plan),
-            rejected: case.rejected().map(|attempt| rejected(case, attempt)).collect(),
+            rejected: case.rejected().map(|attempt| rejected_object(case, attempt)).collect(),
             text: case.text().map(str::to_string),
         }
     }
 }
 
-fn rejected(case: &CoordinateCase<'_>, attempt: &Attempt) -> RejectedObject {
+fn rejected_object(case: &CoordinateCase<'_>, attempt: &PlanAttempt) -> RejectedObject {
     RejectedObject {
         name: named(case.program, &case.answered.channels, &attempt.plan),
         price: price_object(case, attempt.price),
@@ -165,9 +165,9 @@ fn rejected(case: &CoordinateCase<'_>, attempt: &Attempt) -> RejectedObject {
 
 fn plan_object(case: &CoordinateCase<'_>, coordinated: &Coordinated) -> PlanObject {
     let trial = &coordinated.trial;
-    let measures = case.measures(&coordinated.plan).into_iter().map(|measure| MeasureObject {
-        place: SpanObject::new(case.sources, case.program.rules[measure.rule.0 as usize].span),
-        what: measure.what,
+    let measures = case.changes(&coordinated.plan).into_iter().map(|change| MeasureObject {
+        place: SpanObject::new(case.sources, case.program.rules[change.rule.0 as usize].span),
+        what: change.description,
     });
     PlanObject {
         name: named(case.program, &case.answered.channels, &coordinated.plan),

@@ -1,29 +1,32 @@
 //! Finds out how far a plan holds beyond what was asked: for every network, and with a lost
 //! message.
 
-use crate::coordinate::trial::{Trial, read_like};
+use crate::coordinate::trial::{PlanCheck, read_like};
 use dedalus::program::{FaultLimits, Program, PropertyKind};
 use semantics::budget::Budget;
 use verify::plan::{Clock, Until};
 use verify::scheduler::decide_by_rules;
 use verify::{Answer, Goal, GoalStatus, Plan, Problem, decide, instance};
 
-/// The number of states that a search with a lost message may have, besides some for each state of
-/// the plan's check.
-const STATES: usize = 1 << 15;
+/// A search with a lost message may have this many states, plus [`STATE_GROWTH`] for each state in
+/// the check of the plan.
+const BASE_STATES: usize = 1 << 15;
+const STATE_GROWTH: usize = 8;
+const TRANSITIONS_PER_STATE: usize = 32;
 
-/// What a plan that works on its instance does elsewhere.
+/// How far a plan holds beyond the instance on which it was checked.
 #[derive(Debug, Clone, Default)]
+// RENAME: PlanRobustness
 pub struct Limits {
     /// Whether it is proved for every network and every input.
     pub is_proved: bool,
     /// What a lost message breaks with the plan, but is not known to break without it.
-    pub loss: Option<Loss>,
+    pub loss: Option<LossRegression>,
 }
 
-/// A question on which a plan fails if one message is lost.
+/// A goal on which a plan fails if one message is lost.
 #[derive(Debug, Clone)]
-pub struct Loss {
+pub struct LossRegression {
     /// The violated property. `None` if the outcome changes.
     pub property: Option<String>,
     /// Whether the program without the plan is known to survive it. Otherwise a limit ended that
@@ -31,10 +34,12 @@ pub struct Loss {
     pub survived: bool,
 }
 
-/// Examines the plan of a trial for `original`.
+/// Tries to prove a plan for every network and input. If the user asked for no faults, also looks
+/// for a goal that one lost message breaks with the plan, but not in `original`.
+// RENAME: check_robustness
 pub fn limits(
     original: &Program,
-    trial: &Trial,
+    trial: &PlanCheck,
     budget: &Budget,
     options: instance::Options,
 ) -> Limits {
@@ -47,45 +52,67 @@ pub fn limits(
     if original.faults.allow_any() || original.nodes.len() < 2 {
         return Limits { is_proved, loss: None };
     }
-    let max_states = budget.max_states.min(STATES + 8 * trial.search.states);
-    let brief = Budget {
-        max_states,
-        max_transitions: budget.max_transitions.min(32 * max_states),
-        ..budget.half()
-    };
-    // With its outputs as choices, a program is confluent if a fault leads to no new outcome.
-    let with_loss = |program: &Program| -> Option<Answer> {
-        let faults = FaultLimits { omissions: 1, ..FaultLimits::default() };
-        let program = Program {
-            faults,
-            choices: program.outputs.clone(),
-            outputs_declared: true,
-            ..program.clone()
-        };
-        let (analysis, plan) =
-            (analysis::analyse(&program), Plan::CHECK.without_theorems().until(Until::AllDecided));
-        let problem = Problem::new(&program, &analysis)
-            .with_properties(|one| one.kind != PropertyKind::Reachable);
-        decide(&problem, plan.searching(options), &brief, &mut |_| ()).ok()
-    };
-    let Some(after) = with_loss(&program) else { return Limits { is_proved, loss: None } };
+
+    let max_states = budget.max_states.min(BASE_STATES + STATE_GROWTH * trial.search.states);
+    let max_transitions = budget.max_transitions.min(TRANSITIONS_PER_STATE * max_states);
+    let budget = Budget { max_states, max_transitions, ..budget.half() };
+    Limits { is_proved, loss: find_regression(original, &program, &budget, options) }
+}
+
+/// Returns a goal that a lost message breaks in `coordinated`, but is not known to break in
+/// `original`. Prefers one that is known to hold there.
+fn find_regression(
+    original: &Program,
+    coordinated: &Program,
+    budget: &Budget,
+    options: instance::Options,
+) -> Option<LossRegression> {
+    let after = check_with_one_omission(coordinated, budget, options)?;
     let broken: Vec<Goal> =
         after.goals.iter().filter(|&goal| after.goal_status(goal) == GoalStatus::Fails).collect();
-    let before = broken.first().and_then(|_| with_loss(original));
-    let losses = broken.into_iter().filter_map(|goal| {
-        let property = if let Goal::Property(at) = goal {
-            Some(program.show_property(&program.properties[at]))
-        } else {
-            None
+    if broken.is_empty() {
+        return None;
+    }
+
+    let before = check_with_one_omission(original, budget, options);
+    let mut regressions = Vec::new();
+    for goal in broken {
+        let property = match goal {
+            Goal::Property(index) => {
+                Some(coordinated.show_property(&coordinated.properties[index]))
+            }
+            _ => None,
         };
-        let same = original
+        let original_goal = original
             .properties
             .iter()
-            .position(|own| Some(original.show_property(own)) == property);
-        let held = before.as_ref().and_then(|before| {
-            before.goal_status(same.map_or(Goal::Outcome, Goal::Property)).holds()
-        });
-        (held != Some(false)).then_some(Loss { property, survived: held.is_some() })
-    });
-    Limits { is_proved, loss: losses.max_by_key(|loss| loss.survived) }
+            .position(|candidate| Some(original.show_property(candidate)) == property)
+            .map_or(Goal::Outcome, Goal::Property);
+        match before.as_ref().and_then(|before| before.goal_status(original_goal).holds()) {
+            Some(true) => regressions.push(LossRegression { property, survived: true }),
+            None => regressions.push(LossRegression { property, survived: false }),
+            Some(false) => {}
+        }
+    }
+    regressions.into_iter().max_by_key(|regression| regression.survived)
+}
+
+/// Returns `None` if a rule fails with a runtime error.
+fn check_with_one_omission(
+    program: &Program,
+    budget: &Budget,
+    options: instance::Options,
+) -> Option<Answer> {
+    // With its outputs as choices, a program is confluent if a fault leads to no new outcome.
+    let program = Program {
+        faults: FaultLimits { omissions: 1, ..FaultLimits::default() },
+        choices: program.outputs.clone(),
+        outputs_declared: true,
+        ..program.clone()
+    };
+    let analysis = analysis::analyse(&program);
+    let problem = Problem::new(&program, &analysis)
+        .with_properties(|property| property.kind != PropertyKind::Reachable);
+    let plan = Plan::CHECK.without_theorems().until(Until::AllDecided).searching(options);
+    decide(&problem, plan, budget, &mut |_| ()).ok()
 }

@@ -1,8 +1,9 @@
 //! Estimates the price of a plan before it is written as a program, and measures the cost of a run
-//! afterwards.
+//! afterwards. Both use a *run in rounds*, in which the nodes take turns ([`Policy::Fifo`]).
 
-use crate::coordinate::rewrite::{Acknowledge, Channels, Plan, Queue};
+use crate::coordinate::rewrite::{Acknowledge, Channels, Plan, QueueSite, RuleChannel, Sealing};
 use dedalus::program::{LocatedFact, NodeId, Program, RelationId};
+use semantics::StepRecord;
 use semantics::budget::Budget;
 use serde::Deserialize;
 use std::collections::{BTreeMap, BTreeSet};
@@ -41,14 +42,10 @@ pub struct Price {
 impl Price {
     /// Returns the sum in the unit of `prices`.
     pub fn total(self, prices: Prices) -> u64 {
-        let parts = [
-            (self.messages, prices.messages),
-            (self.rounds, prices.rounds),
-            (self.waits, prices.waits),
-        ];
-        parts
-            .iter()
-            .fold(0u64, |total, (count, price)| total.saturating_add(count.saturating_mul(*price)))
+        let messages = self.messages.saturating_mul(prices.messages);
+        let rounds = self.rounds.saturating_mul(prices.rounds);
+        let waits = self.waits.saturating_mul(prices.waits);
+        messages.saturating_add(rounds).saturating_add(waits)
     }
 
     fn plus(self, other: Price) -> Price {
@@ -60,41 +57,43 @@ impl Price {
     }
 }
 
-/// The number of nodes and messages, on which estimates are based.
+/// Estimates prices from the numbers of nodes and messages.
 #[derive(Debug, Clone)]
-pub struct Load {
+pub struct CostModel {
     nodes: u64,
     /// For each channel, the number of distinct messages of its relation in one simulated run.
     messages: Vec<u64>,
 }
 
-impl Load {
+impl CostModel {
+    /// The price of a rule that waits for one sender.
+    pub const WAIT_FOR_SENDER: Price = Price { messages: 0, rounds: 0, waits: 1 };
+
     /// Simulates one run in rounds, and counts its messages. If the run does not start to repeat
     /// itself within the budget, only the messages of its beginning are counted.
-    pub fn of(program: &Program, channels: &Channels, budget: &Budget) -> Self {
+    pub fn new(program: &Program, channels: &Channels, budget: &Budget) -> Self {
         let mut sent: BTreeMap<RelationId, BTreeSet<(NodeId, LocatedFact)>> = BTreeMap::new();
-        for record in run(program, Policy::Fifo, &short(program, budget)).records {
+        for record in run(program, Policy::Fifo, &simulation_budget(program, budget)).records {
             for fact in record.sent {
                 sent.entry(fact.fact.relation).or_default().insert((record.node, fact));
             }
         }
-        let of_channel = |channel: &crate::coordinate::rewrite::Channel| {
-            let relation = program.rules[channel.rule.0 as usize].head.relation;
-            sent.get(&relation).map_or(0, BTreeSet::len) as u64
-        };
-        Load {
+
+        let count =
+            |channel: &RuleChannel| sent.get(&channel.relation).map_or(0, BTreeSet::len) as u64;
+        CostModel {
             nodes: program.nodes.len() as u64,
-            messages: channels.channels.iter().map(of_channel).collect(),
+            messages: channels.channels.iter().map(count).collect(),
         }
     }
 
     /// Estimates the price of sealing one channel.
-    pub fn seal(&self, channel: usize, how: Acknowledge) -> Price {
-        let all = self.nodes * self.nodes;
-        match how {
-            Acknowledge::Counts => Price { messages: all, rounds: 1, waits: 0 },
+    pub fn seal(&self, channel: usize, method: Acknowledge) -> Price {
+        let announcements = self.nodes * self.nodes;
+        match method {
+            Acknowledge::Counts => Price { messages: announcements, rounds: 1, waits: 0 },
             Acknowledge::Messages => {
-                Price { messages: all + self.messages[channel], rounds: 3, waits: 0 }
+                Price { messages: announcements + self.messages[channel], rounds: 3, waits: 0 }
             }
         }
     }
@@ -106,39 +105,46 @@ impl Load {
         Price { messages: messages + 5 * self.nodes, rounds: 7, waits: 0 }
     }
 
-    /// Estimates the price of a rule that waits for one sender or for all nodes.
-    pub fn point(&self, one_sender: bool) -> Price {
-        Price { messages: 0, rounds: 0, waits: if one_sender { 1 } else { self.nodes } }
+    /// Estimates the price of a rule that waits for all nodes.
+    pub fn wait_for_all(&self) -> Price {
+        Price { messages: 0, rounds: 0, waits: self.nodes }
     }
 
     /// Estimates the price of a plan.
     pub fn plan(&self, channels: &Channels, plan: &Plan) -> Price {
-        let carried = |chosen: &BTreeSet<usize>| {
-            chosen.iter().map(|&channel| self.messages[channel]).sum::<u64>()
-        };
         match plan {
             Plan::Nothing | Plan::Once(_) => Price::default(),
-            Plan::Seals(sealing) => {
-                let points = sealing
-                    .points
-                    .iter()
-                    .map(|point| self.point(sealing.by_sender.contains(point)));
-                let seals = sealing.channels.iter().map(|(&channel, &how)| self.seal(channel, how));
-                let needed = channels.needed(sealing.points.iter().copied());
-                let groups: BTreeSet<usize> =
-                    needed.iter().filter_map(|&at| channels.channels[at].group).collect();
-                let votes =
-                    groups.into_iter().map(|group| self.vote(&channels.groups[group].channels));
-                points.chain(seals).chain(votes).fold(Price::default(), Price::plus)
+            Plan::Seals(sealing) => self.sealing(channels, sealing),
+            Plan::Order(chosen, site, _) => self.queue(chosen, *site),
+        }
+    }
+
+    fn sealing(&self, channels: &Channels, sealing: &Sealing) -> Price {
+        let waits = sealing.points.iter().map(|point| {
+            if sealing.by_sender.contains(point) {
+                Self::WAIT_FOR_SENDER
+            } else {
+                self.wait_for_all()
             }
-            Plan::Order(chosen, Queue::Sender, _) => {
-                Price { waits: carried(chosen), ..Price::default() }
+        });
+        let seals = sealing.channels.iter().map(|(&channel, &method)| self.seal(channel, method));
+
+        let sealed = channels.awaited_by(&sealing.points);
+        let groups: BTreeSet<usize> =
+            sealed.iter().filter_map(|&channel| channels.channels[channel].group).collect();
+        let votes = groups.into_iter().map(|group| self.vote(&channels.groups[group].channels));
+
+        waits.chain(seals).chain(votes).fold(Price::default(), Price::plus)
+    }
+
+    fn queue(&self, chosen: &BTreeSet<usize>, site: QueueSite) -> Price {
+        let queued: u64 = chosen.iter().map(|&channel| self.messages[channel]).sum();
+        match site {
+            QueueSite::Sender => Price { waits: queued, ..Price::default() },
+            QueueSite::Sequencer => {
+                let announcements = self.nodes * chosen.len() as u64;
+                Price { messages: queued + announcements, rounds: 2, waits: queued + self.nodes }
             }
-            Plan::Order(chosen, Queue::Sequencer, _) => Price {
-                messages: carried(chosen) + self.nodes * chosen.len() as u64,
-                rounds: 2,
-                waits: carried(chosen) + self.nodes,
-            },
         }
     }
 }
@@ -155,36 +161,42 @@ pub fn silenced(
     after: &Program,
     budget: &Budget,
 ) -> Vec<RelationId> {
-    let sent = |program: &Program| -> BTreeSet<String> {
-        let records = run(program, Policy::Fifo, &short(program, budget)).records;
-        let facts = records.iter().flat_map(|record| &record.sent);
-        facts.map(|fact| program.relation(fact.fact.relation).name.clone()).collect()
+    let sent_before = sent_relations(before, budget);
+    let sent_after = sent_relations(after, budget);
+    let is_silenced = |relation: &RelationId| {
+        let name = &before.relation(*relation).name;
+        sent_before.contains(name) && !sent_after.iter().any(|sent| carries(sent, name))
     };
-    let (own, rewritten) = (sent(before), sent(after));
-    let heads: BTreeSet<RelationId> = channels
-        .channels
-        .iter()
-        .map(|channel| before.rules[channel.rule.0 as usize].head.relation)
-        .collect();
-    let silent = |relation: &RelationId| {
-        let written = &before.relation(*relation).name;
-        let plain = written.replace(['.', '@', '?'], "_");
-        let name = plain.trim_end_matches('_');
-        let carries = |sent: &String| {
-            let stem = sent.trim_end_matches('_');
-            let stem = ["_msg", "_numbered", "_queued"]
-                .iter()
-                .find_map(|part| stem.strip_suffix(part))
-                .unwrap_or(stem);
-            let stem = stem.trim_end_matches('_');
-            let number = stem.strip_prefix(name).and_then(|rest| rest.strip_prefix('_'));
-            stem == name
-                || sent == written
-                || number.is_some_and(|number| number.parse::<usize>().is_ok())
-        };
-        own.contains(written) && !rewritten.iter().any(carries)
-    };
-    heads.into_iter().filter(silent).collect()
+
+    let messages: BTreeSet<RelationId> =
+        channels.channels.iter().map(|channel| channel.relation).collect();
+    messages.into_iter().filter(is_silenced).collect()
+}
+
+/// Returns the names of the relations that a run in rounds sends.
+fn sent_relations(program: &Program, budget: &Budget) -> BTreeSet<String> {
+    let records = run(program, Policy::Fifo, &simulation_budget(program, budget)).records;
+    let facts = records.iter().flat_map(|record| &record.sent);
+    facts.map(|fact| program.relation(fact.fact.relation).name.clone()).collect()
+}
+
+/// Returns whether a rewrite may send the messages of `original` under the name `rewritten`. For
+/// example, `vote`, `vote_msg` and `vote_2_queued` all carry `vote`. Trailing underscores are
+/// ignored, because rewrites append them to make names unique.
+fn carries(rewritten: &str, original: &str) -> bool {
+    if rewritten == original {
+        return true;
+    }
+    let plain = original.replace(['.', '@', '?'], "_");
+    let original = plain.trim_end_matches('_');
+
+    let rewritten = rewritten.trim_end_matches('_');
+    let without_role =
+        ["_msg", "_numbered", "_queued"].iter().find_map(|role| rewritten.strip_suffix(role));
+    let prefix = without_role.unwrap_or(rewritten).trim_end_matches('_');
+
+    let channel_number = prefix.strip_prefix(original).and_then(|rest| rest.strip_prefix('_'));
+    prefix == original || channel_number.is_some_and(|number| number.parse::<usize>().is_ok())
 }
 
 /// Returns whether messages get lost if each message of the chosen channels is sent only once. This
@@ -192,37 +204,41 @@ pub fn silenced(
 /// of the same amount. A fact that is sent forever is only repeated, so nothing gets lost.
 ///
 /// Also returns `true` if the simulated run does not start to repeat itself within the budget.
-pub fn merges(
+pub fn sending_once_loses_copies(
     program: &Program,
     channels: &Channels,
     chosen: &BTreeSet<usize>,
     budget: &Budget,
 ) -> bool {
-    let End::Closed(lasso) = run(program, Policy::Fifo, &short(program, budget)).end else {
+    let End::Closed(lasso) = run(program, Policy::Fifo, &simulation_budget(program, budget)).end
+    else {
         return true;
     };
-    let heads: BTreeSet<RelationId> = chosen
-        .iter()
-        .map(|&at| program.rules[channels.channels[at].rule.0 as usize].head.relation)
-        .collect();
-    let mut sent: BTreeMap<(NodeId, &LocatedFact), usize> = BTreeMap::new();
     let (stem, cycle) = lasso.records.split_at(lasso.stem);
-    let messages = |records: &'_ [semantics::StepRecord]| -> Vec<(NodeId, LocatedFact)> {
-        let sent = records
-            .iter()
-            .flat_map(|record| record.sent.iter().map(|fact| (record.node, fact.clone())));
-        sent.filter(|(_, fact)| heads.contains(&fact.fact.relation)).collect()
-    };
-    let forever: BTreeSet<(NodeId, LocatedFact)> = messages(cycle).into_iter().collect();
-    let before = messages(stem);
-    for (node, fact) in before.iter().filter(|message| !forever.contains(message)) {
-        *sent.entry((*node, fact)).or_default() += 1;
+    let sent_forever: BTreeSet<_> = sent_messages(cycle).collect();
+    let relations: BTreeSet<RelationId> =
+        chosen.iter().map(|&channel| channels.channels[channel].relation).collect();
+
+    let mut seen = BTreeSet::new();
+    for (sender, fact) in sent_messages(stem) {
+        if !relations.contains(&fact.fact.relation) || sent_forever.contains(&(sender, fact)) {
+            continue;
+        }
+        if !seen.insert((sender, fact)) {
+            return true;
+        }
     }
-    sent.values().any(|&times| times > 1)
+    false
+}
+
+/// Iterates over the messages that these steps send, each with its sender.
+fn sent_messages(records: &[StepRecord]) -> impl Iterator<Item = (NodeId, &LocatedFact)> {
+    records.iter().flat_map(|record| record.sent.iter().map(|fact| (record.node, fact)))
 }
 
 /// The cost of one simulated run in rounds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+// RENAME: MeasuredRun
 pub struct Measured {
     /// The number of messages before the run starts to repeat itself.
     pub messages: usize,
@@ -236,26 +252,24 @@ pub struct Measured {
 /// Simulates one run in rounds and measures it. Returns `None` if it does not start to repeat
 /// itself within the budget.
 pub fn measure(program: &Program, budget: &Budget) -> Option<Measured> {
-    let End::Closed(lasso) = run(program, Policy::Fifo, &short(program, budget)).end else {
+    let End::Closed(lasso) = run(program, Policy::Fifo, &simulation_budget(program, budget)).end
+    else {
         return None;
     };
     let nodes = program.nodes.len().max(1);
     let (stem, cycle) = lasso.records.split_at(lasso.stem);
-    let sent = |records: &[semantics::simulate::StepRecord]| {
-        records.iter().map(|record| record.sent.len()).sum::<usize>()
-    };
     let rounds_of_cycle = (cycle.len() / nodes).max(1);
     Some(Measured {
-        messages: sent(stem),
+        messages: sent_messages(stem).count(),
         rounds: stem.len() / nodes,
-        resent: sent(cycle).div_ceil(rounds_of_cycle),
+        resent: sent_messages(cycle).count().div_ceil(rounds_of_cycle),
     })
 }
 
 /// Limits the budget to 400 rounds. A run in rounds either starts to repeat itself early, or
 /// usually never does.
-fn short(program: &Program, budget: &Budget) -> Budget {
+fn simulation_budget(program: &Program, budget: &Budget) -> Budget {
     const MAX_ROUNDS: usize = 400;
-    let most = MAX_ROUNDS.saturating_mul(program.nodes.len().max(1));
-    Budget { max_transitions: budget.max_transitions.min(most), ..budget.clone() }
+    let max_steps = MAX_ROUNDS.saturating_mul(program.nodes.len().max(1));
+    Budget { max_transitions: budget.max_transitions.min(max_steps), ..budget.clone() }
 }

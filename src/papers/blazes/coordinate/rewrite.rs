@@ -5,30 +5,35 @@
 //! person would write it. Comments say what each added rule is for. The text is parsed, resolved
 //! and checked like any other program, so no answer relies on a rewrite being correct.
 //!
-//! - [`channels`] finds the messages and rules that may need coordination.
-//! - [`plan`] defines plans: what to coordinate, and how.
-//! - [`seal`] writes seals, and [`vote`] those of channels that feed each other.
-//! - [`order`] writes queues that fix the order of deliveries.
+//! - `channels` finds the messages and rules that may need coordination.
+//! - `plan` defines plans: what to coordinate, and how.
+//! - [`seal`] writes seals, and `vote` those of channels that feed each other.
+//! - `order` writes queues that fix the order of deliveries.
+//! - `editor` changes the user's rules, `writer` adds new ones, and `context` names their
+//!   relations.
 
 mod channels;
+mod context;
+mod editor;
 pub(crate) mod order;
 mod plan;
 pub mod seal;
-mod surgery;
 mod vote;
 mod writer;
 
-pub use channels::{Channel, Channels, Group, Point};
-pub use plan::{Acknowledge, Copies, Plan, Queue, Sealing};
+pub use channels::{ChannelGroup, Channels, RuleChannel, WaitPoint};
+pub use plan::{Acknowledge, Plan, QueueSite, QueuedCopies, Sealing};
 
-use dedalus::program::Program;
+use analysis::persistence;
+use context::RewriteContext;
+use dedalus::program::{Program, RelationId, RuleKind};
 use dedalus::syntax::ast::{Ast, Declaration, ItemKind};
 use dedalus::syntax::print::print;
-use seal::RewriteContext;
-use surgery::Surgery;
+use editor::RuleEditor;
+use std::collections::BTreeSet;
 use watershed::rewrite::names::Names;
 use watershed::rewrite::{items, laid_out};
-use writer::Writer;
+use writer::{CoordinationWriter, column_variables};
 
 /// A rewritten program.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -44,38 +49,34 @@ pub struct Rewritten {
 pub fn rewrite(program: &Program, trees: &[Ast], channels: &Channels, plan: &Plan) -> Rewritten {
     let names = Names::of(program, trees);
     let context = RewriteContext::new(program, trees, &names, channels);
-    let surgery = Surgery::new(program, &names);
-    let mut writer = Writer::new(program, &names);
-    let items = items(program, trees);
-    let (items, added) = match plan {
-        Plan::Nothing => (items, None),
+    let editor = RuleEditor::new(program, &names);
+    let mut writer = CoordinationWriter::new(program, &names);
+    let mut tree = Ast { items: items(program, trees), ..Ast::default() };
+
+    match plan {
+        Plan::Nothing => return Rewritten { text: laid_out(print(&tree)), rules_added: 0 },
         Plan::Once(chosen) => {
-            (order::once(&context, &surgery, chosen, items, &mut writer), Some(writer))
+            order::redirect_to_outboxes(&context, &editor, chosen, &mut tree.items);
+            order::write_send_once(&context, chosen, &mut writer);
         }
         Plan::Seals(sealing) => {
-            (seal::sealed(&context, &surgery, sealing, items, &mut writer), Some(writer))
+            seal::add_seals(&context, &editor, sealing, &mut tree.items, &mut writer);
         }
-        Plan::Order(chosen, queue, copies) => (
-            order::ordered(&context, &surgery, (chosen, *queue, *copies), items, &mut writer),
-            Some(writer),
-        ),
-    };
-    let changed = Ast { items, ..Ast::default() };
-    let mut text = print(&changed);
-    let mut rules_added = 0;
-    if let Some(writer) = added {
-        let (more, rules) = writer.finish(&changed);
-        text.push_str(&more);
-        rules_added = rules;
+        Plan::Order(chosen, queue, copies) => {
+            order::redirect_to_outboxes(&context, &editor, chosen, &mut tree.items);
+            order::write_queues(&context, chosen, *queue, *copies, &mut writer);
+        }
     }
-    Rewritten { text: laid_out(text), rules_added }
+
+    let generated = writer.finish(&tree);
+    let text = format!("{}{}", print(&tree), generated.text);
+    Rewritten { text: laid_out(text), rules_added: generated.rule_count }
 }
 
 /// Returns the text of the program with permanent events and messages. Facts lose their `@k`, and
 /// message relations get their exact persistence rule if they have none. Seals lead to the
 /// stratified model of this program.
-pub fn lasting(program: &Program, trees: &[Ast]) -> String {
-    use analysis::persistence;
+pub fn with_permanent_inputs(program: &Program, trees: &[Ast]) -> String {
     let names = Names::of(program, trees);
     let mut items = items(program, trees);
     items.retain(|item| !matches!(item.kind, ItemKind::Declaration(Declaration::Event(_))));
@@ -84,19 +85,21 @@ pub fn lasting(program: &Program, trees: &[Ast]) -> String {
             fact.atom.time = None;
         }
     }
-    let guarded = persistence::guarded(program);
-    let mut writer = Writer::new(program, &names);
-    let asynchronous =
-        program.rules.iter().filter(|rule| rule.kind == dedalus::program::RuleKind::Async);
-    let heads: std::collections::BTreeSet<_> =
-        asynchronous.map(|rule| rule.head.relation).collect();
-    for relation in
-        heads.into_iter().filter(|id| !guarded[id.0 as usize]).map(|id| program.relation(id))
-    {
-        let columns: Vec<String> =
-            (1..=relation.arity).map(|column| format!("X{column}")).collect();
-        writer.keep(&relation.name, &columns.iter().map(String::as_str).collect::<Vec<_>>());
+
+    let is_persisted = persistence::guarded(program);
+    let transient_messages: BTreeSet<RelationId> = program
+        .rules
+        .iter()
+        .filter(|rule| rule.kind == RuleKind::Async)
+        .map(|rule| rule.head.relation)
+        .filter(|&id| !is_persisted[id.0 as usize])
+        .collect();
+    let mut writer = CoordinationWriter::new(program, &names);
+    for id in transient_messages {
+        let relation = program.relation(id);
+        writer.persist(&relation.name, &column_variables(relation.arity));
     }
-    let changed = Ast { items, ..Ast::default() };
-    format!("{}{}", print(&changed), writer.finish(&changed).0)
+
+    let tree = Ast { items, ..Ast::default() };
+    format!("{}{}", print(&tree), writer.finish(&tree).text)
 }

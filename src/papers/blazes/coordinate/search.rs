@@ -1,24 +1,27 @@
 //! Searches for the cheapest plan that works. The documentation of [`crate::coordinate`] explains
 //! the method.
 
-use crate::coordinate::aim::{Aim, Shown, has_all, own_models, shown, stratified};
-use crate::coordinate::cheapest::{Demand, least};
-use crate::coordinate::price::{Load, Measured, Price, Prices, measure, merges};
-use crate::coordinate::rewrite::order::can_end;
-use crate::coordinate::rewrite::seal::named_sender;
-use crate::coordinate::rewrite::{Acknowledge, Channels, Copies, Plan, Queue, Sealing};
-use crate::coordinate::trial::{Failure, Subject, Trial, attempt};
+use crate::coordinate::aim::{
+    Aim, KnownModels, PrintedModel, has_all, print_model, stratified, ultimate_models,
+};
+use crate::coordinate::price::{
+    CostModel, Measured, Price, Prices, measure, sending_once_loses_copies,
+};
+use crate::coordinate::rewrite::order::supports_sequencer;
+use crate::coordinate::rewrite::{Acknowledge, Channels, Plan, QueueSite, QueuedCopies, Sealing};
+use crate::coordinate::seal_selection::SealSelection;
+use crate::coordinate::trial::{CoordinationProblem, Failure, PlanCheck, check_plan};
 use analysis::Analysis;
-use dedalus::program::{Program, RuleId};
+use dedalus::program::Program;
 use dedalus::syntax::ast::Ast;
 use search::explore::Progress;
 use semantics::budget::{Bound, Budget};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use verify::{Answer, Problem, RuntimeFailure, Verdict, decide, instance};
 
 /// A plan that was checked.
 #[derive(Debug, Clone)]
-pub struct Attempt {
+pub struct PlanAttempt {
     /// The plan.
     pub plan: Plan,
     /// Its estimated price.
@@ -35,7 +38,7 @@ pub struct Coordinated {
     /// Its estimated price.
     pub price: Price,
     /// The program with the plan, and the result of its check.
-    pub trial: Trial,
+    pub trial: PlanCheck,
 }
 
 /// The result of the search for a plan.
@@ -52,6 +55,7 @@ pub enum PlanResult {
 
 /// The answer of `coordinate`.
 #[derive(Debug, Clone)]
+// RENAME: CoordinateAnswer
 pub struct Answered {
     /// The channels of the program, and the rules that may have to wait.
     pub channels: Channels,
@@ -61,11 +65,12 @@ pub struct Answered {
     pub measured: Option<Measured>,
     /// The ultimate models of the program itself that have the requested facts, and whether these
     /// are all. `None` if they were not needed.
-    pub own: Option<(Vec<Shown>, bool)>,
+    // RENAME: original_models
+    pub own: Option<(Vec<PrintedModel>, bool)>,
     /// The intended outcome. `None` if no plan was tried.
     pub aim: Option<Aim>,
     /// All plans that were checked, in this order. This includes the plan that works.
-    pub attempts: Vec<Attempt>,
+    pub attempts: Vec<PlanAttempt>,
     /// The result of the search for a plan.
     pub outcome: PlanResult,
 }
@@ -88,32 +93,39 @@ pub fn coordinate(
     options: instance::Options,
     watch: &mut dyn FnMut(Progress),
 ) -> Result<Answered, Box<RuntimeFailure>> {
-    let unanswered = as_it_is(program, analysis, budget, options, watch)?;
-    let certain = shown(program, unanswered.before.known.certain.iter().flatten());
-    let is_as_wanted = unanswered.before.verdict == Verdict::Confluent && has_all(&certain, wanted);
-    if is_as_wanted {
-        return Ok(unanswered);
+    let baseline = as_it_is(program, analysis, budget, options, watch)?;
+    let certain = print_model(program, baseline.before.known.certain.iter().flatten());
+    if baseline.before.verdict == Verdict::Confluent && has_all(&certain, wanted) {
+        return Ok(baseline);
     }
+
     let mut search = PlanSearch {
-        subject: Subject { program, trees, channels: &unanswered.channels, wanted },
-        load: Load::of(program, &unanswered.channels, budget),
+        problem: CoordinationProblem { program, trees, channels: &baseline.channels, wanted },
+        costs: CostModel::new(program, &baseline.channels, budget),
         prices,
         budget,
         options,
         watch,
         attempts: Vec::new(),
-        own: None,
-        open: None,
+        original_models: None,
+        first_bound: None,
     };
-    let (outcome, aim) = search.go(analysis, &unanswered.before);
-    let (attempts, own) = (search.attempts, search.own);
-    Ok(Answered { attempts, own, aim: Some(aim), outcome, ..unanswered.clone() })
+    let (cheapest, aim) = search.run(analysis, &baseline.before);
+
+    let PlanSearch { attempts, original_models, first_bound, .. } = search;
+    let outcome = match cheapest {
+        Some(cheapest) => PlanResult::Found(Box::new(cheapest)),
+        None => PlanResult::NotFound(first_bound),
+    };
+    let own = original_models.map(|known| (known.models, known.is_complete));
+    Ok(Answered { attempts, own, aim: Some(aim), outcome, ..baseline })
 }
 
 /// Checks the program without a plan.
 ///
 /// # Errors
 /// Returns an error if a rule of the program fails in some step.
+// RENAME: check_without_plan
 pub fn as_it_is(
     program: &Program,
     analysis: &Analysis,
@@ -138,6 +150,7 @@ pub fn as_it_is(
 
 /// Checks the published rewrite P(S), in which all points wait and all messages are acknowledged.
 /// Returns `None` if the program has no stratified model.
+// RENAME: check_full_rewrite
 pub fn full(
     program: &Program,
     analysis: &Analysis,
@@ -146,324 +159,245 @@ pub fn full(
     options: instance::Options,
     watch: &mut dyn FnMut(Progress),
 ) -> Option<Coordinated> {
-    let aim = Aim::Stratified(stratified(program, trees, budget).ok()?);
+    let aim = Aim::Stratified(stratified(program, trees, budget)?);
     let channels = Channels::of(program, &analysis.dependencies);
     let plan = Plan::Seals(everything(&channels, Acknowledge::Messages));
-    let subject = Subject { program, trees, channels: &channels, wanted: &[] };
-    let price = Load::of(program, &channels, budget).plan(&channels, &plan);
-    let trial = attempt(subject, &plan, &aim, budget, options, watch);
+    let problem = CoordinationProblem { program, trees, channels: &channels, wanted: &[] };
+    let price = CostModel::new(program, &channels, budget).plan(&channels, &plan);
+    let trial = check_plan(problem, &plan, &aim, budget, options, watch);
     Some(Coordinated { plan, price, trial })
 }
 
 /// Returns the plan in which all points wait, with seals of one kind.
-pub fn everything(channels: &Channels, how: Acknowledge) -> Sealing {
+// RENAME: seal_everything
+pub fn everything(channels: &Channels, method: Acknowledge) -> Sealing {
     let points: BTreeSet<usize> = (0..channels.points.len()).collect();
-    let alone = |channel: &usize| channels.channels[*channel].group.is_none();
-    let sealed = channels.needed(points.iter().copied()).into_iter().filter(alone);
+    let sealed = channels.awaited_by(&points).into_iter();
+    let ungrouped = sealed.filter(|&channel| channels.channels[channel].group.is_none());
     Sealing {
-        channels: sealed.map(|channel| (channel, how)).collect(),
+        channels: ungrouped.map(|channel| (channel, method)).collect(),
         points,
         by_sender: BTreeSet::new(),
-        keeps_steps: false,
+        keeps_next: false,
     }
 }
 
 struct PlanSearch<'a, 'w> {
-    subject: Subject<'a>,
-    load: Load,
+    problem: CoordinationProblem<'a>,
+    costs: CostModel,
     prices: Prices,
     budget: &'a Budget,
     options: instance::Options,
     watch: &'w mut dyn FnMut(Progress),
-    attempts: Vec<Attempt>,
-    /// The ultimate models of the program itself, and whether these are all. `None` if they were
-    /// not needed.
-    own: Option<(Vec<Shown>, bool)>,
+    attempts: Vec<PlanAttempt>,
+    /// See [`Answered::own`].
+    original_models: Option<KnownModels>,
     /// The first limit that stopped the check of a plan.
-    open: Option<Bound>,
+    first_bound: Option<Bound>,
 }
 
-/// An option of the integer program.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Choice {
-    /// A point waits for all senders.
-    All(usize),
-    /// A point waits only for the sender that its rule names.
-    Named(usize),
-    /// A channel is sealed.
-    Channel(usize, Acknowledge),
-    /// The channels of a group vote.
-    Vote(usize),
+/// What plans with seals do with inductive rules (see [`Sealing::keeps_next`]).
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum InductiveRules {
+    MakeDeductive,
+    Keep,
 }
 
 impl PlanSearch<'_, '_> {
-    fn go(&mut self, analysis: &Analysis, before: &Answer) -> (PlanResult, Aim) {
-        let Subject { program, trees, wanted, .. } = self.subject;
-        let by_strata =
-            stratified(program, trees, self.budget).ok().filter(|model| has_all(model, wanted));
-        let own_class = analysis.classification.class <= analysis::Class::DedalusS;
-        let models = match (&by_strata, own_class) {
-            (Some(_), true) => None,
-            _ => {
-                let (mut models, complete) =
-                    own_models(program, before, self.budget, self.options, self.watch);
-                models.retain(|model| has_all(model, wanted));
-                Some((models, complete))
-            }
-        };
-        self.own.clone_from(&models);
+    /// Returns the cheapest plan that works, if there is one, and the intended outcome.
+    fn run(&mut self, analysis: &Analysis, before: &Answer) -> (Option<Coordinated>, Aim) {
+        let CoordinationProblem { program, trees, wanted, .. } = self.problem;
+        let stratified_model =
+            stratified(program, trees, self.budget).filter(|model| has_all(model, wanted));
+        if analysis.classification.class <= analysis::Class::DedalusS
+            && let Some(model) = stratified_model
+        {
+            let aim = Aim::Stratified(model);
+            return (self.find_seals(&aim), aim);
+        }
+
+        let mut original = ultimate_models(program, before, self.budget, self.options, self.watch);
+        original.models.retain(|model| has_all(model, wanted));
+        self.original_models = Some(original.clone());
+
         // Outside of DedalusS, the stratified model is computed with permanent events and messages.
         // So it is intended only if the program itself can have this outcome, or if not all of its
         // outcomes are known.
-        let is_own = |model: &super::aim::Shown| {
-            models.as_ref().is_none_or(|(own, complete)| !complete || own.contains(model))
-        };
-        let sealed_aim = by_strata.filter(is_own).map(Aim::Stratified);
-        let mut best: Option<Coordinated> = None;
-        if let Some(aim) = &sealed_aim {
-            best = self.by_seals(aim, false);
-            // If inductive rules are read as deductive, some messages may never be sent. Then plans
-            // are tried in which these rules keep `@next`.
-            if best.is_none()
-                && self.attempts.iter().any(|attempt| attempt.failure == Some(Failure::Loses))
-            {
-                best = self.by_seals(aim, true);
-            }
-        }
-        if let Some((models, complete)) = models {
-            let aim = Aim::OneOf(models, complete);
-            let ceiling = best.as_ref().map(|best| best.price.total(self.prices));
-            if let Some(ordered) = self.by_order(&aim, ceiling) {
-                return (PlanResult::Found(Box::new(ordered)), aim);
-            }
-            if best.is_none() {
-                return (PlanResult::NotFound(self.open), sealed_aim.unwrap_or(aim));
-            }
-        }
-        let aim = sealed_aim.unwrap_or(Aim::OneOf(Vec::new(), false));
-        match best {
-            Some(best) => (PlanResult::Found(Box::new(best)), aim),
-            None => (PlanResult::NotFound(self.open), aim),
+        let seal_aim = stratified_model
+            .filter(|model| original.contains(model) != Some(false))
+            .map(Aim::Stratified);
+        let sealed = seal_aim.as_ref().and_then(|aim| self.find_seals(aim));
+
+        let order_aim = Aim::OneOf(original);
+        let price_to_beat = sealed.as_ref().map(|sealed| sealed.price.total(self.prices));
+        match self.find_order(&order_aim, price_to_beat) {
+            Some(ordered) => (Some(ordered), order_aim),
+            None => (sealed, seal_aim.unwrap_or(order_aim)),
         }
     }
 
     /// Checks a plan, and adds it to the attempts.
     fn attempt(&mut self, plan: Plan, aim: &Aim) -> Result<Coordinated, Failure> {
-        let price = self.load.plan(self.subject.channels, &plan);
+        let price = self.costs.plan(self.problem.channels, &plan);
         let share = self.budget.search_share();
-        let mut trial = attempt(self.subject, &plan, aim, &share, self.options, self.watch);
-        // If the user chooses an outcome, plans may lose messages to reach it.
-        if trial.failure.is_none() && self.subject.wanted.is_empty() && self.loses(&plan, &trial) {
+        let mut trial = check_plan(self.problem, &plan, aim, &share, self.options, self.watch);
+        if trial.failure.is_none()
+            && self.must_keep_messages()
+            && self.loses_messages(&plan, &trial)
+        {
             trial.failure = Some(Failure::Loses);
         }
-        let failure = trial.failure.clone();
-        self.attempts.push(Attempt { plan: plan.clone(), price, failure: failure.clone() });
-        if let Some(bound) = failure.as_ref().and_then(Failure::bound) {
-            self.open.get_or_insert(bound);
-        }
-        match failure {
-            None => Ok(Coordinated { plan, price, trial }),
-            Some(failure) => Err(failure),
-        }
-    }
+        self.attempts.push(PlanAttempt {
+            plan: plan.clone(),
+            price,
+            failure: trial.failure.clone(),
+        });
 
-    /// Returns whether messages that the program sends get lost with this plan.
-    fn loses(&self, plan: &Plan, trial: &Trial) -> bool {
-        let Subject { program, channels, .. } = self.subject;
-        !trial.silenced.is_empty()
-            || matches!(plan, Plan::Once(chosen) if merges(program, channels, chosen, self.budget))
-    }
-
-    fn by_seals(&mut self, aim: &Aim, keeps_steps: bool) -> Option<Coordinated> {
-        let most = self.attempts.len() + MAX_ATTEMPTS;
-        let Subject { program, channels, .. } = self.subject;
-        let mut choices: Vec<Choice> = Vec::new();
-        for point in 0..channels.points.len() {
-            choices.push(Choice::All(point));
-            if named_sender(program, channels, point).is_some() {
-                choices.push(Choice::Named(point));
-            }
-        }
-        for (index, channel) in
-            channels.channels.iter().enumerate().filter(|(_, channel)| channel.group.is_none())
-        {
-            debug_assert!(channel.group.is_none());
-            choices.push(Choice::Channel(index, Acknowledge::Counts));
-            choices.push(Choice::Channel(index, Acknowledge::Messages));
-        }
-        choices.extend((0..channels.groups.len()).map(Choice::Vote));
-        let place: BTreeMap<Choice, usize> = choices.iter().copied().zip(0..).collect();
-        let costs: Vec<u64> =
-            choices.iter().map(|&choice| self.price(choice).total(self.prices)).collect();
-        let seals = |channel: usize| match channels.channels[channel].group {
-            Some(group) => vec![place[&Choice::Vote(group)]],
-            None => vec![
-                place[&Choice::Channel(channel, Acknowledge::Counts)],
-                place[&Choice::Channel(channel, Acknowledge::Messages)],
-            ],
+        let Some(failure) = trial.failure else {
+            tracing::info!(?plan, "the plan works");
+            return Ok(Coordinated { plan, price, trial });
         };
-        let mut demands: Vec<Demand> = Vec::new();
-        for (&choice, &at) in &place {
-            let awaited: Vec<usize> = match choice {
-                Choice::All(point) => {
-                    channels.points[point].awaits().channels.into_iter().collect()
-                }
-                Choice::Named(point) => {
-                    // To wait for a single sender, a rule needs the number of its messages.
-                    let awaited = channels.points[point].awaits().channels;
-                    let counted = awaited
-                        .iter()
-                        .map(|&channel| place[&Choice::Channel(channel, Acknowledge::Counts)]);
-                    demands.extend(counted.map(|any| Demand { because: Some(at), any: vec![any] }));
-                    continue;
-                }
-                Choice::Channel(channel, _) => {
-                    channels.channels[channel].awaits.channels.iter().copied().collect()
-                }
-                Choice::Vote(group) => {
-                    channels.groups[group].awaits.channels.iter().copied().collect()
-                }
-            };
-            demands.extend(
-                awaited
-                    .into_iter()
-                    .map(|channel| Demand { because: Some(at), any: seals(channel) }),
-            );
+        tracing::info!(?plan, reason = %failure, "rejected a plan");
+        if let Some(bound) = failure.bound() {
+            self.first_bound.get_or_insert(bound);
         }
-        while self.attempts.len() < most {
+        Err(failure)
+    }
+
+    /// Plans may lose messages only to reach an outcome that the user chose.
+    fn must_keep_messages(&self) -> bool {
+        self.problem.wanted.is_empty()
+    }
+
+    fn loses_messages(&self, plan: &Plan, trial: &PlanCheck) -> bool {
+        if !trial.silenced.is_empty() {
+            return true;
+        }
+        let Plan::Once(chosen) = plan else { return false };
+        sending_once_loses_copies(self.problem.program, self.problem.channels, chosen, self.budget)
+    }
+
+    /// Returns the cheapest plan with seals that works.
+    fn find_seals(&mut self, aim: &Aim) -> Option<Coordinated> {
+        let sealed = self.find_seals_with(aim, InductiveRules::MakeDeductive);
+        let lost_messages =
+            self.attempts.iter().any(|attempt| attempt.failure == Some(Failure::Loses));
+        if sealed.is_none() && lost_messages {
+            tracing::info!("trying seals that keep `@next`, because messages are lost without it");
+            return self.find_seals_with(aim, InductiveRules::Keep);
+        }
+        sealed
+    }
+
+    fn find_seals_with(&mut self, aim: &Aim, inductive: InductiveRules) -> Option<Coordinated> {
+        let CoordinationProblem { program, channels, .. } = self.problem;
+        let keeps_next = inductive == InductiveRules::Keep;
+        let mut selection = SealSelection::new(program, channels, &self.costs, self.prices);
+
+        for _ in 0..MAX_ATTEMPTS {
             if let Err(bound) = self.budget.check() {
-                self.open.get_or_insert(bound);
+                self.first_bound.get_or_insert(bound);
                 return None;
             }
-            let chosen = least(&costs, &demands)?;
-            let sealing = Sealing { keeps_steps, ..sealing(&choices, &chosen) };
-            let lacking: Vec<usize> = (choices.iter())
-                .zip(0..)
-                .filter(|&(choice, _)| match *choice {
-                    Choice::All(point) => {
-                        !sealing.points.contains(&point) || sealing.by_sender.contains(&point)
-                    }
-                    Choice::Named(point) => !sealing.points.contains(&point),
-                    Choice::Channel(..) | Choice::Vote(_) => false,
-                })
-                .map(|(_, at)| at)
-                .collect();
-            match self.attempt(Plan::Seals(sealing), aim) {
-                Ok(found) => return Some(found),
+            let sealing = Sealing { keeps_next, ..selection.cheapest()? };
+            match self.attempt(Plan::Seals(sealing.clone()), aim) {
+                Ok(coordinated) => return Some(coordinated),
                 // If a plan loses messages, more waiting does not bring them back.
                 Err(Failure::Loses) => return None,
-                Err(_) => demands.push(Demand { because: None, any: lacking }),
+                Err(_) => selection.exclude(&sealing),
             }
         }
-        if self.attempts.len() >= most {
-            // Too many plans failed. Only the plan that seals everything is left to try.
-            let all = Sealing { keeps_steps, ..everything(channels, Acknowledge::Counts) };
-            return self.attempt(Plan::Seals(all), aim).ok();
-        }
-        None
+
+        tracing::info!(failed = MAX_ATTEMPTS, "sealing everything, because too many plans failed");
+        let sealing = Sealing { keeps_next, ..everything(channels, Acknowledge::Counts) };
+        self.attempt(Plan::Seals(sealing), aim).ok()
     }
 
-    fn price(&self, choice: Choice) -> Price {
-        match choice {
-            Choice::All(_) => self.load.point(false),
-            Choice::Named(_) => self.load.point(true),
-            Choice::Channel(channel, how) => self.load.seal(channel, how),
-            Choice::Vote(group) => self.load.vote(&self.subject.channels.groups[group].channels),
-        }
-    }
-
-    /// Checks plans that send messages once or fix their order, cheapest first. Returns the first
-    /// one that works. Only plans that cost less than `ceiling` are checked.
-    fn by_order(&mut self, aim: &Aim, ceiling: Option<u64>) -> Option<Coordinated> {
-        let Subject { program, channels, .. } = self.subject;
-        let all: BTreeSet<usize> = (0..channels.channels.len()).collect();
-        if all.is_empty() {
-            return None;
-        }
-        let mut plans = Vec::new();
-        // A queue is expensive to search, so channels that may be enough alone come first.
-        let racing = self.racing();
-        let alone = racing
-            .iter()
-            .filter(|_| program.faults.allow_any() && racing.len() > 1)
-            .map(|&channel| BTreeSet::from([channel]));
-        for chosen in alone.chain([racing.clone(), all]) {
-            if chosen.is_empty() {
-                continue;
-            }
-            plans.push(Plan::Once(chosen.clone()));
-            let merges =
-                self.subject.wanted.is_empty() && merges(program, channels, &chosen, self.budget);
-            let copies = if merges { Copies::All } else { Copies::One };
-            plans.push(Plan::Order(chosen.clone(), Queue::Sender, copies));
-            if program.faults.omissions > 0 {
-                plans.push(Plan::Order(chosen.clone(), Queue::Sender, Copies::Retries));
-            }
-            if chosen.iter().all(|&channel| can_end(program, channels, channel)) {
-                plans.push(Plan::Order(chosen, Queue::Sequencer, copies));
-            }
-        }
-        plans.dedup();
+    /// Checks the plans that send messages once or fix their order, and that cost less than
+    /// `price_to_beat`. Returns the cheapest one that works.
+    fn find_order(&mut self, aim: &Aim, price_to_beat: Option<u64>) -> Option<Coordinated> {
+        let channel_sets = self.channel_sets_to_order();
+        let mut plans: Vec<Plan> =
+            channel_sets.into_iter().flat_map(|chosen| self.ordering_plans(chosen)).collect();
         // The sort is stable: if two plans have the same price, the simpler one was created first.
-        plans.sort_by_key(|plan| self.load.plan(channels, plan).total(self.prices));
+        plans.sort_by_key(|plan| self.total_price(plan));
+
         let mut tried: Vec<Plan> = Vec::new();
         for plan in plans {
-            let total = self.load.plan(channels, &plan).total(self.prices);
-            if ceiling.is_some_and(|ceiling| total >= ceiling) || tried.contains(&plan) {
+            let is_too_expensive =
+                price_to_beat.is_some_and(|price| self.total_price(&plan) >= price);
+            if is_too_expensive || tried.contains(&plan) {
                 continue;
             }
             if let Err(bound) = self.budget.check() {
-                self.open.get_or_insert(bound);
+                self.first_bound.get_or_insert(bound);
                 return None;
             }
             tried.push(plan.clone());
-            if let Ok(found) = self.attempt(plan, aim) {
-                return Some(found);
+            if let Ok(coordinated) = self.attempt(plan, aim) {
+                return Some(coordinated);
             }
         }
         None
+    }
+
+    fn total_price(&self, plan: &Plan) -> u64 {
+        self.costs.plan(self.problem.channels, plan).total(self.prices)
+    }
+
+    /// Returns the nonempty sets of channels that are worth ordering, smallest first.
+    fn channel_sets_to_order(&self) -> Vec<BTreeSet<usize>> {
+        let CoordinationProblem { program, channels, .. } = self.problem;
+        let mut sets = Vec::new();
+        if channels.channels.is_empty() {
+            return sets;
+        }
+
+        let racing = self.racing_channels();
+        // With faults, a queue is expensive to search, so single channels are tried first.
+        if program.faults.allow_any() && racing.len() > 1 {
+            sets.extend(racing.iter().map(|&channel| BTreeSet::from([channel])));
+        }
+        if !racing.is_empty() {
+            sets.push(racing);
+        }
+        sets.push((0..channels.channels.len()).collect());
+        sets
+    }
+
+    /// Returns the plans that send the chosen channels once or in order, simplest first.
+    fn ordering_plans(&self, chosen: BTreeSet<usize>) -> Vec<Plan> {
+        let CoordinationProblem { program, channels, .. } = self.problem;
+        let copies_matter = self.must_keep_messages()
+            && sending_once_loses_copies(program, channels, &chosen, self.budget);
+        let copies = if copies_matter { QueuedCopies::All } else { QueuedCopies::One };
+
+        let mut plans = vec![
+            Plan::Once(chosen.clone()),
+            Plan::Order(chosen.clone(), QueueSite::Sender, copies),
+        ];
+        if program.faults.omissions > 0 {
+            plans.push(Plan::Order(chosen.clone(), QueueSite::Sender, QueuedCopies::Retries));
+        }
+        if chosen.iter().all(|&channel| supports_sequencer(program, channels, channel)) {
+            plans.push(Plan::Order(chosen, QueueSite::Sequencer, copies));
+        }
+        plans
     }
 
     /// Returns the channels whose message order can matter. Their messages flow into relations that
     /// are negated or aggregated, or have to meet other facts in the same step.
-    fn racing(&self) -> BTreeSet<usize> {
-        let Subject { program, channels, .. } = self.subject;
-        let dependencies = analysis::Dependencies::of(program);
-        let by_rule: BTreeMap<RuleId, usize> =
-            channels.channels.iter().map(|channel| channel.rule).zip(0..).collect();
-        let meetings = analysis::order::meetings(program, &dependencies);
-        let met = meetings
-            .iter()
-            .flat_map(|meeting| &meeting.channels.rules)
-            .filter_map(|rule| by_rule.get(rule));
-        channels
-            .points
-            .iter()
-            .flat_map(|point| point.awaits().channels)
-            .chain(met.copied())
-            .collect()
-    }
-}
+    fn racing_channels(&self) -> BTreeSet<usize> {
+        let CoordinationProblem { program, channels, .. } = self.problem;
+        let mut racing: BTreeSet<usize> =
+            channels.points.iter().flat_map(|point| point.awaits().channels).collect();
 
-fn sealing(choices: &[Choice], chosen: &[bool]) -> Sealing {
-    let mut sealing = Sealing::default();
-    let mut all = BTreeSet::new();
-    for (choice, _) in choices.iter().zip(chosen).filter(|(_, chosen)| **chosen) {
-        match *choice {
-            Choice::All(point) => {
-                sealing.points.insert(point);
-                all.insert(point);
-            }
-            Choice::Named(point) => {
-                sealing.points.insert(point);
-                sealing.by_sender.insert(point);
-            }
-            Choice::Channel(channel, how) => {
-                sealing.channels.insert(channel, how);
-            }
-            Choice::Vote(_) => {}
+        let dependencies = analysis::Dependencies::of(program);
+        let channel_of_rule = channels.by_rule(0..channels.channels.len());
+        for meeting in analysis::order::meetings(program, &dependencies) {
+            racing
+                .extend(meeting.channels.rules.iter().filter_map(|rule| channel_of_rule.get(rule)));
         }
+        racing
     }
-    sealing.by_sender.retain(|point| !all.contains(point));
-    sealing
 }

@@ -1,6 +1,6 @@
 //! Writes a plan as a program, and checks this program.
 
-use crate::coordinate::aim::{Aim, Shown, has_all, shown};
+use crate::coordinate::aim::{Aim, PrintedModel, has_all, print_model};
 use crate::coordinate::price::{Measured, measure, silenced};
 use crate::coordinate::rewrite::{Channels, Plan, Rewritten, rewrite};
 use analysis::Class;
@@ -11,10 +11,11 @@ use search::explore::Progress;
 use semantics::budget::{Bound, Budget};
 use verify::read::{Read, read};
 use verify::statistics::SearchStatistics;
-use verify::{Basis, Problem, Scope, Verdict, decide, instance};
+use verify::{Answer, Basis, Problem, Scope, Verdict, decide, instance};
 
 /// Why a plan was rejected.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+// RENAME: PlanFailure
 pub enum Failure {
     /// Two runs have different outcomes.
     #[error("still diffluent")]
@@ -24,15 +25,18 @@ pub enum Failure {
     Violated(String),
     /// Messages that the program sends get lost.
     #[error("losing messages that the program sends")]
+    // RENAME: LosesMessages
     Loses,
     /// There is only one outcome, but it is not an intended one.
     #[error("confluent, but with a different outcome")]
     OtherModel,
     /// A limit stopped the check.
     #[error("not decided: bound `{0}`")]
+    // RENAME: Undecided
     Open(Bound),
     /// A rule fails with a runtime error.
     #[error("a rule fails with a runtime error in some step")]
+    // RENAME: RuntimeError
     Fault,
     /// The rewritten program has errors. This is a bug in the rewrite.
     #[error("the rewritten program is rejected: {0}")]
@@ -51,7 +55,7 @@ impl Failure {
 
 /// A program with a plan, and the result of its check.
 #[derive(Debug, Clone)]
-pub struct Trial {
+pub struct PlanCheck {
     /// The text of the program.
     pub text: String,
     /// The number of rules that the plan adds.
@@ -63,7 +67,7 @@ pub struct Trial {
     /// The search statistics.
     pub search: SearchStatistics,
     /// The outcome, if the program is confluent.
-    pub model: Option<Shown>,
+    pub model: Option<PrintedModel>,
     /// The cost of one run.
     pub measured: Option<Measured>,
     /// The message relations that the original program sends and this one does not.
@@ -74,7 +78,7 @@ pub struct Trial {
 
 /// The program to coordinate.
 #[derive(Debug, Clone, Copy)]
-pub struct Subject<'a> {
+pub struct CoordinationProblem<'a> {
     /// The resolved program.
     pub program: &'a Program,
     /// The syntax trees from which the program was resolved.
@@ -89,22 +93,24 @@ pub struct Subject<'a> {
 pub fn read_like(text: &str, original: &Program) -> Read {
     let input = Input::Text { name: "<coordinated>".to_string(), text: text.to_string() };
     let mut read = read(&[input], &watershed::rewrite::options_like(original));
-    read.program.iter_mut().for_each(|(program, _)| program.faults = original.faults.clone());
+    if let Some((program, _)) = &mut read.program {
+        program.faults = original.faults.clone();
+    }
     read
 }
 
 /// Writes a plan as a program, and checks this program on the instance.
-pub fn attempt(
-    subject: Subject<'_>,
+pub fn check_plan(
+    subject: CoordinationProblem<'_>,
     plan: &Plan,
     aim: &Aim,
     budget: &Budget,
     options: instance::Options,
     watch: &mut dyn FnMut(Progress),
-) -> Trial {
+) -> PlanCheck {
     let Rewritten { text, rules_added } =
         rewrite(subject.program, subject.trees, subject.channels, plan);
-    let mut trial = Trial {
+    let mut trial = PlanCheck {
         text,
         rules_added,
         class: None,
@@ -115,17 +121,16 @@ pub fn attempt(
         silenced: Vec::new(),
         failure: None,
     };
+
     let read = read_like(&trial.text, subject.program);
     let Some((program, analysis)) = read.program else {
-        let why = read
-            .diagnostics
-            .iter()
-            .find(|finding| finding.is_error())
-            .map(|finding| finding.message.clone());
-        trial.failure = Some(Failure::Refused(why.unwrap_or_default()));
+        let error = read.diagnostics.iter().find(|diagnostic| diagnostic.is_error());
+        let message = error.map(|error| error.message.clone()).unwrap_or_default();
+        trial.failure = Some(Failure::Refused(message));
         return trial;
     };
     trial.class = Some(analysis.classification.class);
+
     let problem = Problem::new(&program, &analysis).with_single_outcome();
     let Ok(answer) =
         decide(&problem, verify::Plan::CHECK.without_proofs().searching(options), budget, watch)
@@ -135,47 +140,44 @@ pub fn attempt(
     };
     trial.search = answer.known.statistics;
     trial.scope = answer.scope;
-    trial.model = (answer.verdict == Verdict::Confluent)
-        .then(|| {
-            answer
-                .known
-                .models
-                .iter()
-                .max_by_key(|model| model.len())
-                .map(|model| shown(&program, model))
-        })
-        .flatten();
-    trial.failure = match answer.verdict {
-        Verdict::Diffluent => Some(Failure::Diffluent),
-        Verdict::Violated => {
-            let mut violated = answer
-                .known
-                .properties
-                .iter()
-                .zip(&program.properties)
-                .filter(|(status, _)| status.fails());
-            violated.next().map(|(_, property)| Failure::Violated(program.show_property(property)))
-        }
-        Verdict::Inconclusive => match answer.basis {
-            Basis::Bound(bound) => Some(Failure::Open(bound)),
-            _ => Some(Failure::Open(Bound::Models)),
-        },
-        Verdict::Confluent | Verdict::Holds => {
-            match trial.model.as_ref().map(|model| aim.meets(model)) {
-                None => Some(Failure::Open(Bound::Models)),
-                _ if !trial.model.as_ref().is_some_and(|model| has_all(model, subject.wanted)) => {
-                    Some(Failure::OtherModel)
-                }
-                // If not all outcomes of the original program are known, any single outcome is
-                // accepted.
-                Some(Some(true) | None) => None,
-                Some(Some(false)) => Some(Failure::OtherModel),
+    if answer.verdict == Verdict::Confluent {
+        let largest = answer.known.models.iter().max_by_key(|model| model.len());
+        trial.model = largest.map(|model| print_model(&program, model));
+    }
+
+    trial.failure = match &trial.model {
+        Some(model) => {
+            // If not all outcomes of the original program are known, any outcome may be one of
+            // them.
+            let may_meet_aim = aim.is_met_by(model) != Some(false);
+            if may_meet_aim && has_all(model, subject.wanted) {
+                None
+            } else {
+                Some(Failure::OtherModel)
             }
         }
+        None => failure_without_model(&program, &answer),
     };
     if trial.failure.is_none() {
         trial.measured = measure(&program, budget);
         trial.silenced = silenced(subject.program, subject.channels, &program, budget);
     }
     trial
+}
+
+/// Explains why the check of a plan did not end with a single outcome.
+fn failure_without_model(program: &Program, answer: &Answer) -> Option<Failure> {
+    match answer.verdict {
+        Verdict::Diffluent => Some(Failure::Diffluent),
+        Verdict::Violated => {
+            let mut properties = answer.known.properties.iter().zip(&program.properties);
+            let (_, violated) = properties.find(|(status, _)| status.fails())?;
+            Some(Failure::Violated(program.show_property(violated)))
+        }
+        Verdict::Inconclusive => match answer.basis {
+            Basis::Bound(bound) => Some(Failure::Open(bound)),
+            _ => Some(Failure::Open(Bound::Models)),
+        },
+        Verdict::Confluent | Verdict::Holds => Some(Failure::Open(Bound::Models)),
+    }
 }

@@ -1,11 +1,13 @@
 //! The answer of `coordinate`: a document, and the program with the document as comments above it.
 
 use crate::coordinate::answer::{
-    CoordinateCase, aim, in_full, loss, measured, model, named, note, price, rechecked,
+    CoordinateCase, PlanChange, aim_note, describe_aim, describe_check, describe_full_rewrite,
+    describe_model, describe_price, describe_run, loss, named,
 };
 use crate::coordinate::{Coordinated, PlanResult};
 use analysis::Analysis;
 use dedalus::schedule::Schedule;
+use itertools::Itertools;
 use report::document::{Block, Document, Headline, Part, Row, Shown, Text};
 use report::style::{Style, Tone};
 use report::terminal;
@@ -18,37 +20,31 @@ use watershed::view::{advice, runs};
 /// Returns the first line of the answer.
 pub fn headline(case: &CoordinateCase<'_>) -> Headline {
     let verdict = case.verdict();
-    let (tone, meaning) = match (case.chosen(), &case.answered.outcome) {
-        (Some(chosen), _) => {
-            (Tone::Good, named(case.program, &case.answered.channels, &chosen.plan))
-        }
-        (None, PlanResult::Unneeded) if !case.wants_full => (
-            Tone::Good,
-            format!("the program is already confluent ({})", case.answered.before.basis),
-        ),
-        (None, outcome) => {
-            let meaning = match (case.full.filter(|_| case.wants_full), outcome) {
-                (Some(full), _) => {
-                    format!("the full rewrite is not known to work: {}", rechecked(&full.trial))
-                }
-                (None, PlanResult::NotFound(Some(bound))) => {
-                    format!(
-                        "no plan is known to work, and some were not decided, because {}",
-                        advice::meaning(*bound)
-                    )
-                }
-                _ => "none of the known plans makes the program confluent with an intended outcome"
-                    .to_string(),
-            };
-            (Tone::Open, meaning)
-        }
+    if let Some(chosen) = case.chosen() {
+        let name = named(case.program, &case.answered.channels, &chosen.plan);
+        return Headline::new(verdict, Tone::Good, name);
+    }
+    if matches!(case.answered.outcome, PlanResult::Unneeded) && !case.wants_full {
+        let meaning = format!("the program is already confluent ({})", case.answered.before.basis);
+        return Headline::new(verdict, Tone::Good, meaning);
+    }
+
+    let meaning = if case.wants_full
+        && let Some(full) = case.full
+    {
+        format!("the full rewrite is not known to work: {}", describe_check(&full.trial))
+    } else if let PlanResult::NotFound(Some(bound)) = case.answered.outcome {
+        let reason = advice::meaning(bound);
+        format!("no plan is known to work, and some were not decided, because {reason}")
+    } else {
+        "none of the known plans makes the program confluent with an intended outcome".to_string()
     };
-    Headline::new(verdict, tone, meaning)
+    Headline::new(verdict, Tone::Open, meaning)
 }
 
 /// Returns the program that the answer recommends, with the answer as comments above it.
 pub fn program(case: &CoordinateCase<'_>) -> String {
-    let style = Style { color: false, width: 117 };
+    let style = Style { color: false, width: 120 - "// ".len() };
     let mut text = String::new();
     for line in terminal::print(&document(case, None), style, false).lines() {
         let _ = writeln!(text, "{}", format!("// {line}").trim_end());
@@ -59,15 +55,16 @@ pub fn program(case: &CoordinateCase<'_>) -> String {
     text
 }
 
-/// Returns the answer. `analysis` adds the program
-/// with its points of order.
+/// Returns the answer. With `analysis`, its web page also shows the program and its points of
+/// order.
 pub fn document<'a>(case: &'a CoordinateCase<'a>, analysis: Option<&'a Analysis>) -> Document<'a> {
     let mut parts = vec![view::rows("answer", rows(case))];
     if let Some(chosen) = case.chosen() {
-        parts.push(plan(case, chosen));
+        parts.push(plan_part(case, chosen));
     }
-    parts.extend(rejected(case));
-    parts.extend(before(case));
+    parts.extend(rejected_plans(case));
+    parts.extend(diverging_runs(case));
+
     if let Some(analysis) = analysis {
         let points = analysis.points_of_order.iter().map(|point| point.span).collect();
         parts.push(
@@ -85,97 +82,118 @@ pub fn document<'a>(case: &'a CoordinateCase<'a>, analysis: Option<&'a Analysis>
 
 fn rows(case: &CoordinateCase<'_>) -> Vec<Row> {
     let answered = case.answered;
-    let before = format!("{}; a run takes {}", case.before().name(), measured(answered.measured));
+    let before =
+        format!("{}; a run takes {}", case.before().name(), describe_run(answered.measured));
     let mut rows = vec![Row::new("before", before)];
     let contested = shown(case.program, &answered.before.known.contested);
     if !contested.is_empty() {
         rows.push(Row::new("contested", Text::facts(contested)));
     }
-    rows.extend(aim(case).map(|aim| Row::new("aim", aim)));
-    if let Some(chosen) = case.chosen() {
-        let trial = &chosen.trial;
-        rows.push(Row::new(
-            "after",
-            format!("{}; a run takes {}", rechecked(trial), measured(trial.measured)),
-        ));
-        let scope = if case.limits.is_proved {
-            "any number of nodes and any input (proved)"
-        } else {
-            "this network and these facts"
-        };
-        rows.push(Row::new("holds for", scope));
-        let properties: Vec<String> =
-            case.program.properties.iter().map(|one| case.program.show_property(one)).collect();
-        rows.extend((!properties.is_empty()).then(|| Row::new("satisfies", properties.join(", "))));
-        rows.extend(case.program.faults.allow_any().then(|| {
-            Row::new("faults", format!("at most {}", view::fault_limits(&case.program.faults)))
-        }));
-        rows.extend(loss(case).map(|loss| {
-            Row::new(
-                "warning",
-                format!("{loss}; `--omissions 1` looks for a plan that survives it"),
-            )
-        }));
-        rows.extend(trial.model.as_ref().map(|outcome| Row::new("outcome", model(outcome))));
-        rows.push(Row::new(
-            "price",
-            format!("{}, an estimate of what the plan adds", price(chosen.price, case.prices)),
-        ));
-        rows.push(Row::new("new rules", trial.rules_added.to_string()));
-        rows.extend(note(case).map(|note| Row::new("note", note)));
-        for &relation in &trial.silenced {
-            let name = &case.program.relation(relation).name;
-            rows.push(Row::new(
-                "note",
-                format!(
-                    "no message of `{name}` is sent any more: the plan decides what is absent before the first step"
-                ),
-            ));
-        }
+    if let Some(aim) = &answered.aim {
+        rows.push(Row::new("aim", describe_aim(aim)));
     }
-    if let Some(full) = case.full.filter(|_| !case.wants_full) {
-        rows.push(Row::new("full P(S)", in_full(case, full)));
+
+    if let Some(chosen) = case.chosen() {
+        rows.extend(check_rows(case, chosen));
+        rows.extend(effect_rows(case, chosen));
+    }
+    if !case.wants_full
+        && let Some(full) = case.full
+    {
+        rows.push(Row::new("full P(S)", describe_full_rewrite(case, full)));
     }
     rows
 }
 
-fn plan<'a>(case: &CoordinateCase<'_>, chosen: &Coordinated) -> Part<'a> {
-    let measure = |measure: crate::coordinate::answer::Measure| {
-        let span = case.program.rules[measure.rule.0 as usize].span;
-        Text::place(case.sources, span).and(format!(": {}", measure.what))
+/// Says what was checked about the chosen plan.
+fn check_rows(case: &CoordinateCase<'_>, chosen: &Coordinated) -> Vec<Row> {
+    let program = case.program;
+    let trial = &chosen.trial;
+    let after = format!("{}; a run takes {}", describe_check(trial), describe_run(trial.measured));
+    let scope = if case.limits.is_proved {
+        "any number of nodes and any input (proved)"
+    } else {
+        "this network and these facts"
     };
-    let measures = case.measures(&chosen.plan).into_iter().map(measure).collect();
-    Part::new("plan", vec![Block::List(measures)]).heading("Plan")
+
+    let mut rows = vec![Row::new("after", after), Row::new("holds for", scope)];
+    if !program.properties.is_empty() {
+        let properties =
+            program.properties.iter().map(|property| program.show_property(property)).join(", ");
+        rows.push(Row::new("satisfies", properties));
+    }
+    if program.faults.allow_any() {
+        rows.push(Row::new("faults", format!("at most {}", view::fault_limits(&program.faults))));
+    }
+    if let Some(loss) = loss(case) {
+        let warning = format!("{loss}; `--omissions 1` looks for a plan that survives it");
+        rows.push(Row::new("warning", warning));
+    }
+    rows
 }
 
-fn rejected<'a>(case: &CoordinateCase<'_>) -> Option<Part<'a>> {
-    let mut seen = std::collections::BTreeSet::new();
-    let items: Vec<Text> = case
-        .rejected()
-        .map(|attempt| {
-            let plan = named(case.program, &case.answered.channels, &attempt.plan);
-            let failure = attempt.failure.as_ref().map(ToString::to_string).unwrap_or_default();
-            format!("{}: {plan}: {failure}", attempt.price.total(case.prices))
-        })
-        .filter(|line| seen.insert(line.clone()))
-        .map(Text::from)
-        .collect();
+/// Says what the chosen plan leads to, and what it costs.
+fn effect_rows(case: &CoordinateCase<'_>, chosen: &Coordinated) -> Vec<Row> {
+    let trial = &chosen.trial;
+    let mut rows = Vec::new();
+    if let Some(outcome) = &trial.model {
+        rows.push(Row::new("outcome", describe_model(outcome)));
+    }
+    let price = describe_price(chosen.price, case.prices);
+    rows.push(Row::new("price", format!("{price}, an estimate of what the plan adds")));
+    rows.push(Row::new("new rules", trial.rules_added.to_string()));
+
+    if let Some(note) = aim_note(case) {
+        rows.push(Row::new("note", note));
+    }
+    for &relation in &trial.silenced {
+        let name = &case.program.relation(relation).name;
+        let note = format!(
+            "no message of `{name}` is sent any more: the plan decides what is absent before the \
+             first step"
+        );
+        rows.push(Row::new("note", note));
+    }
+    rows
+}
+
+fn plan_part<'a>(case: &CoordinateCase<'_>, chosen: &Coordinated) -> Part<'a> {
+    let describe = |change: PlanChange| {
+        let span = case.program.rules[change.rule.0 as usize].span;
+        Text::place(case.sources, span).and(format!(": {}", change.description))
+    };
+    let changes = case.changes(&chosen.plan).into_iter().map(describe).collect();
+    Part::new("plan", vec![Block::List(changes)]).heading("Plan")
+}
+
+fn rejected_plans<'a>(case: &CoordinateCase<'_>) -> Option<Part<'a>> {
+    let lines = case.rejected().map(|attempt| {
+        let plan = named(case.program, &case.answered.channels, &attempt.plan);
+        let failure = attempt.failure.as_ref().map(ToString::to_string).unwrap_or_default();
+        format!("{}: {plan}: {failure}", attempt.price.total(case.prices))
+    });
+    let items: Vec<Text> = lines.unique().map(Text::from).collect();
+    if items.is_empty() || case.wants_full {
+        return None;
+    }
+
     let heading = "Cheaper plans that do not make the program confluent, or are not known to";
-    (!items.is_empty() && !case.wants_full)
-        .then(|| Part::new("cheaper plans", vec![Block::List(items)]).heading(heading))
+    Some(Part::new("cheaper plans", vec![Block::List(items)]).heading(heading))
 }
 
 /// Returns the two runs of the program without the plan.
-fn before<'a>(case: &'a CoordinateCase<'a>) -> Vec<Part<'a>> {
+fn diverging_runs<'a>(case: &'a CoordinateCase<'a>) -> Vec<Part<'a>> {
     let Some(witness) = &case.answered.before.witness else { return Vec::new() };
     let schedules =
         witness.schedules.each_ref().map(|schedule: &Schedule| schedule.show(case.program));
+
     let fact = case.program.show_fact(witness.fact.node, &witness.fact.fact);
     let runs = ["becomes permanently true", "does not"].iter().zip(&schedules);
     let items = runs.map(|(ends, schedule)| format!("{fact} {ends}: {schedule}").into()).collect();
     let heading = "Two runs of the program without the plan";
     let text =
         Part::new("runs", vec![Block::List(items)]).heading(heading).shown(Shown::InTerminal);
+
     let pictures = Block::Trace(witness::trace::Subject::new(
         case.program,
         case.sources,
@@ -187,18 +205,20 @@ fn before<'a>(case: &'a CoordinateCase<'a>) -> Vec<Part<'a>> {
 
 /// Returns the numbers of the lines that the original program does not have, counted from 1.
 fn new_lines(case: &CoordinateCase<'_>, text: &str) -> Vec<usize> {
-    let mut left: BTreeMap<&str, usize> = BTreeMap::new();
+    let mut unmatched: BTreeMap<&str, usize> = BTreeMap::new();
     for line in case.sources.files().flat_map(|(_, file)| file.text.lines()) {
-        *left.entry(line.trim()).or_default() += 1;
+        *unmatched.entry(line.trim()).or_default() += 1;
     }
-    let is_new = |line: &str| match left.get_mut(line.trim()) {
-        _ if line.trim().is_empty() => false,
-        Some(count) if *count > 0 => {
-            *count -= 1;
-            false
+
+    let mut numbers = Vec::new();
+    for (number, line) in (1..).zip(text.lines().map(str::trim)) {
+        if line.is_empty() {
+            continue;
         }
-        _ => true,
-    };
-    let lines: Vec<bool> = text.lines().map(is_new).collect();
-    (1..).zip(lines).filter_map(|(number, is_new)| is_new.then_some(number)).collect()
+        match unmatched.get_mut(line) {
+            Some(count) if *count > 0 => *count -= 1,
+            _ => numbers.push(number),
+        }
+    }
+    numbers
 }

@@ -1,6 +1,6 @@
 //! Finds what may need coordination: messages, and rules that read incomplete relations.
 //!
-//! A **channel** is an async rule that sends messages. Timers are no channels.
+//! A **channel** is an async rule that sends messages. Timers are not channels.
 //!
 //! **When is a relation complete at a node?** Its facts come from static facts, from events of the
 //! node, and from channels that flow into it *locally*. To find these channels, follow deductive
@@ -10,10 +10,10 @@
 //! **When is a channel complete at a node?** Each sender must have sent all its messages, and they
 //! must have arrived. A sender has sent all its messages if the relations in the body of the async
 //! rule are complete at the sender. Channels on a cycle of the dependency graph wait for each
-//! other, so they end together ([`Group`]).
+//! other, so they end together ([`ChannelGroup`]).
 //!
-//! A **point** is a rule that negates or aggregates a relation, or reads its final value with
-//! `exact`, if the relation is not complete from the first step on.
+//! A **point** (of order) is a rule that negates or aggregates a relation, or reads its final value
+//! with `exact`, if the relation is not complete from the first step on.
 
 use analysis::{Dependencies, Sign};
 use dedalus::program::{InitialFact, Kind, Program, RelationId, RuleId, RuleKind, When};
@@ -43,9 +43,11 @@ impl Awaits {
 
 /// A channel: an async rule.
 #[derive(Debug, Clone)]
-pub struct Channel {
+pub struct RuleChannel {
     /// The async rule.
     pub rule: RuleId,
+    /// The relation of its messages.
+    pub relation: RelationId,
     /// What must end before a sender has sent all messages of the channel. Channels of the same
     /// group are not included.
     pub awaits: Awaits,
@@ -56,7 +58,7 @@ pub struct Channel {
 
 /// Channels that feed each other, and so end together.
 #[derive(Debug, Clone)]
-pub struct Group {
+pub struct ChannelGroup {
     /// The channels, as indexes into [`Channels::channels`].
     pub channels: Vec<usize>,
     /// What must end before these channels can end. Channels of the group itself are not included.
@@ -66,7 +68,7 @@ pub struct Group {
 /// A rule that negates or aggregates relations that are not complete from the first step on, or
 /// reads their final values.
 #[derive(Debug, Clone)]
-pub struct Point {
+pub struct WaitPoint {
     /// The rule.
     pub rule: RuleId,
     /// These relations with what they wait for, sorted by id.
@@ -75,82 +77,66 @@ pub struct Point {
 
 /// The channels, groups and points of a program.
 #[derive(Debug, Clone)]
+// RENAME: ChannelGraph
 pub struct Channels {
     /// All channels, in the order of their rules.
-    pub channels: Vec<Channel>,
+    pub channels: Vec<RuleChannel>,
     /// All groups, sorted by their first channel.
-    pub groups: Vec<Group>,
+    pub groups: Vec<ChannelGroup>,
     /// All points, in the order of their rules.
-    pub points: Vec<Point>,
+    pub points: Vec<WaitPoint>,
 }
 
 impl Channels {
     /// Finds the channels, groups and points of a program. The time is quadratic in the number of
     /// relations.
+    // RENAME: new
     pub fn of(program: &Program, dependencies: &Dependencies) -> Self {
-        let given = given_as_events(program);
-        let by_rule: BTreeMap<RuleId, usize> = (0..program.rules.len() as u32)
-            .map(RuleId)
-            .filter(|id| program.rules[id.0 as usize].kind == RuleKind::Async)
-            .filter(|id| program.is_message(program.rules[id.0 as usize].head.relation))
-            .zip(0..)
-            .collect();
-        let mut heading: Vec<Vec<RuleId>> = vec![Vec::new(); program.relations.len()];
+        let mut channel_of_rule = BTreeMap::new();
         for (id, rule) in (0..).map(RuleId).zip(&program.rules) {
-            heading[rule.head.relation.0 as usize].push(id);
+            if rule.kind == RuleKind::Async && program.is_message(rule.head.relation) {
+                channel_of_rule.insert(id, channel_of_rule.len());
+            }
         }
-        let local: Vec<Awaits> = (0..program.relations.len() as u32)
-            .map(|id| flows_into(program, &given, &by_rule, &heading, RelationId(id)))
-            .collect();
-        let on_cycle = |rule: &dedalus::program::Rule| {
-            rule.reads().any(|read| dependencies.on_cycle(read, rule.head.relation))
-        };
-        let mut groups: Vec<Group> = Vec::new();
-        let mut group_of: BTreeMap<usize, usize> = BTreeMap::new();
+        let relation_awaits = awaits_by_relation(program, &channel_of_rule);
+
         let mut channels = Vec::new();
-        for (&id, &index) in &by_rule {
+        for &id in channel_of_rule.keys() {
             let rule = &program.rules[id.0 as usize];
             let mut awaits = Awaits::default();
-            rule.reads().for_each(|read| awaits.join(&local[read.0 as usize]));
-            let group = on_cycle(rule).then(|| {
-                let component = dependencies.component(rule.head.relation);
-                let group = *group_of.entry(component).or_insert(groups.len());
-                if group == groups.len() {
-                    groups.push(Group { channels: Vec::new(), awaits: Awaits::default() });
-                }
-                groups[group].channels.push(index);
-                groups[group].awaits.join(&awaits);
-                group
+            for read in rule.reads() {
+                awaits.join(&relation_awaits[read.0 as usize]);
+            }
+            channels.push(RuleChannel {
+                rule: id,
+                relation: rule.head.relation,
+                awaits,
+                group: None,
             });
-            channels.push(Channel { rule: id, awaits, group });
         }
-        for group in &mut groups {
-            for member in &group.channels {
-                group.awaits.channels.remove(member);
-            }
-        }
-        for channel in &mut channels {
-            if let Some(group) = channel.group {
-                channel.awaits = groups[group].awaits.clone();
-            }
-        }
-        let points = points(dependencies, &local);
-        Channels { channels, groups, points }
+
+        let groups = form_groups(program, dependencies, &mut channels);
+        Channels { channels, groups, points: find_points(dependencies, &relation_awaits) }
+    }
+
+    /// Maps the async rule of each chosen channel to the index of the channel.
+    pub fn by_rule(&self, chosen: impl Iterator<Item = usize>) -> BTreeMap<RuleId, usize> {
+        chosen.map(|channel| (self.channels[channel].rule, channel)).collect()
     }
 
     /// Returns the indexes of the channels that must be sealed so that `points` can wait. This
     /// includes the channels for which other channels wait.
-    pub fn needed(&self, points: impl IntoIterator<Item = usize>) -> BTreeSet<usize> {
+    pub fn awaited_by(&self, points: &BTreeSet<usize>) -> BTreeSet<usize> {
         let mut stack: Vec<usize> =
-            points.into_iter().flat_map(|point| self.points[point].awaits().channels).collect();
+            points.iter().flat_map(|&point| self.points[point].awaits().channels).collect();
         let mut needed = BTreeSet::new();
         while let Some(channel) = stack.pop() {
             if needed.insert(channel) {
                 let channel = &self.channels[channel];
                 stack.extend(&channel.awaits.channels);
-                stack.extend(
-                    channel.group.into_iter().flat_map(|group| &self.groups[group].channels),
-                );
+                if let Some(group) = channel.group {
+                    stack.extend(&self.groups[group].channels);
+                }
             }
         }
         needed
@@ -162,11 +148,13 @@ impl Channels {
     }
 }
 
-impl Point {
+impl WaitPoint {
     /// Returns everything for which the rule must wait.
     pub fn awaits(&self) -> Awaits {
         let mut awaits = Awaits::default();
-        self.reads.iter().for_each(|(_, more)| awaits.join(more));
+        for (_, relation_awaits) in &self.reads {
+            awaits.join(relation_awaits);
+        }
         awaits
     }
 }
@@ -176,58 +164,94 @@ impl Point {
 pub fn given_as_events(program: &Program) -> Vec<bool> {
     let mut given: Vec<bool> =
         program.relations.iter().map(|relation| relation.kind == Kind::Event).collect();
-    let late = |fact: &&InitialFact| {
+    let is_event = |fact: &&InitialFact| {
         matches!(fact.when, When::Step(_)) && !program.relation(fact.fact.relation).normalised
     };
-    for fact in program.facts.iter().filter(late) {
+    for fact in program.facts.iter().filter(is_event) {
         given[fact.fact.relation.0 as usize] = true;
     }
     given
 }
 
-/// Returns what must end before `relation` is complete at a node.
-fn flows_into(
-    program: &Program,
-    given: &[bool],
-    channels: &BTreeMap<RuleId, usize>,
-    heading: &[Vec<RuleId>],
-    relation: RelationId,
-) -> Awaits {
-    let mut awaits = Awaits::default();
-    let mut seen = vec![false; program.relations.len()];
-    let mut stack = vec![relation];
-    while let Some(relation) = stack.pop() {
-        if std::mem::replace(&mut seen[relation.0 as usize], true) {
-            continue;
-        }
-        awaits.events |= given[relation.0 as usize];
-        for id in &heading[relation.0 as usize] {
-            match channels.get(id) {
-                Some(&channel) => {
+/// Returns for each relation what must end before it is complete at a node.
+fn awaits_by_relation(program: &Program, channel_of_rule: &BTreeMap<RuleId, usize>) -> Vec<Awaits> {
+    let is_event = given_as_events(program);
+    let mut rules_by_head: Vec<Vec<RuleId>> = vec![Vec::new(); program.relations.len()];
+    for (id, rule) in (0..).map(RuleId).zip(&program.rules) {
+        rules_by_head[rule.head.relation.0 as usize].push(id);
+    }
+
+    let search_backward = |start: RelationId| {
+        let mut awaits = Awaits::default();
+        let mut seen = vec![false; program.relations.len()];
+        let mut stack = vec![start];
+        while let Some(relation) = stack.pop() {
+            if seen[relation.0 as usize] {
+                continue;
+            }
+            seen[relation.0 as usize] = true;
+
+            if is_event[relation.0 as usize] {
+                awaits.events = true;
+            }
+            for &id in &rules_by_head[relation.0 as usize] {
+                if let Some(&channel) = channel_of_rule.get(&id) {
                     awaits.channels.insert(channel);
+                } else {
+                    stack.extend(program.rules[id.0 as usize].reads());
                 }
-                None => stack.extend(program.rules[id.0 as usize].reads()),
             }
         }
-    }
-    awaits
+        awaits
+    };
+    (0..program.relations.len() as u32).map(RelationId).map(search_backward).collect()
 }
 
-fn points(dependencies: &Dependencies, local: &[Awaits]) -> Vec<Point> {
-    let mut found: BTreeMap<RuleId, BTreeSet<RelationId>> = BTreeMap::new();
-    for (read, _, dependency) in dependencies.edges() {
-        if dependency.sign != Sign::Positive && !local[read.0 as usize].is_empty() {
-            found.entry(dependency.rule).or_default().insert(read);
+/// Groups the channels on cycles by their strongly connected component. Each member then awaits
+/// what its whole group awaits.
+fn form_groups(
+    program: &Program,
+    dependencies: &Dependencies,
+    channels: &mut [RuleChannel],
+) -> Vec<ChannelGroup> {
+    let mut groups: Vec<ChannelGroup> = Vec::new();
+    let mut group_of_component = BTreeMap::new();
+    for (index, channel) in channels.iter_mut().enumerate() {
+        let rule = &program.rules[channel.rule.0 as usize];
+        if !rule.reads().any(|read| dependencies.on_cycle(read, channel.relation)) {
+            continue;
+        }
+        let component = dependencies.component(channel.relation);
+        let group = *group_of_component.entry(component).or_insert_with(|| {
+            groups.push(ChannelGroup { channels: Vec::new(), awaits: Awaits::default() });
+            groups.len() - 1
+        });
+        groups[group].channels.push(index);
+        groups[group].awaits.join(&channel.awaits);
+        channel.group = Some(group);
+    }
+
+    for group in &mut groups {
+        for member in &group.channels {
+            group.awaits.channels.remove(member);
+        }
+        for &member in &group.channels {
+            channels[member].awaits = group.awaits.clone();
         }
     }
-    let with_awaits = |relations: BTreeSet<RelationId>| {
-        relations
-            .into_iter()
-            .map(|relation| (relation, local[relation.0 as usize].clone()))
-            .collect()
-    };
-    found
+    groups
+}
+
+fn find_points(dependencies: &Dependencies, relation_awaits: &[Awaits]) -> Vec<WaitPoint> {
+    let mut reads_by_rule: BTreeMap<RuleId, BTreeMap<RelationId, Awaits>> = BTreeMap::new();
+    for (read, _, dependency) in dependencies.edges() {
+        let awaits = &relation_awaits[read.0 as usize];
+        if dependency.sign != Sign::Positive && !awaits.is_empty() {
+            reads_by_rule.entry(dependency.rule).or_default().insert(read, awaits.clone());
+        }
+    }
+    reads_by_rule
         .into_iter()
-        .map(|(rule, relations)| Point { rule, reads: with_awaits(relations) })
+        .map(|(rule, reads)| WaitPoint { rule, reads: reads.into_iter().collect() })
         .collect()
 }

@@ -1,5 +1,10 @@
 //! Fixes the order in which messages are delivered. This helps if state is changed in place, where
-//! seals do not help.
+//! seals do not help. It is the *ordering* strategy of Alvaro et al., *Blazes* (ICDE 2014,
+//! <https://arxiv.org/pdf/1309.3324>).
+//!
+//! For example, `a` sends `write(1)` and later `write(2)` to a register at `b`, which keeps the
+//! value that arrives last. With a queue at `a`, the messages get the numbers 1 and 2. If the
+//! second overtakes the first, `b` holds it back, so the register always ends with 2.
 //!
 //! **The queue.** Messages of the chosen channels go through a queue. In each step, the queue sends
 //! on the smallest message that it has not sent yet. Messages are compared by the step in which the
@@ -7,7 +12,7 @@
 //! messages for each addressee. An addressee takes message n + 1 in a later step than message n.
 //!
 //! A message that the program sends again and again enters the queue only once, or once for each
-//! step until the events are over ([`Copies`]).
+//! step until the events are over ([`QueuedCopies`]).
 //!
 //! **There are two places for queues.**
 //!
@@ -19,16 +24,16 @@
 //!
 //! Senders must know how many messages they have when their events are over. So the sequencer
 //! supports only channels that do not depend on other messages, or on what a node remembers
-//! ([`can_end`]).
+//! ([`supports_sequencer`]).
 
 use crate::coordinate::rewrite::channels::Channels;
-use crate::coordinate::rewrite::plan::{Copies, Queue};
-use crate::coordinate::rewrite::seal::{RewriteContext, input_ends};
-use crate::coordinate::rewrite::surgery::Surgery;
-use crate::coordinate::rewrite::writer::{GeneratedLiteral, Suffix, Writer, at, holds, no};
-use dedalus::program::{Program, RuleId, RuleKind};
+use crate::coordinate::rewrite::context::RewriteContext;
+use crate::coordinate::rewrite::editor::RuleEditor;
+use crate::coordinate::rewrite::plan::{QueueSite, QueuedCopies};
+use crate::coordinate::rewrite::writer::CoordinationWriter;
+use dedalus::program::{Program, RuleKind};
 use dedalus::syntax::ast::{Item, ItemKind};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 /// Returns whether a sender knows all messages of a channel when its events are over. This requires
 /// that the async rule depends only on static facts and events, through deductive rules.
@@ -36,466 +41,349 @@ use std::collections::{BTreeMap, BTreeSet};
 /// There is an exception: a rule that negates an event may send its first message after the last
 /// event. Then the sequencer may start too early. As with all plans, the check of the rewritten
 /// program detects this.
-pub fn can_end(program: &Program, channels: &Channels, channel: usize) -> bool {
-    let channel = &channels.channels[channel];
+pub fn supports_sequencer(program: &Program, channels: &Channels, channel: usize) -> bool {
+    let sending_rule = &program.rules[channels.channels[channel].rule.0 as usize];
+    let mut stack: Vec<_> = sending_rule.reads().collect();
     let mut seen = BTreeSet::new();
-    let reads = |rule: RuleId| Vec::from_iter(program.rules[rule.0 as usize].reads());
-    let mut stack = reads(channel.rule);
     while let Some(relation) = stack.pop() {
         if !seen.insert(relation) {
             continue;
         }
-        for (id, rule) in
-            (0..).map(RuleId).zip(&program.rules).filter(|(_, rule)| rule.head.relation == relation)
-        {
+        for rule in program.rules.iter().filter(|rule| rule.head.relation == relation) {
             if rule.kind != RuleKind::Deductive {
                 return false;
             }
-            stack.extend(reads(id));
+            stack.extend(rule.reads());
         }
     }
     true
 }
 
-/// Changes the async rules of the chosen channels: they derive which messages are to be sent, but
-/// do not send them.
-fn named(
+/// Changes the async rules of the chosen channels, so that they fill an outbox instead of sending.
+pub(super) fn redirect_to_outboxes(
     context: &RewriteContext<'_>,
-    surgery: &Surgery<'_>,
+    editor: &RuleEditor<'_>,
     chosen: &BTreeSet<usize>,
-    items: Vec<Item>,
-) -> Vec<Item> {
-    let by_rule: BTreeMap<RuleId, usize> =
-        chosen.iter().map(|&channel| (context.channels.channels[channel].rule, channel)).collect();
-    let renamed = |item: Item| match &item.kind {
-        ItemKind::Rule(rule) => {
-            match surgery.rule(rule).and_then(|id| Some((id, *by_rule.get(&id)?))) {
-                Some((id, channel)) => {
-                    let rule = surgery.sending(id, rule, &context.derived(channel));
-                    Item { kind: ItemKind::Rule(Box::new(rule)), ..item }
-                }
-                None => item,
-            }
+    items: &mut [Item],
+) {
+    let channel_of_rule = context.channels.by_rule(chosen.iter().copied());
+    for item in items {
+        if let ItemKind::Rule(rule) = &mut item.kind
+            && let Some(id) = editor.rule_id(rule)
+            && let Some(&channel) = channel_of_rule.get(&id)
+        {
+            editor.redirect_to_outbox(id, rule, &context.redirected_head(channel));
         }
-        _ => item,
-    };
-    items.into_iter().map(renamed).collect()
+    }
 }
 
-/// Sends each message of the chosen channels only once. Returns the changed items.
-pub(super) fn once(
+/// Writes the rules that send each message in the outboxes of the chosen channels only once.
+pub(super) fn write_send_once(
     context: &RewriteContext<'_>,
-    surgery: &Surgery<'_>,
     chosen: &BTreeSet<usize>,
-    items: Vec<Item>,
-    writer: &mut Writer<'_>,
-) -> Vec<Item> {
-    if chosen.is_empty() {
-        return items;
-    }
-    let kept = named(context, surgery, chosen, items);
+    writer: &mut CoordinationWriter<'_>,
+) {
     for &channel in chosen {
-        let columns = context.columns(channel);
-        let columns: Vec<&str> = columns.iter().map(String::as_str).collect();
-        let to_columns: Vec<&str> = std::iter::once("N").chain(columns.iter().copied()).collect();
-        let [to, sent] = ["to", "sent"].map(|part| context.part(channel, part));
-        let name = context.relation(channel).name.clone();
+        let [to, sent] = context.names(channel, ["to", "sent"]);
+        let name = &context.relation(channel).name;
+        let xs = context.columns(channel);
+
         writer.comment(&format!("Each message of `{name}` is sent only once."));
-        context.values(channel, writer);
-        writer.rule(
-            at("N", &name, &columns),
-            Suffix::Async,
-            &[at("L", &to, &to_columns), no("L", &sent, &to_columns)],
-        );
-        writer.rule(at("L", &sent, &to_columns), Suffix::Next, &[at("L", &to, &to_columns)]);
-        writer.keep(&sent, &to_columns);
+        context.write_lattice_outbox(channel, writer);
+        writer.rule(&format!("{name}(#N{xs})@async :- {to}(#L, N{xs}), notin {sent}(#L, N{xs})"));
+        writer.rule(&format!("{sent}(#L, N{xs})@next :- {to}(#L, N{xs})"));
+        writer.persist(&sent, &format!(", N{xs}"));
     }
-    kept
 }
 
-/// Delivers the messages of the chosen channels in a fixed order. Returns the changed items.
-pub(super) fn ordered(
+/// Writes the rules that deliver the outboxes of the chosen channels in a fixed order.
+pub(super) fn write_queues(
     context: &RewriteContext<'_>,
-    surgery: &Surgery<'_>,
-    (chosen, queue, copies): (&BTreeSet<usize>, Queue, Copies),
-    items: Vec<Item>,
-    writer: &mut Writer<'_>,
-) -> Vec<Item> {
-    let kept = named(context, surgery, chosen, items);
-    let events = copies != Copies::Retries
+    chosen: &BTreeSet<usize>,
+    queue: QueueSite,
+    copies: QueuedCopies,
+    writer: &mut CoordinationWriter<'_>,
+) {
+    let has_clock = copies != QueuedCopies::Retries
         && chosen.iter().any(|&channel| context.channels.awaits_events(channel));
-    let line = Line { context, chosen, queue, copies, events };
-    if events {
-        input_ends(context, writer);
-        line.clock(writer);
+    let rules = QueueRules { context, chosen, queue, copies, has_clock };
+
+    if has_clock {
+        context.write_input_end(writer);
+        rules.write_clock(writer);
     }
     writer.comment("The first step of every node.");
-    writer.fact_everywhere(&line.called("begin"), &[], "@1");
-    line.log(writer);
-    if queue == Queue::Sequencer {
-        line.hand_over(writer);
+    writer.fact_everywhere(&rules.name("begin"), &[], "@1");
+
+    for &channel in chosen {
+        rules.write_log(channel, writer);
     }
-    line.take(writer);
-    line.deliver(writer);
-    if copies == Copies::Retries {
-        line.retry(writer);
+    if queue == QueueSite::Sequencer {
+        rules.write_sequencer(writer);
     }
-    kept
+    rules.write_selection(writer);
+    rules.write_delivery(writer);
+    if copies == QueuedCopies::Retries {
+        rules.write_retries(writer);
+    }
 }
 
 /// Writes the rules of the queues.
-struct Line<'a, 'p> {
+///
+/// An entry of a queue has the columns `L, K, N, X1, …`: sender, step, addressee and message. `Q`
+/// is the node that has the queue, and `S` is a sequence number.
+struct QueueRules<'a, 'p> {
     context: &'a RewriteContext<'p>,
     chosen: &'a BTreeSet<usize>,
-    queue: Queue,
-    copies: Copies,
-    events: bool,
+    queue: QueueSite,
+    copies: QueuedCopies,
+    /// Whether senders count their steps. Otherwise all entries have the step 1.
+    has_clock: bool,
 }
 
-/// Returns the variables for an entry of the queue: sender, step, addressee, and the columns of the
-/// message. The names end with `mark`, so that a rule can compare two entries.
-fn item(mark: &str, columns: usize) -> Vec<String> {
-    let fixed = ["L", "K", "N"].into_iter().map(|column| format!("{column}{mark}"));
-    fixed.chain((1..=columns).map(|column| format!("X{column}{mark}"))).collect()
-}
-
-fn slices(columns: &[String]) -> Vec<&str> {
-    columns.iter().map(String::as_str).collect()
-}
-
-impl Line<'_, '_> {
-    fn called(&self, part: &str) -> String {
-        self.context.names.fresh(&format!("queue_{part}"))
+impl QueueRules<'_, '_> {
+    /// Returns the name of a generated relation that all channels of the queue share.
+    fn name(&self, role: &str) -> String {
+        self.context.names.fresh(&format!("queue_{role}"))
     }
 
-    fn clock(&self, writer: &mut Writer<'_>) {
-        let (clock, end) = (self.called("clock"), self.context.input_end());
+    fn entry_columns(&self, channel: usize) -> String {
+        format!("L, K, N{}", self.context.columns(channel))
+    }
+
+    fn write_clock(&self, writer: &mut CoordinationWriter<'_>) {
+        let clock = self.name("clock");
+        let input_end = self.context.input_end();
+
         writer.comment("The clock of a node stops when its events are over.");
         writer.fact_everywhere(&clock, &["1"], "@1");
-        writer.rule(
-            at("L", &clock, &["K + 1"]),
-            Suffix::Next,
-            &[at("L", &clock, &["K"]), no("L", &end, &[])],
-        );
-        writer.rule(
-            at("L", &clock, &["K"]),
-            Suffix::Next,
-            &[at("L", &clock, &["K"]), at("L", &end, &[])],
-        );
+        writer.rule(&format!("{clock}(#L, K + 1)@next :- {clock}(#L, K), notin {input_end}(#L)"));
+        writer.rule(&format!("{clock}(#L, K)@next :- {clock}(#L, K), {input_end}(#L)"));
     }
 
-    /// Records which messages are to be sent, and the step in which the program would have sent
-    /// them.
-    fn log(&self, writer: &mut Writer<'_>) {
-        for &channel in self.chosen {
-            let columns = self.context.columns(channel);
-            let with = |first: &[&'static str]| -> Vec<&str> {
-                first.iter().copied().chain(columns.iter().map(String::as_str)).collect()
-            };
-            let [to, log, logged] =
-                ["to", "log", "logged"].map(|part| self.context.part(channel, part));
-            let name = &self.context.relation(channel).name;
-            // Without events, a node sends the same messages in every step.
-            let once = self.copies != Copies::All || !self.events;
-            let each = if once { "the first step" } else { "every step" };
-            writer.comment(&format!(
-                "The log has each message of `{name}`, with {each} in which the program would send it."
-            ));
-            self.context.values(channel, writer);
-            let mut body = vec![at("L", &to, &with(&["N"]))];
-            if self.events {
-                body.push(at("L", &self.called("clock"), &["K"]));
-            }
-            if once {
-                body.push(no("L", &logged, &with(&["N"])));
-            }
-            let step = if self.events { "K" } else { "1" };
-            writer.rule(at("L", &log, &with(&[step, "N"])), Suffix::Next, &body);
-            writer.keep(&log, &with(&["K", "N"]));
-            if once {
-                writer.rule(
-                    at("L", &logged, &with(&["N"])),
-                    Suffix::Now,
-                    &[at("L", &log, &with(&["_", "N"]))],
-                );
-            }
+    /// Records each message of the outbox, with the step in which the program would have sent it.
+    fn write_log(&self, channel: usize, writer: &mut CoordinationWriter<'_>) {
+        let [to, log, logged] = self.context.names(channel, ["to", "log", "logged"]);
+        let name = &self.context.relation(channel).name;
+        let xs = self.context.columns(channel);
+
+        // Without a clock, the copies of a message cannot be told apart.
+        let logs_once = self.copies != QueuedCopies::All || !self.has_clock;
+        let steps = if logs_once { "the first step" } else { "every step" };
+        writer.comment(&format!(
+            "The log has each message of `{name}`, with {steps} in which the program would send it."
+        ));
+        self.context.write_lattice_outbox(channel, writer);
+
+        let mut body = vec![format!("{to}(#L, N{xs})")];
+        if self.has_clock {
+            body.push(format!("{}(#L, K)", self.name("clock")));
+        }
+        if logs_once {
+            body.push(format!("notin {logged}(#L, N{xs})"));
+        }
+        let step = if self.has_clock { "K" } else { "1" };
+        writer.rule(&format!("{log}(#L, {step}, N{xs})@next :- {}", body.join(", ")));
+        writer.persist(&log, &format!(", K, N{xs}"));
+        if logs_once {
+            writer.rule(&format!("{logged}(#L, N{xs}) :- {log}(#L, _, N{xs})"));
         }
     }
 
-    /// Sends all messages to the sequencer, with their number, so that the sequencer knows when it
-    /// has all of them.
-    fn hand_over(&self, writer: &mut Writer<'_>) {
-        let walk = writer.walk();
-        let over = self.called("over");
+    /// Collects all logs at the sequencer, which is `ready` when they are complete.
+    fn write_sequencer(&self, writer: &mut CoordinationWriter<'_>) {
+        let over = self.name("over");
         writer.comment("A sender knows all its messages in the step after its events are over.");
-        let last = match self.events {
-            true => at("L", &self.context.input_end(), &[]),
-            false => at("L", &writer.everyone(), &["_"]),
+        let events_are_over = if self.has_clock {
+            format!("{}(#L)", self.context.input_end())
+        } else {
+            format!("{}(#L, _)", writer.everyone())
         };
-        writer.rule(at("L", &over, &[]), Suffix::Next, &[last]);
-        let mut complete = Vec::new();
+        writer.rule(&format!("{over}(#L)@next :- {events_are_over}"));
+
+        let mut all_complete = Vec::new();
         for &channel in self.chosen {
-            let columns = self.context.columns(channel);
-            let with = |first: &[&'static str]| -> Vec<&str> {
-                first.iter().copied().chain(columns.iter().map(String::as_str)).collect()
-            };
-            let part = |part: &str| self.context.part(channel, part);
-            let [log, queued, handed, total, told, have, some, size, whole, upto, done] = [
-                "log", "queued", "handed", "total", "told", "have", "some", "size", "whole",
-                "upto", "complete",
-            ]
-            .map(part);
-            let name = &self.context.relation(channel).name;
-            writer.comment(&format!(
-                "The sequencer is the smallest node. Senders tell it all messages of `{name}`, and how many there are."
-            ));
-            let entry = with(&["K", "N"]);
-            writer.rule(
-                at("F", &queued, &with(&["L", "K", "N"])),
-                Suffix::Async,
-                &[at("L", &log, &entry), at("L", &walk.first, &["F"]), no("L", &handed, &entry)],
-            );
-            writer.rule(at("L", &handed, &entry), Suffix::Next, &[at("L", &log, &entry)]);
-            writer.keep(&handed, &entry);
-            writer.keep(&queued, &with(&["L", "K", "N"]));
-            let tuples: String = columns.iter().map(|column| format!(", {column}")).collect();
-            let count = format!("count<K; N{tuples}>");
-            writer.rule(at("L", &size, &[&count]), Suffix::Now, &[at("L", &log, &entry)]);
-            let anything: Vec<&str> =
-                ["_", "_"].into_iter().chain(columns.iter().map(|_| "_")).collect();
-            writer.rule(at("L", &some, &[]), Suffix::Now, &[at("L", &log, &anything)]);
-            writer.rule(
-                at("L", &size, &["0"]),
-                Suffix::Now,
-                &[at("L", &writer.everyone(), &["_"]), no("L", &some, &[])],
-            );
-            writer.rule(
-                at("F", &total, &["L", "C"]),
-                Suffix::Async,
-                &[
-                    at("L", &over, &[]),
-                    at("L", &size, &["C"]),
-                    at("L", &walk.first, &["F"]),
-                    no("L", &told, &[]),
-                ],
-            );
-            writer.rule(at("L", &told, &[]), Suffix::Next, &[at("L", &over, &[])]);
-            writer.keep(&told, &[]);
-            writer.keep(&total, &["L", "C"]);
-            writer.rule(
-                at("F", &have, &["L", &count]),
-                Suffix::Now,
-                &[at("F", &queued, &with(&["L", "K", "N"]))],
-            );
-            writer.rule(at("F", &whole, &["L"]), Suffix::Now, &[at("F", &total, &["L", "0"])]);
-            writer.rule(
-                at("F", &whole, &["L"]),
-                Suffix::Now,
-                &[at("F", &total, &["L", "C"]), at("F", &have, &["L", "C"])],
-            );
-            writer.rule(
-                at("F", &upto, &["X"]),
-                Suffix::Now,
-                &[at("F", &walk.first, &["X"]), at("F", &whole, &["X"])],
-            );
-            writer.rule(
-                at("F", &upto, &["Y"]),
-                Suffix::Now,
-                &[
-                    at("F", &upto, &["X"]),
-                    at("F", &walk.following, &["X", "Y"]),
-                    at("F", &whole, &["Y"]),
-                ],
-            );
-            writer.rule(
-                at("F", &done, &[]),
-                Suffix::Now,
-                &[at("F", &upto, &["X"]), at("F", &walk.last, &["X"])],
-            );
-            complete.push(at("F", &done, &[]));
+            self.write_handover(channel, writer);
+            all_complete.push(format!("{}(#F)", self.context.name(channel, "complete")));
         }
+
         writer.comment("The sequencer starts when it has all messages.");
-        writer.rule(at("F", &self.called("ready"), &[]), Suffix::Now, &complete);
+        writer.rule(&format!("{}(#F) :- {}", self.name("ready"), all_complete.join(", ")));
     }
 
-    /// Selects the smallest waiting message in each step.
-    fn take(&self, writer: &mut Writer<'_>) {
+    /// Sends the log of one channel to the sequencer, and announces its size.
+    fn write_handover(&self, channel: usize, writer: &mut CoordinationWriter<'_>) {
+        let context = self.context;
+        let first = writer.node_order().first;
+        let everyone = writer.everyone();
+        let name = &context.relation(channel).name;
+        let xs = context.columns(channel);
+        writer.comment(&format!(
+            "The sequencer is the smallest node. Senders tell it all messages of `{name}`, and \
+             how many there are."
+        ));
+
+        // A sender hands over each entry once.
+        let [log, queued, handed] = context.names(channel, ["log", "queued", "handed"]);
+        writer.rule(&format!(
+            "{queued}(#F, L, K, N{xs})@async :- \
+             {log}(#L, K, N{xs}), {first}(#L, F), notin {handed}(#L, K, N{xs})"
+        ));
+        writer.rule(&format!("{handed}(#L, K, N{xs})@next :- {log}(#L, K, N{xs})"));
+        writer.persist(&handed, &format!(", K, N{xs}"));
+        writer.persist(&queued, &format!(", L, K, N{xs}"));
+
+        // It counts its entries, and announces the total once its log is final.
+        let [size, some, total, told] = context.names(channel, ["size", "some", "total", "told"]);
+        let over = self.name("over");
+        let wildcards = context.wildcards(channel);
+        writer.rule(&format!("{size}(#L, count<K; N{xs}>) :- {log}(#L, K, N{xs})"));
+        writer.rule(&format!("{some}(#L) :- {log}(#L, _, _{wildcards})"));
+        writer.rule(&format!("{size}(#L, 0) :- {everyone}(#L, _), notin {some}(#L)"));
+        writer.rule(&format!(
+            "{total}(#F, L, C)@async :- {over}(#L), {size}(#L, C), {first}(#L, F), notin {told}(#L)"
+        ));
+        writer.rule(&format!("{told}(#L)@next :- {over}(#L)"));
+        writer.persist(&told, "");
+        writer.persist(&total, ", L, C");
+
+        // The sequencer compares the totals with what it has.
+        let [have, whole] = context.names(channel, ["have", "whole"]);
+        writer.rule(&format!("{have}(#F, L, count<K; N{xs}>) :- {queued}(#F, L, K, N{xs})"));
+        writer.rule(&format!("{whole}(#F, L) :- {total}(#F, L, 0)"));
+        writer.rule(&format!("{whole}(#F, L) :- {total}(#F, L, C), {have}(#F, L, C)"));
+        context.write_completion(channel, &whole, "F", writer);
+    }
+
+    /// Selects the smallest pending entry in each step.
+    fn write_selection(&self, writer: &mut CoordinationWriter<'_>) {
         writer.comment(
-            "In each step, the queue takes the smallest message that is left. Messages are compared by step, sender, \
-             channel, addressee and columns.",
+            "In each step, the queue takes the smallest message that is left. Messages are \
+             compared by step, sender, channel, addressee and columns.",
         );
+        let ready = self.name("ready");
         for &channel in self.chosen {
-            let arity = self.context.relation(channel).arity;
-            let mine = item("", arity);
-            let part = |part: &str| self.context.part(channel, part);
-            let [pending, taken] = ["pending", "taken"].map(part);
-            let source = match self.queue {
-                Queue::Sequencer => vec![
-                    at("Q", &part("queued"), &slices(&mine)),
-                    at("Q", &self.called("ready"), &[]),
-                ],
-                // The sender is the location of this relation, so it is not repeated as a column.
-                Queue::Sender => vec![at("L", &part("log"), &slices(&mine[1..]))],
-            };
-            let here = match self.queue {
-                Queue::Sequencer => "Q",
-                Queue::Sender => "L",
-            };
-            let body: Vec<GeneratedLiteral> =
-                source.into_iter().chain([no(here, &taken, &slices(&mine))]).collect();
-            writer.rule(at(here, &pending, &slices(&mine)), Suffix::Now, &body);
-        }
-        for (place, &channel) in self.chosen.iter().enumerate() {
-            let mine = item("", self.context.relation(channel).arity);
-            let part = |part: &str| self.context.part(channel, part);
-            let [pending, beaten, next, taken] = ["pending", "beaten", "next", "taken"].map(part);
-            for (other_place, &other) in self.chosen.iter().enumerate() {
-                let theirs = item("b", self.context.relation(other).arity);
-                let pair = [
-                    at("Q", &pending, &slices(&mine)),
-                    at("Q", &self.context.part(other, "pending"), &slices(&theirs)),
-                ];
-                let compared: Vec<usize> = [1, 0]
-                    .into_iter()
-                    .chain(if place == other_place { 2..mine.len() } else { 2..2 })
-                    .collect();
-                for (equal, &column) in compared.iter().enumerate() {
-                    let mut body = pair.to_vec();
-                    body.extend(
-                        compared[..equal]
-                            .iter()
-                            .map(|&at| holds(format!("{} == {}", theirs[at], mine[at]))),
-                    );
-                    body.push(holds(format!("{} < {}", theirs[column], mine[column])));
-                    writer.rule(at("Q", &beaten, &slices(&mine)), Suffix::Now, &body);
-                }
-                if other_place < place {
-                    let mut body = pair.to_vec();
-                    body.extend(
-                        compared.iter().map(|&at| holds(format!("{} == {}", theirs[at], mine[at]))),
-                    );
-                    writer.rule(at("Q", &beaten, &slices(&mine)), Suffix::Now, &body);
-                }
+            let [log, queued, pending, taken] =
+                self.context.names(channel, ["log", "queued", "pending", "taken"]);
+            let entry = self.entry_columns(channel);
+            match self.queue {
+                QueueSite::Sequencer => writer.rule(&format!(
+                    "{pending}(#Q, {entry}) :- \
+                     {queued}(#Q, {entry}), {ready}(#Q), notin {taken}(#Q, {entry})"
+                )),
+                // The first column of an entry, its sender, is the location of the log.
+                QueueSite::Sender => writer.rule(&format!(
+                    "{pending}(#L, {entry}) :- {log}(#{entry}), notin {taken}(#L, {entry})"
+                )),
             }
-            writer.rule(
-                at("Q", &next, &slices(&mine)),
-                Suffix::Now,
-                &[at("Q", &pending, &slices(&mine)), no("Q", &beaten, &slices(&mine))],
-            );
-            writer.rule(
-                at("Q", &taken, &slices(&mine)),
-                Suffix::Next,
-                &[at("Q", &next, &slices(&mine))],
-            );
-            writer.keep(&taken, &slices(&mine));
+        }
+
+        for &channel in self.chosen {
+            for &rival in self.chosen {
+                self.write_comparison(channel, rival, writer);
+            }
+
+            let [pending, beaten, next, taken] =
+                self.context.names(channel, ["pending", "beaten", "next", "taken"]);
+            let entry = self.entry_columns(channel);
+            writer.rule(&format!(
+                "{next}(#Q, {entry}) :- {pending}(#Q, {entry}), notin {beaten}(#Q, {entry})"
+            ));
+            writer.rule(&format!("{taken}(#Q, {entry})@next :- {next}(#Q, {entry})"));
+            writer.persist(&taken, &format!(", {entry}"));
         }
     }
 
-    /// Sends a message again with its number, and delivers it again if its turn is over.
-    fn retry(&self, writer: &mut Writer<'_>) {
-        writer.comment(
-            "A message that the program sends again has the same number. It arrives again if its turn is over.",
-        );
-        let [number, turn, arrived] = ["number", "turn", "arrived"].map(|part| self.called(part));
-        for &channel in self.chosen {
-            let (columns, mine) =
-                (self.context.columns(channel), item("", self.context.relation(channel).arity));
-            let with = |first: &[&'static str]| -> Vec<&str> {
-                first.iter().copied().chain(columns.iter().map(String::as_str)).collect()
-            };
-            let [to, next, given, again, numbered] = ["to", "next", "given", "again", "numbered"]
-                .map(|part| self.context.part(channel, part));
-            let (entry, copy) = (with(&["N", "S"]), with(&["Q", "S"]));
-            writer.rule(
-                at("Q", &given, &entry),
-                Suffix::Next,
-                &[at("Q", &next, &slices(&mine)), at("Q", &number, &["N", "S"])],
-            );
-            writer.keep(&given, &entry);
-            writer.rule(
-                at("N", &again, &copy),
-                Suffix::Async,
-                &[at("Q", &to, &with(&["N"])), at("Q", &given, &entry)],
-            );
-            writer.rule(at("N", &numbered, &copy), Suffix::Now, &[at("N", &again, &copy)]);
-            let is_over = [
-                at("N", &again, &copy),
-                at("N", &turn, &["Q", "T"]),
-                holds("S < T".to_string()),
-                no("N", &arrived, &["Q", "T"]),
-            ];
-            writer.rule(
-                at("N", &self.context.relation(channel).name, &with(&[])),
-                Suffix::Now,
-                &is_over,
-            );
+    /// Marks an entry of `channel` as `beaten` if a lexicographically smaller entry of the channel
+    /// `rival` is pending. The variables of the rival end with `b`.
+    fn write_comparison(&self, channel: usize, rival: usize, writer: &mut CoordinationWriter<'_>) {
+        let [pending, beaten] = self.context.names(channel, ["pending", "beaten"]);
+        let entry = self.entry_columns(channel);
+        let rival_pending = self.context.name(rival, "pending");
+        let rival_arity = self.context.relation(rival).arity;
+        let rival_xs: String = (1..=rival_arity).map(|column| format!(", X{column}b")).collect();
+
+        let mut sort_key = vec!["K".to_string(), "L".to_string()];
+        if rival == channel {
+            sort_key.push("N".to_string());
+            sort_key.extend((1..=rival_arity).map(|column| format!("X{column}")));
+        }
+
+        let mut tied_so_far =
+            format!("{pending}(#Q, {entry}), {rival_pending}(#Q, Lb, Kb, Nb{rival_xs})");
+        for column in sort_key {
+            writer.rule(&format!("{beaten}(#Q, {entry}) :- {tied_so_far}, {column}b < {column}"));
+            tied_so_far = format!("{tied_so_far}, {column}b == {column}");
+        }
+        if rival < channel {
+            writer.rule(&format!("{beaten}(#Q, {entry}) :- {tied_so_far}"));
         }
     }
 
     /// Numbers the selected messages, and delivers them in this order.
-    fn deliver(&self, writer: &mut Writer<'_>) {
+    fn write_delivery(&self, writer: &mut CoordinationWriter<'_>) {
         let [begin, number, serves, turn, arrived] =
-            ["begin", "number", "serves", "turn", "arrived"].map(|part| self.called(part));
+            ["begin", "number", "serves", "turn", "arrived"].map(|role| self.name(role));
         let everyone = writer.everyone();
         writer.comment(
-            "The queue numbers the messages to each node. The node takes them in this order, one in each step.",
+            "The queue numbers the messages to each node. The node takes them in this order, one \
+             in each step.",
         );
-        writer.rule(
-            at("Q", &number, &["N", "1"]),
-            Suffix::Now,
-            &[at("Q", &begin, &[]), at("Q", &everyone, &["N"])],
-        );
-        writer.rule(
-            at("Q", &number, &["N", "S + 1"]),
-            Suffix::Next,
-            &[at("Q", &number, &["N", "S"]), at("Q", &serves, &["N"])],
-        );
-        writer.rule(
-            at("Q", &number, &["N", "S"]),
-            Suffix::Next,
-            &[at("Q", &number, &["N", "S"]), no("Q", &serves, &["N"])],
-        );
-        writer.rule(
-            at("N", &turn, &["Q", "1"]),
-            Suffix::Now,
-            &[at("N", &begin, &[]), at("N", &everyone, &["Q"])],
-        );
-        writer.rule(
-            at("N", &turn, &["Q", "S + 1"]),
-            Suffix::Next,
-            &[at("N", &turn, &["Q", "S"]), at("N", &arrived, &["Q", "S"])],
-        );
-        writer.rule(
-            at("N", &turn, &["Q", "S"]),
-            Suffix::Next,
-            &[at("N", &turn, &["Q", "S"]), no("N", &arrived, &["Q", "S"])],
-        );
+
+        // The number that the queue gives to its next message for `N`.
+        writer.rule(&format!("{number}(#Q, N, 1) :- {begin}(#Q), {everyone}(#Q, N)"));
+        writer.rule(&format!("{number}(#Q, N, S + 1)@next :- {number}(#Q, N, S), {serves}(#Q, N)"));
+        writer
+            .rule(&format!("{number}(#Q, N, S)@next :- {number}(#Q, N, S), notin {serves}(#Q, N)"));
+
+        // The number that the addressee expects next from `Q`.
+        writer.rule(&format!("{turn}(#N, Q, 1) :- {begin}(#N), {everyone}(#N, Q)"));
+        writer.rule(&format!("{turn}(#N, Q, S + 1)@next :- {turn}(#N, Q, S), {arrived}(#N, Q, S)"));
+        writer
+            .rule(&format!("{turn}(#N, Q, S)@next :- {turn}(#N, Q, S), notin {arrived}(#N, Q, S)"));
+
         for &channel in self.chosen {
-            let arity = self.context.relation(channel).arity;
-            let columns = self.context.columns(channel);
-            let with = |first: &[&'static str]| -> Vec<&str> {
-                first.iter().copied().chain(columns.iter().map(String::as_str)).collect()
-            };
-            let [next, numbered] =
-                ["next", "numbered"].map(|part| self.context.part(channel, part));
-            let mine = item("", arity);
-            writer.rule(
-                at("N", &numbered, &with(&["Q", "S"])),
-                Suffix::Async,
-                &[at("Q", &next, &slices(&mine)), at("Q", &number, &["N", "S"])],
-            );
-            let anything: Vec<&str> =
-                ["_", "_", "N"].into_iter().chain(columns.iter().map(|_| "_")).collect();
-            writer.rule(at("Q", &serves, &["N"]), Suffix::Now, &[at("Q", &next, &anything)]);
-            writer.keep(&numbered, &with(&["Q", "S"]));
-            let held: Vec<&str> =
-                ["Q", "S"].into_iter().chain(columns.iter().map(|_| "_")).collect();
-            writer.rule(at("N", &arrived, &["Q", "S"]), Suffix::Now, &[at("N", &numbered, &held)]);
-            writer.rule(
-                at("N", &self.context.relation(channel).name, &with(&[])),
-                Suffix::Now,
-                &[at("N", &numbered, &with(&["Q", "S"])), at("N", &turn, &["Q", "S"])],
-            );
+            let [next, numbered] = self.context.names(channel, ["next", "numbered"]);
+            let name = &self.context.relation(channel).name;
+            let xs = self.context.columns(channel);
+            let wildcards = self.context.wildcards(channel);
+
+            writer.rule(&format!(
+                "{numbered}(#N, Q, S{xs})@async :- {next}(#Q, L, K, N{xs}), {number}(#Q, N, S)"
+            ));
+            writer.rule(&format!("{serves}(#Q, N) :- {next}(#Q, _, _, N{wildcards})"));
+            writer.persist(&numbered, &format!(", Q, S{xs}"));
+            writer.rule(&format!("{arrived}(#N, Q, S) :- {numbered}(#N, Q, S{wildcards})"));
+            writer.rule(&format!("{name}(#N{xs}) :- {numbered}(#N, Q, S{xs}), {turn}(#N, Q, S)"));
+        }
+    }
+
+    /// Resends a message with its old number. If the addressee is past this number, it delivers
+    /// the message again, unless the next numbered message is delivered in this step.
+    fn write_retries(&self, writer: &mut CoordinationWriter<'_>) {
+        writer.comment(
+            "A message that the program sends again has the same number. It arrives again if its \
+             turn is over.",
+        );
+        let [number, turn, arrived] = ["number", "turn", "arrived"].map(|role| self.name(role));
+        for &channel in self.chosen {
+            let [to, next, given, again, numbered] =
+                self.context.names(channel, ["to", "next", "given", "again", "numbered"]);
+            let name = &self.context.relation(channel).name;
+            let xs = self.context.columns(channel);
+
+            writer.rule(&format!(
+                "{given}(#Q, N, S{xs})@next :- {next}(#Q, L, K, N{xs}), {number}(#Q, N, S)"
+            ));
+            writer.persist(&given, &format!(", N, S{xs}"));
+            writer.rule(&format!(
+                "{again}(#N, Q, S{xs})@async :- {to}(#Q, N{xs}), {given}(#Q, N, S{xs})"
+            ));
+            writer.rule(&format!("{numbered}(#N, Q, S{xs}) :- {again}(#N, Q, S{xs})"));
+            writer.rule(&format!(
+                "{name}(#N{xs}) :- \
+                 {again}(#N, Q, S{xs}), {turn}(#N, Q, T), S < T, notin {arrived}(#N, Q, T)"
+            ));
         }
     }
 }

@@ -1,12 +1,18 @@
 //! Defines plans: what to coordinate, and how.
+//!
+//! Plans name *channels* (async rules) and *points* (rules that may have to wait) by their indexes
+//! in [`super::Channels`].
 
+use dedalus::program::{Rule, RuleKind};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// How nodes learn that a channel is complete.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+// RENAME: SealMethod
 pub enum Acknowledge {
     /// Addressees acknowledge each message, and a sender tells all nodes when all its messages are
     /// acknowledged. The published rewrite P(S) does this.
+    // RENAME: Acknowledgements
     Messages,
     /// Senders announce how many messages they have sent, and addressees count.
     Counts,
@@ -28,12 +34,19 @@ pub struct Sealing {
     /// silences some programs: a fact that means "already sent" then holds from the first step on.
     /// If they keep `@next`, the proof for seals does not apply. Then only the check of the
     /// instance shows that the plan works.
-    pub keeps_steps: bool,
+    pub keeps_next: bool,
+}
+
+impl Sealing {
+    /// Returns whether the plan removes the `@next` of this rule.
+    pub fn makes_deductive(&self, rule: &Rule) -> bool {
+        !self.keeps_next && rule.kind == RuleKind::Inductive && !rule.is_exact_persistence()
+    }
 }
 
 /// Where messages are put in order.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum Queue {
+pub enum QueueSite {
     /// Senders number their messages to each node, and the node takes them in this order, one in
     /// each step.
     Sender,
@@ -44,7 +57,7 @@ pub enum Queue {
 
 /// How often a repeated message enters the queue.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum Copies {
+pub enum QueuedCopies {
     /// Once, however often the program sends it.
     One,
     /// Once for each step in which the program sends it. So two payments of the same amount are two
@@ -57,6 +70,7 @@ pub enum Copies {
 
 /// A way to coordinate a program.
 #[derive(Debug, Clone, PartialEq, Eq)]
+// RENAME: CoordinationPlan
 pub enum Plan {
     /// No coordination.
     Nothing,
@@ -65,5 +79,5 @@ pub enum Plan {
     /// Rules wait until the relations that they read are complete.
     Seals(Sealing),
     /// The messages of these channels are delivered in a fixed order.
-    Order(BTreeSet<usize>, Queue, Copies),
+    Order(BTreeSet<usize>, QueueSite, QueuedCopies),
 }

@@ -1,5 +1,11 @@
-//! Finds out when channels that feed each other have ended, by a vote in rounds. The smallest node
-//! leads the vote (*Confluence analysis for distributed programs*, §4.2).
+//! Detects the termination of channels that feed each other, by a vote in rounds that the smallest
+//! node leads. This is a variant of the vote in Marczak et al., *Confluence analysis for
+//! distributed programs* (2012), §4.2. Like Mattern's four-counter method, it waits for two rounds
+//! in a row that count the same number of messages.
+//!
+//! For example, `a` sends a message to `b`, which reacts with a message to `a`. If `b` answers the
+//! first question before that happens and `a` afterwards, the sum is 0 + 1. The next round has the
+//! sum 2, and so has the one after it, which ends the vote.
 //!
 //! **The vote.** Messages are acknowledged. A node is *idle* in a step under two conditions:
 //! everything for which the group waits is complete, and none of the node's own messages lacks its
@@ -27,137 +33,125 @@
 //! first. The rounds before that differ from run to run, so the relations of the vote are not
 //! outputs.
 
-use crate::coordinate::rewrite::seal::RewriteContext;
-use crate::coordinate::rewrite::writer::{GeneratedLiteral, Suffix, Writer, at, holds, no};
+use crate::coordinate::rewrite::channels::ChannelGroup;
+use crate::coordinate::rewrite::context::RewriteContext;
+use crate::coordinate::rewrite::writer::{CoordinationWriter, NodeOrder};
+use itertools::Itertools;
 
-/// Writes the rules for the vote of one group.
-pub(super) fn voted(context: &RewriteContext<'_>, group: usize, writer: &mut Writer<'_>) {
-    let members = &context.channels.groups[group].channels;
-    let names: Vec<String> =
-        members.iter().map(|&channel| format!("`{}`", context.relation(channel).name)).collect();
+/// Writes the rules for the vote of one group. Its relations are named after its first channel.
+pub(super) fn write_vote(
+    context: &RewriteContext<'_>,
+    group: &ChannelGroup,
+    writer: &mut CoordinationWriter<'_>,
+) {
+    let quoted_name = |&channel: &usize| format!("`{}`", context.relation(channel).name);
+    let names = group.channels.iter().map(quoted_name).join(", ");
     writer.comment(&format!(
-        "Messages of {} can lead to more messages of the same kind. Each is sent once, with its sender, and \
-         acknowledged.",
-        names.join(", ")
+        "Messages of {names} can lead to more messages of the same kind. Each is sent once, with \
+         its sender, and acknowledged."
     ));
-    let mut waiting = Vec::new();
-    for &channel in members {
-        context.messages(channel, writer);
-        waiting.push(context.acknowledgements(channel, writer));
+    for &channel in &group.channels {
+        context.write_messages(channel, writer);
+        context.write_acknowledgements(channel, writer);
     }
-    let first = members[0];
-    let part = |part: &str| context.part(first, part);
-    let [idle, received, ask, asked, answer, answered, tally, begun, over, ended] = [
-        "idle", "received", "ask", "asked", "answer", "answered", "tally", "begun", "over", "ended",
-    ]
-    .map(part);
-    let everyone = writer.everyone();
-    let walk = writer.walk();
 
     writer.comment(
-        "A vote finds out when they are over. The smallest node asks how many messages each node has received. A node \
-         answers when all its own messages are acknowledged. If two rounds in a row have the same sum, no message is \
-         left.",
+        "A vote finds out when they are over. The smallest node asks how many messages each node \
+         has received. A node answers when all its own messages are acknowledged. If two rounds \
+         in a row have the same sum, no message is left.",
     );
-    let mut body: Vec<GeneratedLiteral> = vec![at("N", &everyone, &["_"])];
-    body.extend(context.awaited(&context.channels.groups[group].awaits, "N"));
-    body.extend(waiting.iter().map(|waiting| no("N", waiting, &[])));
-    writer.rule(at("N", &idle, &[]), Suffix::Now, &body);
-
-    count_received(context, members, &received, writer);
-
-    let leads = [at("F", &walk.first, &["F"]), at("F", &everyone, &["N"])];
-    writer.rule(
-        at("N", &ask, &["-1"]),
-        Suffix::Async,
-        &[leads[0].clone(), leads[1].clone(), no("F", &begun, &[])],
-    );
-    writer.rule(at("F", &begun, &[]), Suffix::Next, &[at("F", &walk.first, &["_"])]);
-    writer.keep(&ask, &["T"]);
-    writer.rule(
-        at("F", &answer, &["T", "N", "K"]),
-        Suffix::Async,
-        &[
-            at("N", &ask, &["T"]),
-            at("N", &idle, &[]),
-            at("N", &received, &["K"]),
-            at("N", &walk.first, &["F"]),
-            no("N", &answered, &["T"]),
-        ],
-    );
-    writer.rule(
-        at("N", &answered, &["T"]),
-        Suffix::Next,
-        &[at("N", &ask, &["T"]), at("N", &idle, &[])],
-    );
-    writer.keep(&answered, &["T"]);
-    writer.keep(&answer, &["T", "X", "K"]);
-    writer.rule(
-        at("F", &tally, &["T", "X", "K"]),
-        Suffix::Now,
-        &[at("F", &walk.first, &["X"]), at("F", &answer, &["T", "X", "K"])],
-    );
-    writer.rule(
-        at("F", &tally, &["T", "Y", "S + K"]),
-        Suffix::Now,
-        &[
-            at("F", &tally, &["T", "X", "S"]),
-            at("F", &walk.following, &["X", "Y"]),
-            at("F", &answer, &["T", "Y", "K"]),
-        ],
-    );
-    let more = [
-        at("F", &tally, &["T", "X", "S"]),
-        at("F", &walk.last, &["X"]),
-        holds("S != T".to_string()),
-    ];
-    let mut body = more.to_vec();
-    body.extend([at("F", &everyone, &["N"]), no("F", &asked, &["S"])]);
-    writer.rule(at("N", &ask, &["S"]), Suffix::Async, &body);
-    writer.rule(at("F", &asked, &["S"]), Suffix::Next, &more);
-    writer.keep(&asked, &["S"]);
-    let end = [at("F", &tally, &["T", "X", "T"]), at("F", &walk.last, &["X"])];
-    let mut body = end.to_vec();
-    body.extend([at("F", &everyone, &["N"]), no("F", &ended, &[])]);
-    writer.rule(at("N", &over, &[]), Suffix::Async, &body);
-    writer.rule(at("F", &ended, &[]), Suffix::Next, &end);
-    writer.keep(&ended, &[]);
-    writer.keep(&over, &[]);
+    write_idle(context, group, writer);
+    write_received(context, group, writer);
+    write_rounds(context, group.channels[0], writer);
 }
 
-/// Writes the rules for `received`, the number of messages of these channels that a node has
-/// received.
-fn count_received(
+fn write_idle(
     context: &RewriteContext<'_>,
-    members: &[usize],
-    received: &str,
-    writer: &mut Writer<'_>,
+    group: &ChannelGroup,
+    writer: &mut CoordinationWriter<'_>,
+) {
+    let idle = context.name(group.channels[0], "idle");
+    let everyone = writer.everyone();
+    let awaited = context.awaited_atoms(&group.awaits, "N");
+    let not_waiting = |&channel: &usize| format!("notin {}(#N)", context.name(channel, "waiting"));
+    let all_acknowledged = group.channels.iter().map(not_waiting).join(", ");
+    writer.rule(&format!("{idle}(#N) :- {everyone}(#N, _){awaited}, {all_acknowledged}"));
+}
+
+/// Writes the rules for `received`, the number of messages of the group that a node has received.
+fn write_received(
+    context: &RewriteContext<'_>,
+    group: &ChannelGroup,
+    writer: &mut CoordinationWriter<'_>,
 ) {
     let everyone = writer.everyone();
-    let mut sizes = Vec::new();
-    for (number, &channel) in (1..).zip(members) {
-        let columns = context.columns(channel);
-        let [size, any, message] = ["size", "any", "msg"].map(|part| context.part(channel, part));
-        let rest: String = columns.iter().map(|column| format!(", {column}")).collect();
-        let count = if columns.is_empty() {
-            "count<L>".to_string()
-        } else {
-            format!("count<L; {}>", &rest[2..])
+    let mut size_atoms = Vec::new();
+    let mut summands = Vec::new();
+    for (number, &channel) in (1..).zip(&group.channels) {
+        let [size, any, msg] = context.names(channel, ["size", "any", "msg"]);
+        let xs = context.columns(channel);
+        let wildcards = context.wildcards(channel);
+        let count = match xs.strip_prefix(", ") {
+            Some(columns) => format!("count<L; {columns}>"),
+            None => "count<L>".to_string(),
         };
-        let named: Vec<&str> =
-            std::iter::once("L").chain(columns.iter().map(String::as_str)).collect();
-        writer.rule(at("N", &size, &[&count]), Suffix::Now, &[at("N", &message, &named)]);
-        let anything: Vec<&str> = std::iter::once("_").chain(columns.iter().map(|_| "_")).collect();
-        writer.rule(at("N", &any, &[]), Suffix::Now, &[at("N", &message, &anything)]);
-        writer.rule(
-            at("N", &size, &["0"]),
-            Suffix::Now,
-            &[at("N", &everyone, &["_"]), no("N", &any, &[])],
-        );
-        sizes.push((size, format!("K{number}")));
+
+        writer.rule(&format!("{size}(#N, {count}) :- {msg}(#N, L{xs})"));
+        writer.rule(&format!("{any}(#N) :- {msg}(#N, _{wildcards})"));
+        writer.rule(&format!("{size}(#N, 0) :- {everyone}(#N, _), notin {any}(#N)"));
+        size_atoms.push(format!("{size}(#N, K{number})"));
+        summands.push(format!("K{number}"));
     }
-    let body: Vec<GeneratedLiteral> =
-        sizes.iter().map(|(size, column)| at("N", size, &[column])).collect();
-    let sum = sizes.iter().map(|(_, column)| column.as_str()).collect::<Vec<_>>().join(" + ");
-    writer.rule(at("N", received, &[&sum]), Suffix::Now, &body);
+
+    let received = context.name(group.channels[0], "received");
+    writer.rule(&format!("{received}(#N, {}) :- {}", summands.join(" + "), size_atoms.join(", ")));
+}
+
+/// Writes the questions and answers. `T` is the number of a question, `K` an answer, and `S` a sum.
+fn write_rounds(context: &RewriteContext<'_>, channel: usize, writer: &mut CoordinationWriter<'_>) {
+    let everyone = writer.everyone();
+    let NodeOrder { first, following, last } = writer.node_order();
+
+    // The leader asks the first question.
+    let [ask, begun] = context.names(channel, ["ask", "begun"]);
+    writer.rule(&format!(
+        "{ask}(#N, -1)@async :- {first}(#F, F), {everyone}(#F, N), notin {begun}(#F)"
+    ));
+    writer.rule(&format!("{begun}(#F)@next :- {first}(#F, _)"));
+    writer.persist(&ask, ", T");
+
+    // An idle node answers each question once.
+    let [idle, received, answer, answered] =
+        context.names(channel, ["idle", "received", "answer", "answered"]);
+    writer.rule(&format!(
+        "{answer}(#F, T, N, K)@async :- \
+         {ask}(#N, T), {idle}(#N), {received}(#N, K), {first}(#N, F), notin {answered}(#N, T)"
+    ));
+    writer.rule(&format!("{answered}(#N, T)@next :- {ask}(#N, T), {idle}(#N)"));
+    writer.persist(&answered, ", T");
+    writer.persist(&answer, ", T, X, K");
+
+    // The leader adds up the answers in the order of the nodes.
+    let tally = context.name(channel, "tally");
+    writer.rule(&format!("{tally}(#F, T, X, K) :- {first}(#F, X), {answer}(#F, T, X, K)"));
+    writer.rule(&format!(
+        "{tally}(#F, T, Y, S + K) :- \
+         {tally}(#F, T, X, S), {following}(#F, X, Y), {answer}(#F, T, Y, K)"
+    ));
+
+    // A new sum is the number of the next question.
+    let asked = context.name(channel, "asked");
+    let new_sum = format!("{tally}(#F, T, X, S), {last}(#F, X), S != T");
+    writer
+        .rule(&format!("{ask}(#N, S)@async :- {new_sum}, {everyone}(#F, N), notin {asked}(#F, S)"));
+    writer.rule(&format!("{asked}(#F, S)@next :- {new_sum}"));
+    writer.persist(&asked, ", S");
+
+    // A repeated sum ends the vote.
+    let [over, ended] = context.names(channel, ["over", "ended"]);
+    let same_sum = format!("{tally}(#F, T, X, T), {last}(#F, X)");
+    writer.rule(&format!("{over}(#N)@async :- {same_sum}, {everyone}(#F, N), notin {ended}(#F)"));
+    writer.rule(&format!("{ended}(#F)@next :- {same_sum}"));
+    writer.persist(&ended, "");
+    writer.persist(&over, "");
 }

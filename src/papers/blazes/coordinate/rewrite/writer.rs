@@ -1,98 +1,73 @@
 //! Writes generated rules in the spelling of the program to which they are added.
+//!
+//! Callers pass each rule as Dedalus text in which every atom has a location, such as
+//! `sent(#L, N)@next :- to(#L, N)`. The writer turns this into `sent(N)@next :- to(N);`, or into
+//! `sent(L, N)@next :- to(L, N);` if the program has its locations in the first column.
+//!
+//! A part of a rule that may be empty starts with its own comma. For example, `{xs}` in
+//! `to(#L, N{xs})` stands for the columns of a message: `, X1, X2`, or nothing.
 
-use dedalus::program::{Program, Spelling};
+use dedalus::program::{NodeId, Program, Spelling};
 use dedalus::source::{FileId, Span};
 use dedalus::syntax::ast::{Ast, Declaration, Item, ItemKind};
 use dedalus::syntax::print::print;
 use dedalus::syntax::visit::read::{Part, parts};
-use std::cell::Cell;
+use itertools::Itertools;
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
 use watershed::rewrite::comments;
 use watershed::rewrite::names::Names;
 
-/// An atom or a comparison of a generated rule. An atom always has a location here. The text omits
-/// the location if it is not needed.
-#[derive(Debug, Clone)]
-pub struct GeneratedLiteral {
-    relation: String,
-    location: String,
-    columns: Vec<String>,
-    negated: bool,
-    /// Whether the atom reads the final value of a column that merges.
-    exact: bool,
-    /// Whether this is a comparison. Then `relation` has its text.
-    comparison: bool,
+/// Returns a variable for each column, such as `, X1, X2`.
+pub fn column_variables(arity: usize) -> String {
+    (1..=arity).map(|column| format!(", X{column}")).collect()
 }
 
-/// Creates a positive atom at a location.
-pub fn at(location: &str, relation: &str, columns: &[&str]) -> GeneratedLiteral {
-    GeneratedLiteral {
-        relation: relation.to_string(),
-        location: location.to_string(),
-        columns: columns.iter().map(|column| column.to_string()).collect(),
-        negated: false,
-        exact: false,
-        comparison: false,
-    }
+/// The names of the generated relations that describe the order `<` of the nodes.
+#[derive(Debug)]
+pub struct NodeOrder {
+    /// `first(X)`: `X` is the smallest node.
+    pub first: String,
+    /// `following(X, Y)`: `Y` is the next node after `X`.
+    pub following: String,
+    /// `last(X)`: `X` is the greatest node.
+    pub last: String,
 }
 
-/// Creates a negated atom at a location.
-pub fn no(location: &str, relation: &str, columns: &[&str]) -> GeneratedLiteral {
-    GeneratedLiteral { negated: true, ..at(location, relation, columns) }
-}
-
-/// Creates an atom that reads the final value of a column that merges.
-pub fn exactly(location: &str, relation: &str, columns: &[&str]) -> GeneratedLiteral {
-    GeneratedLiteral { exact: true, ..at(location, relation, columns) }
-}
-
-/// Creates a comparison from its text.
-pub fn holds(comparison: String) -> GeneratedLiteral {
-    GeneratedLiteral { comparison: true, ..at("", &comparison, &[]) }
-}
-
-/// When the head of a generated rule holds.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Suffix {
-    /// In the same step.
-    Now,
-    /// In the next step.
-    Next,
-    /// When the message arrives.
-    Async,
+/// The text that a rewrite appends to a program.
+#[derive(Debug)]
+pub struct GeneratedText {
+    /// Rules, facts, declarations and comments.
+    pub text: String,
+    /// The number of rules in the text.
+    pub rule_count: usize,
 }
 
 /// Collects the text of generated rules.
 #[derive(Debug)]
-pub struct Writer<'p> {
+pub struct CoordinationWriter<'p> {
     program: &'p Program,
     names: &'p Names,
     text: String,
-    rules: usize,
+    rule_count: usize,
     /// The generated relations that are carried to the next step.
     stored: BTreeSet<String>,
-    reads_order_of_nodes: bool,
-    reads_network: Cell<bool>,
+    uses_node_order: bool,
+    uses_everyone: bool,
 }
 
-impl<'p> Writer<'p> {
+impl<'p> CoordinationWriter<'p> {
     /// Creates an empty text for a program. `names` are the names that the program uses.
     pub fn new(program: &'p Program, names: &'p Names) -> Self {
-        Writer {
+        CoordinationWriter {
             program,
             names,
             text: String::new(),
-            rules: 0,
+            rule_count: 0,
             stored: BTreeSet::new(),
-            reads_order_of_nodes: false,
-            reads_network: Cell::new(false),
+            uses_node_order: false,
+            uses_everyone: false,
         }
-    }
-
-    /// Returns `wish`, followed by underscores if the program uses this name.
-    pub fn name(&self, wish: &str) -> String {
-        self.names.fresh(wish)
     }
 
     /// Writes an empty line and a comment, and wraps the comment.
@@ -103,21 +78,20 @@ impl<'p> Writer<'p> {
         }
     }
 
-    /// Writes a rule.
-    pub fn rule(&mut self, head: GeneratedLiteral, suffix: Suffix, body: &[GeneratedLiteral]) {
-        self.rules += 1;
-        if suffix == Suffix::Next && self.program.relation_named(&head.relation).is_none() {
-            self.stored.insert(head.relation.clone());
+    /// Writes a rule, given without its semicolon. Every atom must start with a location variable,
+    /// as in `p(#L, X)`, and there must be no other parentheses.
+    pub fn rule(&mut self, rule: &str) {
+        let (head_relation, _) = rule.split_once('(').expect("a generated rule has a head");
+        if rule.contains(")@next") && self.program.relation_named(head_relation).is_none() {
+            self.stored.insert(head_relation.to_string());
         }
-        let suffix_text = match suffix {
-            Suffix::Now => "",
-            Suffix::Next => "@next",
-            Suffix::Async => "@async",
+
+        let spelled = match self.program.spelling {
+            Spelling::Hash => omit_redundant_location(rule),
+            Spelling::FirstColumn => rule.replace("(#", "("),
         };
-        let silent = self.may_leave_out(&head, suffix, body);
-        let body: Vec<String> = body.iter().map(|said| self.said(said, silent)).collect();
-        let head = self.said(&head, silent);
-        let _ = writeln!(self.text, "{head}{suffix_text} :- {};", body.join(", "));
+        let _ = writeln!(self.text, "{spelled};");
+        self.rule_count += 1;
     }
 
     /// Writes a declaration.
@@ -128,9 +102,9 @@ impl<'p> Writer<'p> {
         self.text.push_str(&print(&Ast { items: vec![item], ..Ast::default() }));
     }
 
-    /// Writes the exact persistence rule of a relation.
-    pub fn keep(&mut self, relation: &str, columns: &[&str]) {
-        self.rule(at("L_", relation, columns), Suffix::Next, &[at("L_", relation, columns)]);
+    /// Writes the exact persistence rule of a relation. `columns` is empty or starts with a comma.
+    pub fn persist(&mut self, relation: &str, columns: &str) {
+        self.rule(&format!("{relation}(#L_{columns})@next :- {relation}(#L_{columns})"));
     }
 
     /// Writes a fact that every node has. `suffix` is empty, or a step such as `@1`.
@@ -148,157 +122,111 @@ impl<'p> Writer<'p> {
     }
 
     /// Writes a fact of one node. `suffix` is empty, or a step such as `@1`.
-    pub fn fact(
-        &mut self,
-        node: dedalus::program::NodeId,
-        relation: &str,
-        columns: &[&str],
-        suffix: &str,
-    ) {
-        let mark = self.mark();
-        let columns: String = columns.iter().map(|column| format!(", {column}")).collect();
-        let node = self.program.show_node(node);
-        let _ = writeln!(self.text, "{relation}({mark}{node}{columns}){suffix};");
-    }
-
-    /// Returns whether a rule can omit its location. This requires that all atoms have the same
-    /// location, and that no column uses it.
-    fn may_leave_out(
-        &self,
-        head: &GeneratedLiteral,
-        suffix: Suffix,
-        body: &[GeneratedLiteral],
-    ) -> bool {
-        let is_variable = |name: &str| name.starts_with(|c: char| c.is_ascii_uppercase());
-        let word = |text: &str| {
-            text.split(|c: char| !(c.is_ascii_alphanumeric() || c == '_'))
-                .any(|word| word == head.location)
-        };
-        let mentions = |said: &GeneratedLiteral| {
-            said.columns.iter().any(|column| word(column))
-                || (said.comparison && word(&said.relation))
-        };
-        self.program.spelling == Spelling::Hash
-            && suffix != Suffix::Async
-            && is_variable(&head.location)
-            && body.iter().all(|said| said.comparison || said.location == head.location)
-            && !mentions(head)
-            && !body.iter().any(mentions)
-    }
-
-    fn mark(&self) -> &'static str {
-        match self.program.spelling {
+    pub fn fact(&mut self, node: NodeId, relation: &str, columns: &[&str], suffix: &str) {
+        let hash = match self.program.spelling {
             Spelling::Hash => "#",
             Spelling::FirstColumn => "",
-        }
-    }
-
-    fn said(&self, said: &GeneratedLiteral, silent: bool) -> String {
-        if said.comparison {
-            return said.relation.clone();
-        }
-        let location =
-            if silent { Vec::new() } else { vec![format!("{}{}", self.mark(), said.location)] };
-        let columns: Vec<String> =
-            location.into_iter().chain(said.columns.iter().cloned()).collect();
-        let not = match (said.negated, said.exact) {
-            (true, _) => "notin ",
-            (_, true) => "exact ",
-            _ => "",
         };
-        format!("{not}{}({})", said.relation, columns.join(", "))
+        let columns: String = columns.iter().map(|column| format!(", {column}")).collect();
+        let node = self.program.show_node(node);
+        let _ = writeln!(self.text, "{relation}({hash}{node}{columns}){suffix};");
     }
 
-    /// Returns the name of the relation that contains all nodes, at every node.
-    pub fn everyone(&self) -> String {
-        self.reads_network.set(true);
-        self.name("everyone")
+    /// Returns the name of the relation that contains all nodes, at every node. [`Self::finish`]
+    /// then defines it.
+    pub fn everyone(&mut self) -> String {
+        self.uses_everyone = true;
+        self.names.fresh("everyone")
     }
 
-    /// Returns the names of the relations that walk through all nodes in the order `<`.
-    pub fn walk(&mut self) -> Walk {
-        self.reads_order_of_nodes = true;
-        Walk {
-            first: self.name("first_node"),
-            following: self.name("following_node"),
-            last: self.name("last_node"),
+    /// Returns the names of the relations that order the nodes. [`Self::finish`] then defines them.
+    pub fn node_order(&mut self) -> NodeOrder {
+        self.uses_node_order = true;
+        NodeOrder {
+            first: self.names.fresh("first_node"),
+            following: self.names.fresh("following_node"),
+            last: self.names.fresh("last_node"),
         }
     }
 
-    /// Returns the text and the number of its rules. If they or the `changed` program use the
-    /// network or the order of its nodes, the text starts with the rules that define them.
-    pub fn finish(mut self, changed: &Ast) -> (String, usize) {
-        let everyone = self.name("everyone");
+    /// Returns the text. If it or the `changed` program uses `everyone` or the order of the nodes,
+    /// the text starts with their definitions.
+    pub fn finish(mut self, changed: &Ast) -> GeneratedText {
+        let everyone = self.names.fresh("everyone");
         parts(&changed.items, |part| {
             if matches!(part, Part::Relation(name) if *name == everyone) {
-                self.reads_network.set(true);
+                self.uses_everyone = true;
             }
         });
 
         if self.program.faults.restarts > 0 && !self.stored.is_empty() {
             self.comment("The coordination survives a restart.");
-            let _ = writeln!(
-                self.text,
-                "durable {};",
-                Vec::from_iter(self.stored.iter().map(String::as_str)).join(", ")
-            );
+            let _ = writeln!(self.text, "durable {};", self.stored.iter().join(", "));
         }
-        let written = std::mem::take(&mut self.text);
-        if !self.reads_network.get() && !self.reads_order_of_nodes {
-            return (written, self.rules);
+
+        let coordination = std::mem::take(&mut self.text);
+        if self.uses_everyone || self.uses_node_order {
+            self.define_everyone(&everyone);
         }
-        let has_builtin = self
-            .program
-            .relations
-            .iter()
-            .all(|relation| relation.builtin || relation.name != "node");
+        if self.uses_node_order {
+            self.define_node_order(&everyone);
+        }
+        self.text.push_str(&coordination);
+        GeneratedText { text: self.text, rule_count: self.rule_count }
+    }
+
+    fn define_everyone(&mut self, everyone: &str) {
+        let relations = &self.program.relations;
+        let shadows_builtin =
+            relations.iter().any(|relation| !relation.builtin && relation.name == "node");
+
         self.comment("The network, as every node knows it.");
-        match self.program.spelling {
-            Spelling::Hash if has_builtin => {
-                self.rules += 1;
-                let _ = writeln!(self.text, "{everyone}(X) :- node(X);");
-            }
-            _ => {
-                for node in self.program.node_ids() {
-                    let name = self.program.show_node(node);
-                    self.fact_everywhere(&everyone, &[&name], "");
-                }
+        if self.program.spelling == Spelling::Hash && !shadows_builtin {
+            self.rule_count += 1;
+            let _ = writeln!(self.text, "{everyone}(X) :- node(X);");
+        } else {
+            for node in self.program.node_ids() {
+                let name = self.program.show_node(node);
+                self.fact_everywhere(everyone, &[&name], "");
             }
         }
-        if self.reads_order_of_nodes {
-            let Walk { first, following, last } = self.walk();
-            let [lesser, greater, between] =
-                ["lesser_node", "greater_node", "between_nodes"].map(|wish| self.name(wish));
-            self.comment("The order of the nodes. A check \"for all nodes\" walks from the first to the last.");
-            let (x, y) = (at("L", &everyone, &["X"]), at("L", &everyone, &["Y"]));
-            let less = holds("X < Y".to_string());
-            self.rule(
-                at("L", &greater, &["X"]),
-                Suffix::Now,
-                &[x.clone(), y.clone(), less.clone()],
-            );
-            self.rule(at("L", &lesser, &["Y"]), Suffix::Now, &[x.clone(), y.clone(), less.clone()]);
-            let z = at("L", &everyone, &["Z"]);
-            let more = holds("Y < Z".to_string());
-            let three = [x.clone(), y.clone(), z, less.clone(), more];
-            self.rule(at("L", &between, &["X", "Z"]), Suffix::Now, &three);
-            self.rule(at("L", &first, &["X"]), Suffix::Now, &[x.clone(), no("L", &lesser, &["X"])]);
-            self.rule(at("L", &last, &["X"]), Suffix::Now, &[x.clone(), no("L", &greater, &["X"])]);
-            let adjacent = [x, y, less, no("L", &between, &["X", "Y"])];
-            self.rule(at("L", &following, &["X", "Y"]), Suffix::Now, &adjacent);
-        }
-        let text = format!("{}{written}", self.text);
-        (text, self.rules)
+    }
+
+    fn define_node_order(&mut self, everyone: &str) {
+        let NodeOrder { first, following, last } = self.node_order();
+        let has_lesser = self.names.fresh("lesser_node");
+        let has_greater = self.names.fresh("greater_node");
+        let has_gap = self.names.fresh("between_nodes");
+        let pair = format!("{everyone}(#L, X), {everyone}(#L, Y)");
+
+        self.comment(
+            "The order of the nodes. A check \"for all nodes\" walks from the first to the last.",
+        );
+        self.rule(&format!("{has_greater}(#L, X) :- {pair}, X < Y"));
+        self.rule(&format!("{has_lesser}(#L, Y) :- {pair}, X < Y"));
+        self.rule(&format!("{has_gap}(#L, X, Z) :- {pair}, {everyone}(#L, Z), X < Y, Y < Z"));
+        self.rule(&format!("{first}(#L, X) :- {everyone}(#L, X), notin {has_lesser}(#L, X)"));
+        self.rule(&format!("{last}(#L, X) :- {everyone}(#L, X), notin {has_greater}(#L, X)"));
+        self.rule(&format!("{following}(#L, X, Y) :- {pair}, X < Y, notin {has_gap}(#L, X, Y)"));
     }
 }
 
-/// The names of the relations that walk through all nodes.
-#[derive(Debug)]
-pub struct Walk {
-    /// The relation that contains the smallest node.
-    pub first: String,
-    /// The relation that contains each node with the next one.
-    pub following: String,
-    /// The relation that contains the greatest node.
-    pub last: String,
+/// Removes the location from a local rule, unless a column or a comparison uses its variable.
+fn omit_redundant_location(rule: &str) -> String {
+    if rule.contains(")@async") {
+        return rule.to_string();
+    }
+
+    let (_, arguments) = rule.split_once("(#").expect("a generated head has a location");
+    let (location, _) = arguments.split_once([',', ')']).expect("a generated head is closed");
+    let shortened =
+        rule.replace(&format!("(#{location}, "), "(").replace(&format!("(#{location})"), "()");
+
+    // In `p(X`, the part up to the parenthesis is a relation, even if it looks like a variable.
+    let is_location_used = shortened
+        .split(' ')
+        .map(|word| word.split_once('(').map_or(word, |(_, argument)| argument))
+        .flat_map(|word| word.split(|c: char| !(c.is_ascii_alphanumeric() || c == '_')))
+        .any(|name| name == location);
+    if is_location_used { rule.to_string() } else { shortened }
 }

@@ -1,0 +1,183 @@
+//! Edits the user's own rules: adds guards to them, and turns async rules into rules that fill an
+//! *outbox*, a local relation from which generated rules send the messages.
+
+use dedalus::program::{Destination, Program, RuleId, RuleKind, Spelling};
+use dedalus::source::{FileId, Span};
+use dedalus::syntax::ast::{
+    Argument, Atom, Comparator, Expr, ExprKind, Literal, LiteralKind, Name, Rule, Term, TermKind,
+};
+use std::collections::BTreeMap;
+use watershed::rewrite::names::Names;
+
+/// The position of generated syntax. Nobody sees it, because the syntax is printed and the text is
+/// parsed again.
+const NOWHERE: Span = Span { file: FileId(0), start: 0, end: 0 };
+
+/// A positive atom to add to the body of a rule. It is at the location of the body.
+#[derive(Debug, Clone)]
+pub struct SealGuard {
+    /// The name of the relation.
+    pub relation: String,
+    /// The columns, without the location.
+    pub columns: Vec<Expr>,
+}
+
+/// Changes the rules of one program.
+#[derive(Debug)]
+pub struct RuleEditor<'p> {
+    program: &'p Program,
+    names: &'p Names,
+    by_head: BTreeMap<Span, RuleId>,
+}
+
+impl<'p> RuleEditor<'p> {
+    /// Prepares changes to a program that was resolved from syntax trees. `names` are the names
+    /// that it uses.
+    pub fn new(program: &'p Program, names: &'p Names) -> Self {
+        let by_head = (0..)
+            .map(RuleId)
+            .zip(program.visible_rules())
+            .map(|(id, rule)| (rule.head.span, id))
+            .collect();
+        RuleEditor { program, names, by_head }
+    }
+
+    /// Returns the operational rule that belongs to a rule of the syntax tree. Returns `None` for
+    /// observer rules, repeated rules, and rules that normalization removed.
+    pub fn rule_id(&self, rule: &Rule) -> Option<RuleId> {
+        self.by_head.get(&rule.head.span).copied()
+    }
+
+    /// Appends the guards to the body of a rule.
+    pub fn add_guards(&self, rule: &mut Rule, guards: &[SealGuard]) {
+        let location_column = match self.program.spelling {
+            Spelling::Hash => None,
+            Spelling::FirstColumn => Some(term_expr(self.name_location(rule))),
+        };
+        for guard in guards {
+            let columns = location_column.iter().chain(&guard.columns);
+            let arguments = columns.cloned().map(Argument::Expr).collect();
+            rule.body.push(literal(LiteralKind::Positive(atom(&guard.relation, None, arguments))));
+        }
+    }
+
+    /// Turns an async rule into a deductive rule at the sender. For example,
+    /// `p(#N, X)@async :- q(#L, N, X)` becomes `outbox(#L, N, X) :- q(#L, N, X), everyone(#L, N)`.
+    pub fn redirect_to_outbox(&self, id: RuleId, rule: &mut Rule, outbox: &str) {
+        debug_assert_eq!(self.program.rules[id.0 as usize].kind, RuleKind::Async);
+        let here = self.name_location(rule);
+
+        let mut addressee = self.addressee(id, &rule.head, &here);
+        if !matches!(addressee.kind, ExprKind::Term(_)) {
+            let variable = term_expr(self.fresh_variable("There"));
+            let binding = LiteralKind::Comparison(variable.clone(), Comparator::Eq, addressee);
+            rule.body.push(literal(binding));
+            addressee = variable;
+        }
+        // A sender is a node of the network, so a message to itself needs no check.
+        if addressee.kind != ExprKind::Term(here.clone()) {
+            rule.body.push(self.everyone_literal(&here, addressee.clone()));
+        }
+
+        let mut columns = vec![Argument::Expr(addressee)];
+        columns.extend_from_slice(match self.program.spelling {
+            Spelling::Hash => &rule.head.arguments,
+            Spelling::FirstColumn => &rule.head.arguments[1..],
+        });
+        // The position of the head identifies the rule, which may still have to get its guards.
+        rule.head = Atom { span: rule.head.span, ..self.located_atom(outbox, &here, columns) };
+    }
+
+    /// Returns where an async rule sends its head. For a broadcast, this is a fresh variable.
+    fn addressee(&self, id: RuleId, head: &Atom, here: &TermKind) -> Expr {
+        if let Destination::Everywhere = self.program.rules[id.0 as usize].head.destination {
+            return term_expr(self.fresh_variable("There"));
+        }
+        match self.program.spelling {
+            Spelling::Hash => match &head.location {
+                Some(term) => Expr { kind: ExprKind::Term(term.kind.clone()), span: term.span },
+                None => term_expr(here.clone()),
+            },
+            Spelling::FirstColumn => match head.arguments.first() {
+                Some(Argument::Expr(addressee)) => addressee.clone(),
+                _ => unreachable!("internal error: a head without a location"),
+            },
+        }
+    }
+
+    /// Returns `everyone(#here, node)`.
+    fn everyone_literal(&self, here: &TermKind, node: Expr) -> Literal {
+        let everyone = self.names.fresh("everyone");
+        let atom = self.located_atom(&everyone, here, vec![Argument::Expr(node)]);
+        literal(LiteralKind::Positive(atom))
+    }
+
+    fn located_atom(&self, relation: &str, here: &TermKind, mut columns: Vec<Argument>) -> Atom {
+        match self.program.spelling {
+            Spelling::Hash => {
+                atom(relation, Some(Term { kind: here.clone(), span: NOWHERE }), columns)
+            }
+            Spelling::FirstColumn => {
+                columns.insert(0, Argument::Expr(term_expr(here.clone())));
+                atom(relation, None, columns)
+            }
+        }
+    }
+
+    fn fresh_variable(&self, name: &str) -> TermKind {
+        TermKind::Variable(self.names.fresh(name))
+    }
+
+    /// Returns the location of the body. If the rule omits it or writes `_`, it gets a variable.
+    fn name_location(&self, rule: &mut Rule) -> TermKind {
+        let here = self.fresh_variable("Here");
+
+        let mut first_location = None;
+        for location in rule.body.iter_mut().filter_map(|literal| self.written_location(literal)) {
+            if *location == TermKind::Anonymous {
+                *location = here.clone();
+            }
+            first_location.get_or_insert_with(|| location.clone());
+        }
+        if let Some(location) = first_location {
+            return location;
+        }
+
+        // Only a positive atom can bind the new variable.
+        for literal in &mut rule.body {
+            if let LiteralKind::Positive(atom) = &mut literal.kind {
+                atom.location = Some(Term { kind: here.clone(), span: NOWHERE });
+                return here;
+            }
+        }
+        rule.body.insert(0, self.everyone_literal(&here, term_expr(TermKind::Anonymous)));
+        here
+    }
+
+    fn written_location<'l>(&self, literal: &'l mut Literal) -> Option<&'l mut TermKind> {
+        let (LiteralKind::Positive(atom) | LiteralKind::Negative(atom)) = &mut literal.kind else {
+            return None;
+        };
+        match self.program.spelling {
+            Spelling::Hash => atom.location.as_mut().map(|term| &mut term.kind),
+            Spelling::FirstColumn => match atom.arguments.first_mut() {
+                Some(Argument::Expr(Expr { kind: ExprKind::Term(kind), .. })) => Some(kind),
+                _ => None,
+            },
+        }
+    }
+}
+
+/// Returns a generated expression that consists of one term.
+pub fn term_expr(term: TermKind) -> Expr {
+    Expr { kind: ExprKind::Term(term), span: NOWHERE }
+}
+
+fn atom(relation: &str, location: Option<Term>, arguments: Vec<Argument>) -> Atom {
+    let name = Name { text: relation.to_string(), span: NOWHERE };
+    Atom { exact: false, name, location, arguments, time: None, span: NOWHERE }
+}
+
+fn literal(kind: LiteralKind) -> Literal {
+    Literal { kind, span: NOWHERE, leading: Vec::new() }
+}

@@ -1,0 +1,135 @@
+//! States the choice of seals as an integer program, which gets a further constraint for each plan
+//! that fails. [`crate::coordinate`] explains why the first plan that works is the cheapest.
+
+use crate::coordinate::cheapest::{SelectionConstraint, cheapest_selection};
+use crate::coordinate::price::{CostModel, Prices};
+use crate::coordinate::rewrite::seal::named_sender;
+use crate::coordinate::rewrite::{Acknowledge, Channels, Sealing};
+use dedalus::program::Program;
+use itertools::Itertools;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// A binary variable of the integer program. The numbers are indexes into [`Channels`].
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Choice {
+    /// A point waits for all senders.
+    WaitForAll(usize),
+    /// A point waits only for the sender that its rule names.
+    WaitForSender(usize),
+    /// A channel is sealed.
+    Seal(usize, Acknowledge),
+    /// The channels of a group vote.
+    Vote(usize),
+}
+
+/// The integer program that selects which points wait, and how their channels are sealed.
+pub struct SealSelection {
+    choices: Vec<Choice>,
+    /// The price of each choice.
+    costs: Vec<u64>,
+    constraints: Vec<SelectionConstraint>,
+}
+
+impl SealSelection {
+    /// Creates the integer program in which no point has to wait yet.
+    pub fn new(program: &Program, channels: &Channels, model: &CostModel, prices: Prices) -> Self {
+        let choices = all_choices(program, channels);
+        let price = |choice: Choice| match choice {
+            Choice::WaitForAll(_) => model.wait_for_all(),
+            Choice::WaitForSender(_) => CostModel::WAIT_FOR_SENDER,
+            Choice::Seal(channel, method) => model.seal(channel, method),
+            Choice::Vote(group) => model.vote(&channels.groups[group].channels),
+        };
+        let costs = choices.iter().map(|&choice| price(choice).total(prices)).collect();
+        let constraints = dependency_constraints(channels, &choices);
+        SealSelection { choices, costs, constraints }
+    }
+
+    /// Returns the cheapest plan that is not excluded, or `None` if the solver finds none.
+    pub fn cheapest(&self) -> Option<Sealing> {
+        let selected = cheapest_selection(&self.costs, &self.constraints)?;
+
+        let mut wait_for_all = BTreeSet::new();
+        let mut wait_for_sender = BTreeSet::new();
+        let mut channels = BTreeMap::new();
+        for index in selected.into_iter().positions(|is_selected| is_selected) {
+            match self.choices[index] {
+                Choice::WaitForAll(point) => {
+                    wait_for_all.insert(point);
+                }
+                Choice::WaitForSender(point) => {
+                    wait_for_sender.insert(point);
+                }
+                Choice::Seal(channel, method) => {
+                    channels.insert(channel, method);
+                }
+                Choice::Vote(_) => {}
+            }
+        }
+
+        Some(Sealing {
+            points: wait_for_sender.union(&wait_for_all).copied().collect(),
+            by_sender: wait_for_sender.difference(&wait_for_all).copied().collect(),
+            channels,
+            keeps_next: false,
+        })
+    }
+
+    /// Excludes a failed plan, and all plans that wait for no more than it does.
+    pub fn exclude(&mut self, failed: &Sealing) {
+        let waits_for_more = |choice: &Choice| match choice {
+            Choice::WaitForAll(point) => {
+                !failed.points.contains(point) || failed.by_sender.contains(point)
+            }
+            Choice::WaitForSender(point) => !failed.points.contains(point),
+            Choice::Seal(..) | Choice::Vote(_) => false,
+        };
+        let any_of = self.choices.iter().positions(waits_for_more).collect();
+        self.constraints.push(SelectionConstraint { if_selected: None, any_of });
+    }
+}
+
+fn all_choices(program: &Program, channels: &Channels) -> Vec<Choice> {
+    let mut choices = Vec::new();
+    for point in 0..channels.points.len() {
+        choices.push(Choice::WaitForAll(point));
+        if named_sender(program, channels, point).is_some() {
+            choices.push(Choice::WaitForSender(point));
+        }
+    }
+    for channel in channels.channels.iter().positions(|channel| channel.group.is_none()) {
+        choices.push(Choice::Seal(channel, Acknowledge::Counts));
+        choices.push(Choice::Seal(channel, Acknowledge::Messages));
+    }
+    choices.extend((0..channels.groups.len()).map(Choice::Vote));
+    choices
+}
+
+/// Requires a seal for each channel that a selected choice waits for.
+fn dependency_constraints(channels: &Channels, choices: &[Choice]) -> Vec<SelectionConstraint> {
+    let index_of: BTreeMap<Choice, usize> = choices.iter().copied().zip(0..).collect();
+    let mut constraints = Vec::new();
+    for (&choice, &index) in &index_of {
+        let awaits = match choice {
+            Choice::WaitForAll(point) | Choice::WaitForSender(point) => {
+                &channels.points[point].awaits()
+            }
+            Choice::Seal(channel, _) => &channels.channels[channel].awaits,
+            Choice::Vote(group) => &channels.groups[group].awaits,
+        };
+        for &channel in &awaits.channels {
+            let by_counts = Choice::Seal(channel, Acknowledge::Counts);
+            let seals = if let Choice::WaitForSender(_) = choice {
+                // To wait for a single sender, a rule needs the number of its messages.
+                vec![by_counts]
+            } else if let Some(group) = channels.channels[channel].group {
+                vec![Choice::Vote(group)]
+            } else {
+                vec![by_counts, Choice::Seal(channel, Acknowledge::Messages)]
+            };
+            let any_of = seals.iter().map(|seal| index_of[seal]).collect();
+            constraints.push(SelectionConstraint { if_selected: Some(index), any_of });
+        }
+    }
+    constraints
+}
