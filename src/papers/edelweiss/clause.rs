@@ -1,7 +1,10 @@
-//! Rules as `reclaim` reads and changes them. In both spellings, the location of an atom is apart
-//! from its columns.
+//! Rules in a form that is easy to compare, edit and print.
+//!
+//! Unlike the resolved program, a *clause* keeps the author's names. Unlike the syntax tree, it has
+//! no positions, stores expressions as text, and keeps the location of an atom apart from its
+//! columns in both spellings.
 
-use dedalus::program::Spelling;
+use dedalus::program::{RuleKind, Spelling};
 use dedalus::syntax::ast::{
     self, Argument, Comparator, Expr, ExprKind, LiteralKind, TermKind, Time,
 };
@@ -26,7 +29,27 @@ impl Column {
         Column::Variable(name.into())
     }
 
-    fn text(&self) -> &str {
+    /// Returns the default variable for the column with this index: `X1` for 0, and so on.
+    pub fn numbered(index: usize) -> Self {
+        Column::Variable(format!("X{}", index + 1))
+    }
+
+    /// Returns whether the column is just a variable.
+    pub fn is_variable(&self) -> bool {
+        matches!(self, Column::Variable(_))
+    }
+
+    /// Returns whether the column is a constant, or one of the `bound` variables.
+    pub fn is_bound(&self, bound: &BTreeSet<String>) -> bool {
+        match self {
+            Column::Constant(_) => true,
+            Column::Variable(name) => bound.contains(name),
+            Column::Any | Column::Computed(..) => false,
+        }
+    }
+
+    /// Returns the column as the program writes it.
+    pub fn text(&self) -> &str {
         match self {
             Column::Any => "_",
             Column::Variable(text) | Column::Constant(text) | Column::Computed(text, _) => text,
@@ -42,7 +65,7 @@ impl Column {
         }
     }
 
-    fn of_term(kind: &TermKind) -> Self {
+    fn from_term(kind: &TermKind) -> Self {
         match kind {
             TermKind::Anonymous => Column::Any,
             TermKind::Variable(name) => Column::Variable(name.clone()),
@@ -50,9 +73,9 @@ impl Column {
         }
     }
 
-    fn of_argument(argument: &Argument) -> Self {
+    fn from_argument(argument: &Argument) -> Self {
         match argument {
-            Argument::Expr(Expr { kind: ExprKind::Term(kind), .. }) => Column::of_term(kind),
+            Argument::Expr(Expr { kind: ExprKind::Term(kind), .. }) => Column::from_term(kind),
             Argument::Expr(expr) => Column::Computed(argument.to_string(), variables(expr)),
             Argument::Aggregate(aggregate) => {
                 let names = std::iter::once(&aggregate.variable).chain(&aggregate.keys);
@@ -77,7 +100,7 @@ fn variables(expr: &Expr) -> Vec<String> {
 
 /// An atom.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Atom {
+pub struct TextAtom {
     /// The name of the relation.
     pub relation: String,
     /// The location. `None` if it is not written. Then it is the location of the rule's body.
@@ -88,30 +111,30 @@ pub struct Atom {
     pub exact: bool,
 }
 
-impl Atom {
+impl TextAtom {
     /// Creates an atom at the location of the rule's body.
-    pub fn here(relation: impl Into<String>, columns: Vec<Column>) -> Self {
-        Atom { relation: relation.into(), location: None, columns, exact: false }
+    pub fn new(relation: impl Into<String>, columns: Vec<Column>) -> Self {
+        TextAtom { relation: relation.into(), location: None, columns, exact: false }
     }
 
     /// Reads an atom of a program.
     pub fn read(atom: &ast::Atom, spelling: Spelling) -> Self {
-        let mut columns: Vec<Column> = atom.arguments.iter().map(Column::of_argument).collect();
+        let mut columns: Vec<Column> = atom.arguments.iter().map(Column::from_argument).collect();
         let location = match spelling {
-            Spelling::Hash => atom.location.as_ref().map(|term| Column::of_term(&term.kind)),
+            Spelling::Hash => atom.location.as_ref().map(|term| Column::from_term(&term.kind)),
             Spelling::FirstColumn if columns.is_empty() => None,
             Spelling::FirstColumn => Some(columns.remove(0)),
         };
-        Atom { relation: atom.name.text.clone(), location, columns, exact: atom.exact }
+        TextAtom { relation: atom.name.text.clone(), location, columns, exact: atom.exact }
     }
 
     /// Returns the variables of the location and the columns.
-    pub fn names(&self) -> impl Iterator<Item = &String> {
+    pub fn all_variables(&self) -> impl Iterator<Item = &String> {
         self.location.iter().chain(&self.columns).flat_map(Column::variables)
     }
 
-    /// Returns whether the location is not a constant, and not a column, too.
-    pub fn is_anywhere(&self) -> bool {
+    /// Returns whether the atom says nothing about its node, unlike `p(#a, X)` and `p(#L, L)`.
+    pub fn matches_any_node(&self) -> bool {
         match &self.location {
             None | Some(Column::Any) => true,
             Some(location @ Column::Variable(_)) => !self.columns.contains(location),
@@ -124,11 +147,10 @@ impl Atom {
         self.columns.iter().flat_map(Column::variables)
     }
 
-    /// Returns whether the columns are different variables.
+    /// Returns whether the columns are distinct variables.
     pub fn is_general(&self) -> bool {
         let names: BTreeSet<&Column> = self.columns.iter().collect();
-        names.len() == self.columns.len()
-            && self.columns.iter().all(|column| matches!(column, Column::Variable(_)))
+        names.len() == self.columns.len() && self.columns.iter().all(Column::is_variable)
     }
 
     /// Returns whether an expression occurs in the columns.
@@ -137,32 +159,47 @@ impl Atom {
     }
 
     /// Returns the atom with other names for its variables.
-    pub fn renamed(&self, names: &BTreeMap<&String, &Column>) -> Atom {
+    pub fn renamed(&self, names: &BTreeMap<&String, &Column>) -> TextAtom {
         let renamed = |column: &Column| match column {
             Column::Variable(name) => {
                 names.get(name).map_or_else(|| column.clone(), |&new| new.clone())
             }
             _ => column.clone(),
         };
-        Atom { columns: self.columns.iter().map(renamed).collect(), ..self.clone() }
+        TextAtom { columns: self.columns.iter().map(renamed).collect(), ..self.clone() }
     }
 
     /// Returns the atom with a variable for each `_` and each expression. The variables are not in
     /// `names`.
-    pub fn without_gaps(&self, names: &BTreeSet<String>) -> Atom {
-        let names: BTreeSet<String> = names.iter().chain(self.names()).cloned().collect();
-        let columns = self.columns.iter().enumerate().map(|(at, column)| match column {
+    pub fn with_named_columns(&self, names: &BTreeSet<String>) -> TextAtom {
+        let names: BTreeSet<String> = names.iter().chain(self.all_variables()).cloned().collect();
+        let columns = self.columns.iter().enumerate().map(|(index, column)| match column {
             Column::Any | Column::Computed(..) => {
-                Column::Variable(unused(&format!("X{}", at + 1), &names))
+                Column::Variable(fresh_variable(&format!("X{}", index + 1), &names))
             }
             _ => column.clone(),
         });
-        Atom { columns: columns.collect(), ..self.clone() }
+        TextAtom { columns: columns.collect(), ..self.clone() }
     }
 
     /// Returns the atom with another name of its relation.
-    pub fn named(&self, relation: impl Into<String>) -> Atom {
-        Atom { relation: relation.into(), ..self.clone() }
+    pub fn with_relation(&self, relation: impl Into<String>) -> TextAtom {
+        TextAtom { relation: relation.into(), ..self.clone() }
+    }
+
+    /// Returns the atom with another location.
+    pub fn with_location(self, location: Option<Column>) -> TextAtom {
+        TextAtom { location, ..self }
+    }
+
+    /// Returns the atom with `_` in all columns except those with these indexes.
+    pub fn masked(mut self, kept: &BTreeSet<usize>) -> TextAtom {
+        for (index, column) in self.columns.iter_mut().enumerate() {
+            if !kept.contains(&index) {
+                *column = Column::Any;
+            }
+        }
+        self
     }
 
     fn text(&self, here: &Column, spelling: Spelling) -> String {
@@ -177,21 +214,17 @@ impl Atom {
             .into_iter()
             .chain(self.columns.iter().map(|column| column.text().to_string()))
             .collect();
-        format!(
-            "{}{}({})",
-            if self.exact { "exact " } else { "" },
-            self.relation,
-            columns.join(", ")
-        )
+        let exact = if self.exact { "exact " } else { "" };
+        format!("{exact}{}({})", self.relation, columns.join(", "))
     }
 }
 
 /// A comparison or a membership.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Test {
-    /// The text.
+pub struct TextFilter {
+    /// The literal as the program writes it, such as `X < Y`.
     pub text: String,
-    /// The variables.
+    /// Its variables, from left to right.
     pub names: Vec<String>,
     /// Whether it can fail with a runtime error.
     pub can_fail: bool,
@@ -199,21 +232,58 @@ pub struct Test {
 
 /// A literal of a rule's body.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Literal {
+pub enum TextLiteral {
     /// An atom that must hold.
-    Holds(Atom),
+    Positive(TextAtom),
     /// An atom that must not hold.
-    Fails(Atom),
+    Negative(TextAtom),
     /// A comparison or a membership.
-    Test(Test),
+    Filter(TextFilter),
 }
 
-impl Literal {
+impl TextLiteral {
+    fn read(literal: &ast::Literal, spelling: Spelling) -> Self {
+        let filter = |left: &Expr, right: &Expr| TextFilter {
+            text: literal.to_string(),
+            names: [variables(left), variables(right)].concat(),
+            can_fail: true,
+        };
+        match &literal.kind {
+            LiteralKind::Positive(atom) => TextLiteral::Positive(TextAtom::read(atom, spelling)),
+            LiteralKind::Negative(atom) => TextLiteral::Negative(TextAtom::read(atom, spelling)),
+            LiteralKind::Comparison(left, comparator, right) => {
+                let is_term = |expr: &Expr| matches!(expr.kind, ExprKind::Term(_));
+                let tests_equality = matches!(comparator, Comparator::Eq | Comparator::Ne);
+                let is_total = tests_equality && is_term(left) && is_term(right);
+                TextLiteral::Filter(TextFilter { can_fail: !is_total, ..filter(left, right) })
+            }
+            LiteralKind::Member(left, right) => TextLiteral::Filter(filter(left, right)),
+            LiteralKind::Forall(..) => {
+                unreachable!("internal error: a `forall` is not written out")
+            }
+        }
+    }
+
+    /// Returns the atom, whether it is negated or not.
+    pub fn atom(&self) -> Option<&TextAtom> {
+        self.positive().or(self.negative())
+    }
+
+    /// Returns the atom if it is not negated.
+    pub fn positive(&self) -> Option<&TextAtom> {
+        if let TextLiteral::Positive(atom) = self { Some(atom) } else { None }
+    }
+
+    /// Returns the atom if it is negated.
+    pub fn negative(&self) -> Option<&TextAtom> {
+        if let TextLiteral::Negative(atom) = self { Some(atom) } else { None }
+    }
+
     /// Returns the variables, without those that only a location has.
     pub fn variables(&self) -> Vec<&String> {
         match self {
-            Literal::Holds(atom) | Literal::Fails(atom) => atom.variables().collect(),
-            Literal::Test(test) => test.names.iter().collect(),
+            TextLiteral::Positive(atom) | TextLiteral::Negative(atom) => atom.variables().collect(),
+            TextLiteral::Filter(test) => test.names.iter().collect(),
         }
     }
 
@@ -221,136 +291,121 @@ impl Literal {
     /// it.
     pub fn can_fail(&self) -> bool {
         match self {
-            Literal::Holds(atom) | Literal::Fails(atom) => atom.is_computed(),
-            Literal::Test(test) => test.can_fail,
+            TextLiteral::Positive(atom) | TextLiteral::Negative(atom) => atom.is_computed(),
+            TextLiteral::Filter(test) => test.can_fail,
         }
     }
 
     fn text(&self, here: &Column, spelling: Spelling) -> String {
         match self {
-            Literal::Holds(atom) => atom.text(here, spelling),
-            Literal::Fails(atom) => format!("notin {}", atom.text(here, spelling)),
-            Literal::Test(test) => test.text.clone(),
+            TextLiteral::Positive(atom) => atom.text(here, spelling),
+            TextLiteral::Negative(atom) => format!("notin {}", atom.text(here, spelling)),
+            TextLiteral::Filter(test) => test.text.clone(),
         }
     }
-}
-
-/// When the head of a rule holds.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum When {
-    /// In the same step.
-    Now,
-    /// In the next step.
-    Next,
-    /// When the message arrives.
-    Async,
 }
 
 /// A rule.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Clause {
+pub struct TextClause {
     /// The head.
-    pub head: Atom,
+    pub head: TextAtom,
     /// When the head holds.
-    pub when: When,
+    pub kind: RuleKind,
     /// The literals of the body.
-    pub body: Vec<Literal>,
+    pub body: Vec<TextLiteral>,
     /// Whether the head has an aggregate.
     pub is_aggregated: bool,
 }
 
-impl Clause {
+impl TextClause {
+    /// Creates a rule without an aggregate.
+    pub fn new(head: TextAtom, kind: RuleKind, body: Vec<TextLiteral>) -> Self {
+        TextClause { head, kind, body, is_aggregated: false }
+    }
+
+    /// Creates a rule whose body is a single positive atom.
+    pub fn copying(head: TextAtom, kind: RuleKind, source: TextAtom) -> Self {
+        TextClause::new(head, kind, vec![TextLiteral::Positive(source)])
+    }
+
     /// Reads a rule of a program, in which shorthands are written out.
     pub fn read(rule: &ast::Rule, spelling: Spelling) -> Self {
-        let literal = |literal: &ast::Literal| match &literal.kind {
-            LiteralKind::Positive(atom) => Literal::Holds(Atom::read(atom, spelling)),
-            LiteralKind::Negative(atom) => Literal::Fails(Atom::read(atom, spelling)),
-            LiteralKind::Comparison(left, comparator, right) => {
-                let is_term = |expr: &Expr| matches!(expr.kind, ExprKind::Term(_));
-                let is_total = matches!(comparator, Comparator::Eq | Comparator::Ne)
-                    && is_term(left)
-                    && is_term(right);
-                Literal::Test(Test {
-                    text: literal.to_string(),
-                    names: [variables(left), variables(right)].concat(),
-                    can_fail: !is_total,
-                })
-            }
-            LiteralKind::Forall(..) => {
-                unreachable!("internal error: a `forall` is not written out")
-            }
-            LiteralKind::Member(left, right) => Literal::Test(Test {
-                text: literal.to_string(),
-                names: [variables(left), variables(right)].concat(),
-                can_fail: true,
-            }),
-        };
-        Clause {
-            head: Atom::read(&rule.head, spelling),
-            when: match &rule.head.time {
-                Some((Time::Next, _)) => When::Next,
-                Some((Time::Async, _)) => When::Async,
-                _ => When::Now,
+        let is_aggregate = |argument: &Argument| matches!(argument, Argument::Aggregate(_));
+        TextClause {
+            head: TextAtom::read(&rule.head, spelling),
+            kind: match &rule.head.time {
+                Some((Time::Next, _)) => RuleKind::Inductive,
+                Some((Time::Async, _)) => RuleKind::Async,
+                _ => RuleKind::Deductive,
             },
-            body: rule.body.iter().map(literal).collect(),
-            is_aggregated: rule
-                .head
-                .arguments
-                .iter()
-                .any(|argument| matches!(argument, Argument::Aggregate(_))),
+            body: rule.body.iter().map(|literal| TextLiteral::read(literal, spelling)).collect(),
+            is_aggregated: rule.head.arguments.iter().any(is_aggregate),
         }
     }
 
     /// Returns the atoms that must hold.
-    pub fn positive(&self) -> impl Iterator<Item = &Atom> {
-        self.body.iter().filter_map(|literal| {
-            if let Literal::Holds(atom) = literal { Some(atom) } else { None }
-        })
+    pub fn positive(&self) -> impl Iterator<Item = &TextAtom> {
+        self.body.iter().filter_map(TextLiteral::positive)
     }
 
     /// Returns the atoms that must not hold.
-    pub fn negative(&self) -> impl Iterator<Item = &Atom> {
-        self.body.iter().filter_map(|literal| {
-            if let Literal::Fails(atom) = literal { Some(atom) } else { None }
-        })
+    pub fn negative(&self) -> impl Iterator<Item = &TextAtom> {
+        self.body.iter().filter_map(TextLiteral::negative)
     }
 
-    /// Returns the location of the body, if an atom names it.
-    pub fn here(&self) -> Option<&Column> {
-        let written =
-            self.positive().chain(self.negative()).filter_map(|atom| atom.location.as_ref());
+    /// Returns the atoms of the body, the positive ones first.
+    pub fn atoms(&self) -> impl Iterator<Item = &TextAtom> {
+        self.positive().chain(self.negative())
+    }
+
+    /// Returns whether an atom of the body has this relation.
+    pub fn reads(&self, relation: &str) -> bool {
+        self.atoms().any(|atom| atom.relation == relation)
+    }
+
+    /// Returns whether a positive atom of the body has this relation.
+    pub fn reads_positively(&self, relation: &str) -> bool {
+        self.positive().any(|atom| atom.relation == relation)
+    }
+
+    /// Returns the location of the body, if an atom writes it. It is `_` only if no atom names it.
+    pub fn location(&self) -> Option<&Column> {
+        let written = self.atoms().filter_map(|atom| atom.location.as_ref());
         written.max_by_key(|location| **location != Column::Any)
+    }
+
+    /// Like [`Self::location`], but ignores `_`.
+    pub fn named_location(&self) -> Option<Column> {
+        self.location().filter(|location| **location != Column::Any).cloned()
     }
 
     /// Returns whether this is the rule `r(X̄)@next :- r(X̄)`, for all nodes.
     pub fn is_persistence(&self) -> bool {
-        self.when == When::Next
-            && self.head.is_general()
-            && self.head.is_anywhere()
-            && self.positive().all(Atom::is_anywhere)
-            && matches!(&self.body[..], [Literal::Holds(atom)]
-                if atom.relation == self.head.relation && atom.columns == self.head.columns && !atom.exact)
+        let [TextLiteral::Positive(atom)] = &self.body[..] else { return false };
+        let head = &self.head;
+        let repeats_head =
+            atom.relation == head.relation && atom.columns == head.columns && !atom.exact;
+        let matches_all_facts =
+            head.is_general() && head.matches_any_node() && atom.matches_any_node();
+        self.kind == RuleKind::Inductive && repeats_head && matches_all_facts
     }
 
     /// Returns the names of all variables.
-    pub fn names(&self) -> BTreeSet<String> {
-        let atoms = self.positive().chain(self.negative()).chain([&self.head]);
-        self.body
-            .iter()
-            .flat_map(Literal::variables)
-            .chain(atoms.flat_map(Atom::names))
-            .cloned()
-            .collect()
+    pub fn all_variables(&self) -> BTreeSet<String> {
+        let in_atoms = self.atoms().chain([&self.head]).flat_map(TextAtom::all_variables);
+        self.body.iter().flat_map(TextLiteral::variables).chain(in_atoms).cloned().collect()
     }
 
-    /// Returns the rule as text, with its end mark.
+    /// Returns the rule as text, with its semicolon.
     pub fn text(&self, spelling: Spelling) -> String {
-        let unnamed = Column::Variable(unused("L", &self.names()));
-        let here = self.here().filter(|here| **here != Column::Any).unwrap_or(&unnamed);
-        let suffix = match self.when {
-            When::Now => "",
-            When::Next => "@next",
-            When::Async => "@async",
+        let here = &self
+            .named_location()
+            .unwrap_or_else(|| Column::Variable(fresh_variable("L", &self.all_variables())));
+        let suffix = match self.kind {
+            RuleKind::Deductive => "",
+            RuleKind::Inductive => "@next",
+            RuleKind::Async => "@async",
         };
         let body: Vec<String> =
             self.body.iter().map(|literal| literal.text(here, spelling)).collect();
@@ -358,9 +413,9 @@ impl Clause {
     }
 }
 
-/// Returns `wish`, followed by underscores if `names` contains it.
-pub fn unused(wish: &str, names: &BTreeSet<String>) -> String {
-    let mut name = wish.to_string();
+/// Returns `preferred`, followed by underscores if `names` contains it.
+pub fn fresh_variable(preferred: &str, names: &BTreeSet<String>) -> String {
+    let mut name = preferred.to_string();
     while names.contains(&name) {
         name.push('_');
     }

@@ -1,11 +1,11 @@
 //! The JSON object of `reclaim`.
 
-use crate::clause::When;
+use crate::clause::TextAtom;
 use crate::keywords::{KeptReason, ReclaimVerdict};
-use crate::question::Compared;
+use crate::question::{ReclaimChecks, ReclaimedProgram};
 use crate::storage::Stored;
-use crate::view::ReclaimCase;
-use dedalus::program::Property;
+use crate::view::{KeptRelation, ReclaimCase};
+use dedalus::program::{Property, RuleKind};
 use schemars::JsonSchema;
 use serde::Serialize;
 use std::collections::BTreeMap;
@@ -146,39 +146,9 @@ impl ReclaimObject {
         diagnostics: Vec<DiagnosticObject>,
         statistics: Statistics,
     ) -> Self {
-        let (answer, written) = (case.answer, &case.answer.written);
-        let stored = |stored: &Stored| StoredObject {
-            end: stored.end,
-            peak: stored.peak,
-            peak_exact: stored.is_exact,
-            relations: stored.relations.clone(),
-        };
-        let same = |compared: &Compared| compared.comparison.name();
-        let kept = case.kept().into_iter().map(|kept| KeptObject {
-            relation: kept.relation.to_string(),
-            reason: kept.reason.keyword(),
-            place: SpanObject::new(case.sources, kept.span),
-            help: [Some(kept.why), kept.help].into_iter().flatten().collect::<Vec<_>>().join("; "),
-        });
-        let freed = written.plan.freed.iter().map(|(relation, uses)| FreedObject {
-            relation: relation.clone(),
-            uses: uses.len(),
-            ranges: written.ranges.iter().any(|name| name.starts_with(&format!("{relation}_"))),
-        });
-        let declaration = |property: &Property| {
-            let broken =
-                answer.broken.iter().find(|found| found.property.relation == property.relation);
-            DeclarationObject {
-                text: case.program.show_property(property),
-                holds: match broken {
-                    Some(_) => Some(false),
-                    None => (answer.checks.is_some()
-                        || answer.verdict() == ReclaimVerdict::Nothing)
-                        .then_some(true),
-                },
-                schedule: broken.map(|found| found.schedule.show(case.program)),
-            }
-        };
+        let answer = case.answer;
+        let written = &answer.written;
+        let promises = case.program.properties.iter().filter(|property| property.promise.is_some());
         ReclaimObject {
             program: case.files.to_vec(),
             verdict: answer.verdict(),
@@ -188,46 +158,91 @@ impl ReclaimObject {
             diagnostics,
             statistics,
             text: answer.text(),
-            rules: RulesObject { before: written.rules[0], after: written.rules[1] },
-            freed: freed.collect(),
-            kept: kept.collect(),
-            channels: channels(case),
-            declarations: (case.program.properties.iter())
-                .filter(|property| property.promise.is_some())
-                .map(declaration)
-                .collect(),
-            storage: (!written.plan.freed.is_empty()).then(|| {
-                let [before, after] = answer.storage.each_ref().map(|one| one.as_ref().map(stored));
-                StorageObject { before, after }
-            }),
+            rules: RulesObject { before: written.rules_before, after: written.rules_after },
+            freed: freed_objects(written),
+            kept: case.kept().into_iter().map(|kept| kept_object(case, kept)).collect(),
+            channels: channel_objects(written),
+            declarations: promises.map(|promise| declaration_object(case, promise)).collect(),
+            storage: storage_object(case),
             grows: written.grows.clone(),
-            recheck: answer.checks.as_ref().map(|checks| ReclaimCheckObject {
-                outputs: same(&checks.outputs),
-                models: checks.outputs.models[1],
-                faults: checks.faults.first().map(|(_, compared)| same(compared)),
-            }),
+            recheck: answer.checks.as_ref().map(check_object),
         }
+    }
+}
+
+fn freed_objects(written: &ReclaimedProgram) -> Vec<FreedObject> {
+    let objects = written.plan.freed.iter().map(|(relation, uses)| FreedObject {
+        relation: relation.clone(),
+        uses: uses.len(),
+        ranges: written.ranges.iter().any(|name| name.starts_with(&format!("{relation}_"))),
+    });
+    objects.collect()
+}
+
+fn kept_object(case: &ReclaimCase<'_>, kept: KeptRelation<'_>) -> KeptObject {
+    KeptObject {
+        relation: kept.relation.to_string(),
+        reason: kept.reason.keyword(),
+        place: SpanObject::new(case.sources, kept.span),
+        help: kept.why_and_help(),
+    }
+}
+
+fn declaration_object(case: &ReclaimCase<'_>, promise: &Property) -> DeclarationObject {
+    let answer = case.answer;
+    let violation =
+        answer.broken.iter().find(|violation| violation.property.relation == promise.relation);
+    let all_promises_hold = answer.checks.is_some() || answer.verdict() == ReclaimVerdict::Nothing;
+    DeclarationObject {
+        text: case.program.show_property(promise),
+        holds: match violation {
+            Some(_) => Some(false),
+            None if all_promises_hold => Some(true),
+            None => None,
+        },
+        schedule: violation.map(|violation| violation.schedule.show(case.program)),
+    }
+}
+
+fn storage_object(case: &ReclaimCase<'_>) -> Option<StorageObject> {
+    if case.answer.written.plan.freed.is_empty() {
+        return None;
+    }
+    let object = |stored: &Stored| StoredObject {
+        end: stored.end,
+        peak: stored.peak,
+        peak_exact: stored.is_exact,
+        relations: stored.relations.clone(),
+    };
+    let [before, after] = &case.answer.storage;
+    Some(StorageObject { before: before.as_ref().map(object), after: after.as_ref().map(object) })
+}
+
+fn check_object(checks: &ReclaimChecks) -> ReclaimCheckObject {
+    ReclaimCheckObject {
+        outputs: checks.outputs.comparison.name(),
+        models: checks.outputs.models,
+        faults: checks.faults.first().map(|(_, compared)| compared.comparison.name()),
     }
 }
 
 /// Returns the relations of messages that read a stored relation, with whether they are
 /// acknowledged.
-fn channels(case: &ReclaimCase<'_>) -> Vec<ReclaimedChannelObject> {
-    let written = &case.answer.written;
-    let mut all: BTreeMap<&String, bool> = BTreeMap::new();
-    for (index, rule) in written.relations.rules.iter().enumerate() {
-        let reads_log = rule
-            .clause
-            .positive()
-            .any(|atom| written.relations.relation(&atom.relation).carrier.is_some());
-        if rule.clause.when == When::Async && reads_log {
-            *all.entry(&rule.clause.head.relation).or_default() |=
-                written.plan.acknowledged.contains_key(&index);
+fn channel_objects(written: &ReclaimedProgram) -> Vec<ReclaimedChannelObject> {
+    let is_carried = |atom: &TextAtom| written.relations.relation(&atom.relation).carrier.is_some();
+    let mut channels: BTreeMap<&String, bool> = BTreeMap::new();
+    for (index, clause) in written.relations.clauses().enumerate() {
+        if clause.kind == RuleKind::Async && clause.positive().any(is_carried) {
+            let is_acknowledged = channels.entry(&clause.head.relation).or_default();
+            if written.plan.acknowledged.contains_key(&index) {
+                *is_acknowledged = true;
+            }
         }
     }
+
     let object = |(relation, acknowledged): (&String, bool)| ReclaimedChannelObject {
         relation: relation.clone(),
         acknowledged,
     };
-    all.into_iter().map(object).collect()
+    channels.into_iter().map(object).collect()
 }

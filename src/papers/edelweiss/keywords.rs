@@ -3,10 +3,23 @@
 
 watershed::keywords! {
     /// The verdict of `reclaim`.
-    ReclaimVerdict { Derived = "derived", Nothing = "nothing", Violated = "violated", Inconclusive = "inconclusive" }
+    ReclaimVerdict {
+        Derived = "derived",
+        Nothing = "nothing",
+        Violated = "violated",
+        Inconclusive = "inconclusive",
+    }
     /// Why `reclaim` cannot free a relation.
     KeptReason {
-        Output = "output", Static = "static", OwnRule = "own-rule", Seal = "seal", Aggregated = "aggregated",
-        Negated = "negated", Channel = "channel", Transient = "transient", Join = "join", Returns = "returns",
+        Output = "output",
+        Static = "static",
+        OwnRule = "own-rule",
+        Seal = "seal",
+        Aggregated = "aggregated",
+        Negated = "negated",
+        Channel = "channel",
+        Transient = "transient",
+        Join = "join",
+        Returns = "returns",
     }
 }

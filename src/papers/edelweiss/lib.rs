@@ -1,16 +1,35 @@
-//! Frees storage in programs that only add facts (`reclaim`).
+//! Edelweiss: rewrites a program that only adds facts, so that it frees storage.
 //!
-//! The method is that of Conway et al., *Edelweiss: automatic storage reclamation for distributed
-//! programming* (2014). A *log* is a relation whose facts persist, and which no user or property
-//! reads. The new program has the same rules, but its logs lose entries that can no longer matter:
+//! This crate implements the command `watershed reclaim`, whose entry point is
+//! [`question::reclaim`]. The method is that of Conway, Alvaro, Andrews and Hellerstein,
+//! *Edelweiss: automatic storage reclamation for distributed programming* (PVLDB 7(6), 2014).
+//!
+//! A *memory* is a relation whose facts persist by the rule `r(X)@next :- r(X)`. A *log* is a
+//! memory that no user or property reads, and its facts are *entries*. For example, node `a` has
+//! `outbox(b, 1)`, which it keeps and resends forever, although `b` stores the first copy:
+//!
+//! ```text
+//! outbox(N, X)@next :- outbox(N, X);
+//! inbox(#N, X)@async :- outbox(N, X);
+//! inbox(X)@next :- inbox(X);
+//! ```
+//!
+//! In the new program, `b` acknowledges the message, and then `a` drops the entry:
+//!
+//! ```text
+//! outbox(N, X)@next :- outbox(N, X), notin inbox_acked(N, X);
+//! ```
+//!
+//! In general, the new program has the same rules, but its logs lose entries that can no longer
+//! matter:
 //!
 //! - An entry stays as long as a rule may still derive something new from it ([`uses`]).
 //! - Messages that are sent forever name their sender, and are sent until they are acknowledged.
-//! - A fact that hides entries, such as a deletion, goes with the entry that it hides. The log then
-//!   remembers which entries it had, and refuses late copies.
-//! - Such memories of identifiers are stored as [`ranges`].
+//! - A *tombstone*, which hides an entry by means of `notin`, is dropped after that entry. The log
+//!   then remembers which entries it had, and refuses late copies.
+//! - Such memories of identifiers are stored as ranges (`ranges.rs`).
 //!
-//! Logs that are left may still lose the entries that a later version replaces. [`replaced`] has
+//! Logs that are left may still lose the entries that a later version replaces. `replaced.rs` has
 //! the argument for that.
 //!
 //! **Why the outputs stay the same.** Let P be the program before, and Q the new one without
@@ -49,10 +68,12 @@
 //! state are not covered.
 
 pub(crate) mod clause;
+mod items;
 pub mod json;
 pub mod keywords;
 pub mod question;
 mod ranges;
+mod receipts;
 pub mod relations;
 mod replaced;
 mod select;

@@ -1,33 +1,42 @@
 //! Rewrites a program so that its logs lose entries, and checks the result.
+//!
+//! The rewrite has three passes: it drops spent entries, drops replaced versions, and compresses
+//! identifiers into ranges. It relies on the program's *promises*, its declared keys and seals. So
+//! these are checked first, and then the outcomes of both programs are compared.
 
 use crate::keywords::ReclaimVerdict;
 use crate::ranges;
 use crate::relations::Relations;
-use crate::replaced::Versions;
-use crate::select::{Part, Plan, Selection};
+use crate::replaced::VersionedLogs;
+use crate::select::{ReclaimPlan, select_logs};
 use crate::storage::{Stored, stored};
 use crate::uses::Mutation;
-use crate::write::{Rewrite, items};
+use crate::write::LogRewriter;
 use analysis::Analysis;
-use dedalus::mutation::is_planted;
+use dedalus::plant_bug;
 use dedalus::program::{Program, resolve};
 use dedalus::syntax::ast::{Ast, Declaration, Item, ItemKind};
 use dedalus::syntax::load::Input;
 use dedalus::syntax::print::print;
+use itertools::Itertools;
 use search::explore::Progress;
 use semantics::budget::{Bound, Budget};
 use verify::answer::ReplayedViolation;
-use verify::instance::{self};
+use verify::instance;
 use verify::plan::Until;
 use verify::read::{Model, Read, read_trees};
 use verify::{Basis, Problem, RuntimeFailure, decide};
 use watershed::equiv::question::{Comparison, Demand, Difference, compare_by};
 use watershed::rewrite::names::Names;
 
+/// No omissions and no duplications.
+const NO_FAULTS: [u32; 2] = [0, 0];
+
 /// Options for `reclaim`.
 #[derive(Debug, Clone, Copy)]
+// RENAME: ReclaimOptions
 pub struct Options {
-    /// The numbers of omissions and duplications in a run of the last check.
+    /// The numbers of omissions and duplications with which the programs are also compared.
     pub faults: [u32; 2],
     /// Options for the searches.
     pub instance: instance::Options,
@@ -37,13 +46,15 @@ pub struct Options {
 
 /// A program in which logs lose entries.
 #[derive(Debug, Clone)]
-pub struct Written {
+pub struct ReclaimedProgram {
     /// The text of the program.
     pub text: String,
-    /// The number of rules before and after.
-    pub rules: [usize; 2],
+    /// The number of rules in the original program.
+    pub rules_before: usize,
+    /// The number of rules in the new program.
+    pub rules_after: usize,
     /// Which logs lose entries, and which relations keep their facts.
-    pub plan: Plan,
+    pub plan: ReclaimPlan,
     /// The memories that are stored as ranges.
     pub ranges: Vec<String>,
     /// The rules and relations of the program before.
@@ -55,24 +66,25 @@ pub struct Written {
 
 /// The result of a comparison of the programs before and after.
 #[derive(Debug)]
-pub struct Compared {
-    /// The result.
+pub struct OutcomeComparison {
+    /// Whether the outcomes agree.
     pub comparison: Comparison,
-    /// The number of ultimate models of each program.
-    pub models: [usize; 2],
+    /// The number of ultimate models of the new program.
+    pub models: usize,
 }
 
 /// The answer of `reclaim`.
 #[derive(Debug)]
+// RENAME: ReclaimAnswer
 pub struct Answer {
     /// The new program. It is the old one if no log can lose entries.
-    pub written: Written,
+    pub written: ReclaimedProgram,
     /// The declared keys and seals that do not hold.
     pub broken: Vec<ReplayedViolation>,
     /// The storage before and after, if there is a new program and it could be measured.
     pub storage: [Option<Stored>; 2],
     /// The checks of the new program. `None` if there is none, or if an earlier check was stopped.
-    pub checks: Option<Checks>,
+    pub checks: Option<ReclaimChecks>,
     /// The limit that stopped a check.
     pub bound: Option<Bound>,
 }
@@ -80,16 +92,17 @@ pub struct Answer {
 impl Answer {
     /// Returns the verdict: `derived`, `nothing`, `violated` or `inconclusive`.
     pub fn verdict(&self) -> ReclaimVerdict {
-        match self {
-            answer if !answer.broken.is_empty() => ReclaimVerdict::Violated,
-            answer if answer.bound.is_some() => ReclaimVerdict::Inconclusive,
-            answer if answer.written.plan.freed.is_empty() => ReclaimVerdict::Nothing,
-            _ => ReclaimVerdict::Derived,
+        if !self.broken.is_empty() {
+            ReclaimVerdict::Violated
+        } else if self.bound.is_some() {
+            ReclaimVerdict::Inconclusive
+        } else if self.written.plan.freed.is_empty() {
+            ReclaimVerdict::Nothing
+        } else {
+            ReclaimVerdict::Derived
         }
     }
-}
 
-impl Answer {
     /// Returns the text of the new program, if there is one. If it was not checked to the end, the
     /// first line says so.
     pub fn text(&self) -> Option<String> {
@@ -105,10 +118,7 @@ impl Answer {
 
     /// Returns an outcome that only one of the programs has. This is a bug of the rewrite.
     pub fn difference(&self) -> Option<&Difference> {
-        let checks = self.checks.as_ref()?;
-        let compared = std::iter::once(&checks.outputs)
-            .chain(checks.faults.iter().map(|(_, compared)| compared));
-        compared.into_iter().find_map(|compared| match &compared.comparison {
+        self.checks.as_ref()?.comparisons().find_map(|comparison| match comparison {
             Comparison::Different(difference) => Some(&**difference),
             _ => None,
         })
@@ -116,113 +126,142 @@ impl Answer {
 }
 
 /// Writes the program in which as many logs as possible lose entries. The text is not checked yet.
-pub fn write(program: &Program, trees: &[Ast], mutation: Option<Mutation>) -> Written {
+///
+/// ```
+/// use dedalus::syntax::load::Input;
+///
+/// let text = "
+///     output inbox;
+///     outbox(#a, a, 1)@1;
+///     outbox(N, X)@next :- outbox(N, X);
+///     inbox(#N, X)@async :- outbox(N, X);
+///     inbox(X)@next :- inbox(X);
+/// ";
+/// let input = Input::Text { name: "example".to_string(), text: text.to_string() };
+/// let (read, trees) = verify::read::read_trees(&[input], &Default::default());
+/// let (program, _) = read.program.unwrap();
+///
+/// let reclaimed = edelweiss::question::write(&program, &trees, None);
+/// assert!(reclaimed.text.contains("notin inbox_acked(N, X)"));
+/// ```
+pub fn write(program: &Program, trees: &[Ast], mutation: Option<Mutation>) -> ReclaimedProgram {
     let mut relations = Relations::read(program, trees);
-    if is_planted(mutation, Mutation::Key) {
-        relations.identify_by_last_columns();
-    }
+    plant_bug!(mutation, Mutation::Key, relations.identify_by_last_columns());
     let names = Names::of(program, trees);
-    let name = |relation: &str, part: Part| names.fresh(&format!("{relation}_{}", part.suffix()));
-    let mut plan = Selection::new(program, &relations, mutation, &name).plan();
-    let before = watershed::rewrite::items(program, trees);
-    let rules_before = rules(&before);
-    let after = match plan.freed.is_empty() {
-        true => before,
-        false => items(Rewrite::new(&relations, &plan, mutation, &name).lines(before), &relations),
+    let plan = select_logs(program, &relations, &names, mutation);
+
+    let mut items = watershed::rewrite::items(program, trees);
+    let rules_before = count_rules(&items);
+    if !plan.freed.is_empty() {
+        items = LogRewriter::new(&relations, &plan, &names, mutation).rewrite(items);
+    }
+
+    let mut written = ReclaimedProgram {
+        text: print_items(items),
+        rules_before,
+        rules_after: rules_before,
+        plan,
+        ranges: Vec::new(),
+        grows: growing_logs(&relations),
+        relations,
     };
-    let mut text = laid_out(after);
-    loop {
-        let (new, trees) = reread(&text, program);
-        let (found, names) = (Relations::read(&new, &trees), Names::of(&new, &trees));
-        let Some(versions) = Versions::find(&new, &found, mutation) else { break };
-        for (log, _) in versions.replaced() {
-            plan.kept.remove(log);
-            plan.freed.insert(log.to_string(), Vec::new());
-        }
-        text = laid_out(items(
-            versions.lines(watershed::rewrite::items(&new, &trees), &|name| names.fresh(name)),
-            &found,
-        ));
+    written.drop_replaced_versions(program, mutation);
+    if !written.plan.freed.is_empty() {
+        written.compress_ranges(program);
     }
-    if plan.freed.is_empty() {
-        let (grows, ranges) = (grows(&relations), Vec::new());
-        return Written { text, rules: [rules_before; 2], plan, ranges, relations, grows };
-    }
-    let mut compressed = Vec::new();
-    let mut tried: Vec<String> = Vec::new();
-    loop {
-        let (new, trees) = reread(&text, program);
-        let items = watershed::rewrite::items(&new, &trees);
-        let rules = [rules_before, rules(&items)];
-        let found = Relations::read(&new, &trees);
-        let Some(memory) =
-            ranges::candidates(&found).into_iter().find(|name| !tried.contains(name))
-        else {
-            return Written {
-                text,
-                rules,
-                plan,
-                ranges: compressed,
-                relations,
-                grows: grows(&found),
+    written
+}
+
+impl ReclaimedProgram {
+    fn drop_replaced_versions(&mut self, original: &Program, mutation: Option<Mutation>) {
+        loop {
+            let (program, trees) = self.reread(original);
+            let relations = Relations::read(&program, &trees);
+            let Some(versions) = VersionedLogs::find(&program, &relations, mutation) else {
+                return;
             };
-        };
-        let names = Names::of(&new, &trees);
-        let name = |part: &str| names.fresh(&format!("{memory}_{part}"));
-        let shorter = laid_out(ranges::compress(&found, items, &memory, &name));
-        // The program may now have a cycle through negation. Then the memory stays as it is.
-        if parsed(&shorter, program, [0; 2]).0.program.is_some() {
-            text = shorter;
-            compressed.push(memory.clone());
+
+            for log in versions.freed_logs() {
+                self.plan.kept.remove(log);
+                self.plan.freed.insert(log.to_string(), Vec::new());
+            }
+            let items = watershed::rewrite::items(&program, &trees);
+            self.text = print_items(versions.rewrite(items, &Names::of(&program, &trees)));
         }
-        tried.push(memory);
+    }
+
+    /// Compresses one memory after the other, and then updates `rules_after` and `grows`.
+    fn compress_ranges(&mut self, original: &Program) {
+        let mut tried: Vec<String> = Vec::new();
+        loop {
+            let (program, trees) = self.reread(original);
+            let relations = Relations::read(&program, &trees);
+            let items = watershed::rewrite::items(&program, &trees);
+            let mut untried = relations.all.keys().filter(|name| !tried.contains(name));
+            let Some(memory) = untried.find(|name| ranges::can_compress(&relations, name)) else {
+                self.rules_after = count_rules(&items);
+                self.grows = growing_logs(&relations);
+                return;
+            };
+            tried.push(memory.clone());
+
+            // The program may now have a cycle through negation. Then the memory stays as it is.
+            let names = Names::of(&program, &trees);
+            let compressed = print_items(ranges::compress(&relations, items, memory, &names));
+            let (read, _) = read_like(&compressed, original, NO_FAULTS);
+            if read.program.is_some() {
+                self.text = compressed;
+                self.ranges.push(memory.clone());
+            } else {
+                tracing::info!(%memory, "not using ranges, because the program would be invalid");
+            }
+        }
+    }
+
+    fn reread(&self, original: &Program) -> (Program, Vec<Ast>) {
+        let (read, trees) = read_like(&self.text, original, NO_FAULTS);
+        let Some((program, _)) = read.program else {
+            let error = read.diagnostics.iter().find(|diagnostic| diagnostic.is_error());
+            let message = error.map_or("", |error| &error.message);
+            panic!("internal error: the new program has an error: {message}");
+        };
+        (program, trees)
     }
 }
 
-fn reread(text: &str, program: &Program) -> (Program, Vec<Ast>) {
-    let (new, trees) = parsed(text, program, [0; 2]);
-    let why = new
-        .diagnostics
-        .iter()
-        .find(|finding| finding.is_error())
-        .map_or("", |finding| &finding.message);
-    (
-        new.program
-            .unwrap_or_else(|| panic!("internal error: the new program has an error: {why}"))
-            .0,
-        trees,
-    )
-}
-
-fn grows(relations: &Relations) -> Vec<String> {
-    let grows =
+fn growing_logs(relations: &Relations) -> Vec<String> {
+    let logs =
         relations.all.iter().filter(|(_, relation)| relation.is_memory && !relation.is_observed);
-    grows.map(|(name, _)| name.clone()).collect()
+    logs.map(|(name, _)| name.clone()).collect()
 }
 
-fn rules(items: &[Item]) -> usize {
+fn count_rules(items: &[Item]) -> usize {
     items.iter().filter(|item| matches!(item.kind, ItemKind::Rule(_))).count()
 }
 
-fn laid_out(items: Vec<Item>) -> String {
+fn print_items(items: Vec<Item>) -> String {
     watershed::rewrite::laid_out(print(&Ast { items, ..Ast::default() }))
 }
 
-/// Reads a program text with the deliveries of `program`, which the command line may have set. Runs
-/// can have this number of omissions and duplications.
-fn parsed(text: &str, program: &Program, [omissions, duplications]: [u32; 2]) -> (Read, Vec<Ast>) {
+/// Reads a program text with the delivery guarantees of `program`, which the command line may have
+/// set. Runs can have this number of omissions and duplications.
+fn read_like(
+    text: &str,
+    program: &Program,
+    [omissions, duplications]: [u32; 2],
+) -> (Read, Vec<Ast>) {
     let input = Input::Text { name: "<reclaimed>".to_string(), text: text.to_string() };
     let faults = resolve::Faults { omissions, duplications, ..resolve::Faults::default() };
     read_trees(&[input], &resolve::Options { faults, ..watershed::rewrite::options_like(program) })
 }
 
-/// The program before or after, without the promises that were checked.
-struct Version<'p> {
+/// One side of the comparison: the old or the new program, without promises, lemmas and hints.
+struct Side<'p> {
     text: String,
     program: &'p Program,
 }
 
-impl<'p> Version<'p> {
+impl<'p> Side<'p> {
     fn new(items: Vec<Item>, program: &'p Program) -> Self {
         let is_promise = |item: &Item| {
             matches!(
@@ -236,11 +275,11 @@ impl<'p> Version<'p> {
             )
         };
         let items = items.into_iter().filter(|item| !is_promise(item)).collect();
-        Version { text: laid_out(items), program }
+        Side { text: print_items(items), program }
     }
 
     fn read(&self, faults: [u32; 2]) -> (Model, Relations) {
-        let (read, trees) = parsed(&self.text, self.program, faults);
+        let (read, trees) = read_like(&self.text, self.program, faults);
         let Some((program, analysis)) = read.program else {
             unreachable!("internal error: a program without its promises has errors");
         };
@@ -250,24 +289,37 @@ impl<'p> Version<'p> {
 }
 
 /// Returns the program before, and the one with this text.
-fn versions<'p>(program: &'p Program, trees: &[Ast], text: &str) -> [Version<'p>; 2] {
-    let (_, new) = parsed(text, program, [0; 2]);
-    let items = [
-        watershed::rewrite::items(program, trees),
-        new.into_iter().flat_map(|tree| tree.items).collect(),
-    ];
-    items.map(|items| Version::new(items, program))
+fn both_sides<'p>(program: &'p Program, trees: &[Ast], text: &str) -> [Side<'p>; 2] {
+    let (_, new_trees) = read_like(text, program, NO_FAULTS);
+    let old_items = watershed::rewrite::items(program, trees);
+    let new_items = new_trees.into_iter().flat_map(|tree| tree.items).collect();
+    [Side::new(old_items, program), Side::new(new_items, program)]
 }
 
 /// The results of the checks of a new program.
 #[derive(Debug)]
-pub struct Checks {
+pub struct ReclaimChecks {
     /// Whether the outputs are the same.
-    pub outputs: Compared,
+    pub outputs: OutcomeComparison,
     /// Whether each outcome with faults is one that the program before can have, with the numbers
     /// of omissions and duplications. If a limit stopped this, there are more comparisons with
     /// fewer faults.
-    pub faults: Vec<([u32; 2], Compared)>,
+    pub faults: Vec<([u32; 2], OutcomeComparison)>,
+}
+
+impl ReclaimChecks {
+    fn comparisons(&self) -> impl Iterator<Item = &Comparison> {
+        let with_faults = self.faults.iter().map(|(_, compared)| &compared.comparison);
+        std::iter::once(&self.outputs.comparison).chain(with_faults)
+    }
+
+    /// Returns the first limit that stopped a comparison.
+    fn bound(&self) -> Option<Bound> {
+        self.comparisons().find_map(|comparison| match comparison {
+            Comparison::Open(bound) => Some(*bound),
+            _ => None,
+        })
+    }
 }
 
 /// Compares a program with the text of another one that should have the same outputs.
@@ -281,33 +333,36 @@ pub fn recheck(
     options: Options,
     budget: &Budget,
     watch: &mut dyn FnMut(Progress),
-) -> Result<Checks, Box<RuntimeFailure>> {
-    let versions = versions(program, trees, text);
-    let mut compared = |faults: [u32; 2], demand| {
-        let sides = versions.each_ref().map(|version| version.read(faults).0);
-        let found = compare_by(&sides, demand, budget, options.instance, watch)
-            .map_err(|(_, error)| error)?;
-        Ok::<Compared, Box<RuntimeFailure>>(Compared {
-            comparison: found.comparison,
-            models: found.models,
-        })
-    };
-    let outputs = compared([0; 2], Demand::Same)?;
-    let [lost, doubled] = options.faults;
-    let mut found = Vec::new();
-    for tried in [options.faults, [lost, 0], [0, doubled]] {
-        let is_known = tried == [0; 2] || found.iter().any(|(known, _)| *known == tried);
-        if is_known || !matches!(outputs.comparison, Comparison::Same) {
-            continue;
-        }
-        let with_faults = compared(tried, Demand::Included)?;
-        let is_open = matches!(with_faults.comparison, Comparison::Open(_));
-        found.push((tried, with_faults));
-        if !is_open {
+) -> Result<ReclaimChecks, Box<RuntimeFailure>> {
+    let sides = both_sides(program, trees, text);
+    let mut compare =
+        |faults: [u32; 2], demand| -> Result<OutcomeComparison, Box<RuntimeFailure>> {
+            let programs = sides.each_ref().map(|side| side.read(faults).0);
+            let result = compare_by(&programs, demand, budget, options.instance, watch)
+                .map_err(|(_, error)| error)?;
+            let [_, new_models] = result.models;
+            Ok(OutcomeComparison { comparison: result.comparison, models: new_models })
+        };
+
+    let mut checks =
+        ReclaimChecks { outputs: compare(NO_FAULTS, Demand::Same)?, faults: Vec::new() };
+    if !matches!(checks.outputs.comparison, Comparison::Same) {
+        return Ok(checks);
+    }
+
+    // If both kinds of faults together are too much for the budget, fall back on one kind.
+    let [omissions, duplications] = options.faults;
+    let attempts = [options.faults, [omissions, 0], [0, duplications]];
+    for faults in attempts.into_iter().unique().filter(|&faults| faults != NO_FAULTS) {
+        let compared = compare(faults, Demand::Included)?;
+        let is_decided = !matches!(compared.comparison, Comparison::Open(_));
+        checks.faults.push((faults, compared));
+        if is_decided {
             break;
         }
+        tracing::info!(?faults, "a limit stopped the comparison with omissions and duplications");
     }
-    Ok(Checks { outputs, faults: found })
+    Ok(checks)
 }
 
 /// Rewrites a program and checks the result.
@@ -337,6 +392,7 @@ pub fn reclaim(
 ///
 /// # Errors
 /// Returns the same errors as [`reclaim`].
+// RENAME: reclaim_without_panic
 pub fn attempt(
     program: &Program,
     analysis: &Analysis,
@@ -349,16 +405,17 @@ pub fn attempt(
     let storage = if written.plan.freed.is_empty() {
         [None, None]
     } else {
-        versions(program, trees, &written.text).map(|version| {
-            let (side, relations) = version.read([0; 2]);
-            stored(&side.program, &relations, budget)
+        both_sides(program, trees, &written.text).map(|side| {
+            let (model, relations) = side.read(NO_FAULTS);
+            stored(&model.program, &relations, budget)
         })
     };
     let mut answer = Answer { written, broken: Vec::new(), storage, checks: None, bound: None };
+
     if program.properties.iter().any(|property| property.promise.is_some()) {
         let promises = Problem::new(program, analysis)
             .without_outcome()
-            .with_properties(|one| one.promise.is_some());
+            .with_properties(|property| property.promise.is_some());
         let plan = verify::Plan::CHECK.until(Until::AllDecided).searching(options.instance);
         let checked = decide(&promises, plan, budget, watch)?;
         answer.broken = checked.violations;
@@ -370,16 +427,12 @@ pub fn attempt(
             return Ok(answer);
         }
     }
+
     if answer.written.plan.freed.is_empty() {
         return Ok(answer);
     }
     let checks = recheck(program, trees, &answer.written.text, options, budget, watch)?;
-    let first =
-        std::iter::once(&checks.outputs).chain(checks.faults.first().map(|(_, compared)| compared));
-    answer.bound = first.into_iter().find_map(|compared| match compared.comparison {
-        Comparison::Open(bound) => Some(bound),
-        _ => None,
-    });
+    answer.bound = checks.bound();
     answer.checks = Some(checks);
     Ok(answer)
 }

@@ -1,9 +1,12 @@
-//! Stores the integers of a memory as ranges.
+//! Stores the integers of a memory as ranges, which the [paper](crate) calls *range compression*.
 //!
 //! A memory `r` that holds identifiers becomes two relations. All identifiers from 1 to the
 //! watermark `r_upto` were here, and `r_beyond` has those above a gap. So a gap costs a fact, and
 //! never a wrong answer. All columns but the last one are groups, and each group has its own
 //! watermark.
+//!
+//! For example, `a` sends the identifiers 1 to 4 to `b`, and 3 is delayed. Then `b` stores
+//! `r_upto(2)` and `r_beyond(4)`. After 3 has arrived, it stores only `r_upto(4)`.
 //!
 //! **Why this is the same.** At each step, `r_had` contains `r_beyond` and the new identifiers.
 //! Those that hold in the same step are also in `r_new`, where rules can ask for them. `r_run`
@@ -16,199 +19,215 @@
 //! Rules that read `r` ask for single identifiers, which other atoms of their bodies bind. Each has
 //! a relation of its own for the answers, because a shared one can close a cycle through negation.
 
-use crate::clause::{Atom, Clause, Column, Literal, Test, When, unused};
+use crate::clause::{Column, TextAtom, TextClause, TextFilter, TextLiteral, fresh_variable};
+use crate::items::{NewRule, commented, replace_item};
 use crate::relations::Relations;
-use crate::write::{Line, clause, items};
+use dedalus::program::RuleKind;
 use dedalus::syntax::ast::{Item, ItemKind};
 use std::collections::BTreeSet;
+use watershed::rewrite::names::Names;
 
-/// Returns the memories of integers that can be stored as ranges.
-pub fn candidates(relations: &Relations) -> Vec<String> {
-    let all = relations.all.iter().filter(|(name, relation)| {
-        let reads = |atom: &Atom| atom.relation == **name;
-        relation.is_memory
-            && !relation.is_observed
-            && !relation.is_event
-            && !relation.is_static
-            && relation.integers.last() == Some(&true)
-            && relation.keys.is_empty()
-            && !relations.seals.iter().any(|seal| reads(&seal.left) || reads(&seal.right))
-            && relations.rules.iter().enumerate().all(|(index, rule)| {
-                let clause = &rule.clause;
-                let is_sent = clause.when == When::Async && clause.head.relation == **name;
-                relation.carrier == Some(index)
-                    || !is_sent
-                        && clause
-                            .positive()
-                            .chain(clause.negative())
-                            .filter(|one| reads(one))
-                            .all(|atom| !clause.is_aggregated && questions(clause, atom).is_some())
-            })
-    });
-    all.map(|(name, _)| name.clone()).collect()
+/// Returns whether a relation is a memory of integers that can be stored as ranges.
+pub fn can_compress(relations: &Relations, name: &str) -> bool {
+    let relation = relations.relation(name);
+    let stores_integers = relation.is_memory && relation.integers.last() == Some(&true);
+    let has_given_facts = relation.is_event || relation.is_static;
+    let has_promises = !relation.keys.is_empty() || relations.occurs_in_seal(name);
+    if !stores_integers || relation.is_observed || has_given_facts || has_promises {
+        return false;
+    }
+
+    relations.rules_besides_carrier(name).all(|(_, clause)| {
+        let sends_it = clause.kind == RuleKind::Async && clause.head.relation == name;
+        let is_lookup = |atom| !clause.is_aggregated && binding_atoms(clause, atom).is_some();
+        !sends_it && clause.atoms().filter(|atom| atom.relation == name).all(is_lookup)
+    })
 }
 
-/// Returns the atoms that bind the columns of `atom` in a rule, without their other columns.
-/// Returns `None` if they do not bind all of them.
-fn questions(clause: &Clause, atom: &Atom) -> Option<Vec<Literal>> {
-    let mut open: BTreeSet<&String> = BTreeSet::new();
-    for column in &atom.columns {
-        match column {
-            Column::Variable(name) => drop(open.insert(name)),
-            Column::Constant(_) => {}
-            Column::Any | Column::Computed(..) => return None,
-        }
+/// Returns the atoms that bind the variables of `lookup` in a rule, with `_` for their other
+/// variables. Returns `None` if they do not determine all of its columns.
+fn binding_atoms(clause: &TextClause, lookup: &TextAtom) -> Option<Vec<TextAtom>> {
+    if lookup.is_computed() || lookup.columns.contains(&Column::Any) {
+        return None;
     }
-    let asked = open.clone();
-    let mut binding = Vec::new();
-    for other in clause.positive().filter(|other| other.relation != atom.relation && !other.exact) {
-        if open.is_empty() {
-            break;
-        }
-        let binds =
-            |column: &Column| matches!(column, Column::Variable(name) if open.contains(name));
-        if other.columns.iter().any(binds) {
-            let keep = |column: &Column| match column {
-                Column::Variable(name) if !asked.contains(name) => Column::Any,
-                _ => column.clone(),
-            };
-            open.retain(|name| !other.variables().any(|bound| bound == *name));
-            binding.push(Literal::Holds(Atom {
-                columns: other.columns.iter().map(keep).collect(),
-                ..other.clone()
-            }));
-        }
-    }
-    open.is_empty().then_some(binding)
-}
 
-/// Returns the items of a program in which `memory` is stored as ranges. `name` returns an unused
-/// name for a relation that belongs to it.
-pub fn compress(
-    relations: &Relations,
-    old: Vec<Item>,
-    memory: &str,
-    name: &dyn Fn(&str) -> String,
-) -> Vec<Item> {
-    let is_filled_now = relations
-        .rules
-        .iter()
-        .any(|rule| rule.clause.when == When::Now && rule.clause.head.relation == memory);
-    let mut lines: Vec<Line> = Vec::new();
-    let mut asked = 0;
-    for item in old {
-        let ItemKind::Rule(rule) = &item.kind else {
-            lines.push(Line { item: Some(item), clause: None, is_new: false, note: None });
-            continue;
-        };
-        let mut rule = Clause::read(rule, relations.spelling);
-        if rule.head.relation == memory && rule.is_persistence() {
-            let mut rules =
-                ranges(rule.head.columns.len(), is_filled_now, name).into_iter().map(Line::new);
-            let first = rules.next().map(|first| {
-                let upto = name("upto");
-                let note = format!(
-                    "`{memory}` as ranges: all integers from 1 to `{upto}`, and those above a gap."
-                );
-                Line { item: Some(item), ..first.noted(note) }
-            });
-            lines.extend(first.into_iter().chain(rules));
+    let mut unbound: BTreeSet<&String> = lookup.variables().collect();
+    let mut bindings = Vec::new();
+    for atom in clause.positive().filter(|atom| atom.relation != lookup.relation && !atom.exact) {
+        let is_unbound =
+            |column: &Column| matches!(column, Column::Variable(name) if unbound.contains(name));
+        if !atom.columns.iter().any(is_unbound) {
             continue;
         }
-        let mut answers = Vec::new();
-        let original = rule.clone();
-        for literal in &mut rule.body {
-            let (Literal::Holds(atom) | Literal::Fails(atom)) = literal else { continue };
-            if atom.relation != memory {
-                continue;
+        for name in atom.variables() {
+            unbound.remove(name);
+        }
+
+        let mut binding = atom.clone();
+        for column in &mut binding.columns {
+            if column.is_variable() && !lookup.columns.contains(column) {
+                *column = Column::Any;
             }
-            asked += 1;
-            let binding = questions(&original, atom).unwrap_or_default();
-            atom.relation = name(&format!("asked{asked}"));
-            answers.extend(answer(atom, &binding, is_filled_now, name).into_iter().map(Line::new));
         }
-        if rule.head.relation == memory {
-            // What comes with the next step must not be there in this one.
-            rule.head.relation = name(if rule.when == When::Now { "new" } else { "had" });
-            rule.when = When::Now;
-        }
-        let is_new = rule != original;
-        lines.push(Line { item: Some(item), clause: Some(rule), is_new, note: None });
-        lines.extend(answers);
+        bindings.push(binding);
     }
-    items(lines, relations)
+    if unbound.is_empty() { Some(bindings) } else { None }
 }
 
-/// Returns the rules that answer whether an identifier was here.
-fn answer(
-    asked: &Atom,
-    binding: &[Literal],
-    is_filled_now: bool,
-    name: &dyn Fn(&str) -> String,
-) -> Vec<Clause> {
-    let Some((last, groups)) = asked.columns.split_last() else { return Vec::new() };
-    let atoms = binding
-        .iter()
-        .filter_map(|one| if let Literal::Holds(atom) = one { Some(atom) } else { None });
-    let names: BTreeSet<String> = atoms.chain([asked]).flat_map(Atom::names).cloned().collect();
-    let top = unused("N", &names);
-    let text = match last {
-        Column::Variable(text) | Column::Constant(text) | Column::Computed(text, _) => {
-            text.as_str()
+/// Returns the items of a program in which `memory` is stored as ranges. `names` are the names that
+/// the program uses.
+pub fn compress(relations: &Relations, items: Vec<Item>, memory: &str, names: &Names) -> Vec<Item> {
+    let has_deductive_rule =
+        relations.definitions(memory).any(|rule| rule.kind == RuleKind::Deductive);
+    let mut compressor = Compressor { memory, names, has_deductive_rule, lookups: 0 };
+
+    let mut new_items = Vec::new();
+    for item in items {
+        if let ItemKind::Rule(rule) = &item.kind
+            && let Some(rules) = compressor.replacement(&TextClause::read(rule, relations.spelling))
+        {
+            new_items.extend(replace_item(item, rules, relations.spelling));
+        } else {
+            new_items.push(item);
         }
-        Column::Any => "_",
-    };
-    let here = |relation: String, columns: Vec<Column>| {
-        Literal::Holds(Atom { location: asked.location.clone(), ..Atom::here(relation, columns) })
-    };
-    let upto = groups.iter().cloned().chain([Column::Variable(top.clone())]).collect();
-    let below = [
-        here(name("upto"), upto),
-        test(format!("1 <= {text}"), last),
-        test(format!("{text} <= {top}"), last),
-    ];
-    let beyond = vec![here(name("beyond"), asked.columns.clone())];
-    let new = is_filled_now.then(|| vec![here(name("new"), asked.columns.clone())]);
-    [below.to_vec(), beyond]
-        .into_iter()
-        .chain(new)
-        .map(|end| clause(asked.clone(), When::Now, binding.iter().cloned().chain(end).collect()))
-        .collect()
+    }
+    new_items
 }
 
-fn test(text: String, column: &Column) -> Literal {
-    Literal::Test(Test { text, names: column.variables().to_vec(), can_fail: true })
+struct Compressor<'a> {
+    memory: &'a str,
+    names: &'a Names,
+    /// Whether a rule fills the memory within a step, so that `r_new` is needed.
+    has_deductive_rule: bool,
+    /// The number of atoms of the memory that were replaced so far.
+    lookups: usize,
 }
 
-/// Returns the rules that move the watermark.
-fn ranges(arity: usize, is_filled_now: bool, name: &dyn Fn(&str) -> String) -> Vec<Clause> {
-    let groups: Vec<Column> = (1..arity).map(|at| Column::Variable(format!("G{at}"))).collect();
-    let atom = |part: &str, last: Column| {
-        Atom::here(name(part), groups.iter().cloned().chain([last]).collect())
-    };
-    let holds = |part: &str, last: &str| Literal::Holds(atom(part, Column::variable(last)));
-    let rule =
-        |part: &str, last: &str, when, body| clause(atom(part, Column::variable(last)), when, body);
-    let one = Column::Constant("1".to_string());
-    let compare = |text: &str| {
-        let names = vec!["I".to_string(), "N".to_string()];
-        Literal::Test(Test { text: text.to_string(), names, can_fail: true })
-    };
-    let follows = compare("I == N + 1");
-    let covers = [compare("1 <= I"), compare("I <= N")];
-    let greatest = Column::Computed("max<N>".to_string(), vec!["N".to_string()]);
-    let had = || holds("had", "I");
-    let run = || holds("run", "N");
-    let covered = Literal::Fails(atom("covered", Column::variable("I")));
-    let new = is_filled_now.then(|| rule("had", "I", When::Now, vec![holds("new", "I")]));
-    let rules = vec![
-        rule("had", "I", When::Now, vec![holds("beyond", "I")]),
-        rule("run", "N", When::Now, vec![holds("upto", "N")]),
-        clause(atom("run", one.clone()), When::Now, vec![Literal::Holds(atom("had", one))]),
-        rule("run", "I", When::Now, vec![run(), had(), follows]),
-        Clause { is_aggregated: true, ..clause(atom("upto", greatest), When::Next, vec![run()]) },
-        rule("covered", "I", When::Now, [vec![had(), run()], covers.to_vec()].concat()),
-        rule("beyond", "I", When::Next, vec![had(), covered]),
-    ];
-    rules.into_iter().chain(new).collect()
+impl Compressor<'_> {
+    fn name(&self, suffix: &str) -> String {
+        self.names.fresh(&format!("{}_{suffix}", self.memory))
+    }
+
+    /// Returns the rules that replace a rule, or `None` if it does not mention the memory.
+    fn replacement(&mut self, original: &TextClause) -> Option<Vec<NewRule>> {
+        let memory = self.memory;
+        let derives_memory = original.head.relation == memory;
+        if !derives_memory && !original.reads(memory) {
+            return None;
+        }
+        if original.is_persistence() {
+            let upto = self.name("upto");
+            let comment = format!(
+                "`{memory}` as ranges: all integers from 1 to `{upto}`, and those above a gap."
+            );
+            return Some(commented(comment, self.watermark_rules(original.head.columns.len())));
+        }
+
+        let mut rule = original.clone();
+        let mut lookup_rules = Vec::new();
+        for literal in &mut rule.body {
+            if let TextLiteral::Positive(atom) | TextLiteral::Negative(atom) = literal
+                && atom.relation == memory
+            {
+                let bindings = binding_atoms(original, atom).unwrap_or_default();
+                self.lookups += 1;
+                atom.relation = self.name(&format!("asked{}", self.lookups));
+                lookup_rules.extend(self.lookup_rules(atom, &bindings));
+            }
+        }
+
+        if derives_memory {
+            // Lookups do not read `r_had`, so they see the head of a `@next` rule one step later.
+            rule.head.relation =
+                self.name(if rule.kind == RuleKind::Deductive { "new" } else { "had" });
+            rule.kind = RuleKind::Deductive;
+        }
+        Some(std::iter::once(rule).chain(lookup_rules).map(NewRule::new).collect())
+    }
+
+    /// Returns the rules that derive `lookup` if its identifier is in the memory.
+    fn lookup_rules(&self, lookup: &TextAtom, bindings: &[TextAtom]) -> Vec<TextClause> {
+        let Some((identifier, group)) = lookup.columns.split_last() else { return Vec::new() };
+        let variables =
+            bindings.iter().chain([lookup]).flat_map(TextAtom::all_variables).cloned().collect();
+        let watermark = fresh_variable("N", &variables);
+        let holds = |suffix: &str, last: &Column| {
+            TextLiteral::Positive(
+                self.atom(suffix, group, last).with_location(lookup.location.clone()),
+            )
+        };
+
+        let below_watermark = vec![
+            holds("upto", &Column::variable(&watermark)),
+            comparison(&format!("1 <= {}", identifier.text()), identifier.variables()),
+            comparison(&format!("{} <= {watermark}", identifier.text()), identifier.variables()),
+        ];
+        let mut cases = vec![below_watermark, vec![holds("beyond", identifier)]];
+        if self.has_deductive_rule {
+            cases.push(vec![holds("new", identifier)]);
+        }
+
+        let rule_for = |case| {
+            let body = bindings.iter().cloned().map(TextLiteral::Positive).chain(case).collect();
+            TextClause::new(lookup.clone(), RuleKind::Deductive, body)
+        };
+        cases.into_iter().map(rule_for).collect()
+    }
+
+    /// Returns the rules that move the watermark. Without groups, they are:
+    ///
+    /// ```text
+    /// r_had(I) :- r_beyond(I);
+    /// r_run(N) :- r_upto(N);
+    /// r_run(1) :- r_had(1);
+    /// r_run(I) :- r_run(N), r_had(I), I == N + 1;
+    /// r_upto(max<N>)@next :- r_run(N);
+    /// r_covered(I) :- r_had(I), r_run(N), 1 <= I, I <= N;
+    /// r_beyond(I)@next :- r_had(I), notin r_covered(I);
+    /// r_had(I) :- r_new(I);
+    /// ```
+    fn watermark_rules(&self, arity: usize) -> Vec<TextClause> {
+        let group: Vec<Column> =
+            (1..arity).map(|index| Column::Variable(format!("G{index}"))).collect();
+        let atom = |suffix: &str, last: &Column| self.atom(suffix, &group, last);
+        let compare = |text: &str| comparison(text, &["I".to_string(), "N".to_string()]);
+        let i = Column::variable("I");
+        let n = Column::variable("N");
+        let one = Column::Constant("1".to_string());
+        let max_n = Column::Computed("max<N>".to_string(), vec!["N".to_string()]);
+
+        let had = TextLiteral::Positive(atom("had", &i));
+        let run = TextLiteral::Positive(atom("run", &n));
+        let extends_run = vec![run.clone(), had.clone(), compare("I == N + 1")];
+        let is_covered = vec![had.clone(), run, compare("1 <= I"), compare("I <= N")];
+        let is_not_covered = vec![had, TextLiteral::Negative(atom("covered", &i))];
+        let raise_watermark =
+            TextClause::copying(atom("upto", &max_n), RuleKind::Inductive, atom("run", &n));
+
+        let mut rules = vec![
+            TextClause::copying(atom("had", &i), RuleKind::Deductive, atom("beyond", &i)),
+            TextClause::copying(atom("run", &n), RuleKind::Deductive, atom("upto", &n)),
+            TextClause::copying(atom("run", &one), RuleKind::Deductive, atom("had", &one)),
+            TextClause::new(atom("run", &i), RuleKind::Deductive, extends_run),
+            TextClause { is_aggregated: true, ..raise_watermark },
+            TextClause::new(atom("covered", &i), RuleKind::Deductive, is_covered),
+            TextClause::new(atom("beyond", &i), RuleKind::Inductive, is_not_covered),
+        ];
+        if self.has_deductive_rule {
+            rules.push(TextClause::copying(atom("had", &i), RuleKind::Deductive, atom("new", &i)));
+        }
+        rules
+    }
+
+    fn atom(&self, suffix: &str, group: &[Column], last: &Column) -> TextAtom {
+        TextAtom::new(self.name(suffix), group.iter().chain([last]).cloned().collect())
+    }
+}
+
+fn comparison(text: &str, variables: &[String]) -> TextLiteral {
+    TextLiteral::Filter(TextFilter {
+        text: text.to_string(),
+        names: variables.to_vec(),
+        can_fail: true,
+    })
 }

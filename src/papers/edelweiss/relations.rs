@@ -1,34 +1,38 @@
 //! Finds out which relations are memories, which only grow, and which may lose facts.
 //!
+//! The *carrier* of a relation is its first `@next` rule that reads the relation itself. A *memory*
+//! has only one such rule, which is plain persistence: `r(X̄)@next :- r(X̄)`.
+//!
 //! These terms are about the rules as written. The resolver replaces a memory that has only facts
 //! `@1` by a static relation, but more facts may come to it in other instances.
 
-use crate::clause::{Atom, Clause, Column, When};
+use crate::clause::{Column, TextAtom, TextClause};
 use dedalus::program::premises::Premise;
-use dedalus::program::{Program, RelationId, Spelling};
+use dedalus::program::{Program, RelationId, RuleKind, Spelling};
 use dedalus::source::Span;
 use dedalus::syntax::ast::{Ast, Declaration, Fact, ItemKind, Rule, Time};
+use itertools::Itertools;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A rule with its position.
 #[derive(Debug, Clone)]
-pub struct Placed {
+pub struct SpannedClause {
     /// The rule.
-    pub clause: Clause,
+    pub clause: TextClause,
     /// The position of the whole rule.
     pub span: Span,
 }
 
 /// What the rules say about a relation.
 #[derive(Debug, Clone, Default)]
-pub struct Relation {
+pub struct RelationInfo {
     /// The number of columns without the location.
     pub arity: usize,
     /// Whether it has the rule `r(X̄)@next :- r(X̄)`, and no other rule that carries its facts on.
     pub is_memory: bool,
     /// Whether a rule derives its facts for the next step, so that they take space between steps.
     pub is_stored: bool,
-    /// The rule that carries its facts on, as an index into [`Relations::rules`].
+    /// Its carrier, as an index into [`Relations::rules`].
     pub carrier: Option<usize>,
     /// Whether its facts are the same in all steps of all runs.
     pub is_constant: bool,
@@ -50,51 +54,75 @@ pub struct Relation {
     pub integers: Vec<bool>,
 }
 
-impl Relation {
+impl RelationInfo {
     /// Returns the columns of the declared key, or all columns if there is none.
     pub fn key(&self) -> BTreeSet<usize> {
         self.keys.first().cloned().unwrap_or_else(|| (0..self.arity).collect())
     }
 
+    /// Returns the columns of the key in an atom of this relation.
+    pub fn key_columns(&self, atom: &TextAtom) -> Vec<Column> {
+        self.key().iter().map(|&index| atom.columns[index].clone()).collect()
+    }
+
+    /// Returns whether the last column of the key holds integers only.
+    pub fn has_integer_key(&self) -> bool {
+        self.key().last().is_some_and(|&last| self.integers[last])
+    }
+
     /// Returns whether the identifiers of its facts take less space than the facts: they have fewer
     /// columns, or can be stored as ranges.
     pub fn has_small_key(&self) -> bool {
-        let key = self.key();
-        key.len() < self.arity || key.last().is_some_and(|&last| self.integers[last])
+        self.key().len() < self.arity || self.has_integer_key()
     }
 }
 
 /// A `seal` declaration.
 #[derive(Debug, Clone)]
-pub struct Seal {
+pub struct DeclaredSeal {
     /// The relation that gets no more facts.
-    pub left: Atom,
-    /// The condition.
-    pub right: Atom,
+    pub sealed: TextAtom,
+    /// The atom that holds from then on.
+    pub condition: TextAtom,
 }
 
-impl Seal {
+impl DeclaredSeal {
     /// Returns whether the seal is about all nodes and all facts. Others are checked, but not used.
     fn is_general(&self) -> bool {
-        let named: Vec<&Column> =
-            self.left.columns.iter().filter(|column| **column != Column::Any).collect();
-        let distinct: BTreeSet<&Column> = named.iter().copied().collect();
-        self.left.is_anywhere()
-            && self.right.is_anywhere()
-            && distinct.len() == named.len()
-            && named.iter().all(|column| matches!(column, Column::Variable(_)))
+        let named = || self.sealed.columns.iter().filter(|column| **column != Column::Any);
+        let covers_all_nodes = self.sealed.matches_any_node() && self.condition.matches_any_node();
+        covers_all_nodes
+            && named().all(Column::is_variable)
+            && named().map(Column::text).all_unique()
+    }
+
+    /// Returns the condition for the facts that match `atom`, if `bound` variables determine it.
+    fn condition_for(&self, atom: &TextAtom, bound: &BTreeSet<String>) -> Option<TextAtom> {
+        let mut values = BTreeMap::new();
+        for (column, value) in self.sealed.columns.iter().zip(&atom.columns) {
+            if let Column::Variable(name) = column
+                && value.is_bound(bound)
+            {
+                values.insert(name, value);
+            }
+        }
+        if !self.condition.variables().all(|name| values.contains_key(name)) {
+            return None;
+        }
+        Some(self.condition.renamed(&values).with_location(atom.location.clone()))
     }
 }
 
 /// The rules and relations of a program.
 #[derive(Debug, Clone)]
+// RENAME: RelationTable
 pub struct Relations {
     /// All rules, in the order of the text.
-    pub rules: Vec<Placed>,
+    pub rules: Vec<SpannedClause>,
     /// The relations by name.
-    pub all: BTreeMap<String, Relation>,
+    pub all: BTreeMap<String, RelationInfo>,
     /// The declared seals.
-    pub seals: Vec<Seal>,
+    pub seals: Vec<DeclaredSeal>,
     /// How locations are written.
     pub spelling: Spelling,
 }
@@ -103,31 +131,32 @@ impl Relations {
     /// Reads a program that was resolved from `trees`.
     pub fn read(program: &Program, trees: &[Ast]) -> Self {
         let spelling = program.spelling;
-        let mut read =
+        let mut table =
             Relations { rules: Vec::new(), all: BTreeMap::new(), seals: Vec::new(), spelling };
         for relation in &program.relations {
             let integers = vec![relation.lattice.is_none(); relation.arity];
-            let known = Relation {
+            let known = RelationInfo {
                 arity: relation.arity,
                 is_builtin: relation.builtin,
                 integers,
-                ..Relation::default()
+                ..RelationInfo::default()
             };
-            read.all.insert(relation.name.clone(), known);
+            table.all.insert(relation.name.clone(), known);
         }
+
         for item in trees.iter().flat_map(|tree| &tree.items) {
             match &item.kind {
-                ItemKind::Rule(rule) => read.rule(rule, item.span),
-                ItemKind::Fact(fact) => read.fact(fact),
+                ItemKind::Rule(rule) => table.add_rule(rule, item.span),
+                ItemKind::Fact(fact) => table.add_fact(fact),
                 ItemKind::Declaration(Declaration::Event(names)) => {
-                    names.iter().for_each(|name| {
-                        read.edit(&name.text, |relation| relation.is_event = true)
-                    });
+                    for name in names {
+                        table.edit(&name.text, |relation| relation.is_event = true);
+                    }
                 }
-                ItemKind::Declaration(Declaration::Seal(left, right)) => {
-                    read.seals.push(Seal {
-                        left: Atom::read(left, spelling),
-                        right: Atom::read(right, spelling),
+                ItemKind::Declaration(Declaration::Seal(sealed, condition)) => {
+                    table.seals.push(DeclaredSeal {
+                        sealed: TextAtom::read(sealed, spelling),
+                        condition: TextAtom::read(condition, spelling),
                     });
                 }
                 _ => {}
@@ -135,71 +164,93 @@ impl Relations {
         }
         for key in &program.keys {
             let columns = key.columns.iter().copied().collect();
-            read.edit(&program.relation(key.relation).name, |relation| relation.keys.push(columns));
+            table
+                .edit(&program.relation(key.relation).name, |relation| relation.keys.push(columns));
         }
-        read.find_memories();
-        read.find_observed(program);
-        read.find_growing(program);
-        read.find_integers();
-        read
+
+        table.find_memories();
+        table.find_observed(program);
+        table.find_growing(program);
+        table.find_integers();
+        table
     }
 
     /// Returns what is known about a relation.
     ///
     /// # Panics
     /// Panics if the program has no such relation.
-    pub fn relation(&self, name: &str) -> &Relation {
+    pub fn relation(&self, name: &str) -> &RelationInfo {
         &self.all[name]
+    }
+
+    /// Iterates over all rules, in the order of the text.
+    pub fn clauses(&self) -> impl Iterator<Item = &TextClause> {
+        self.rules.iter().map(|rule| &rule.clause)
+    }
+
+    /// Iterates over the rules that have this relation in their head.
+    pub fn definitions(&self, name: &str) -> impl Iterator<Item = &TextClause> {
+        self.clauses().filter(move |clause| clause.head.relation == name)
+    }
+
+    /// Iterates over all rules with their indexes, except for the carrier of this relation.
+    pub fn rules_besides_carrier(&self, name: &str) -> impl Iterator<Item = (usize, &TextClause)> {
+        let carrier = self.relation(name).carrier;
+        self.clauses().enumerate().filter(move |&(index, _)| carrier != Some(index))
+    }
+
+    /// Returns whether a `seal` declaration mentions this relation, on either side.
+    pub fn occurs_in_seal(&self, name: &str) -> bool {
+        self.seals
+            .iter()
+            .any(|seal| seal.sealed.relation == name || seal.condition.relation == name)
     }
 
     /// Takes the last column of each relation as its key, whatever is declared. For tests.
     pub fn identify_by_last_columns(&mut self) {
         for relation in self.all.values_mut() {
-            relation.keys = relation
-                .arity
-                .checked_sub(1)
-                .map(|last| BTreeSet::from([last]))
-                .into_iter()
-                .collect();
+            relation.keys.clear();
+            if relation.arity > 0 {
+                relation.keys.push(BTreeSet::from([relation.arity - 1]));
+            }
         }
     }
 
-    fn edit(&mut self, name: &str, change: impl FnOnce(&mut Relation)) {
+    fn edit(&mut self, name: &str, change: impl FnOnce(&mut RelationInfo)) {
         if let Some(relation) = self.all.get_mut(name) {
             change(relation);
         }
     }
 
-    fn rule(&mut self, rule: &Rule, span: Span) {
-        let clause = Clause::read(rule, self.spelling);
+    fn add_rule(&mut self, rule: &Rule, span: Span) {
+        let clause = TextClause::read(rule, self.spelling);
         if !self.rules.iter().any(|known| known.clause == clause) {
-            self.rules.push(Placed { clause, span });
+            self.rules.push(SpannedClause { clause, span });
         }
     }
 
-    fn fact(&mut self, fact: &Fact) {
-        let atom = Atom::read(&fact.atom, self.spelling);
-        let is_integer = |column: &Column| matches!(column, Column::Constant(text) if text.parse::<i64>().is_ok());
-        let is_event = matches!(fact.atom.time, Some((Time::At(_), _)));
-        self.edit(&atom.relation, |relation| {
-            relation.is_event |= is_event;
-            relation.is_static |= !is_event;
-            relation
-                .integers
-                .iter_mut()
-                .zip(&atom.columns)
-                .for_each(|(all, column)| *all &= is_integer(column));
-        });
+    fn add_fact(&mut self, fact: &Fact) {
+        let atom = TextAtom::read(&fact.atom, self.spelling);
+        let Some(relation) = self.all.get_mut(&atom.relation) else { return };
+        match fact.atom.time {
+            Some((Time::At(_), _)) => relation.is_event = true,
+            _ => relation.is_static = true,
+        }
+        for (holds_integers, column) in relation.integers.iter_mut().zip(&atom.columns) {
+            if !is_integer_constant(column) {
+                *holds_integers = false;
+            }
+        }
     }
 
     fn find_memories(&mut self) {
-        for (index, Placed { clause, .. }) in self.rules.iter().enumerate() {
-            if clause.when != When::Next {
+        for (index, SpannedClause { clause, .. }) in self.rules.iter().enumerate() {
+            if clause.kind != RuleKind::Inductive {
                 continue;
             }
             let Some(relation) = self.all.get_mut(&clause.head.relation) else { continue };
             relation.is_stored = true;
-            if !clause.positive().any(|atom| atom.relation == clause.head.relation) {
+            if !clause.reads_positively(&clause.head.relation) {
                 continue;
             }
             relation.is_memory = relation.carrier.is_none() && clause.is_persistence();
@@ -210,166 +261,147 @@ impl Relations {
     /// Relations are observed if they are outputs, or if a property, a lemma, an assumption, a
     /// fault specification or an observer is about them or reads them.
     fn find_observed(&mut self, program: &Program) {
-        let is_judge = |id: RelationId| {
-            let relation = program.relation(id);
-            let mut properties =
-                program.properties.iter().filter(|property| property.promise.is_none());
-            relation.observer
-                || matches!(relation.name.as_str(), "pre" | "post")
-                || program.choices.contains(&id)
-                || properties.any(|property| property.relation == id)
-        };
-        let ids = (0..program.relations.len() as u32).map(RelationId);
-        let judges: BTreeSet<String> =
-            ids.filter(|&id| is_judge(id)).map(|id| program.relation(id).name.clone()).collect();
-        program.outputs.iter().for_each(|&id| {
-            self.edit(&program.relation(id).name, |relation| relation.is_output = true)
-        });
-        let mut observed = judges.clone();
-        observed.extend(program.outputs.iter().map(|&id| program.relation(id).name.clone()));
-        let assumed = program.premises.assumptions.iter().flat_map(|(premise, _)| match premise {
-            Premise::Never(rule) => rule
-                .positive
-                .iter()
-                .map(|atom| atom.relation)
-                .chain(rule.negative.iter().map(|atom| atom.relation))
-                .collect(),
-            Premise::Shared(id) | Premise::Once(id) | Premise::Ring(id) => vec![*id],
-            Premise::Node(_) => Vec::new(),
-        });
-        let of_lemmas = program.premises.seen.iter().flat_map(|&(helper, read)| [helper, read]);
-        observed.extend(assumed.chain(of_lemmas).map(|id| program.relation(id).name.clone()));
-        for Placed { clause, .. } in
-            self.rules.iter().filter(|rule| judges.contains(&rule.clause.head.relation))
-        {
-            observed.extend(
-                clause.positive().chain(clause.negative()).map(|atom| atom.relation.clone()),
-            );
+        let name = |id: RelationId| program.relation(id).name.clone();
+        for &id in &program.outputs {
+            self.edit(&name(id), |relation| relation.is_output = true);
         }
-        observed.iter().for_each(|name| self.edit(name, |relation| relation.is_observed = true));
+
+        let mut observed: BTreeSet<String> = program.outputs.iter().map(|&id| name(id)).collect();
+        observed.extend(read_by_premises(program).into_iter().map(name));
+        for id in (0..program.relations.len() as u32).map(RelationId) {
+            if is_specification(program, id) {
+                for clause in self.definitions(&name(id)) {
+                    observed.extend(clause.atoms().map(|atom| atom.relation.clone()));
+                }
+                observed.insert(name(id));
+            }
+        }
+
+        for name in &observed {
+            self.edit(name, |relation| relation.is_observed = true);
+        }
     }
 
-    /// Both properties are greatest fixpoints: a relation has them unless a rule or a fact
-    /// contradicts it.
+    /// Finds the constant and the growing relations. Both properties are greatest fixpoints: a
+    /// relation has them unless a rule or a fact contradicts it.
     fn find_growing(&mut self, program: &Program) {
         for relation in &program.relations {
-            let is_possible = relation.lattice.is_none() && !relation.observer;
+            let is_ordinary = relation.lattice.is_none() && !relation.observer;
             self.edit(&relation.name, |known| {
-                known.is_constant = is_possible && !known.is_event;
-                known.is_growing = is_possible && (known.is_memory || !known.is_event);
-                known.is_memory &= is_possible;
+                known.is_constant = is_ordinary && !known.is_event;
+                known.is_growing = is_ordinary && (known.is_memory || !known.is_event);
+                known.is_memory &= is_ordinary;
             });
         }
-        loop {
-            let before = self.all.clone();
-            let is = |atom: &Atom, what: fn(&Relation) -> bool| {
-                before.get(&atom.relation).is_some_and(what)
-            };
-            for Placed { clause, .. } in &self.rules {
-                let is_fixed = clause.when == When::Now
-                    && clause.negative().all(|atom| is(atom, |r| r.is_constant));
-                let is_constant =
-                    is_fixed && clause.positive().all(|atom| is(atom, |r| r.is_constant));
-                let grows = is_fixed
+
+        let mut has_changed = true;
+        while has_changed {
+            has_changed = false;
+            for SpannedClause { clause, .. } in &self.rules {
+                let is_constant = |atom: &TextAtom| self.is_constant_name(&atom.relation);
+                let is_growing = |atom: &TextAtom| {
+                    self.all.get(&atom.relation).is_some_and(|info| info.is_growing)
+                };
+                let follows_positive_atoms =
+                    clause.kind == RuleKind::Deductive && clause.negative().all(is_constant);
+                let stays_constant = follows_positive_atoms && clause.positive().all(is_constant);
+                let grows = follows_positive_atoms
                     && !clause.is_aggregated
-                    && clause.positive().all(|atom| is(atom, |r| r.is_growing));
+                    && clause.positive().all(is_growing);
+
                 let Some(head) = self.all.get_mut(&clause.head.relation) else { continue };
-                head.is_constant &= is_constant;
-                head.is_growing &= grows || head.is_memory;
-            }
-            let state = |all: &BTreeMap<String, Relation>| -> Vec<[bool; 2]> {
-                all.values().map(|relation| [relation.is_constant, relation.is_growing]).collect()
-            };
-            if state(&before) == state(&self.all) {
-                break;
+                if head.is_constant && !stays_constant {
+                    head.is_constant = false;
+                    has_changed = true;
+                }
+                if head.is_growing && !grows && !head.is_memory {
+                    head.is_growing = false;
+                    has_changed = true;
+                }
             }
         }
     }
 
     /// A column holds integers unless a fact or a rule may write something else.
     fn find_integers(&mut self) {
-        loop {
-            let before = self.all.clone();
-            for Placed { clause, .. } in &self.rules {
-                let binds_integer = |name: &String| {
-                    clause.positive().any(|atom| {
-                        let is_it = |column: &Column| matches!(column, Column::Variable(other) if other == name);
-                        let known = before.get(&atom.relation).map_or(&[][..], |known| &known.integers);
-                        atom.columns.iter().zip(known).any(|(column, &integer)| integer && is_it(column))
-                    })
-                };
-                let is_integer = |column: &Column| match column {
-                    Column::Any => false,
-                    Column::Constant(text) => text.parse::<i64>().is_ok(),
-                    Column::Computed(text, names) => {
-                        !text.contains(['(', '{', '"']) && names.iter().all(binds_integer)
+        let mut has_changed = true;
+        while has_changed {
+            has_changed = false;
+            for SpannedClause { clause, .. } in &self.rules {
+                let derived = self.integer_head_columns(clause);
+                let Some(head) = self.all.get_mut(&clause.head.relation) else { continue };
+                for (holds_integers, derives_integers) in head.integers.iter_mut().zip(derived) {
+                    if *holds_integers && !derives_integers {
+                        *holds_integers = false;
+                        has_changed = true;
                     }
-                    Column::Variable(name) => binds_integer(name),
-                };
-                let found: Vec<bool> = clause.head.columns.iter().map(is_integer).collect();
-                let head = self
-                    .all
-                    .get_mut(&clause.head.relation)
-                    .into_iter()
-                    .flat_map(|head| &mut head.integers);
-                head.zip(found).for_each(|(all, found)| *all &= found);
-            }
-            if before.values().zip(self.all.values()).all(|(old, new)| old.integers == new.integers)
-            {
-                break;
+                }
             }
         }
     }
 
-    /// Returns the condition under which no more facts match `atom` at a node where `bound`
-    /// variables have values: an atom that then holds. Returns `None` if more facts may always
-    /// come.
-    ///
-    /// A key says that there is only one match, and a seal names the condition itself.
-    pub fn completion(&self, atom: &Atom, bound: &BTreeSet<String>) -> Option<Atom> {
-        let relation = self.relation(&atom.relation);
-        let is_bound = |column: &Column| match column {
-            Column::Constant(_) => true,
-            Column::Variable(name) => bound.contains(name),
-            Column::Any | Column::Computed(..) => false,
+    /// Returns for each column of the head whether the rule writes only integers to it.
+    fn integer_head_columns(&self, clause: &TextClause) -> Vec<bool> {
+        let mut integer_variables = BTreeSet::new();
+        for atom in clause.positive() {
+            let Some(relation) = self.all.get(&atom.relation) else { continue };
+            for (column, &holds_integers) in atom.columns.iter().zip(&relation.integers) {
+                if holds_integers && let Column::Variable(name) = column {
+                    integer_variables.insert(name);
+                }
+            }
+        }
+
+        let is_integer = |column: &Column| match column {
+            Column::Any => false,
+            Column::Constant(_) => is_integer_constant(column),
+            Column::Variable(name) => integer_variables.contains(name),
+            Column::Computed(text, names) => {
+                // These characters may start a call, a set or a string.
+                let is_arithmetic = !text.contains(['(', '{', '"']);
+                is_arithmetic && names.iter().all(|name| integer_variables.contains(name))
+            }
         };
+        clause.head.columns.iter().map(is_integer).collect()
+    }
+
+    /// Returns the *completion* of `atom`: an atom that holds once no more facts can match it, for
+    /// given values of the `bound` variables. Returns `None` if more facts may always come.
+    ///
+    /// If `K` is bound and is the key of `p(K, V)`, the completion is `p(K, _)`, because there is
+    /// only one match. Otherwise, it is the condition of a seal.
+    pub fn completion(&self, atom: &TextAtom, bound: &BTreeSet<String>) -> Option<TextAtom> {
+        let relation = self.relation(&atom.relation);
         if !relation.is_growing || atom.is_computed() {
             return None;
         }
-        let known: BTreeSet<usize> =
-            (0..relation.arity).filter(|&at| is_bound(&atom.columns[at])).collect();
-        if known.len() == relation.arity || relation.keys.iter().any(|key| key.is_subset(&known)) {
-            let columns = atom
-                .columns
-                .iter()
-                .map(|column| if is_bound(column) { column.clone() } else { Column::Any });
-            return Some(Atom { columns: columns.collect(), ..atom.clone() });
+
+        let bound_columns: BTreeSet<usize> =
+            (0..relation.arity).filter(|&index| atom.columns[index].is_bound(bound)).collect();
+        let has_one_match = bound_columns.len() == relation.arity
+            || relation.keys.iter().any(|key| key.is_subset(&bound_columns));
+        if has_one_match {
+            let bound_or_any =
+                |column: &Column| if column.is_bound(bound) { column.clone() } else { Column::Any };
+            return Some(TextAtom {
+                columns: atom.columns.iter().map(bound_or_any).collect(),
+                ..atom.clone()
+            });
         }
-        let seals = self
-            .seals
+
+        self.seals
             .iter()
-            .filter(|seal| seal.left.relation == atom.relation && seal.is_general());
-        seals.into_iter().find_map(|seal| {
-            let values: BTreeMap<&String, &Column> = (seal.left.columns.iter().zip(&atom.columns))
-                .filter_map(|(column, value)| match column {
-                    Column::Variable(name) if is_bound(value) => Some((name, value)),
-                    _ => None,
-                })
-                .collect();
-            let is_named = seal.right.variables().all(|name| values.contains_key(name));
-            is_named
-                .then(|| Atom { location: atom.location.clone(), ..seal.right.renamed(&values) })
-        })
+            .filter(|seal| seal.sealed.relation == atom.relation && seal.is_general())
+            .find_map(|seal| seal.condition_for(atom, bound))
     }
 
-    /// Returns whether an atom that does not hold now can never hold later, or the reverse: its
-    /// relation only grows.
-    pub fn grows(&self, atom: &Atom) -> bool {
+    /// Returns whether an atom stays true once it is true.
+    pub fn grows(&self, atom: &TextAtom) -> bool {
         !atom.exact && self.all.get(&atom.relation).is_some_and(|relation| relation.is_growing)
     }
 
     /// Returns whether an atom has the same value in all steps.
-    pub fn is_constant(&self, atom: &Atom) -> bool {
+    pub fn is_constant(&self, atom: &TextAtom) -> bool {
         !atom.exact && self.is_constant_name(&atom.relation)
     }
 
@@ -377,4 +409,38 @@ impl Relations {
     pub fn is_constant_name(&self, name: &str) -> bool {
         self.all.get(name).is_some_and(|relation| relation.is_constant)
     }
+}
+
+fn is_integer_constant(column: &Column) -> bool {
+    matches!(column, Column::Constant(text) if text.parse::<i64>().is_ok())
+}
+
+/// Returns whether a relation says what the program should do. Keys and seals do not count.
+fn is_specification(program: &Program, id: RelationId) -> bool {
+    let relation = program.relation(id);
+    let is_property = program
+        .properties
+        .iter()
+        .any(|property| property.promise.is_none() && property.relation == id);
+    let is_fault_specification = matches!(relation.name.as_str(), "pre" | "post");
+    is_property || is_fault_specification || relation.observer || program.choices.contains(&id)
+}
+
+/// Returns the relations that assumptions and lemmas are about.
+fn read_by_premises(program: &Program) -> Vec<RelationId> {
+    let mut relations = Vec::new();
+    for (premise, _) in &program.premises.assumptions {
+        match premise {
+            Premise::Never(rule) => {
+                relations.extend(rule.positive.iter().map(|atom| atom.relation));
+                relations.extend(rule.negative.iter().map(|atom| atom.relation));
+            }
+            Premise::Shared(id) | Premise::Once(id) | Premise::Ring(id) => relations.push(*id),
+            Premise::Node(_) => {}
+        }
+    }
+    for &(helper, read) in &program.premises.seen {
+        relations.extend([helper, read]);
+    }
+    relations
 }

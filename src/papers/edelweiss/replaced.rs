@@ -1,5 +1,15 @@
 //! Drops the entries of a log that a later version replaces: old writes and tombstones, if the last
-//! write wins.
+//! write wins. This rewrite is our own addition to Edelweiss, and is closest to log compaction.
+//!
+//! For example, the replicas `a` and `b` both have `write(k, x, 1)`, and read it like this:
+//!
+//! ```text
+//! latest(K, max<T>) :- write(K, _, T);
+//! value(K, V) :- write(K, V, T), latest(K, T);
+//! ```
+//!
+//! When `write(k, y, 2)` reaches `b`, it can drop the first write, which is outdone in the first
+//! rule and guarded in the second. Node `a` keeps it until it has the second write too.
 //!
 //! A rule that takes the `max` or `min` of a column, or compares it between two entries, suggests
 //! that this column is a *version* and some others are its *key*. This [`Layout`] spreads to the
@@ -23,10 +33,10 @@
 //! **Why the outputs stay the same.** Let P be the program before, and Q the one that does not keep
 //! replaced entries. Take runs of both in which the same messages arrive first in the same steps,
 //! apart from replaced ones. By induction over steps and strata, Q lacks only replaced facts, and
-//! has no others. For take a rule instance of P with a fact that Q lacks. If the atom is guarded,
-//! the body is false. If it is copied, the head is replaced too. If it is outdone, Q derives the
-//! same head from a replacing entry that stays. A negated atom is guarded, or true for the
-//! replacing entry too. Outputs are not covered.
+//! has no others. To see this, take a rule instance of P with a fact that Q lacks. If the atom is
+//! guarded, the body is false. If it is copied, the head is replaced too. If it is outdone, Q
+//! derives the same head from a replacing entry that stays. A negated atom is guarded, or true for
+//! the replacing entry too. Outputs are not covered.
 //!
 //! Each run of one program has such a run of the other. An entry holds in Q for at least the step
 //! in which it comes, so Q sends each message at the first step at which P does, and that copy can
@@ -34,172 +44,151 @@
 //! stored. If Q loses its last copy, P delays its copies until the replacing entry has arrived,
 //! which is sent forever. That is not possible with `fifo`.
 
-use crate::clause::{Atom, Clause, Column, Literal, When};
+mod harmless;
+mod layout;
+
+use crate::clause::{Column, TextAtom, TextClause, TextFilter, TextLiteral};
+use crate::items::{NewRule, commented, replace_item};
 use crate::relations::Relations;
 use crate::uses::Mutation;
-use crate::write::{Line, clause};
-use dedalus::mutation::is_planted;
-use dedalus::program::{Order, Program};
+use dedalus::program::{Order, Program, RuleKind};
 use dedalus::syntax::ast::{Item, ItemKind};
+use itertools::Itertools;
+use layout::{Later, Layout, Stamp, VersionComparison, suggest_layout};
 use std::collections::{BTreeMap, BTreeSet};
+use watershed::rewrite::names::Names;
 
 type Logs<'a> = BTreeSet<&'a str>;
 
-/// The columns that identify a fact's key and version.
-#[derive(Debug, Clone, PartialEq, Eq)]
-struct Layout {
-    key: Vec<usize>,
-    version: usize,
-}
-
-/// The key and the version that an atom names. The version is last.
-type Stamp<'a> = Vec<&'a Column>;
-
 /// Relations with the same key and version, and the logs that cover each.
 #[derive(Debug)]
-pub struct Versions<'a> {
+pub struct VersionedLogs<'a> {
     relations: &'a Relations,
-    /// `>` if a greater version is later, or `<`.
-    later: &'static str,
+    later: Later,
     layouts: BTreeMap<&'a str, Layout>,
+    /// For each relation with a layout, the logs that cover it.
     covers: BTreeMap<&'a str, Logs<'a>>,
+    /// Whether the network restricts the order of deliveries.
     is_ordered: bool,
     mutation: Option<Mutation>,
 }
 
-impl<'a> Versions<'a> {
-    /// Returns the first versions with which some log loses entries.
+impl<'a> VersionedLogs<'a> {
+    /// Tries the layouts that the rules suggest, until some log loses entries with one of them.
     pub fn find(
         program: &Program,
         relations: &'a Relations,
         mutation: Option<Mutation>,
     ) -> Option<Self> {
-        let rules = relations.rules.iter().map(|rule| &rule.clause);
-        let seeds = rules
-            .flat_map(|rule| [">", "<"].map(|later| Some((later, seed(rule, later)?))))
-            .flatten();
-        seeds.into_iter().find_map(|(later, (relation, layout))| {
-            let (layouts, is_ordered) =
-                (BTreeMap::from([(relation, layout)]), program.order != Order::Any);
-            let mut versions = Versions {
-                relations,
-                later,
-                layouts,
-                covers: BTreeMap::new(),
-                is_ordered,
-                mutation,
-            };
-            versions.spread(program);
-            versions.cover();
-            let is_useful = versions.replaced().next().is_some();
-            is_useful.then_some(versions)
-        })
-    }
-
-    /// Iterates over the logs that lose entries, each with the logs whose entries replace them.
-    pub fn replaced(&self) -> impl Iterator<Item = (&'a str, &Logs<'a>)> {
-        let loses = |name: &str| {
-            self.relations.relation(name).is_memory && !self.relations.relation(name).is_static
-        };
-        self.covers
-            .iter()
-            .filter(move |(name, logs)| loses(name) && !logs.is_empty())
-            .map(|(&name, logs)| (name, logs))
-    }
-
-    fn rules(&self) -> impl Iterator<Item = &'a Clause> + Clone + use<'a> {
-        self.relations.rules.iter().map(|rule| &rule.clause).filter(|rule| !rule.is_persistence())
-    }
-
-    fn stamp<'c>(&self, atom: &'c Atom) -> Option<Stamp<'c>> {
-        let layout = self.layouts.get(atom.relation.as_str())?;
-        Some(layout.key.iter().chain([&layout.version]).map(|&at| &atom.columns[at]).collect())
-    }
-
-    /// Gives a layout to the relations that have the key and the version of another atom of a rule,
-    /// or a version that is compared with it.
-    fn spread(&mut self, program: &Program) {
-        let can_have = |name: &str| {
-            program.relation_named(name).is_some_and(|id| program.relation(id).lattice.is_none())
-                && !self
-                    .relations
-                    .rules
-                    .iter()
-                    .any(|rule| rule.clause.is_aggregated && rule.clause.head.relation == name)
-        };
-        loop {
-            let new = self.rules().find_map(|rule| {
-                let atoms = || rule.positive().chain(rule.negative()).chain([&rule.head]);
-                let stamps = atoms().filter_map(|atom| self.stamp(atom)).flat_map(|stamp| {
-                    let (version, key) = stamp
-                        .split_last()
-                        .map(|(version, key)| ((*version).clone(), key.to_vec()))
-                        .unzip();
-                    let compared = rule
-                        .body
-                        .iter()
-                        .filter_map(comparison)
-                        .filter(|(_, _, old)| Some(old) == version.as_ref());
-                    let versions: Vec<Column> =
-                        version.clone().into_iter().chain(compared.map(|(new, ..)| new)).collect();
-                    versions
-                        .into_iter()
-                        .map(move |version| (key.clone().unwrap_or_default(), version))
-                });
-                let stamps: Vec<_> = stamps.collect();
-                let others = atoms().filter(|atom| {
-                    !self.layouts.contains_key(atom.relation.as_str()) && can_have(&atom.relation)
-                });
-                others.into_iter().find_map(|atom| {
-                    Some((
-                        atom.relation.as_str(),
-                        stamps.iter().find_map(|(key, version)| layout(atom, key, version))?,
-                    ))
-                })
-            });
-            let Some((relation, layout)) = new else { return };
-            self.layouts.insert(relation, layout);
+        for rule in relations.clauses() {
+            for later in [Later::Greater, Later::Smaller] {
+                let Some(suggestion) = suggest_layout(rule, later) else { continue };
+                let mut versions = VersionedLogs {
+                    relations,
+                    later,
+                    layouts: BTreeMap::from([suggestion]),
+                    covers: BTreeMap::new(),
+                    is_ordered: program.order != Order::Any,
+                    mutation,
+                };
+                while let Some((relation, layout)) = versions.infer_layout(program) {
+                    versions.layouts.insert(relation, layout);
+                }
+                versions.find_covers();
+                if !versions.freed_logs().is_empty() {
+                    return Some(versions);
+                }
+            }
         }
+        None
+    }
+
+    /// Returns the logs that lose entries.
+    pub fn freed_logs(&self) -> Logs<'a> {
+        let is_freed = |name: &&str| {
+            let relation = self.relations.relation(name);
+            relation.is_memory && !relation.is_static && !self.covers[name].is_empty()
+        };
+        self.covers.keys().copied().filter(is_freed).collect()
+    }
+
+    /// Iterates over the rules, apart from plain persistence.
+    fn rules(&self) -> impl Iterator<Item = &'a TextClause> + use<'a> {
+        self.relations.clauses().filter(|rule| !rule.is_persistence())
+    }
+
+    fn definitions(&self, relation: &'a str) -> impl Iterator<Item = &'a TextClause> {
+        self.rules().filter(move |rule| rule.head.relation == relation)
+    }
+
+    fn is_memory(&self, relation: &str) -> bool {
+        self.relations.relation(relation).is_memory
+    }
+
+    fn stamp(&self, atom: &TextAtom) -> Option<Stamp> {
+        self.layouts.get(atom.relation.as_str()).map(|layout| layout.stamp(atom))
+    }
+
+    /// Finds a layout for one more relation, because a rule has a known stamp in an atom of it.
+    fn infer_layout(&self, program: &Program) -> Option<(&'a str, Layout)> {
+        for rule in self.rules() {
+            let stamps = self.stamps_in(rule);
+            for atom in rule.atoms().chain([&rule.head]) {
+                let name = atom.relation.as_str();
+                if !self.layouts.contains_key(name)
+                    && self.can_have_layout(program, name)
+                    && let Some(layout) =
+                        stamps.iter().find_map(|stamp| Layout::locate(&atom.columns, stamp))
+                {
+                    return Some((name, layout));
+                }
+            }
+        }
+        None
+    }
+
+    fn can_have_layout(&self, program: &Program, name: &str) -> bool {
+        let Some(id) = program.relation_named(name) else { return false };
+        program.relation(id).lattice.is_none()
+            && !self.relations.definitions(name).any(|rule| rule.is_aggregated)
+    }
+
+    /// Returns the stamps of the atoms of a rule. For a stamp `K, T` and a comparison `U > T` or
+    /// `U < T`, this includes `K, U`.
+    fn stamps_in(&self, rule: &TextClause) -> Vec<Stamp> {
+        let mut stamps = Vec::new();
+        for atom in rule.atoms().chain([&rule.head]) {
+            let Some(Stamp { key, version }) = self.stamp(atom) else { continue };
+            stamps.push(Stamp { key: key.clone(), version: version.clone() });
+            for comparison in rule.body.iter().filter_map(VersionComparison::parse) {
+                if comparison.right == version {
+                    stamps.push(Stamp { key: key.clone(), version: comparison.left });
+                }
+            }
+        }
+        stamps
     }
 
     /// Finds the logs that cover each relation, as a greatest fixpoint.
-    fn cover(&mut self) {
-        let logs: Logs<'a> = self
-            .layouts
-            .keys()
-            .copied()
-            .filter(|name| self.relations.relation(name).is_memory)
-            .collect();
-        let is_sealed = |name: &str| {
-            self.relations
-                .seals
-                .iter()
-                .any(|seal| seal.left.relation == name || seal.right.relation == name)
-        };
-        let is_read = |name: &str| self.relations.relation(name).is_observed || is_sealed(name);
-        self.covers = self
-            .layouts
-            .keys()
-            .map(|&name| (name, if is_read(name) { Logs::new() } else { logs.clone() }))
-            .collect();
+    fn find_covers(&mut self) {
+        let logs: Logs<'a> =
+            self.layouts.keys().copied().filter(|name| self.is_memory(name)).collect();
+        for &name in self.layouts.keys() {
+            let needs_all_facts =
+                self.relations.relation(name).is_observed || self.relations.occurs_in_seal(name);
+            self.covers.insert(name, if needs_all_facts { Logs::new() } else { logs.clone() });
+        }
+
         loop {
             let before = self.covers.clone();
-            for rule in self.rules() {
-                for (at, literal) in rule.body.iter().enumerate() {
-                    if let Literal::Holds(atom) | Literal::Fails(atom) = literal
-                        && let Some(stamp) = self.stamp(atom)
-                    {
-                        let harmless = self.harmless(rule, at, atom, &stamp);
-                        self.covers
-                            .entry(&atom.relation)
-                            .and_modify(|logs| logs.retain(|log| harmless.contains(log)));
-                    }
-                }
+            self.remove_harmful_covers();
+            if self.covers != before {
+                continue;
             }
-            if self.covers == before {
-                self.covers.values_mut().for_each(|logs| {
-                    *logs = logs.iter().copied().filter(|log| before[log].is_subset(logs)).collect()
-                });
+
+            // Whatever replaces the entries of a covering log must cover the relation too.
+            for (relation, logs) in &mut self.covers {
+                logs.retain(|log| before[log].is_subset(&before[relation]));
             }
             if self.covers == before {
                 return;
@@ -207,444 +196,81 @@ impl<'a> Versions<'a> {
         }
     }
 
-    /// Returns the logs with whose later entries an atom of a rule is harmless.
-    fn harmless(&self, rule: &'a Clause, at: usize, atom: &'a Atom, stamp: &Stamp<'_>) -> Logs<'a> {
-        let is_named = !stamp.contains(&&Column::Any) && !atom.is_computed();
-        let mut logs = if is_named { self.guarded(rule, stamp) } else { Logs::new() };
-        let is_positive = matches!(rule.body[at], Literal::Holds(_));
-        if is_positive
-            && is_named
-            && !rule.is_aggregated
-            && self.stamp(&rule.head).as_ref() == Some(stamp)
-        {
-            logs.extend(if rule.when == When::Async {
-                self.sent(rule, at)
-            } else {
-                self.covers[rule.head.relation.as_str()].clone()
-            });
-        }
-        if let Some(shape) = self.shape(rule, at, false) {
-            let twins = self
-                .twins(&shape, false)
-                .filter(|_| is_positive && !rule.is_aggregated)
-                .map(|(_, atom)| atom);
-            twins
-                .chain([atom])
-                .for_each(|twin| logs.extend(self.feeding(&twin.relation, &[When::Now])));
-        }
-        if is_planted(self.mutation, Mutation::OneReader) && logs.is_empty() {
-            logs.extend(self.covers.keys());
-        }
-        logs
-    }
-
-    /// Returns the logs with whose later entries the body of a rule is false for a stamp.
-    fn guarded(&self, rule: &'a Clause, stamp: &Stamp<'_>) -> Logs<'a> {
-        let mut logs = Logs::new();
-        let definitions =
-            |atom: &'a Atom| self.rules().filter(move |other| other.head.relation == atom.relation);
-        for greatest in rule.positive() {
-            let is_plain = !self.relations.relation(&greatest.relation).is_static
-                && !self.relations.relation(&greatest.relation).is_event
-                && self.relations.relation(&greatest.relation).carrier.is_none();
-            if let [only] = definitions(greatest).collect::<Vec<_>>()[..]
-                && let [Literal::Holds(read)] = &only.body[..]
-                && is_plain
-                && only.is_aggregated
-                && only.when == When::Now
-                && self.is_general(read)
-                && self.shape(only, 0, false).is_some()
-                && let Some(place) =
-                    self.stamp(read).and_then(|own| aggregated(only, &own, self.later))
-                && place
-                    .key
-                    .iter()
-                    .chain([&place.version])
-                    .map(|&at| &greatest.columns[at])
-                    .eq(stamp.iter().copied())
-            {
-                logs.extend(self.feeding(&read.relation, &[When::Now]));
-            }
-        }
-        for (outdated, entry) in
-            rule.negative().flat_map(|atom| rule.positive().map(move |entry| (atom, entry)))
-        {
-            for definition in
-                definitions(outdated).filter(|_| self.stamp(entry).as_ref() == Some(stamp))
-            {
-                let is_named = |atom: &Atom| {
-                    atom.location.as_ref().is_none_or(|at| matches!(at, Column::Constant(_)))
-                };
-                let is_here = definition.positive().all(Atom::is_anywhere)
-                    || definition.positive().all(is_named) && definition.here() == rule.here();
-                let witness = self.outdating(definition, entry, outdated).filter(|_| is_here);
-                logs.extend(
-                    witness
-                        .into_iter()
-                        .flat_map(|witness| self.feeding(&witness.relation, &[When::Now])),
-                );
-            }
-        }
-        logs
-    }
-
-    /// If a rule derives `outdated` from `entry` and from any fact with its key and a later
-    /// version, returns the atom of this fact.
-    fn outdating(&self, rule: &'a Clause, entry: &Atom, outdated: &Atom) -> Option<&'a Atom> {
-        let (test, [one, other]) = (
-            rule.body.iter().find_map(comparison)?,
-            rule.positive().collect::<Vec<_>>()[..].try_into().ok()?,
-        );
-        let pair = [(one, other), (other, one)].into_iter().find(|(old, new): &(&Atom, &Atom)| {
-            let (Some(mut before), Some(mut after)) = (self.stamp(old), self.stamp(new)) else {
-                return false;
-            };
-            let versions = (after.pop(), before.pop());
-            let is_later = if test.1 == self.later {
-                versions == (Some(&test.0), Some(&test.2))
-            } else {
-                versions == (Some(&test.2), Some(&test.0))
-            };
-            let names: BTreeMap<&String, &Column> = old
-                .columns
-                .iter()
-                .zip(&entry.columns)
-                .filter_map(|(own, its)| Some((own.variables().first()?, its)))
-                .collect();
-            let at =
-                rule.body.iter().position(|literal| *literal == Literal::Holds((*new).clone()));
-            is_later
-                && before == after
-                && old.relation == entry.relation
-                && self.is_general(old)
-                && !rule.head.is_computed()
-                && rule.head.variables().all(|name| names.contains_key(name))
-                && rule.head.renamed(&names).columns == outdated.columns
-                && at.is_some_and(|at| self.shape(rule, at, false).is_some())
-        });
-        pair.filter(|_| rule.body.len() == 3 && rule.when == When::Now && !rule.is_aggregated)
-            .map(|(_, new)| new)
-    }
-
-    /// Returns the logs whose later entries follow the message of a rule, and replace it at its
-    /// addressee.
-    fn sent(&self, rule: &'a Clause, at: usize) -> Logs<'a> {
-        let is_lasting = |(other, literal): (usize, &Literal)| match literal {
-            Literal::Holds(atom) | Literal::Fails(atom) if other != at => {
-                self.relations.is_constant(atom)
-            }
-            Literal::Holds(atom) => {
-                self.relations.relation(&atom.relation).is_memory && self.is_prompt(&atom.relation)
-            }
-            _ => true,
-        };
-        let message = rule.head.relation.as_str();
-        let mut readers = self.rules().filter(|other| {
-            other.positive().chain(other.negative()).any(|atom| atom.relation == message)
-        });
-        let stores = |other: &Clause| {
-            other.body.len() == 1
-                && self.is_copy(other)
-                && self.relations.relation(&other.head.relation).is_memory
-                && other.when != When::Async
-        };
-        let is_stored = self.relations.relation(message).is_memory
-            || readers.all(stores)
-            || is_planted(self.mutation, Mutation::Forgotten);
-        let shape = self.shape(rule, at, true).filter(|_| {
-            is_stored && !self.is_ordered && rule.body.iter().enumerate().all(is_lasting)
-        });
-        let arrives = |twin: &Clause| {
-            self.covers[message].iter().any(|log| {
-                self.sources(log, &[When::Now, When::Next]).contains(twin.head.relation.as_str())
-            })
-        };
-        let twins = shape
-            .iter()
-            .flat_map(|shape| self.twins(shape, true))
-            .filter(|(twin, _)| arrives(twin));
-        twins.flat_map(|(_, atom)| self.feeding(&atom.relation, &[When::Now])).collect()
-    }
-
-    /// Returns whether no entry of a relation can be copied, some steps later, from a fact that was
-    /// dropped in the meantime.
-    fn is_prompt(&self, relation: &str) -> bool {
-        let can_lack = |name: &str| {
-            self.relations.relation(name).is_memory
-                || self.rules().any(|rule| rule.head.relation == name)
-        };
-        let (mut open, mut seen) = (vec![relation], BTreeSet::from([relation]));
-        while let Some(name) = open.pop() {
-            for rule in
-                self.rules().filter(|rule| rule.head.relation == name && rule.when != When::Async)
-            {
-                let is_copied = |atom: &&Atom| {
-                    can_lack(&atom.relation) && self.stamp(atom) == self.stamp(&rule.head)
-                };
-                let varying = rule
-                    .positive()
-                    .chain(rule.negative())
-                    .filter(|atom| !self.relations.is_constant(atom));
-                let copied: Vec<&str> =
-                    rule.positive().filter(is_copied).map(|atom| atom.relation.as_str()).collect();
-                if !copied.is_empty() && varying.count() > 1 {
-                    return false;
+    fn remove_harmful_covers(&mut self) {
+        for rule in self.rules() {
+            for (position, literal) in rule.body.iter().enumerate() {
+                let Some(atom) = literal.atom() else { continue };
+                let Some(stamp) = self.stamp(atom) else { continue };
+                let harmless = self.harmless_for(rule, position, atom, &stamp);
+                if let Some(logs) = self.covers.get_mut(atom.relation.as_str()) {
+                    logs.retain(|log| harmless.contains(log));
                 }
-                open.extend(copied.into_iter().filter(|name| seen.insert(name)));
             }
         }
-        true
     }
 
-    /// Returns whether an atom matches every fact of its relation.
-    fn is_general(&self, atom: &Atom) -> bool {
-        let is_open = |column: &Column| matches!(column, Column::Any | Column::Variable(_));
-        let names: Vec<&String> = atom.names().collect();
-        atom.columns.iter().all(is_open) && BTreeSet::from_iter(&names).len() == names.len()
-    }
-
-    /// Returns whether a rule derives a fact with the same stamp from each fact of its only atom,
-    /// at every node.
-    fn is_copy(&self, rule: &Clause) -> bool {
-        matches!(&rule.body[..], [Literal::Holds(atom)] if !rule.is_aggregated && atom.is_anywhere() && self.is_general(atom)
-            && self.stamp(atom).is_some() && self.stamp(atom) == self.stamp(&rule.head))
-    }
-
-    /// Returns the relations whose facts are all copied to a relation by rules of these kinds, and
-    /// the relation itself.
-    fn sources(&self, relation: &'a str, kinds: &[When]) -> Logs<'a> {
-        let (mut sources, copies) = (
-            Logs::from([relation]),
-            self.rules().filter(|rule| kinds.contains(&rule.when) && self.is_copy(rule)),
-        );
-        loop {
-            let read = copies
-                .clone()
-                .filter(|rule| sources.contains(rule.head.relation.as_str()))
-                .flat_map(Clause::positive);
-            let Some(new) =
-                read.map(|atom| atom.relation.as_str()).find(|name| !sources.contains(name))
-            else {
-                return sources;
-            };
-            sources.insert(new);
-        }
-    }
-
-    /// Like [`Self::sources`], but returns only logs.
-    fn feeding(&self, relation: &'a str, kinds: &[When]) -> Logs<'a> {
-        self.sources(relation, kinds)
-            .into_iter()
-            .filter(|name| self.relations.relation(name).is_memory)
-            .collect()
-    }
-
-    /// Iterates over the positive atoms that have a shape, with their rules.
-    fn twins(&self, shape: &str, is_sent: bool) -> impl Iterator<Item = (&'a Clause, &'a Atom)> {
-        let atoms = self.rules().flat_map(|rule| {
-            rule.body.iter().enumerate().map(move |(at, literal)| (rule, at, literal))
-        });
-        atoms.filter_map(move |(rule, at, literal)| match literal {
-            Literal::Holds(atom) if self.shape(rule, at, is_sent).as_deref() == Some(shape) => {
-                Some((rule, atom))
-            }
-            _ => None,
-        })
-    }
-
-    /// Returns a text for the rest of a rule, if any later fact with the same key fits an atom as
-    /// well. Rules that differ only in this atom and in the names of their variables have the same
-    /// text. With `is_sent`, the head may have the whole atom, and only its addressee counts.
-    fn shape(&self, rule: &Clause, at: usize, is_sent: bool) -> Option<String> {
-        let (Literal::Holds(atom) | Literal::Fails(atom)) = &rule.body[at] else { return None };
-        let (layout, mut stamp) = (self.layouts.get(atom.relation.as_str())?, self.stamp(atom)?);
-        let mut rest = rule.clone();
-        if is_sent {
-            (rule.when == When::Async && !rule.is_aggregated && self.stamp(&rule.head)? == stamp)
-                .then_some(())?;
-            rest.head = Atom { relation: String::new(), columns: Vec::new(), ..rest.head };
-        } else if rule.is_aggregated
-            && let Some(place) = aggregated(rule, &stamp, self.later)
-        {
-            rest.head.columns[place.version] = Column::Any;
-        }
-        let version = stamp.pop()?;
-        let bound = |literal: &Literal| match comparison(literal)? {
-            (new, ">", old) | (old, "<", new) if self.later == ">" && new == *version => Some(old),
-            (old, ">", new) | (new, "<", old) if self.later == "<" && new == *version => Some(old),
-            _ => None,
-        };
-        let bounds: Vec<Column> = rule.body.iter().filter(|_| !is_sent).filter_map(bound).collect();
-        let columns = stamp.into_iter().cloned().chain(bounds).collect();
-        rest.body[at] = Literal::Holds(Atom { relation: String::new(), columns, ..atom.clone() });
-        let last = rest.body.remove(at);
-        rest.body.retain(|literal| is_sent || bound(literal).is_none());
-        rest.body.push(last);
-        let mut names = rest.names();
-        let mut others = (0..atom.columns.len())
-            .filter(|column| !layout.key.contains(column))
-            .map(|column| &atom.columns[column]);
-        let is_unread = others.all(|column| {
-            *column == Column::Any
-                || matches!(column, Column::Variable(name) if names.insert(name.clone()))
-        });
-        (is_unread && !atom.exact).then(|| canonical(&rest.text(self.relations.spelling)))
-    }
-
-    /// Returns the items of the program in which logs do not keep replaced entries. `name` returns
-    /// an unused name for a relation.
-    pub fn lines(&self, items: Vec<Item>, name: &dyn Fn(&str) -> String) -> Vec<Line> {
-        let replaced: BTreeMap<&str, &Logs<'_>> = self.replaced().collect();
-        let mut lines = Vec::new();
+    /// Returns the items of the program in which logs do not keep replaced entries. `names` are the
+    /// names that the program uses.
+    pub fn rewrite(&self, items: Vec<Item>, names: &Names) -> Vec<Item> {
+        let spelling = self.relations.spelling;
+        let freed = self.freed_logs();
+        let mut new_items = Vec::new();
         for item in items {
-            let rule = if let ItemKind::Rule(rule) = &item.kind {
-                Some(Clause::read(rule, self.relations.spelling))
+            if let ItemKind::Rule(rule) = &item.kind
+                && let Some(log) = freed.get(rule.head.name.text.as_str())
+                && TextClause::read(rule, spelling).is_persistence()
+            {
+                new_items.extend(replace_item(item, self.persistence_rules(log, names), spelling));
             } else {
-                None
-            };
-            let log = rule
-                .filter(Clause::is_persistence)
-                .and_then(|rule| replaced.get_key_value(rule.head.relation.as_str()));
-            let Some((&log, &later)) = log else {
-                lines.push(Line { item: Some(item), clause: None, is_new: false, note: None });
-                continue;
-            };
-            let entry = self.atom(log, "T", |at| Column::Variable(format!("X{}", at + 1)));
-            let head = Atom::here(
-                name(&format!("{log}_replaced")),
-                self.stamp(&entry).into_iter().flatten().cloned().collect(),
-            );
-            let is_late = Literal::Test(crate::clause::Test {
-                text: format!("Later {} T", self.later),
-                names: Vec::new(),
-                can_fail: true,
-            });
-            let names: Vec<String> = later.iter().map(|log| format!("`{log}`")).collect();
-            let note = format!(
-                "An entry of `{log}` is dropped when {} has a later one for its key.",
-                names.join(" or ")
-            );
-            let keeping = clause(
-                entry.clone(),
-                When::Next,
-                vec![Literal::Holds(entry), Literal::Fails(head.clone())],
-            );
-            lines.push(Line { item: Some(item), ..Line::new(keeping).noted(note) });
-            for other in later {
-                let atoms = [(log, "T"), (other, "Later")]
-                    .map(|(log, version)| Literal::Holds(self.atom(log, version, |_| Column::Any)));
-                lines.push(Line::new(clause(
-                    head.clone(),
-                    When::Now,
-                    [&atoms[..], std::slice::from_ref(&is_late)].concat(),
-                )));
+                new_items.push(item);
             }
         }
-        lines
+        new_items
     }
 
-    /// Returns an atom of a relation with variables for its key and its version.
-    fn atom(&self, relation: &str, version: &str, other: fn(usize) -> Column) -> Atom {
-        let layout = &self.layouts[relation];
-        let column = |at: usize| match layout.key.iter().position(|&key| key == at) {
-            Some(_) if layout.key.len() == 1 => Column::variable("K"),
-            Some(place) => Column::Variable(format!("K{}", place + 1)),
-            None if at == layout.version => Column::variable(version),
-            None => other(at),
-        };
-        Atom::here(relation, (0..self.relations.relation(relation).arity).map(column).collect())
-    }
-}
+    /// Returns rules like these, with the second one for each log that covers `log`:
+    ///
+    /// ```text
+    /// write(K, X2, T)@next :- write(K, X2, T), notin write_replaced(K, T);
+    /// write_replaced(K, T) :- write(K, _, T), write(K, _, Later), Later > T;
+    /// ```
+    fn persistence_rules(&self, log: &str, names: &Names) -> Vec<NewRule> {
+        let entry = self.stamped_atom(log, "T", Column::numbered);
+        let stamp = self.layouts[log].stamp(&entry);
+        let replaced = TextAtom::new(
+            names.fresh(&format!("{log}_replaced")),
+            stamp.columns().cloned().collect(),
+        );
+        let is_current =
+            vec![TextLiteral::Positive(entry.clone()), TextLiteral::Negative(replaced.clone())];
+        let mut rules = vec![TextClause::new(entry, RuleKind::Inductive, is_current)];
 
-/// Returns the layout that a rule suggests for one of its relations.
-fn seed<'a>(rule: &'a Clause, later: &str) -> Option<(&'a str, Layout)> {
-    let compared =
-        rule.body.iter().filter_map(comparison).flat_map(|(left, _, right)| [left, right]);
-    let best = rule.head.columns.iter().filter_map(|column| best_of(column, later));
-    best.chain(compared.filter(|column| rule.head.columns.contains(column))).find_map(|version| {
-        let atom = rule.positive().find(|atom| atom.columns.contains(&version))?;
-        let is_shared = |column: &Column| {
-            rule.is_aggregated || rule.positive().all(|other| other.columns.contains(column))
-        };
-        let is_key = |column: &&Column| {
-            matches!(column, Column::Variable(_))
-                && **column != version
-                && rule.head.columns.contains(column)
-                && is_shared(column)
-        };
-        Some((
-            atom.relation.as_str(),
-            layout(atom, &Vec::from_iter(atom.columns.iter().filter(is_key)), &version)?,
-        ))
-    })
-}
-
-/// Returns where an atom has a key and a version, if they are different variables.
-fn layout(atom: &Atom, key: &[&Column], version: &Column) -> Option<Layout> {
-    let place = |wanted: &Column| {
-        atom.columns
-            .iter()
-            .position(|column| column == wanted && matches!(column, Column::Variable(_)))
-    };
-    let layout = Layout {
-        key: key.iter().map(|column| place(column)).collect::<Option<_>>()?,
-        version: place(version)?,
-    };
-    (BTreeSet::from_iter(layout.key.iter().chain([&layout.version])).len() == key.len() + 1)
-        .then_some(layout)
-}
-
-/// Returns the variable of a column that is its `max`, or its `min` if smaller versions are later.
-fn best_of(column: &Column, later: &str) -> Option<Column> {
-    let Column::Computed(text, names) = column else { return None };
-    let [name] = &names[..] else { return None };
-    (*text == format!("{}<{name}>", if later == ">" { "max" } else { "min" }))
-        .then(|| Column::variable(name))
-}
-
-/// Returns where the head of a rule has the key of a stamp, and its latest version as an aggregate.
-fn aggregated(rule: &Clause, stamp: &[&Column], later: &str) -> Option<Layout> {
-    let (version, key) = stamp.split_last()?;
-    let columns = rule
-        .head
-        .columns
-        .iter()
-        .map(|column| best_of(column, later).unwrap_or_else(|| column.clone()));
-    let place = layout(&Atom::here("", columns.collect()), key, version)?;
-    best_of(&rule.head.columns[place.version], later).map(|_| place)
-}
-
-/// Returns the two variables of an ordering, and `<` or `>` between them. It may allow equal values
-/// too.
-fn comparison(literal: &Literal) -> Option<(Column, &'static str, Column)> {
-    let Literal::Test(test) = literal else { return None };
-    let [left, operator, right] = test.text.split(' ').collect::<Vec<_>>()[..] else { return None };
-    let operator = [">", "<"]
-        .into_iter()
-        .find(|&own| operator.strip_suffix('=').unwrap_or(operator) == own)?;
-    (test.names == [left, right])
-        .then(|| (Column::variable(left), operator, Column::variable(right)))
-}
-
-/// Names the variables of a text in the order in which they first occur. A word before `(` is a
-/// relation or a function.
-fn canonical(text: &str) -> String {
-    let (mut names, is_between) =
-        (Vec::new(), |c: char| !(c.is_ascii_alphanumeric() || c == '_' || c == '?'));
-    let renamed = |word: &str| {
-        let name = word.trim_end_matches(is_between);
-        if !name.starts_with(|c: char| c.is_ascii_uppercase())
-            || word.ends_with('(')
-            || text.contains('"')
-        {
-            return word.to_string();
+        for covering_log in &self.covers[log] {
+            let text = format!("Later {} T", self.later.operator());
+            let body = vec![
+                TextLiteral::Positive(self.stamped_atom(log, "T", |_| Column::Any)),
+                TextLiteral::Positive(self.stamped_atom(covering_log, "Later", |_| Column::Any)),
+                TextLiteral::Filter(TextFilter { text, names: Vec::new(), can_fail: true }),
+            ];
+            rules.push(TextClause::new(replaced.clone(), RuleKind::Deductive, body));
         }
-        names.extend((!names.contains(&name.to_string())).then(|| name.to_string()));
-        format!(
-            "V{}{}",
-            names.iter().take_while(|known| *known != name).count(),
-            &word[name.len()..]
-        )
-    };
-    text.split_inclusive(is_between).map(renamed).collect()
+
+        let covering = self.covers[log].iter().map(|log| format!("`{log}`")).join(" or ");
+        let comment =
+            format!("An entry of `{log}` is dropped when {covering} has a later one for its key.");
+        commented(comment, rules)
+    }
+
+    /// Returns an atom of a relation with variables for its key and its version. `filler` makes
+    /// each other column from its index.
+    fn stamped_atom(&self, relation: &str, version: &str, filler: fn(usize) -> Column) -> TextAtom {
+        let layout = &self.layouts[relation];
+        let column = |index: usize| match layout.key.iter().position(|&key| key == index) {
+            Some(_) if layout.key.len() == 1 => Column::variable("K"),
+            Some(position) => Column::Variable(format!("K{}", position + 1)),
+            None if index == layout.version => Column::variable(version),
+            None => filler(index),
+        };
+        TextAtom::new(relation, (0..self.relations.relation(relation).arity).map(column).collect())
+    }
 }

@@ -3,7 +3,7 @@
 //! All runs count if the program has few states. Otherwise, some fair runs are simulated.
 
 use crate::relations::Relations;
-use dedalus::program::{Fact, NodeId, Program, RelationId};
+use dedalus::program::{NodeId, Program, RelationId};
 use explorer::system::asynchronous::{Asynchronous, Counting};
 use search::explore::{Stopped, explore};
 use search::system::Outcomes as _;
@@ -16,20 +16,22 @@ use witness::run::{End, Policy, run};
 /// The number of simulated runs: one in rounds, and the others at random.
 const RUNS: u64 = 9;
 
-/// The maximum number of states and transitions of a search.
-const STATES: usize = 20_000;
-const TRANSITIONS: usize = 1_000_000;
+const MAX_SEARCH_STATES: usize = 20_000;
+const MAX_SEARCH_TRANSITIONS: usize = 1_000_000;
+const MAX_RUN_STATES: usize = 2_000;
+const MAX_RUN_TRANSITIONS: usize = 20_000;
 
 /// The number of stored facts over all nodes. Output relations and static relations do not count.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
+// RENAME: StorageUse
 pub struct Stored {
-    /// The greatest number in a state that a fair run passes forever.
+    /// The greatest number in a state that a fair run visits infinitely often.
     pub end: usize,
     /// The greatest number in any state.
     pub peak: usize,
     /// Whether all runs count. Otherwise, another run may store more.
     pub is_exact: bool,
-    /// The greatest number for each relation, in a state that a fair run passes forever.
+    /// The greatest number for each relation, in a state that a fair run visits infinitely often.
     pub relations: BTreeMap<String, usize>,
 }
 
@@ -37,17 +39,20 @@ pub struct Stored {
 type Counts = BTreeMap<RelationId, usize>;
 
 impl Stored {
-    fn add(&mut self, program: &Program, nodes: &[&Counts], is_forever: bool) {
-        let all = nodes.iter().flat_map(|counts| counts.values()).sum();
-        self.peak = self.peak.max(all);
-        if !is_forever {
+    /// Takes a state into account. It is recurrent if a fair run visits it infinitely often.
+    fn record_state(&mut self, program: &Program, nodes: &[&Counts], is_recurrent: bool) {
+        let total = nodes.iter().flat_map(|counts| counts.values()).sum();
+        self.peak = self.peak.max(total);
+        if !is_recurrent {
             return;
         }
-        self.end = self.end.max(all);
-        for relation in nodes.iter().flat_map(|counts| counts.keys()).collect::<BTreeSet<_>>() {
+
+        self.end = self.end.max(total);
+        let relations: BTreeSet<_> = nodes.iter().flat_map(|counts| counts.keys()).collect();
+        for relation in relations {
             let count: usize = nodes.iter().filter_map(|counts| counts.get(relation)).sum();
-            let greatest =
-                self.relations.entry(program.relation(*relation).name.clone()).or_default();
+            let name = program.relation(*relation).name.clone();
+            let greatest = self.relations.entry(name).or_default();
             *greatest = count.max(*greatest);
         }
     }
@@ -55,6 +60,7 @@ impl Stored {
 
 /// Counts the facts that the nodes of a program store: the facts of stored relations that hold in a
 /// step. Returns `None` if the program has too many states, and no simulated run repeats itself.
+// RENAME: measure_storage
 pub fn stored(program: &Program, relations: &Relations, budget: &Budget) -> Option<Stored> {
     let is_stored = |relation: &RelationId| {
         let known = relations.all.get(&program.relation(*relation).name);
@@ -62,79 +68,104 @@ pub fn stored(program: &Program, relations: &Relations, budget: &Budget) -> Opti
     };
     let stored: Vec<RelationId> =
         (0..program.relations.len() as u32).map(RelationId).filter(is_stored).collect();
-    explored(program, &stored, budget).or_else(|| simulated(program, &stored, budget))
+
+    measure_all_states(program, &stored, budget).or_else(|| {
+        tracing::info!("measuring storage in simulated runs, because the search did not finish");
+        measure_simulated_runs(program, &stored, budget)
+    })
 }
 
 /// Counts the stored facts in all states. Returns `None` if a limit is reached.
-fn explored(program: &Program, stored: &[RelationId], budget: &Budget) -> Option<Stored> {
+fn measure_all_states(program: &Program, stored: &[RelationId], budget: &Budget) -> Option<Stored> {
+    // The explorer reports only output facts, so the stored relations become the outputs.
     let program = &Program { outputs: stored.to_vec(), properties: Vec::new(), ..program.clone() };
-    let budget = &Budget { max_states: STATES, max_transitions: TRANSITIONS, ..budget.clone() };
+    let budget = &Budget {
+        max_states: MAX_SEARCH_STATES,
+        max_transitions: MAX_SEARCH_TRANSITIONS,
+        ..budget.clone()
+    };
+
+    // The search starts over whenever it finds messages whose copies pile up without bound.
     let mut counting = Counting { cap: 1, ..Counting::default() };
-    let (mut system, found) = loop {
+    let (mut system, exploration) = loop {
         let mut system = Asynchronous::new(program, budget, &counting);
-        let found = explore(&mut system, budget);
-        match &found.stopped {
+        let exploration = explore(&mut system, budget);
+        match &exploration.stopped {
             Some(Stopped::Pumped(messages)) => {
                 counting
                     .pumped
                     .extend(messages.iter().map(|&message| system.sent_message(message)));
             }
             Some(_) => return None,
-            None => break (system, found),
+            None => break (system, exploration),
         }
     };
-    let mut region = Region::new(&found.graph, &mut system, None, budget);
-    let mut forever = BTreeSet::new();
+
+    let mut region = Region::new(&exploration.graph, &mut system, None, budget);
+    let mut recurrent = BTreeSet::new();
     for states in region.strongly_connected() {
         let whole = region.component(states).ok()?;
-        forever.extend(region.fair_parts(whole).ok()?.into_iter().flat_map(|part| part.states));
+        for part in region.fair_parts(whole).ok()? {
+            recurrent.extend(part.states);
+        }
     }
-    let mut known: BTreeMap<_, Counts> = BTreeMap::new();
-    let mut most = Stored { is_exact: true, ..Stored::default() };
-    for state in 0..found.graph.states.len() as u32 {
-        let words = found.graph.states.get(state);
+
+    let mut counts_by_local_state: BTreeMap<_, Counts> = BTreeMap::new();
+    let mut storage = Stored { is_exact: true, ..Stored::default() };
+    for state in 0..exploration.graph.states.len() as u32 {
+        let words = exploration.graph.states.get(state);
         let nodes: Vec<_> =
             program.node_ids().map(|node| (node, system.local_state(words, node))).collect();
         for &(node, local) in &nodes {
-            if let Entry::Vacant(new) = known.entry((node, local)) {
+            if let Entry::Vacant(new) = counts_by_local_state.entry((node, local)) {
                 let outputs = system.idle_outputs(node, local).ok()?;
                 let mut facts = Vec::new();
                 system.members(node, outputs, &mut facts);
                 let relations = facts.into_iter().map(|fact| system.output(fact).fact.relation);
-                new.insert(counted(relations));
+                new.insert(count_by_relation(relations));
             }
         }
-        let counts: Vec<&Counts> = nodes.iter().filter_map(|node| known.get(node)).collect();
-        most.add(program, &counts, forever.contains(&state));
+        let counts: Vec<&Counts> = nodes.iter().map(|node| &counts_by_local_state[node]).collect();
+        storage.record_state(program, &counts, recurrent.contains(&state));
     }
-    Some(most)
+    Some(storage)
 }
 
-fn counted(relations: impl Iterator<Item = RelationId>) -> Counts {
+fn count_by_relation(relations: impl Iterator<Item = RelationId>) -> Counts {
     let mut counts = Counts::new();
-    relations.for_each(|relation| *counts.entry(relation).or_default() += 1);
+    for relation in relations {
+        *counts.entry(relation).or_default() += 1;
+    }
     counts
 }
 
 /// Counts the stored facts in simulated fair runs.
-fn simulated(program: &Program, stored: &[RelationId], budget: &Budget) -> Option<Stored> {
-    let budget = Budget { max_states: 2_000, max_transitions: 20_000, ..budget.clone() };
-    let mut found: Option<Stored> = None;
+fn measure_simulated_runs(
+    program: &Program,
+    stored: &[RelationId],
+    budget: &Budget,
+) -> Option<Stored> {
+    let budget = Budget {
+        max_states: MAX_RUN_STATES,
+        max_transitions: MAX_RUN_TRANSITIONS,
+        ..budget.clone()
+    };
+    let mut measured: Option<Stored> = None;
     for seed in 0..RUNS {
         let policy = if seed == 0 { Policy::Fifo } else { Policy::Seeded(seed) };
         let End::Closed(run) = run(program, policy, &budget).end else { continue };
-        let most = found.get_or_insert_default();
+        let storage = measured.get_or_insert_default();
         let mut latest: BTreeMap<NodeId, Counts> = BTreeMap::new();
-        // Two rounds of the loop, so that the latest steps of all nodes are in the loop.
-        let again = &run.records[run.stem..];
-        for (at, record) in run.records.iter().chain(again).enumerate() {
-            let is_stored = |fact: &&Fact| stored.contains(&fact.relation);
-            latest.insert(
-                record.node,
-                counted(record.derived.iter().filter(is_stored).map(|fact| fact.relation)),
-            );
-            most.add(program, &latest.values().collect::<Vec<_>>(), at >= run.records.len());
+
+        // In a second pass through the loop, the latest steps of all nodes are in the loop.
+        let second_pass = &run.records[run.stem..];
+        for (step, record) in run.records.iter().chain(second_pass).enumerate() {
+            let derived = record.derived.iter().map(|fact| fact.relation);
+            let counts = count_by_relation(derived.filter(|relation| stored.contains(relation)));
+            latest.insert(record.node, counts);
+            let is_recurrent = step >= run.records.len();
+            storage.record_state(program, &Vec::from_iter(latest.values()), is_recurrent);
         }
     }
-    found
+    measured
 }

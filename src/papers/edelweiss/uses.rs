@@ -11,14 +11,23 @@
 //! - `notin r(…)` if `r` only grows. Once it is false, it stays false, and the use ends.
 //! - atoms of relations that are complete at some time, because of a `key` or a `seal`. Until then,
 //!   the entry has another use, which waits for this time.
+//!
+//! For example, take `show(X) :- post(X), online(), notin deleted(X)`, where `deleted` only grows
+//! and `online` is a message. The use of `post(X)` is `notin deleted(X)`. If nodes `a` and `b` both
+//! have `post(1)` and only `a` has `deleted(1)`, then `a` drops the post and `b` keeps it. This
+//! generalizes the *positive difference reclamation* (DR+) of the [paper](crate).
 
-use crate::clause::{Atom, Clause, Column, Literal, When};
+use crate::clause::{Column, TextAtom, TextClause, TextLiteral};
+use crate::receipts::Receipt;
 use crate::relations::Relations;
-use dedalus::mutation::is_planted;
+use dedalus::plant_bug;
+use dedalus::program::RuleKind;
+use itertools::Itertools;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Why a relation keeps its facts. The derived order says which of several reasons is reported.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+// RENAME: RetentionReason
 pub enum Reason {
     /// Users read it.
     Output,
@@ -46,8 +55,10 @@ pub enum Reason {
 
 /// A condition of the rewrite that tests switch off, to show that the checks notice it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+// RENAME: ReclaimMutation
 pub enum Mutation {
     /// Joined relations count as complete from the start.
+    // RENAME: JoinsAreComplete
     Complete,
     /// A use may end with an atom that can become false again.
     Transient,
@@ -56,26 +67,32 @@ pub enum Mutation {
     /// Only the first rule that reads a log counts.
     OneReader,
     /// Messages are acknowledged even if the receiver does not remember them.
+    // RENAME: AcknowledgeForgotten
     Forgotten,
     /// A hidden entry need not be identified by the columns of the negated atom.
+    // RENAME: IgnoreKeys
     Key,
     /// A log that has facts of its own may also refuse entries.
+    // RENAME: RefuseGivenFacts
     Given,
     /// A fact that hides an entry goes as soon as the entry has come.
+    // RENAME: DropTombstonesEarly
     Early,
     /// Logs take in again what they have lost.
     Returns,
     /// Uses do not count as rules that negate.
+    // RENAME: IgnoreNegationInUses
     Uses,
 }
 
 /// A condition under which an entry of a log is still needed.
 #[derive(Debug, Clone, PartialEq, Eq)]
+// RENAME: EntryUse
 pub struct Use {
     /// The entry. It has no `_`, so that it can be the head of a rule.
-    pub entry: Atom,
-    /// The other literals.
-    pub rest: Vec<Literal>,
+    pub entry: TextAtom,
+    /// The entry is needed while these literals hold.
+    pub condition: Vec<TextLiteral>,
     /// Whether the use ends because of a `seal`.
     pub is_sealed: bool,
 }
@@ -84,207 +101,260 @@ impl Use {
     /// Returns the use with names for its variables that depend only on where they occur. A use
     /// with a comparison stays as it is.
     pub fn canonical(&self) -> Use {
-        let is_text = |literal: &Literal| literal.can_fail() || matches!(literal, Literal::Test(_));
-        if self.entry.is_computed() || self.rest.iter().any(is_text) {
+        let is_opaque =
+            |literal: &TextLiteral| literal.can_fail() || matches!(literal, TextLiteral::Filter(_));
+        if self.entry.is_computed() || self.condition.iter().any(is_opaque) {
             return self.clone();
         }
-        let mut names: Vec<&String> = Vec::new();
-        let atoms = self.rest.iter().flat_map(Literal::variables);
-        for name in self.entry.variables().chain(atoms) {
-            if !names.contains(&name) {
-                names.push(name);
-            }
-        }
-        let columns: Vec<Column> =
-            (0..names.len()).map(|at| Column::Variable(format!("V{at}"))).collect();
-        let mut names: BTreeMap<&String, &Column> = names.into_iter().zip(&columns).collect();
+
+        let in_condition = self.condition.iter().flat_map(TextLiteral::variables);
+        let variables: Vec<&String> = self.entry.variables().chain(in_condition).unique().collect();
+        let numbered: Vec<Column> =
+            (0..variables.len()).map(|index| Column::Variable(format!("V{index}"))).collect();
         let here = Column::variable("Here");
-        names.extend(
-            self.entry.location.iter().flat_map(Column::variables).map(|name| (name, &here)),
-        );
-        let place = |atom: &Atom| {
-            atom.location.clone().filter(|place| matches!(place, Column::Constant(_)))
+        let mut renaming: BTreeMap<&String, &Column> =
+            variables.into_iter().zip(&numbered).collect();
+        for name in self.entry.location.iter().flat_map(Column::variables) {
+            renaming.insert(name, &here);
+        }
+
+        let rename = |atom: &TextAtom| {
+            let fixed_node =
+                atom.location.clone().filter(|location| matches!(location, Column::Constant(_)));
+            atom.renamed(&renaming).with_location(fixed_node)
         };
-        let renamed = |atom: &Atom| Atom { location: place(atom), ..atom.renamed(&names) };
-        let rest = self.rest.iter().map(|literal| match literal {
-            Literal::Holds(atom) => Literal::Holds(renamed(atom)),
-            Literal::Fails(atom) => Literal::Fails(renamed(atom)),
-            Literal::Test(_) => literal.clone(),
+        let condition = self.condition.iter().map(|literal| match literal {
+            TextLiteral::Positive(atom) => TextLiteral::Positive(rename(atom)),
+            TextLiteral::Negative(atom) => TextLiteral::Negative(rename(atom)),
+            TextLiteral::Filter(_) => literal.clone(),
         });
-        Use { entry: renamed(&self.entry), rest: rest.collect(), is_sealed: false }
+        Use { entry: rename(&self.entry), condition: condition.collect(), is_sealed: false }
+    }
+
+    /// Returns the negated atoms of the condition.
+    pub fn negative(&self) -> impl Iterator<Item = &TextAtom> {
+        self.condition.iter().filter_map(TextLiteral::negative)
     }
 }
 
-/// What a rule that sends messages adds to a use.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Receipt {
-    /// The rule sends no messages, or the relations that it reads are not all grow-only.
-    None,
-    /// This atom holds when the message has been acknowledged.
-    Acknowledged(Atom),
-    /// The message is sent forever, but a receiver does not remember it.
-    Forgotten,
-}
-
-/// An atom that stays in a use.
-struct Joined<'a> {
-    atom: &'a Atom,
-    /// Holds when no more facts match the atom. `None` if the atom is constant.
-    complete: Option<Atom>,
-}
-
-impl Joined<'_> {
-    fn binds(&self, names: &BTreeSet<&String>) -> bool {
-        self.atom.variables().any(|name| names.contains(name))
-    }
-}
-
-/// Returns the uses of the atom that is literal `at` of a rule. There are none if the rule needs
-/// the entry only in the step in which it comes.
+/// Returns the uses of the positive atom at `position` in the body of a rule. There are none if the
+/// rule needs the entry only in the step in which it arrives.
 ///
 /// # Errors
 /// Returns the reason if a use may never end.
-pub fn uses(
+pub(crate) fn find_uses(
     relations: &Relations,
-    clause: &Clause,
-    at: usize,
+    clause: &TextClause,
+    position: usize,
     receipt: &Receipt,
     mutation: Option<Mutation>,
 ) -> Result<Vec<Use>, Reason> {
-    let Literal::Holds(atom) = &clause.body[at] else {
+    let TextLiteral::Positive(atom) = &clause.body[position] else {
         unreachable!("internal error: a log is read in an atom")
     };
     if clause.is_aggregated || atom.exact {
-        return if is_planted(mutation, Mutation::Aggregated) {
-            Ok(Vec::new())
-        } else {
-            Err(Reason::Aggregated)
-        };
+        plant_bug!(mutation, Mutation::Aggregated, return Ok(Vec::new()));
+        return Err(Reason::Aggregated);
     }
-    let location = clause.here().filter(|here| **here != Column::Any).cloned();
-    let entry = Atom { location, ..atom.without_gaps(&clause.names()) };
-    let mut bound: BTreeSet<String> = entry.variables().cloned().collect();
-    bound.extend(clause.here().into_iter().flat_map(Column::variables).cloned());
-    let own = bound.clone();
-    let others = clause.body.iter().enumerate().filter(|(other, _)| *other != at);
-    let mut open: Vec<&Atom> = others
-        .clone()
-        .filter_map(|(_, one)| if let Literal::Holds(atom) = one { Some(atom) } else { None })
-        .collect();
-    let mut joined: Vec<Joined<'_>> = Vec::new();
-    loop {
-        let is_constant =
-            |atom: &&Atom| relations.is_constant(atom) || is_planted(mutation, Mutation::Complete);
-        let constant = open.iter().position(|atom| is_constant(atom) && !atom.is_computed());
-        let next = constant.map(|index| (index, None)).or_else(|| {
-            let complete = |atom: &&Atom| relations.completion(atom, &bound);
-            open.iter().enumerate().find_map(|(index, atom)| Some((index, Some(complete(atom)?))))
-        });
-        let Some((index, complete)) = next else { break };
-        let atom = open.remove(index);
-        bound.extend(atom.variables().cloned());
-        joined.push(Joined { atom, complete });
-    }
-    let mut ends: Vec<Literal> = Vec::new();
-    let mut is_transient = false;
-    let mut is_whole = open.is_empty();
-    for (_, literal) in others.filter(|(_, one)| !matches!(one, Literal::Holds(_))) {
-        let lasts = match literal {
-            Literal::Fails(atom) => {
-                relations.grows(atom) || is_planted(mutation, Mutation::Transient)
-            }
-            _ => true,
-        };
-        is_transient |= !lasts;
-        // A literal that can fail may need the atoms that are left out.
-        if lasts
-            && !literal.can_fail()
-            && literal.variables().iter().all(|&name| bound.contains(name))
-        {
-            ends.push(literal.clone());
-        } else {
-            is_whole = false;
+
+    let entry =
+        atom.with_named_columns(&clause.all_variables()).with_location(clause.named_location());
+    let mut body = StableBody::new(relations, &entry, mutation);
+    body.add_joins(clause, position);
+    body.add_filters(clause);
+
+    // If the head is stored at this node and the whole body is stable, the rule has done its work
+    // as soon as its joins are complete. Otherwise, a negated atom has to end the use.
+    let mut uses = Vec::new();
+    let stores_head =
+        clause.kind != RuleKind::Async && relations.relation(&clause.head.relation).is_memory;
+    if !stores_head || !body.is_whole {
+        if let Receipt::Acknowledged(acknowledged) = receipt {
+            body.end_with(&acknowledged.atom);
+        } else if stores_head && !clause.head.is_computed() {
+            body.end_with(&clause.head);
         }
-    }
-    let is_remembered =
-        clause.when != When::Async && relations.relation(&clause.head.relation).is_memory;
-    let mut found = Vec::new();
-    if !is_remembered || !is_whole {
-        let extra = match receipt {
-            Receipt::Acknowledged(atom) => Some(atom.clone()),
-            _ => is_remembered.then(|| clause.head.clone()).filter(|head| !head.is_computed()),
-        };
-        let extra = extra.filter(|atom| atom.variables().all(|name| bound.contains(name)));
-        ends.extend(extra.map(|atom| Literal::Fails(Atom { location: None, ..atom })));
-        let is_end = |one: &Literal| matches!(one, Literal::Fails(atom) if !relations.is_constant_name(&atom.relation));
-        if !ends.iter().any(is_end) {
+        if !body.can_end() {
             return Err(match receipt {
                 Receipt::Forgotten => Reason::Channel,
-                _ if is_transient => Reason::Transient,
+                _ if body.omits_transient_negation => Reason::Transient,
                 _ => Reason::Join,
             });
         }
-        drop_unneeded(&mut joined, &ends, &own);
-        let rest =
-            joined.iter().map(|one| Literal::Holds(one.atom.clone())).chain(ends.iter().cloned());
-        found.push(Use { entry: entry.clone(), rest: rest.collect(), is_sealed: false });
+        body.drop_existential_joins();
+        uses.push(Use { entry: entry.clone(), condition: body.literals(), is_sealed: false });
     }
-    for index in 0..joined.len() {
-        let Some(complete) = joined[index].complete.clone() else { continue };
-        if complete.relation == entry.relation && complete.columns == atom.columns {
+
+    // The entry is also needed while a join may get more matches.
+    for (index, join) in body.joins.iter().enumerate() {
+        let Some(completion) = &join.completion else { continue };
+        if completion.relation == entry.relation && completion.columns == atom.columns {
             // The entry itself says that the other relation is complete.
             continue;
         }
-        let is_sealed = complete.relation != joined[index].atom.relation;
-        found.push(Use {
+        uses.push(Use {
             entry: entry.clone(),
-            rest: waits(&joined[..index], &ends, complete, &own),
-            is_sealed,
+            condition: body.waiting_condition(index, completion),
+            is_sealed: completion.relation != join.atom.relation,
         });
     }
-    Ok(found)
+    Ok(uses)
 }
 
-/// Removes atoms that only say that some fact exists. Without them, the use ends later, and needs
-/// no other use that waits until they are complete.
-fn drop_unneeded(joined: &mut Vec<Joined<'_>>, ends: &[Literal], own: &BTreeSet<String>) {
-    for index in (0..joined.len()).rev() {
-        let before = joined[..index]
-            .iter()
-            .flat_map(|one| one.atom.variables())
-            .chain(own)
-            .collect::<BTreeSet<_>>();
-        let after = joined[index + 1..].iter().flat_map(|one| one.atom.variables());
-        let read: BTreeSet<&String> =
-            ends.iter().flat_map(Literal::variables).chain(after).collect();
-        let new: BTreeSet<&String> =
-            joined[index].atom.variables().filter(|name| !before.contains(name)).collect();
-        if joined[index].complete.is_some() && new.is_disjoint(&read) {
-            joined.remove(index);
-        }
-    }
+/// A positive atom that stays in a use.
+struct Join<'a> {
+    atom: &'a TextAtom,
+    /// Holds when no more facts can match the atom. `None` if the atom is constant.
+    completion: Option<TextAtom>,
 }
 
-/// Returns the condition under which an entry waits until another relation is complete. `before`
-/// are the atoms that bind the columns of `complete`.
-fn waits(
-    before: &[Joined<'_>],
-    ends: &[Literal],
-    complete: Atom,
-    own: &BTreeSet<String>,
-) -> Vec<Literal> {
-    let mut needed: BTreeSet<&String> =
-        complete.variables().filter(|name| !own.contains(*name)).collect();
-    let mut atoms: Vec<&Atom> = Vec::new();
-    for one in before.iter().rev() {
-        if one.complete.is_none() || one.binds(&needed) {
-            needed.extend(one.atom.variables().filter(|name| !own.contains(*name)));
-            atoms.insert(0, one.atom);
+/// The literals of a rule that stay in the uses of an entry. Once the joins are complete, none of
+/// them can change from false to true.
+struct StableBody<'a> {
+    relations: &'a Relations,
+    mutation: Option<Mutation>,
+    /// The variables of the entry and its location.
+    entry_variables: BTreeSet<String>,
+    /// Those, and the variables of all joins that were added.
+    bound: BTreeSet<String>,
+    /// The positive atoms. The completion of each depends only on the entry and on earlier joins.
+    joins: Vec<Join<'a>>,
+    /// The comparisons and negated atoms.
+    filters: Vec<TextLiteral>,
+    /// Whether no literal of the rule was left out.
+    is_whole: bool,
+    /// Whether a negated atom was left out because its relation can lose facts.
+    omits_transient_negation: bool,
+}
+
+impl<'a> StableBody<'a> {
+    fn new(relations: &'a Relations, entry: &TextAtom, mutation: Option<Mutation>) -> Self {
+        let entry_variables: BTreeSet<String> = entry.all_variables().cloned().collect();
+        StableBody {
+            relations,
+            mutation,
+            bound: entry_variables.clone(),
+            entry_variables,
+            joins: Vec::new(),
+            filters: Vec::new(),
+            is_whole: true,
+            omits_transient_negation: false,
         }
     }
-    let bound: BTreeSet<&String> =
-        atoms.iter().flat_map(|atom| atom.variables()).chain(own).collect();
-    let ends = ends.iter().filter(|end| end.variables().iter().all(|name| bound.contains(name)));
-    let atoms = atoms.iter().map(|&atom| Literal::Holds(atom.clone()));
-    atoms.chain(ends.cloned()).chain([Literal::Fails(complete.clone())]).collect()
+
+    fn add_joins(&mut self, clause: &'a TextClause, entry_position: usize) {
+        let others = clause.body[..entry_position].iter().chain(&clause.body[entry_position + 1..]);
+        let mut remaining: Vec<&TextAtom> = others.filter_map(TextLiteral::positive).collect();
+        while let Some(join) = self.take_join(&mut remaining) {
+            self.bound.extend(join.atom.variables().cloned());
+            self.joins.push(join);
+        }
+        if !remaining.is_empty() {
+            self.is_whole = false;
+        }
+    }
+
+    /// Removes the first constant atom, or else the first one that has a completion.
+    fn take_join(&self, remaining: &mut Vec<&'a TextAtom>) -> Option<Join<'a>> {
+        for (index, atom) in remaining.iter().enumerate() {
+            let is_constant = self.relations.is_constant(atom);
+            plant_bug!(self.mutation, Mutation::Complete, is_constant = true);
+            if is_constant && !atom.is_computed() {
+                return Some(Join { atom: remaining.remove(index), completion: None });
+            }
+        }
+        for (index, atom) in remaining.iter().enumerate() {
+            let completion = self.relations.completion(atom, &self.bound);
+            if completion.is_some() {
+                return Some(Join { atom: remaining.remove(index), completion });
+            }
+        }
+        None
+    }
+
+    fn add_filters(&mut self, clause: &TextClause) {
+        for literal in &clause.body {
+            let stays_false = match literal {
+                TextLiteral::Positive(_) => continue,
+                TextLiteral::Negative(atom) => self.relations.grows(atom),
+                TextLiteral::Filter(_) => true,
+            };
+            plant_bug!(self.mutation, Mutation::Transient, stays_false = true);
+            if !stays_false {
+                self.omits_transient_negation = true;
+            }
+
+            // A runtime error in the literal may be prevented by an atom that was left out.
+            let is_bound = literal.variables().iter().all(|&name| self.bound.contains(name));
+            if stays_false && is_bound && !literal.can_fail() {
+                self.filters.push(literal.clone());
+            } else {
+                self.is_whole = false;
+            }
+        }
+    }
+
+    /// Adds `notin atom` if its variables are bound, so that the use ends when the atom holds.
+    fn end_with(&mut self, atom: &TextAtom) {
+        if atom.variables().all(|name| self.bound.contains(name)) {
+            self.filters.push(TextLiteral::Negative(atom.clone().with_location(None)));
+        }
+    }
+
+    /// Returns whether a filter can change from true to false.
+    fn can_end(&self) -> bool {
+        let mut negated = self.filters.iter().filter_map(TextLiteral::negative);
+        negated.any(|atom| !self.relations.is_constant_name(&atom.relation))
+    }
+
+    /// Removes joins that only say that some fact exists. Without them, the use ends later, and
+    /// needs no other use that waits until they are complete.
+    fn drop_existential_joins(&mut self) {
+        for index in (0..self.joins.len()).rev() {
+            let earlier = self.joins[..index].iter().flat_map(|join| join.atom.variables());
+            let bound_earlier: BTreeSet<&String> = earlier.chain(&self.entry_variables).collect();
+            let later = self.joins[index + 1..].iter().flat_map(|join| join.atom.variables());
+            let read_later: BTreeSet<&String> =
+                later.chain(self.filters.iter().flat_map(TextLiteral::variables)).collect();
+
+            let join = &self.joins[index];
+            let binds_for_others = join
+                .atom
+                .variables()
+                .any(|name| !bound_earlier.contains(name) && read_later.contains(name));
+            if join.completion.is_some() && !binds_for_others {
+                self.joins.remove(index);
+            }
+        }
+    }
+
+    fn literals(&self) -> Vec<TextLiteral> {
+        let joins = self.joins.iter().map(|join| TextLiteral::Positive(join.atom.clone()));
+        joins.chain(self.filters.iter().cloned()).collect()
+    }
+
+    /// Returns the condition under which the entry waits for the `completion` of the join `index`.
+    fn waiting_condition(&self, index: usize, completion: &TextAtom) -> Vec<TextLiteral> {
+        // Of the earlier joins, take the constant ones and those that bind a needed variable.
+        let is_unbound = |name: &&String| !self.entry_variables.contains(*name);
+        let mut needed: BTreeSet<&String> = completion.variables().filter(is_unbound).collect();
+        let mut condition = Vec::new();
+        for join in self.joins[..index].iter().rev() {
+            if join.completion.is_none() || join.atom.variables().any(|name| needed.contains(name))
+            {
+                needed.extend(join.atom.variables().filter(is_unbound));
+                condition.insert(0, TextLiteral::Positive(join.atom.clone()));
+            }
+        }
+
+        let mut bound = self.entry_variables.clone();
+        bound.extend(condition.iter().flat_map(TextLiteral::variables).cloned());
+        for filter in &self.filters {
+            if filter.variables().iter().all(|&name| bound.contains(name)) {
+                condition.push(filter.clone());
+            }
+        }
+        condition.push(TextLiteral::Negative(completion.clone()));
+        condition
+    }
 }

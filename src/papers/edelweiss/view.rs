@@ -1,13 +1,14 @@
 //! The answer of `reclaim`: a document, and the new program with the document as comments above it.
 
-use crate::clause::{Atom, When};
+use crate::clause::{TextAtom, TextClause};
 use crate::keywords::{KeptReason, ReclaimVerdict};
-use crate::question::{Answer, Compared};
+use crate::question::{Answer, OutcomeComparison, ReclaimChecks};
 use crate::relations::Relations;
 use crate::storage::Stored;
 use crate::uses::Reason;
-use dedalus::program::Program;
+use dedalus::program::{Program, RuleKind};
 use dedalus::source::{SourceMap, Span};
+use itertools::Itertools;
 use report::document::{Document, Headline, Row};
 use report::style::{Style, Tone};
 use report::terminal;
@@ -34,7 +35,7 @@ pub struct ReclaimCase<'a> {
 
 /// A relation that keeps its facts.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Kept<'a> {
+pub struct KeptRelation<'a> {
     /// The relation.
     pub relation: &'a str,
     /// Why it keeps them.
@@ -47,24 +48,28 @@ pub struct Kept<'a> {
     pub help: Option<String>,
 }
 
+impl KeptRelation<'_> {
+    /// Returns the reason in words, followed by the help if there is any.
+    pub fn why_and_help(&self) -> String {
+        match &self.help {
+            Some(help) => format!("{}; {help}", self.why),
+            None => self.why.clone(),
+        }
+    }
+}
+
 impl ReclaimCase<'_> {
     /// Returns the relations that keep their facts, in the order of their rules.
-    pub fn kept(&self) -> Vec<Kept<'_>> {
+    pub fn kept(&self) -> Vec<KeptRelation<'_>> {
         let written = &self.answer.written;
-        let mut kept: Vec<Kept<'_>> = (written.plan.kept.iter())
-            .filter_map(|(name, &reason)| {
-                let carrier = written.relations.relation(name).carrier?;
-                let (why, help) = explained(&written.relations, name, reason);
-                Some(Kept {
-                    relation: name,
-                    reason,
-                    span: written.relations.rules[carrier].span,
-                    why,
-                    help,
-                })
-            })
-            .collect();
-        kept.sort_by_key(|one| (one.span.file, one.span.start));
+        let mut kept = Vec::new();
+        for (relation, &reason) in &written.plan.kept {
+            let Some(carrier) = written.relations.relation(relation).carrier else { continue };
+            let span = written.relations.rules[carrier].span;
+            let Explanation { why, help } = explain(&written.relations, relation, reason);
+            kept.push(KeptRelation { relation, reason, span, why, help });
+        }
+        kept.sort_by_key(|relation| (relation.span.file, relation.span.start));
         kept
     }
 }
@@ -87,137 +92,140 @@ impl Reason {
     }
 }
 
-/// Returns a reason in words, and what the author can do.
-fn explained(relations: &Relations, name: &str, reason: Reason) -> (String, Option<String>) {
-    let readers = || {
-        let clauses = relations.rules.iter().map(|rule| &rule.clause);
-        clauses.filter(|clause| {
-            clause.positive().any(|atom| atom.relation == name) && !clause.is_persistence()
-        })
-    };
-    let others = |is_wanted: &dyn Fn(&Atom) -> bool, negated: bool| {
-        let mut names: Vec<String> = Vec::new();
-        for clause in readers() {
-            let atoms: Vec<&Atom> =
-                if negated { clause.negative().collect() } else { clause.positive().collect() };
-            for atom in atoms.into_iter().filter(|atom| atom.relation != name && is_wanted(atom)) {
-                let shown = format!("`{}`", atom.relation);
-                if !names.contains(&shown) {
-                    names.push(shown);
-                }
-            }
-        }
-        names
-    };
+/// A reason in words, and what the author can do.
+struct Explanation {
+    why: String,
+    help: Option<String>,
+}
+
+impl Explanation {
+    fn new(why: impl Into<String>) -> Self {
+        Explanation { why: why.into(), help: None }
+    }
+
+    fn help(self, help: impl Into<String>) -> Self {
+        Explanation { help: Some(help.into()), ..self }
+    }
+}
+
+/// Explains why the relation `name` keeps its facts.
+fn explain(relations: &Relations, name: &str, reason: Reason) -> Explanation {
+    let readers = relations
+        .clauses()
+        .filter(|clause| clause.reads_positively(name) && !clause.is_persistence());
     match reason {
-        Reason::Output => (
-            "it is an output".to_string(),
-            Some("declare as `output` only what users read".to_string()),
-        ),
-        Reason::Property if matches!(name, "pre" | "post") => (
-            "`faults` reads it as the specification".to_string(),
-            Some("rename it if it means something else".to_string()),
-        ),
+        Reason::Output => {
+            Explanation::new("it is an output").help("declare as `output` only what users read")
+        }
+        Reason::Property if matches!(name, "pre" | "post") => {
+            Explanation::new("`faults` reads it as the specification")
+                .help("rename it if it means something else")
+        }
         Reason::Property => {
-            ("a property, an assumption, `choice`, `pre` or `post` reads it".to_string(), None)
+            Explanation::new("a property, an assumption, `choice`, `pre` or `post` reads it")
         }
-        Reason::Static => (
-            "facts without `@` hold in every step".to_string(),
-            Some("give these facts `@1`".to_string()),
-        ),
-        Reason::OwnRule => ("it has its own persistence rule".to_string(), None),
-        Reason::Seal => ("a seal reads it, and must stay true".to_string(), None),
-        Reason::Aggregated => (
-            "a rule aggregates over it".to_string(),
-            Some("store the result of the aggregate instead".to_string()),
-        ),
-        Reason::Negated => {
-            let clauses = relations.rules.iter().map(|rule| &rule.clause);
-            let mut negating =
-                clauses.filter(|clause| clause.negative().any(|atom| atom.relation == name));
-            let has_log = negating.any(|clause| {
-                clause.positive().any(|atom| relations.relation(&atom.relation).is_memory)
-            });
-            let help = "declare a `key` for the stored relation of that rule, and name its columns in the negated atom";
-            let why = "a rule negates it, and a matching fact may still arrive".to_string();
-            (why, has_log.then(|| help.to_string()))
+        Reason::Static => {
+            Explanation::new("facts without `@` hold in every step").help("give these facts `@1`")
         }
+        Reason::OwnRule => Explanation::new("it has its own persistence rule"),
+        Reason::Seal => Explanation::new("a seal reads it, and must stay true"),
+        Reason::Aggregated => Explanation::new("a rule aggregates over it")
+            .help("store the result of the aggregate instead"),
+        Reason::Negated => explain_negation(relations, name),
         Reason::Channel => {
-            let sent = readers()
-                .filter(|clause| clause.when == When::Async)
-                .map(|clause| &clause.head.relation);
-            let mut sent: Vec<String> = sent.map(|name| format!("`{name}`")).collect();
-            sent.dedup();
-            let sent = listed(&sent, 4);
-            (
-                format!("{sent} is sent forever, and a receiver does not remember it"),
-                Some(format!("store {sent} with `keep`")),
-            )
+            let senders = readers.filter(|clause| clause.kind == RuleKind::Async);
+            let messages = senders.map(|clause| quoted_relation(&clause.head)).dedup();
+            let messages = listed(&messages.collect_vec(), 4);
+            Explanation::new(format!(
+                "{messages} is sent forever, and a receiver does not remember it"
+            ))
+            .help(format!("store {messages} with `keep`"))
         }
         Reason::Transient => {
-            let ends = listed(&others(&|atom| !relations.grows(atom), true), 4);
-            (format!("{ends} can become false again"), Some(format!("store {ends} with `keep`")))
+            let negated = readers.flat_map(TextClause::negative);
+            let transient = negated.filter(|atom| atom.relation != name && !relations.grows(atom));
+            let transient = listed(&transient.map(quoted_relation).unique().collect_vec(), 4);
+            Explanation::new(format!("{transient} can become false again"))
+                .help(format!("store {transient} with `keep`"))
         }
         Reason::Join => {
-            let open = others(&|atom| !relations.is_constant(atom), false);
-            if open.is_empty() {
-                let help = "store what the rule derives with `keep`, or add a condition that eventually disables the rule";
-                return ("a rule reads it in every step".to_string(), Some(help.to_string()));
-            }
-            let open = listed(&open, 4);
-            (
-                format!("{open} may still get facts"),
-                Some(format!("declare a `key` or a `seal` for {open}")),
-            )
+            let joined = readers.flat_map(TextClause::positive);
+            let varying =
+                joined.filter(|atom| atom.relation != name && !relations.is_constant(atom));
+            explain_join(&varying.map(quoted_relation).unique().collect_vec())
         }
-        Reason::Returns => (
-            "its facts can recur, and tombstones would take as much space".to_string(),
-            Some(format!("declare a `key` for `{name}`")),
-        ),
+        Reason::Returns => {
+            Explanation::new("its facts can recur, and tombstones would take as much space")
+                .help(format!("declare a `key` for `{name}`"))
+        }
     }
+}
+
+fn quoted_relation(atom: &TextAtom) -> String {
+    format!("`{}`", atom.relation)
+}
+
+fn explain_negation(relations: &Relations, name: &str) -> Explanation {
+    let explanation = Explanation::new("a rule negates it, and a matching fact may still arrive");
+    let hides_a_memory = relations
+        .clauses()
+        .filter(|clause| clause.negative().any(|atom| atom.relation == name))
+        .flat_map(TextClause::positive)
+        .any(|atom| relations.relation(&atom.relation).is_memory);
+    if !hides_a_memory {
+        return explanation;
+    }
+    explanation.help(
+        "declare a `key` for the stored relation of that rule, and name its columns in the \
+         negated atom",
+    )
+}
+
+/// `partners` are the quoted names of the joined relations that are not constant.
+fn explain_join(partners: &[String]) -> Explanation {
+    if partners.is_empty() {
+        return Explanation::new("a rule reads it in every step").help(
+            "store what the rule derives with `keep`, or add a condition that eventually disables \
+             the rule",
+        );
+    }
+    let partners = listed(partners, 4);
+    Explanation::new(format!("{partners} may still get facts"))
+        .help(format!("declare a `key` or a `seal` for {partners}"))
 }
 
 /// Returns the first line of the answer.
 pub fn headline(case: &ReclaimCase<'_>) -> Headline {
     let answer = case.answer;
-    let freed: Vec<String> = answer.written.plan.freed.keys().cloned().collect();
-    let logs =
-        freed.len() + case.kept().iter().filter(|kept| kept.reason > Reason::Property).count();
-    match answer.verdict() {
-        ReclaimVerdict::Derived => {
-            let shrink = if freed.len() == 1 { "shrinks" } else { "shrink" };
-            let all = format!(
-                "{} of {} {shrink}: {}",
-                freed.len(),
-                counted(logs as u64, "log"),
-                listed(&freed, 8)
-            );
-            Headline::new(ReclaimVerdict::Derived, Tone::Good, all)
-        }
-        ReclaimVerdict::Nothing => Headline::new(
-            ReclaimVerdict::Nothing,
-            Tone::Open,
-            "no stored relation can lose facts".to_string(),
-        ),
+    let (tone, meaning) = match answer.verdict() {
+        ReclaimVerdict::Derived => (Tone::Good, describe_freed_logs(case)),
+        ReclaimVerdict::Nothing => (Tone::Open, "no stored relation can lose facts".to_string()),
         ReclaimVerdict::Violated => {
-            let broken =
-                answer.broken.iter().map(|found| case.program.show_property(&found.property));
-            let broken: Vec<String> = broken.map(|name| format!("`{name}`")).collect();
-            Headline::new(
-                ReclaimVerdict::Violated,
-                Tone::Bad,
-                format!("the program does not keep its promise {}", listed(&broken, 4)),
-            )
+            let broken: Vec<String> = answer
+                .broken
+                .iter()
+                .map(|violation| format!("`{}`", case.program.show_property(&violation.property)))
+                .collect();
+            (Tone::Bad, format!("the program does not keep its promise {}", listed(&broken, 4)))
         }
-        _ => {
+        ReclaimVerdict::Inconclusive => {
             let why = answer.bound.map_or("", advice::meaning);
-            Headline::new(
-                ReclaimVerdict::Inconclusive,
-                Tone::Open,
-                format!("not fully checked, because {why}"),
-            )
+            (Tone::Open, format!("not fully checked, because {why}"))
         }
-    }
+    };
+    Headline::new(answer.verdict(), tone, meaning)
+}
+
+/// Returns a text such as `1 of 2 logs shrinks: outbox`.
+fn describe_freed_logs(case: &ReclaimCase<'_>) -> String {
+    let freed: Vec<String> = case.answer.written.plan.freed.keys().cloned().collect();
+    let is_log =
+        |kept: &KeptRelation<'_>| !matches!(kept.reason, Reason::Output | Reason::Property);
+    let kept_logs = case.kept().into_iter().filter(is_log).count();
+
+    let all_logs = counted((freed.len() + kept_logs) as u64, "log");
+    let shrink = if freed.len() == 1 { "shrinks" } else { "shrink" };
+    format!("{} of {all_logs} {shrink}: {}", freed.len(), listed(&freed, 8))
 }
 
 /// Returns the answer without the program.
@@ -225,46 +233,49 @@ pub fn document<'a>(case: &'a ReclaimCase<'a>) -> Document<'a> {
     let answer = case.answer;
     let mut rows = Vec::new();
     if let [Some(before), Some(after)] = &answer.storage {
-        rows.push(Row::new("storage", storage(before, after)));
+        rows.push(Row::new("storage", describe_storage(before, after)));
     }
     if let Some(checks) = &answer.checks {
-        rows.push(Row::new(
-            "checked",
-            checked(&checks.outputs, "the same outputs", "under every message order"),
-        ));
-        for ([lost, doubled], compared) in &checks.faults {
-            let [lost, doubled] = [(lost, "omission"), (doubled, "duplication")]
-                .map(|(&n, noun)| counted(n.into(), noun));
-            rows.push(Row::new(
-                "faults",
-                checked(compared, "no other outputs", &format!("with {lost} and {doubled}")),
-            ));
-        }
-        rows.push(Row::new(
-            "restarts",
-            "not covered: a node that restarts may lose what others have dropped",
-        ));
+        rows.extend(check_rows(checks));
     }
     if !answer.written.grows.is_empty() && !answer.written.plan.freed.is_empty() {
         rows.push(Row::new("grows", listed(&answer.written.grows, 8)));
     }
     for kept in case.kept() {
         let place = case.sources.place(kept.span);
-        let help =
-            kept.help.filter(|_| kept.reason != Reason::Output || !case.program.outputs_declared);
-        let help = help.map_or_else(String::new, |help| format!("; {help}"));
-        rows.push(Row::new("kept", format!("{} ({place}): {}{help}", kept.relation, kept.why)));
+        // The advice to declare outputs is useless if the author has done so.
+        let is_declared_output = kept.reason == Reason::Output && case.program.outputs_declared;
+        let explanation = if is_declared_output { kept.why } else { kept.why_and_help() };
+        rows.push(Row::new("kept", format!("{} ({place}): {explanation}", kept.relation)));
     }
+
     let mut parts = vec![view::rows("answer", rows)];
     if !answer.broken.is_empty() {
         let schedules: Vec<String> =
-            answer.broken.iter().map(|found| found.schedule.show(case.program)).collect();
+            answer.broken.iter().map(|violation| violation.schedule.show(case.program)).collect();
         parts.push(view::next(view::replays(case.shell_words, None, &schedules), &[]));
     }
     Document { headline: headline(case), parts, ..Document::default() }
 }
 
-fn storage(before: &Stored, after: &Stored) -> String {
+fn check_rows(checks: &ReclaimChecks) -> Vec<Row> {
+    let outputs =
+        describe_comparison(&checks.outputs, "the same outputs", "under every message order");
+    let mut rows = vec![Row::new("checked", outputs)];
+    for ([omissions, duplications], compared) in &checks.faults {
+        let omissions = counted(u64::from(*omissions), "omission");
+        let duplications = counted(u64::from(*duplications), "duplication");
+        let scope = format!("with {omissions} and {duplications}");
+        rows.push(Row::new("faults", describe_comparison(compared, "no other outputs", &scope)));
+    }
+    rows.push(Row::new(
+        "restarts",
+        "not covered: a node that restarts may lose what others have dropped",
+    ));
+    rows
+}
+
+fn describe_storage(before: &Stored, after: &Stored) -> String {
     let sampled = if before.is_exact && after.is_exact { "" } else { " (in some simulated runs)" };
     let peak = format!("at most {} in any state ({} before)", after.peak, before.peak);
     format!(
@@ -274,23 +285,22 @@ fn storage(before: &Stored, after: &Stored) -> String {
     )
 }
 
-fn checked(compared: &Compared, same: &str, when: &str) -> String {
+fn describe_comparison(compared: &OutcomeComparison, success: &str, scope: &str) -> String {
     match &compared.comparison {
         Comparison::Same => {
-            let [_, models] = compared.models;
-            format!("{same} {when} ({})", counted(models as u64, "ultimate model"))
+            format!("{success} {scope} ({})", counted(compared.models as u64, "ultimate model"))
         }
         Comparison::Open(bound) => {
-            format!("{when}: no answer, because {}", advice::meaning(*bound))
+            format!("{scope}: no answer, because {}", advice::meaning(*bound))
         }
-        Comparison::Different(_) => format!("other outputs {when}"),
+        Comparison::Different(_) => format!("other outputs {scope}"),
     }
 }
 
 /// Returns the new program, with the answer as comments above it. If there is no new program,
 /// returns only the answer.
 pub fn program(case: &ReclaimCase<'_>) -> String {
-    let style = Style { color: false, width: 117 };
+    let style = Style { color: false, width: 120 - "// ".len() };
     let text = terminal::print(&document(case), style, false);
     let Some(program) = case.answer.text() else { return text };
     let mut commented = String::new();

@@ -1,401 +1,360 @@
 //! Writes a program in which logs lose entries.
 //!
-//! The author's rules, names, comments and order stay. Each new or changed rule has a comment that
-//! says when facts go.
+//! The author's rules, names, comments and order stay. Each changed persistence rule gets a comment
+//! that says when its entries are dropped.
 
-use crate::clause::{Atom, Clause, Column, Literal, When, unused};
+use crate::clause::{Column, TextAtom, TextClause, TextLiteral, fresh_variable};
+use crate::items::{NewRule, commented, replace_item};
+use crate::receipts::Acknowledged;
 use crate::relations::Relations;
-use crate::select::{Acknowledged, Part, Plan};
+use crate::select::{Auxiliary, ReclaimPlan};
 use crate::uses::{Mutation, Use};
-use dedalus::mutation::is_planted;
-use dedalus::source::SourceMap;
+use dedalus::plant_bug;
+use dedalus::program::RuleKind;
 use dedalus::syntax::ast::{Comment, Declaration, Item, ItemKind, Spacing};
-use dedalus::syntax::parser;
+use itertools::Itertools;
 use std::collections::{BTreeMap, BTreeSet};
-use watershed::rewrite::comments;
+use watershed::rewrite::names::Names;
 
-/// An item of the new program.
-#[derive(Debug, Clone)]
-pub struct Line {
-    /// The item of the program before, or an empty item for a new rule.
-    pub item: Option<Item>,
-    /// The rule, if the item is one.
-    pub clause: Option<Clause>,
-    /// Whether the rule is new or changed.
-    pub is_new: bool,
-    /// What is said about the rule.
-    pub note: Option<String>,
-}
-
-impl Line {
-    /// Creates a new rule.
-    pub fn new(clause: Clause) -> Self {
-        Line { item: None, clause: Some(clause), is_new: true, note: None }
-    }
-
-    /// Adds a comment before the rule.
-    pub fn noted(self, note: impl Into<String>) -> Self {
-        Line { note: Some(note.into()), ..self }
-    }
-}
-
-/// Creates a rule.
-pub fn clause(head: Atom, when: When, body: Vec<Literal>) -> Clause {
-    Clause { head, when, body, is_aggregated: false }
-}
-
-/// Applies plans to a program.
-pub struct Rewrite<'a> {
+/// Applies a plan to a program.
+pub struct LogRewriter<'a> {
     relations: &'a Relations,
-    plan: &'a Plan,
+    plan: &'a ReclaimPlan,
+    names: &'a Names,
     mutation: Option<Mutation>,
-    name: &'a dyn Fn(&str, Part) -> String,
-    /// The message relations that travel under another name.
-    renamed: BTreeSet<&'a str>,
+    /// The message relations `m` that travel as `m_from`, with their sender, so that the receiver
+    /// can acknowledge or refuse them.
+    wrapped: BTreeSet<&'a str>,
 }
 
-impl<'a> Rewrite<'a> {
-    /// Prepares a rewrite. `name` returns the name of a relation that belongs to another one.
+impl<'a> LogRewriter<'a> {
+    /// Prepares a rewrite. `names` are the names that the program uses.
     pub fn new(
         relations: &'a Relations,
-        plan: &'a Plan,
+        plan: &'a ReclaimPlan,
+        names: &'a Names,
         mutation: Option<Mutation>,
-        name: &'a dyn Fn(&str, Part) -> String,
     ) -> Self {
-        let is_renamed = |(index, clause): &(usize, &Clause)| {
-            clause.when == When::Async
-                && (plan.acknowledged.contains_key(index)
-                    || plan.guarded.contains(&clause.head.relation))
-        };
-        let clauses =
-            relations.rules.iter().map(|rule| &rule.clause).enumerate().filter(is_renamed);
-        let renamed = clauses.map(|(_, clause)| clause.head.relation.as_str()).collect();
-        Rewrite { relations, plan, mutation, name, renamed }
+        let mut wrapped = BTreeSet::new();
+        for (index, clause) in relations.clauses().enumerate() {
+            let head = clause.head.relation.as_str();
+            let needs_wrapping =
+                plan.acknowledged.contains_key(&index) || plan.guarded.contains(head);
+            if clause.kind == RuleKind::Async && needs_wrapping {
+                wrapped.insert(head);
+            }
+        }
+        LogRewriter { relations, plan, names, mutation, wrapped }
     }
 
     /// Returns the items of the new program.
-    pub fn lines(&self, items: Vec<Item>) -> Vec<Line> {
-        let mut lines: Vec<Line> = Vec::new();
-        let mut comments: Vec<Comment> = Vec::new();
-        let mut last_of_channel: BTreeMap<&str, usize> = BTreeMap::new();
-        for (index, rule) in self.relations.rules.iter().enumerate() {
-            if rule.clause.when == When::Async
-                && self.renamed.contains(rule.clause.head.relation.as_str())
-            {
-                last_of_channel.insert(&rule.clause.head.relation, index);
-            }
-        }
+    pub fn rewrite(&self, items: Vec<Item>) -> Vec<Item> {
+        let spelling = self.relations.spelling;
+        let mut new_items = Vec::new();
+        // The comments of deleted items move to the next item.
+        let mut orphans: Vec<Comment> = Vec::new();
         for mut item in items {
-            comments.append(&mut item.leading);
-            item.leading = std::mem::take(&mut comments);
-            let rule = match &item.kind {
-                ItemKind::Rule(rule) => Clause::read(rule, self.relations.spelling),
-                ItemKind::Declaration(Declaration::Seal(left, right))
-                    if self.loses(left) || self.loses(right) =>
-                {
-                    // The seal is still true of what the program takes in, but its relations lose
-                    // facts now.
-                    let text = format!("// {};", Declaration::Seal(left.clone(), right.clone()));
-                    comments.append(&mut item.leading);
-                    comments.push(Comment { text, spacing: Spacing::NewLine, span: item.span });
-                    continue;
+            orphans.append(&mut item.leading);
+            item.leading = std::mem::take(&mut orphans);
+
+            match &item.kind {
+                ItemKind::Rule(rule) => match self.replacement(TextClause::read(rule, spelling)) {
+                    None => new_items.push(item),
+                    Some(rules) if rules.is_empty() => orphans = item.leading,
+                    Some(rules) => new_items.extend(replace_item(item, rules, spelling)),
+                },
+                ItemKind::Declaration(seal) if self.is_outdated_seal(seal) => {
+                    let text = format!("// {seal};");
+                    orphans = item.leading;
+                    orphans.push(Comment { text, spacing: Spacing::NewLine, span: item.span });
                 }
-                _ => {
-                    lines.push(Line { item: Some(item), clause: None, is_new: false, note: None });
-                    continue;
-                }
-            };
-            let index = self.relations.rules.iter().position(|known| known.clause == rule);
-            let mut new = self.rule(index, rule);
-            match new.first_mut() {
-                Some(first) => first.item = Some(item),
-                None => comments.append(&mut item.leading),
-            }
-            lines.append(&mut new);
-            if let Some((&channel, _)) =
-                last_of_channel.iter().find(|(_, last)| Some(**last) == index)
-            {
-                lines.extend(self.receipts(channel));
+                _ => new_items.push(item),
             }
         }
-        lines
+        new_items
+    }
+
+    /// Returns whether this is a seal of relations that now lose facts. It is still true of what
+    /// the program takes in, so it stays as a comment.
+    fn is_outdated_seal(&self, declaration: &Declaration) -> bool {
+        let Declaration::Seal(sealed, condition) = declaration else { return false };
+        [sealed, condition].iter().any(|atom| self.plan.freed.contains_key(&atom.name.text))
     }
 
     fn refuses(&self, log: &str) -> bool {
-        let returns = is_planted(self.mutation, Mutation::Returns)
-            || is_planted(self.mutation, Mutation::Key);
-        self.plan.guarded.contains(log) && !returns
+        plant_bug!(self.mutation, Mutation::Returns, return false);
+        plant_bug!(self.mutation, Mutation::Key, return false);
+        self.plan.guarded.contains(log)
     }
 
-    fn loses(&self, atom: &dedalus::syntax::ast::Atom) -> bool {
-        self.plan.freed.contains_key(&atom.name.text)
-    }
-
-    /// Returns what replaces a rule.
-    fn rule(&self, index: Option<usize>, mut rule: Clause) -> Vec<Line> {
+    /// Returns the rules that replace a rule, or `None` if it stays as it is.
+    fn replacement(&self, mut rule: TextClause) -> Option<Vec<NewRule>> {
+        let index = self.relations.clauses().position(|known| *known == rule);
         let head = rule.head.relation.clone();
-        let carrier = self.relations.relation(&head).carrier;
-        if let (Some(uses), true) =
-            (self.plan.freed.get(&head), carrier.is_some() && carrier == index)
-        {
-            let mut lines = self.persistence(rule, uses);
-            if self.plan.guarded.contains(&head) {
-                lines.extend(self.memory_of_identifiers(&head));
-            }
-            return lines;
-        }
-        let mut is_new = false;
-        if rule.when == When::Async && self.renamed.contains(head.as_str()) {
-            rule = self.sent(index, rule);
-            is_new = true;
-        } else if self.refuses(&head) {
-            let seen = self.seen(&head, &rule.head.columns);
-            rule.body.push(Literal::Fails(Atom { location: rule.here().cloned(), ..seen }));
-            is_new = true;
-        }
-        vec![Line { item: None, clause: Some(rule), is_new, note: None }]
-    }
 
-    fn seen(&self, log: &str, columns: &[Column]) -> Atom {
-        let key = self.relations.relation(log).key();
-        Atom::here(
-            (self.name)(log, Part::Seen),
-            key.iter().map(|&at| columns[at].clone()).collect(),
-        )
+        let carrier = self.relations.relation(&head).carrier;
+        let is_carrier = carrier.is_some() && carrier == index;
+        if is_carrier && let Some(uses) = self.plan.freed.get(&head) {
+            let mut rules =
+                commented(self.explain_dropping(&head, uses), self.persistence_rules(rule, uses));
+            if self.plan.guarded.contains(&head) {
+                rules.extend(self.seen_rules(&head));
+            }
+            return Some(rules);
+        }
+
+        if rule.kind == RuleKind::Async && self.wrapped.contains(head.as_str()) {
+            let mut rules = vec![NewRule::new(self.sending_rule(index, rule))];
+            let is_last_sender =
+                self.senders(&head).last().is_some_and(|(last, _)| Some(last) == index);
+            if is_last_sender {
+                rules.extend(self.receiving_rules(&head));
+            }
+            return Some(rules);
+        }
+
+        if self.refuses(&head) {
+            let seen = self.seen_atom(&rule.head).with_location(rule.location().cloned());
+            rule.body.push(TextLiteral::Negative(seen));
+            return Some(vec![NewRule::new(rule)]);
+        }
+        None
     }
 
     /// Returns the rules that carry the entries of a log on while they are needed.
-    fn persistence(&self, mut rule: Clause, uses: &[Use]) -> Vec<Line> {
-        let log = rule.head.relation.clone();
-        // `keep` numbers the columns. The names of the first use say more.
-        let is_numbered =
-            |column: &Column| matches!(column, Column::Variable(name) if name.starts_with('X'));
-        if let Some(one) = uses.first().filter(|one| one.entry.is_general())
-            && rule.head.columns.iter().all(is_numbered)
-            && !rule.head.location.iter().any(|location| one.entry.columns.contains(location))
-        {
-            rule.head.columns.clone_from(&one.entry.columns);
-            rule.body = vec![Literal::Holds(rule.head.clone())];
+    fn persistence_rules(&self, mut carrier: TextClause, uses: &[Use]) -> Vec<TextClause> {
+        let Some(first_use) = uses.first() else { return Vec::new() };
+        adopt_variable_names(&mut carrier, &first_use.entry);
+
+        // log(X)@next :- log(X), notin done(X);
+        if uses.len() == 1 && can_inline(first_use) {
+            let renaming = first_use.entry.variables().zip(&carrier.head.columns).collect();
+            let location = carrier.location().cloned();
+            for atom in first_use.negative() {
+                let atom = atom.renamed(&renaming).with_location(location.clone());
+                carrier.body.push(TextLiteral::Negative(atom));
+            }
+            return vec![carrier];
         }
-        let note = self.when_dropped(&log, uses);
-        let is_short = |one: &&Use| {
-            let names: BTreeSet<&String> = one.entry.variables().collect();
-            one.entry.is_general()
-                && one.entry.is_anywhere()
-                && one
-                    .rest
-                    .iter()
-                    .all(|literal| matches!(literal, Literal::Fails(atom) if !atom.is_computed()))
-                && one.rest.iter().flat_map(Literal::variables).all(|name| names.contains(name))
+
+        // log_needed(X) :- log(X), …;
+        // log(X)@next :- log(X), log_needed(X);
+        let needed = Auxiliary::Needed.name(&carrier.head.relation, self.names);
+        let mut rules = Vec::new();
+        for Use { entry, condition, .. } in uses {
+            let mut rule = TextClause::copying(
+                entry.with_relation(&needed),
+                RuleKind::Deductive,
+                entry.clone(),
+            );
+            rule.body.extend_from_slice(condition);
+            rules.push(rule);
+        }
+        carrier.body.push(TextLiteral::Positive(carrier.head.with_relation(needed)));
+        rules.push(carrier);
+        rules
+    }
+
+    /// Returns a sentence that says when the entries of a log are dropped.
+    fn explain_dropping(&self, log: &str, uses: &[Use]) -> String {
+        let mut meanings = BTreeMap::new();
+        for log in self.plan.freed.keys() {
+            meanings.insert(
+                Auxiliary::Seen.name(log, self.names),
+                format!("its entry of `{log}` is gone"),
+            );
+        }
+        for message in &self.wrapped {
+            meanings.insert(
+                Auxiliary::Acked.name(message, self.names),
+                format!("`{message}` is acknowledged"),
+            );
+        }
+        let describe = |atom: &TextAtom| match meanings.get(&atom.relation) {
+            Some(meaning) => meaning.clone(),
+            None => format!("`{}` holds for it", atom.relation),
         };
-        match uses {
-            [] => Vec::new(),
-            [only] if is_short(&only) => {
-                let names: BTreeMap<&String, &Column> =
-                    only.entry.variables().zip(&rule.head.columns).collect();
-                let here = rule.here().cloned();
-                let ends = only.rest.iter().filter_map(|end| match end {
-                    Literal::Fails(atom) => Some(Literal::Fails(Atom {
-                        location: here.clone(),
-                        ..atom.renamed(&names)
-                    })),
-                    _ => None,
-                });
-                rule.body.extend(ends);
-                vec![Line::new(rule).noted(note)]
-            }
-            uses => {
-                let needed = (self.name)(&log, Part::Needed);
-                let of_use = |one: &Use| {
-                    let body = std::iter::once(Literal::Holds(one.entry.clone()))
-                        .chain(one.rest.iter().cloned());
-                    Line::new(clause(one.entry.named(&needed), When::Now, body.collect()))
-                };
-                let mut lines: Vec<Line> = uses.iter().map(of_use).collect();
-                rule.body.push(Literal::Holds(rule.head.named(needed)));
-                lines.push(Line::new(rule));
-                lines[0].note = Some(note);
-                lines
+
+        // A use ends when any of its negated atoms holds, and all uses must end.
+        let mut endings = Vec::new();
+        for entry_use in uses {
+            let varying = entry_use
+                .negative()
+                .filter(|atom| !self.relations.is_constant_name(&atom.relation));
+            let ending = varying.map(describe).join(" or ");
+            if !ending.is_empty() && !endings.contains(&ending) {
+                endings.push(ending);
             }
         }
+        format!("An entry of `{log}` is dropped when {}.", endings.join(", and "))
     }
 
-    /// Returns a sentence that says when entries of a log go.
-    fn when_dropped(&self, log: &str, uses: &[Use]) -> String {
-        let acked: BTreeMap<String, &str> = self
-            .renamed
-            .iter()
-            .map(|&channel| ((self.name)(channel, Part::Acked), channel))
-            .collect();
-        let seen: BTreeMap<String, &String> =
-            self.plan.freed.keys().map(|log| ((self.name)(log, Part::Seen), log)).collect();
-        let mut ends: Vec<String> = Vec::new();
-        for one in uses {
-            let ending = one.rest.iter().filter_map(|literal| match literal {
-                Literal::Fails(atom) => Some(&atom.relation),
-                _ => None,
-            });
-            let ending: Vec<String> = ending
-                .filter(|name| {
-                    !self.relations.all.get(*name).is_some_and(|relation| relation.is_constant)
-                })
-                .map(|name| match (acked.get(name), seen.get(name)) {
-                    (Some(channel), _) => format!("`{channel}` is acknowledged"),
-                    (_, Some(log)) => format!("its entry of `{log}` is gone"),
-                    _ => format!("`{name}` holds for it"),
-                })
-                .collect();
-            let ending = ending.join(" or ");
-            if !ending.is_empty() && !ends.contains(&ending) {
-                ends.push(ending);
-            }
-        }
-        format!("An entry of `{log}` is dropped when {}.", ends.join(", and "))
+    /// Returns the atom that holds if the log has had an entry with the same key.
+    fn seen_atom(&self, entry: &TextAtom) -> TextAtom {
+        let key = self.relations.relation(&entry.relation).key_columns(entry);
+        TextAtom::new(Auxiliary::Seen.name(&entry.relation, self.names), key)
     }
 
-    /// Returns the rules that remember the identifiers of the entries that a log has had.
-    fn memory_of_identifiers(&self, log: &str) -> Vec<Line> {
-        let relation = self.relations.relation(log);
-        let key = relation.key();
-        let columns: Vec<Column> =
-            (1..=relation.arity).map(|at| Column::Variable(format!("X{at}"))).collect();
-        let seen = self.seen(log, &columns);
-        let entry = (0..relation.arity)
-            .map(|at| if key.contains(&at) { columns[at].clone() } else { Column::Any });
-        let entry = Atom::here(log, entry.collect());
-        let first = clause(seen.clone(), When::Next, vec![Literal::Holds(entry)]);
-        let on = clause(seen.clone(), When::Next, vec![Literal::Holds(seen)]);
-        let note = format!("What was in `{log}` does not come back.");
-        vec![Line::new(first).noted(note), Line::new(on)]
+    /// Returns the rules that remember the keys of the entries that a log has had.
+    fn seen_rules(&self, log: &str) -> Vec<NewRule> {
+        let entry = self.numbered_atom(log).masked(&self.relations.relation(log).key());
+        let seen = self.seen_atom(&entry);
+        let record = TextClause::copying(seen.clone(), RuleKind::Inductive, entry);
+        let persist = TextClause::copying(seen.clone(), RuleKind::Inductive, seen);
+        commented(format!("What was in `{log}` does not come back."), vec![record, persist])
+    }
+
+    /// Returns `relation(X1, X2, …)`.
+    fn numbered_atom(&self, relation: &str) -> TextAtom {
+        let arity = self.relations.relation(relation).arity;
+        TextAtom::new(relation, (0..arity).map(Column::numbered).collect())
+    }
+
+    /// Returns an auxiliary atom that has a node and then the columns of a message.
+    fn wrap(&self, kind: Auxiliary, node: &Column, message: &TextAtom) -> TextAtom {
+        let columns = std::iter::once(node).chain(&message.columns).cloned().collect();
+        TextAtom::new(kind.name(&message.relation, self.names), columns)
+    }
+
+    /// Iterates over the async rules of a relation, with their indexes.
+    fn senders(&self, relation: &str) -> impl Iterator<Item = (usize, &TextClause)> {
+        let rules = self.relations.clauses().enumerate();
+        rules
+            .filter(move |(_, rule)| rule.kind == RuleKind::Async && rule.head.relation == relation)
     }
 
     /// Returns an async rule whose messages name their sender, and that stops sending when they are
     /// acknowledged.
-    fn sent(&self, index: Option<usize>, mut rule: Clause) -> Clause {
-        let sender = match rule.here() {
-            Some(here) if *here != Column::Any => here.clone(),
-            _ => Column::Variable(unused("S", &rule.names())),
-        };
+    fn sending_rule(&self, index: Option<usize>, mut rule: TextClause) -> TextClause {
+        let sender = rule
+            .named_location()
+            .unwrap_or_else(|| Column::Variable(fresh_variable("S", &rule.all_variables())));
         for literal in &mut rule.body {
-            if let Literal::Holds(atom) | Literal::Fails(atom) = literal
+            if let TextLiteral::Positive(atom) | TextLiteral::Negative(atom) = literal
                 && !self.relations.relation(&atom.relation).is_builtin
             {
                 atom.location = Some(sender.clone());
             }
         }
+
         if let Some(acked) = index.and_then(|index| self.plan.acknowledged.get(&index)) {
-            rule.body.push(Literal::Fails(Atom {
-                location: Some(sender.clone()),
-                ..acked.atom.clone()
-            }));
+            rule.body.push(TextLiteral::Negative(
+                acked.atom.clone().with_location(Some(sender.clone())),
+            ));
         }
-        rule.head.relation = (self.name)(&rule.head.relation, Part::From);
+        rule.head.relation = Auxiliary::From.name(&rule.head.relation, self.names);
         rule.head.columns.insert(0, sender);
         rule
     }
 
-    /// Returns the rules that receive the messages of a channel and acknowledge them.
-    fn receipts(&self, channel: &str) -> Vec<Line> {
-        let senders = self.relations.rules.iter().enumerate();
-        let senders = senders.filter(|(_, rule)| {
-            rule.clause.when == When::Async && rule.clause.head.relation == channel
-        });
-        let senders: Vec<(usize, &Clause)> =
-            senders.map(|(index, rule)| (index, &rule.clause)).collect();
-        let columns = match senders.first() {
-            Some((_, first)) if first.head.is_general() => first.head.columns.clone(),
-            _ => (1..=self.relations.relation(channel).arity)
-                .map(|at| Column::Variable(format!("X{at}")))
-                .collect(),
+    /// Returns the rules that unwrap the messages of a relation and acknowledge them.
+    fn receiving_rules(&self, relation: &str) -> Vec<NewRule> {
+        let message = match self.senders(relation).next() {
+            Some((_, first)) if first.head.is_general() => {
+                TextAtom::new(relation, first.head.columns.clone())
+            }
+            _ => self.numbered_atom(relation),
         };
-        let names: BTreeSet<String> = columns.iter().flat_map(Column::variables).cloned().collect();
-        let [sender, receiver] = ["S", "R"].map(|wish| Column::Variable(unused(wish, &names)));
-        let with = |first: &Column| {
-            std::iter::once(first.clone()).chain(columns.clone()).collect::<Vec<Column>>()
-        };
-        let part = |part: Part| (self.name)(channel, part);
-        let from = Atom::here(part(Part::From), with(&Column::Any));
-        let mut received =
-            clause(Atom::here(channel, columns.clone()), When::Now, vec![Literal::Holds(from)]);
-        if self.refuses(channel) {
-            received.body.push(Literal::Fails(self.seen(channel, &columns)));
+
+        // m(X) :- m_from(_, X);
+        let from_anyone = self.wrap(Auxiliary::From, &Column::Any, &message);
+        let mut unwrap = TextClause::copying(message.clone(), RuleKind::Deductive, from_anyone);
+        if self.refuses(relation) {
+            unwrap.body.push(TextLiteral::Negative(self.seen_atom(&message)));
         }
-        let acknowledged: Vec<(&Clause, &Acknowledged)> = (senders.iter())
-            .filter_map(|(index, clause)| Some((*clause, self.plan.acknowledged.get(index)?)))
+
+        let acknowledged: Vec<(&TextClause, &Acknowledged)> = self
+            .senders(relation)
+            .filter_map(|(index, rule)| Some((rule, self.plan.acknowledged.get(&index)?)))
             .collect();
-        let mut lines = vec![Line::new(received)];
         if acknowledged.is_empty() {
-            return lines;
+            return vec![NewRule::new(unwrap)];
         }
-        lines[0].note = Some(format!(
-            "The receiver answers each copy of `{channel}`. The sender then stops sending it."
-        ));
-        let from = Atom {
-            location: Some(receiver.clone()),
-            ..Atom::here(part(Part::From), with(&sender))
-        };
-        let ack = Atom { location: Some(sender), ..Atom::here(part(Part::Ack), with(&receiver)) };
-        lines.push(Line::new(clause(ack, When::Async, vec![Literal::Holds(from)])));
-        let ack = Atom::here(part(Part::Ack), with(&receiver));
-        if let [(rule, Acknowledged { atom, is_by_key: true })] = acknowledged[..] {
-            // Only the identifier is stored, and forever. Its columns have the order of the key.
-            let place = |key: &Column| rule.head.columns.iter().position(|sent| sent == key);
-            let places: Vec<usize> = atom.columns[1..].iter().filter_map(place).collect();
-            let stored = std::iter::once(receiver.clone())
-                .chain(places.iter().map(|&at| columns[at].clone()));
-            let acked = Atom::here(atom.relation.clone(), stored.collect());
-            let sent = (0..columns.len())
-                .map(|at| if places.contains(&at) { columns[at].clone() } else { Column::Any });
-            let ack =
-                Atom { columns: std::iter::once(receiver.clone()).chain(sent).collect(), ..ack };
-            lines.push(Line::new(clause(acked.clone(), When::Now, vec![Literal::Holds(ack)])));
-            lines.push(Line::new(clause(acked.clone(), When::Next, vec![Literal::Holds(acked)])));
-            return lines;
+
+        // m_ack(#S, R, X)@async :- m_from(#R, S, X);
+        let variables = message.variables().cloned().collect();
+        let sender = Column::Variable(fresh_variable("S", &variables));
+        let receiver = Column::Variable(fresh_variable("R", &variables));
+        let from =
+            self.wrap(Auxiliary::From, &sender, &message).with_location(Some(receiver.clone()));
+        let ack = self.wrap(Auxiliary::Ack, &receiver, &message).with_location(Some(sender));
+
+        let mut rules = vec![unwrap, TextClause::copying(ack, RuleKind::Async, from)];
+        rules.extend(match acknowledged[..] {
+            [(rule, acked)] if acked.is_by_key => {
+                self.store_acked_keys(&message, &receiver, rule, acked)
+            }
+            _ => self.store_acked_messages(&message, &receiver, &acknowledged),
+        });
+        let comment = format!(
+            "The receiver answers each copy of `{relation}`. The sender then stops sending it."
+        );
+        commented(comment, rules)
+    }
+
+    /// Returns the rules that store the key of each acknowledged message forever.
+    fn store_acked_keys(
+        &self,
+        message: &TextAtom,
+        receiver: &Column,
+        sending_rule: &TextClause,
+        acknowledged: &Acknowledged,
+    ) -> Vec<TextClause> {
+        // The first column is the addressee.
+        let key = &acknowledged.atom.columns[1..];
+        let sent = &sending_rule.head.columns;
+        let key_indexes: Vec<usize> =
+            key.iter().filter_map(|column| sent.iter().position(|sent| sent == column)).collect();
+
+        let mut acked = TextAtom::new(&acknowledged.atom.relation, vec![receiver.clone()]);
+        acked.columns.extend(key_indexes.iter().map(|&index| message.columns[index].clone()));
+        let key_only = message.clone().masked(&BTreeSet::from_iter(key_indexes));
+        let ack = self.wrap(Auxiliary::Ack, receiver, &key_only);
+        vec![
+            TextClause::copying(acked.clone(), RuleKind::Deductive, ack),
+            TextClause::copying(acked.clone(), RuleKind::Inductive, acked),
+        ]
+    }
+
+    /// Returns the rules that store an acknowledgement as long as a rule would send its message.
+    fn store_acked_messages(
+        &self,
+        message: &TextAtom,
+        receiver: &Column,
+        senders: &[(&TextClause, &Acknowledged)],
+    ) -> Vec<TextClause> {
+        let ack = self.wrap(Auxiliary::Ack, receiver, message);
+        let acked = self.wrap(Auxiliary::Acked, receiver, message);
+        let mut rules = vec![TextClause::copying(acked, RuleKind::Deductive, ack)];
+        for (sending_rule, acknowledged) in senders {
+            let acked = acknowledged.atom.clone().with_location(sending_rule.named_location());
+            let mut persist = TextClause::copying(acked.clone(), RuleKind::Inductive, acked);
+            persist.body.extend_from_slice(&sending_rule.body);
+            rules.push(persist);
         }
-        let acked = Atom::here(part(Part::Acked), with(&receiver));
-        lines.push(Line::new(clause(acked, When::Now, vec![Literal::Holds(ack)])));
-        for (rule, acked) in acknowledged {
-            let location = rule.here().filter(|here| **here != Column::Any).cloned();
-            let acked = Atom { location, ..acked.atom.clone() };
-            let body =
-                std::iter::once(Literal::Holds(acked.clone())).chain(rule.body.iter().cloned());
-            lines.push(Line::new(clause(acked, When::Next, body.collect())));
-        }
-        lines
+        rules
     }
 }
 
-/// Returns the items of a program from its lines.
-pub fn items(lines: Vec<Line>, relations: &Relations) -> Vec<Item> {
-    lines.into_iter().map(|line| item(line, relations)).collect()
+/// The shorthand `keep` calls its variables `X1, X2, …`. Replaces them by the author's names in
+/// `entry`, which say more.
+fn adopt_variable_names(carrier: &mut TextClause, entry: &TextAtom) {
+    let is_numbered = |column: &Column| column.is_variable() && column.text().starts_with('X');
+    let head = &mut carrier.head;
+    let captures_location = head.location.iter().any(|location| entry.columns.contains(location));
+    if entry.is_general() && head.columns.iter().all(is_numbered) && !captures_location {
+        head.columns.clone_from(&entry.columns);
+        carrier.body = vec![TextLiteral::Positive(head.clone())];
+    }
 }
 
-fn item(line: Line, relations: &Relations) -> Item {
-    let Line { item, clause, is_new, note } = line;
-    let (Some(clause), true) = (clause, is_new || item.is_none()) else {
-        return item
-            .unwrap_or_else(|| unreachable!("internal error: a line without a rule has an item"));
+/// Returns whether a use fits into the persistence rule: it applies to every entry, and only
+/// negates atoms over the variables of the entry.
+fn can_inline(Use { entry, condition, .. }: &Use) -> bool {
+    let is_about_entry = |atom: &TextAtom| {
+        !atom.is_computed() && atom.variables().all(|name| entry.variables().contains(name))
     };
-    let text = clause.text(relations.spelling);
-    let mut sources = SourceMap::new();
-    let file = sources.add("<reclaimed>", text.clone());
-    let (tree, findings) = parser::parse(&sources, file);
-    let Some(mut new) = tree.items.into_iter().next().filter(|_| findings.is_empty()) else {
-        panic!("internal error: a generated rule has a mistake: {text}");
-    };
-    if let Some(old) = item {
-        new.leading = old.leading;
-        if let ItemKind::Rule(rule) = old.kind {
-            let inner = rule
-                .body
-                .into_iter()
-                .flat_map(|literal| literal.leading)
-                .chain(rule.closing_comments);
-            new.leading
-                .extend(inner.map(|comment| Comment { spacing: Spacing::NewLine, ..comment }));
-        }
-        (new.trailing, new.spaced) = (old.trailing, old.spaced);
-    }
-    new.leading.extend(note.into_iter().flat_map(|note| comments(&note)));
-    new
+    entry.is_general()
+        && entry.matches_any_node()
+        && condition.iter().all(|literal| literal.negative().is_some_and(is_about_entry))
 }

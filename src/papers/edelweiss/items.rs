@@ -1,0 +1,74 @@
+//! Turns new and changed rules into items of a syntax tree, keeping the author's comments.
+
+use crate::clause::TextClause;
+use dedalus::program::Spelling;
+use dedalus::source::SourceMap;
+use dedalus::syntax::ast::{Comment, Item, ItemKind, Spacing};
+use dedalus::syntax::parser;
+use watershed::rewrite::comments;
+
+/// A rule that a rewrite adds or changes.
+#[derive(Debug, Clone)]
+pub struct NewRule {
+    /// The rule.
+    pub clause: TextClause,
+    /// The text of a comment above it.
+    pub comment: Option<String>,
+}
+
+impl NewRule {
+    /// Creates a rule without a comment.
+    pub fn new(clause: TextClause) -> Self {
+        NewRule { clause, comment: None }
+    }
+
+    /// Returns the item of the rule, which inherits the comments of the item that it replaces.
+    pub fn into_item(self, replaced: Option<Item>, spelling: Spelling) -> Item {
+        let mut item = parse_rule(&self.clause.text(spelling));
+        if let Some(replaced) = replaced {
+            inherit_comments(&mut item, replaced);
+        }
+        if let Some(comment) = self.comment {
+            item.leading.extend(comments(&comment));
+        }
+        item
+    }
+}
+
+/// Returns the rules with a comment above the first one.
+pub fn commented(comment: String, clauses: Vec<TextClause>) -> Vec<NewRule> {
+    let mut rules: Vec<NewRule> = clauses.into_iter().map(NewRule::new).collect();
+    if let Some(first) = rules.first_mut() {
+        first.comment = Some(comment);
+    }
+    rules
+}
+
+/// Returns the items of the rules that replace an item. The first one inherits its comments.
+pub fn replace_item(replaced: Item, rules: Vec<NewRule>, spelling: Spelling) -> Vec<Item> {
+    let mut replaced = Some(replaced);
+    rules.into_iter().map(|rule| rule.into_item(replaced.take(), spelling)).collect()
+}
+
+fn parse_rule(text: &str) -> Item {
+    let mut sources = SourceMap::new();
+    let file = sources.add("<reclaimed>", text.to_string());
+    let (tree, diagnostics) = parser::parse(&sources, file);
+    match tree.items.into_iter().next() {
+        Some(item) if diagnostics.is_empty() => item,
+        _ => panic!("internal error: a generated rule has a mistake: {text}"),
+    }
+}
+
+/// Comments from inside the old rule move above the new one.
+fn inherit_comments(new: &mut Item, old: Item) {
+    new.leading = old.leading;
+    new.trailing = old.trailing;
+    new.spaced = old.spaced;
+    if let ItemKind::Rule(rule) = old.kind {
+        let in_body = rule.body.into_iter().flat_map(|literal| literal.leading);
+        for comment in in_body.chain(rule.closing_comments) {
+            new.leading.push(Comment { spacing: Spacing::NewLine, ..comment });
+        }
+    }
+}
