@@ -13,12 +13,14 @@
 //!
 //! [`Circuit::evaluate`] computes the run of one fault set. [`Circuit::bounds`] needs only some of
 //! the switches. It computes which gates hold for all values of the other switches, and which may
-//! hold. This refutes explanations that claim too much.
+//! hold. With this three-valued evaluation, the search checks that a set of switches really
+//! determines a gate.
 
 use dedalus::program::rule::{AggregateFunction, Behavior};
 use dedalus::program::{NodeId, Value};
 use semantics::eval::scalar;
 use semantics::rounds::specification::{Crash, FaultSet, Omission};
+use std::cmp::Ordering;
 use std::ops::Range;
 
 /// Identifies a gate by its number.
@@ -46,6 +48,14 @@ impl Switch {
         }
     }
 
+    /// Returns the round of the loss or the crash.
+    pub(crate) fn round(self) -> u64 {
+        match self {
+            Switch::Lost(lost) => lost.time,
+            Switch::Crashed(crash) | Switch::Crashes(crash) => crash.time,
+        }
+    }
+
     /// Returns the node whose messages are lost, or that crashes.
     pub fn node(self) -> NodeId {
         match self {
@@ -55,8 +65,9 @@ impl Switch {
     }
 }
 
-/// A gate or its negation.
+/// A gate or its negation. The lowest bit is set for a negation, and the others are the gate.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+// RENAME: GateLiteral
 pub struct Literal(u32);
 
 impl Literal {
@@ -79,10 +90,22 @@ impl Literal {
     pub fn is_negative(self) -> bool {
         self.0 & 1 == 1
     }
+
+    /// Returns the literal of another gate with the same sign.
+    fn with_gate(self, gate: GateId) -> Self {
+        if self.is_negative() { Literal::negative(gate) } else { Literal::positive(gate) }
+    }
+
+    /// Returns the bounds of the literal, given those of each gate.
+    pub(crate) fn bounds(self, known: &[Bounds]) -> Bounds {
+        let bounds = known[self.gate() as usize];
+        if self.is_negative() { bounds.negated() } else { bounds }
+    }
 }
 
 /// The function that a gate computes.
 #[derive(Debug, Clone, PartialEq)]
+// RENAME: CircuitGate
 pub enum Gate {
     /// An input of the circuit.
     Switch(Switch),
@@ -92,8 +115,39 @@ pub enum Gate {
     Row(Vec<Aggregated>),
 }
 
-/// An aggregate over the members of a group, with a value.
+impl Gate {
+    /// Iterates over the gates that this one reads, possibly with repetitions.
+    pub(crate) fn inputs(&self) -> impl Iterator<Item = GateId> + '_ {
+        let (rules, row): (&[Vec<Literal>], &[Aggregated]) = match self {
+            Gate::Switch(_) => (&[], &[]),
+            Gate::Rules(rules) => (rules, &[]),
+            Gate::Row(row) => (&[], row),
+        };
+        let rule_inputs = rules.iter().flatten().map(|literal| literal.gate());
+        rule_inputs.chain(row.iter().flat_map(Aggregated::gates))
+    }
+
+    fn renumber_inputs(&mut self, new_id: impl Fn(GateId) -> GateId) {
+        match self {
+            Gate::Switch(_) => {}
+            Gate::Rules(rules) => {
+                for literal in rules.iter_mut().flatten() {
+                    *literal = literal.with_gate(new_id(literal.gate()));
+                }
+            }
+            Gate::Row(row) => {
+                for (_, gate) in row.iter_mut().flat_map(|aggregate| &mut aggregate.members) {
+                    *gate = new_id(*gate);
+                }
+            }
+        }
+    }
+}
+
+/// The condition that an aggregate over the members of a group has a given value, such as "the
+/// count of votes is 2".
 #[derive(Debug, Clone, PartialEq)]
+// RENAME: AggregateCondition
 pub struct Aggregated {
     /// The aggregate function.
     pub function: AggregateFunction,
@@ -106,6 +160,7 @@ pub struct Aggregated {
 
 /// Partial knowledge about the value of a gate.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+// RENAME: TruthBounds
 pub struct Bounds {
     /// Whether the gate holds for all values of the unknown switches.
     pub certain: bool,
@@ -121,6 +176,7 @@ impl Bounds {
     }
 
     /// The bounds of a gate about which nothing is known.
+    // RENAME: UNKNOWN
     pub const OPEN: Bounds = Bounds { certain: false, possible: true };
 
     /// Returns the bounds of the negation.
@@ -163,6 +219,7 @@ impl Circuit {
 
     /// Iterates over single gates and cycles in order of evaluation. The second value says whether
     /// the range is a cycle.
+    // RENAME: components
     pub fn parts(&self) -> impl Iterator<Item = (Range<GateId>, bool)> + '_ {
         let mut cycles = self.cycles.iter().peekable();
         let mut next = 0;
@@ -171,34 +228,27 @@ impl Circuit {
                 return None;
             }
             let cycle = cycles.next_if(|cycle| cycle.start == next);
-            let part = cycle.cloned().unwrap_or(next..next + 1);
-            next = part.end;
-            Some((part, cycle.is_some()))
+            let component = cycle.cloned().unwrap_or(next..next + 1);
+            next = component.end;
+            Some((component, cycle.is_some()))
         })
     }
 
-    /// Returns the part of the circuit on which `roots` depend, and the new number of each gate
-    /// that is in it.
+    /// Returns the cone of influence, which is the part of the circuit on which `roots` depend, and
+    /// the new number of each gate that is in it.
     pub fn cone(&self, roots: &[GateId]) -> (Circuit, Vec<Option<GateId>>) {
         let mut needed = vec![false; self.len()];
-        let mut open = roots.to_vec();
-        while let Some(gate) = open.pop() {
+        let mut worklist = roots.to_vec();
+        while let Some(gate) = worklist.pop() {
             if std::mem::replace(&mut needed[gate as usize], true) {
                 continue;
             }
-            match self.gate(gate) {
-                Gate::Switch(_) => {}
-                Gate::Rules(rules) => {
-                    open.extend(rules.iter().flatten().map(|literal| literal.gate()))
-                }
-                Gate::Row(row) => {
-                    open.extend(row.iter().flat_map(|part| &part.members).map(|&(_, gate)| gate))
-                }
-            }
+            worklist.extend(self.gate(gate).inputs());
         }
+
         let mut order: Vec<Vec<GateId>> = Vec::new();
-        for (part, _) in self.parts() {
-            let kept: Vec<GateId> = part.filter(|&gate| needed[gate as usize]).collect();
+        for (component, _) in self.parts() {
+            let kept: Vec<GateId> = component.filter(|&gate| needed[gate as usize]).collect();
             if !kept.is_empty() {
                 order.push(kept);
             }
@@ -212,37 +262,27 @@ impl Circuit {
         gates: &[Gate],
         order: &[Vec<GateId>],
     ) -> (Circuit, Vec<Option<GateId>>) {
-        let mut number = vec![None; gates.len()];
+        let mut new_ids = vec![None; gates.len()];
         for (new, &old) in (0..).zip(order.iter().flatten()) {
-            number[old as usize] = Some(new);
+            new_ids[old as usize] = Some(new);
         }
         let renumbered = |gate: GateId| {
-            number[gate as usize].expect("internal error: a gate that is not in order")
+            new_ids[gate as usize].expect("internal error: a gate that is not in order")
         };
+
         let mut circuit = Circuit::default();
         for members in order {
             let start = circuit.gates.len() as GateId;
             for &old in members {
                 let mut gate = gates[old as usize].clone();
-                match &mut gate {
-                    Gate::Switch(_) => {}
-                    Gate::Rules(rules) => {
-                        for literal in rules.iter_mut().flatten() {
-                            *literal = Literal(renumbered(literal.gate()) << 1 | literal.0 & 1);
-                        }
-                    }
-                    Gate::Row(row) => {
-                        let members = row.iter_mut().flat_map(|part| &mut part.members);
-                        members.for_each(|member| member.1 = renumbered(member.1));
-                    }
-                }
+                gate.renumber_inputs(renumbered);
                 circuit.gates.push(gate);
             }
             if members.len() > 1 {
                 circuit.cycles.push(start..circuit.gates.len() as GateId);
             }
         }
-        (circuit, number)
+        (circuit, new_ids)
     }
 
     /// Returns whether each gate holds for a fault set. The time is linear in the size of the
@@ -255,19 +295,21 @@ impl Circuit {
     /// Returns the bounds of each gate, given bounds of the switches.
     pub fn bounds(&self, switches: &dyn Fn(GateId, Switch) -> Bounds) -> Vec<Bounds> {
         let mut known = vec![Bounds::known(false); self.gates.len()];
-        for (part, cyclic) in self.parts() {
+        for (component, is_cycle) in self.parts() {
             loop {
                 let mut changed = false;
-                for gate in part.clone() {
+                for gate in component.clone() {
                     let bounds = match &self.gates[gate as usize] {
                         Gate::Switch(switch) => switches(gate, *switch),
-                        Gate::Rules(rules) => disjunction(rules, &known),
-                        Gate::Row(row) => conjunction(row, &known),
+                        Gate::Rules(rules) => rules_bounds(rules, &known),
+                        Gate::Row(row) => row_bounds(row, &known),
                     };
-                    changed |= known[gate as usize] != bounds;
-                    known[gate as usize] = bounds;
+                    if known[gate as usize] != bounds {
+                        known[gate as usize] = bounds;
+                        changed = true;
+                    }
                 }
-                if !cyclic || !changed {
+                if !is_cycle || !changed {
                     break;
                 }
             }
@@ -276,20 +318,14 @@ impl Circuit {
     }
 }
 
-/// Returns the bounds of a literal.
-pub fn of_literal(literal: Literal, known: &[Bounds]) -> Bounds {
-    let bounds = known[literal.gate() as usize];
-    if literal.is_negative() { bounds.negated() } else { bounds }
-}
-
 /// Returns the bounds of a disjunction of rules. On a cycle, both bounds grow from false to the
 /// least fixpoint, because negated gates come before the cycle.
-pub fn disjunction(rules: &[Vec<Literal>], known: &[Bounds]) -> Bounds {
+pub fn rules_bounds(rules: &[Vec<Literal>], known: &[Bounds]) -> Bounds {
     let mut any = Bounds::known(false);
     for rule in rules {
         let mut all = Bounds::known(true);
         for &literal in rule {
-            let bounds = of_literal(literal, known);
+            let bounds = literal.bounds(known);
             all.certain &= bounds.certain;
             all.possible &= bounds.possible;
             if !all.possible {
@@ -306,7 +342,7 @@ pub fn disjunction(rules: &[Vec<Literal>], known: &[Bounds]) -> Bounds {
 }
 
 /// Returns the bounds of a row of aggregates.
-pub fn conjunction(row: &[Aggregated], known: &[Bounds]) -> Bounds {
+pub fn row_bounds(row: &[Aggregated], known: &[Bounds]) -> Bounds {
     let mut all = Bounds::known(true);
     for aggregated in row {
         let bounds = aggregated.bounds(known);
@@ -317,35 +353,55 @@ pub fn conjunction(row: &[Aggregated], known: &[Bounds]) -> Bounds {
 }
 
 impl Aggregated {
+    /// Iterates over the gates of all members.
+    pub(crate) fn gates(&self) -> impl Iterator<Item = GateId> + '_ {
+        self.members.iter().map(|&(_, gate)| gate)
+    }
+
+    /// Iterates over the gates of the members whose value compares to `pivot` as `ordering` says.
+    pub(crate) fn gates_comparing(
+        &self,
+        ordering: Ordering,
+        pivot: Value,
+    ) -> impl Iterator<Item = GateId> + '_ {
+        self.members
+            .iter()
+            .filter(move |(value, _)| value.cmp(&pivot) == ordering)
+            .map(|&(_, gate)| gate)
+    }
+
+    /// Iterates over the values of the members whose gate is selected.
+    pub(crate) fn values_where(
+        &self,
+        is_selected: impl Fn(GateId) -> bool,
+    ) -> impl Iterator<Item = Value> {
+        self.members.iter().filter(move |&&(_, gate)| is_selected(gate)).map(|&(value, _)| value)
+    }
+
     fn bounds(&self, known: &[Bounds]) -> Bounds {
-        let of = |&(value, gate): &(Value, GateId)| (value, known[gate as usize]);
-        let certain = || {
-            self.members.iter().map(of).filter(|(_, bounds)| bounds.certain).map(|(value, _)| value)
-        };
-        let possible = || {
-            self.members
-                .iter()
-                .map(of)
-                .filter(|(_, bounds)| bounds.possible)
-                .map(|(value, _)| value)
-        };
+        let certain = || self.values_where(|gate| known[gate as usize].certain);
+        let possible = || self.values_where(|gate| known[gate as usize].possible);
         if possible().next().is_none() {
             return Bounds::known(false);
         }
-        let all_known =
-            self.members.iter().map(of).all(|(_, bounds)| bounds.certain == bounds.possible);
-        if all_known {
-            let result =
-                scalar::aggregate(self.function, certain().collect::<Vec<_>>().into_iter());
-            return Bounds::known(
-                result.map_or(self.value.is_none(), |value| value.is_some() && value == self.value),
-            );
+
+        let is_decided =
+            |gate: GateId| known[gate as usize].certain == known[gate as usize].possible;
+        if self.gates().all(is_decided) {
+            let values: Vec<Value> = certain().collect();
+            let has_value = match scalar::aggregate(self.function, values.into_iter()) {
+                Ok(result) => result.is_some() && result == self.value,
+                Err(_) => self.value.is_none(),
+            };
+            return Bounds::known(has_value);
         }
+
         let Some(value) = self.value else { return Bounds::OPEN };
         match self.function.behavior() {
             Behavior::Count => {
-                let (least, most) = (certain().count() as i64, possible().count() as i64);
                 let Some(wanted) = value.integer() else { return Bounds::known(false) };
+                let least = certain().count() as i64;
+                let most = possible().count() as i64;
                 Bounds {
                     certain: least == wanted && most == wanted,
                     possible: (least..=most).contains(&wanted) && wanted > 0,
@@ -354,12 +410,13 @@ impl Aggregated {
             Behavior::Best(better) => {
                 // The result lies between the best possible member and the best certain member.
                 let best = |a: Value, b: Value| if b.cmp(&a) == better { b } else { a };
-                let (limit, reached) = (possible().reduce(best), certain().reduce(best));
-                let outside = limit.is_some_and(|limit| value.cmp(&limit) == better)
-                    || reached.is_some_and(|reached| reached.cmp(&value) == better)
-                    || possible().all(|member| member != value);
-                let exact = limit == Some(value) && reached == Some(value);
-                Bounds { certain: exact, possible: !outside }
+                let best_possible = possible().reduce(best);
+                let best_certain = certain().reduce(best);
+                let is_beaten = best_certain.is_some_and(|member| member.cmp(&value) == better);
+                Bounds {
+                    certain: best_possible == Some(value) && best_certain == Some(value),
+                    possible: !is_beaten && possible().any(|member| member == value),
+                }
             }
             Behavior::Arithmetic => Bounds::OPEN,
         }

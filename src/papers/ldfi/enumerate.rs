@@ -5,11 +5,16 @@
 //! omission is added only if it loses a message in the run so far. Smaller sets come first, and no
 //! set with a bad subset is simulated.
 //!
+//! This pruning is our own. For example, if a sends a request to b in round 1 and b replies in
+//! round 2, it simulates three fault sets: none, the lost request, and the lost reply. It never
+//! loses both, because without the request there is no reply.
+//!
 //! **Why this finds all minimal bad sets.** Let M be such a set, and add its faults in this order.
 //! Suppose that one of its omissions loses no message when it is added. Later faults do not change
 //! which messages its round sends. So M without this omission has the same run, and is bad, too.
 //! This contradicts that M is minimal. So each step to M is taken, and no set on the way is bad.
 
+use crate::search::Failure;
 use dedalus::program::NodeId;
 use semantics::budget::{Bound, Budget};
 use semantics::rounds::specification::{Crash, Fault, FaultSet, Omission, Specification};
@@ -18,17 +23,17 @@ use std::collections::BTreeSet;
 
 /// The result of the enumeration.
 #[derive(Debug)]
-pub struct Enumerated {
+pub struct Enumeration {
     /// The minimal bad fault sets that were found.
-    pub found: Vec<FaultSet>,
+    pub bad_sets: Vec<FaultSet>,
     /// The number of simulated runs.
     pub runs: u64,
-    /// The limit that was reached, if one was. Otherwise, `found` has all minimal bad fault sets,
-    /// or `most` of them.
+    /// The limit that was reached, if one was. Otherwise, `bad_sets` has all minimal bad fault
+    /// sets, or `max_sets` of them.
     pub bound: Option<Bound>,
 }
 
-/// Finds at most `most` minimal bad fault sets for a network with this number of nodes. `run`
+/// Finds at most `max_sets` minimal bad fault sets for a network with this number of nodes. `run`
 /// simulates a fault set, and `is_bad` judges the result. The budget's maximum number of states
 /// limits the number of runs.
 ///
@@ -37,17 +42,18 @@ pub struct Enumerated {
 pub fn minimal_bad_sets(
     specification: &Specification,
     nodes: usize,
-    most: usize,
+    max_sets: usize,
     run: &dyn Fn(&FaultSet) -> Result<Run, RunError>,
     is_bad: &dyn Fn(&Run) -> bool,
     budget: &Budget,
-) -> Result<Enumerated, (FaultSet, RunError)> {
-    let mut result = Enumerated { found: Vec::new(), runs: 0, bound: None };
+) -> Result<Enumeration, Failure> {
+    let mut result = Enumeration { bad_sets: Vec::new(), runs: 0, bound: None };
+    // Breadth first: all fault sets of a level have the same size.
     let mut level = vec![FaultSet::none()];
     while !level.is_empty() {
-        let mut next = Vec::new();
+        let mut next_level = Vec::new();
         for faults in level {
-            if result.found.iter().any(|bad| bad.is_subset(&faults)) {
+            if result.bad_sets.iter().any(|bad| bad.is_subset(&faults)) {
                 continue;
             }
             if let Err(bound) = budget.check() {
@@ -58,52 +64,57 @@ pub fn minimal_bad_sets(
                 result.bound = Some(Bound::States);
                 return Ok(result);
             }
+
             result.runs += 1;
             let simulated = match run(&faults) {
                 Ok(run) => run,
-                Err(error) => return Err((faults, error)),
+                Err(error) => return Err(Failure { faults, error }),
             };
             if is_bad(&simulated) {
-                result.found.push(faults);
-                if result.found.len() >= most {
+                result.bad_sets.push(faults);
+                if result.bad_sets.len() >= max_sets {
                     return Ok(result);
                 }
                 continue;
             }
-            let more = further(specification, nodes, &faults, &simulated);
-            next.extend(more.into_iter().map(|fault| FaultSet::new(faults.iter().chain([fault]))));
+
+            let extensions = possible_extensions(specification, nodes, &faults, &simulated);
+            next_level.extend(
+                extensions.into_iter().map(|fault| FaultSet::new(faults.iter().chain([fault]))),
+            );
         }
-        level = next;
+        level = next_level;
     }
     Ok(result)
 }
 
 /// Returns the faults that can be added to a fault set with this run.
-fn further(
+fn possible_extensions(
     specification: &Specification,
     nodes: usize,
     faults: &FaultSet,
     run: &Run,
 ) -> Vec<Fault> {
-    let last = faults.omissions().last();
-    let mut more = Vec::new();
-    if last.is_none() && faults.crashes().count() < specification.crashes {
+    let last_omission = faults.omissions().last();
+    let mut extensions = Vec::new();
+    if last_omission.is_none() && faults.crashes().count() < specification.crashes {
         // Crashes are added in the order of nodes, so that each set occurs once.
-        let first = faults.crashes().map(|crash| crash.node.0 + 1).max().unwrap_or(0);
-        for node in (first..nodes as u32).map(NodeId) {
-            more.extend((1..specification.eot).map(|time| Fault::Crash(Crash { time, node })));
+        let first_node = faults.crashes().map(|crash| crash.node.0 + 1).max().unwrap_or(0);
+        for node in (first_node..nodes as u32).map(NodeId) {
+            extensions
+                .extend((1..specification.eot).map(|time| Fault::Crash(Crash { time, node })));
         }
     }
+
     for (time, round) in (1..specification.eff).zip(&run.rounds) {
         let delivered = round.sent.iter().filter(|sent| !sent.lost && sent.from != sent.to);
         let omissions: BTreeSet<Omission> =
             delivered.map(|sent| Omission { time, from: sent.from, to: sent.to }).collect();
-        more.extend(
-            omissions
-                .into_iter()
-                .filter(|&omission| last.is_none_or(|last| omission > last))
-                .map(Fault::Omission),
-        );
+        for omission in omissions {
+            if last_omission.is_none_or(|last| omission > last) {
+                extensions.push(Fault::Omission(omission));
+            }
+        }
     }
-    more
+    extensions
 }

@@ -1,39 +1,52 @@
 //! Fault sets that may still be bad. They are the models of clauses that the search learns from the
 //! lineage of good runs.
 //!
-//! ```text
-//! some goal is missed                                   ∨ miss(g)
-//! a good run's support S of goal g                      miss(g) → some switch of S has another value
-//! lost(s, d, t)  ↔ omitted(s, d, t) ∨ crashed(s, t)     crashed(n, t) ↔ ∨ crash(n, c), c ≤ t
-//! each node crashes at most once, at most k nodes do
-//! ```
+//! The clauses say:
+//!
+//! - Some goal is missed.
+//! - If a goal is missed, each known support of it ([`crate::lineage`]) has a switch whose value
+//!   differs from that in the support's run.
+//! - A message is lost if and only if it is omitted or its sender has crashed.
+//! - Each node crashes at most once, and no more nodes crash than the specification allows.
 //!
 //! A fault set that satisfies the clauses is a hypothesis. If there is none, each fault set of the
 //! specification agrees with some support of each goal. So it meets all goals and is good.
 
 use crate::circuit::{Circuit, GateId, Switch};
-use crate::encoding::encode;
-use crate::sat::{Literal, Sat};
+use crate::encoding::{Counting, encode, sequential_counter};
+use crate::sat::{SatLiteral, SatSolver};
 use dedalus::program::NodeId;
 use semantics::budget::{Bound, Budget};
-use semantics::rounds::specification::{Crash, Fault, FaultSet, Omission, Specification};
+use semantics::rounds::specification::{Crash, Fault, FaultSet, Specification};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The fault sets that are not excluded yet.
 #[derive(Debug)]
 pub struct Hypotheses {
-    sat: Sat,
-    faults: BTreeMap<Fault, Literal>,
+    sat: SatSolver,
+    /// For each fault, the literal that says whether it happens.
+    faults: BTreeMap<Fault, SatLiteral>,
     /// For the gate of each switch, the literal that says whether it is on.
-    switches: BTreeMap<GateId, Literal>,
+    switches: BTreeMap<GateId, SatLiteral>,
     /// For each goal, the literal that says whether it is missed.
-    missed: Vec<Literal>,
+    missed: Vec<SatLiteral>,
     /// `sizes[i]` is true if more than i faults happen.
-    sizes: Vec<Literal>,
+    sizes: Vec<SatLiteral>,
 }
 
 /// Maximum size of fault sets that are tried in order of size. After that, the size is unlimited.
-pub const COUNTED: usize = 4;
+pub const MAX_ORDERED_SIZE: usize = 4;
+
+/// The result of [`Hypotheses::next`].
+#[derive(Debug)]
+pub enum NextHypothesis {
+    /// This fault set may be bad.
+    Found(FaultSet),
+    /// All fault sets up to the given size are excluded, but larger ones may be left.
+    NoneOfThisSize,
+    /// All fault sets are excluded.
+    Exhausted,
+}
 
 impl Hypotheses {
     /// Allows all fault sets of a specification that affect the circuit. `goals` is the number of
@@ -44,96 +57,36 @@ impl Hypotheses {
         goals: usize,
         budget: &Budget,
     ) -> Self {
-        let mut sat = Sat::new(budget);
-        let mut faults: BTreeMap<Fault, Literal> = BTreeMap::new();
-        let switches: Vec<(GateId, Switch)> = circuit.switches().collect();
-        // The last round in which a crash of each node makes a difference.
-        let mut last: BTreeMap<NodeId, u64> = BTreeMap::new();
-        for &(_, switch) in &switches {
-            let (node, time) = match switch {
-                Switch::Lost(Omission { time, from, .. }) => (from, time),
-                Switch::Crashed(Crash { time, node }) | Switch::Crashes(Crash { time, node }) => {
-                    (node, time)
-                }
-            };
-            let known = last.entry(node).or_insert(0);
-            *known = time.max(*known);
-            if let Switch::Lost(omission) = switch {
-                faults.entry(Fault::Omission(omission)).or_insert_with(|| sat.variable());
-            }
+        let mut sat = SatSolver::new(budget);
+        let variables = FaultVariables::new(circuit, specification, &mut sat);
+        let mut switches = BTreeMap::new();
+        for (gate, switch) in circuit.switches() {
+            switches.insert(gate, variables.encode_switch(switch, &mut sat));
         }
-        let mut of_node: BTreeMap<NodeId, Vec<(u64, Literal)>> = BTreeMap::new();
-        if specification.crashes > 0 {
-            for (&node, &last) in &last {
-                for time in 1..=last.min(specification.eot - 1) {
-                    let literal = sat.variable();
-                    faults.insert(Fault::Crash(Crash { time, node }), literal);
-                    of_node.entry(node).or_default().push((time, literal));
-                }
-            }
-        }
-        let mut up_to: BTreeMap<(NodeId, u64), Literal> = BTreeMap::new();
-        let mut crashed_at_all = Vec::new();
-        for (&node, crashes) in &of_node {
-            let mut before: Option<Literal> = None;
-            for &(time, now) in crashes {
-                let so_far = sat.variable();
-                // `so_far` is equivalent to `before` ∨ `now`, and `before` and `now` exclude each
-                // other.
-                sat.clause([!now, so_far]);
-                if let Some(before) = before {
-                    sat.clause([!before, so_far]);
-                    sat.clause([!before, !now]);
-                }
-                sat.clause([!so_far, now].into_iter().chain(before));
-                up_to.insert((node, time), so_far);
-                before = Some(so_far);
-            }
-            crashed_at_all.extend(before);
-        }
-        if let Some(&too_many) =
-            at_least(&mut sat, &crashed_at_all, specification.crashes + 1, false).last()
-            && crashed_at_all.len() > specification.crashes
-        {
-            sat.clause([!too_many]);
-        }
-        let mut of_switch = BTreeMap::new();
-        for (gate, switch) in switches {
-            let literal = match switch {
-                Switch::Crashed(Crash { time, node }) => up_to[&(node, time)],
-                Switch::Crashes(crash) => faults[&Fault::Crash(crash)],
-                Switch::Lost(omission) => {
-                    let omitted = faults[&Fault::Omission(omission)];
-                    match up_to.get(&(omission.from, omission.time)) {
-                        None => omitted,
-                        Some(&crashed) => {
-                            let lost = sat.variable();
-                            sat.clause([!omitted, lost]);
-                            sat.clause([!crashed, lost]);
-                            sat.clause([!lost, omitted, crashed]);
-                            lost
-                        }
-                    }
-                }
-            };
-            of_switch.insert(gate, literal);
-        }
-        let all: Vec<Literal> = faults.values().copied().collect();
-        let sizes = at_least(&mut sat, &all, COUNTED + 1, false);
-        let missed: Vec<Literal> = (0..goals).map(|_| sat.variable()).collect();
-        sat.clause(missed.iter().copied());
-        Hypotheses { sat, faults, switches: of_switch, missed, sizes }
+
+        let faults = variables.faults;
+        let fault_literals: Vec<SatLiteral> = faults.values().copied().collect();
+        let sizes = sequential_counter(
+            &mut sat,
+            &fault_literals,
+            MAX_ORDERED_SIZE + 1,
+            Counting::MayOverestimate,
+        );
+
+        let missed: Vec<SatLiteral> = (0..goals).map(|_| sat.new_variable()).collect();
+        sat.add_clause(missed.iter().copied());
+        Hypotheses { sat, faults, switches, missed, sizes }
     }
 
-    /// Learns that a run meets a goal because of the switches in `support`. `on` returns the value
-    /// of a switch in that run.
-    pub fn learn(&mut self, goal: usize, support: &[GateId], on: &dyn Fn(GateId) -> bool) {
+    /// Learns that a run meets a goal because of the switches in `support`. `is_on` returns the
+    /// value of a switch in that run.
+    pub fn learn(&mut self, goal: usize, support: &[GateId], is_on: &dyn Fn(GateId) -> bool) {
         let differs = support.iter().map(|gate| {
             let literal = self.switches[gate];
-            if on(*gate) { !literal } else { literal }
+            if is_on(*gate) { !literal } else { literal }
         });
-        let clause: Vec<Literal> = std::iter::once(!self.missed[goal]).chain(differs).collect();
-        self.sat.clause(clause);
+        let clause: Vec<SatLiteral> = std::iter::once(!self.missed[goal]).chain(differs).collect();
+        self.sat.add_clause(clause);
     }
 
     /// Learns the whole circuit ([`crate::encoding`]). For each goal, `goals` has gates with
@@ -147,54 +100,55 @@ impl Hypotheses {
         for (&missed, reasons) in self.missed.iter().zip(goals) {
             for (gate, wanted) in reasons {
                 let holds = gates[gate as usize];
-                self.sat.clause([!missed, if wanted { !holds } else { holds }]);
+                self.sat.add_clause([!missed, if wanted { !holds } else { holds }]);
             }
         }
     }
 
-    /// Returns a fault set that may be bad, with at most `most` faults. If `most` exceeds
-    /// [`COUNTED`], any size is allowed. If there is none, the inner error says whether there is
-    /// none of any size.
+    /// Looks for a fault set that may be bad, with at most `max_size` faults. If that exceeds
+    /// [`MAX_ORDERED_SIZE`], any size is allowed.
     ///
     /// # Errors
     /// Returns the limit that was reached.
-    pub fn next(&mut self, most: usize) -> Result<Result<FaultSet, bool>, Bound> {
-        let assumption = self.sizes.get(most).map(|&more| !more);
-        if self.sat.solve(assumption.as_slice())? {
-            return Ok(Ok(self.model()));
+    pub fn next(&mut self, max_size: usize) -> Result<NextHypothesis, Bound> {
+        let size_limit = self.sizes.get(max_size).map(|&too_many| !too_many);
+        if self.sat.solve(size_limit.as_slice())? {
+            Ok(NextHypothesis::Found(self.model()))
+        } else if size_limit.is_some_and(|limit| self.sat.is_in_unsat_core(limit)) {
+            Ok(NextHypothesis::NoneOfThisSize)
+        } else {
+            Ok(NextHypothesis::Exhausted)
         }
-        Ok(Err(assumption.is_none_or(|assumption| !self.sat.blames(assumption))))
     }
 
     /// Returns a proper subset of `whole` that may be bad, if there is one.
     ///
     /// # Errors
     /// Returns the limit that was reached.
-    pub fn part_of(&mut self, whole: &FaultSet) -> Result<Option<FaultSet>, Bound> {
-        let within: BTreeSet<Fault> = whole.iter().collect();
-        let proper = self.sat.variable();
-        let dropped: Vec<Literal> = self
-            .faults
-            .iter()
-            .filter(|(fault, _)| within.contains(fault))
-            .map(|(_, &literal)| !literal)
-            .collect();
-        self.sat.clause(std::iter::once(!proper).chain(dropped));
-        let others = self
-            .faults
-            .iter()
-            .filter(|(fault, _)| !within.contains(fault))
-            .map(|(_, &literal)| !literal);
-        let assumptions: Vec<Literal> = std::iter::once(proper).chain(others).collect();
-        let found = self.sat.solve(&assumptions)?.then(|| self.model());
-        self.sat.clause([!proper]);
-        Ok(found)
+    pub fn proper_subset(&mut self, whole: &FaultSet) -> Result<Option<FaultSet>, Bound> {
+        let members: BTreeSet<Fault> = whole.iter().collect();
+        // The solver cannot delete clauses, so an activation literal confines ours to this query.
+        let active = self.sat.new_variable();
+        let mut drops_a_member = vec![!active];
+        let mut assumptions = vec![active];
+        for (fault, &happens) in &self.faults {
+            if members.contains(fault) {
+                drops_a_member.push(!happens);
+            } else {
+                assumptions.push(!happens);
+            }
+        }
+
+        self.sat.add_clause(drops_a_member);
+        let subset = if self.sat.solve(&assumptions)? { Some(self.model()) } else { None };
+        self.sat.add_clause([!active]);
+        Ok(subset)
     }
 
-    /// Excludes all fault sets that contain `part`.
-    pub fn exclude(&mut self, part: &FaultSet) {
-        let clause: Vec<Literal> = part.iter().map(|fault| !self.faults[&fault]).collect();
-        self.sat.clause(clause);
+    /// Excludes all fault sets that contain `subset`.
+    pub fn exclude_supersets(&mut self, subset: &FaultSet) {
+        let clause: Vec<SatLiteral> = subset.iter().map(|fault| !self.faults[&fault]).collect();
+        self.sat.add_clause(clause);
     }
 
     /// Returns the number of calls of the SAT solver.
@@ -212,39 +166,91 @@ impl Hypotheses {
     }
 }
 
-/// Returns literals that are true if at least 1, 2, …, `most` of `literals` are true, as a
-/// sequential counter. If `exact` is set, they are true only then. The result is shorter if there
-/// are fewer than `most` literals.
-pub(crate) fn at_least(
-    sat: &mut Sat,
-    literals: &[Literal],
-    most: usize,
-    exact: bool,
-) -> Vec<Literal> {
-    let mut counts: Vec<Literal> = Vec::new();
-    for &literal in literals {
-        let mut next = Vec::new();
-        for number in 0..most.min(counts.len() + 1) {
-            let reached = sat.variable();
-            // At least `number + 1` literals are true if as many were before, or if `number` were
-            // and this one is.
-            if let Some(&before) = counts.get(number) {
-                sat.clause([!before, reached]);
+/// The variables of the faults that can affect a circuit.
+struct FaultVariables {
+    faults: BTreeMap<Fault, SatLiteral>,
+    /// For a node and a round, whether the node crashes in that round or earlier.
+    crashed: BTreeMap<Crash, SatLiteral>,
+}
+
+impl FaultVariables {
+    /// Creates the variables, with the clauses that limit crashes.
+    fn new(circuit: &Circuit, specification: &Specification, sat: &mut SatSolver) -> Self {
+        let mut faults = BTreeMap::new();
+        // The last round in which a crash of each node makes a difference.
+        let mut last_rounds: BTreeMap<NodeId, u64> = BTreeMap::new();
+        for (_, switch) in circuit.switches() {
+            let last_round = last_rounds.entry(switch.node()).or_insert(0);
+            *last_round = switch.round().max(*last_round);
+            if let Switch::Lost(omission) = switch {
+                faults.entry(Fault::Omission(omission)).or_insert_with(|| sat.new_variable());
             }
-            match number.checked_sub(1).map(|fewer| counts[fewer]) {
-                None => sat.clause([!literal, reached]),
-                Some(fewer) => sat.clause([!literal, !fewer, reached]),
-            }
-            if exact {
-                let before = counts.get(number).copied();
-                sat.clause([!reached, literal].into_iter().chain(before));
-                if let Some(fewer) = number.checked_sub(1).map(|fewer| counts[fewer]) {
-                    sat.clause([!reached, fewer].into_iter().chain(before));
+        }
+
+        let mut crashes = Vec::new();
+        if specification.crashes > 0 {
+            for (node, last_round) in last_rounds {
+                for time in 1..=last_round.min(specification.eot - 1) {
+                    let crash = Crash { time, node };
+                    faults.insert(Fault::Crash(crash), sat.new_variable());
+                    crashes.push(crash);
                 }
             }
-            next.push(reached);
         }
-        counts = next;
+
+        let mut variables = FaultVariables { faults, crashed: BTreeMap::new() };
+        let mut ever_crashed = Vec::new();
+        for node_crashes in crashes.chunk_by(|a, b| a.node == b.node) {
+            ever_crashed.extend(variables.define_crashed(node_crashes, sat));
+        }
+        let more_than = sequential_counter(
+            sat,
+            &ever_crashed,
+            specification.crashes + 1,
+            Counting::MayOverestimate,
+        );
+        if let Some(&too_many) = more_than.get(specification.crashes) {
+            sat.add_clause([!too_many]);
+        }
+        variables
     }
-    counts
+
+    /// Allows at most one of the possible crashes of a node, which are in the order of rounds.
+    /// Returns the literal that says whether any of them happens.
+    fn define_crashed(&mut self, crashes: &[Crash], sat: &mut SatSolver) -> Option<SatLiteral> {
+        let mut before: Option<SatLiteral> = None;
+        for &crash in crashes {
+            // so_far ↔ before ∨ now, and ¬(before ∧ now)
+            let now = self.faults[&Fault::Crash(crash)];
+            let so_far = sat.new_variable();
+            sat.add_clause([!now, so_far]);
+            if let Some(before) = before {
+                sat.add_clause([!before, so_far]);
+                sat.add_clause([!before, !now]);
+            }
+            sat.add_clause([!so_far, now].into_iter().chain(before));
+
+            self.crashed.insert(crash, so_far);
+            before = Some(so_far);
+        }
+        before
+    }
+
+    /// Returns a literal that says whether a switch is on.
+    fn encode_switch(&self, switch: Switch, sat: &mut SatSolver) -> SatLiteral {
+        match switch {
+            Switch::Crashed(crash) => self.crashed[&crash],
+            Switch::Crashes(crash) => self.faults[&Fault::Crash(crash)],
+            Switch::Lost(omission) => {
+                let omitted = self.faults[&Fault::Omission(omission)];
+                let sender_crash = Crash { time: omission.time, node: omission.from };
+                let Some(&crashed) = self.crashed.get(&sender_crash) else { return omitted };
+                let lost = sat.new_variable();
+                sat.add_clause([!omitted, lost]);
+                sat.add_clause([!crashed, lost]);
+                sat.add_clause([!lost, omitted, crashed]);
+                lost
+            }
+        }
+    }
 }

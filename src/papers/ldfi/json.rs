@@ -3,11 +3,13 @@
 pub mod why;
 
 use crate::json::why::WhyObject;
+use crate::judge::Tuple;
 use crate::keywords::{BadRun, CrashKind, FaultsVerdict, StageVerdict};
-use crate::{Answer, Counterexample, FaultSet, Question, Sweep};
-use dedalus::program::{Fact, Program};
+use crate::{Answer, Counterexample, Question, Sweep};
+use dedalus::program::{Fact, Program, RelationId};
 use schemars::JsonSchema;
 use serde::Serialize;
+use std::collections::BTreeSet;
 use watershed::json::{DiagnosticObject, Statistics};
 
 /// The answer of `faults`.
@@ -130,11 +132,9 @@ impl FaultsObject {
         let counterexamples: Vec<CounterexampleObject> = answer
             .counterexamples
             .iter()
-            .map(|found| CounterexampleObject::new(program, answer, found))
+            .map(|counterexample| CounterexampleObject::new(program, answer, counterexample))
             .collect();
-        let tuples = |relation: Option<_>, tuples: &std::collections::BTreeSet<_>| {
-            relation.map_or_else(Vec::new, |relation| shown(program, relation, tuples))
-        };
+
         FaultsObject {
             program: files,
             verdict: answer.verdict.into(),
@@ -156,8 +156,8 @@ impl FaultsObject {
             statistics: Statistics { solver_calls: answer.effort.solver_calls, ..statistics },
             counterexamples,
             complete: answer.complete,
-            pre: tuples(answer.judgement.pre, answer.judgement.promised()),
-            post: tuples(answer.judgement.post, answer.judgement.fulfilled()),
+            pre: show_tuples(program, answer.judgement.pre, answer.judgement.promised()),
+            post: show_tuples(program, answer.judgement.post, answer.judgement.fulfilled()),
             lessons: answer.effort.lessons,
             gates: answer.effort.gates,
             sweep: None,
@@ -183,38 +183,37 @@ impl FaultsObject {
 }
 
 impl CounterexampleObject {
-    fn new(program: &Program, answer: &Answer, found: &Counterexample) -> Self {
-        let (omissions, crashes) = faults(program, &found.faults);
-        let lost =
-            answer.judgement.post.map_or_else(Vec::new, |post| shown(program, post, &found.lost));
+    fn new(program: &Program, answer: &Answer, counterexample: &Counterexample) -> Self {
+        let faults = &counterexample.faults;
+        let name = |node| program.show_node(node);
+        let omissions = faults
+            .omissions()
+            .map(|lost| OmissionObject {
+                from: name(lost.from),
+                to: name(lost.to),
+                time: lost.time,
+            })
+            .collect();
+        let crashes = faults
+            .crashes()
+            .map(|crash| CrashObject { node: name(crash.node), time: crash.time })
+            .collect();
+        let lost = show_tuples(program, answer.judgement.post, &counterexample.lost);
         CounterexampleObject { omissions, crashes, lost }
     }
 }
 
-/// Returns the lost messages and the crashes, with the names of nodes.
-fn faults(program: &Program, faults: &FaultSet) -> (Vec<OmissionObject>, Vec<CrashObject>) {
-    let name = |node| program.show_node(node);
-    let omissions = faults
-        .omissions()
-        .map(|lost| OmissionObject { from: name(lost.from), to: name(lost.to), time: lost.time })
-        .collect();
-    let crashes = faults
-        .crashes()
-        .map(|crash| CrashObject { node: name(crash.node), time: crash.time })
-        .collect();
-    (omissions, crashes)
-}
-
-/// Returns tuples as facts of a relation, sorted by their text.
-pub fn shown<'a>(
+/// Returns tuples as facts of a relation, sorted by their text. There are none if the program lacks
+/// the relation.
+pub(crate) fn show_tuples(
     program: &Program,
-    relation: dedalus::program::RelationId,
-    tuples: impl IntoIterator<Item = &'a crate::judge::Tuple>,
+    relation: Option<RelationId>,
+    tuples: &BTreeSet<Tuple>,
 ) -> Vec<String> {
-    let fact = |values: &crate::judge::Tuple| {
-        program.show_global_fact(&Fact { relation, values: values.clone() })
-    };
-    let mut shown: Vec<String> = tuples.into_iter().map(fact).collect();
-    shown.sort_unstable();
-    shown
+    let Some(relation) = relation else { return Vec::new() };
+    let show =
+        |values: &Tuple| program.show_global_fact(&Fact { relation, values: values.clone() });
+    let mut facts: Vec<String> = tuples.iter().map(show).collect();
+    facts.sort_unstable();
+    facts
 }

@@ -31,29 +31,33 @@ impl VerdictRule {
 
 /// The criteria by which the runs of a program are judged.
 #[derive(Debug, Clone)]
+// RENAME: RunCriteria
 pub struct Judgement {
     /// The relation `pre`, if there is one.
     pub pre: Option<RelationId>,
     /// The relation `post`, if there is one.
     pub post: Option<RelationId>,
     rule: VerdictRule,
-    /// The tuples of `pre` and `post` in the failure-free run.
-    failure_free: (BTreeSet<Tuple>, BTreeSet<Tuple>),
+    failure_free_pre: BTreeSet<Tuple>,
+    failure_free_post: BTreeSet<Tuple>,
 }
 
 impl Judgement {
     /// Creates the criteria from a rule and the failure-free run.
     pub fn new(program: &Program, rule: VerdictRule, failure_free: &Run) -> Self {
-        let [pre, post] = ["pre", "post"].map(|name| program.relation_named(name));
+        let pre = program.relation_named("pre");
+        let post = program.relation_named("post");
         Judgement {
             pre,
             post,
             rule,
-            failure_free: (failure_free.tuples(pre), failure_free.tuples(post)),
+            failure_free_pre: failure_free.tuples(pre),
+            failure_free_post: failure_free.tuples(post),
         }
     }
 
     /// Returns the tuples of `pre` that are missing in `post`. The run is bad if there are any.
+    // RENAME: missing_tuples
     pub fn lost(&self, run: &Run) -> BTreeSet<Tuple> {
         let post = run.tuples(self.post);
         run.tuples(self.pre)
@@ -63,23 +67,26 @@ impl Judgement {
     }
 
     /// Returns whether a run can be bad because this tuple is missing in `post`.
+    // RENAME: is_checked
     pub fn concerns(&self, tuple: &Tuple) -> bool {
-        self.rule == VerdictRule::Invariant || self.failure_free.1.contains(tuple)
+        self.rule == VerdictRule::Invariant || self.failure_free_post.contains(tuple)
     }
 
     /// Returns whether `pre` or `post` is empty in the failure-free run. Then the verdict would be
     /// meaningless.
     pub fn is_vacuous(&self) -> bool {
-        self.failure_free.0.is_empty() || self.failure_free.1.is_empty()
+        self.failure_free_pre.is_empty() || self.failure_free_post.is_empty()
     }
 
     /// Returns the tuples of `pre` in the failure-free run.
+    // RENAME: failure_free_pre
     pub fn promised(&self) -> &BTreeSet<Tuple> {
-        &self.failure_free.0
+        &self.failure_free_pre
     }
 
     /// Returns the tuples of `post` in the failure-free run.
+    // RENAME: failure_free_post
     pub fn fulfilled(&self) -> &BTreeSet<Tuple> {
-        &self.failure_free.1
+        &self.failure_free_post
     }
 }

@@ -1,17 +1,20 @@
 //! Lineage-driven fault injection (semantics §5; Alvaro, Rosen, Hellerstein, *Lineage-driven fault
-//! injection*, SIGMOD 2015).
+//! injection*, SIGMOD 2015, <https://doi.org/10.1145/2723372.2723711>), as in their tool Molly.
 //!
-//! All nodes take steps together in rounds 1..EOT. A *specification* ⟨EOT, EFF, crashes⟩ limits
-//! which messages may be lost and how many nodes may crash. A *fault set* is one selection of such
-//! faults. The question is whether some fault set leads to a bad outcome.
+//! All nodes take steps together, in rounds 1 to EOT ("end of time"). A *specification* ⟨EOT, EFF,
+//! crashes⟩ says that messages may be lost before round EFF ("end of finite failures"), and how
+//! many nodes may crash. A *fault set* is one selection of such faults, and determines a run. The
+//! question is whether some run is *bad*: it ends with a tuple in the relation `pre` that is not in
+//! `post`.
 //!
-//! - [`rounds`] simulates a program with one fault set on the reference evaluator. [`judge`]
-//!   decides whether the outcome is bad. These two modules define the correct results, and the
-//!   tests apply them to all fault sets.
+//! - [`semantics::rounds`] simulates one fault set on the reference evaluator, and [`judge`]
+//!   decides whether the run is bad. Together they define the correct results, so the tests apply
+//!   them to all fault sets.
 //! - [`unroll`] converts the rounds to a Boolean [`circuit`] whose inputs are the faults.
 //!   [`search`] looks for a bad fault set, and learns from the lineage of good runs.
 //! - [`why`] explains which facts hold in a run, and which do not.
 //! - [`sweep()`] checks one specification after another, with increasing limits.
+//! - [`view`] and [`json`] present the answer of `watershed faults`.
 
 pub mod circuit;
 mod encoding;

@@ -10,6 +10,10 @@
 //! like a message that arrives. Where there is a choice, small supports are preferred. One pass
 //! computes the supports of all gates.
 //!
+//! For example, node a sends `log` to b in rounds 1 and 2, and b keeps it. If only the first
+//! message arrives, the switch "a to b is lost in round 1" is a support of `log` at b in round 3:
+//! while it is off, no other fault matters. If both are lost, the support needs both switches.
+//!
 //! On a cycle, the gates that hold depend on rules in the order in which the least fixpoint derives
 //! them. The gates that do not hold are an unfounded set. A rule that needs another gate of this
 //! set fails because that gate does not hold. All gates of the set share one support.
@@ -17,63 +21,73 @@
 use crate::circuit::{Aggregated, Circuit, Gate, GateId, Literal};
 use dedalus::program::Value;
 use dedalus::program::rule::Behavior;
+use semantics::eval::scalar;
+use std::cmp::Ordering;
 use std::ops::Range;
 
 /// The supports of all gates of a circuit in one run.
 #[derive(Debug)]
-pub struct Supports<'c> {
+pub struct Lineage<'c> {
     circuit: &'c Circuit,
+    /// The value of each gate in the run.
     values: &'c [bool],
     /// The gates of the switches, in order. Each corresponds to one bit.
     switches: Vec<GateId>,
+    /// The number of words of one support.
     words: usize,
+    /// The supports of all gates, one after another.
     bits: Vec<u64>,
 }
 
 /// A set of switches, with one bit for each.
-type Bits = Vec<u64>;
+type SwitchSet = Vec<u64>;
 
-impl<'c> Supports<'c> {
+const WORD_BITS: usize = u64::BITS as usize;
+
+impl<'c> Lineage<'c> {
     /// Computes the supports for a run. `values` has the value of each gate. The time is linear in
     /// the size of the circuit, multiplied by the number of switches.
     pub fn new(circuit: &'c Circuit, values: &'c [bool]) -> Self {
         let switches: Vec<GateId> = circuit.switches().map(|(gate, _)| gate).collect();
-        let words = switches.len().div_ceil(64).max(1);
+        let words = switches.len().div_ceil(WORD_BITS).max(1);
         let mut supports =
-            Supports { circuit, values, switches, words, bits: vec![0; words * circuit.len()] };
-        let mut switch = 0;
-        for (part, cyclic) in circuit.parts() {
-            if cyclic {
-                supports.cycle(part);
+            Lineage { circuit, values, switches, words, bits: vec![0; words * circuit.len()] };
+
+        let mut next_switch = 0;
+        for (component, is_cycle) in circuit.parts() {
+            if is_cycle {
+                supports.compute_cycle(component);
                 continue;
             }
-            let gate = part.start;
+            let gate = component.start;
             let bits = match circuit.gate(gate) {
                 Gate::Switch(_) => {
                     let mut bits = supports.empty();
-                    bits[switch / 64] |= 1 << (switch % 64);
-                    switch += 1;
+                    bits[next_switch / WORD_BITS] |= 1 << (next_switch % WORD_BITS);
+                    next_switch += 1;
                     bits
                 }
                 Gate::Rules(rules) if values[gate as usize] => {
-                    supports.derived(rules, &|_| true).unwrap_or_default()
+                    supports.derivation_support(rules, &|_| true).unwrap_or_default()
                 }
-                Gate::Rules(rules) => supports.absent(gate..gate + 1, rules, supports.empty()),
-                Gate::Row(row) => supports.row(row, values[gate as usize]),
+                Gate::Rules(rules) => {
+                    supports.absence_support(gate..gate + 1, rules, supports.empty())
+                }
+                Gate::Row(row) => supports.row_support(row, values[gate as usize]),
             };
-            supports.put(gate, &bits);
+            supports.set(gate, &bits);
         }
         supports
     }
 
     /// Returns the support of a gate: the gates of its switches, in order.
-    pub fn of(&self, gate: GateId) -> Vec<GateId> {
+    pub fn support(&self, gate: GateId) -> Vec<GateId> {
         let bits = self.get(gate);
-        let is_in = |at: &usize| bits[at / 64] >> (at % 64) & 1 == 1;
-        (0..self.switches.len()).filter(is_in).map(|at| self.switches[at]).collect()
+        let is_in = |index: &usize| bits[index / WORD_BITS] & (1 << (index % WORD_BITS)) != 0;
+        (0..self.switches.len()).filter(is_in).map(|index| self.switches[index]).collect()
     }
 
-    fn empty(&self) -> Bits {
+    fn empty(&self) -> SwitchSet {
         vec![0; self.words]
     }
 
@@ -81,7 +95,7 @@ impl<'c> Supports<'c> {
         &self.bits[gate as usize * self.words..][..self.words]
     }
 
-    fn put(&mut self, gate: GateId, bits: &[u64]) {
+    fn set(&mut self, gate: GateId, bits: &[u64]) {
         let words = self.words;
         self.bits[gate as usize * words..][..words].copy_from_slice(bits);
     }
@@ -91,172 +105,186 @@ impl<'c> Supports<'c> {
     }
 
     /// The size of a set after the support of a gate is added.
-    fn cost(&self, bits: &[u64], gate: GateId) -> u32 {
+    fn size_with(&self, bits: &[u64], gate: GateId) -> u32 {
         bits.iter().zip(self.get(gate)).map(|(a, b)| (a | b).count_ones()).sum()
     }
 
-    fn join(&self, bits: &mut [u64], gate: GateId) {
-        bits.iter_mut().zip(self.get(gate)).for_each(|(a, b)| *a |= b);
+    fn add_support(&self, bits: &mut [u64], gate: GateId) {
+        for (word, added) in bits.iter_mut().zip(self.get(gate)) {
+            *word |= added;
+        }
     }
 
-    /// Returns the smallest support by a single rule whose literals are true and `known`.
-    fn derived(&self, rules: &[Vec<Literal>], known: &dyn Fn(GateId) -> bool) -> Option<Bits> {
-        let held = rules.iter().filter(|rule| {
-            rule.iter().all(|&literal| self.holds(literal) && known(literal.gate()))
-        });
-        let supports = held.map(|rule| {
-            let mut bits = self.empty();
-            rule.iter().for_each(|literal| self.join(&mut bits, literal.gate()));
-            bits
-        });
-        supports.min_by_key(|bits| count(bits))
+    /// Returns the smallest support by a single rule whose literals are true and already have
+    /// supports.
+    fn derivation_support(
+        &self,
+        rules: &[Vec<Literal>],
+        has_support: &dyn Fn(GateId) -> bool,
+    ) -> Option<SwitchSet> {
+        let is_usable = |&literal: &Literal| self.holds(literal) && has_support(literal.gate());
+        let supports = rules
+            .iter()
+            .filter(|rule| rule.iter().all(is_usable))
+            .map(|rule| self.union(rule.iter().map(|literal| literal.gate())));
+        supports.min_by_key(|bits| size(bits))
     }
 
     /// Adds one false literal of each rule to `bits`. Nothing is added for a rule that needs a gate
-    /// of `part` that does not hold.
-    fn absent(&self, part: Range<GateId>, rules: &[Vec<Literal>], mut bits: Bits) -> Bits {
+    /// of `component` that does not hold.
+    fn absence_support(
+        &self,
+        component: Range<GateId>,
+        rules: &[Vec<Literal>],
+        mut bits: SwitchSet,
+    ) -> SwitchSet {
         for rule in rules {
             let failing = || rule.iter().filter(|&&literal| !self.holds(literal));
-            if failing().any(|literal| part.contains(&literal.gate())) {
+            if failing().any(|literal| component.contains(&literal.gate())) {
                 continue;
             }
-            if let Some(literal) = failing().min_by_key(|literal| self.cost(&bits, literal.gate()))
+            if let Some(literal) =
+                failing().min_by_key(|literal| self.size_with(&bits, literal.gate()))
             {
-                self.join(&mut bits, literal.gate());
+                self.add_support(&mut bits, literal.gate());
             }
         }
         bits
     }
 
-    fn cycle(&mut self, part: Range<GateId>) {
+    fn compute_cycle(&mut self, cycle: Range<GateId>) {
         let rules = |gate: GateId| match self.circuit.gate(gate) {
             Gate::Rules(rules) => &rules[..],
             _ => unreachable!("internal error: a switch or a row on a cycle"),
         };
-        let mut joint = self.empty();
-        for gate in part.clone().filter(|&gate| !self.values[gate as usize]) {
-            joint = self.absent(part.clone(), rules(gate), joint);
+
+        // The gates that do not hold share one support.
+        let unfounded = cycle.clone().filter(|&gate| !self.values[gate as usize]);
+        let mut shared = self.empty();
+        for gate in unfounded.clone() {
+            shared = self.absence_support(cycle.clone(), rules(gate), shared);
         }
-        let mut known: Vec<bool> = part.clone().map(|gate| !self.values[gate as usize]).collect();
-        for gate in part.clone().filter(|&gate| !self.values[gate as usize]) {
-            self.put(gate, &joint);
+        for gate in unfounded {
+            self.set(gate, &shared);
         }
-        loop {
-            let mut changed = false;
-            for gate in part.clone() {
-                let at = (gate - part.start) as usize;
-                let before =
-                    |other: GateId| !part.contains(&other) || known[(other - part.start) as usize];
-                if !known[at]
+
+        // The others get theirs in the order of derivation, so that no gate justifies itself.
+        let offset = |gate: GateId| (gate - cycle.start) as usize;
+        let mut is_done: Vec<bool> =
+            cycle.clone().map(|gate| !self.values[gate as usize]).collect();
+        let mut changed = true;
+        while changed {
+            changed = false;
+            for gate in cycle.clone() {
+                let has_support = |input: GateId| !cycle.contains(&input) || is_done[offset(input)];
+                if !is_done[offset(gate)]
                     && let Gate::Rules(rules) = self.circuit.gate(gate)
-                    && let Some(bits) = self.derived(rules, &before)
+                    && let Some(bits) = self.derivation_support(rules, &has_support)
                 {
-                    self.put(gate, &bits);
-                    known[at] = true;
+                    self.set(gate, &bits);
+                    is_done[offset(gate)] = true;
                     changed = true;
                 }
             }
-            if !changed {
-                return;
-            }
         }
     }
 
-    fn row(&self, row: &[Aggregated], holds: bool) -> Bits {
+    /// A row that holds depends on all of its aggregates, and any other on one that has the wrong
+    /// value.
+    fn row_support(&self, row: &[Aggregated], holds: bool) -> SwitchSet {
         if holds {
             let mut bits = self.empty();
-            row.iter().for_each(|part| self.reached(part, &mut bits));
+            for aggregate in row {
+                self.add_aggregate_support(&mut bits, aggregate);
+            }
             return bits;
         }
-        let failing = row.iter().filter_map(|part| self.missed(part));
-        failing.min_by_key(|bits| count(bits)).unwrap_or_else(|| self.empty())
+        let supports = row.iter().filter_map(|aggregate| self.mismatch_support(aggregate));
+        supports.min_by_key(|bits| size(bits)).unwrap_or_else(|| self.empty())
     }
 
-    /// Adds the reasons for which an aggregate has its value.
-    fn reached(&self, part: &Aggregated, bits: &mut Bits) {
-        let better =
-            if let Behavior::Best(better) = part.function.behavior() { Some(better) } else { None };
-        for &(value, gate) in &part.members {
-            if part
-                .value
-                .is_none_or(|wanted| better.is_none_or(|better| value.cmp(&wanted) == better))
-            {
-                self.join(bits, gate);
+    /// Adds the support of an aggregate that has its value.
+    fn add_aggregate_support(&self, bits: &mut SwitchSet, aggregate: &Aggregated) {
+        if let Behavior::Best(better) = aggregate.function.behavior()
+            && let Some(value) = aggregate.value
+        {
+            // An extremum stays the same if all better members stay absent, and one with this value
+            // stays present.
+            for gate in aggregate.gates_comparing(better, value) {
+                self.add_support(bits, gate);
+            }
+            let witnesses = aggregate
+                .gates_comparing(Ordering::Equal, value)
+                .filter(|&gate| self.values[gate as usize]);
+            if let Some(gate) = witnesses.min_by_key(|&gate| self.size_with(bits, gate)) {
+                self.add_support(bits, gate);
+            }
+        } else {
+            for gate in aggregate.gates() {
+                self.add_support(bits, gate);
             }
         }
-        let best = part
-            .members
-            .iter()
-            .filter(|&&(value, gate)| Some(value) == part.value && self.values[gate as usize]);
-        if better.is_some()
-            && let Some(&(_, gate)) = best.min_by_key(|&&(_, gate)| self.cost(bits, gate))
-        {
-            self.join(bits, gate);
-        }
     }
 
-    /// Returns the reasons for which an aggregate does not have its value, or `None` if it has it.
-    fn missed(&self, part: &Aggregated) -> Option<Bits> {
-        let present = |&&(_, gate): &&(Value, GateId)| self.values[gate as usize];
-        let mut bits = self.empty();
-        let mut cheapest = |gates: Vec<GateId>, number: usize| {
-            let mut gates = gates;
-            gates.sort_by_key(|&gate| count(self.get(gate)));
-            gates.into_iter().take(number).for_each(|gate| self.join(&mut bits, gate));
-        };
-        let here: Vec<GateId> =
-            part.members.iter().filter(present).map(|&(_, gate)| gate).collect();
-        let away: Vec<GateId> =
-            part.members.iter().filter(|member| !present(member)).map(|&(_, gate)| gate).collect();
-        match (part.function.behavior(), part.value) {
+    /// Returns the support of an aggregate that does not have its value, or `None` if it has it.
+    fn mismatch_support(&self, aggregate: &Aggregated) -> Option<SwitchSet> {
+        let is_present = |gate: GateId| self.values[gate as usize];
+        match (aggregate.function.behavior(), aggregate.value) {
             (Behavior::Count, Some(Value::Int(wanted))) => {
+                // Fix just enough members to keep the count too high, or too low.
                 let wanted = usize::try_from(wanted).unwrap_or(usize::MAX);
-                if here.len() == wanted {
-                    return None;
-                }
-                if here.len() > wanted {
-                    cheapest(here, wanted + 1);
-                } else {
-                    cheapest(away, (part.members.len() + 1).saturating_sub(wanted));
+                let (present, missing): (Vec<_>, Vec<_>) =
+                    aggregate.gates().partition(|&gate| is_present(gate));
+                match present.len().cmp(&wanted) {
+                    Ordering::Equal => None,
+                    Ordering::Greater => Some(self.union_of_smallest(present, wanted + 1)),
+                    Ordering::Less => {
+                        let needed = (aggregate.members.len() + 1).saturating_sub(wanted);
+                        Some(self.union_of_smallest(missing, needed))
+                    }
                 }
             }
             (Behavior::Best(better), Some(wanted)) => {
-                let better = |value: Value| value.cmp(&wanted) == better;
-                let of = |which: &dyn Fn(Value) -> bool, holds: bool| -> Vec<GateId> {
-                    let members = part.members.iter().filter(|&&(value, gate)| {
-                        which(value) && self.values[gate as usize] == holds
-                    });
-                    members.map(|&(_, gate)| gate).collect()
-                };
-                let (ahead, equal) = (of(&better, true), of(&|value| value == wanted, true));
-                if !ahead.is_empty() {
-                    cheapest(ahead, 1);
-                } else if equal.is_empty() {
-                    cheapest(of(&|value| value == wanted, false), usize::MAX);
+                let present_better: Vec<GateId> = aggregate
+                    .gates_comparing(better, wanted)
+                    .filter(|&gate| is_present(gate))
+                    .collect();
+                let equal = || aggregate.gates_comparing(Ordering::Equal, wanted);
+                if !present_better.is_empty() {
+                    Some(self.union_of_smallest(present_better, 1))
+                } else if equal().any(is_present) {
+                    None
                 } else {
-                    return None;
+                    Some(self.union(equal()))
                 }
             }
             _ => {
-                let sum = semantics::eval::scalar::aggregate(
-                    part.function,
-                    part.members
-                        .iter()
-                        .filter(present)
-                        .map(|&(value, _)| value)
-                        .collect::<Vec<_>>()
-                        .into_iter(),
-                );
-                if !here.is_empty() && sum.ok().flatten() == part.value {
+                let values: Vec<Value> = aggregate.values_where(is_present).collect();
+                let result = scalar::aggregate(aggregate.function, values.iter().copied());
+                if !values.is_empty() && result.ok().flatten() == aggregate.value {
                     return None;
                 }
-                cheapest([here, away].concat(), usize::MAX);
+                Some(self.union(aggregate.gates()))
             }
         }
-        Some(bits)
+    }
+
+    /// Returns the union of the `needed` smallest supports of `gates`.
+    fn union_of_smallest(&self, mut gates: Vec<GateId>, needed: usize) -> SwitchSet {
+        gates.sort_by_key(|&gate| size(self.get(gate)));
+        self.union(gates.into_iter().take(needed))
+    }
+
+    /// Returns the union of the supports of `gates`.
+    fn union(&self, gates: impl Iterator<Item = GateId>) -> SwitchSet {
+        let mut bits = self.empty();
+        for gate in gates {
+            self.add_support(&mut bits, gate);
+        }
+        bits
     }
 }
 
-fn count(bits: &[u64]) -> u32 {
+fn size(bits: &[u64]) -> u32 {
     bits.iter().map(|word| word.count_ones()).sum()
 }

@@ -2,34 +2,33 @@
 //!
 //! The solver is deterministic. It uses no randomness, and tries false first for each variable.
 //!
-//! Three solvers were measured with the clauses and questions of the published rows, 6 to 404
-//! questions for each row. batsat took 0.1 to 81 ms, and Z3 took 6 to 261 ms. The
-//! integer-programming solver microlp starts over for each question, and took 6 ms to more than 90
-//! s.
+//! We chose it by measuring the 6 to 404 queries of each experiment in the paper: batsat took 0.1
+//! to 81 ms, and Z3 6 to 261 ms. The integer-programming solver microlp, which starts over for each
+//! query, took between 6 ms and more than 90 s.
 
 use batsat::{Callbacks, Solver, SolverInterface, SolverOpts, lbool};
 use semantics::budget::{Bound, Budget};
 
 /// A variable or its negation.
-pub type Literal = batsat::Lit;
+pub type SatLiteral = batsat::Lit;
 
 /// A set of clauses with a solver.
-pub struct Sat {
-    solver: Solver<Watch>,
+pub struct SatSolver {
+    solver: Solver<BudgetCallback>,
     calls: u64,
 }
 
 /// Stops the solver when the budget is exhausted.
 #[derive(Debug)]
-struct Watch(Budget);
+struct BudgetCallback(Budget);
 
-impl Callbacks for Watch {
+impl Callbacks for BudgetCallback {
     fn stop(&self) -> bool {
         self.0.check().is_err()
     }
 }
 
-impl std::fmt::Debug for Sat {
+impl std::fmt::Debug for SatSolver {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("Sat")
             .field("clauses", &self.solver.num_clauses())
@@ -38,17 +37,22 @@ impl std::fmt::Debug for Sat {
     }
 }
 
-impl Sat {
+impl SatSolver {
+    /// Creates a solver without clauses, which gives up when the budget is exhausted.
     pub fn new(budget: &Budget) -> Self {
-        Sat { solver: Solver::new(SolverOpts::default(), Watch(budget.clone())), calls: 0 }
+        SatSolver {
+            solver: Solver::new(SolverOpts::default(), BudgetCallback(budget.clone())),
+            calls: 0,
+        }
     }
 
-    pub fn variable(&mut self) -> Literal {
-        Literal::new(self.solver.new_var_default(), true)
+    /// Creates a variable, and returns its positive literal.
+    pub fn new_variable(&mut self) -> SatLiteral {
+        SatLiteral::new(self.solver.new_var_default(), true)
     }
 
     /// Adds a clause: at least one of the literals must be true.
-    pub fn clause(&mut self, literals: impl IntoIterator<Item = Literal>) {
+    pub fn add_clause(&mut self, literals: impl IntoIterator<Item = SatLiteral>) {
         // The result can be ignored, because the next `solve` reports a contradiction.
         let _ = self.solver.add_clause_reuse(&mut literals.into_iter().collect());
     }
@@ -58,7 +62,7 @@ impl Sat {
     ///
     /// # Errors
     /// Returns the first limit that was reached.
-    pub fn solve(&mut self, assumptions: &[Literal]) -> Result<bool, Bound> {
+    pub fn solve(&mut self, assumptions: &[SatLiteral]) -> Result<bool, Bound> {
         self.calls += 1;
         let result = self.solver.solve_limited(assumptions);
         if result == lbool::TRUE {
@@ -71,12 +75,12 @@ impl Sat {
     }
 
     /// Returns the value of a literal in the last model.
-    pub fn holds(&self, literal: Literal) -> bool {
+    pub fn holds(&self, literal: SatLiteral) -> bool {
         self.solver.value_lit(literal) == lbool::TRUE
     }
 
     /// Returns whether an assumption was used in the last proof of unsatisfiability.
-    pub fn blames(&self, assumption: Literal) -> bool {
+    pub fn is_in_unsat_core(&self, assumption: SatLiteral) -> bool {
         self.solver.unsat_core_contains_var(assumption.var())
     }
 

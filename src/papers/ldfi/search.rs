@@ -14,6 +14,13 @@
 //! hypothesis is left, each fault set is covered for every goal. So no fault set is bad, and the
 //! specification is certified.
 //!
+//! This is the loop of the [paper](https://doi.org/10.1145/2723372.2723711). For example, node a
+//! sends `log` to b in rounds 1 and 2, and the goal is that b has it in the end. Say that the
+//! failure-free run is explained by the first message. The next hypothesis must lose it, but that
+//! run is good because of the second message, so a bad fault set must lose both. With EFF = 3, this
+//! is a counterexample. With EFF = 2 and no crashes, the second message cannot be lost, so no
+//! hypothesis is left.
+//!
 //! After [`MAX_LINEAGE_RUNS`] runs, the solver also gets the circuit as clauses
 //! ([`crate::encoding`]). Then hypotheses that the circuit refutes are no longer tried.
 //!
@@ -31,11 +38,11 @@
 
 use crate::circuit::{Bounds, Circuit, GateId};
 use crate::enumerate::minimal_bad_sets;
-use crate::hypotheses::{COUNTED, Hypotheses};
+use crate::hypotheses::{Hypotheses, MAX_ORDERED_SIZE, NextHypothesis};
 use crate::judge::{Judgement, Tuple, VerdictRule};
-use crate::lineage::Supports;
+use crate::lineage::Lineage;
 use crate::unroll::{Unrolled, unroll};
-use dedalus::program::{Fact, Program};
+use dedalus::program::{Program, RelationId};
 use semantics::budget::{Bound, Budget};
 use semantics::rounds::global::Global;
 use semantics::rounds::specification::{FaultSet, Specification};
@@ -44,12 +51,14 @@ use std::collections::BTreeSet;
 
 /// A question about the fault tolerance of a program.
 #[derive(Debug, Clone, Copy)]
+// RENAME: FaultsQuestion
 pub struct Question {
     /// The faults that may happen.
     pub specification: Specification,
     /// The rule that defines bad runs.
     pub rule: VerdictRule,
     /// Maximum number of minimal counterexamples to find.
+    // RENAME: max_counterexamples
     pub most: usize,
     /// Number of runs after which the solver gets the circuit itself. [`MAX_LINEAGE_RUNS`] is a
     /// good value.
@@ -65,6 +74,7 @@ pub const MAX_LINEAGE_RUNS: u64 = 400;
 
 /// The result of a search.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+// RENAME: LdfiVerdict
 pub enum Verdict {
     /// Some fault set leads to a bad outcome.
     Counterexample,
@@ -90,6 +100,7 @@ impl Verdict {
 
 /// A minimal bad fault set: no proper subset is bad.
 #[derive(Debug, Clone)]
+// RENAME: FaultCounterexample
 pub struct Counterexample {
     /// The faults.
     pub faults: FaultSet,
@@ -101,11 +112,12 @@ pub struct Counterexample {
 
 /// Search statistics.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct SearchStatistics {
+pub struct FaultSearchStatistics {
     /// The number of runs, including the failure-free run.
     pub runs: u64,
     /// The number of learned clauses. Each excludes fault sets that meet a goal for the same
     /// reason.
+    // RENAME: learned_clauses
     pub lessons: u64,
     /// The number of calls of the SAT solver.
     pub solver_calls: u64,
@@ -117,30 +129,45 @@ pub struct SearchStatistics {
 
 /// The answer to a [`Question`].
 #[derive(Debug, Clone)]
+// RENAME: FaultsAnswer
 pub struct Answer {
     /// The verdict.
     pub verdict: Verdict,
     /// The failure-free run.
     pub failure_free: Run,
     /// The criteria by which runs are judged.
+    // RENAME: criteria
     pub judgement: Judgement,
     /// The minimal counterexamples that were found, sorted. There are at most [`Question::most`].
     pub counterexamples: Vec<Counterexample>,
     /// Whether these are all minimal counterexamples.
     pub complete: bool,
     /// Search statistics.
-    pub effort: SearchStatistics,
+    // RENAME: statistics
+    pub effort: FaultSearchStatistics,
 }
 
 impl Answer {
     /// Returns whether the run is bad even without faults.
     pub fn is_bad_without_faults(&self) -> bool {
-        self.counterexamples.first().is_some_and(|found| found.faults.is_empty())
+        self.counterexamples.first().is_some_and(|first| first.faults.is_empty())
+    }
+
+    /// Ends the search after a run that failed. If it only reached a limit, the counterexamples so
+    /// far stand. Any other failure is an error in the program.
+    fn interrupted_by(mut self, failure: Failure) -> Result<Self, Failure> {
+        let Some(bound) = failure.error.bound() else { return Err(failure) };
+        if self.counterexamples.is_empty() {
+            self.verdict = Verdict::Inconclusive(bound);
+        }
+        self.complete = false;
+        Ok(self)
     }
 }
 
 /// An error that prevents an answer.
 #[derive(Debug, Clone)]
+// RENAME: FailedRun
 pub struct Failure {
     /// The faults of the run that failed.
     pub faults: FaultSet,
@@ -156,179 +183,237 @@ pub struct Failure {
 /// # Panics
 /// Panics if the circuit and the reference evaluator disagree. This is an internal error, and
 /// better than a wrong verdict.
+///
+/// # Example
+/// A message that is sent only once can be lost:
+///
+/// ```
+/// use dedalus::program::resolve::{Options, resolve};
+///
+/// let text = r#"
+///     send("a", "b")@1;
+///     pre("b", 1)@1;
+///     pre(N, X)@next :- pre(N, X);
+///     post(To, 1)@async :- send(From, To);
+///     post(N, X)@next :- post(N, X);
+/// "#;
+/// let mut sources = dedalus::source::SourceMap::new();
+/// let file = sources.add("once.ded", text);
+/// let (tree, _) = dedalus::syntax::parser::parse(&sources, file);
+/// let options = Options { synchronous: true, ..Options::default() };
+/// let program = resolve(&sources, &[tree], &options).0.unwrap();
+///
+/// let crash_mode = ldfi::CrashMode::LosesSends;
+/// let question = ldfi::Question {
+///     specification: ldfi::Specification { eot: 3, eff: 2, crashes: 0, crash_mode },
+///     rule: ldfi::VerdictRule::Invariant,
+///     most: 1,
+///     max_lineage_runs: ldfi::MAX_LINEAGE_RUNS,
+/// };
+/// let answer = ldfi::investigate(&program, &question, &Default::default()).unwrap();
+/// assert_eq!(answer.counterexamples[0].faults.len(), 1);
+/// ```
 pub fn investigate(
     program: &Program,
     question: &Question,
     budget: &Budget,
 ) -> Result<Answer, Failure> {
-    let global = Global::new(program);
-    let specification = &question.specification;
-    let by_definition = |faults: &FaultSet| run(program, &global, specification, faults, budget);
-    let failure_free = match by_definition(&FaultSet::none()) {
+    let investigation = Investigation { program, global: Global::new(program), question, budget };
+    let failure_free = match investigation.simulate(&FaultSet::none()) {
         Ok(run) => run,
-        Err(error) => return stopped(program, question, error, FaultSet::none(), None),
+        Err(error) => {
+            let no_run = Run { rounds: Vec::new(), outcome: BTreeSet::new() };
+            let failure = Failure { faults: FaultSet::none(), error };
+            return investigation.initial_answer(no_run).interrupted_by(failure);
+        }
     };
-    let judgement = Judgement::new(program, question.rule, &failure_free);
-    let mut answer = Answer {
-        verdict: Verdict::Vacuous,
-        counterexamples: Vec::new(),
-        complete: true,
-        effort: SearchStatistics { runs: 1, ..SearchStatistics::default() },
-        judgement,
-        failure_free,
-    };
-    let lost = answer.judgement.lost(&answer.failure_free);
-    if answer.judgement.is_vacuous() {
-        return Ok(answer);
+
+    let mut answer = investigation.initial_answer(failure_free);
+    match investigation.decide(&mut answer) {
+        Ok(()) => Ok(answer),
+        Err(failure) => answer.interrupted_by(failure),
     }
-    if !lost.is_empty() {
-        let run = answer.failure_free.clone();
-        answer.verdict = Verdict::Counterexample;
-        answer.counterexamples.push(Counterexample { faults: FaultSet::none(), run, lost });
-        return Ok(answer);
+}
+
+/// The arguments of [`investigate`], with the translation of the program to rounds.
+struct Investigation<'a> {
+    program: &'a Program,
+    global: Global,
+    question: &'a Question,
+    budget: &'a Budget,
+}
+
+/// The minimal bad fault sets of a search, before they are confirmed.
+struct Candidates {
+    bad_sets: Vec<FaultSet>,
+    /// The limit that ended the search, if one did.
+    bound: Option<Bound>,
+}
+
+impl Investigation<'_> {
+    /// Simulates a fault set with the reference evaluator.
+    fn simulate(&self, faults: &FaultSet) -> Result<Run, RunError> {
+        run(self.program, &self.global, &self.question.specification, faults, self.budget)
     }
-    // The rest of the budget is for the reference evaluator, which simulates the results.
-    let share = &budget.search_share();
-    if program.first_compound().is_some() {
-        let is_bad = |run: &Run| !answer.judgement.lost(run).is_empty();
-        let nodes = program.nodes.len();
-        let enumerated = match minimal_bad_sets(
-            specification,
-            nodes,
-            question.most,
-            &by_definition,
-            &is_bad,
-            share,
-        ) {
-            Ok(enumerated) => enumerated,
-            Err((faults, error)) => return stopped(program, question, error, faults, Some(answer)),
+
+    /// Returns the answer before any search. Its verdict stands only if the run is indeed vacuous.
+    fn initial_answer(&self, failure_free: Run) -> Answer {
+        Answer {
+            verdict: Verdict::Vacuous,
+            judgement: Judgement::new(self.program, self.question.rule, &failure_free),
+            failure_free,
+            counterexamples: Vec::new(),
+            complete: true,
+            effort: FaultSearchStatistics { runs: 1, ..FaultSearchStatistics::default() },
+        }
+    }
+
+    /// Fills in the verdict, the counterexamples and the statistics of an initial answer.
+    fn decide(&self, answer: &mut Answer) -> Result<(), Failure> {
+        if answer.judgement.is_vacuous() {
+            return Ok(());
+        }
+        let lost = answer.judgement.lost(&answer.failure_free);
+        if !lost.is_empty() {
+            let run = answer.failure_free.clone();
+            answer.verdict = Verdict::Counterexample;
+            answer.counterexamples.push(Counterexample { faults: FaultSet::none(), run, lost });
+            return Ok(());
+        }
+
+        // The rest of the budget is for confirming the counterexamples.
+        let budget = self.budget.search_share();
+        let Candidates { mut bad_sets, bound } = if self.program.first_compound().is_some() {
+            tracing::info!("enumerating fault sets, because circuits support no compound values");
+            self.enumerate(&answer.judgement, &budget, &mut answer.effort)?
+        } else {
+            self.search_circuit(&answer.judgement, &budget, &mut answer.effort)?
         };
-        answer.effort.runs = enumerated.runs;
-        answer.complete = enumerated.bound.is_none() && enumerated.found.len() < question.most;
-        answer.verdict = match enumerated.bound {
-            _ if !enumerated.found.is_empty() => Verdict::Counterexample,
-            Some(bound) => Verdict::Inconclusive(bound),
-            None => Verdict::Certified,
+        answer.complete = bound.is_none() && bad_sets.len() < self.question.most;
+        answer.verdict = if !bad_sets.is_empty() {
+            Verdict::Counterexample
+        } else if let Some(bound) = bound {
+            Verdict::Inconclusive(bound)
+        } else {
+            Verdict::Certified
         };
-        return confirm_all(program, question, answer, enumerated.found, &by_definition);
+
+        bad_sets.sort();
+        for faults in bad_sets {
+            let counterexample = self
+                .confirm(&answer.judgement, &faults)
+                .map_err(|error| Failure { faults, error })?;
+            answer.counterexamples.push(counterexample);
+        }
+        Ok(())
     }
-    let unrolled = match unroll(program, &global, specification, share) {
-        Ok(unrolled) => unrolled,
-        Err(bound) => {
-            answer.verdict = Verdict::Inconclusive(bound);
-            answer.complete = false;
-            return Ok(answer);
-        }
-    };
-    let mut search = FaultSearch::new(&unrolled, &answer.judgement, specification, share);
-    let mut found: Vec<FaultSet> = Vec::new();
-    let end = search.run(question.most, question.max_lineage_runs, &mut found);
-    answer.effort = search.effort();
-    match end {
-        Ok(complete) => {
-            answer.complete = complete;
-            answer.verdict =
-                if found.is_empty() { Verdict::Certified } else { Verdict::Counterexample };
-        }
-        Err(Stop::Bound(bound)) => {
-            answer.complete = false;
-            answer.verdict = if found.is_empty() {
-                Verdict::Inconclusive(bound)
-            } else {
-                Verdict::Counterexample
-            };
-        }
-        Err(Stop::Errs(faults)) => {
-            return match by_definition(&faults) {
-                Err(error) => stopped(program, question, error, faults, Some(answer)),
+
+    fn enumerate(
+        &self,
+        judgement: &Judgement,
+        budget: &Budget,
+        statistics: &mut FaultSearchStatistics,
+    ) -> Result<Candidates, Failure> {
+        let enumeration = minimal_bad_sets(
+            &self.question.specification,
+            self.program.nodes.len(),
+            self.question.most,
+            &|faults| self.simulate(faults),
+            &|run| !judgement.lost(run).is_empty(),
+            budget,
+        )?;
+        statistics.runs = enumeration.runs;
+        Ok(Candidates { bad_sets: enumeration.bad_sets, bound: enumeration.bound })
+    }
+
+    fn search_circuit(
+        &self,
+        judgement: &Judgement,
+        budget: &Budget,
+        statistics: &mut FaultSearchStatistics,
+    ) -> Result<Candidates, Failure> {
+        let specification = &self.question.specification;
+        let mut bad_sets = Vec::new();
+        let unrolled = match unroll(self.program, &self.global, specification, budget) {
+            Ok(unrolled) => unrolled,
+            Err(bound) => return Ok(Candidates { bad_sets, bound: Some(bound) }),
+        };
+        tracing::debug!(?specification, gates = unrolled.circuit.len(), "unrolled the rounds");
+
+        let mut search = FaultSearch::new(&unrolled, judgement, specification, budget);
+        let result = search.run(self.question, &mut bad_sets);
+        *statistics = search.statistics();
+        match result {
+            Ok(()) => Ok(Candidates { bad_sets, bound: None }),
+            Err(Stop::Bound(bound)) => Ok(Candidates { bad_sets, bound: Some(bound) }),
+            Err(Stop::RuntimeError(faults)) => match self.simulate(&faults) {
+                Err(error) => Err(Failure { faults, error }),
                 Ok(_) => panic!(
-                    "internal error: a rule errs in the circuit and not by definition, under {faults:?}"
+                    "internal error: a rule errs in the circuit and not by definition, \
+                     under {faults:?}"
                 ),
-            };
+            },
         }
     }
-    confirm_all(program, question, answer, found, &by_definition)
-}
 
-/// Adds the counterexamples to the answer, after simulating them with the reference evaluator.
-fn confirm_all(
-    program: &Program,
-    question: &Question,
-    mut answer: Answer,
-    mut found: Vec<FaultSet>,
-    by_definition: &dyn Fn(&FaultSet) -> Result<Run, RunError>,
-) -> Result<Answer, Failure> {
-    found.sort();
-    for faults in found {
-        match confirmed(&answer.judgement, &faults, by_definition) {
-            Ok(counterexample) => answer.counterexamples.push(counterexample),
-            Err(error) => return stopped(program, question, error, faults, Some(answer)),
-        }
-    }
-    Ok(answer)
-}
-
-/// Simulates a counterexample with the reference evaluator. Also checks that it is minimal: the run
-/// must be good without any one of its faults.
-fn confirmed(
-    judgement: &Judgement,
-    faults: &FaultSet,
-    by_definition: &dyn Fn(&FaultSet) -> Result<Run, RunError>,
-) -> Result<Counterexample, RunError> {
-    let run = by_definition(faults)?;
-    let lost = judgement.lost(&run);
-    assert!(!lost.is_empty(), "internal error: a counterexample is good by definition: {faults:?}");
-    for fault in faults.iter() {
-        let fewer = by_definition(&faults.without(fault))?;
+    /// Simulates a counterexample with the reference evaluator. Also checks that it is minimal: the
+    /// run must be good without any one of its faults.
+    fn confirm(
+        &self,
+        judgement: &Judgement,
+        faults: &FaultSet,
+    ) -> Result<Counterexample, RunError> {
+        let run = self.simulate(faults)?;
+        let lost = judgement.lost(&run);
         assert!(
-            judgement.lost(&fewer).is_empty(),
-            "internal error: {faults:?} is bad without {fault:?} too"
+            !lost.is_empty(),
+            "internal error: a counterexample is good by definition: {faults:?}"
         );
-    }
-    Ok(Counterexample { faults: faults.clone(), run, lost })
-}
 
-/// Ends the search after a run that failed. The result is inconclusive if a limit was reached, and
-/// otherwise an error in the program.
-fn stopped(
-    program: &Program,
-    question: &Question,
-    error: RunError,
-    faults: FaultSet,
-    so_far: Option<Answer>,
-) -> Result<Answer, Failure> {
-    let Some(bound) = error.bound() else { return Err(Failure { faults, error }) };
-    let empty = Run { rounds: Vec::new(), outcome: BTreeSet::new() };
-    let answer = so_far.unwrap_or_else(|| Answer {
-        verdict: Verdict::Inconclusive(bound),
-        judgement: Judgement::new(program, question.rule, &empty),
-        failure_free: empty,
-        counterexamples: Vec::new(),
-        complete: false,
-        effort: SearchStatistics { runs: 1, ..SearchStatistics::default() },
-    });
-    let verdict = if answer.counterexamples.is_empty() {
-        Verdict::Inconclusive(bound)
-    } else {
-        answer.verdict
-    };
-    Ok(Answer { verdict, complete: false, ..answer })
+        for fault in faults.iter() {
+            let run_without = self.simulate(&faults.without(fault))?;
+            assert!(
+                judgement.lost(&run_without).is_empty(),
+                "internal error: {faults:?} is bad without {fault:?} too"
+            );
+        }
+        Ok(Counterexample { faults: faults.clone(), run, lost })
+    }
 }
 
 /// A condition that every good run meets.
 #[derive(Debug, Clone, Copy)]
 enum Goal {
-    /// If the first gate holds, the second one must hold. Without a second gate, the first must not
-    /// hold.
-    Kept(GateId, Option<GateId>),
-    /// The gate must not hold: it says that a rule fails with a runtime error.
-    Sound(GateId),
+    /// If a tuple is in `pre`, it is in `post`. There is no gate for `post` if no run derives the
+    /// tuple.
+    PreImpliesPost { pre: GateId, post: Option<GateId> },
+    /// This gate, which says that a rule fails with a runtime error, does not hold.
+    NoError(GateId),
 }
 
+/// Returns a goal for each tuple that may be in `pre`, and for each possible runtime error.
+fn goals(unrolled: &Unrolled, judgement: &Judgement) -> Vec<Goal> {
+    let facts_of = |relation: Option<RelationId>| {
+        unrolled.outcome.iter().filter(move |(fact, _)| Some(fact.relation) == relation)
+    };
+    let mut goals = Vec::new();
+    for (pre_fact, pre) in facts_of(judgement.pre) {
+        if judgement.concerns(&pre_fact.values) {
+            let post = facts_of(judgement.post)
+                .find(|(fact, _)| fact.values == pre_fact.values)
+                .map(|&(_, gate)| gate);
+            goals.push(Goal::PreImpliesPost { pre: *pre, post });
+        }
+    }
+    goals.extend(unrolled.errs.iter().copied().map(Goal::NoError));
+    goals
+}
+
+/// Why a search ends prematurely.
 enum Stop {
     Bound(Bound),
     /// A rule fails with a runtime error in the run with these faults.
-    Errs(FaultSet),
+    RuntimeError(FaultSet),
 }
 
 impl From<Bound> for Stop {
@@ -337,12 +422,13 @@ impl From<Bound> for Stop {
     }
 }
 
+/// The loop of hypotheses and runs, on the part of the circuit that the goals depend on.
 struct FaultSearch<'b> {
     circuit: Circuit,
     goals: Vec<Goal>,
     hypotheses: Hypotheses,
     budget: &'b Budget,
-    effort: SearchStatistics,
+    statistics: FaultSearchStatistics,
 }
 
 impl<'b> FaultSearch<'b> {
@@ -352,118 +438,115 @@ impl<'b> FaultSearch<'b> {
         specification: &Specification,
         budget: &'b Budget,
     ) -> Self {
-        let of = |relation| move |(fact, _): &&(Fact, GateId)| Some(fact.relation) == relation;
-        let gate_of_post = |values: &Tuple| {
-            unrolled
-                .outcome
-                .iter()
-                .filter(of(judgement.post))
-                .find(|(fact, _)| fact.values == *values)
-                .map(|&(_, gate)| gate)
-        };
-        let promised = unrolled
-            .outcome
-            .iter()
-            .filter(of(judgement.pre))
-            .filter(|(fact, _)| judgement.concerns(&fact.values));
-        let kept = promised.map(|(fact, pre)| Goal::Kept(*pre, gate_of_post(&fact.values)));
-        let goals: Vec<Goal> =
-            kept.chain(unrolled.errs.iter().map(|&gate| Goal::Sound(gate))).collect();
+        let goals = goals(unrolled, judgement);
         let roots: Vec<GateId> = goals.iter().flat_map(|goal| goal.gates()).collect();
-        let (circuit, number) = unrolled.circuit.cone(&roots);
-        let numbered =
-            |gate: GateId| number[gate as usize].expect("internal error: a root outside its cone");
+        let (circuit, new_ids) = unrolled.circuit.cone(&roots);
+        let renumber =
+            |gate: GateId| new_ids[gate as usize].expect("internal error: a root outside its cone");
         let goals: Vec<Goal> = goals
             .into_iter()
             .map(|goal| match goal {
-                Goal::Kept(pre, post) => Goal::Kept(numbered(pre), post.map(numbered)),
-                Goal::Sound(gate) => Goal::Sound(numbered(gate)),
+                Goal::PreImpliesPost { pre, post } => {
+                    Goal::PreImpliesPost { pre: renumber(pre), post: post.map(renumber) }
+                }
+                Goal::NoError(gate) => Goal::NoError(renumber(gate)),
             })
             .collect();
+
         let hypotheses = Hypotheses::new(&circuit, specification, goals.len(), budget);
-        let effort = SearchStatistics {
+        let statistics = FaultSearchStatistics {
             gates: circuit.len(),
             switches: circuit.switches().count(),
-            ..SearchStatistics::default()
+            ..FaultSearchStatistics::default()
         };
-        FaultSearch { circuit, goals, hypotheses, budget, effort }
+        FaultSearch { circuit, goals, hypotheses, budget, statistics }
     }
 
-    fn effort(&self) -> SearchStatistics {
-        SearchStatistics { solver_calls: self.hypotheses.solver_calls(), ..self.effort }
+    fn statistics(&self) -> FaultSearchStatistics {
+        FaultSearchStatistics { solver_calls: self.hypotheses.solver_calls(), ..self.statistics }
     }
 
-    /// Finds at most `most` minimal counterexamples. Returns whether these are all.
-    fn run(
-        &mut self,
-        most: usize,
-        max_lineage_runs: u64,
-        found: &mut Vec<FaultSet>,
-    ) -> Result<bool, Stop> {
-        let good = self.try_out(&FaultSet::none())?;
+    /// Adds minimal bad fault sets to `bad_sets`, until there are no more or the question asks for
+    /// no more.
+    fn run(&mut self, question: &Question, bad_sets: &mut Vec<FaultSet>) -> Result<(), Stop> {
+        let is_good = self.run_and_learn(&FaultSet::none())?;
         assert!(
-            good,
+            is_good,
             "internal error: the failure-free run is bad in the circuit and not by definition"
         );
+
         let mut size = 1;
         let mut is_encoded = false;
-        while found.len() < most {
-            if self.effort.runs >= max_lineage_runs && !std::mem::replace(&mut is_encoded, true) {
+        while bad_sets.len() < question.most {
+            if !is_encoded && self.statistics.runs >= question.max_lineage_runs {
+                tracing::info!(
+                    runs = self.statistics.runs,
+                    "encoding the whole circuit, because lineage has not decided the question"
+                );
                 let goals = self.goals.iter().map(|goal| goal.reasons().collect());
                 self.hypotheses.learn_circuit(&self.circuit, goals);
+                is_encoded = true;
             }
-            let hypothesis = match self.hypotheses.next(size)? {
-                Ok(hypothesis) => hypothesis,
-                Err(true) => return Ok(true),
-                Err(false) => {
-                    size = if size < COUNTED { size + 1 } else { usize::MAX };
-                    continue;
+
+            match self.hypotheses.next(size)? {
+                NextHypothesis::Found(faults) => {
+                    let is_good = self.run_and_learn(&faults)?;
+                    if !is_good {
+                        let minimal = self.minimize(faults)?;
+                        self.hypotheses.exclude_supersets(&minimal);
+                        bad_sets.push(minimal);
+                    }
                 }
-            };
-            if self.try_out(&hypothesis)? {
-                continue;
+                NextHypothesis::NoneOfThisSize if size < MAX_ORDERED_SIZE => size += 1,
+                NextHypothesis::NoneOfThisSize => size = usize::MAX,
+                NextHypothesis::Exhausted => break,
             }
-            let mut least = hypothesis;
-            while let Some(part) = self.hypotheses.part_of(&least)? {
-                if !self.try_out(&part)? {
-                    least = part;
-                }
-            }
-            self.hypotheses.exclude(&least);
-            found.push(least);
         }
-        Ok(false)
+        Ok(())
+    }
+
+    /// Shrinks a bad fault set until no proper subset is bad. Each good subset is excluded by its
+    /// lineage, so it is tried only once.
+    fn minimize(&mut self, mut bad_set: FaultSet) -> Result<FaultSet, Stop> {
+        while let Some(subset) = self.hypotheses.proper_subset(&bad_set)? {
+            let is_good = self.run_and_learn(&subset)?;
+            if !is_good {
+                bad_set = subset;
+            }
+        }
+        Ok(bad_set)
     }
 
     /// Evaluates the run of a fault set, learns from it, and returns whether it is good.
-    fn try_out(&mut self, faults: &FaultSet) -> Result<bool, Stop> {
+    fn run_and_learn(&mut self, faults: &FaultSet) -> Result<bool, Stop> {
         self.budget.check()?;
-        self.effort.runs += 1;
+        self.statistics.runs += 1;
         let values = self.circuit.evaluate(faults);
         let holds = |gate: GateId| values[gate as usize];
-        if self.goals.iter().any(|goal| matches!(goal, Goal::Sound(gate) if holds(*gate))) {
-            return Err(Stop::Errs(faults.clone()));
+        if self.goals.iter().any(|goal| matches!(goal, Goal::NoError(gate) if holds(*gate))) {
+            return Err(Stop::RuntimeError(faults.clone()));
         }
-        let supports = Supports::new(&self.circuit, &values);
-        let mut good = true;
-        for (at, goal) in self.goals.iter().enumerate() {
+
+        let lineage = Lineage::new(&self.circuit, &values);
+        let mut is_good = true;
+        for (index, goal) in self.goals.iter().enumerate() {
             let reasons = goal.reasons().filter(|&(gate, wanted)| holds(gate) == wanted);
             let reason = reasons
-                .map(|(gate, wanted)| (supports.of(gate), gate, wanted))
-                .min_by_key(|r| r.0.len());
+                .map(|(gate, wanted)| (lineage.support(gate), gate, wanted))
+                .min_by_key(|(support, ..)| support.len());
             let Some((support, gate, wanted)) = reason else {
-                good = false;
+                is_good = false;
                 continue;
             };
-            self.check(&support, gate, wanted, &values);
-            self.hypotheses.learn(at, &support, &holds);
-            self.effort.lessons += 1;
+            self.check_support(&support, gate, wanted, &values);
+            self.hypotheses.learn(index, &support, &holds);
+            self.statistics.lessons += 1;
         }
-        Ok(good)
+        Ok(is_good)
     }
 
     /// Checks that a support is valid, by evaluating the circuit with all other switches unknown.
-    fn check(&self, support: &[GateId], gate: GateId, wanted: bool, values: &[bool]) {
+    fn check_support(&self, support: &[GateId], gate: GateId, wanted: bool, values: &[bool]) {
         let bounds = self.circuit.bounds(&|switch, _| {
             if support.binary_search(&switch).is_ok() {
                 Bounds::known(values[switch as usize])
@@ -485,10 +568,10 @@ impl Goal {
 
     /// Returns gates with values. The goal is met if one of the gates has its value.
     fn reasons(self) -> impl Iterator<Item = (GateId, bool)> {
-        let (first, second) = match self {
-            Goal::Kept(pre, post) => ((pre, false), post.map(|post| (post, true))),
-            Goal::Sound(gate) => ((gate, false), None),
+        let (must_fail, or_hold) = match self {
+            Goal::PreImpliesPost { pre, post } => (pre, post),
+            Goal::NoError(gate) => (gate, None),
         };
-        std::iter::once(first).chain(second)
+        std::iter::once((must_fail, false)).chain(or_hold.map(|gate| (gate, true)))
     }
 }

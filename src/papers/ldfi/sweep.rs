@@ -3,7 +3,7 @@
 //!
 //! ```text
 //! for EOT = 1, 2, … up to the limit
-//!     until one EOT is ready: if the failure-free run is bad or vacuous, continue with the next EOT
+//!     skip this EOT if it is early (see below)
 //!     for EFF = 0, 2, 3, … up to the limit and to EOT − 1
 //!         for crashes = 0, 1, … up to the limit
 //!             investigate ⟨EOT, EFF, crashes⟩; stop at a counterexample
@@ -14,8 +14,8 @@
 //! no message is sent before round 1.
 //!
 //! A protocol needs some rounds before its outcome means anything. So a failure-free run that is
-//! bad or vacuous is ignored as long as EOT can still grow. After the first EOT that is ready, and
-//! at the last EOT, such a run is reported.
+//! bad or vacuous is ignored as long as EOT can still grow. Such a stage is *early*. At the last
+//! EOT, or once a failure-free run has been good, the run is reported.
 
 use crate::search::{Answer, Failure, Question, Verdict, investigate};
 use dedalus::program::Program;
@@ -24,11 +24,11 @@ use semantics::rounds::specification::Specification;
 
 /// The result for one specification.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Stage {
+pub struct SweepStage {
     /// The fault specification that was checked.
     pub specification: Specification,
-    /// The verdict. If [`Stage::early`] is set, a counterexample without faults means that there
-    /// were too few rounds.
+    /// The verdict. If [`SweepStage::early`] is set, a counterexample without faults means that
+    /// there were too few rounds.
     pub verdict: Verdict,
     /// The number of simulated runs, including the failure-free run.
     pub runs: u64,
@@ -40,7 +40,7 @@ pub struct Stage {
 #[derive(Debug, Clone)]
 pub struct Sweep {
     /// The results for all specifications, in the order in which they were checked.
-    pub stages: Vec<Stage>,
+    pub stages: Vec<SweepStage>,
     /// The last question.
     pub question: Question,
     /// The answer to the last question, which is also the answer of the sweep. If it is
@@ -55,51 +55,56 @@ impl Sweep {
     }
 }
 
-impl Stage {
+impl SweepStage {
     /// Returns the name that reports use: the name of the verdict, or `early`.
     pub fn name(&self) -> &'static str {
         if self.early { "early" } else { self.verdict.name() }
     }
 }
 
-/// Checks all specifications up to the limits of `most`, until one has a counterexample.
+/// Checks all specifications up to the limits of `widest`, until one has a counterexample.
 ///
 /// # Errors
 /// Fails if a rule fails with a runtime error in some run.
-pub fn sweep(program: &Program, most: &Question, budget: &Budget) -> Result<Sweep, Failure> {
-    let bound = most.specification;
+pub fn sweep(program: &Program, widest: &Question, budget: &Budget) -> Result<Sweep, Failure> {
+    let limits = widest.specification;
     let mut stages = Vec::new();
-    let mut ready = false;
+    let mut has_enough_rounds = false;
     let mut last: Option<(Question, Answer)> = None;
-    'widening: for eot in 1..=bound.eot {
-        let effs = std::iter::once(0).chain(2..=bound.eff.min(eot - 1));
+
+    'widening: for eot in 1..=limits.eot {
+        let effs = std::iter::once(0).chain(2..=limits.eff.min(eot - 1));
         for eff in effs {
-            for crashes in 0..=bound.crashes.min(program.nodes.len()) {
+            for crashes in 0..=limits.crashes.min(program.nodes.len()) {
                 let question = Question {
-                    specification: Specification { eot, eff, crashes, ..bound },
-                    ..*most
+                    specification: Specification { eot, eff, crashes, ..limits },
+                    ..*widest
                 };
                 let answer = investigate(program, &question, budget)?;
+
                 let verdict = answer.verdict;
-                let unready = answer.is_bad_without_faults() || verdict == Verdict::Vacuous;
-                let early = unready && !ready && eot < bound.eot;
-                stages.push(Stage {
+                let fails_without_faults =
+                    answer.is_bad_without_faults() || verdict == Verdict::Vacuous;
+                let early = fails_without_faults && !has_enough_rounds && eot < limits.eot;
+                stages.push(SweepStage {
                     specification: question.specification,
                     verdict,
                     runs: answer.effort.runs,
                     early,
                 });
                 last = Some((question, answer));
+
                 if early {
                     continue 'widening;
                 }
-                ready = true;
+                has_enough_rounds = true;
                 if verdict != Verdict::Certified {
                     break 'widening;
                 }
             }
         }
     }
+
     let (question, answer) = last.expect("internal error: a sweep without rounds");
     Ok(Sweep { stages, question, answer })
 }

@@ -2,9 +2,10 @@
 
 pub mod reasons;
 
-use crate::json::shown as shown_tuples;
+use crate::json::show_tuples;
+use crate::sweep::SweepStage;
 use crate::why::Why;
-use crate::{Answer, Counterexample, FaultSet, Question, Sweep, Verdict};
+use crate::{Answer, Counterexample, FaultSet, Question, Specification, Sweep, Verdict};
 use dedalus::program::Program;
 use dedalus::source::SourceMap;
 use reasons::of_rounds;
@@ -14,7 +15,6 @@ use report::style::Tone;
 use report::words::{counted, listed};
 use semantics::rounds::specification::Fault;
 use std::borrow::Cow;
-use std::collections::BTreeSet;
 use watershed::view;
 use watershed::view::advice;
 
@@ -23,7 +23,7 @@ const MAX_FACTS: usize = 8;
 /// The maximum number of counterexamples that a page draws.
 const MAX_DRAWN: usize = 6;
 
-/// What the answer is about.
+/// An answer of `faults`, with everything that is needed to present it.
 #[derive(Debug, Clone, Copy)]
 pub struct FaultsCase<'a> {
     /// The texts of the program.
@@ -42,26 +42,18 @@ pub struct FaultsCase<'a> {
 
 /// Returns the first line of the answer.
 fn headline(program: &Program, question: &Question, answer: &Answer) -> Headline {
-    let specification = &question.specification;
-    let (eot, eff) = (specification.eot, specification.eff);
-    let crashes = counted(specification.crashes as u64, "crash");
-    let losses = if eff <= 1 {
-        "no lost messages".to_string()
-    } else {
-        format!("lost messages before round {eff}")
-    };
-    let crashes = if specification.crashes == 0 {
-        "no crashes".to_string()
-    } else {
-        format!("at most {crashes}")
-    };
-    let within = format!("{eot} rounds, with {losses} and {crashes}");
     let (tone, meaning) = match answer.verdict {
         Verdict::Counterexample => {
             let first = answer.counterexamples.first();
-            (Tone::Bad, first.map_or_else(String::new, |found| loss(program, answer, found)))
+            (
+                Tone::Bad,
+                first.map_or_else(String::new, |counterexample| {
+                    describe_violation(program, answer, counterexample)
+                }),
+            )
         }
         Verdict::Certified => {
+            let within = describe_limits(&question.specification);
             (Tone::Good, format!("no faults violate the specification within {within}"))
         }
         Verdict::Vacuous => {
@@ -80,23 +72,36 @@ fn headline(program: &Program, question: &Question, answer: &Answer) -> Headline
     Headline::new(answer.verdict.name(), tone, meaning)
 }
 
+fn describe_limits(specification: &Specification) -> String {
+    let Specification { eot, eff, crashes, .. } = *specification;
+    let losses = if eff <= 1 {
+        "no lost messages".to_string()
+    } else {
+        format!("lost messages before round {eff}")
+    };
+    let crashes = if crashes == 0 {
+        "no crashes".to_string()
+    } else {
+        format!("at most {}", counted(crashes as u64, "crash"))
+    };
+    format!("{eot} rounds, with {losses} and {crashes}")
+}
+
 /// Returns what a counterexample loses, and through which faults.
-fn loss(program: &Program, answer: &Answer, found: &Counterexample) -> String {
-    let lost = answer
-        .judgement
-        .post
-        .map_or_else(Vec::new, |post| shown_tuples(program, post, &found.lost));
-    let missing = format!(
-        "{} {} missing",
-        listed(&lost, MAX_FACTS),
-        if lost.len() == 1 { "is" } else { "are" }
-    );
-    if found.faults.is_empty() {
+fn describe_violation(
+    program: &Program,
+    answer: &Answer,
+    counterexample: &Counterexample,
+) -> String {
+    let lost = show_tuples(program, answer.judgement.post, &counterexample.lost);
+    let verb = if lost.len() == 1 { "is" } else { "are" };
+    let missing = format!("{} {verb} missing", listed(&lost, MAX_FACTS));
+    if counterexample.faults.is_empty() {
         return format!("{missing} without any fault, although `pre` requires it");
     }
     format!(
         "{missing} after these faults: {}",
-        listed(&fault_list(program, &found.faults), MAX_FACTS)
+        listed(&fault_list(program, &counterexample.faults), MAX_FACTS)
     )
 }
 
@@ -119,63 +124,53 @@ pub fn runs<'a>(
     answer: &'a Answer,
 ) -> Vec<RecordedRounds<'a>> {
     let crash_mode = question.specification.crash_mode;
-    let failing = answer.counterexamples.iter().map(|found| {
-        let faults = fault_list(program, &found.faults);
+    let failing = answer.counterexamples.iter().map(|counterexample| {
+        let faults = fault_list(program, &counterexample.faults);
         let title = if faults.is_empty() {
             "Without any fault".to_string()
         } else {
             format!("With {}", faults.join(", "))
         };
-        RecordedRounds { title, run: &found.run, faults: Cow::Borrowed(&found.faults), crash_mode }
+        RecordedRounds {
+            title,
+            run: &counterexample.run,
+            faults: Cow::Borrowed(&counterexample.faults),
+            crash_mode,
+        }
     });
-    let without = RecordedRounds {
-        title: "Without faults".to_string(),
-        run: &answer.failure_free,
-        faults: Cow::Owned(FaultSet::none()),
-        crash_mode,
-    };
-    failing.chain((!answer.failure_free.rounds.is_empty()).then_some(without)).collect()
+    let mut runs: Vec<_> = failing.collect();
+
+    // The failure-free run has no rounds if it reached a limit.
+    if !answer.failure_free.rounds.is_empty() {
+        runs.push(RecordedRounds {
+            title: "Without faults".to_string(),
+            run: &answer.failure_free,
+            faults: Cow::Owned(FaultSet::none()),
+            crash_mode,
+        });
+    }
+    runs
 }
 
-/// Returns the answer.
+/// Returns the whole answer, ready to be rendered as text or as a web page.
 pub fn document<'a>(case: &FaultsCase<'a>) -> Document<'a> {
     let FaultsCase { program, question, answer, .. } = *case;
     let mut parts = pictures(case);
     if answer.counterexamples.len() > 1 {
-        let mut items: Vec<Text> = (answer.counterexamples.iter())
-            .map(|found| listed(&fault_list(program, &found.faults), usize::MAX).into())
-            .collect();
-        if !answer.complete {
-            items.push("perhaps others".into());
-        }
-        parts.push(
-            Part::new("counterexamples", vec![Block::List(items)])
-                .heading("Minimal counterexamples"),
-        );
+        parts.push(counterexample_list(program, answer));
     }
-    parts.push(view::rows("answer", rows(case)));
-    parts.extend(case.sweep.map(swept));
-    if let Some((fact, in_counterexample, why)) = case.why {
-        let holds = if why.holds() { "is true" } else { "is not true" };
-        let run = if in_counterexample { "with these faults" } else { "without faults" };
-        // The run without faults stands second on a page if there is a run with faults.
-        let has_pair = answer.counterexamples.first().is_some_and(|found| !found.faults.is_empty());
-        let reasons =
-            of_rounds(program, case.sources, usize::from(!in_counterexample && has_pair), why);
-        parts.push(
-            Part::new("why", vec![Block::Tree(reasons)])
-                .heading(format!("Why {fact} {holds} {run}")),
-        );
-    }
+    parts.push(view::rows("answer", summary_rows(case)));
+    parts.extend(case.sweep.map(sweep_table));
+    parts.extend(explanation(case));
     parts.push(
         Part::new("program", vec![Block::Program(case.sources, Vec::new())]).shown(Shown::OnPage),
     );
-    let found = &answer.effort;
+
     let statistics = format!(
         "{}, {}, {}",
-        counted(found.runs, "run"),
-        counted(found.lessons, "learned clause"),
-        counted(found.gates as u64, "circuit gate")
+        counted(answer.effort.runs, "run"),
+        counted(answer.effort.lessons, "learned clause"),
+        counted(answer.effort.gates as u64, "circuit gate")
     );
     Document {
         headline: headline(program, question, answer),
@@ -185,7 +180,33 @@ pub fn document<'a>(case: &FaultsCase<'a>) -> Document<'a> {
     }
 }
 
-/// Returns the first counterexample beside the run without faults. A page has more counterexamples.
+fn counterexample_list<'a>(program: &Program, answer: &Answer) -> Part<'a> {
+    let mut items: Vec<Text> = Vec::new();
+    for counterexample in &answer.counterexamples {
+        items.push(listed(&fault_list(program, &counterexample.faults), usize::MAX).into());
+    }
+    if !answer.complete {
+        items.push("perhaps others".into());
+    }
+    Part::new("counterexamples", vec![Block::List(items)]).heading("Minimal counterexamples")
+}
+
+/// Returns the tree of reasons, if the case has an explanation.
+fn explanation<'a>(case: &FaultsCase<'a>) -> Option<Part<'a>> {
+    let (fact, in_counterexample, why) = case.why?;
+    // The reasons link to the picture of their run. A run with faults is drawn first.
+    let has_faulty_run =
+        case.answer.counterexamples.first().is_some_and(|first| !first.faults.is_empty());
+    let run_index = if has_faulty_run && !in_counterexample { 1 } else { 0 };
+    let reasons = of_rounds(case.program, case.sources, run_index, why);
+
+    let holds = if why.holds() { "is true" } else { "is not true" };
+    let run = if in_counterexample { "with these faults" } else { "without faults" };
+    Some(Part::new("why", vec![Block::Tree(reasons)]).heading(format!("Why {fact} {holds} {run}")))
+}
+
+/// Draws the first counterexample beside the run without faults. Only a web page shows further
+/// counterexamples.
 fn pictures<'a>(case: &FaultsCase<'a>) -> Vec<Part<'a>> {
     let FaultsCase { program, question, answer, .. } = *case;
     let runs = runs(program, question, answer);
@@ -193,20 +214,23 @@ fn pictures<'a>(case: &FaultsCase<'a>) -> Vec<Part<'a>> {
     let Some(first) = answer.counterexamples.first() else {
         return vec![part(runs).shown(Shown::OnPage)];
     };
-    let (failing, without) = runs.split_at(answer.counterexamples.len());
-    let pair = failing[..1].iter().chain(without.first().filter(|_| !first.faults.is_empty()));
-    let mut parts = vec![part(pair.cloned().collect())];
-    for other in failing.iter().skip(1).take(MAX_DRAWN) {
+
+    let (failing, failure_free) = runs.split_at(answer.counterexamples.len());
+    let mut side_by_side = vec![failing[0].clone()];
+    if !first.faults.is_empty() {
+        side_by_side.extend_from_slice(failure_free);
+    }
+
+    let mut parts = vec![part(side_by_side)];
+    for run in failing.iter().skip(1).take(MAX_DRAWN) {
         parts.push(
-            part(vec![other.clone()])
-                .heading("Another minimal counterexample")
-                .shown(Shown::OnPage),
+            part(vec![run.clone()]).heading("Another minimal counterexample").shown(Shown::OnPage),
         );
     }
     parts
 }
 
-fn rows(case: &FaultsCase<'_>) -> Vec<Row> {
+fn summary_rows(case: &FaultsCase<'_>) -> Vec<Row> {
     let FaultsCase { program, question, answer, .. } = *case;
     let specification = &question.specification;
     let limits = format!(
@@ -216,7 +240,7 @@ fn rows(case: &FaultsCase<'_>) -> Vec<Row> {
         counted(specification.crashes as u64, "crash")
     );
     let mut rows = vec![Row::new("limits", limits)];
-    let outcome = outcome(program, answer);
+    let outcome = describe_outcome(program, answer);
     if !outcome.is_empty() {
         rows.push(Row::new("no faults", format!("the run without faults has {outcome}")));
     }
@@ -225,57 +249,52 @@ fn rows(case: &FaultsCase<'_>) -> Vec<Row> {
 }
 
 /// Returns the `pre` and `post` facts of the run without faults.
-fn outcome(program: &Program, answer: &Answer) -> String {
+fn describe_outcome(program: &Program, answer: &Answer) -> String {
     let judgement = &answer.judgement;
-    let both: BTreeSet<_> =
-        judgement.promised().intersection(judgement.fulfilled()).cloned().collect();
-    let broken: BTreeSet<_> =
-        judgement.promised().difference(judgement.fulfilled()).cloned().collect();
-    let more: BTreeSet<_> =
-        judgement.fulfilled().difference(judgement.promised()).cloned().collect();
-    let parts = [
-        (judgement.pre, &both, " with the same `post` fact"),
-        (judgement.pre, &broken, " without the same `post` fact"),
-        (judgement.post, &more, " without a `pre` fact"),
+    let pre = judgement.promised();
+    let post = judgement.fulfilled();
+    let groups = [
+        (judgement.pre, pre & post, "with the same `post` fact"),
+        (judgement.pre, pre - post, "without the same `post` fact"),
+        (judgement.post, post - pre, "without a `pre` fact"),
     ];
-    let some = parts.into_iter().filter(|(_, tuples, _)| !tuples.is_empty());
-    let said: Vec<String> = some
-        .map(|(relation, tuples, what)| {
-            let facts =
-                relation.map_or_else(Vec::new, |relation| shown_tuples(program, relation, tuples));
-            format!("{}{what}", listed(&facts, MAX_FACTS))
-        })
-        .collect();
-    said.join("; ")
+
+    let mut phrases = Vec::new();
+    for (relation, tuples, description) in groups {
+        if !tuples.is_empty() {
+            let facts = show_tuples(program, relation, &tuples);
+            phrases.push(format!("{} {description}", listed(&facts, MAX_FACTS)));
+        }
+    }
+    phrases.join("; ")
 }
 
-/// Returns the specifications that a sweep tried.
-fn swept<'a>(sweep: &Sweep) -> Part<'a> {
+/// Returns the specifications that a sweep tried. Consecutive stages with the same EOT and result
+/// share a row.
+fn sweep_table<'a>(sweep: &Sweep) -> Part<'a> {
+    let rows = sweep
+        .stages
+        .chunk_by(|a, b| a.specification.eot == b.specification.eot && a.name() == b.name())
+        .map(|stages| (Tone::Strong, sweep_row(stages)))
+        .collect();
+    let header = ["EOT", "EFF", "crashes", "runs", "result"].map(str::to_string).to_vec();
+    Part::new("limits", vec![Block::Table(header, rows)]).heading("Bounds tried")
+}
+
+fn sweep_row(stages: &[SweepStage]) -> Vec<String> {
     let range = |least: u64, most: u64| {
         if least == most { format!("{least}") } else { format!("{least} to {most}") }
     };
-    let mut rows = Vec::new();
-    for of_eot in sweep.stages.chunk_by(|a, b| a.specification.eot == b.specification.eot) {
-        for same in of_eot.chunk_by(|a, b| a.name() == b.name()) {
-            let (first, last) = (same[0].specification, same[same.len() - 1].specification);
-            let crashes = same.iter().map(|stage| stage.specification.crashes as u64);
-            rows.push((
-                Tone::Strong,
-                vec![
-                    first.eot.to_string(),
-                    range(first.eff, last.eff),
-                    range(crashes.clone().min().unwrap_or(0), crashes.max().unwrap_or(0)),
-                    counted(same.iter().map(|stage| stage.runs).sum(), "run"),
-                    if same[0].early {
-                        "too few rounds for the run without faults"
-                    } else {
-                        same[0].name()
-                    }
-                    .to_string(),
-                ],
-            ));
-        }
-    }
-    let header = ["EOT", "EFF", "crashes", "runs", "result"].map(str::to_string).to_vec();
-    Part::new("limits", vec![Block::Table(header, rows)]).heading("Bounds tried")
+    let first = stages[0];
+    let last = stages[stages.len() - 1];
+    let crashes = stages.iter().map(|stage| stage.specification.crashes as u64);
+    let result =
+        if first.early { "too few rounds for the run without faults" } else { first.name() };
+    vec![
+        first.specification.eot.to_string(),
+        range(first.specification.eff, last.specification.eff),
+        range(crashes.clone().min().unwrap_or(0), crashes.max().unwrap_or(0)),
+        counted(stages.iter().map(|stage| stage.runs).sum(), "run"),
+        result.to_string(),
+    ]
 }

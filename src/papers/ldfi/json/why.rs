@@ -2,7 +2,7 @@
 
 use crate::keywords::{RoundsCause, RoundsClaim, RoundsRun};
 use crate::view::reasons::sentence;
-use crate::why::{Claim, How, When, Why};
+use crate::why::{Claim, How, Reason, When, Why};
 use dedalus::program::Program;
 use dedalus::source::SourceMap;
 use schemars::JsonSchema;
@@ -51,40 +51,44 @@ impl WhyObject {
         run: RoundsRun,
         why: &Why,
     ) -> Self {
-        let reasons = why.reasons.iter().map(|reason| {
-            let (claim, when, place) = match &reason.claim {
-                Claim::Holds(_, when) => (RoundsClaim::Holds, *when, None),
-                Claim::Absent(_, when) => (RoundsClaim::Absent, *when, None),
-                Claim::Fails(span, _, when) => (RoundsClaim::Fails, *when, Some(*span)),
-                Claim::Lost(_, round) => (RoundsClaim::Lost, When::Round(*round), None),
-                Claim::Condition(span) => (RoundsClaim::Condition, When::End, Some(*span)),
-            };
-            let (how, rule) = match reason.how {
-                How::Given => (RoundsCause::Given, None),
-                How::Rule(span) => (RoundsCause::Rule, Some(span)),
-                How::Sent(_, _, span) => (RoundsCause::Sent, Some(span)),
-                How::Kept(_, span) => (RoundsCause::Kept, Some(span)),
-                How::Fault => (RoundsCause::Fault, None),
-                How::Observed => (RoundsCause::Observed, None),
-                How::Nothing => (RoundsCause::Nothing, None),
-                How::NoRule => (RoundsCause::NoRule, None),
-                How::Literal => (RoundsCause::Literal, None),
-                How::Cut => (RoundsCause::Cut, None),
-            };
-            ClaimObject {
-                claim,
-                how,
-                text: sentence(program, sources, 0, reason).plain(usize::MAX),
-                round: if let When::Round(round) | When::Observed(round) | When::Later(round) = when
-                {
-                    Some(round)
-                } else {
-                    None
-                },
-                place: place.or(rule).map(|span| SpanObject::new(sources, span)),
-                parts: reason.parts.clone(),
-            }
-        });
+        let reasons = why.reasons.iter().map(|reason| ClaimObject::new(program, sources, reason));
         WhyObject { fact, run, holds: why.holds(), reasons: reasons.collect() }
+    }
+}
+
+impl ClaimObject {
+    fn new(program: &Program, sources: &SourceMap, reason: &Reason) -> Self {
+        let (claim, when, place) = match &reason.claim {
+            Claim::Holds(_, when) => (RoundsClaim::Holds, *when, None),
+            Claim::Absent(_, when) => (RoundsClaim::Absent, *when, None),
+            Claim::Fails(span, _, when) => (RoundsClaim::Fails, *when, Some(*span)),
+            Claim::Lost(_, round) => (RoundsClaim::Lost, When::Round(*round), None),
+            Claim::Condition(span) => (RoundsClaim::Condition, When::End, Some(*span)),
+        };
+        let (how, rule) = match reason.how {
+            How::Given => (RoundsCause::Given, None),
+            How::Rule(span) => (RoundsCause::Rule, Some(span)),
+            How::Sent(_, _, span) => (RoundsCause::Sent, Some(span)),
+            How::Kept(_, span) => (RoundsCause::Kept, Some(span)),
+            How::Fault => (RoundsCause::Fault, None),
+            How::Observed => (RoundsCause::Observed, None),
+            How::Nothing => (RoundsCause::Nothing, None),
+            How::NoRule => (RoundsCause::NoRule, None),
+            How::Literal => (RoundsCause::Literal, None),
+            How::Cut => (RoundsCause::Cut, None),
+        };
+        let round = match when {
+            When::Round(round) | When::Observed(round) | When::Later(round) => Some(round),
+            When::End => None,
+        };
+
+        ClaimObject {
+            claim,
+            how,
+            text: sentence(program, sources, 0, reason).plain(usize::MAX),
+            round,
+            place: place.or(rule).map(|span| SpanObject::new(sources, span)),
+            parts: reason.parts.clone(),
+        }
     }
 }

@@ -4,171 +4,192 @@
 //! starts from a given fact, each binding is found exactly once. It is found for the latest of its
 //! facts, at the first atom that matches this fact. This is semi-naive evaluation, fact by fact.
 
-use super::table::{EntryId, Table};
+use super::table::{ColumnSet, EntryId, PossibleFacts};
 use dedalus::program::{Rule, Term, Value};
+use itertools::Itertools as _;
+use std::cmp::Reverse;
 
-/// The values of the variables of a rule, or `None` if they are not bound yet.
-pub type Binding = Vec<Option<Value>>;
+/// The value of each variable of a rule, or `None` if it is not bound yet.
+pub type PartialBinding = Vec<Option<Value>>;
 
-/// A function that receives each binding, with the facts that match the atoms in source order.
-pub type Found<'f, E> = dyn FnMut(&Table, &Binding, &[EntryId]) -> Result<(), E> + 'f;
+/// One way to match all positive atoms of a rule.
+#[derive(Debug, Clone)]
+pub struct BodyMatch {
+    pub binding: PartialBinding,
+    /// The fact that each atom matches, in source order.
+    pub entries: Vec<EntryId>,
+}
 
 /// The order in which the atoms of a rule are joined.
 #[derive(Debug, Clone)]
-pub struct Plan {
+pub struct JoinPlan<'r> {
+    pub rule: &'r Rule,
     /// The atom that must match the given fact, if there is one.
     start: Option<usize>,
-    /// The other atoms, each with a mask of the columns that are known when it is joined.
-    order: Vec<(usize, u64)>,
+    /// The other atoms, each with the columns that are known when it is joined.
+    order: Vec<(usize, ColumnSet)>,
 }
 
-impl Plan {
+/// A choice point of the backtracking join.
+struct Level {
+    atom: usize,
+    /// The facts that are still to be tried for the atom.
+    candidates: std::vec::IntoIter<EntryId>,
+    /// The length of the trail before the atom was matched.
+    trail_length: usize,
+}
+
+impl<'r> JoinPlan<'r> {
     /// Creates the plan for a rule. `start` is the atom that must match the given fact.
-    pub fn new(rule: &Rule, start: Option<usize>) -> Self {
-        let mut bound = vec![false; rule.variables.len()];
-        let bind = |atom: usize, bound: &mut Vec<bool>| {
-            for term in &rule.positive[atom].terms {
-                if let Term::Variable(variable) = term {
-                    bound[variable.0 as usize] = true;
-                }
-            }
-        };
-        let mask = |atom: usize, bound: &[bool]| {
-            let known = |term: &Term| match term {
-                Term::Constant(_) => true,
-                Term::Variable(variable) => bound[variable.0 as usize],
-                Term::Anonymous => false,
-            };
-            let terms = rule.positive[atom].terms.iter().take(64).enumerate();
-            terms.filter(|(_, term)| known(term)).fold(0u64, |mask, (column, _)| mask | 1 << column)
-        };
-        let mut left: Vec<usize> =
-            (0..rule.positive.len()).filter(|&atom| Some(atom) != start).collect();
+    pub fn new(rule: &'r Rule, start: Option<usize>) -> Self {
+        let terms = |atom: usize| &rule.positive[atom].terms;
+        let mut is_bound = vec![false; rule.variables.len()];
         if let Some(start) = start {
-            bind(start, &mut bound);
+            mark_bound(terms(start), &mut is_bound);
         }
+
+        // Greedily take the first atom with the most known columns.
+        let mut remaining: Vec<usize> =
+            (0..rule.positive.len()).filter(|&atom| Some(atom) != start).collect();
         let mut order = Vec::new();
-        while !left.is_empty() {
-            let most = left.iter().map(|&atom| mask(atom, &bound).count_ones()).max();
-            let at = left
-                .iter()
-                .position(|&atom| Some(mask(atom, &bound).count_ones()) == most)
-                .unwrap_or(0);
-            let atom = left.remove(at);
-            order.push((atom, mask(atom, &bound)));
-            bind(atom, &mut bound);
+        loop {
+            let options =
+                remaining.iter().map(|&atom| (atom, known_columns(terms(atom), &is_bound)));
+            let best = options.min_by_key(|(_, columns)| Reverse(columns.count()));
+            let Some((atom, columns)) = best else { return JoinPlan { rule, start, order } };
+            order.push((atom, columns));
+            remaining.retain(|&candidate| candidate != atom);
+            mark_bound(terms(atom), &mut is_bound);
         }
-        Plan { start, order }
     }
 
-    /// Calls `found` for each binding, with the facts that match the atoms in source order.
-    ///
-    /// # Errors
-    /// Returns the first error of `found`.
-    pub fn run<E>(
+    /// Returns all matches of the rule. `start_fact` is the fact for the plan's start atom.
+    pub fn matches(
         &self,
-        rule: &Rule,
-        table: &mut Table,
-        from: Option<EntryId>,
-        found: &mut Found<'_, E>,
-    ) -> Result<(), E> {
-        let mut binding: Binding = vec![None; rule.variables.len()];
-        let mut chosen: Vec<EntryId> = vec![0; rule.positive.len()];
-        let mut trail: Vec<usize> = Vec::new();
-        if let (Some(atom), Some(id)) = (self.start, from) {
-            if !bind(
-                &rule.positive[atom].terms,
-                &table.entry(id).fact.values,
-                &mut binding,
-                &mut trail,
-            ) {
-                return Ok(());
+        table: &mut PossibleFacts,
+        start_fact: Option<EntryId>,
+    ) -> Vec<BodyMatch> {
+        let atoms = &self.rule.positive;
+        let mut current = BodyMatch {
+            binding: vec![None; self.rule.variables.len()],
+            entries: vec![0; atoms.len()],
+        };
+        let mut trail = Vec::new();
+        if let (Some(atom), Some(id)) = (self.start, start_fact) {
+            let values = &table.entry(id).fact.values;
+            if !bind(&atoms[atom].terms, values, &mut current.binding, &mut trail) {
+                return Vec::new();
             }
-            chosen[atom] = id;
+            current.entries[atom] = id;
         }
-        /// An atom with the facts that are tried for it.
-        struct Level {
-            candidates: Vec<EntryId>,
-            next: usize,
-            trail: usize,
+        if self.order.is_empty() {
+            return vec![current];
         }
-        let mut levels: Vec<Level> = Vec::new();
-        loop {
+
+        let mut matches = Vec::new();
+        let mut levels = vec![self.level(0, table, &current.binding, trail.len())];
+        while let Some(level) = levels.last_mut() {
+            for variable in trail.drain(level.trail_length..) {
+                current.binding[variable] = None;
+            }
+            let atom = level.atom;
+            let id = match level.candidates.next() {
+                Some(id) if self.is_old_enough(atom, id, start_fact) => id,
+                // Candidates are in order, so any that remain are even newer.
+                _ => {
+                    levels.pop();
+                    continue;
+                }
+            };
+
+            let entry = table.entry(id);
+            if entry.is_impossible {
+                continue;
+            }
+            if !bind(&atoms[atom].terms, &entry.fact.values, &mut current.binding, &mut trail) {
+                continue;
+            }
+            current.entries[atom] = id;
+
             if levels.len() == self.order.len() {
-                found(table, &binding, &chosen)?;
+                matches.push(current.clone());
             } else {
-                let (atom, mask) = self.order[levels.len()];
-                let atom = &rule.positive[atom];
-                let value = |term: &Term| match term {
-                    Term::Constant(value) => Some(*value),
-                    Term::Variable(variable) => binding[variable.0 as usize],
-                    Term::Anonymous => None,
-                };
-                let known = atom
-                    .terms
-                    .iter()
-                    .take(64)
-                    .enumerate()
-                    .filter(|(column, _)| mask >> column & 1 == 1);
-                let key: Vec<Value> = known.filter_map(|(_, term)| value(term)).collect();
-                let candidates = table.matching(atom.relation, mask, &key);
-                levels.push(Level { candidates, next: 0, trail: trail.len() });
+                levels.push(self.level(levels.len(), table, &current.binding, trail.len()));
             }
-            // Continue with the next candidate of the last atom that has one.
-            'next: loop {
-                let depth = levels.len();
-                let Some(level) = levels.last_mut() else { return Ok(()) };
-                for variable in trail.drain(level.trail..) {
-                    binding[variable] = None;
-                }
-                let (atom, _) = self.order[depth - 1];
-                while let Some(&id) = level.candidates.get(level.next) {
-                    level.next += 1;
-                    let entry = table.entry(id);
-                    let early = match (self.start, from) {
-                        (Some(start), Some(from)) if atom < start => id < from,
-                        (Some(_), Some(from)) => id <= from,
-                        _ => true,
-                    };
-                    if !early {
-                        break;
-                    }
-                    if entry.dead {
-                        continue;
-                    }
-                    if bind(
-                        &rule.positive[atom].terms,
-                        &entry.fact.values,
-                        &mut binding,
-                        &mut trail,
-                    ) {
-                        chosen[atom] = id;
-                        break 'next;
-                    }
-                    for variable in trail.drain(level.trail..) {
-                        binding[variable] = None;
-                    }
-                }
-                levels.pop();
-            }
+        }
+        matches
+    }
+
+    /// Looks up the candidates for the atom that is joined at `depth`.
+    fn level(
+        &self,
+        depth: usize,
+        table: &mut PossibleFacts,
+        binding: &PartialBinding,
+        trail_length: usize,
+    ) -> Level {
+        let (index, columns) = self.order[depth];
+        let atom = &self.rule.positive[index];
+        let value_in = |column: usize| match atom.terms[column] {
+            Term::Constant(value) => Some(value),
+            Term::Variable(variable) => binding[variable.0 as usize],
+            Term::Anonymous => None,
+        };
+        let key: Vec<Value> = columns.iter().filter_map(value_in).collect();
+        let candidates = table.matching(atom.relation, columns, &key).into_iter();
+        Level { atom: index, candidates, trail_length }
+    }
+
+    /// Returns whether `atom` may match `fact`, given that the start fact must be the latest of a
+    /// match, and the start atom the first to match it.
+    fn is_old_enough(&self, atom: usize, fact: EntryId, start_fact: Option<EntryId>) -> bool {
+        let (Some(start), Some(start_fact)) = (self.start, start_fact) else { return true };
+        if atom < start { fact < start_fact } else { fact <= start_fact }
+    }
+}
+
+fn mark_bound(terms: &[Term], is_bound: &mut [bool]) {
+    for term in terms {
+        if let Term::Variable(variable) = term {
+            is_bound[variable.0 as usize] = true;
         }
     }
+}
+
+fn known_columns(terms: &[Term], is_bound: &[bool]) -> ColumnSet {
+    ColumnSet::new(terms.iter().positions(|term| match term {
+        Term::Constant(_) => true,
+        Term::Variable(variable) => is_bound[variable.0 as usize],
+        Term::Anonymous => false,
+    }))
 }
 
 /// Binds the variables of an atom to the values of a fact. Returns false if they do not match.
 /// `trail` records the new bindings, so that the caller can undo them.
-fn bind(terms: &[Term], values: &[Value], binding: &mut Binding, trail: &mut Vec<usize>) -> bool {
-    terms.len() == values.len()
-        && terms.iter().zip(values).all(|(term, &value)| match *term {
-            Term::Constant(constant) => constant == value,
-            Term::Anonymous => true,
-            Term::Variable(variable) => match &mut binding[variable.0 as usize] {
-                Some(bound) => *bound == value,
-                unbound => {
-                    *unbound = Some(value);
-                    trail.push(variable.0 as usize);
-                    true
+fn bind(
+    terms: &[Term],
+    values: &[Value],
+    binding: &mut PartialBinding,
+    trail: &mut Vec<usize>,
+) -> bool {
+    if terms.len() != values.len() {
+        return false;
+    }
+    for (term, &value) in terms.iter().zip(values) {
+        let expected = match *term {
+            Term::Anonymous => continue,
+            Term::Constant(constant) => constant,
+            Term::Variable(variable) => {
+                let variable = variable.0 as usize;
+                if binding[variable].is_none() {
+                    trail.push(variable);
                 }
-            },
-        })
+                *binding[variable].get_or_insert(value)
+            }
+        };
+        if value != expected {
+            return false;
+        }
+    }
+    true
 }

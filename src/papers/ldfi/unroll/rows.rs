@@ -11,76 +11,102 @@ const MAX_ROWS: usize = 100_000;
 
 /// The distinct tuples that a group may contain for one aggregate, with their gates. The first
 /// value of each tuple is aggregated.
-pub type Members = BTreeMap<Vec<Value>, GateId>;
+pub type GroupMembers = BTreeMap<Vec<Value>, GateId>;
 
-/// A possible row of a group: the values of its aggregates, and the conditions for the row. The
-/// values are `None` if an aggregate fails with a runtime error.
-pub type Row = (Option<Vec<Value>>, Vec<Aggregated>);
+/// A possible row of a group.
+pub struct PossibleRow {
+    /// The value of each aggregate, or `None` if one fails with a runtime error.
+    pub values: Option<Vec<Value>>,
+    /// The group has this row if all of these hold.
+    pub conditions: Vec<Aggregated>,
+}
+
+/// What an aggregate may yield for the nonempty subsets of a group.
+struct PossibleResults {
+    values: BTreeSet<Value>,
+    may_fail: bool,
+}
 
 /// Returns all rows that a group may have.
 ///
 /// # Errors
 /// Returns [`Bound::Facts`] if there are more than [`MAX_ROWS`].
-pub fn rows(aggregates: &[(AggregateFunction, Members)]) -> Result<Vec<Row>, Bound> {
-    let mut rows: Vec<(Vec<Value>, Vec<Aggregated>)> = vec![(Vec::new(), Vec::new())];
+pub fn possible_rows(
+    aggregates: &[(AggregateFunction, GroupMembers)],
+) -> Result<Vec<PossibleRow>, Bound> {
+    // The Cartesian product of the results of the aggregates so far.
+    let mut rows: Vec<Vec<Aggregated>> = vec![Vec::new()];
     let mut failing = Vec::new();
     for (function, members) in aggregates {
-        let parts: Vec<(Value, GateId)> =
+        let results = possible_results(*function, members)?;
+        let members: Vec<(Value, GateId)> =
             members.iter().map(|(tuple, &gate)| (tuple[0], gate)).collect();
-        let of = |value| Aggregated { function: *function, value, members: parts.clone() };
-        let (values, errs) = values(*function, members)?;
-        if errs {
-            failing.push((None, vec![of(None)]));
+        let yields = |value| Aggregated { function: *function, value, members: members.clone() };
+        if results.may_fail {
+            failing.push(vec![yields(None)]);
         }
-        let mut longer = Vec::new();
-        for (before, row) in &rows {
-            for &value in &values {
-                longer.push((
-                    [&before[..], &[value]].concat(),
-                    [&row[..], &[of(Some(value))]].concat(),
-                ));
-                if longer.len() > MAX_ROWS {
+
+        let mut extended = Vec::new();
+        for row in &rows {
+            for &value in &results.values {
+                extended.push([&row[..], &[yields(Some(value))]].concat());
+                if extended.len() > MAX_ROWS {
                     return Err(Bound::Facts);
                 }
             }
         }
-        rows = longer;
+        rows = extended;
     }
-    let rows = rows.into_iter().map(|(values, row)| (Some(values), row));
-    Ok(rows.chain(failing).collect())
+
+    let rows = rows.into_iter().chain(failing).map(|conditions| PossibleRow {
+        values: conditions.iter().map(|condition| condition.value).collect(),
+        conditions,
+    });
+    Ok(rows.collect())
 }
 
-/// Returns the values that an aggregate may have for subsets of these tuples, and whether it may
-/// fail.
-fn values(
+fn possible_results(
     function: AggregateFunction,
-    members: &Members,
-) -> Result<(BTreeSet<Value>, bool), Bound> {
-    let firsts = members.keys().map(|tuple| tuple[0]);
-    match function.behavior() {
-        Behavior::Count => Ok(((1..=members.len() as i64).map(Value::Int).collect(), false)),
-        Behavior::Best(_) => Ok((firsts.collect(), false)),
-        Behavior::Arithmetic => {
-            // As in the evaluators, only a final result beyond 64 bits is an error.
-            let mut all: BTreeSet<Totals> = BTreeSet::new();
-            let mut errs = false;
-            for value in firsts {
-                let Some(value) = value.integer() else {
-                    errs = true;
-                    continue;
-                };
-                let mut more: BTreeSet<Totals> =
-                    all.iter().map(|&totals| function.add(totals, value)).collect();
-                more.insert(function.add(Totals::default(), value));
-                all.extend(more);
-                if all.len() > MAX_ROWS {
-                    return Err(Bound::Facts);
-                }
-            }
-            let results: Vec<Option<i64>> =
-                all.into_iter().map(|totals| function.result(totals)).collect();
-            errs |= results.contains(&None);
-            Ok((results.into_iter().flatten().map(Value::Int).collect(), errs))
+    members: &GroupMembers,
+) -> Result<PossibleResults, Bound> {
+    let operands = members.keys().map(|tuple| tuple[0]);
+    let values = match function.behavior() {
+        Behavior::Count => (1..=members.len() as i64).map(Value::Int).collect(),
+        Behavior::Best(_) => operands.collect(),
+        Behavior::Arithmetic => return arithmetic_results(function, operands),
+    };
+    Ok(PossibleResults { values, may_fail: false })
+}
+
+/// Computes the results of all nonempty subsets by dynamic programming, as for subset sums.
+fn arithmetic_results(
+    function: AggregateFunction,
+    operands: impl Iterator<Item = Value>,
+) -> Result<PossibleResults, Bound> {
+    let mut subset_totals: BTreeSet<Totals> = BTreeSet::new();
+    let mut may_fail = false;
+    for operand in operands {
+        let Some(operand) = operand.integer() else {
+            may_fail = true;
+            continue;
+        };
+        let with_operand: Vec<Totals> =
+            subset_totals.iter().map(|&totals| function.add(totals, operand)).collect();
+        subset_totals.extend(with_operand);
+        subset_totals.insert(function.add(Totals::default(), operand));
+        if subset_totals.len() > MAX_ROWS {
+            return Err(Bound::Facts);
         }
     }
+
+    // As in the evaluators, only a final result beyond 64 bits is an error.
+    let mut values = BTreeSet::new();
+    for totals in subset_totals {
+        if let Some(result) = function.result(totals) {
+            values.insert(Value::Int(result));
+        } else {
+            may_fail = true;
+        }
+    }
+    Ok(PossibleResults { values, may_fail })
 }

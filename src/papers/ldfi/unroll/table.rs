@@ -9,21 +9,21 @@ pub type EntryId = u32;
 
 /// A fact that may hold, with the gate that says whether it does.
 #[derive(Debug, Clone)]
-pub struct Entry {
+pub struct PossibleFact {
     pub fact: Fact,
     pub gate: GateId,
     /// Whether the fact is known never to hold.
-    pub dead: bool,
+    pub is_impossible: bool,
 }
 
 /// The facts of one round, in the order in which they were found.
 #[derive(Debug, Clone, Default)]
-pub struct Table {
-    entries: Vec<Entry>,
+pub struct PossibleFacts {
+    entries: Vec<PossibleFact>,
     ids: FxHashMap<Fact, EntryId>,
     /// The facts of each relation, in order.
     extents: Vec<Vec<EntryId>>,
-    indexes: FxHashMap<(RelationId, u64), Index>,
+    indexes: FxHashMap<(RelationId, ColumnSet), Index>,
 }
 
 /// The facts of a relation, indexed by the values of some columns.
@@ -34,25 +34,25 @@ struct Index {
     by_key: FxHashMap<Vec<Value>, Vec<EntryId>>,
 }
 
-impl Table {
+impl PossibleFacts {
     pub fn new(relations: usize) -> Self {
-        Table { extents: vec![Vec::new(); relations], ..Table::default() }
+        PossibleFacts { extents: vec![Vec::new(); relations], ..PossibleFacts::default() }
     }
 
-    pub fn relations(&self) -> usize {
+    pub fn relation_count(&self) -> usize {
         self.extents.len()
     }
 
-    pub fn entries(&self) -> &[Entry] {
+    pub fn entries(&self) -> &[PossibleFact] {
         &self.entries
     }
 
-    /// The number of facts, including dead ones.
+    /// The number of facts, including impossible ones.
     pub fn len(&self) -> usize {
         self.entries.len()
     }
 
-    pub fn entry(&self, id: EntryId) -> &Entry {
+    pub fn entry(&self, id: EntryId) -> &PossibleFact {
         &self.entries[id as usize]
     }
 
@@ -65,30 +65,36 @@ impl Table {
         let id = self.entries.len() as EntryId;
         self.extents[fact.relation.0 as usize].push(id);
         self.ids.insert(fact.clone(), id);
-        self.entries.push(Entry { fact, gate, dead: false });
+        self.entries.push(PossibleFact { fact, gate, is_impossible: false });
         id
     }
 
     /// Marks a fact that never holds, so that it is ignored from now on.
-    pub fn bury(&mut self, id: EntryId) {
-        self.entries[id as usize].dead = true;
+    pub fn mark_impossible(&mut self, id: EntryId) {
+        self.entries[id as usize].is_impossible = true;
     }
 
+    /// Returns all facts of a relation, in order.
     pub fn extent(&self, relation: RelationId) -> &[EntryId] {
         &self.extents[relation.0 as usize]
     }
 
-    /// Returns the facts of a relation that have the values `key` in the columns of `mask`. Bit i
-    /// of the mask stands for column i.
-    pub fn matching(&mut self, relation: RelationId, mask: u64, key: &[Value]) -> Vec<EntryId> {
+    /// Returns the facts of a relation that have the values `key` in `columns`, in order. The index
+    /// for these columns is created or updated on demand.
+    pub fn matching(
+        &mut self,
+        relation: RelationId,
+        columns: ColumnSet,
+        key: &[Value],
+    ) -> Vec<EntryId> {
         let extent = &self.extents[relation.0 as usize];
-        if mask == 0 {
+        if columns.count() == 0 {
             return extent.clone();
         }
-        let index = self.indexes.entry((relation, mask)).or_default();
+        let index = self.indexes.entry((relation, columns)).or_default();
         for &id in &extent[index.indexed..] {
             let values = &self.entries[id as usize].fact.values;
-            let key = columns(mask).filter_map(|column| values.get(column).copied()).collect();
+            let key = columns.iter().filter_map(|column| values.get(column).copied()).collect();
             index.by_key.entry(key).or_default().push(id);
         }
         index.indexed = extent.len();
@@ -96,6 +102,31 @@ impl Table {
     }
 }
 
-fn columns(mask: u64) -> impl Iterator<Item = usize> {
-    (0..64).filter(move |column| mask >> column & 1 == 1)
+/// The columns of an index, with one bit for each. Columns beyond the first 64 are left out, so
+/// whoever looks up facts must compare their values again.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub struct ColumnSet(u64);
+
+impl ColumnSet {
+    const CAPACITY: usize = u64::BITS as usize;
+
+    pub fn new(columns: impl Iterator<Item = usize>) -> Self {
+        let mut bits = 0;
+        for column in columns {
+            if column < Self::CAPACITY {
+                bits |= 1 << column;
+            }
+        }
+        ColumnSet(bits)
+    }
+
+    pub fn count(self) -> usize {
+        self.0.count_ones() as usize
+    }
+
+    /// Iterates over the columns in ascending order.
+    pub fn iter(self) -> impl Iterator<Item = usize> {
+        let end = Self::CAPACITY - self.0.leading_zeros() as usize;
+        (0..end).filter(move |column| self.0 & (1 << column) != 0)
+    }
 }

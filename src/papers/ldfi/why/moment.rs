@@ -1,7 +1,8 @@
 //! The facts of each round, and of the snapshot that observer rules see after the last one. They
-//! include the auxiliary relations of [`Global`] and the copies of named rounds.
+//! include the auxiliary relations of [`Global`] and the facts that atoms such as `log(N, X)@2`
+//! read.
 
-use dedalus::program::{Fact, NodeId, Program, Value};
+use dedalus::program::{Fact, NodeId, Program};
 use semantics::rounds::global::Global;
 use semantics::rounds::specification::{CrashMode, FaultSet};
 use semantics::rounds::{Run, alone, given, located, named};
@@ -9,6 +10,7 @@ use std::collections::BTreeSet;
 use witness::provenance::Moment;
 use witness::provenance::rules::firings;
 
+/// All points of a run that an explanation can refer to.
 #[derive(Debug)]
 pub struct Moments<'g> {
     /// The facts of rounds 1 to EOT.
@@ -16,7 +18,7 @@ pub struct Moments<'g> {
     /// The snapshot after the last round.
     pub end: Moment<'g>,
     /// The last round in which each node takes a step, or 0 if there is none.
-    last: Vec<usize>,
+    last_steps: Vec<usize>,
 }
 
 impl<'g> Moments<'g> {
@@ -30,79 +32,107 @@ impl<'g> Moments<'g> {
         crash_mode: CrashMode,
         observed: &[BTreeSet<Fact>],
     ) -> Self {
-        let stops = crash_mode == CrashMode::Stops;
-        let steps = |node: NodeId, time: usize| !(stops && faults.crashed(node, time as u64));
+        let builder = MomentBuilder { program, global, run, faults, crash_mode, observed };
         let mut rounds: Vec<Moment<'g>> = Vec::new();
-        for (at, round) in run.rounds.iter().enumerate() {
-            let time = at + 1;
-            let mut guards = BTreeSet::new();
-            for node in program.node_ids() {
-                let of = if steps(node, time) { global.stepping } else { global.stopped };
-                guards.extend(
-                    [of, global.network].map(|relation| alone(relation, program.node_value(node))),
-                );
-            }
-            guards.extend(named(
-                program,
-                global,
-                time as u64,
-                &run.rounds[..at],
-                &observed[..at.min(observed.len())],
-            ));
-            let mut first = given(program, time as u64);
-            if at > 0 {
-                let before = &rounds[at - 1];
-                first.extend(
-                    before
-                        .deriving(false)
-                        .filter(|rule| global.arriving(rule.head.relation).is_none())
-                        .flat_map(|rule| {
-                            firings(rule, None, &before.facts, &before.facts)
-                                .into_iter()
-                                .map(|firing| firing.head)
-                        }),
-                );
-                let sent = run.rounds[at - 1].sent.iter().filter(|sent| !sent.lost);
-                first.extend(sent.map(|sent| located(program, sent.to, &sent.fact)));
-            }
-            first.retain(|fact| round.derived.contains(fact));
-            first.extend(guards.iter().cloned());
-            let facts = round.derived.iter().cloned().chain(guards).collect();
-            rounds.push(of_program(global.round(time as u64), facts, first));
+        for index in 0..run.rounds.len() {
+            rounds.push(builder.round(index, rounds.last()));
         }
-        let eot = run.rounds.len();
-        let last: Vec<usize> = program
-            .node_ids()
-            .map(|node| (1..=eot).rev().find(|&time| steps(node, time)).unwrap_or(0))
-            .collect();
-        let place = |fact: &Fact| fact.values.first().and_then(|&value| program.node_of(value));
-        let mut first: BTreeSet<Fact> = BTreeSet::new();
-        for (at, round) in run.rounds.iter().enumerate() {
-            let seen =
-                |fact: &&Fact| at + 1 == place(fact).map_or(eot, |node| last[node.0 as usize]);
-            first.extend(round.derived.iter().filter(seen).cloned());
-        }
-        first
-            .extend(run.outcome.iter().filter(|fact| Some(fact.relation) == global.crash).cloned());
-        let nodes = || program.nodes.iter();
-        first.extend(
-            nodes().flat_map(|&node: &Value| {
-                [global.stepping, global.network].map(|of| alone(of, node))
-            }),
-        );
-        first.extend(named(program, global, eot as u64, &run.rounds, observed));
-        let facts = run.outcome.iter().chain(&first).cloned().collect();
-        let end = of_program(global.observing(eot as u64), facts, first);
-        Moments { rounds, end, last }
+
+        let last_steps: Vec<usize> =
+            program.node_ids().map(|node| builder.last_step(node)).collect();
+        Moments { rounds, end: builder.end(&last_steps), last_steps }
     }
 
     /// Returns the round whose facts observer rules see for a node.
     pub fn last_round(&self, node: Option<NodeId>) -> usize {
-        node.map_or(self.rounds.len(), |node| self.last[node.0 as usize])
+        node.map_or(self.rounds.len(), |node| self.last_steps[node])
     }
 }
 
-/// Creates a moment for rules whose atoms have their location as first argument.
-fn of_program(rules: &Program, facts: BTreeSet<Fact>, first: BTreeSet<Fact>) -> Moment<'_> {
-    Moment::new(&rules.rules, &rules.strata, None, facts, first)
+/// The arguments of [`Moments::new`].
+struct MomentBuilder<'a, 'g> {
+    program: &'a Program,
+    global: &'g Global,
+    run: &'a Run,
+    faults: &'a FaultSet,
+    crash_mode: CrashMode,
+    observed: &'a [BTreeSet<Fact>],
+}
+
+impl<'g> MomentBuilder<'_, 'g> {
+    fn takes_step(&self, node: NodeId, time: u64) -> bool {
+        self.crash_mode != CrashMode::Stops || !self.faults.crashed(node, time)
+    }
+
+    fn last_step(&self, node: NodeId) -> usize {
+        (1..=self.run.rounds.len()).rfind(|&time| self.takes_step(node, time as u64)).unwrap_or(0)
+    }
+
+    /// Returns the moment of round `index + 1`.
+    fn round(&self, index: usize, previous: Option<&Moment<'g>>) -> Moment<'g> {
+        let MomentBuilder { program, global, run, observed, .. } = *self;
+        let time = index as u64 + 1;
+        let mut auxiliary = BTreeSet::new();
+        for node in program.node_ids() {
+            let status = if self.takes_step(node, time) { global.stepping } else { global.stopped };
+            auxiliary.insert(alone(status, program.node_value(node)));
+            auxiliary.insert(alone(global.network, program.node_value(node)));
+        }
+        let earlier_snapshots = &observed[..index.min(observed.len())];
+        auxiliary.extend(named(program, global, time, &run.rounds[..index], earlier_snapshots));
+
+        let mut initial = given(program, time);
+        if let Some(previous) = previous {
+            let inductive_rules = previous
+                .deriving(false)
+                .filter(|rule| global.arriving(rule.head.relation).is_none());
+            for rule in inductive_rules {
+                let carried = firings(rule, None, &previous.facts, &previous.facts);
+                initial.extend(carried.into_iter().map(|firing| firing.head));
+            }
+            let delivered = run.rounds[index - 1].sent.iter().filter(|sent| !sent.lost);
+            initial.extend(delivered.map(|sent| located(program, sent.to, &sent.fact)));
+        }
+
+        // A node that has stopped gets none of these facts.
+        let derived = &run.rounds[index].derived;
+        initial.retain(|fact| derived.contains(fact));
+        initial.extend(auxiliary.iter().cloned());
+        let facts = derived.iter().cloned().chain(auxiliary).collect();
+        global_moment(global.round(time), facts, initial)
+    }
+
+    /// Returns the moment of the final snapshot, given the last round in which each node takes a
+    /// step.
+    fn end(&self, last_steps: &[usize]) -> Moment<'g> {
+        let MomentBuilder { program, global, run, observed, .. } = *self;
+        let eot = run.rounds.len();
+        let mut initial = BTreeSet::new();
+        for (time, round) in (1..).zip(&run.rounds) {
+            for fact in &round.derived {
+                let node = fact.values.first().and_then(|&location| program.node_of(location));
+                let last_step = node.map_or(eot, |node| last_steps[node]);
+                if time == last_step {
+                    initial.insert(fact.clone());
+                }
+            }
+        }
+
+        let crashes = run.outcome.iter().filter(|fact| Some(fact.relation) == global.crash);
+        initial.extend(crashes.cloned());
+        for &node in &program.nodes {
+            initial.insert(alone(global.stepping, node));
+            initial.insert(alone(global.network, node));
+        }
+        initial.extend(named(program, global, eot as u64, &run.rounds, observed));
+
+        let facts = run.outcome.iter().chain(&initial).cloned().collect();
+        global_moment(global.observing(eot as u64), facts, initial)
+    }
+}
+
+/// Creates a moment for rules whose atoms have their location as first argument. The `initial`
+/// facts hold before any rule is applied.
+fn global_moment(rules: &Program, facts: BTreeSet<Fact>, initial: BTreeSet<Fact>) -> Moment<'_> {
+    Moment::new(&rules.rules, &rules.strata, None, facts, initial)
 }

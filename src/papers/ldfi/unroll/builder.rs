@@ -1,17 +1,26 @@
-//! Gates under construction. They are numbered in the order of creation, and settled one stratum at
-//! a time. Finally, they are put in an order in which they can be evaluated.
+//! Builds a circuit, and folds constants on the way.
+//!
+//! A gate collects rules until it is *settled*, which happens one stratum at a time. Settling
+//! computes whether the gate depends on the faults at all, simplifies it, and gives it a place in
+//! the order of evaluation.
 
-use crate::circuit::{Bounds, Circuit, Gate, GateId, Literal, Switch, conjunction, disjunction};
+use crate::circuit::{Bounds, Circuit, Gate, GateId, Literal, Switch, row_bounds, rules_bounds};
 use petgraph::algo::kosaraju_scc;
 use petgraph::graph::{DiGraph, NodeIndex};
 use rustc_hash::FxHashMap;
-use semantics::rounds::specification::{CrashMode, Omission, Specification};
+use semantics::rounds::specification::{Crash, CrashMode, Omission, Specification};
 
 /// The gate that always holds.
 pub const ALWAYS: GateId = 0;
 
+/// A gate whose only rule has an empty body.
+fn constant_true() -> Gate {
+    Gate::Rules(vec![Vec::new()])
+}
+
+/// A circuit under construction, whose gates are numbered in the order of creation.
 #[derive(Debug)]
-pub struct Drafts {
+pub struct CircuitBuilder {
     specification: Specification,
     gates: Vec<Gate>,
     /// The bounds of settled gates if nothing is known about the switches.
@@ -22,10 +31,10 @@ pub struct Drafts {
     order: Vec<Vec<GateId>>,
 }
 
-impl Drafts {
-    /// Creates a collection that contains only the gate [`ALWAYS`].
+impl CircuitBuilder {
+    /// Creates a builder that contains only the gate [`ALWAYS`].
     pub fn new(specification: Specification) -> Self {
-        let mut drafts = Drafts {
+        let mut builder = CircuitBuilder {
             specification,
             gates: Vec::new(),
             bounds: Vec::new(),
@@ -33,11 +42,12 @@ impl Drafts {
             switches: FxHashMap::default(),
             order: Vec::new(),
         };
-        drafts.add(Gate::Rules(vec![Vec::new()]));
-        drafts.schedule_gates(&[ALWAYS]);
-        drafts
+        builder.add(constant_true());
+        builder.settle(&[ALWAYS]);
+        builder
     }
 
+    /// Adds a gate, which is not settled yet.
     pub fn add(&mut self, gate: Gate) -> GateId {
         self.gates.push(gate);
         self.bounds.push(Bounds::known(false));
@@ -46,12 +56,12 @@ impl Drafts {
     }
 
     /// Adds a gate without rules.
-    pub fn rules(&mut self) -> GateId {
+    pub fn add_disjunction(&mut self) -> GateId {
         self.add(Gate::Rules(Vec::new()))
     }
 
     /// Adds a rule to a gate, which must not be settled.
-    pub fn rule(&mut self, gate: GateId, body: Vec<Literal>) {
+    pub fn add_rule(&mut self, gate: GateId, body: Vec<Literal>) {
         assert!(!self.settled[gate as usize], "internal error: a rule for a gate that is settled");
         if let Gate::Rules(rules) = &mut self.gates[gate as usize] {
             rules.push(body);
@@ -67,20 +77,15 @@ impl Drafts {
     /// Returns the gate of a switch, or `None` if the specification never allows the fault.
     pub fn switch(&mut self, switch: Switch) -> Option<GateId> {
         let Specification { eot, eff, crashes, .. } = self.specification;
+        // Equivalent switches share a gate. No node crashes after round EOT − 1, and from EFF on,
+        // messages are lost only if the sender has crashed.
+        let crashed = |node, time: u64| Switch::Crashed(Crash { time: time.min(eot - 1), node });
         let switch = match switch {
-            // After EFF, messages are lost only if the sender has crashed.
-            Switch::Lost(Omission { time, from, .. }) if time >= eff => {
-                Switch::Crashed(crate::Crash { time, node: from })
-            }
-            other => other,
+            Switch::Lost(Omission { time, from, .. }) if time >= eff => crashed(from, time),
+            Switch::Crashed(Crash { time, node }) => crashed(node, time),
+            Switch::Lost(_) | Switch::Crashes(_) => switch,
         };
-        let switch = match switch {
-            Switch::Crashed(mut crash) => {
-                crash.time = crash.time.min(eot - 1);
-                Switch::Crashed(crash)
-            }
-            other => other,
-        };
+
         let possible = match switch {
             Switch::Lost(_) => true,
             Switch::Crashed(crash) | Switch::Crashes(crash) => {
@@ -90,6 +95,7 @@ impl Drafts {
         if !possible {
             return None;
         }
+
         if let Some(&gate) = self.switches.get(&switch) {
             return Some(gate);
         }
@@ -102,65 +108,60 @@ impl Drafts {
     }
 
     /// Whether crashed nodes take no more steps.
-    pub fn stops(&self) -> bool {
+    pub fn crashes_stop_nodes(&self) -> bool {
         self.specification.crash_mode == CrashMode::Stops
     }
 
     /// Computes the bounds of gates, simplifies them, and adds them to the order of evaluation. All
     /// gates on which they depend must be in `gates` or already settled.
-    pub fn schedule_gates(&mut self, gates: &[GateId]) {
-        let mut place: FxHashMap<GateId, NodeIndex> = FxHashMap::default();
+    pub fn settle(&mut self, gates: &[GateId]) {
+        let mut vertices: FxHashMap<GateId, NodeIndex> = FxHashMap::default();
         let mut graph: DiGraph<GateId, ()> = DiGraph::new();
         for &gate in gates.iter().filter(|&&gate| !self.settled[gate as usize]) {
-            place.entry(gate).or_insert_with(|| graph.add_node(gate));
+            vertices.entry(gate).or_insert_with(|| graph.add_node(gate));
         }
         for head in graph.node_indices() {
-            let of = graph[head] as usize;
-            let mut depends = |gate: GateId| {
-                if let Some(&on) = place.get(&gate) {
-                    graph.update_edge(head, on, ());
+            for input in self.gates[graph[head] as usize].inputs() {
+                if let Some(&vertex) = vertices.get(&input) {
+                    graph.update_edge(head, vertex, ());
                 } else {
                     assert!(
-                        self.settled[gate as usize],
+                        self.settled[input as usize],
                         "internal error: a gate depends on one that is not settled"
                     );
                 }
-            };
-            match &self.gates[of] {
-                Gate::Switch(_) => {}
-                Gate::Rules(rules) => {
-                    rules.iter().flatten().for_each(|literal| depends(literal.gate()))
-                }
-                Gate::Row(row) => {
-                    row.iter().flat_map(|part| &part.members).for_each(|&(_, gate)| depends(gate))
-                }
             }
         }
+
         // Edges lead from a gate to its dependencies, and `kosaraju_scc` returns components in
         // reverse topological order. So dependencies come first.
         for component in kosaraju_scc(&graph) {
-            let mut members: Vec<GateId> = component.iter().map(|&at| graph[at]).collect();
+            let mut members: Vec<GateId> = component.iter().map(|&vertex| graph[vertex]).collect();
             members.sort_unstable();
-            self.settle_together(members);
+            self.settle_component(members);
         }
     }
 
-    fn settle_together(&mut self, members: Vec<GateId>) {
+    /// Settles a strongly connected component, whose bounds are a least fixpoint.
+    fn settle_component(&mut self, members: Vec<GateId>) {
         loop {
             let mut changed = false;
             for &gate in &members {
                 let bounds = match &self.gates[gate as usize] {
                     Gate::Switch(_) => Bounds::OPEN,
-                    Gate::Rules(rules) => disjunction(rules, &self.bounds),
-                    Gate::Row(row) => conjunction(row, &self.bounds),
+                    Gate::Rules(rules) => rules_bounds(rules, &self.bounds),
+                    Gate::Row(row) => row_bounds(row, &self.bounds),
                 };
-                changed |= self.bounds[gate as usize] != bounds;
-                self.bounds[gate as usize] = bounds;
+                if self.bounds[gate as usize] != bounds {
+                    self.bounds[gate as usize] = bounds;
+                    changed = true;
+                }
             }
             if !changed {
                 break;
             }
         }
+
         for &gate in &members {
             self.simplify(gate);
             self.settled[gate as usize] = true;
@@ -172,19 +173,22 @@ impl Drafts {
     /// because the bounds are those of the fixpoint.
     fn simplify(&mut self, gate: GateId) {
         let bounds = self.bounds[gate as usize];
-        if bounds.certain || !bounds.possible {
-            self.gates[gate as usize] =
-                Gate::Rules(if bounds.certain { vec![Vec::new()] } else { Vec::new() });
+        if bounds.certain {
+            self.gates[gate as usize] = constant_true();
             return;
         }
+        if !bounds.possible {
+            self.gates[gate as usize] = Gate::Rules(Vec::new());
+            return;
+        }
+
         let known = &self.bounds;
         match &mut self.gates[gate as usize] {
             Gate::Switch(_) => {}
             Gate::Rules(rules) => {
-                let of = |literal: &Literal| crate::circuit::of_literal(*literal, known);
-                rules.retain(|rule| rule.iter().all(|literal| of(literal).possible));
+                rules.retain(|rule| rule.iter().all(|literal| literal.bounds(known).possible));
                 for rule in rules.iter_mut() {
-                    rule.retain(|literal| !of(literal).certain);
+                    rule.retain(|literal| !literal.bounds(known).certain);
                     rule.sort_unstable();
                     rule.dedup();
                 }
@@ -192,8 +196,8 @@ impl Drafts {
                 rules.dedup();
             }
             Gate::Row(row) => {
-                for part in row {
-                    part.members.retain(|&(_, gate)| known[gate as usize].possible);
+                for aggregate in row {
+                    aggregate.members.retain(|&(_, gate)| known[gate as usize].possible);
                 }
             }
         }

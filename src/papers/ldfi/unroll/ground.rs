@@ -1,0 +1,371 @@
+//! Grounds the rules of one round: each binding of a rule to facts that may hold becomes a
+//! conjunction of literals.
+
+use super::join::{BodyMatch, JoinPlan, PartialBinding};
+use super::rows::{GroupMembers, possible_rows};
+use super::table::{ColumnSet, EntryId, PossibleFacts};
+use super::{Consequence, Unroller};
+use crate::circuit::{Gate, GateId, Literal};
+use dedalus::program::rule::Aggregate;
+use dedalus::program::{
+    Condition, Expr, Fact, HeadTerm, NegatedAtom, NegatedTerm, Program, RelationId, Rule, RuleKind,
+    Value, VariableId,
+};
+use rustc_hash::FxHashMap;
+use semantics::budget::Bound;
+use semantics::eval::scalar;
+use std::collections::BTreeMap;
+
+/// The number of bindings between two checks of the budget.
+const CHECK_EVERY: usize = 4096;
+
+/// Evaluation failed, for example by dividing by zero. The reference evaluator supplies the details
+/// if a run gets there.
+struct RuntimeError;
+
+/// A rule with values for all of its variables.
+struct GroundRule {
+    binding: PartialBinding,
+    /// The columns of the head that are not aggregates.
+    head: Vec<Value>,
+    body: Vec<Literal>,
+}
+
+impl Unroller<'_> {
+    /// Applies the deductive rules of a program to a table until nothing changes, in the order of
+    /// strata. Returns what the other rules derive.
+    pub(super) fn ground(
+        &mut self,
+        program: &Program,
+        table: &mut PossibleFacts,
+    ) -> Result<Vec<Consequence>, Bound> {
+        let last_stratum = program.strata.iter().copied().max().unwrap_or(0);
+        for stratum in 0..=last_stratum {
+            let is_in_stratum =
+                |relation: RelationId| program.strata[relation.0 as usize] == stratum;
+            let (aggregated, plain): (Vec<&Rule>, Vec<&Rule>) = program
+                .rules
+                .iter()
+                .filter(|rule| {
+                    rule.kind == RuleKind::Deductive && is_in_stratum(rule.head.relation)
+                })
+                .partition(|rule| rule.head.is_aggregated());
+            for rule in aggregated {
+                for (fact, body) in self.ground_aggregated(rule, table)? {
+                    self.derive(table, fact, body);
+                }
+            }
+            self.ground_to_fixpoint(&plain, table)?;
+            self.settle_stratum(table, is_in_stratum);
+        }
+
+        let mut consequences = Vec::new();
+        for rule in program.rules.iter().filter(|rule| rule.kind != RuleKind::Deductive) {
+            if rule.head.is_aggregated() {
+                consequences.extend(self.ground_aggregated(rule, table)?);
+            } else {
+                self.ground_plain(&JoinPlan::new(rule, None), table, None, &mut consequences)?;
+            }
+        }
+        self.settle_pending();
+        Ok(consequences)
+    }
+
+    /// Settles the gates of a stratum, and marks the facts that turn out never to hold.
+    fn settle_stratum(
+        &mut self,
+        table: &mut PossibleFacts,
+        is_in_stratum: impl Fn(RelationId) -> bool,
+    ) {
+        let entries: Vec<EntryId> = (0..table.len() as EntryId)
+            .filter(|&id| is_in_stratum(table.entry(id).fact.relation))
+            .collect();
+        self.pending.extend(entries.iter().map(|&id| table.entry(id).gate));
+        self.settle_pending();
+        for id in entries {
+            if !self.builder.bounds(table.entry(id).gate).possible {
+                table.mark_impossible(id);
+            }
+        }
+    }
+
+    fn settle_pending(&mut self) {
+        self.builder.settle(&self.pending);
+        self.pending.clear();
+    }
+
+    /// Applies deductive rules without aggregates until nothing changes. Each new fact is matched
+    /// with each atom that can read it.
+    fn ground_to_fixpoint(
+        &mut self,
+        rules: &[&Rule],
+        table: &mut PossibleFacts,
+    ) -> Result<(), Bound> {
+        let mut readers: Vec<Vec<JoinPlan<'_>>> = vec![Vec::new(); table.relation_count()];
+        let mut consequences = Vec::new();
+        for &rule in rules {
+            for (index, atom) in rule.positive.iter().enumerate() {
+                readers[atom.relation.0 as usize].push(JoinPlan::new(rule, Some(index)));
+            }
+            if rule.positive.is_empty() {
+                self.ground_plain(&JoinPlan::new(rule, None), table, None, &mut consequences)?;
+            }
+        }
+
+        // The table is its own worklist.
+        let mut next: EntryId = 0;
+        loop {
+            for (fact, body) in consequences.drain(..) {
+                self.derive(table, fact, body);
+            }
+            if table.len() > self.budget.max_facts {
+                return Err(Bound::Facts);
+            }
+            if next as usize == table.len() {
+                return Ok(());
+            }
+
+            let entry = table.entry(next);
+            if !entry.is_impossible {
+                for plan in &readers[entry.fact.relation.0 as usize] {
+                    self.ground_plain(plan, table, Some(next), &mut consequences)?;
+                }
+            }
+            next += 1;
+        }
+    }
+
+    /// Adds what a rule without aggregates derives from the matches of a plan.
+    fn ground_plain(
+        &mut self,
+        plan: &JoinPlan<'_>,
+        table: &mut PossibleFacts,
+        start_fact: Option<EntryId>,
+        consequences: &mut Vec<Consequence>,
+    ) -> Result<(), Bound> {
+        let relation = plan.rule.head.relation;
+        for body_match in plan.matches(table, start_fact) {
+            self.count_work()?;
+            if let Some(ground) = self.instantiate(plan.rule, table, body_match) {
+                consequences.push((Fact { relation, values: ground.head.into() }, ground.body));
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns what a rule with aggregates derives. The facts that it reads must be settled.
+    fn ground_aggregated(
+        &mut self,
+        rule: &Rule,
+        table: &mut PossibleFacts,
+    ) -> Result<Vec<Consequence>, Bound> {
+        let mut aggregates: Vec<&Aggregate> = Vec::new();
+        for term in &rule.head.terms {
+            if let HeadTerm::Aggregate(aggregate) = term {
+                aggregates.push(aggregate);
+            }
+        }
+
+        let mut consequences = Vec::new();
+        for (key, members) in self.ground_groups(rule, &aggregates, table)? {
+            let functions = aggregates.iter().map(|aggregate| aggregate.function);
+            let group: Vec<_> = functions.zip(members).collect();
+            for row in possible_rows(&group)? {
+                self.count_work()?;
+                let gate = self.builder.add(Gate::Row(row.conditions));
+                self.pending.push(gate);
+                if let Some(results) = row.values {
+                    let fact = aggregated_head(rule, &key, &results);
+                    consequences.push((fact, vec![Literal::positive(gate)]));
+                } else {
+                    self.error_gates.push(gate);
+                }
+            }
+        }
+        Ok(consequences)
+    }
+
+    /// Returns the groups of a rule by their keys, with the possible members for each aggregate.
+    fn ground_groups(
+        &mut self,
+        rule: &Rule,
+        aggregates: &[&Aggregate],
+        table: &mut PossibleFacts,
+    ) -> Result<BTreeMap<Vec<Value>, Vec<GroupMembers>>, Bound> {
+        let mut groups = BTreeMap::new();
+        for body_match in JoinPlan::new(rule, None).matches(table, None) {
+            self.count_work()?;
+            let Some(ground) = self.instantiate(rule, table, body_match) else { continue };
+            let group = groups
+                .entry(ground.head)
+                .or_insert_with(|| vec![GroupMembers::new(); aggregates.len()]);
+            for (members, aggregate) in group.iter_mut().zip(aggregates) {
+                let variables = std::iter::once(&aggregate.variable).chain(&aggregate.keys);
+                let tuple =
+                    variables.map(|&variable| value_of(&ground.binding, variable)).collect();
+                let gate = *members.entry(tuple).or_insert_with(|| self.add_pending_gate());
+                self.builder.add_rule(gate, ground.body.clone());
+            }
+        }
+        Ok(groups)
+    }
+
+    /// Completes a match of the positive atoms. Returns `None` if the body never holds, or if
+    /// evaluation fails. A failure gets an error gate, with the literals that precede it.
+    fn instantiate(
+        &mut self,
+        rule: &Rule,
+        table: &mut PossibleFacts,
+        body_match: BodyMatch,
+    ) -> Option<GroundRule> {
+        let BodyMatch { mut binding, entries } = body_match;
+        let mut body = Vec::with_capacity(entries.len());
+        for id in entries {
+            let gate = table.entry(id).gate;
+            if !self.builder.bounds(gate).certain {
+                body.push(Literal::positive(gate));
+            }
+        }
+        body.sort_unstable();
+        body.dedup();
+
+        match self.evaluate_rest(rule, table, &mut binding, &mut body) {
+            Ok(Some(head)) => Some(GroundRule { binding, head, body }),
+            Ok(None) => None,
+            Err(RuntimeError) => {
+                let gate = self.add_pending_gate();
+                self.builder.add_rule(gate, body);
+                self.error_gates.push(gate);
+                None
+            }
+        }
+    }
+
+    /// Checks the conditions, adds the negated atoms to `body`, and returns the plain columns of
+    /// the head. Returns `None` if the body never holds.
+    fn evaluate_rest(
+        &self,
+        rule: &Rule,
+        table: &mut PossibleFacts,
+        binding: &mut PartialBinding,
+        body: &mut Vec<Literal>,
+    ) -> Result<Option<Vec<Value>>, RuntimeError> {
+        if !apply_conditions(rule, binding)? {
+            return Ok(None);
+        }
+        for atom in &rule.negative {
+            for id in negated_matches(atom, table, binding)? {
+                let gate = table.entry(id).gate;
+                if self.builder.bounds(gate).certain {
+                    return Ok(None);
+                }
+                body.push(Literal::negative(gate));
+            }
+        }
+        plain_head_columns(rule, binding).map(Some)
+    }
+
+    fn add_pending_gate(&mut self) -> GateId {
+        let gate = self.builder.add_disjunction();
+        self.pending.push(gate);
+        gate
+    }
+
+    /// Counts one binding or row, and checks the budget from time to time.
+    fn count_work(&mut self) -> Result<(), Bound> {
+        self.work += 1;
+        if self.work.is_multiple_of(CHECK_EVERY) { self.budget.check() } else { Ok(()) }
+    }
+}
+
+/// Interleaves the key of a group with the results of its aggregates, in the order of the head.
+fn aggregated_head(rule: &Rule, key: &[Value], results: &[Value]) -> Fact {
+    let mut key = key.iter();
+    let mut results = results.iter();
+    let columns = rule.head.terms.iter().filter_map(|term| match term {
+        HeadTerm::Expr(_) => key.next(),
+        HeadTerm::Aggregate(_) => results.next(),
+    });
+    Fact { relation: rule.head.relation, values: columns.copied().collect() }
+}
+
+fn value_of(binding: &PartialBinding, variable: VariableId) -> Value {
+    binding[variable.0 as usize]
+        .expect("internal error: a checked rule reads a variable that nothing binds")
+}
+
+fn evaluate(expr: &Expr, binding: &PartialBinding) -> Result<Value, RuntimeError> {
+    scalar::evaluate(expr, &|variable| value_of(binding, variable)).map_err(|_| RuntimeError)
+}
+
+/// Checks the conditions of a rule, and binds the variables that they determine.
+fn apply_conditions(rule: &Rule, binding: &mut PartialBinding) -> Result<bool, RuntimeError> {
+    for condition in &rule.conditions {
+        match condition {
+            Condition::Compare { comparator, left, right, checked, .. } => {
+                let left = evaluate(left, binding)?;
+                let right = evaluate(right, binding)?;
+                if !scalar::compare(*comparator, left, right, *checked).map_err(|_| RuntimeError)? {
+                    return Ok(false);
+                }
+            }
+            Condition::Member { .. } => {
+                unreachable!("internal error: tuples and sets are not supported here")
+            }
+            Condition::Bind { variable, value, .. } => {
+                binding[variable.0 as usize] = Some(evaluate(value, binding)?);
+            }
+        }
+    }
+    Ok(true)
+}
+
+/// Returns the facts that may hold and that match a negated atom.
+fn negated_matches(
+    atom: &NegatedAtom,
+    table: &mut PossibleFacts,
+    binding: &PartialBinding,
+) -> Result<Vec<EntryId>, RuntimeError> {
+    let mut wanted = Vec::new();
+    for (column, term) in atom.terms.iter().enumerate() {
+        if let NegatedTerm::Expr(expr) = term {
+            wanted.push((column, evaluate(expr, binding)?));
+        }
+    }
+
+    let columns = ColumnSet::new(wanted.iter().map(|&(column, _)| column));
+    let key: Vec<Value> = wanted[..columns.count()].iter().map(|&(_, value)| value).collect();
+    let mut entries = table.matching(atom.relation, columns, &key);
+    entries.retain(|&id| {
+        let entry = table.entry(id);
+        let values = &entry.fact.values;
+        !entry.is_impossible
+            && values.len() == atom.terms.len()
+            && wanted.iter().all(|&(column, value)| values[column] == value)
+            && existentials_agree(atom, values)
+    });
+    Ok(entries)
+}
+
+/// Returns whether all columns that share an existential variable have the same value.
+fn existentials_agree(atom: &NegatedAtom, values: &[Value]) -> bool {
+    let mut first_values = FxHashMap::default();
+    for (term, &value) in atom.terms.iter().zip(values) {
+        if let NegatedTerm::Existential(variable) = term {
+            let first = *first_values.entry(*variable).or_insert(value);
+            if first != value {
+                return false;
+            }
+        }
+    }
+    true
+}
+
+/// Returns the columns of a head that are not aggregates.
+fn plain_head_columns(rule: &Rule, binding: &PartialBinding) -> Result<Vec<Value>, RuntimeError> {
+    let plain = rule.head.terms.iter().filter_map(|term| match term {
+        HeadTerm::Expr(expr) => Some(evaluate(expr, binding)),
+        HeadTerm::Aggregate(_) => None,
+    });
+    plain.collect()
+}
