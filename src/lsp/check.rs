@@ -3,11 +3,11 @@
 //! The texts are copied to a temporary directory, because they may not be saved yet. The answer is
 //! a web page there.
 
-use crate::document::Document;
+use crate::document::TextDocument;
 use dedalus::files;
 use std::io::{Read as _, Write as _};
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
+use std::process::{Child, Command, ExitStatus, Stdio};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -16,31 +16,37 @@ use std::time::Duration;
 const TIMEOUT: &str = "60";
 
 /// How often to look whether the check has ended or is canceled.
-const PAUSE: Duration = Duration::from_millis(20);
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
+
+// The exit codes of `watershed check`.
+const EXIT_HOLDS: i32 = 0;
+const EXIT_FAILS: i32 = 1;
+const EXIT_BAD_INPUT: i32 = 2;
+const EXIT_INCONCLUSIVE: i32 = 3;
 
 /// The answer of a check.
 #[derive(Debug, Clone)]
-pub struct Answer {
+pub struct CheckPage {
     /// The verdict in one line.
     pub verdict: String,
     /// The web page with the whole answer.
     pub page: PathBuf,
 }
 
-/// Checks a program, of which `files` has the first file first. `executable` is the `watershed`
+/// Checks the program whose root is the first of `files`. `executable` is the `watershed`
 /// command.
 ///
 /// # Errors
 /// Returns a message if there is no answer.
 pub fn check(
     executable: &Path,
-    files: &[Arc<Document>],
+    files: &[Arc<TextDocument>],
     canceled: &AtomicBool,
-) -> Result<Answer, String> {
-    let no_files = |error| format!("cannot write temporary files: {error}");
-    let directory = files::create_temporary_directory().map_err(no_files)?;
+) -> Result<CheckPage, String> {
+    let write_error = |error| format!("cannot write temporary files: {error}");
+    let directory = files::create_temporary_directory().map_err(write_error)?;
     let answer = copy(files, &directory)
-        .map_err(no_files)
+        .map_err(write_error)
         .and_then(|()| run(executable, files, &directory, canceled));
     if answer.is_err() {
         // The system deletes temporary files at some time, so it is no problem if this fails.
@@ -52,15 +58,15 @@ pub fn check(
 /// Runs the command in the directory with the texts.
 fn run(
     executable: &Path,
-    files: &[Arc<Document>],
+    files: &[Arc<TextDocument>],
     directory: &Path,
     canceled: &AtomicBool,
-) -> Result<Answer, String> {
+) -> Result<CheckPage, String> {
     let page = directory.join("answer.html");
-    let first = files.first().map(|file| below(files, file)).unwrap_or_default();
+    let root = files.first().map(|file| relative_path(files, file)).unwrap_or_default();
     let mut child = Command::new(executable)
         .args(["check", "--format", "html", "--timeout", TIMEOUT, "-o", "answer.html", "--"])
-        .arg(first)
+        .arg(root)
         .current_dir(directory)
         .env("NO_COLOR", "1")
         .stdin(Stdio::null())
@@ -68,10 +74,30 @@ fn run(
         .stderr(Stdio::null())
         .spawn()
         .map_err(|error| format!("cannot start `watershed check`: {error}"))?;
-    let status = loop {
+    let status = wait(&mut child, canceled)?;
+
+    let mut output = String::new();
+    // The output is short enough for the buffer of a pipe, so the process does not wait until
+    // someone reads it.
+    if let Some(mut stdout) = child.stdout.take() {
+        let _ = stdout.read_to_string(&mut output);
+    }
+
+    match status.code() {
+        Some(EXIT_HOLDS | EXIT_FAILS | EXIT_INCONCLUSIVE) if page.is_file() => {
+            Ok(CheckPage { verdict: output.lines().next().unwrap_or_default().to_string(), page })
+        }
+        Some(EXIT_BAD_INPUT) => Err("the program has errors, so it cannot be checked".to_string()),
+        _ => Err(format!("`watershed check` ended without an answer ({status})")),
+    }
+}
+
+/// Waits for a process to end, and kills it if the check is canceled first.
+fn wait(child: &mut Child, canceled: &AtomicBool) -> Result<ExitStatus, String> {
+    loop {
         match child.try_wait() {
-            Ok(Some(status)) => break status,
-            Ok(None) if !canceled.load(Ordering::Relaxed) => std::thread::sleep(PAUSE),
+            Ok(Some(status)) => return Ok(status),
+            Ok(None) if !canceled.load(Ordering::Relaxed) => std::thread::sleep(POLL_INTERVAL),
             _ => {
                 // The process may have ended by itself in the meantime.
                 let _ = child.kill();
@@ -79,33 +105,22 @@ fn run(
                 return Err("the check was canceled".to_string());
             }
         }
-    };
-    let mut output = String::new();
-    // The output is short enough for the buffer of a pipe, so the process does not wait until
-    // someone reads it.
-    child.stdout.take().map(|mut stdout| stdout.read_to_string(&mut output));
-    match status.code() {
-        Some(0 | 1 | 3) if page.is_file() => {
-            Ok(Answer { verdict: output.lines().next().unwrap_or_default().to_string(), page })
-        }
-        Some(2) => Err("the program has errors, so it cannot be checked".to_string()),
-        _ => Err(format!("`watershed check` ended without an answer ({status})")),
     }
 }
 
 /// Writes the files of a program to a directory.
-fn copy(files: &[Arc<Document>], directory: &Path) -> std::io::Result<()> {
+fn copy(files: &[Arc<TextDocument>], directory: &Path) -> std::io::Result<()> {
     for file in files {
-        let path = directory.join(below(files, file));
+        let path = directory.join(relative_path(files, file));
         files::create_directory(files::directory_of(&path))?;
         files::replace(&path, |copy| copy.write_all(file.file().text.as_bytes()))?;
     }
     Ok(())
 }
 
-/// Returns the path of a file below the innermost directory that has all files. If a text was never
-/// saved, its path is its last name. So the path never leads out of a directory.
-fn below(files: &[Arc<Document>], file: &Document) -> PathBuf {
+/// Returns the path of a file relative to the common ancestor of all files, or only its name if it
+/// was never saved. Either way, its copy stays inside the temporary directory.
+fn relative_path(files: &[Arc<TextDocument>], file: &TextDocument) -> PathBuf {
     let saved =
         files.iter().map(|file| Path::new(&file.file().name)).filter(|path| path.is_absolute());
     let path = Path::new(&file.file().name);
@@ -114,7 +129,7 @@ fn below(files: &[Arc<Document>], file: &Document) -> PathBuf {
         .skip(1)
         .find(|directory| saved.clone().all(|other| other.starts_with(directory)));
     match common.and_then(|directory| path.strip_prefix(directory).ok()) {
-        Some(below) if path.is_absolute() => below.to_path_buf(),
+        Some(relative) if path.is_absolute() => relative.to_path_buf(),
         _ => path.file_name().unwrap_or_default().to_string_lossy().replace(':', "-").into(),
     }
 }
@@ -126,15 +141,16 @@ mod tests {
     #[test]
     fn copies_stay_in_their_directory() {
         let names = ["/a/main.ded", "/a/rules/x.ded", "/b/other.ded", "untitled:Untitled-1"];
-        let document = |name: &&str| Arc::new(Document::new(name, String::new(), 1, String::new()));
-        let files: Vec<Arc<Document>> = names.iter().map(document).collect();
-        let paths: Vec<PathBuf> = files.iter().map(|file| below(&files, file)).collect();
+        let document =
+            |name: &&str| Arc::new(TextDocument::new(name, String::new(), 1, String::new()));
+        let files: Vec<Arc<TextDocument>> = names.iter().map(document).collect();
+        let paths: Vec<PathBuf> = files.iter().map(|file| relative_path(&files, file)).collect();
         assert_eq!(
             paths,
             ["a/main.ded", "a/rules/x.ded", "b/other.ded", "untitled-Untitled-1"]
                 .map(PathBuf::from)
         );
-        assert_eq!(below(&files[..2], &files[1]), Path::new("rules/x.ded"));
-        assert_eq!(below(&files[3..], &files[3]), Path::new("untitled-Untitled-1"));
+        assert_eq!(relative_path(&files[..2], &files[1]), Path::new("rules/x.ded"));
+        assert_eq!(relative_path(&files[3..], &files[3]), Path::new("untitled-Untitled-1"));
     }
 }

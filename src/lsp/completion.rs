@@ -1,9 +1,10 @@
 //! Suggests names and keywords at a position. It only needs the tokens before the position, so it
 //! works in items that are not complete.
 
-use crate::document::Document;
+use crate::document::TextDocument;
 use crate::hover::signature;
-use crate::names::{Kind, Occurrence};
+use crate::names::NameKind;
+use crate::navigation::Reference;
 use dedalus::aggregate::AggregateFunction;
 use dedalus::function::Function;
 use dedalus::source::FileId;
@@ -33,83 +34,98 @@ enum CursorContext {
 
 /// Returns the suggestions at a byte offset of a file. The editor filters them by what the user has
 /// typed.
-pub fn items(files: &[Arc<Document>], document: &Document, offset: usize) -> Vec<CompletionItem> {
+pub fn items(
+    files: &[Arc<TextDocument>],
+    document: &TextDocument,
+    offset: usize,
+) -> Vec<CompletionItem> {
     let text = &document.file().text;
+    // The item under the cursor may not parse, so it is taken to reach from the previous item to
+    // the next `;`.
     let items = &document.syntax().items;
-    let before = items.partition_point(|item| item.end <= offset);
-    let start = before.checked_sub(1).map_or(0, |last| items[last].end);
-    let place = place(&text[start..offset]);
+    let earlier = &items[..items.partition_point(|item| item.end <= offset)];
+    let start = earlier.last().map_or(0, |item| item.end);
     let end = text[offset..].find(';').map_or(text.len(), |length| offset + length);
-    let variables = variables(&text[start..end]);
-    let item = |label: &str, kind| CompletionItem {
-        label: label.to_string(),
-        kind: Some(kind),
-        ..Default::default()
-    };
-    let keywords = |words: &[&str]| {
-        words.iter().map(|word| item(word, CompletionItemKind::Keyword)).collect::<Vec<_>>()
-    };
-    match place {
+    let variables = suggest(CompletionItemKind::Variable, variables(&text[start..end]));
+
+    let keywords = |words: &[&str]| suggest(CompletionItemKind::Keyword, words);
+    match context_after(&text[start..offset]) {
         CursorContext::Nowhere => Vec::new(),
         CursorContext::Suffix => keywords(&["next", "async"]),
         CursorContext::Item => [keywords(&DECLARATIONS), relations(files)].concat(),
         CursorContext::Literal => {
-            let functions = Function::names().map(|name| item(name, CompletionItemKind::Function));
-            let variables = variables.iter().map(|name| item(name, CompletionItemKind::Variable));
-            [
-                relations(files),
-                keywords(&["notin", "exact", "forall"]),
-                functions.chain(variables).collect(),
-            ]
-            .concat()
+            let functions = suggest(CompletionItemKind::Function, Function::names());
+            [relations(files), keywords(&["notin", "exact", "forall"]), functions, variables]
+                .concat()
         }
         CursorContext::Argument => {
-            let aggregates = AggregateFunction::ALL
-                .map(|function| item(function.name(), CompletionItemKind::Function));
-            let symbols = names(files, Kind::Symbol).into_keys();
-            let symbols = symbols.map(|name| item(&quote(&name), CompletionItemKind::Constant));
-            let variables = variables.iter().map(|name| item(name, CompletionItemKind::Variable));
-            variables.chain(symbols).chain(aggregates).collect()
+            let symbols = names(files, NameKind::Symbol).into_keys().map(|name| quote(&name));
+            let aggregates = AggregateFunction::ALL.map(|function| function.name());
+            [
+                variables,
+                suggest(CompletionItemKind::Constant, symbols),
+                suggest(CompletionItemKind::Function, aggregates),
+            ]
+            .concat()
         }
     }
 }
 
+fn suggest(
+    kind: CompletionItemKind,
+    labels: impl IntoIterator<Item = impl ToString>,
+) -> Vec<CompletionItem> {
+    labels
+        .into_iter()
+        .map(|label| CompletionItem {
+            label: label.to_string(),
+            kind: Some(kind),
+            ..Default::default()
+        })
+        .collect()
+}
+
 /// Returns what can stand after `text`, which starts between two items. The name that is being
 /// typed does not count.
-fn place(text: &str) -> CursorContext {
+fn context_after(text: &str) -> CursorContext {
     let lexed = lex(FileId(0), text);
     let in_comment = lexed.comments.last().is_some_and(|(_, comment)| {
         comment.ends_line() && !text[comment.span.start as usize..].contains('\n')
     });
+    if in_comment {
+        return CursorContext::Nowhere;
+    }
+
+    // The last token only marks the end of the text.
     let mut tokens = &lexed.tokens[..lexed.tokens.len() - 1];
     let typed = tokens.last().filter(|token| token.end as usize == text.len());
     match typed.map(|token| token.kind) {
-        _ if in_comment => return CursorContext::Nowhere,
         Some(TokenKind::Reported | TokenKind::String | TokenKind::Integer) => {
             return CursorContext::Nowhere;
         }
         Some(TokenKind::Identifier | TokenKind::Unknown) => tokens = &tokens[..tokens.len() - 1],
         _ => {}
     }
+
     let mut depth = 0;
-    let mut place = CursorContext::Item;
+    let mut context = CursorContext::Item;
     for token in tokens {
+        let follows_forall = || text[..token.start as usize].trim_end().ends_with("forall");
         match token.kind {
             // The parentheses of `forall` contain literals, and not arguments.
-            TokenKind::LeftParen if text[..token.start as usize].trim_end().ends_with("forall") => {
-            }
+            TokenKind::LeftParen if follows_forall() => {}
             TokenKind::LeftParen | TokenKind::LeftBrace => depth += 1,
             TokenKind::RightParen | TokenKind::RightBrace if depth > 0 => depth -= 1,
             _ => {}
         }
-        place = match token.kind {
+        context = match token.kind {
             TokenKind::Semicolon | TokenKind::Dot if depth == 0 => CursorContext::Item,
             TokenKind::At => CursorContext::Suffix,
             _ if depth > 0 => CursorContext::Argument,
             _ => CursorContext::Literal,
         };
     }
-    place
+    context
 }
 
 /// Returns the variables in a text.
@@ -125,27 +141,31 @@ fn variables(text: &str) -> BTreeSet<&str> {
 }
 
 /// Returns the relations of the program with their columns.
-fn relations(files: &[Arc<Document>]) -> Vec<CompletionItem> {
-    let item = |(label, places): (Cow<'_, str>, Vec<_>)| CompletionItem {
+fn relations(files: &[Arc<TextDocument>]) -> Vec<CompletionItem> {
+    let item = |(label, references): (Cow<'_, str>, Vec<_>)| CompletionItem {
         label: label.into_owned(),
         kind: Some(CompletionItemKind::Function),
-        detail: signature(&places).map(str::to_string),
+        detail: signature(&references).map(str::to_string),
         ..Default::default()
     };
-    names(files, Kind::Relation).into_iter().map(item).collect()
+    names(files, NameKind::Relation).into_iter().map(item).collect()
 }
 
-type Occurrences<'a> = Vec<(&'a Document, &'a Occurrence)>;
-
-/// Returns all names of a kind with their places.
-fn names(files: &[Arc<Document>], kind: Kind) -> BTreeMap<Cow<'_, str>, Occurrences<'_>> {
-    let mut found: BTreeMap<Cow<'_, str>, Occurrences<'_>> = BTreeMap::new();
+/// Returns all names of a kind with their references.
+fn names(
+    files: &[Arc<TextDocument>],
+    kind: NameKind,
+) -> BTreeMap<Cow<'_, str>, Vec<Reference<'_>>> {
+    let mut by_name: BTreeMap<Cow<'_, str>, Vec<Reference<'_>>> = BTreeMap::new();
     for file in files {
-        for one in file.syntax().names.iter().filter(|one| one.kind == kind) {
-            found.entry(one.name(&file.file().text)).or_default().push((file, one));
+        for occurrence in file.syntax().names.iter().filter(|occurrence| occurrence.kind == kind) {
+            by_name
+                .entry(occurrence.name(&file.file().text))
+                .or_default()
+                .push(Reference { document: file, occurrence });
         }
     }
-    found
+    by_name
 }
 
 #[cfg(test)]
@@ -153,7 +173,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_place_follows_from_the_tokens_before_it() {
+    fn the_context_follows_from_the_tokens_before_it() {
         for (text, expected) in [
             ("", CursorContext::Item),
             ("nodes a;\nou", CursorContext::Item),
@@ -170,7 +190,7 @@ mod tests {
             ("p(\"a", CursorContext::Nowhere),
             ("p(1", CursorContext::Nowhere),
         ] {
-            assert_eq!(place(text), expected, "{text}");
+            assert_eq!(context_after(text), expected, "{text}");
         }
     }
 }

@@ -1,11 +1,12 @@
 //! Shows errors and warnings in the editor, and offers the changes that their help suggests.
 
-use crate::document::Document;
-use crate::program::Program;
-use crate::text::Encoding;
+use crate::document::TextDocument;
+use crate::program::AnalyzedProgram;
+use crate::text::{PositionEncoding, byte_range};
 use dedalus::diagnostic::{Diagnostic, Label, Severity, codes};
 use dedalus::escape;
 use dedalus::syntax::ready_made::is_ready_made;
+use itertools::Itertools as _;
 use lsp_types::{
     CodeAction, CodeActionKind, DiagnosticRelatedInformation, DiagnosticSeverity,
     Range as LspRange, TextEdit,
@@ -16,39 +17,40 @@ use std::ops::Range;
 
 /// Returns the diagnostics of a program by URI, also for files without any.
 pub fn by_file(
-    program: &Program,
-    encoding: Encoding,
+    program: &AnalyzedProgram,
+    encoding: PositionEncoding,
 ) -> BTreeMap<String, Vec<lsp_types::Diagnostic>> {
     let files = program.files.iter().filter(|file| !is_ready_made(&file.file().name));
-    let mut found: BTreeMap<_, _> = files.map(|file| (file.uri.clone(), Vec::new())).collect();
+    let mut by_uri: BTreeMap<_, _> = files.map(|file| (file.uri.clone(), Vec::new())).collect();
     for diagnostic in &program.diagnostics {
-        if let Some((uri, shown)) = shown(program, encoding, diagnostic) {
-            found.entry(uri).or_default().push(shown);
+        if let Some((uri, converted)) = to_protocol(program, encoding, diagnostic) {
+            by_uri.entry(uri).or_default().push(converted);
         }
     }
-    found
+    by_uri
 }
 
 /// Returns the URI of the file in which a diagnostic appears, and the diagnostic as the protocol
 /// writes it. If it has no position in a file that the editor can open, it appears at the start of
 /// the program.
-fn shown(
-    program: &Program,
-    encoding: Encoding,
+fn to_protocol(
+    program: &AnalyzedProgram,
+    encoding: PositionEncoding,
     diagnostic: &Diagnostic,
 ) -> Option<(String, lsp_types::Diagnostic)> {
     let location = |label: &Label| {
-        let bytes = label.span.start as usize..label.span.end as usize;
         let file = program.file(label.span.file);
-        (!is_ready_made(&file.file().name)).then(|| file.location(encoding, bytes))
+        if is_ready_made(&file.file().name) {
+            return None;
+        }
+        Some(file.location(encoding, byte_range(label.span)))
     };
-    let start = || Some(program.files.first()?.location(encoding, 0..0));
-    let place = diagnostic
-        .primary
-        .as_ref()
-        .and_then(location)
-        .or_else(|| diagnostic.secondary.iter().find_map(location))
-        .or_else(start)?;
+    let mut labels = diagnostic.primary.iter().chain(&diagnostic.secondary);
+    let main_location = match labels.find_map(location) {
+        Some(location) => location,
+        None => program.files.first()?.location(encoding, 0..0),
+    };
+
     let related = diagnostic.secondary.iter().filter_map(|label| {
         Some(DiagnosticRelatedInformation {
             location: location(label)?,
@@ -60,8 +62,8 @@ fn shown(
         Severity::Error => DiagnosticSeverity::Error,
         Severity::Warning => DiagnosticSeverity::Warning,
     };
-    let shown = lsp_types::Diagnostic {
-        range: place.range,
+    let converted = lsp_types::Diagnostic {
+        range: main_location.range,
         severity: Some(severity),
         code: Some(diagnostic.code.0.to_string().into()),
         source: Some("watershed".to_string()),
@@ -69,7 +71,7 @@ fn shown(
         related_information: Some(related.collect()),
         ..Default::default()
     };
-    Some((place.uri.to_string(), shown))
+    Some((main_location.uri.to_string(), converted))
 }
 
 /// How a help line becomes a change. The code in backticks after the words is the new text.
@@ -83,7 +85,8 @@ enum Change {
     Insert,
 }
 
-/// The words before code that can be taken over as it is. Other help lines have examples.
+/// The phrases after which a help line has code that can be applied verbatim. Any other code is
+/// only an example.
 const CHANGES: [(&str, Change); 6] = [
     ("did you mean ", Change::Replace),
     ("if you intend this, write ", Change::Replace),
@@ -95,32 +98,34 @@ const CHANGES: [(&str, Change); 6] = [
 
 /// Returns the changes that the help of the diagnostics in a range suggests.
 pub fn actions(
-    program: &Program,
-    document: &Document,
-    encoding: Encoding,
+    program: &AnalyzedProgram,
+    document: &TextDocument,
+    encoding: PositionEncoding,
     range: LspRange,
 ) -> Vec<Value> {
     let mut actions = Vec::new();
     for diagnostic in &program.diagnostics {
         let is_here = |label: &&Label| program.file(label.span.file).uri == document.uri;
         let Some(label) = diagnostic.primary.as_ref().filter(is_here) else { continue };
-        let Some((_, shown)) = shown(program, encoding, diagnostic) else { continue };
-        if shown.range.end < range.start || range.end < shown.range.start {
+        let Some((_, converted)) = to_protocol(program, encoding, diagnostic) else { continue };
+        if converted.range.end < range.start || range.end < converted.range.start {
             continue;
         }
-        let place = label.span.start as usize..label.span.end as usize;
-        let mut all: Vec<_> = diagnostic
+
+        let span = byte_range(label.span);
+        let mut fixes: Vec<_> = diagnostic
             .help
             .iter()
-            .flat_map(|help| changes(document, diagnostic, &place, help))
+            .flat_map(|help| suggested_fixes(document, diagnostic, &span, help))
             .collect();
-        // Editors select the first change. It should correct a typo, and not declare it.
-        all.sort_by_key(|(_, replaced, _)| replaced.is_empty());
-        for (title, bytes, text) in all {
+        // Editors preselect the first fix. Replacements come before insertions, so that it corrects
+        // a typo instead of declaring it.
+        fixes.sort_by_key(|fix| fix.bytes.is_empty());
+        for QuickFix { title, bytes, text } in fixes {
             let action = CodeAction {
                 title,
                 kind: Some(CodeActionKind::QuickFix),
-                diagnostics: Some(vec![shown.clone()]),
+                diagnostics: Some(vec![converted.clone()]),
                 ..Default::default()
             };
             let edit = TextEdit::new(encoding.range(document.file(), bytes), text);
@@ -132,57 +137,86 @@ pub fn actions(
     actions
 }
 
-/// Returns the changes that a help line suggests: a title, the bytes to replace, and the new text.
-fn changes(
-    document: &Document,
+/// An edit that replaces `bytes` by `text`.
+struct QuickFix {
+    title: String,
+    bytes: Range<usize>,
+    text: String,
+}
+
+impl QuickFix {
+    fn insert(offset: usize, code: &str) -> Self {
+        QuickFix {
+            title: format!("Insert `{code}`"),
+            bytes: offset..offset,
+            text: code.to_string(),
+        }
+    }
+}
+
+/// Returns the fixes that a help line suggests. `span` is the byte range of the diagnostic.
+fn suggested_fixes(
+    document: &TextDocument,
     diagnostic: &Diagnostic,
-    place: &Range<usize>,
+    span: &Range<usize>,
     help: &str,
-) -> Vec<(String, Range<usize>, String)> {
+) -> Vec<QuickFix> {
+    if diagnostic.code == codes::MISSING_COMMA {
+        return vec![QuickFix::insert(span.end, ",")];
+    }
+    if diagnostic.code == codes::MISSING_END {
+        return vec![QuickFix::insert(span.end, ";")];
+    }
+
     let text = &document.file().text;
-    let mut found = Vec::new();
-    let missing = [(codes::MISSING_COMMA, ","), (codes::MISSING_END, ";")];
-    if let Some((_, sign)) = missing.iter().find(|(code, _)| *code == diagnostic.code) {
-        return vec![(format!("Insert `{sign}`"), place.end..place.end, sign.to_string())];
-    }
-    let pieces: Vec<&str> = help.split('`').collect();
-    for (words, code) in pieces.iter().step_by(2).zip(pieces.iter().skip(1).step_by(2)) {
-        let change =
-            CHANGES.iter().find(|(before, _)| words.ends_with(before)).map(|(_, change)| *change);
-        let is_sign = diagnostic.code == codes::UNEXPECTED_CHARACTER && *words == "write ";
-        found.extend(match change.or(is_sign.then_some(Change::Replace)) {
+    let mut fixes = Vec::new();
+    for (words, code) in help.split('`').tuples() {
+        let is_whole_item = code.ends_with(';') && !code.contains('…');
+        match change_after(words, diagnostic) {
             Some(Change::Replace) => {
-                let bytes = mentioned(&text[place.clone()], &diagnostic.message);
-                let bytes = bytes
-                    .map_or(place.clone(), |name| place.start + name.start..place.start + name.end);
-                Some((
-                    format!("Replace `{}` with `{code}`", &text[bytes.clone()]),
-                    bytes,
-                    code.to_string(),
-                ))
+                let bytes = match mentioned_name(&text[span.clone()], &diagnostic.message) {
+                    Some(name) => span.start + name.start..span.start + name.end,
+                    None => span.clone(),
+                };
+                let title = format!("Replace `{}` with `{code}`", &text[bytes.clone()]);
+                fixes.push(QuickFix { title, bytes, text: code.to_string() });
             }
-            Some(Change::Append) => {
-                Some((format!("Insert `{code}`"), place.end..place.end, code.to_string()))
+            Some(Change::Append) => fixes.push(QuickFix::insert(span.end, code)),
+            Some(Change::Insert) if is_whole_item => {
+                let item_end = document.item_range(span.start).map_or(span.end, |item| item.end);
+                let mut fix = QuickFix::insert(line_end(text, item_end), code);
+                fix.text.insert(0, '\n');
+                fixes.push(fix);
             }
-            Some(Change::Insert) if code.ends_with(';') && !code.contains('…') => {
-                let end = document.item_range(place.start).map_or(place.end, |item| item.end);
-                let end = text[end..].find('\n').map_or(text.len(), |length| end + length);
-                let end = end - usize::from(text[..end].ends_with('\r'));
-                Some((format!("Insert `{code}`"), end..end, format!("\n{code}")))
-            }
-            _ => None,
-        });
+            Some(Change::Insert) | None => {}
+        }
     }
-    found
+    fixes
+}
+
+/// Returns what to do with the code that follows these words of a help line.
+fn change_after(words: &str, diagnostic: &Diagnostic) -> Option<Change> {
+    if diagnostic.code == codes::UNEXPECTED_CHARACTER && words == "write " {
+        return Some(Change::Replace);
+    }
+    CHANGES.iter().find(|(phrase, _)| words.ends_with(phrase)).map(|&(_, change)| change)
+}
+
+/// Returns the end of the line that contains `offset`, before its LF or CRLF.
+fn line_end(text: &str, offset: usize) -> usize {
+    let end = text[offset..].find('\n').map_or(text.len(), |length| offset + length);
+    if text[..end].ends_with('\r') { end - 1 } else { end }
 }
 
 /// Returns the place of the first name in `text` that the message has in backticks.
-fn mentioned(text: &str, message: &str) -> Option<Range<usize>> {
+fn mentioned_name(text: &str, message: &str) -> Option<Range<usize>> {
     let in_name = |c: char| c.is_ascii_alphanumeric() || c == '_';
-    message.split('`').skip(1).step_by(2).filter(|name| !name.is_empty()).find_map(|name| {
-        let mut places = text.match_indices(name).map(|(start, _)| start..start + name.len());
-        places.find(|place| {
-            !text[..place.start].ends_with(in_name) && !text[place.end..].starts_with(in_name)
-        })
-    })
+    let is_whole_word = |bytes: &Range<usize>| {
+        !text[..bytes.start].ends_with(in_name) && !text[bytes.end..].starts_with(in_name)
+    };
+    let quoted = message.split('`').skip(1).step_by(2).filter(|name| !name.is_empty());
+    quoted
+        .flat_map(|name| text.match_indices(name))
+        .map(|(start, name)| start..start + name.len())
+        .find(is_whole_word)
 }

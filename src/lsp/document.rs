@@ -1,7 +1,7 @@
 //! The files of a program: their texts in the editor or on disk, and the names in them.
 
-use crate::names::{Kind, Occurrence, names};
-use crate::text::Encoding;
+use crate::names::{NameKind, NameOccurrence, names};
+use crate::text::{PositionEncoding, byte_range};
 use dedalus::diagnostic::any_error;
 use dedalus::source::{FileId, SourceFile, SourceMap};
 use dedalus::syntax::ast::ItemKind;
@@ -16,22 +16,22 @@ pub const MAX_PARSED_BYTES: usize = 4 << 20;
 
 /// A file with its text.
 #[derive(Debug)]
-pub struct Document {
+pub struct TextDocument {
     /// The URI by which the client names the file.
     pub uri: String,
     /// How many changes the server had seen when it got this text. It is 0 for a file that is not
     /// open.
     pub revision: u64,
     sources: SourceMap,
-    syntax: OnceLock<Syntax>,
+    syntax: OnceLock<SyntaxIndex>,
 }
 
-/// What a text consists of.
+/// What the server keeps from the syntax tree of a file.
 #[derive(Debug, Default)]
-pub struct Syntax {
+pub struct SyntaxIndex {
     /// The names in source order.
-    pub names: Vec<Occurrence>,
-    /// The byte range of each item.
+    pub names: Vec<NameOccurrence>,
+    /// The byte range of each item: a rule, fact, declaration or `include`.
     pub items: Vec<Range<usize>>,
     /// The byte range and the name of each included file.
     pub includes: Vec<(Range<usize>, String)>,
@@ -39,12 +39,12 @@ pub struct Syntax {
     pub is_complete: bool,
 }
 
-impl Document {
+impl TextDocument {
     /// Creates a document. `name` is the name of the file in messages.
     pub fn new(name: &str, uri: String, revision: u64, text: String) -> Self {
         let mut sources = SourceMap::new();
         sources.add(name, text);
-        Document { uri, revision, sources, syntax: OnceLock::new() }
+        TextDocument { uri, revision, sources, syntax: OnceLock::new() }
     }
 
     /// Returns the name of the file and its text.
@@ -56,57 +56,59 @@ impl Document {
     /// before it.
     pub fn changed(
         &self,
-        encoding: Encoding,
+        encoding: PositionEncoding,
         changes: Vec<TextDocumentContentChangeEvent>,
         revision: u64,
-    ) -> Document {
-        let with = |text| Document::new(&self.file().name, self.uri.clone(), revision, text);
-        let mut document = with(self.file().text.clone());
+    ) -> TextDocument {
+        let with_text =
+            |text| TextDocument::new(&self.file().name, self.uri.clone(), revision, text);
+        let mut document = with_text(self.file().text.clone());
         for change in changes {
             let file = document.file();
             document = match change {
                 TextDocumentContentChangeEvent::TextDocumentContentChangePartial(change) => {
                     let start = encoding.offset(file, change.range.start);
                     let end = encoding.offset(file, change.range.end).max(start);
-                    with([&file.text[..start], &change.text, &file.text[end..]].concat())
+                    with_text([&file.text[..start], &change.text, &file.text[end..]].concat())
                 }
                 TextDocumentContentChangeEvent::TextDocumentContentChangeWholeDocument(change) => {
-                    with(change.text)
+                    with_text(change.text)
                 }
             };
         }
         document
     }
 
-    /// Returns what the text consists of. The text is parsed once.
-    pub fn syntax(&self) -> &Syntax {
-        self.syntax.get_or_init(|| {
-            if self.file().text.len() > MAX_PARSED_BYTES {
-                return Syntax::default();
-            }
-            let (tree, diagnostics) = parser::parse(&self.sources, FileId(0));
-            let includes = tree.items.iter().filter_map(|item| match &item.kind {
-                ItemKind::Include(file) => {
-                    Some((file.span.start as usize..file.span.end as usize, file.value.clone()))
-                }
-                _ => None,
-            });
-            Syntax {
-                names: names(&tree, &self.file().text),
-                items: tree
-                    .items
-                    .iter()
-                    .map(|item| item.span.start as usize..item.span.end as usize)
-                    .collect(),
-                includes: includes.collect(),
-                is_complete: !any_error(&diagnostics),
-            }
-        })
+    /// Returns the names and items of the text, which is parsed on first use.
+    pub fn syntax(&self) -> &SyntaxIndex {
+        self.syntax.get_or_init(|| self.parse())
     }
 
-    /// Returns the name at a position. A name ends before the position after its last character, or
-    /// there.
-    pub fn name_at(&self, encoding: Encoding, position: Position) -> Option<&Occurrence> {
+    fn parse(&self) -> SyntaxIndex {
+        let text = &self.file().text;
+        if text.len() > MAX_PARSED_BYTES {
+            return SyntaxIndex::default();
+        }
+
+        let (tree, diagnostics) = parser::parse(&self.sources, FileId(0));
+        let includes = tree.items.iter().filter_map(|item| match &item.kind {
+            ItemKind::Include(file) => Some((byte_range(file.span), file.value.clone())),
+            _ => None,
+        });
+        SyntaxIndex {
+            names: names(&tree, text),
+            items: tree.items.iter().map(|item| byte_range(item.span)).collect(),
+            includes: includes.collect(),
+            is_complete: !any_error(&diagnostics),
+        }
+    }
+
+    /// Returns the name under the cursor, which may also be directly behind its last character.
+    pub fn name_at(
+        &self,
+        encoding: PositionEncoding,
+        position: Position,
+    ) -> Option<&NameOccurrence> {
         let offset = encoding.offset(self.file(), position);
         let names = &self.syntax().names;
         let after = names.partition_point(|name| name.bytes.start <= offset);
@@ -127,22 +129,31 @@ impl Document {
     }
 
     /// Returns the location of a byte range.
-    pub fn location(&self, encoding: Encoding, bytes: Range<usize>) -> Location {
+    pub fn location(&self, encoding: PositionEncoding, bytes: Range<usize>) -> Location {
         Location::new(self.uri.as_str().into(), encoding.range(self.file(), bytes))
     }
 
-    /// Returns a relation with its columns, as the text writes them after the name that ends at
-    /// `end`.
-    pub fn signature(&self, name: &Occurrence) -> Option<&str> {
-        let text = &self.file().text[name.bytes.start..];
-        let columns = text[name.bytes.len()..].trim_start().strip_prefix('(')?;
-        let mut depth = 1;
-        let end = columns.find(|c| {
-            depth += i32::from(c == '(') - i32::from(c == ')');
-            depth == 0
-        })?;
-        let length = text.len() - (columns.len() - end - 1);
-        (name.kind == Kind::Relation).then(|| &text[..length])
+    /// Returns the name of a relation with the parentheses that follow it, such as `log(N, X)`.
+    pub fn signature(&self, name: &NameOccurrence) -> Option<&str> {
+        if name.kind != NameKind::Relation {
+            return None;
+        }
+        let text = &self.file().text;
+        let rest = &text[name.bytes.end..];
+        if !rest.trim_start().starts_with('(') {
+            return None;
+        }
+
+        let mut depth = 0;
+        for (index, c) in rest.char_indices() {
+            match c {
+                '(' => depth += 1,
+                ')' if depth == 1 => return Some(&text[name.bytes.start..=name.bytes.end + index]),
+                ')' => depth -= 1,
+                _ => {}
+            }
+        }
+        None
     }
 }
 
@@ -154,14 +165,14 @@ mod tests {
     #[test]
     fn changes_apply_one_after_the_other() {
         let document =
-            Document::new("a.ded", "file:///a.ded".to_string(), 1, "p();\nq();\n".to_string());
+            TextDocument::new("a.ded", "file:///a.ded".to_string(), 1, "p();\nq();\n".to_string());
         let change = |line, from, to, text: &str| {
             let range = Range::new(Position::new(line, from), Position::new(line, to));
             TextDocumentContentChangePartial { range, text: text.to_string(), ..Default::default() }
                 .into()
         };
         let document = document.changed(
-            Encoding::Utf16,
+            PositionEncoding::Utf16,
             vec![change(0, 0, 1, "é\n𝄞"), change(1, 2, 3, "[")],
             2,
         );

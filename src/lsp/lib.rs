@@ -1,9 +1,9 @@
 //! A language server for Dedalus programs: `watershed lsp`.
 //!
-//! [`server`] talks to the client and keeps the open files ([`document`]). It answers most
-//! questions from the names in them ([`names`]). A thread of its own finds the programs
-//! ([`program`]), and a process with limits analyzes each ([`worker`]). So typing never waits for
-//! it. The server changes no files: it sends edits to the client.
+//! [`server`] talks to the client and keeps the open files ([`document`]). Most [`requests`] need
+//! only the [`names`] in those files. The analysis runs in the background, so that typing never
+//! waits for it: a thread finds the [`program`] to which each file belongs, and a [`worker`]
+//! process analyzes it within limits. The server changes no files: it sends edits to the client.
 
 mod check;
 mod completion;
@@ -14,6 +14,7 @@ mod hover;
 mod names;
 mod navigation;
 mod program;
+mod requests;
 pub mod server;
 mod text;
 pub mod worker;

@@ -3,6 +3,7 @@
 //!
 //! Only items without syntax errors are in the syntax tree, so names in other items are not found.
 
+use crate::text::byte_range;
 use dedalus::source::Span;
 use dedalus::syntax::ast::{
     Aggregate, Argument, Ast, Atom, Clause, ClauseKind, Declaration, Expr, ExprKind, Function,
@@ -15,7 +16,7 @@ use std::ops::Range;
 
 /// What a name stands for. Names of different kinds are different, even if they are spelled alike.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Kind {
+pub enum NameKind {
     /// A relation.
     Relation,
     /// A variable of the item with this index.
@@ -30,10 +31,9 @@ pub enum Kind {
     Type,
 }
 
-/// What the program says about a name in one place. Of these, the first that a program has is the
-/// definition.
+/// How a name occurs. "Go to definition" prefers the variants in this order.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Role {
+pub enum NameRole {
     /// A declaration, or the atom that binds a variable.
     Declared,
     /// The head of a rule.
@@ -46,16 +46,16 @@ pub enum Role {
 
 /// A name in one place.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Occurrence {
+pub struct NameOccurrence {
     /// What the name stands for.
-    pub kind: Kind,
+    pub kind: NameKind,
     /// What the program says about it here.
-    pub role: Role,
+    pub role: NameRole,
     /// The byte range of the name in its file, with quotes if it has any.
     pub bytes: Range<usize>,
 }
 
-impl Occurrence {
+impl NameOccurrence {
     /// Returns the name, without quotes.
     pub fn name<'a>(&self, text: &'a str) -> Cow<'a, str> {
         let written = &text[self.bytes.clone()];
@@ -68,245 +68,296 @@ impl Occurrence {
 }
 
 /// Returns all names of a file in source order. `text` is the text of the tree.
-pub fn names(tree: &Ast, text: &str) -> Vec<Occurrence> {
-    let mut found = Names { text, item: 0, found: Vec::new() };
+pub fn names(tree: &Ast, text: &str) -> Vec<NameOccurrence> {
+    let mut collector = NameCollector { text, item: 0, occurrences: Vec::new() };
     for (index, item) in tree.items.iter().enumerate() {
-        found.item = index;
-        found.item(item);
+        collector.item = index;
+        collector.visit_item(item);
     }
-    found.found.sort_by_key(|occurrence| (occurrence.bytes.start, occurrence.kind));
-    found.found
+    collector.occurrences.sort_by_key(|occurrence| (occurrence.bytes.start, occurrence.kind));
+    collector.occurrences
 }
 
-struct Names<'a> {
+/// A visitor of the syntax tree that records each name.
+struct NameCollector<'a> {
     text: &'a str,
     /// The index of the current item.
     item: usize,
-    found: Vec<Occurrence>,
+    occurrences: Vec<NameOccurrence>,
 }
 
-impl Names<'_> {
-    fn add(&mut self, kind: Kind, role: Role, span: Span) {
-        let mut bytes = span.start as usize..span.end as usize;
+impl NameCollector<'_> {
+    fn add(&mut self, kind: NameKind, role: NameRole, span: Span) {
+        let mut bytes = byte_range(span);
         let written = &self.text[bytes.clone()];
         // The position of `(X)` includes the parentheses.
         if written.starts_with('(') {
-            let is_around = |c: char| c.is_whitespace() || "()".contains(c);
-            bytes.start += written.len() - written.trim_start_matches(is_around).len();
-            bytes.end = bytes.start + written.trim_matches(is_around).len();
+            let is_padding = |c: char| c.is_whitespace() || "()".contains(c);
+            bytes.start += written.len() - written.trim_start_matches(is_padding).len();
+            bytes.end = bytes.start + written.trim_matches(is_padding).len();
         }
-        self.found.push(Occurrence { kind, role, bytes });
+        self.occurrences.push(NameOccurrence { kind, role, bytes });
     }
 
-    fn all(&mut self, kind: Kind, role: Role, names: &[Name]) {
-        names.iter().for_each(|name| self.add(kind, role, name.span));
+    fn add_all(&mut self, kind: NameKind, role: NameRole, names: &[Name]) {
+        for name in names {
+            self.add(kind, role, name.span);
+        }
     }
 
-    fn item(&mut self, item: &Item) {
+    fn visit_item(&mut self, item: &Item) {
         match &item.kind {
             ItemKind::Include(_) => {}
-            ItemKind::Declaration(declaration) => self.declaration(declaration),
-            ItemKind::Fact(fact) => self.atom(&fact.atom, Role::Given),
-            ItemKind::Rule(rule) => self.rule(rule),
+            ItemKind::Declaration(declaration) => self.visit_declaration(declaration),
+            ItemKind::Fact(fact) => self.visit_atom(&fact.atom, NameRole::Given),
+            ItemKind::Rule(rule) => self.visit_rule(rule),
         }
     }
 
-    fn rule(&mut self, rule: &Rule) {
-        self.atom(&rule.head, Role::Derived);
+    fn visit_rule(&mut self, rule: &Rule) {
+        self.visit_atom(&rule.head, NameRole::Derived);
         if let Some(Shorthand::May(Some(limit))) = &rule.shorthand {
-            self.term(limit, Role::Used);
+            self.visit_term(limit, NameRole::Used);
         }
         if let Some(Shorthand::Change(changes)) = &rule.shorthand {
-            changes.iter().for_each(|(_, argument)| self.argument(argument, Role::Used));
+            for (_, argument) in changes {
+                self.visit_argument(argument, NameRole::Used);
+            }
         }
-        rule.body.iter().for_each(|literal| self.literal(literal));
+        for literal in &rule.body {
+            self.visit_literal(literal);
+        }
     }
 
-    fn literal(&mut self, literal: &Literal) {
+    fn visit_literal(&mut self, literal: &Literal) {
         match &literal.kind {
             LiteralKind::Positive(atom) => {
-                self.add(Kind::Relation, Role::Used, atom.name.span);
-                self.columns(atom, Role::Declared);
+                self.add(NameKind::Relation, NameRole::Used, atom.name.span);
+                self.visit_columns(atom, NameRole::Declared);
             }
-            LiteralKind::Negative(atom) => self.atom(atom, Role::Used),
+            LiteralKind::Negative(atom) => self.visit_atom(atom, NameRole::Used),
             LiteralKind::Comparison(left, _, right) => {
-                [left, right].into_iter().for_each(|side| self.expr(side, Role::Used))
+                self.visit_expr(left, NameRole::Used);
+                self.visit_expr(right, NameRole::Used);
             }
             LiteralKind::Forall(left, right) => {
                 for inner in left.iter().chain(right) {
-                    self.literal(inner);
+                    self.visit_literal(inner);
                 }
             }
             LiteralKind::Member(pattern, set) => {
-                self.expr(pattern, Role::Declared);
-                self.expr(set, Role::Used);
+                self.visit_expr(pattern, NameRole::Declared);
+                self.visit_expr(set, NameRole::Used);
             }
         }
     }
 
-    fn member(&mut self, member: &Member) {
+    fn visit_member(&mut self, member: &Member) {
         match member {
-            Member::Node(node) => self.term(node, Role::Declared),
+            Member::Node(node) => self.visit_term(node, NameRole::Declared),
             Member::Role(name, size) => {
-                self.add(Kind::Relation, Role::Declared, name.span);
-                self.term(size, Role::Used);
+                self.add(NameKind::Relation, NameRole::Declared, name.span);
+                self.visit_term(size, NameRole::Used);
             }
         }
     }
 
-    fn declaration(&mut self, declaration: &Declaration) {
-        use Role::{Declared, Used};
+    fn visit_declaration(&mut self, declaration: &Declaration) {
+        use NameRole::{Declared, Used};
         match declaration {
-            Declaration::Nodes(nodes) => nodes.iter().for_each(|node| self.term(node, Declared)),
-            Declaration::Roles(members) => members.iter().for_each(|member| self.member(member)),
-            Declaration::Serial(nodes) | Declaration::Premise(Premise::Nodes(nodes)) => {
-                nodes.iter().for_each(|node| self.term(node, Used))
+            Declaration::Nodes(nodes) => {
+                for node in nodes {
+                    self.visit_term(node, Declared);
+                }
             }
-            Declaration::Drift(steps) => self.term(steps, Used),
+            Declaration::Roles(members) => {
+                for member in members {
+                    self.visit_member(member);
+                }
+            }
+            Declaration::Serial(nodes) | Declaration::Premise(Premise::Nodes(nodes)) => {
+                for node in nodes {
+                    self.visit_term(node, Used);
+                }
+            }
+            Declaration::Drift(steps) => self.visit_term(steps, Used),
             Declaration::Assume(assumptions) => {
-                assumptions
-                    .iter()
-                    .flat_map(|one| [&one.left, &one.right])
-                    .for_each(|side| self.expr(side, Used));
+                for assumption in assumptions {
+                    self.visit_expr(&assumption.left, Used);
+                    self.visit_expr(&assumption.right, Used);
+                }
             }
             Declaration::Premise(Premise::Never(body)) | Declaration::Lemma(body) => {
-                body.iter().for_each(|literal| self.literal(literal));
+                for literal in body {
+                    self.visit_literal(literal);
+                }
             }
             Declaration::Hint(body) => {
-                body.iter().for_each(|(_, literal, _)| self.literal(literal));
-                body.iter()
-                    .flat_map(|(.., stamp)| stamp)
-                    .flatten()
-                    .for_each(|term| self.term(term, Used));
+                for (_, literal, stamp) in body {
+                    self.visit_literal(literal);
+                    for term in stamp.iter().flatten() {
+                        self.visit_term(term, Used);
+                    }
+                }
             }
-            Declaration::Premise(Premise::Ring(ring)) => self.add(Kind::Relation, Used, ring.span),
+            Declaration::Premise(Premise::Ring(ring)) => {
+                self.add(NameKind::Relation, Used, ring.span)
+            }
             Declaration::Converge(relations, role) => {
-                self.all(Kind::Relation, Used, &[relations, role.as_slice()].concat())
+                self.add_all(NameKind::Relation, Used, relations);
+                self.add_all(NameKind::Relation, Used, role.as_slice());
             }
             Declaration::Timely(_) => {}
             Declaration::Event(relations)
             | Declaration::Timer(relations)
-            | Declaration::History(relations) => self.all(Kind::Relation, Declared, relations),
+            | Declaration::History(relations) => {
+                self.add_all(NameKind::Relation, Declared, relations)
+            }
             Declaration::Output(relations)
             | Declaration::Choice(relations)
             | Declaration::Durable(relations)
             | Declaration::Fifo(relations)
             | Declaration::Keep(relations)
             | Declaration::Premise(Premise::Shared(relations) | Premise::Once(relations))
-            | Declaration::Property(_, relations) => self.all(Kind::Relation, Used, relations),
-            Declaration::Input(relations) => {
-                relations
-                    .iter()
-                    .for_each(|(relation, _)| self.add(Kind::Relation, Declared, relation.span));
+            | Declaration::Property(_, relations) => {
+                self.add_all(NameKind::Relation, Used, relations)
             }
-            Declaration::Key(atoms) => atoms.iter().for_each(|atom| self.atom(atom, Used)),
+            Declaration::Input(relations) => {
+                for (relation, _) in relations {
+                    self.add(NameKind::Relation, Declared, relation.span);
+                }
+            }
+            Declaration::Key(atoms) => {
+                for atom in atoms {
+                    self.visit_atom(atom, Used);
+                }
+            }
             Declaration::Seal(left, right) => {
-                [left, right].into_iter().for_each(|atom| self.atom(atom, Used))
+                self.visit_atom(left, Used);
+                self.visit_atom(right, Used);
             }
             Declaration::Const(constants) => {
                 for (name, value) in constants {
-                    self.add(Kind::Symbol, Declared, name.span);
-                    self.term(value, Used);
+                    self.add(NameKind::Symbol, Declared, name.span);
+                    self.visit_term(value, Used);
                 }
             }
-            Declaration::Message(name, _) => self.add(Kind::Relation, Declared, name.span),
-            Declaration::Table(table) => self.add(Kind::Relation, Declared, table.name.span),
+            Declaration::Message(name, _) => self.add(NameKind::Relation, Declared, name.span),
+            Declaration::Table(table) => self.add(NameKind::Relation, Declared, table.name.span),
             Declaration::Lattice(lattice) => {
-                self.add(Kind::Relation, Declared, lattice.name.span);
-                self.merge(&lattice.merge);
+                self.add(NameKind::Relation, Declared, lattice.name.span);
+                self.visit_merge(&lattice.merge);
             }
             Declaration::Order(name, chains) => {
-                self.add(Kind::Type, Declared, name.span);
-                chains.iter().flatten().for_each(|element| self.term(element, Used));
+                self.add(NameKind::Type, Declared, name.span);
+                for element in chains.iter().flatten() {
+                    self.visit_term(element, Used);
+                }
             }
             Declaration::Record(name, fields) => {
-                self.add(Kind::Type, Declared, name.span);
-                fields
-                    .iter()
-                    .filter_map(|(_, merge)| merge.as_ref())
-                    .for_each(|merge| self.merge(merge));
+                self.add(NameKind::Type, Declared, name.span);
+                for merge in fields.iter().filter_map(|(_, merge)| merge.as_ref()) {
+                    self.visit_merge(merge);
+                }
             }
-            Declaration::Clause(clause) => self.clause(clause),
+            Declaration::Clause(clause) => self.visit_clause(clause),
         }
     }
 
-    fn clause(&mut self, clause: &Clause) {
+    fn visit_clause(&mut self, clause: &Clause) {
         match clause.kind {
-            ClauseKind::Join => self.add(Kind::Type, Role::Used, clause.name.span),
-            _ => self.add(Kind::Function, Role::Declared, clause.name.span),
+            ClauseKind::Join => self.add(NameKind::Type, NameRole::Used, clause.name.span),
+            _ => self.add(NameKind::Function, NameRole::Declared, clause.name.span),
         }
-        clause.parameters.iter().for_each(|parameter| self.argument(parameter, Role::Declared));
-        clause.types.iter().chain([&clause.result]).flatten().for_each(|merge| self.merge(merge));
-        clause.value.iter().for_each(|value| self.argument(value, Role::Used));
-        clause.conditions.iter().for_each(|condition| self.literal(condition));
+        for parameter in &clause.parameters {
+            self.visit_argument(parameter, NameRole::Declared);
+        }
+        for merge in clause.types.iter().chain([&clause.result]).flatten() {
+            self.visit_merge(merge);
+        }
+        for value in &clause.value {
+            self.visit_argument(value, NameRole::Used);
+        }
+        for condition in &clause.conditions {
+            self.visit_literal(condition);
+        }
     }
 
-    fn merge(&mut self, merge: &MergeType) {
-        self.add(Kind::Type, Role::Used, merge.name.span);
-        merge.arguments.iter().for_each(|argument| self.merge(argument));
+    fn visit_merge(&mut self, merge: &MergeType) {
+        self.add(NameKind::Type, NameRole::Used, merge.name.span);
+        for argument in &merge.arguments {
+            self.visit_merge(argument);
+        }
     }
 
     /// Adds the names of an atom that binds no variables. `role` is that of the relation.
-    fn atom(&mut self, atom: &Atom, role: Role) {
-        self.add(Kind::Relation, role, atom.name.span);
-        self.columns(atom, Role::Used);
+    fn visit_atom(&mut self, atom: &Atom, role: NameRole) {
+        self.add(NameKind::Relation, role, atom.name.span);
+        self.visit_columns(atom, NameRole::Used);
     }
 
-    fn columns(&mut self, atom: &Atom, role: Role) {
-        atom.location.iter().for_each(|location| self.leaf(&location.kind, role, location.span));
-        atom.arguments.iter().for_each(|argument| self.argument(argument, role));
+    /// Adds the names in the location, arguments and suffix of an atom. `role` is that of its
+    /// variables.
+    fn visit_columns(&mut self, atom: &Atom, role: NameRole) {
+        if let Some(location) = &atom.location {
+            self.visit_leaf(&location.kind, role, location.span);
+        }
+        for argument in &atom.arguments {
+            self.visit_argument(argument, role);
+        }
         if let Some((Time::Named(name), span)) = &atom.time {
-            self.add(
-                Kind::Symbol,
-                Role::Used,
-                Span { start: span.end - name.len() as u32, ..*span },
-            );
+            // The name is at the end of the suffix `@name`.
+            let name_span = Span { start: span.end - name.len() as u32, ..*span };
+            self.add(NameKind::Symbol, NameRole::Used, name_span);
         }
     }
 
-    fn argument(&mut self, argument: &Argument, role: Role) {
+    fn visit_argument(&mut self, argument: &Argument, role: NameRole) {
         match argument {
-            Argument::Expr(expr) => self.expr(expr, role),
+            Argument::Expr(expr) => self.visit_expr(expr, role),
             Argument::Aggregate(aggregate) => {
                 let Aggregate { variable, keys, .. } = &**aggregate;
-                self.add(Kind::Variable(self.item), Role::Used, variable.span);
-                self.all(Kind::Variable(self.item), Role::Used, keys);
+                self.add(NameKind::Variable(self.item), NameRole::Used, variable.span);
+                self.add_all(NameKind::Variable(self.item), NameRole::Used, keys);
             }
         }
     }
 
     /// Adds the symbol of a declaration.
-    fn term(&mut self, term: &Term, role: Role) {
+    fn visit_term(&mut self, term: &Term, role: NameRole) {
         if term.kind.symbol().is_some() {
-            self.add(Kind::Symbol, role, term.span);
+            self.add(NameKind::Symbol, role, term.span);
         }
     }
 
     /// Adds a variable or a symbol of an atom. An atom can bind a variable, but it only uses a
     /// symbol.
-    fn leaf(&mut self, term: &TermKind, role: Role, span: Span) {
+    fn visit_leaf(&mut self, term: &TermKind, role: NameRole, span: Span) {
         match term {
-            TermKind::Variable(_) => self.add(Kind::Variable(self.item), role, span),
-            TermKind::Unknown(_) => self.add(Kind::Unknown, Role::Used, span),
+            TermKind::Variable(_) => self.add(NameKind::Variable(self.item), role, span),
+            TermKind::Unknown(_) => self.add(NameKind::Unknown, NameRole::Used, span),
             TermKind::Constant(constant) if constant.symbol().is_some() => {
-                self.add(Kind::Symbol, Role::Used, span)
+                self.add(NameKind::Symbol, NameRole::Used, span)
             }
             TermKind::Constant(_) | TermKind::Anonymous => {}
         }
     }
 
-    fn expr(&mut self, expr: &Expr, role: Role) {
+    fn visit_expr(&mut self, expr: &Expr, role: NameRole) {
         match &expr.kind {
-            ExprKind::Term(term) => self.leaf(term, role, expr.span),
-            ExprKind::Negate(inner) => self.expr(inner, Role::Used),
+            ExprKind::Term(term) => self.visit_leaf(term, role, expr.span),
+            ExprKind::Negate(inner) => self.visit_expr(inner, NameRole::Used),
             ExprKind::Binary(_, left, right) => {
-                [left, right].into_iter().for_each(|side| self.expr(side, Role::Used))
+                self.visit_expr(left, NameRole::Used);
+                self.visit_expr(right, NameRole::Used);
             }
             ExprKind::Apply(function, parts) => {
                 if let Function::Named(name) = function {
-                    self.add(Kind::Function, Role::Used, name.span);
+                    self.add(NameKind::Function, NameRole::Used, name.span);
                 }
-                parts.iter().for_each(|part| self.expr(part, role));
+                for part in parts {
+                    self.visit_expr(part, role);
+                }
             }
         }
     }

@@ -2,10 +2,11 @@
 //!
 //! An open file is a program, unless another program includes it. Such programs are searched in the
 //! directory of the file and in the directories above it, up to the folder that is open in the
-//! editor. If there are several, open files come first, and then the alphabet decides.
+//! editor. The *root* of a program is its outermost including file. If there are several candidates
+//! in a directory, open files come first, and then the alphabet decides.
 
-use crate::document::{Document, MAX_PARSED_BYTES};
-use crate::worker::{Request, Summary, Worker};
+use crate::document::{MAX_PARSED_BYTES, TextDocument};
+use crate::worker::{AnalysisRequest, AnalysisSummary, Worker};
 use dedalus::diagnostic::Diagnostic;
 use dedalus::source::FileId;
 use dedalus::syntax::load::{Input, read_text};
@@ -16,20 +17,20 @@ use std::sync::Arc;
 use std::sync::mpsc::Receiver;
 
 /// The open files, by name.
-pub type Documents = BTreeMap<String, Arc<Document>>;
+pub type Documents = BTreeMap<String, Arc<TextDocument>>;
 
 /// A program with its files.
 #[derive(Debug, Default)]
-pub struct Program {
+pub struct AnalyzedProgram {
     /// The files, indexed by [`FileId`]. The program starts with the first.
-    pub files: Vec<Arc<Document>>,
+    pub files: Vec<Arc<TextDocument>>,
     /// What the analysis says about each relation, in Markdown. `None` if there are errors.
     pub relations: Option<BTreeMap<String, String>>,
     /// All errors and warnings.
     pub diagnostics: Vec<Diagnostic>,
 }
 
-impl Program {
+impl AnalyzedProgram {
     /// Reads and analyzes the program that starts with the file `root`. `members` are its open
     /// files.
     fn new<'a>(
@@ -37,27 +38,29 @@ impl Program {
         members: impl Iterator<Item = &'a str>,
         documents: &Documents,
         worker: &Worker,
-    ) -> Program {
+    ) -> AnalyzedProgram {
         let texts = documents
             .iter()
             .map(|(name, document)| (name.clone(), document.file().text.clone()))
             .collect();
-        let summary = worker.analyze(&Request { root: root.to_string(), texts });
-        let Summary { files, relations, diagnostics } = summary.unwrap_or_else(|failure| {
+        let summary = worker.analyze(&AnalysisRequest { root: root.to_string(), texts });
+        let AnalysisSummary { files, relations, diagnostics } = summary.unwrap_or_else(|failure| {
             let files = std::iter::once(root).chain(members.filter(|name| *name != root));
             let files = files.map(|name| (name.to_string(), None)).collect();
-            Summary { files, relations: None, diagnostics: vec![*failure] }
+            AnalysisSummary { files, relations: None, diagnostics: vec![*failure] }
         });
-        let files = files.into_iter().map(|(name, text)| {
-            let new =
-                || Arc::new(Document::new(&name, escape::uri(&name), 0, text.unwrap_or_default()));
-            documents.get(&name).cloned().unwrap_or_else(new)
+
+        let files = files.into_iter().map(|(name, text)| match documents.get(&name) {
+            Some(open) => open.clone(),
+            None => {
+                Arc::new(TextDocument::new(&name, escape::uri(&name), 0, text.unwrap_or_default()))
+            }
         });
-        Program { files: files.collect(), relations, diagnostics }
+        AnalyzedProgram { files: files.collect(), relations, diagnostics }
     }
 
     /// Returns the file with this identifier.
-    pub fn file(&self, id: FileId) -> &Arc<Document> {
+    pub fn file(&self, id: FileId) -> &Arc<TextDocument> {
         &self.files[id.0 as usize]
     }
 
@@ -69,108 +72,128 @@ impl Program {
 }
 
 /// Returns a path without `.` and `..`, as the editor names it.
-pub fn plain(path: &Path) -> String {
-    let mut plain = PathBuf::new();
+pub fn normalize(path: &Path) -> String {
+    let mut normalized = PathBuf::new();
     for component in path.components() {
         match component {
-            Component::ParentDir => drop(plain.pop()),
+            Component::ParentDir => {
+                normalized.pop();
+            }
             Component::CurDir => {}
-            other => plain.push(other),
+            other => normalized.push(other),
         }
     }
-    plain.display().to_string()
+    normalized.display().to_string()
 }
 
 /// What is known about the open files.
 #[derive(Debug, Clone, Default)]
-pub struct Analyzed {
+pub struct WorkspaceAnalysis {
     /// How many changes were taken into account.
     pub revision: u64,
     /// The first file of the program to which each open file belongs.
     pub roots: BTreeMap<String, String>,
     /// The programs, by their first file.
-    pub programs: BTreeMap<String, Arc<Program>>,
+    pub programs: BTreeMap<String, Arc<AnalyzedProgram>>,
 }
 
-impl Analyzed {
+impl WorkspaceAnalysis {
+    /// Catches up with the texts of a job. Programs that have not changed keep their analysis.
+    fn update(&mut self, job: &AnalysisJob, folders: &[String], worker: &Worker) {
+        let documents = &job.documents;
+        let has_same_files = self.roots.keys().eq(documents.keys());
+        if job.disk_changed || !has_same_files {
+            self.roots = roots(documents, folders);
+        }
+
+        let previous = std::mem::take(&mut self.programs);
+        for root in self.roots.values().collect::<BTreeSet<_>>() {
+            let program = match previous.get(root) {
+                Some(program) if !job.disk_changed && program.is_current(documents) => {
+                    program.clone()
+                }
+                _ => {
+                    let members = self.roots.keys().filter(|name| self.roots[*name] == *root);
+                    Arc::new(AnalyzedProgram::new(
+                        root,
+                        members.map(String::as_str),
+                        documents,
+                        worker,
+                    ))
+                }
+            };
+            self.programs.insert(root.clone(), program);
+        }
+        self.revision = job.revision;
+    }
+
     /// Returns the program to which an open file belongs.
-    pub fn program(&self, name: &str) -> Option<&Arc<Program>> {
+    pub fn program(&self, name: &str) -> Option<&Arc<AnalyzedProgram>> {
         self.programs.get(self.roots.get(name)?)
     }
 }
 
 /// Open files to analyze.
 #[derive(Debug)]
-pub struct Job {
+pub struct AnalysisJob {
     /// How many changes led to these texts.
     pub revision: u64,
     /// The open files.
     pub documents: Documents,
-    /// Whether other files may have changed since the last job.
-    pub refresh: bool,
+    /// Whether files on disk may have changed since the last job.
+    pub disk_changed: bool,
 }
 
 /// Analyzes the texts of each job. If jobs come faster than that, only the last one counts.
 ///
 /// `folders` are the folders that are open in the editor. `finish` gets the result of each job.
 pub fn analyze(
-    jobs: &Receiver<Job>,
+    jobs: &Receiver<AnalysisJob>,
     folders: &[String],
     worker: &Worker,
-    finish: impl Fn(Analyzed),
+    finish: impl Fn(WorkspaceAnalysis),
 ) {
-    let mut analyzed = Analyzed::default();
+    let mut analyzed = WorkspaceAnalysis::default();
     while let Ok(mut job) = jobs.recv() {
         while let Ok(next) = jobs.try_recv() {
-            job = Job { refresh: job.refresh || next.refresh, ..next };
+            job = AnalysisJob { disk_changed: job.disk_changed || next.disk_changed, ..next };
         }
-        let documents = &job.documents;
-        if job.refresh || !analyzed.roots.keys().eq(documents.keys()) {
-            analyzed.roots = roots(documents, folders);
-        }
-        let before = std::mem::take(&mut analyzed.programs);
-        for root in analyzed.roots.values().collect::<BTreeSet<_>>() {
-            let known =
-                before.get(root).filter(|program| !job.refresh && program.is_current(documents));
-            let members = analyzed
-                .roots
-                .iter()
-                .filter(|(_, own)| *own == root)
-                .map(|(name, _)| name.as_str());
-            let new = || Program::new(root, members, documents, worker);
-            analyzed
-                .programs
-                .insert(root.clone(), known.cloned().unwrap_or_else(|| Arc::new(new())));
-        }
-        analyzed.revision = job.revision;
+        analyzed.update(&job, folders, worker);
         finish(analyzed.clone());
     }
 }
 
 /// Returns the first file of the program to which each open file belongs.
 fn roots(documents: &Documents, folders: &[String]) -> BTreeMap<String, String> {
-    let mut includes = Includes { documents, folders, known: BTreeMap::new() };
+    let mut includes = RootFinder { documents, folders, by_directory: BTreeMap::new() };
     documents.keys().map(|name| (name.clone(), includes.root(name))).collect()
 }
 
-struct Includes<'a> {
-    documents: &'a Documents,
-    folders: &'a [String],
-    /// The files in each directory, with the files that they include. Open files come first.
-    known: BTreeMap<PathBuf, Vec<(String, Vec<String>)>>,
+/// A file, with the names of the files that it includes.
+struct Includer {
+    name: String,
+    included: Vec<String>,
 }
 
-impl Includes<'_> {
+/// Follows `include` items backwards, reading each directory at most once.
+struct RootFinder<'a> {
+    documents: &'a Documents,
+    folders: &'a [String],
+    /// The files in each directory that include others. Open files come first.
+    by_directory: BTreeMap<PathBuf, Vec<Includer>>,
+}
+
+impl RootFinder<'_> {
     fn root(&mut self, name: &str) -> String {
         let mut root = name.to_string();
         let mut seen = BTreeSet::new();
         // Files can include each other in a cycle.
         while seen.insert(root.clone()) {
             let directories: Vec<PathBuf> = self.directories(&root);
-            let including =
-                directories.into_iter().find_map(|directory| self.including(&root, directory));
-            match including {
-                Some(including) if !seen.contains(&including) => root = including,
+            let includer =
+                directories.into_iter().find_map(|directory| self.includer(&root, directory));
+            match includer {
+                Some(includer) if !seen.contains(&includer) => root = includer,
                 _ => break,
             }
         }
@@ -179,52 +202,67 @@ impl Includes<'_> {
 
     /// Returns the directories of programs that may include a file.
     fn directories(&self, name: &str) -> Vec<PathBuf> {
-        let above = Path::new(name).ancestors().skip(1);
-        let is_open =
+        let mut ancestors = Path::new(name).ancestors().skip(1);
+        let mut directories = Vec::new();
+        // A text that was never saved has no absolute path.
+        if let Some(parent) = ancestors.next()
+            && parent.is_absolute()
+        {
+            directories.push(parent.to_path_buf());
+        }
+        let is_in_workspace =
             |directory: &&Path| self.folders.iter().any(|folder| directory.starts_with(folder));
-        let first = above.clone().take(1).filter(|directory| directory.is_absolute());
-        first.chain(above.skip(1).take_while(is_open)).map(Path::to_path_buf).collect()
+        directories.extend(ancestors.take_while(is_in_workspace).map(Path::to_path_buf));
+        directories
     }
 
-    /// Returns the first file of a directory that includes a file.
-    fn including(&mut self, name: &str, directory: PathBuf) -> Option<String> {
-        let documents = self.documents;
-        let files = self.known.entry(directory).or_insert_with_key(|directory| {
-            let paths = files::entries(directory).unwrap_or_default();
-            let programs =
-                paths.iter().filter(|path| path.extension().is_some_and(|end| end == "ded"));
-            let mut files: Vec<_> = programs.filter_map(|path| included(path, documents)).collect();
-            files.sort_by_key(|(name, _)| !documents.contains_key(name));
-            files
-        });
-        files
-            .iter()
-            .find(|(_, included)| included.iter().any(|one| one == name))
-            .map(|(name, _)| name.clone())
+    /// Returns the first file of a directory that includes the file `name`.
+    fn includer(&mut self, name: &str, directory: PathBuf) -> Option<String> {
+        let includers = self
+            .by_directory
+            .entry(directory)
+            .or_insert_with_key(|directory| includers_in(directory, self.documents));
+        let includer =
+            includers.iter().find(|file| file.included.iter().any(|included| included == name))?;
+        Some(includer.name.clone())
     }
 }
 
-/// Returns the name of a file, and those of the files that it includes. Returns `None` if there are
-/// none.
-fn included(path: &Path, documents: &Documents) -> Option<(String, Vec<String>)> {
+/// Returns the files of a directory that include others, the open ones first.
+fn includers_in(directory: &Path, documents: &Documents) -> Vec<Includer> {
+    let paths = files::entries(directory).unwrap_or_default();
+    let mut includers: Vec<Includer> = paths
+        .iter()
+        .filter(|path| path.extension().is_some_and(|extension| extension == "ded"))
+        .filter_map(|path| read_includer(path, documents))
+        .collect();
+    includers.sort_by_key(|file| !documents.contains_key(&file.name));
+    includers
+}
+
+/// Returns `None` if the file includes nothing, is too large, or cannot be read.
+fn read_includer(path: &Path, documents: &Documents) -> Option<Includer> {
     let name = path.display().to_string();
-    let document = match documents.get(&name) {
-        Some(document) => document.clone(),
-        None if !files::metadata(path)
-            .is_ok_and(|file| file.is_file() && file.len() <= MAX_PARSED_BYTES as u64) =>
-        {
+    let document = if let Some(open) = documents.get(&name) {
+        open.clone()
+    } else {
+        let metadata = files::metadata(path).ok()?;
+        if !metadata.is_file() || metadata.len() > MAX_PARSED_BYTES as u64 {
             return None;
         }
-        None => {
-            let (_, text) = read_text(&Input::Path(path.to_path_buf())).ok()?;
-            // Most files include nothing, so they need not be parsed.
-            text.contains("include")
-                .then(|| Arc::new(Document::new(&name, String::new(), 0, text)))?
+        let (_, text) = read_text(&Input::Path(path.to_path_buf())).ok()?;
+        // Most files include nothing, so they need not be parsed.
+        if !text.contains("include") {
+            return None;
         }
+        Arc::new(TextDocument::new(&name, String::new(), 0, text))
     };
+
+    let includes = &document.syntax().includes;
+    if includes.is_empty() {
+        return None;
+    }
     let directory = files::directory_of(path);
-    let names =
-        document.syntax().includes.iter().map(|(_, included)| plain(&directory.join(included)));
-    let names: Vec<String> = names.collect();
-    (!names.is_empty()).then_some((name, names))
+    let included = includes.iter().map(|(_, file)| normalize(&directory.join(file))).collect();
+    Some(Includer { name, included })
 }

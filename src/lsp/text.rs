@@ -3,40 +3,42 @@
 //! The protocol names a position by its line and a column. Columns count UTF-16 code units, unless
 //! client and server agree on bytes. Everything else in Watershed uses byte offsets.
 
-use dedalus::source::SourceFile;
+use dedalus::source::{SourceFile, Span};
 use lsp_types::{Position, Range};
+use percent_encoding::percent_decode_str;
 
 /// What a column counts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Encoding {
+pub enum PositionEncoding {
     /// Bytes.
     Utf8,
     /// UTF-16 code units. Every client supports them.
     Utf16,
 }
 
-impl Encoding {
+impl PositionEncoding {
     /// Returns the name in the protocol.
     pub fn name(self) -> &'static str {
         match self {
-            Encoding::Utf8 => "utf-8",
-            Encoding::Utf16 => "utf-16",
+            PositionEncoding::Utf8 => "utf-8",
+            PositionEncoding::Utf16 => "utf-16",
         }
     }
 
     fn width(self, c: char) -> usize {
         match self {
-            Encoding::Utf8 => c.len_utf8(),
-            Encoding::Utf16 => c.len_utf16(),
+            PositionEncoding::Utf8 => c.len_utf8(),
+            PositionEncoding::Utf16 => c.len_utf16(),
         }
     }
 
     /// Returns the position of a byte offset. Offsets after the end of the text count as its end.
     pub fn position(self, file: &SourceFile, offset: usize) -> Position {
-        let line = file.line_of(offset.min(file.text.len()));
-        let text = file.text.get(file.line(line).start..offset.min(file.text.len())).unwrap_or("");
+        let offset = offset.min(file.text.len());
+        let line = file.line_of(offset);
+        let text = file.text.get(file.line(line).start..offset).unwrap_or("");
         let column = text.chars().map(|c| self.width(c)).sum();
-        Position::new(number(line), number(column))
+        Position::new(saturating_u32(line), saturating_u32(column))
     }
 
     /// Returns the byte offset of a position. A column after the end of its line counts as the end
@@ -48,11 +50,13 @@ impl Encoding {
         let line = file.line(position.line as usize);
         let text = &file.text[line.clone()];
         let mut column = 0;
-        let before = text.chars().take_while(|&c| {
+        for (index, c) in text.char_indices() {
             column += self.width(c);
-            column <= position.character as usize && c != '\r'
-        });
-        line.start + before.map(char::len_utf8).sum::<usize>()
+            if column > position.character as usize || c == '\r' {
+                return line.start + index;
+            }
+        }
+        line.end
     }
 
     /// Returns the range between two byte offsets.
@@ -61,7 +65,12 @@ impl Encoding {
     }
 }
 
-fn number(value: usize) -> u32 {
+/// Returns the byte range of a span in its file.
+pub fn byte_range(span: Span) -> std::ops::Range<usize> {
+    span.start as usize..span.end as usize
+}
+
+fn saturating_u32(value: usize) -> u32 {
     u32::try_from(value).unwrap_or(u32::MAX)
 }
 
@@ -71,18 +80,7 @@ pub fn file_name(uri: &str) -> String {
     let Some(path) = uri.strip_prefix("file://") else { return uri.to_string() };
     // The host is empty or `localhost`.
     let path = &path[path.find('/').unwrap_or(0)..];
-    let mut bytes = Vec::with_capacity(path.len());
-    let mut rest = path.as_bytes();
-    while let [first, after @ ..] = rest {
-        let escaped = after
-            .get(..2)
-            .filter(|_| *first == b'%')
-            .and_then(|digits| std::str::from_utf8(digits).ok());
-        let byte = escaped.and_then(|digits| u8::from_str_radix(digits, 16).ok());
-        bytes.push(byte.unwrap_or(*first));
-        rest = if byte.is_some() { &after[2..] } else { after };
-    }
-    let name = String::from_utf8_lossy(&bytes).into_owned();
+    let name = percent_decode_str(path).decode_utf8_lossy().into_owned();
     // `/c:/programs` is a path on Windows.
     if cfg!(windows) { name.trim_start_matches('/').to_string() } else { name }
 }
@@ -97,7 +95,7 @@ mod tests {
         let mut sources = SourceMap::new();
         sources.add("a.ded", "p(é);\r\n\"𝄞\" x\n");
         let file = sources.file(FileId(0));
-        for encoding in [Encoding::Utf8, Encoding::Utf16] {
+        for encoding in [PositionEncoding::Utf8, PositionEncoding::Utf16] {
             for (offset, c) in
                 file.text.char_indices().chain([(file.text.len(), ' ')]).filter(|(_, c)| *c != '\n')
             {
@@ -109,13 +107,13 @@ mod tests {
             }
         }
         let x = file.text.find('x').expect("x is there");
-        assert_eq!(Encoding::Utf16.position(file, x), Position::new(1, 5));
-        assert_eq!(Encoding::Utf8.position(file, x), Position::new(1, 7));
+        assert_eq!(PositionEncoding::Utf16.position(file, x), Position::new(1, 5));
+        assert_eq!(PositionEncoding::Utf8.position(file, x), Position::new(1, 7));
         // Positions outside the text, and inside a character.
-        assert_eq!(Encoding::Utf16.offset(file, Position::new(0, 99)), "p(é);".len());
-        assert_eq!(Encoding::Utf16.offset(file, Position::new(99, 0)), file.text.len());
+        assert_eq!(PositionEncoding::Utf16.offset(file, Position::new(0, 99)), "p(é);".len());
+        assert_eq!(PositionEncoding::Utf16.offset(file, Position::new(99, 0)), file.text.len());
         assert_eq!(
-            Encoding::Utf16.offset(file, Position::new(1, 2)),
+            PositionEncoding::Utf16.offset(file, Position::new(1, 2)),
             file.text.find('𝄞').expect("a clef")
         );
     }

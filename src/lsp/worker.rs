@@ -1,7 +1,8 @@
 //! Reads and analyzes a program in a process of its own.
 //!
-//! Only a process can be ended at any time. So no input can take the memory of the server, or keep
-//! it from answering. The server writes a [`Request`] to the process, and reads a [`Summary`].
+//! Unlike a thread, a process can be ended at any time, so no input can exhaust the server's memory
+//! or keep it from answering. The server writes a [`AnalysisRequest`] to the process, and reads a
+//! [`AnalysisSummary`].
 
 use crate::hover;
 use dedalus::diagnostic::{Diagnostic, codes};
@@ -21,6 +22,7 @@ const INCONCLUSIVE: i32 = 3;
 
 /// How to start the process that analyzes a program.
 #[derive(Debug, Clone)]
+// RENAME: AnalysisWorker
 pub struct Worker {
     /// The `watershed` command.
     pub executable: PathBuf,
@@ -32,7 +34,7 @@ pub struct Worker {
 
 /// A program to analyze.
 #[derive(Debug, Serialize, Deserialize)]
-pub struct Request {
+pub struct AnalysisRequest {
     /// The name of the first file.
     pub root: String,
     /// The texts of the open files, by name.
@@ -41,7 +43,7 @@ pub struct Request {
 
 /// What the editor shows about a program.
 #[derive(Debug, Default, Serialize, Deserialize)]
-pub struct Summary {
+pub struct AnalysisSummary {
     /// The name of each file of the program, and its text unless the request has it.
     pub files: Vec<(String, Option<String>)>,
     /// What the analysis says about each relation, in Markdown. `None` if there are errors.
@@ -55,12 +57,13 @@ impl Worker {
     ///
     /// # Errors
     /// Returns a diagnostic if the process ends without a result.
-    pub fn analyze(&self, request: &Request) -> Result<Summary, Box<Diagnostic>> {
+    pub fn analyze(&self, request: &AnalysisRequest) -> Result<AnalysisSummary, Box<Diagnostic>> {
         let Worker { timeout, max_memory, .. } = self;
         let (why, help) = match self.run(request) {
             Ok(output) if output.status.code() == Some(INCONCLUSIVE) => (
                 format!("it needs more than {timeout} s of time or {max_memory} of memory"),
-                "make the program smaller, or start `watershed lsp` with a larger `--timeout` or `--max-memory`",
+                "make the program smaller, or start `watershed lsp` with a larger `--timeout` or \
+                 `--max-memory`",
             ),
             Ok(output) => match serde_json::from_slice(&output.stdout) {
                 Ok(summary) => return Ok(summary),
@@ -73,64 +76,68 @@ impl Worker {
                 (format!("cannot start `watershed`: {error}"), "restart the language server")
             }
         };
+
+        tracing::info!(root = request.root, reason = why, "giving up on the analysis");
         Err(Box::new(
             Diagnostic::new(codes::EDITOR_LIMIT, format!("cannot analyze this program: {why}"))
                 .help(help),
         ))
     }
 
-    fn run(&self, request: &Request) -> io::Result<std::process::Output> {
+    fn run(&self, request: &AnalysisRequest) -> io::Result<std::process::Output> {
         let text = serde_json::to_vec(request)?;
         let mut child = Command::new(&self.executable)
-            .args([
-                "lsp",
-                "--analyze",
-                "--timeout",
-                &self.timeout,
-                "--max-memory",
-                &self.max_memory,
-            ])
+            .args(["lsp", "--analyze"])
+            .args(["--timeout", &self.timeout])
+            .args(["--max-memory", &self.max_memory])
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
             .stderr(Stdio::null())
             .spawn()?;
-        // Writing fails if the process has reached a limit. Its exit code says so.
-        let _ = child.stdin.take().map(|mut input| input.write_all(&text));
+        if let Some(mut input) = child.stdin.take() {
+            // Writing fails if the process has reached a limit, which its exit code reports.
+            let _ = input.write_all(&text);
+        }
         child.wait_with_output()
     }
 }
 
-/// Answers the [`Request`] in `input` with the text of a [`Summary`]. The process that [`Worker`]
-/// starts does this.
+/// Answers the [`AnalysisRequest`] in `input` with the text of a [`AnalysisSummary`]. The process
+/// that [`Worker`] starts does this.
 ///
 /// # Errors
 /// Returns an error if `input` is not a request.
 pub fn answer(input: &mut dyn io::Read) -> io::Result<String> {
-    let request: Request = serde_json::from_str(&io::read_to_string(input)?)?;
-    Ok(serde_json::to_string(&summary(&request))?)
+    let request: AnalysisRequest = serde_json::from_str(&io::read_to_string(input)?)?;
+    Ok(serde_json::to_string(&summarize(&request))?)
 }
 
-fn summary(Request { root, texts }: &Request) -> Summary {
+fn summarize(AnalysisRequest { root, texts }: &AnalysisRequest) -> AnalysisSummary {
     let first = match texts.get(root) {
         Some(text) => Input::Text { name: root.clone(), text: text.clone() },
         None => Input::Path(root.into()),
     };
     let edited = texts.iter().filter(|(name, _)| *name != root);
     let edited = edited.map(|(name, text)| Input::Edited { path: name.into(), text: text.clone() });
-    let read = read(&std::iter::once(first).chain(edited).collect::<Vec<_>>(), &Default::default());
+    let inputs: Vec<Input> = std::iter::once(first).chain(edited).collect();
+    let read = read(&inputs, &Default::default());
+
     let files = read.sources.files().map(|(_, file)| {
-        let name = crate::program::plain(file.name.as_ref());
-        let text = (!texts.contains_key(&name)).then(|| file.text.clone());
+        let name = crate::program::normalize(file.name.as_ref());
+        let text = if texts.contains_key(&name) { None } else { Some(file.text.clone()) };
         (name, text)
     });
     let checked = read.program.or(read.open.map(|open| (open.program, open.analysis)));
+
     // Only some commands need values for unknown inputs.
-    let diagnostics = read.diagnostics.into_iter().filter(|one| one.code != codes::VALUES_NEEDED);
-    let (errors, others): (Vec<_>, Vec<_>) = diagnostics.partition(Diagnostic::is_error);
-    Summary {
+    let diagnostics =
+        read.diagnostics.into_iter().filter(|diagnostic| diagnostic.code != codes::VALUES_NEEDED);
+    // Errors come first, so that warnings cannot crowd them out.
+    let (errors, warnings): (Vec<_>, Vec<_>) = diagnostics.partition(Diagnostic::is_error);
+    AnalysisSummary {
         files: files.collect(),
         relations: checked
             .map(|(program, analysis)| hover::relations(&program, &read.sources, &analysis)),
-        diagnostics: errors.into_iter().chain(others).take(MAX_DIAGNOSTICS).collect(),
+        diagnostics: errors.into_iter().chain(warnings).take(MAX_DIAGNOSTICS).collect(),
     }
 }
