@@ -49,8 +49,8 @@ impl Connections {
         if self.0.len() < MAX_CONNECTIONS {
             return true;
         }
-        let is_idle = |one: &Weak<Connection>| {
-            one.upgrade().is_none_or(|one| one.is_idle.load(Ordering::Relaxed))
+        let is_idle = |connection: &Weak<Connection>| {
+            connection.upgrade().is_none_or(|connection| connection.is_idle.load(Ordering::Relaxed))
         };
         let Some(oldest) = self.0.iter().position(is_idle) else { return false };
         if let Some(evicted) = self.0.remove(oldest).upgrade() {

@@ -15,29 +15,34 @@ const MAX_BODY: usize = 4 << 20;
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The status of a request that is not valid HTTP.
-const INVALID: &str = "400 Bad Request";
+const BAD_REQUEST: &str = "400 Bad Request";
 
-/// A response.
-pub struct Response {
+/// A complete response, which is sent in one piece.
+pub struct HttpResponse {
     /// The status code and its name.
     pub status: &'static str,
     /// The media type of the body.
-    pub kind: &'static str,
-    /// The body.
+    pub media_type: &'static str,
     pub body: Vec<u8>,
 }
 
-impl Response {
+impl HttpResponse {
+    /// Creates a successful response.
+    pub fn ok(media_type: &'static str, body: impl Into<Vec<u8>>) -> Self {
+        HttpResponse { status: "200 OK", media_type, body: body.into() }
+    }
+
     /// Creates a response that says in plain text why there is no answer.
     pub fn refusal(status: &'static str, reason: &str) -> Self {
-        Response { status, kind: "text/plain", body: reason.into() }
+        HttpResponse { status, media_type: "text/plain", body: reason.into() }
     }
 
     /// Sends the response, and ends the connection. `policy` is the content security policy.
     pub fn send(&self, mut stream: &TcpStream, policy: &str) -> io::Result<()> {
-        let Response { status, kind, body } = self;
+        let HttpResponse { status, media_type, body } = self;
         let head = format!(
-            "HTTP/1.1 {status}\r\nContent-Type: {kind}; charset=utf-8\r\nContent-Length: {}\r\n\
+            "HTTP/1.1 {status}\r\nContent-Type: {media_type}; charset=utf-8\r\n\
+             Content-Length: {}\r\n\
              Content-Security-Policy: {policy}\r\nCross-Origin-Resource-Policy: same-origin\r\n\
              Cross-Origin-Opener-Policy: same-origin\r\nX-Content-Type-Options: nosniff\r\n\
              Cache-Control: no-store\r\nConnection: close\r\n\r\n",
@@ -46,6 +51,7 @@ impl Response {
         stream.set_write_timeout(Some(REQUEST_TIMEOUT))?;
         stream.write_all(&[head.as_bytes(), body].concat())?;
         stream.shutdown(Shutdown::Write)?;
+
         // If a connection closes with unread bytes, the client may lose the response.
         let deadline = Instant::now() + Duration::from_secs(1);
         while receive(stream, &mut Vec::new(), deadline).is_ok() {}
@@ -54,19 +60,21 @@ impl Response {
 }
 
 /// A request whose body may still be on its way.
-pub struct Request {
+pub struct HttpRequest {
     /// The method, such as `GET`.
     pub method: String,
     /// The path, without a query.
     pub path: String,
+    /// Names in lower case, with their values.
     headers: Vec<(String, String)>,
+    /// The part of the body that has arrived.
     body: Vec<u8>,
     deadline: Instant,
 }
 
-impl Request {
+impl HttpRequest {
     /// Reads a request up to the end of its headers.
-    pub fn read(stream: &TcpStream) -> Result<Self, Response> {
+    pub fn read(stream: &TcpStream) -> Result<Self, HttpResponse> {
         let deadline = Instant::now() + REQUEST_TIMEOUT;
         let mut bytes = Vec::new();
         while bytes.len() < MAX_HEAD {
@@ -75,48 +83,50 @@ impl Request {
             let mut head = httparse::Request::new(&mut headers);
             let status = head
                 .parse(&bytes)
-                .map_err(|error| Response::refusal(INVALID, &error.to_string()))?;
-            let httparse::Status::Complete(end) = status else { continue };
-            let owned = |header: &httparse::Header<'_>| {
-                (
-                    header.name.to_ascii_lowercase(),
-                    String::from_utf8_lossy(header.value).into_owned(),
-                )
-            };
-            return Ok(Request {
-                method: head.method.unwrap_or_default().to_string(),
-                path: head
-                    .path
-                    .and_then(|path| path.split('?').next())
-                    .unwrap_or_default()
-                    .to_string(),
-                headers: head.headers.iter().map(owned).collect(),
-                body: bytes[end..].to_vec(),
-                deadline,
-            });
+                .map_err(|error| HttpResponse::refusal(BAD_REQUEST, &error.to_string()))?;
+            if let httparse::Status::Complete(end) = status {
+                return Ok(HttpRequest::new(&head, &bytes[end..], deadline));
+            }
         }
-        Err(Response::refusal(INVALID, "the headers are too long"))
+        Err(HttpResponse::refusal(BAD_REQUEST, "the headers are too long"))
+    }
+
+    fn new(head: &httparse::Request<'_, '_>, body: &[u8], deadline: Instant) -> Self {
+        let target = head.path.unwrap_or_default();
+        let path = target.split_once('?').map_or(target, |(path, _query)| path);
+        let headers = head.headers.iter().map(|header| {
+            let value = String::from_utf8_lossy(header.value).into_owned();
+            (header.name.to_ascii_lowercase(), value)
+        });
+        HttpRequest {
+            method: head.method.unwrap_or_default().to_string(),
+            path: path.to_string(),
+            headers: headers.collect(),
+            body: body.to_vec(),
+            deadline,
+        }
     }
 
     /// Returns the value of a header, whose name is in lower case. Several values are joined by
     /// commas.
     pub fn header(&self, name: &str) -> Option<String> {
         let values: Vec<&str> =
-            self.headers.iter().filter(|(of, _)| of == name).map(|(_, value)| &**value).collect();
-        (!values.is_empty()).then(|| values.join(", "))
+            self.headers.iter().filter(|(key, _)| key == name).map(|(_, value)| &**value).collect();
+        if values.is_empty() { None } else { Some(values.join(", ")) }
     }
 
     /// Reads the body.
-    pub fn body(mut self, stream: &TcpStream) -> Result<Vec<u8>, Response> {
+    pub fn body(mut self, stream: &TcpStream) -> Result<Vec<u8>, HttpResponse> {
         let length = self.header("content-length").and_then(|length| length.parse::<usize>().ok());
-        let length =
-            length.ok_or_else(|| Response::refusal(INVALID, "the request has no valid length"))?;
+        let length = length
+            .ok_or_else(|| HttpResponse::refusal(BAD_REQUEST, "the request has no valid length"))?;
         if length > MAX_BODY {
-            return Err(Response::refusal(
+            return Err(HttpResponse::refusal(
                 "413 Content Too Large",
                 "the program and the run are larger than 4 MiB",
             ));
         }
+
         while self.body.len() < length {
             receive(stream, &mut self.body, self.deadline)?;
         }
@@ -126,23 +136,29 @@ impl Request {
 }
 
 /// Appends at least one byte from the connection.
-fn receive(mut stream: &TcpStream, bytes: &mut Vec<u8>, deadline: Instant) -> Result<(), Response> {
-    let mut piece = [0; 16 << 10];
+fn receive(
+    mut stream: &TcpStream,
+    bytes: &mut Vec<u8>,
+    deadline: Instant,
+) -> Result<(), HttpResponse> {
+    let mut buffer = [0; 16 << 10];
     // A timeout of zero is an error, so reading ends at the deadline.
-    let left = deadline.saturating_duration_since(Instant::now());
-    match stream.set_read_timeout(Some(left)).and_then(|()| stream.read(&mut piece)) {
+    let time_left = deadline.saturating_duration_since(Instant::now());
+    match stream.set_read_timeout(Some(time_left)).and_then(|()| stream.read(&mut buffer)) {
         Ok(0) | Err(_) => {
-            Err(Response::refusal("408 Request Timeout", "the request is incomplete"))
+            Err(HttpResponse::refusal("408 Request Timeout", "the request is incomplete"))
         }
         Ok(count) => {
-            bytes.extend_from_slice(&piece[..count]);
+            bytes.extend_from_slice(&buffer[..count]);
             Ok(())
         }
     }
 }
 
 /// Waits a moment, and returns whether the client still waits for its response.
-pub fn is_awaited(stream: &TcpStream) -> bool {
+pub fn is_client_waiting(stream: &TcpStream) -> bool {
+    // A waiting client sends nothing, so the read times out. If it has hung up, the read returns at
+    // once.
     let next = stream
         .set_read_timeout(Some(Duration::from_millis(5)))
         .and_then(|()| stream.peek(&mut [0]));

@@ -1,5 +1,5 @@
 //! The messages and inputs that the next step of a node can receive, and the faults that it can
-//! have.
+//! have. Each such message or input is an *offer*, which the page shows as a button.
 
 use dedalus::program::{Affected, Fault, NodeId, Program};
 use dedalus::schedule::{Delivered, ScheduledStep};
@@ -10,13 +10,14 @@ use std::ops::Range;
 
 /// A message that can be delivered. On an ordered channel, each copy is an offer of its own.
 #[derive(Debug)]
+// RENAME: StepOffer
 pub struct Offer {
     /// The message, with the number of its copies in flight.
     pub message: Delivered,
     /// The indexes of the offers that are ahead of this one on its channel.
     pub ahead: Range<usize>,
-    /// Whether the fact is no message, but the offer of a `may` rule. A step that takes it receives
-    /// nothing else.
+    /// Whether the fact is an input that a `may` rule allows, and not a message. A step that takes
+    /// it receives nothing else.
     pub is_input: bool,
 }
 
@@ -27,21 +28,26 @@ pub fn offers(simulation: &mut Simulation<'_>, node: NodeId) -> Vec<Offer> {
         simulation.in_flight_to(node).into_iter().filter(|message| message.from.is_none());
     let mut offers: Vec<Offer> =
         unordered.map(|message| Offer { message, ahead: 0..0, is_input: false }).collect();
-    for ((from, ..), sets) in
-        simulation.channels().into_iter().filter(|&((_, to, _), _)| to == node)
-    {
+
+    // An ordered channel is a queue of batches. Messages within a batch have no order.
+    for ((from, to, _), batches) in simulation.channels() {
+        if to != node {
+            continue;
+        }
         let first = offers.len();
-        for set in sets {
+        for batch in batches {
             let ahead = first..offers.len();
             let offer = |fact| Offer {
                 message: Delivered { fact, from: Some(from), copies: 1 },
                 ahead: ahead.clone(),
                 is_input: false,
             };
-            offers.extend(set.into_iter().map(offer));
+            offers.extend(batch.into_iter().map(offer));
         }
     }
-    // If the idle step fails, the error is reported when it is taken.
+
+    // Finding the inputs evaluates a step without messages. If that fails, the user sees the error
+    // on taking the step.
     let inputs = simulation.offers(node).unwrap_or_default().into_iter();
     offers.extend(inputs.map(|fact| Offer {
         message: Delivered { fact, from: None, copies: 1 },
@@ -56,15 +62,16 @@ pub fn offers(simulation: &mut Simulation<'_>, node: NodeId) -> Vec<Offer> {
 ///
 /// # Panics
 /// Panics if `chosen` has an index that `offers` does not have.
+// RENAME: step_receiving
 pub fn step(node: NodeId, offers: &[Offer], chosen: &[usize]) -> ScheduledStep {
     if let Some(input) = chosen.iter().map(|&index| &offers[index]).find(|offer| offer.is_input) {
         return ScheduledStep::of(node, []).with_input(Some(input.message.fact.clone()));
     }
-    let all: BTreeSet<usize> =
+    let delivered: BTreeSet<usize> =
         chosen.iter().flat_map(|&index| offers[index].ahead.clone().chain([index])).collect();
     ScheduledStep::of(
         node,
-        all.into_iter().map(|index| Delivered { copies: 1, ..offers[index].message.clone() }),
+        delivered.into_iter().map(|index| Delivered { copies: 1, ..offers[index].message.clone() }),
     )
 }
 
@@ -72,16 +79,23 @@ pub fn step(node: NodeId, offers: &[Offer], chosen: &[usize]) -> ScheduledStep {
 /// `records`.
 pub fn faults(program: &Program, records: &[StepRecord], node: NodeId) -> Vec<Fault> {
     let limits = &program.faults;
-    let mut all =
+    if !limits.allow(node) {
+        return Vec::new();
+    }
+
+    let mut candidates =
         vec![(Fault::Crash(Affected::All), limits.crashes), (Fault::Restart, limits.restarts)];
     for to in program.node_ids().filter(|&to| to != node) {
-        all.extend([
+        candidates.extend([
             (Fault::Omission(to, Affected::All), limits.omissions),
             (Fault::Duplication(to, Affected::All), limits.duplications),
         ]);
     }
-    let past: Vec<_> = records.iter().flat_map(|record| &record.faults).map(discriminant).collect();
-    let used = |fault: &Fault| past.iter().filter(|&&kind| kind == discriminant(fault)).count();
-    all.retain(|(fault, limit)| limits.allow(node) && used(fault) < *limit as usize);
-    all.into_iter().map(|(fault, _)| fault).collect()
+
+    let past_kinds: Vec<_> =
+        records.iter().flat_map(|record| &record.faults).map(discriminant).collect();
+    let times_used =
+        |fault: &Fault| past_kinds.iter().filter(|&&kind| kind == discriminant(fault)).count();
+    candidates.retain(|(fault, limit)| times_used(fault) < *limit as usize);
+    candidates.into_iter().map(|(fault, _)| fault).collect()
 }

@@ -1,4 +1,4 @@
-//! The page. It is the same for every program, and loads no other files.
+//! The HTML page of `watershed serve`. It is the same for every program, and loads no other files.
 
 use report::page::{self, hash};
 
@@ -24,6 +24,7 @@ pub(crate) fn policy() -> String {
     let [style, report_style, script] = [STYLE, page::STYLE, SCRIPT].map(hash);
     format!(
         "default-src 'none'; style-src '{style}' '{report_style}'; script-src '{script}'; \
-         connect-src 'self'; img-src data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
+         connect-src 'self'; img-src data:; base-uri 'none'; form-action 'none'; \
+         frame-ancestors 'none'"
     )
 }

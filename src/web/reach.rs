@@ -1,8 +1,8 @@
-//! What would have to arrive for a fact to hold? Finds steps without faults that make it true, from
+//! Finds steps without faults that make a fact true, from
 //! a given state.
 //!
 //! The search is breadth-first. Each step and each delivered message counts as 1, so it finds a
-//! shortest way. If the search grows, random runs are tried too. Every way that is returned was
+//! shortest trace. If the search grows, random runs are tried too. Every trace that is returned was
 //! replayed with exact message counts.
 //!
 //! **Why [`Reach::Impossible`] is right.** It is returned only if the search has taken every step
@@ -11,10 +11,14 @@
 //!
 //! - A step receives at most one copy of an unordered message. A node sees a set of messages, and
 //!   the copies that stay in flight prevent no later step.
-//! - More copies of an unordered message than a cap count as any number. This only adds runs. If
-//!   the way that is found needs copies that were never sent, the search starts over with a higher
-//!   cap.
-//! - States are equal if they differ only in what no later step reads: see `GoalSearch::is_new`.
+//! - More copies of an unordered message than a cap count as any number. This counter abstraction
+//!   only adds runs. If the trace that is found needs copies that were never sent, the search
+//!   starts over with a higher cap.
+//! - States are equal if they differ only in what no later step reads: see `GoalSearch::visit`.
+//!
+//! For example, if a sends `ping` to b in every step, the cap 1 leaves three contents of the
+//! network: no copy, one, and any number. A trace in which b receives three copies after two steps
+//! of a then fails its replay, and the cap doubles.
 
 use crate::offers::{Offer, offers, step};
 use dedalus::diagnostic::{Diagnostic, codes};
@@ -28,6 +32,7 @@ use semantics::budget::{Bound, Budget};
 use semantics::channels::Contents;
 use semantics::eval::EvalError;
 use semantics::simulate::{Buffer, Moment};
+use semantics::snapshot::located;
 use semantics::{Impossible, Simulation};
 use std::collections::{HashMap, HashSet, VecDeque};
 use std::hash::Hash;
@@ -35,13 +40,17 @@ use std::rc::Rc;
 
 /// Random runs are tried when the search has taken this many steps, and each time this number
 /// doubles.
-const LARGE: usize = 1 << 13;
+const FIRST_SAMPLING: usize = 1 << 13;
 
 /// The number of steps of a random run, for each node.
 const RANDOM_STEPS: usize = 24;
 
+/// The number of caps on copies that are tried: 1, 2, 4 and so on.
+const CAP_ATTEMPTS: u32 = 16;
+
 /// What should become true.
 #[derive(Debug, Clone)]
+// RENAME: ReachTarget
 pub struct Goal {
     relation: RelationId,
     /// The fact, with its location as first value. `None` stands for any fact of the relation.
@@ -59,32 +68,26 @@ impl Goal {
         }
         let name = text.split('(').next().unwrap_or(text).trim();
         let Some(relation) = program.relation_named(name) else {
-            let similar =
-                nearest(name, program.relations.iter().map(|relation| relation.name.as_str()));
-            let help = similar.map_or("write a fact, or the name of a relation".into(), |name| {
-                format!("did you mean `{name}`?")
-            });
-            let message = format!("the program has no relation `{name}`");
-            return Err(vec![Diagnostic::new(codes::UNKNOWN_FACT_IN_SCHEDULE, message).help(help)]);
+            return Err(vec![unknown_relation(program, name)]);
         };
-        let mut fact = parse_global_fact(program, "fact", text).map_err(|(_, mistakes)| {
-            let node = if program.spelling == Spelling::Hash { "#node" } else { "node" };
-            let columns = ", constant".repeat(program.relation(relation).arity);
-            let help = vec![format!(
-                "write `{name}({node}{columns})` for one fact, or `{name}` for any fact"
-            )];
-            Vec::from_iter(
-                mistakes.into_iter().next().map(|mistake| Diagnostic { help, ..mistake }),
-            )
+
+        let mut fact = parse_global_fact(program, "fact", text).map_err(|(_, mut errors)| {
+            errors.truncate(1);
+            if let Some(error) = errors.first_mut() {
+                error.help = vec![syntax_help(program, relation, name)];
+            }
+            errors
         })?;
-        if let Some((lattice, value)) =
-            program.relation(fact.relation).lattice.as_ref().zip(fact.values.last_mut())
+
+        // The value of a column that merges is compared in the form in which it is stored.
+        if let Some(lattice) = &program.relation(fact.relation).lattice
+            && let Some(value) = fact.values.last_mut()
         {
-            let wrong =
+            let error =
                 |message: &str| vec![Diagnostic::new(codes::UNKNOWN_FACT_IN_SCHEDULE, message)];
-            let stored = lattice.admit(*value).map_err(|_| wrong(lattice.expected()))?;
+            let stored = lattice.admit(*value).map_err(|_| error(lattice.expected()))?;
             *value = stored
-                .ok_or_else(|| wrong("an empty value in a column that merges is not a fact"))?;
+                .ok_or_else(|| error("an empty value in a column that merges is not a fact"))?;
         }
         Ok(Goal { relation: fact.relation, fact: Some(fact) })
     }
@@ -93,13 +96,29 @@ impl Goal {
         let program = simulation.program();
         let matches =
             |fact: &Fact| self.fact.as_ref().is_none_or(|wanted| program.is_below(wanted, fact));
-        Ok(current(simulation, self.relation)?.iter().any(matches))
+        Ok(current_facts(simulation, self.relation)?.iter().any(matches))
     }
+}
+
+fn unknown_relation(program: &Program, name: &str) -> Diagnostic {
+    let names = program.relations.iter().map(|relation| relation.name.as_str());
+    let help = match nearest(name, names) {
+        Some(similar) => format!("did you mean `{similar}`?"),
+        None => "write a fact, or the name of a relation".to_string(),
+    };
+    let message = format!("the program has no relation `{name}`");
+    Diagnostic::new(codes::UNKNOWN_FACT_IN_SCHEDULE, message).help(help)
+}
+
+fn syntax_help(program: &Program, relation: RelationId, name: &str) -> String {
+    let node = if program.spelling == Spelling::Hash { "#node" } else { "node" };
+    let columns = ", constant".repeat(program.relation(relation).arity);
+    format!("write `{name}({node}{columns})` for one fact, or `{name}` for any fact")
 }
 
 /// Returns the facts of a relation that hold in the latest steps, each with its location as first
 /// value.
-pub(crate) fn current(
+pub(crate) fn current_facts(
     simulation: &mut Simulation<'_>,
     relation: RelationId,
 ) -> Result<Vec<Fact>, EvalError> {
@@ -109,13 +128,10 @@ pub(crate) fn current(
     }
     let mut facts = Vec::new();
     for node in program.node_ids() {
-        for fact in
-            simulation.latest(node).into_iter().flatten().filter(|fact| fact.relation == relation)
-        {
-            let values = std::iter::once(program.node_value(node))
-                .chain(fact.values.iter().copied())
-                .collect();
-            facts.push(Fact { relation, values });
+        for fact in simulation.latest(node).into_iter().flatten() {
+            if fact.relation == relation {
+                facts.push(located(program, node, fact));
+            }
         }
     }
     Ok(facts)
@@ -123,12 +139,13 @@ pub(crate) fn current(
 
 /// The result of a search for a goal.
 #[derive(Debug, Clone, PartialEq, Eq)]
+// RENAME: Reachability
 pub enum Reach {
     /// The goal holds after these steps. There are none if it holds already.
     Possible {
         /// The steps.
         steps: Vec<ScheduledStep>,
-        /// Whether no other way has a smaller sum of steps and messages.
+        /// Whether no other trace has a smaller sum of steps and messages.
         is_shortest: bool,
     },
     /// No steps without faults make the goal true.
@@ -152,22 +169,17 @@ pub fn reach(
     if goal.holds(simulation)? {
         return Ok(Reach::Possible { steps: Vec::new(), is_shortest: true });
     }
-    let (start, generator) = (simulation.moment(), ChaCha8Rng::seed_from_u64(0));
-    let mut search = GoalSearch {
-        simulation,
-        start,
-        goal,
-        budget,
-        generator,
-        transitions: 0,
-        seen: Seen::default(),
-    };
-    let found = search.run();
+
+    let start = simulation.moment();
+    let rng = ChaCha8Rng::seed_from_u64(0);
+    let mut search =
+        GoalSearch { simulation, start, goal, budget, rng, transitions: 0, seen: Seen::default() };
+    let result = search.run();
     search.simulation.rewind(search.start);
-    found
+    result
 }
 
-/// The states that a search has seen. Their parts are numbered to save memory.
+/// The states that a search has seen. Their parts are interned to save memory.
 #[derive(Default)]
 struct Seen {
     facts: HashMap<Vec<Fact>, u64>,
@@ -175,137 +187,190 @@ struct Seen {
     states: HashSet<Vec<u64>>,
 }
 
-fn number<T: Hash + Eq>(numbers: &mut HashMap<T, u64>, part: T) -> u64 {
+/// Stands in for the observable facts of a node if they are not needed, or cannot be computed.
+const NOT_OBSERVED: u64 = u64::MAX;
+
+fn intern<T: Hash + Eq>(numbers: &mut HashMap<T, u64>, part: T) -> u64 {
     let next = numbers.len() as u64;
     *numbers.entry(part).or_insert(next)
 }
 
 /// A state that still has steps to try.
-struct Open {
+struct FrontierState {
     moment: Moment,
     /// The messages in flight to each node.
     offers: Vec<Vec<Offer>>,
-    /// The index of the step that led here.
+    /// The index of the [`Arrival`] that led here, or `None` for the start.
     arrival: Option<usize>,
 }
 
-/// Steps to try: a state, a node, and the indexes of the chosen offers in ascending order.
-type Queue = VecDeque<(Rc<Open>, NodeId, Vec<usize>)>;
+/// The step by which a state was first reached.
+struct Arrival {
+    /// The index of the arrival before it.
+    parent: Option<usize>,
+    step: ScheduledStep,
+}
+
+/// Returns the steps from the start up to and including `last`.
+fn trace_to(last: &Arrival, arrivals: &[Arrival]) -> Vec<ScheduledStep> {
+    let backwards = std::iter::successors(Some(last), |arrival| Some(&arrivals[arrival.parent?]));
+    let mut steps: Vec<_> = backwards.map(|arrival| arrival.step.clone()).collect();
+    steps.reverse();
+    steps
+}
+
+/// A step to try.
+struct Candidate {
+    state: Rc<FrontierState>,
+    node: NodeId,
+    /// The indexes of the offers that the node receives, in ascending order.
+    chosen: Vec<usize>,
+}
+
+type Queue = VecDeque<Candidate>;
+
+impl Candidate {
+    /// Enqueues the steps that receive one more offer. Going through the queue again is what makes
+    /// each message cost as much as a step.
+    fn enqueue_extensions(&self, program: &Program, queue: &mut Queue) {
+        let Candidate { state, node, chosen } = self;
+        let offers = &state.offers[*node];
+        let must_be_alone = |index: usize| program.is_serial(*node) || offers[index].is_input;
+        if chosen.iter().any(|&index| must_be_alone(index)) {
+            return;
+        }
+
+        let first = chosen.last().map_or(0, |last| last + 1);
+        for (index, offer) in offers.iter().enumerate().skip(first) {
+            let is_in_order = offer.ahead.clone().all(|ahead| chosen.contains(&ahead));
+            if is_in_order && (chosen.is_empty() || !must_be_alone(index)) {
+                let chosen = [&chosen[..], &[index]].concat();
+                queue.push_back(Candidate { state: state.clone(), node: *node, chosen });
+            }
+        }
+    }
+}
 
 struct GoalSearch<'a, 'p> {
     simulation: &'a mut Simulation<'p>,
     start: Moment,
     goal: &'a Goal,
     budget: &'a Budget,
-    generator: ChaCha8Rng,
+    rng: ChaCha8Rng,
     transitions: usize,
     seen: Seen,
 }
 
 impl GoalSearch<'_, '_> {
     fn run(&mut self) -> Result<Reach, EvalError> {
-        for cap in (0..16).map(|exponent| 1 << exponent) {
-            match self.explore(cap)? {
-                Reach::Possible { steps, .. } if !self.replays(&steps)? => {}
-                found => return Ok(found),
+        for cap in (0..CAP_ATTEMPTS).map(|exponent| 1 << exponent) {
+            let result = self.explore(cap)?;
+            let Reach::Possible { steps, .. } = &result else { return Ok(result) };
+            if self.replays(steps)? {
+                return Ok(result);
             }
+            tracing::info!(cap, "raising the cap: the trace needs copies that were never sent");
         }
         Err(EvalError::Stopped(Bound::Copies))
     }
 
+    /// Searches breadth first, with more than `cap` copies of a message counting as any number.
     fn explore(&mut self, cap: u64) -> Result<Reach, EvalError> {
         let program = self.simulation.program();
-        let mut arrivals: Vec<(Option<usize>, ScheduledStep)> = Vec::new();
+        let mut arrivals: Vec<Arrival> = Vec::new();
         let mut queue = Queue::new();
         self.seen = Seen::default();
         self.simulation.rewind(self.start.clone());
-        self.is_new(cap);
-        self.open(None, &mut queue);
-        while let Some((state, node, chosen)) = queue.pop_front() {
+        self.visit(cap);
+        self.enqueue_state(None, &mut queue);
+
+        while let Some(candidate) = queue.pop_front() {
             self.transitions += 1;
             if self.transitions > self.budget.max_transitions {
                 return Err(EvalError::Stopped(Bound::Transitions));
             }
-            if self.transitions >= LARGE
+            if self.transitions >= FIRST_SAMPLING
                 && self.transitions.is_power_of_two()
                 && let Some(steps) = self.sample()?
             {
                 return Ok(Reach::Possible { steps: self.shorten(steps)?, is_shortest: false });
             }
-            let offers = &state.offers[node.0 as usize];
-            let step = step(node, offers, &chosen);
+
+            let Candidate { state, node, chosen } = &candidate;
+            let step = step(*node, &state.offers[*node], chosen);
             self.simulation.rewind(state.moment.clone());
-            if !self.take(&step)? {
+            if !self.try_step(&step)? {
                 // The node has crashed or must wait, whatever it receives.
                 continue;
             }
+
+            let arrival = Arrival { parent: state.arrival, step };
             if self.goal.holds(self.simulation)? {
-                let earlier = std::iter::successors(state.arrival, |&index| arrivals[index].0);
-                let mut steps = vec![step];
-                steps.extend(earlier.map(|index| arrivals[index].1.clone()));
-                steps.reverse();
+                let steps = trace_to(&arrival, &arrivals);
                 return Ok(Reach::Possible { steps, is_shortest: true });
             }
-            if self.is_new(cap) {
-                self.open(Some(arrivals.len()), &mut queue);
-                arrivals.push((state.arrival, step));
+            if self.visit(cap) {
+                self.enqueue_state(Some(arrivals.len()), &mut queue);
+                arrivals.push(arrival);
             }
-            if chosen.iter().all(|&index| !program.is_serial(node) && !offers[index].is_input) {
-                let later = chosen.last().map_or(0, |last| last + 1)..offers.len();
-                let ready = later.filter(|&next| {
-                    offers[next].ahead.clone().all(|ahead| chosen.contains(&ahead))
-                });
-                let ready = ready.filter(|&next| chosen.is_empty() || !offers[next].is_input);
-                queue.extend(
-                    ready.map(|next| (state.clone(), node, [&chosen[..], &[next]].concat())),
-                );
-            }
+            candidate.enqueue_extensions(program, &mut queue);
         }
         Ok(Reach::Impossible { states: self.seen.states.len() })
     }
 
     /// Adds a step without messages for each node in the current state.
-    fn open(&mut self, arrival: Option<usize>, queue: &mut Queue) {
+    fn enqueue_state(&mut self, arrival: Option<usize>, queue: &mut Queue) {
         let program = self.simulation.program();
         let offers = program.node_ids().map(|node| offers(self.simulation, node)).collect();
-        let state = Rc::new(Open { moment: self.simulation.moment(), offers, arrival });
-        queue.extend(program.node_ids().map(|node| (state.clone(), node, Vec::new())));
+        let state = Rc::new(FrontierState { moment: self.simulation.moment(), offers, arrival });
+        queue.extend(program.node_ids().map(|node| Candidate {
+            state: state.clone(),
+            node,
+            chosen: Vec::new(),
+        }));
     }
 
     /// Applies the cap to the current state, remembers the state, and returns whether it is new.
     ///
     /// The number of steps of a node matters only up to its last event, and for `drift`. Only
     /// observer rules read snapshots. The same nodes have crashed in all states.
-    fn is_new(&mut self, cap: u64) -> bool {
+    fn visit(&mut self, cap: u64) -> bool {
         self.simulation.saturate(cap);
         let GoalSearch { simulation, seen, .. } = self;
         let program = simulation.program();
         let live: Vec<_> =
             program.node_ids().filter(|&node| !simulation.has_crashed(node)).collect();
-        let least = live.iter().map(|&node| simulation.steps_taken(node)).min().unwrap_or(0);
+        let fewest_steps = live.iter().map(|&node| simulation.steps_taken(node)).min().unwrap_or(0);
+
         let mut state =
-            vec![number(&mut seen.networks, (simulation.buffer().clone(), simulation.channels()))];
-        state.push(number(&mut seen.facts, simulation.history().iter().cloned().collect()));
+            vec![intern(&mut seen.networks, (simulation.buffer().clone(), simulation.channels()))];
+        state.push(intern(&mut seen.facts, simulation.history().iter().cloned().collect()));
         state.extend(simulation.inputs_taken().iter().copied().map(u64::from));
+
+        let reads_snapshots = program.relation(self.goal.relation).observer;
         for node in live {
             let steps = simulation.steps_taken(node);
-            let is_observed = program.relation(self.goal.relation).observer;
-            let shown = is_observed.then(|| simulation.shown(node).ok()).flatten();
+            let lead = if program.delivery.drift.is_some() { steps - fewest_steps } else { 0 };
+            let carried =
+                intern(&mut seen.facts, simulation.carried(node).iter().cloned().collect());
+            let observable = if reads_snapshots && let Ok(facts) = simulation.shown(node) {
+                intern(&mut seen.facts, facts.iter().cloned().collect())
+            } else {
+                NOT_OBSERVED
+            };
             state.extend([
                 steps.min(simulation.last_event(node)),
-                program.delivery.drift.map_or(0, |_| steps - least),
+                lead,
                 u64::from(simulation.boots(node)),
-                number(&mut seen.facts, simulation.carried(node).iter().cloned().collect()),
-                shown.map_or(u64::MAX, |facts| {
-                    number(&mut seen.facts, facts.iter().cloned().collect())
-                }),
+                carried,
+                observable,
             ]);
         }
         seen.states.insert(state)
     }
 
     /// Takes a step, and returns whether the network allows it.
-    fn take(&mut self, step: &ScheduledStep) -> Result<bool, EvalError> {
+    fn try_step(&mut self, step: &ScheduledStep) -> Result<bool, EvalError> {
         match self.simulation.deliver(step) {
             Err(Impossible::Eval(error) | Impossible::Observe(error)) => Err(error),
             taken => Ok(taken.is_ok()),
@@ -316,7 +381,7 @@ impl GoalSearch<'_, '_> {
     fn replays(&mut self, steps: &[ScheduledStep]) -> Result<bool, EvalError> {
         self.simulation.rewind(self.start.clone());
         for step in steps {
-            if !self.take(step)? {
+            if !self.try_step(step)? {
                 return Ok(false);
             }
         }
@@ -329,16 +394,11 @@ impl GoalSearch<'_, '_> {
         let length = RANDOM_STEPS * program.nodes.len();
         for _ in 0..(self.transitions / 2).div_ceil(length) {
             self.simulation.rewind(self.start.clone());
-            let share = self.generator.random_range(0.2..1.0);
+            let probability = self.rng.random_range(0.2..1.0);
             let mut steps = Vec::new();
             for _ in 0..length {
-                let node = NodeId(self.generator.random_range(0..program.nodes.len() as u32));
-                let offers = offers(self.simulation, node);
-                let most = if program.is_serial(node) { 1 } else { offers.len() };
-                let chosen =
-                    (0..offers.len()).filter(|_| self.generator.random_bool(share)).take(most);
-                let step = step(node, &offers, &chosen.collect::<Vec<_>>());
-                if self.take(&step)? {
+                let step = self.random_step(probability);
+                if self.try_step(&step)? {
                     steps.push(step);
                     if self.goal.holds(self.simulation)? {
                         return Ok(Some(steps));
@@ -347,6 +407,23 @@ impl GoalSearch<'_, '_> {
             }
         }
         Ok(None)
+    }
+
+    /// Returns a step of a random node, which chooses each offer with the given probability.
+    fn random_step(&mut self, probability: f64) -> ScheduledStep {
+        let program = self.simulation.program();
+        let node = NodeId(self.rng.random_range(0..program.nodes.len() as u32));
+        let offers = offers(self.simulation, node);
+        let mut chosen = Vec::new();
+        for index in 0..offers.len() {
+            if self.rng.random_bool(probability) {
+                chosen.push(index);
+                if program.is_serial(node) {
+                    break;
+                }
+            }
+        }
+        step(node, &offers, &chosen)
     }
 
     /// Removes single steps and messages for as long as the goal still becomes true.
@@ -359,10 +436,10 @@ impl GoalSearch<'_, '_> {
                     continue;
                 }
                 steps.insert(index, step);
-                for place in (0..steps[index].deliver.len()).rev() {
-                    let message = steps[index].deliver.remove(place);
+                for position in (0..steps[index].deliver.len()).rev() {
+                    let message = steps[index].deliver.remove(position);
                     if !self.replays(&steps)? {
-                        steps[index].deliver.insert(place, message);
+                        steps[index].deliver.insert(position, message);
                     }
                 }
             }

@@ -8,7 +8,7 @@
 //!   contains no data.
 
 use crate::connections::{Connection, Connections};
-use crate::http::{Request, Response, is_awaited};
+use crate::http::{HttpRequest, HttpResponse, is_client_waiting};
 use crate::{page, worker};
 use std::ffi::OsString;
 use std::net::{TcpListener, TcpStream};
@@ -21,8 +21,9 @@ use std::time::Duration;
 /// The maximum number of processes that answer requests at one time. Further requests wait.
 const WORKERS: usize = 4;
 
-/// What the server answers with.
+/// The configuration of the web server.
 #[derive(Debug)]
+// RENAME: WebServer
 pub struct Server {
     /// The JSON object with the program that the page starts with.
     pub start: String,
@@ -39,7 +40,8 @@ impl Server {
     /// Serves requests until the process ends.
     pub fn serve(&self, listener: &TcpListener) {
         let policy = &page::policy();
-        let workers = &[const { Mutex::new(()) }; WORKERS];
+        // A semaphore: each running process holds one of these locks.
+        let slots = &[const { Mutex::new(()) }; WORKERS];
         let mut connections = Connections::default();
         thread::scope(|scope| {
             for stream in listener.incoming() {
@@ -51,7 +53,7 @@ impl Server {
                 let connection = connections.admit(stream);
                 // If the system has no thread left, the connection closes without a response.
                 let _ = thread::Builder::new().spawn_scoped(scope, move || {
-                    let (Ok(response) | Err(response)) = self.respond(&connection, workers);
+                    let (Ok(response) | Err(response)) = self.respond(&connection, slots);
                     // The client may be gone.
                     let _ = response.send(&connection.stream, policy);
                 });
@@ -59,50 +61,52 @@ impl Server {
         });
     }
 
+    /// Reads and routes a request. An error is a response too, so that `?` can refuse early.
     fn respond(
         &self,
         connection: &Connection,
-        workers: &[Mutex<()>],
-    ) -> Result<Response, Response> {
+        slots: &[Mutex<()>],
+    ) -> Result<HttpResponse, HttpResponse> {
         let stream = &connection.stream;
-        let request = Request::read(stream)?;
+        let request = HttpRequest::read(stream)?;
         if !is_allowed(&request) {
-            return Err(Response::refusal(
+            return Err(HttpResponse::refusal(
                 "403 Forbidden",
                 "watershed answers only its own page, at 127.0.0.1",
             ));
         }
-        let found = |kind, body: &str| Ok(Response { status: "200 OK", kind, body: body.into() });
+
         match (request.method.as_str(), request.path.as_str()) {
-            ("GET", "/") => found("text/html", &page::html()),
-            ("POST", "/start") => found("application/json", &self.start),
+            ("GET", "/") => Ok(HttpResponse::ok("text/html", page::html())),
+            ("POST", "/start") => Ok(HttpResponse::ok("application/json", self.start.as_str())),
             ("POST", "/ask") => {
                 let body = request.body(stream)?;
-                connection.while_busy(|| self.ask(&body, stream, workers))
+                connection.while_busy(|| self.ask(&body, stream, slots))
             }
-            _ => Err(Response::refusal("404 Not Found", "there is no such page")),
+            _ => Err(HttpResponse::refusal("404 Not Found", "there is no such page")),
         }
     }
 
+    /// Waits for a free slot, and has a new process answer the request.
     fn ask(
         &self,
         request: &[u8],
         client: &TcpStream,
-        workers: &[Mutex<()>],
-    ) -> Result<Response, Response> {
-        let _turn = loop {
-            match workers.iter().find_map(|worker| worker.try_lock().ok()) {
-                Some(turn) => break turn,
-                None if is_awaited(client) => {}
-                None => {
-                    return Err(Response::refusal("400 Bad Request", "the request was canceled"));
-                }
+        slots: &[Mutex<()>],
+    ) -> Result<HttpResponse, HttpResponse> {
+        let _slot = loop {
+            if let Some(slot) = slots.iter().find_map(|slot| slot.try_lock().ok()) {
+                break slot;
+            }
+            if !is_client_waiting(client) {
+                return Err(HttpResponse::refusal("400 Bad Request", "the request was canceled"));
             }
         };
+
         let mut command = Command::new(&self.executable);
         command.args(&self.arguments);
         worker::answer(command, self.timeout, request, client).map_err(|error| {
-            Response::refusal(
+            HttpResponse::refusal(
                 "500 Internal Server Error",
                 &format!("watershed ended without an answer: {error}"),
             )
@@ -110,14 +114,15 @@ impl Server {
     }
 }
 
-/// Returns whether a request is for the page, or comes from the page. The port can be any, because
-/// of SSH tunnels.
-fn is_allowed(request: &Request) -> bool {
+/// Returns whether a request is for the page, or comes from the page. Any port is accepted, because
+/// an SSH tunnel may change it.
+fn is_allowed(request: &HttpRequest) -> bool {
     let host = request.header("host").unwrap_or_default();
     let (name, port) = host.split_once(':').unwrap_or((&host, "80"));
     let is_local = ["127.0.0.1", "localhost"].contains(&name) && port.parse::<u16>().is_ok();
-    is_local
-        && request
-            .header("origin")
-            .map_or(request.method == "GET", |origin| origin == format!("http://{host}"))
+    let has_valid_origin = match request.header("origin") {
+        Some(origin) => origin == format!("http://{host}"),
+        None => request.method == "GET",
+    };
+    is_local && has_valid_origin
 }

@@ -1,16 +1,18 @@
 //! Shows a state of a run: the facts of each node with their reasons, and the steps that can
 //! follow.
 
-use crate::offers::{faults, offers, step};
-use crate::reach::current;
+use crate::offers::{Offer, faults, offers, step};
+use crate::reach::current_facts;
 use dedalus::escape::line as visible;
-use dedalus::program::{Fact, Kind, NodeId, Program, PropertyKind};
+use dedalus::program::{Fact, Fault, Kind, NodeId, Program, Property, PropertyKind};
 use dedalus::schedule::{ScheduledStep, show_copy, show_input};
 use dedalus::source::SourceMap;
+use itertools::Itertools as _;
 use maud::{Markup, html};
 use report::reasons::brief;
 use report::words::{counted, listed, shown};
 use semantics::eval::EvalError;
+use semantics::snapshot::located;
 use semantics::{Impossible, Simulation, StepRecord};
 use witness::why::Explainer;
 
@@ -20,6 +22,12 @@ pub const MAX_LISTED: usize = 200;
 /// The maximum number of messages to one node whose effect is shown.
 const MAX_PREVIEWS: usize = 16;
 
+/// The maximum number of facts that are listed for a violated invariant.
+const MAX_VIOLATIONS: usize = 8;
+
+/// The maximum number of facts for each kind of change in a preview.
+const MAX_CHANGES: usize = 3;
+
 /// Returns the state of a simulation that has taken the steps in `records`.
 pub fn show(
     simulation: &mut Simulation<'_>,
@@ -28,30 +36,53 @@ pub fn show(
 ) -> Markup {
     let program = simulation.program();
     html! {
-        @for property in program.properties.iter().filter(|property| property.kind == PropertyKind::Never) {
-            @let name = visible(&program.show_property(property));
-            @match current(simulation, property.relation) {
-                Ok(facts) if facts.is_empty() => { p .property { code { (name) } " is not violated in this state" } },
-                Ok(facts) => {
-                    @let facts: Vec<String> = facts.iter().map(|fact| program.show_global_fact(fact)).collect();
-                    p .property .bad { "✗ " code { (name) } " is violated: " code { (visible(&listed(&facts, 8))) } }
-                },
-                Err(error) => { p .property .open { code { (name) } " cannot be evaluated: " (error) } },
-            }
+        @for property in &program.properties {
+            @if property.kind == PropertyKind::Never { (invariant_status(simulation, property)) }
         }
-        @if !program.environment.history.is_empty() {
-            @let facts: Vec<String> = simulation.history().iter().map(|fact| program.show_global_fact(fact)).collect();
-            p .property { "History: " @if facts.is_empty() { "empty" } @else { code { (visible(&listed(&facts, MAX_LISTED))) } } }
-        }
+        @if !program.environment.history.is_empty() { (history(simulation)) }
         @for node in program.node_ids() {
             form .card data-node=(node.0) {
                 h3 {
                     (visible(&program.show_node(node)))
                     span .note { " after " (counted(simulation.steps_taken(node), "step")) }
                 }
-                @if simulation.has_crashed(node) { p .bad { "crashed" } } @else { (choices(simulation, records, node)) }
-                (facts(simulation, sources, records, node))
+                @if simulation.has_crashed(node) {
+                    p .bad { "crashed" }
+                } @else {
+                    (step_buttons(simulation, records, node))
+                }
+                (node_facts(simulation, sources, records, node))
             }
+        }
+    }
+}
+
+fn invariant_status(simulation: &mut Simulation<'_>, invariant: &Property) -> Markup {
+    let program = simulation.program();
+    let name = html! { code { (visible(&program.show_property(invariant))) } };
+    match current_facts(simulation, invariant.relation) {
+        Ok(facts) if facts.is_empty() => {
+            html! { p .property { (name) " is not violated in this state" } }
+        }
+        Ok(facts) => {
+            let facts: Vec<String> =
+                facts.iter().map(|fact| program.show_global_fact(fact)).collect();
+            let facts = visible(&listed(&facts, MAX_VIOLATIONS));
+            html! { p .property .bad { "✗ " (name) " is violated: " code { (facts) } } }
+        }
+        Err(error) => html! { p .property .open { (name) " cannot be evaluated: " (error) } },
+    }
+}
+
+fn history(simulation: &Simulation<'_>) -> Markup {
+    let program = simulation.program();
+    let facts: Vec<String> =
+        simulation.history().iter().map(|fact| program.show_global_fact(fact)).collect();
+    html! {
+        p .property {
+            "History: "
+            @if facts.is_empty() { "empty" }
+            @else { code { (visible(&listed(&facts, MAX_LISTED))) } }
         }
     }
 }
@@ -64,22 +95,25 @@ fn is_shown(program: &Program, fact: &Fact) -> bool {
 
 /// Returns the facts of the latest step of a node, and the further facts that it carries to its
 /// next step.
-fn facts(
+fn node_facts(
     simulation: &Simulation<'_>,
     sources: &SourceMap,
     records: &[StepRecord],
     node: NodeId,
 ) -> Markup {
     let program = simulation.program();
-    let Some(at) = records.iter().rposition(|record| record.node == node) else { return html! {} };
-    let (holds, carried) = (&records[at].derived, simulation.carried(node));
-    let all: Vec<&Fact> = holds.union(carried).filter(|fact| is_shown(program, fact)).collect();
-    let mut reasons = Explainer::new(program, records);
+    let Some(last_step) = records.iter().rposition(|record| record.node == node) else {
+        return html! {};
+    };
+    let derived = &records[last_step].derived;
+    let carried = simulation.carried(node);
+    let facts: Vec<&Fact> = derived.union(carried).filter(|fact| is_shown(program, fact)).collect();
+    let mut explainer = Explainer::new(program, records);
     html! {
-        @for fact in all.iter().copied().take(MAX_LISTED) {
+        @for fact in facts.iter().copied().take(MAX_LISTED) {
             @let text = visible(&program.show_fact(node, fact));
-            @if holds.contains(fact) {
-                @let (how, parts) = reasons.present(&semantics::snapshot::located(program, node, fact), at);
+            @if derived.contains(fact) {
+                @let (how, parts) = explainer.present(&located(program, node, fact), last_step);
                 details .fact {
                     summary title="Why is this true?" { code { (text) } }
                     p .note { (visible(&brief(program, sources, records, how, &parts))) }
@@ -88,54 +122,77 @@ fn facts(
                 p .next { code { (text) } span .note { " in the next step" } }
             }
         }
-        @if all.len() > MAX_LISTED { p .note { "and " (all.len() - MAX_LISTED) " more facts" } }
+        @if facts.len() > MAX_LISTED {
+            p .note { "and " (facts.len() - MAX_LISTED) " more facts" }
+        }
     }
 }
 
 /// Returns the buttons for the next step of a node.
-fn choices(simulation: &mut Simulation<'_>, records: &[StepRecord], node: NodeId) -> Markup {
+fn step_buttons(simulation: &mut Simulation<'_>, records: &[StepRecord], node: NodeId) -> Markup {
     let program = simulation.program();
-    let (offers, faults) = (offers(simulation, node), faults(program, records, node));
+    let offers = offers(simulation, node);
+    let faults = faults(program, records, node);
     let can_batch =
         offers.iter().filter(|offer| !offer.is_input).count() > 1 && !program.is_serial(node);
     html! {
         ul .offers {
             @for (index, offer) in offers.iter().enumerate().take(MAX_LISTED) {
-                @let (verb, text) = match &offer.message.fact {
-                    fact if offer.is_input => ("Take the input ", visible(&show_input(program, node, fact))),
-                    fact if program.is_timer(fact.relation) => ("Fire ", visible(&program.show_fact(node, fact))),
-                    _ => ("Deliver ", visible(&show_copy(program, node, &offer.message))),
-                };
+                @let (verb, text) = button_label(program, node, offer);
                 li {
-                    @if can_batch && !offer.is_input { input type="checkbox" value=(index) aria-label=(format!("Select {text}")); }
+                    @if can_batch && !offer.is_input {
+                        input type="checkbox" value=(index) aria-label=(format!("Select {text}"));
+                    }
                     button value=(index) { (verb) code { (text) } }
                     @if offer.message.copies > 1 { span .note { (offer.message.copies) " copies" } }
-                    @if !offer.ahead.is_empty() { span .note { "with " (offer.ahead.len()) " ahead of it" } }
-                    @if index < MAX_PREVIEWS { span .effect { (effect(simulation, &step(node, &offers, &[index]))) } }
-                }
-            }
-            @if offers.len() > MAX_LISTED { li .note { "and " (offers.len() - MAX_LISTED) " more messages" } }
-            @if can_batch { li { button value="selected" disabled { "Deliver the selected messages together" } } }
-            li {
-                button value="none" { "Step without messages" }
-                span .effect { (effect(simulation, &ScheduledStep::of(node, []))) }
-            }
-            @if !faults.is_empty() {
-                li {
-                    select aria-label="Fault in the next step" {
-                        option value="" { "no fault" }
-                        @for (index, fault) in faults.iter().enumerate() {
-                            option value=(index) { (visible(&fault.show(program))) }
-                        }
+                    @if !offer.ahead.is_empty() {
+                        span .note { "with " (offer.ahead.len()) " ahead of it" }
+                    }
+                    @if index < MAX_PREVIEWS {
+                        span .effect { (preview(simulation, &step(node, &offers, &[index]))) }
                     }
                 }
+            }
+            @if offers.len() > MAX_LISTED {
+                li .note { "and " (offers.len() - MAX_LISTED) " more messages" }
+            }
+            @if can_batch {
+                li { button value="selected" disabled { "Deliver the selected messages together" } }
+            }
+            li {
+                button value="none" { "Step without messages" }
+                span .effect { (preview(simulation, &ScheduledStep::of(node, []))) }
+            }
+            @if !faults.is_empty() { li { (fault_menu(program, &faults)) } }
+        }
+    }
+}
+
+/// Returns the verb and the fact on the button of an offer.
+fn button_label(program: &Program, node: NodeId, offer: &Offer) -> (&'static str, String) {
+    let fact = &offer.message.fact;
+    if offer.is_input {
+        ("Take the input ", visible(&show_input(program, node, fact)))
+    } else if program.is_timer(fact.relation) {
+        ("Fire ", visible(&program.show_fact(node, fact)))
+    } else {
+        ("Deliver ", visible(&show_copy(program, node, &offer.message)))
+    }
+}
+
+fn fault_menu(program: &Program, faults: &[Fault]) -> Markup {
+    html! {
+        select aria-label="Fault in the next step" {
+            option value="" { "no fault" }
+            @for (index, fault) in faults.iter().enumerate() {
+                option value=(index) { (visible(&fault.show(program))) }
             }
         }
     }
 }
 
 /// Returns why a step fails, without the internal number of a rule.
-pub fn reason(error: EvalError) -> String {
+pub fn describe_error(error: EvalError) -> String {
     if let EvalError::RuntimeError { error, .. } = error {
         format!("a rule {error}")
     } else {
@@ -144,8 +201,10 @@ pub fn reason(error: EvalError) -> String {
 }
 
 /// Returns what a step would change, without taking it.
-fn effect(simulation: &mut Simulation<'_>, step: &ScheduledStep) -> String {
-    let (program, node, moment) = (simulation.program(), step.node, simulation.moment());
+fn preview(simulation: &mut Simulation<'_>, step: &ScheduledStep) -> String {
+    let program = simulation.program();
+    let node = step.node;
+    let moment = simulation.moment();
     let before = simulation.latest(node).cloned().unwrap_or_default();
     let record = match simulation.deliver(step) {
         Ok(record) => record,
@@ -153,10 +212,11 @@ fn effect(simulation: &mut Simulation<'_>, step: &ScheduledStep) -> String {
             return format!("no preview: a limit was reached ({bound})");
         }
         Err(Impossible::Eval(error) | Impossible::Observe(error)) => {
-            return format!("fails: {}", reason(error));
+            return format!("fails: {}", describe_error(error));
         }
         Err(_) => return "not enabled".to_string(),
     };
+
     let texts = |facts: &mut dyn Iterator<Item = &Fact>| -> Vec<String> {
         facts
             .filter(|fact| is_shown(program, fact))
@@ -173,11 +233,11 @@ fn effect(simulation: &mut Simulation<'_>, step: &ScheduledStep) -> String {
         ("history:", record.recorded.iter().map(|fact| program.show_global_fact(fact)).collect()),
     ];
     simulation.rewind(moment);
-    let changes = changes.iter().filter(|(_, facts)| !facts.is_empty());
-    visible(
-        &changes
-            .map(|(lead, facts)| format!("{lead} {}", listed(facts, 3)))
-            .collect::<Vec<_>>()
-            .join(" · "),
-    )
+
+    let summary = changes
+        .iter()
+        .filter(|(_, facts)| !facts.is_empty())
+        .map(|(label, facts)| format!("{label} {}", listed(facts, MAX_CHANGES)))
+        .join(" · ");
+    visible(&summary)
 }

@@ -20,21 +20,31 @@ use serde::{Deserialize, Serialize};
 use witness::run::{End, Rounds, interact};
 use witness::trace::{Recorded, Subject};
 
+/// The maximum number of errors that the page shows.
+const MAX_ERRORS: usize = 8;
+
+/// The maximum number of facts that are listed for an outcome.
+const MAX_OUTCOME_FACTS: usize = 40;
+
+/// A number of steps that stands for the whole run.
+const ALL_STEPS: usize = usize::MAX;
+
 /// A state of a run, and what to do there.
 #[derive(Debug, Deserialize)]
+// RENAME: WalkRequest
 pub struct Walk {
     /// The run, as a schedule in text. It may be empty.
     pub schedule: String,
     /// The number of steps before the state. `None` stands for the end of the run.
     pub at: Option<usize>,
     /// What to do. `None` only shows the state.
-    pub action: Option<Action>,
+    pub action: Option<WalkAction>,
 }
 
 /// Something that the user does in a state. New steps replace the rest of the run.
 #[derive(Debug, Deserialize)]
 #[serde(rename_all = "lowercase")]
-pub enum Action {
+pub enum WalkAction {
     /// Takes a step.
     Step {
         /// The index of the node.
@@ -52,7 +62,7 @@ pub enum Action {
 
 /// A run and one of its states, for the page. All names from the program are escaped in its HTML.
 #[derive(Debug, Serialize)]
-pub struct View {
+pub struct WalkView {
     /// The run, as a schedule in text.
     pub schedule: String,
     /// The number of steps before the state.
@@ -71,57 +81,78 @@ pub struct View {
 
 /// Returns the run after the action. If a step of the schedule is impossible, the view has the
 /// steps before it.
-pub fn walk(program: &Program, sources: &SourceMap, request: &Walk, budget: &Budget) -> View {
+pub fn walk(program: &Program, sources: &SourceMap, request: &Walk, budget: &Budget) -> WalkView {
     let simulation = Simulation::remembering(program, budget);
     let mut walker = Walker { program, budget, simulation, records: Vec::new(), notes: Vec::new() };
-    let (mut text, mut at) = (request.schedule.clone(), request.at.unwrap_or(usize::MAX));
-    let parsed = if text.trim().is_empty() {
-        Ok(Schedule::default())
-    } else {
-        parse(program, "schedule", &text)
-    };
-    let (mut schedule, mut mistakes) = match parsed {
-        Ok(schedule) => (schedule, Vec::new()),
-        Err((_, mistakes)) => (parse_prefix(program, &text), mistakes),
-    };
+    let mut text = request.schedule.clone();
+    let mut position = request.at.unwrap_or(ALL_STEPS);
+    let (mut schedule, mut errors) = parse_leniently(program, &text);
+
     if let Some(action) = &request.action {
-        walker.replay(&schedule, at);
+        // If a step is impossible, the action applies to the state before it.
+        walker.replay(&schedule, position);
         match walker.act(action) {
-            Ok(Some(new)) => {
-                (text, schedule, at, mistakes) = (new.show(program), new, usize::MAX, Vec::new())
+            Ok(Some(changed)) => {
+                text = changed.show(program);
+                schedule = changed;
+                position = ALL_STEPS;
+                errors.clear();
             }
             Ok(None) => {}
-            Err(more) => mistakes.extend(more),
+            Err(action_errors) => errors.extend(action_errors),
         }
     }
-    let mistake = walker.replay(&schedule, usize::MAX).or_else(|| walker.outcome(&schedule));
+
+    // The picture shows the whole run.
+    let run_error = walker.replay(&schedule, ALL_STEPS).or_else(|| walker.note_outcome(&schedule));
     let steps = walker.records.len();
-    let stem = if mistake.is_some() { steps } else { schedule.stem.len() };
+    let stem = if run_error.is_some() { steps } else { schedule.stem.len() };
     let trace = Subject::new(program, sources, [Recorded::new(&walker.records, stem)]).trace(true);
     let picture =
         html! { svg .markers { (page::markers()) } (page::steps(&trace, 0)) }.into_string();
-    mistakes.extend(mistake.or(walker.replay(&schedule, at)));
+
+    // Go back to the selected state.
+    let prefix_error = walker.replay(&schedule, position);
+    errors.extend(run_error.or(prefix_error));
     let notes = html! {
-        @for mistake in mistakes.iter().take(8) {
-            p .bad { "error " (mistake.code.0) ": " (visible(&mistake.message)) }
-            @for help in &mistake.help { p .note { "help: " (visible(help)) } }
+        @for error in errors.iter().take(MAX_ERRORS) {
+            p .bad { "error " (error.code.0) ": " (visible(&error.message)) }
+            @for help in &error.help { p .note { "help: " (visible(help)) } }
         }
         @for note in &walker.notes { (note) }
     };
-    let derived =
-        (0..program.relations.len() as u32).map(RelationId).filter(|&id| !program.is_hidden(id));
-    let derived = derived.map(|id| program.relation(id)).filter(|relation| !relation.is_edb());
-    View {
+    WalkView {
         schedule: text,
         at: walker.records.len(),
         steps,
         notes: notes.into_string(),
         picture,
         state: state::show(&mut walker.simulation, sources, &walker.records).into_string(),
-        relations: derived.map(|relation| relation.name.clone()).collect(),
+        relations: derived_relations(program),
     }
 }
 
+/// Returns as much of a schedule as can be parsed, and the errors in the rest.
+fn parse_leniently(program: &Program, text: &str) -> (Schedule, Vec<Diagnostic>) {
+    if text.trim().is_empty() {
+        return (Schedule::default(), Vec::new());
+    }
+    match parse(program, "schedule", text) {
+        Ok(schedule) => (schedule, Vec::new()),
+        Err((_, errors)) => (parse_prefix(program, text), errors),
+    }
+}
+
+/// Returns the names of the visible relations that rules derive.
+fn derived_relations(program: &Program) -> Vec<String> {
+    let relations = (0..).map(RelationId).zip(&program.relations);
+    relations
+        .filter(|(id, relation)| !program.is_hidden(*id) && !relation.is_edb())
+        .map(|(_, relation)| relation.name.clone())
+        .collect()
+}
+
+/// A simulation that records its steps, and collects notes for the user.
 struct Walker<'p> {
     program: &'p Program,
     budget: &'p Budget,
@@ -137,36 +168,51 @@ impl Walker<'_> {
     fn replay(&mut self, schedule: &Schedule, count: usize) -> Option<Diagnostic> {
         self.simulation.restart();
         self.records.clear();
-        schedule.steps().take(count).find_map(|step| self.take(step))
+        for step in schedule.steps().take(count) {
+            if let Some(error) = self.try_step(step) {
+                return Some(error);
+            }
+        }
+        None
     }
 
     /// Takes a step. Returns the reason if that is not possible.
-    fn take(&mut self, step: &ScheduledStep) -> Option<Diagnostic> {
-        let (index, node) = (self.records.len(), step.node);
+    fn try_step(&mut self, step: &ScheduledStep) -> Option<Diagnostic> {
+        let index = self.records.len();
         if index == MAX_STEPS {
             return Some(Diagnostic::new(
                 codes::BAD_REQUEST,
                 format!("the page shows at most {MAX_STEPS} steps"),
             ));
         }
-        let why = self.simulation.deliver(step).map(|record| self.records.push(record)).err()?;
-        Some(
-            ImpossibleStep { index, node, step: self.simulation.steps_taken(node) + 1, why }
-                .diagnostic(self.program),
-        )
+        match self.simulation.deliver(step) {
+            Ok(record) => {
+                self.records.push(record);
+                None
+            }
+            Err(why) => {
+                let node = step.node;
+                let step = self.simulation.steps_taken(node) + 1;
+                Some(ImpossibleStep { index, node, step, why }.diagnostic(self.program))
+            }
+        }
     }
 
     /// Notes the outcome of a schedule with a loop. Returns the reason if it is not a fair run.
-    fn outcome(&mut self, schedule: &Schedule) -> Option<Diagnostic> {
-        schedule.cycle.first()?;
+    fn note_outcome(&mut self, schedule: &Schedule) -> Option<Diagnostic> {
+        if schedule.cycle.is_empty() {
+            return None;
+        }
         let facts = match check_lasso(self.program, schedule, self.budget) {
-            Ok(run) => listed(&shown(self.program, &run.ultimate_model(self.program)), 40),
+            Ok(run) => {
+                listed(&shown(self.program, &run.ultimate_model(self.program)), MAX_OUTCOME_FACTS)
+            }
             Err(error) => return Some(error.diagnostic(self.program)),
         };
         self.notes.push(html! {
             p .outcome {
-                "This fair run repeats forever from step " (schedule.stem.len() + 1) ". Permanently true: "
-                code { (visible(&facts)) }
+                "This fair run repeats forever from step " (schedule.stem.len() + 1)
+                ". Permanently true: " code { (visible(&facts)) }
             }
         });
         None
@@ -174,45 +220,55 @@ impl Walker<'_> {
 
     /// Returns the schedule after an action in the current state, or `None` if the run stays as it
     /// is.
-    fn act(&mut self, action: &Action) -> Result<Option<Schedule>, Vec<Diagnostic>> {
+    fn act(&mut self, action: &WalkAction) -> Result<Option<Schedule>, Vec<Diagnostic>> {
         let mut stem: Vec<ScheduledStep> = self.records.iter().map(StepRecord::scheduled).collect();
         match action {
-            Action::Step { node, messages, fault } => {
+            WalkAction::Step { node, messages, fault } => {
                 let unknown =
                     || vec![Diagnostic::new(codes::BAD_REQUEST, "this state has no such step")];
-                let step = self.chosen(NodeId(*node), messages, *fault).ok_or_else(unknown)?;
-                if let Some(mistake) = self.take(&step) {
-                    return Err(vec![mistake]);
+                let step =
+                    self.selected_step(NodeId(*node), messages, *fault).ok_or_else(unknown)?;
+                if let Some(error) = self.try_step(&step) {
+                    return Err(vec![error]);
                 }
                 stem.push(step);
             }
-            Action::Finish => return Ok(Some(self.finish(stem))),
-            Action::Reach(text) => match self.reach(text.trim())? {
-                steps if steps.is_empty() => return Ok(None),
-                steps => stem.extend(steps),
-            },
+            WalkAction::Finish => return Ok(Some(self.finish(stem))),
+            WalkAction::Reach(text) => {
+                let steps = self.reach(text.trim())?;
+                if steps.is_empty() {
+                    return Ok(None);
+                }
+                stem.extend(steps);
+            }
         }
         Ok(Some(Schedule { stem, cycle: Vec::new() }))
     }
 
     /// Returns the step that these indexes select, if they are valid.
-    fn chosen(
+    fn selected_step(
         &mut self,
         node: NodeId,
         messages: &[usize],
         fault: Option<usize>,
     ) -> Option<ScheduledStep> {
-        self.program.nodes.get(node.0 as usize)?;
-        let (offers, possible) =
-            (offers(&mut self.simulation, node), faults(self.program, &self.records, node));
-        let faults =
-            fault.into_iter().map(|index| possible.get(index).cloned()).collect::<Option<_>>()?;
-        messages
-            .iter()
-            .all(|&index| index < offers.len())
-            .then(|| step(node, &offers, messages).with_faults(faults))
+        if node.index() >= self.program.nodes.len() {
+            return None;
+        }
+        let offers = offers(&mut self.simulation, node);
+        if messages.iter().any(|&index| index >= offers.len()) {
+            return None;
+        }
+
+        let mut selected_faults = Vec::new();
+        if let Some(index) = fault {
+            selected_faults.push(faults(self.program, &self.records, node).get(index)?.clone());
+        }
+        Some(step(node, &offers, messages).with_faults(selected_faults))
     }
 
+    /// Continues a run by delivering all messages in rounds, until it repeats itself or reaches a
+    /// limit.
     fn finish(&mut self, stem: Vec<ScheduledStep>) -> Schedule {
         let budget = Budget { max_transitions: MAX_STEPS, ..self.budget.half() };
         let mut run = interact(self.program, &mut Rounds(stem.into_iter()), &budget);
@@ -224,7 +280,10 @@ impl Walker<'_> {
                 p .open { "The run reached a limit (" (bound) ") before it repeated itself." }
             }),
             End::Stopped(_) | End::Left => self.notes.push(html! {
-                p .open { "The run does not repeat itself within " (counted(run.records.len() as u64, "step")) "." }
+                p .open {
+                    "The run does not repeat itself within "
+                    (counted(run.records.len() as u64, "step")) "."
+                }
             }),
         }
         run.schedule
@@ -232,52 +291,75 @@ impl Walker<'_> {
 
     /// Notes whether a fact can become true, and returns the steps that lead to it.
     fn reach(&mut self, text: &str) -> Result<Vec<ScheduledStep>, Vec<Diagnostic>> {
-        let (program, budget) = (self.program, self.budget.search_share());
+        let program = self.program;
+        let budget = self.budget.search_share();
         let goal = Goal::parse(program, text)?;
         // This simulation stops early enough to show the answer.
         let mut simulation = Simulation::remembering(program, &budget);
         simulation.rewind(self.simulation.moment());
-        let found = reach(&mut simulation, &goal, &budget);
+        let result = reach(&mut simulation, &goal, &budget);
         if let Some(broken) = program.broken_law() {
             return Err(vec![broken]);
         }
+
+        self.notes.push(self.reach_note(text, &result));
+        match result {
+            Ok(Reach::Possible { steps, .. }) => Ok(steps),
+            Ok(Reach::Impossible { .. }) | Err(_) => Ok(Vec::new()),
+        }
+    }
+
+    /// Describes the result of the search for the fact `text`.
+    fn reach_note(&self, text: &str, result: &Result<Reach, EvalError>) -> Markup {
         let fact = html! { code { (visible(text)) } };
-        self.notes.push(html! {
-            @match &found {
-                Ok(Reach::Possible { steps, .. }) if steps.is_empty() => { p { (fact) " already holds in this state." } },
-                Ok(Reach::Possible { steps, is_shortest }) => {
-                    p {
-                        b .good { "possible: " } (fact) " holds after these steps, which are now part of the run. "
-                        @if *is_shortest { "No shorter trace exists." } @else { "A shorter trace may exist." }
+        match result {
+            Ok(Reach::Possible { steps, .. }) if steps.is_empty() => html! {
+                p { (fact) " already holds in this state." }
+            },
+            Ok(Reach::Possible { steps, is_shortest }) => html! {
+                p {
+                    b .good { "possible: " }
+                    (fact) " holds after these steps, which are now part of the run. "
+                    @if *is_shortest { "No shorter trace exists." }
+                    @else { "A shorter trace may exist." }
+                }
+                ol start=(self.records.len() + 1) {
+                    @for step in steps { li { (describe_step(self.program, step)) } }
+                }
+            },
+            Ok(Reach::Impossible { states }) => html! {
+                p {
+                    b .bad { "impossible: " }
+                    "no order of messages makes " (fact) " true from this state, without further "
+                    "faults. The complete search has " (counted(*states as u64, "state")) "."
+                }
+            },
+            Err(error) => html! {
+                p {
+                    b .open { "inconclusive: " } (fact) " may or may not be reachable. "
+                    @if let EvalError::Stopped(bound) = error {
+                        "The search reached its limit (" (bound) ")."
+                    } @else {
+                        "A step of the search fails: " (state::describe_error(*error)) "."
                     }
-                    ol start=(self.records.len() + 1) { @for step in steps { li { (arrival(program, step)) } } }
-                },
-                Ok(Reach::Impossible { states }) => {
-                    p {
-                        b .bad { "impossible: " } "no order of messages makes " (fact) " true from this state, without "
-                        "further faults. The complete search has " (counted(*states as u64, "state")) "."
-                    }
-                },
-                Err(error) => {
-                    p {
-                        b .open { "inconclusive: " } (fact) " may or may not be reachable. "
-                        @if let EvalError::Stopped(bound) = error { "The search reached its limit (" (bound) ")." }
-                        @else { "A step of the search fails: " (state::reason(*error)) "." }
-                    }
-                },
-            }
-        });
-        Ok(if let Ok(Reach::Possible { steps, .. }) = found { steps } else { Vec::new() })
+                }
+            },
+        }
     }
 }
 
 /// Returns in words what arrives in a step.
-fn arrival(program: &Program, step: &ScheduledStep) -> Markup {
+fn describe_step(program: &Program, step: &ScheduledStep) -> Markup {
     let messages: Vec<String> =
         step.deliver.iter().map(|message| show_copy(program, step.node, message)).collect();
     html! {
         (visible(&program.show_node(step.node)))
-        @if let Some(offer) = &step.input { " takes the input " code { (visible(&show_input(program, step.node, offer))) } }
-        @else if messages.is_empty() { " takes a step" } @else { " gets " code { (visible(&listed(&messages, MAX_LISTED))) } }
+        @if let Some(input) = &step.input {
+            " takes the input " code { (visible(&show_input(program, step.node, input))) }
+        } @else if messages.is_empty() {
+            " takes a step"
+        } @else {
+            " gets " code { (visible(&listed(&messages, MAX_LISTED))) }
+        }
     }
 }

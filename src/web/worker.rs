@@ -1,9 +1,10 @@
 //! Answers a request in a process of its own, so that no program can stop the server or use up its
 //! memory.
 
-use crate::http::{Response, is_awaited};
+use crate::http::{HttpResponse, is_client_waiting};
 use std::io::{self, Read, Write as _};
 use std::net::TcpStream;
+use std::ops::RangeInclusive;
 use std::process::{Command, Stdio};
 use std::thread;
 use std::time::{Duration, Instant};
@@ -14,6 +15,9 @@ const MAX_ANSWER: u64 = 64 << 20;
 /// How long a process may take to stop by itself after its time limit.
 const GRACE: Duration = Duration::from_secs(5);
 
+/// The exit codes for a verdict, bad input or a limit, as opposed to a crash.
+const NORMAL_EXIT_CODES: RangeInclusive<i32> = 0..=3;
+
 /// Passes `request` to a command, and returns what it prints. Ends the command if the client stops
 /// waiting.
 pub fn answer(
@@ -21,42 +25,55 @@ pub fn answer(
     timeout: Duration,
     request: &[u8],
     client: &TcpStream,
-) -> io::Result<Response> {
+) -> io::Result<HttpResponse> {
     let started = Instant::now();
     let is_late = || started.elapsed() > timeout.saturating_add(GRACE);
     let mut child =
         command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn()?;
-    let (stdin, stdout, stderr) = (child.stdin.take(), child.stdout.take(), child.stderr.take());
+    let stdin = child.stdin.take();
+    let stdout = child.stdout.take();
+    let stderr = child.stderr.take();
+
+    // Each pipe has a thread, so that a full one cannot block the process.
     let (status, body, errors) = thread::scope(|scope| {
-        scope.spawn(|| stdin.map(|mut stdin| stdin.write_all(request)));
-        let (body, errors) = (scope.spawn(|| read(stdout)), scope.spawn(|| read(stderr)));
-        while matches!(child.try_wait(), Ok(None)) && !is_late() && is_awaited(client) {}
+        if let Some(mut stdin) = stdin {
+            scope.spawn(move || stdin.write_all(request));
+        }
+        let body = scope.spawn(|| read(stdout));
+        let errors = scope.spawn(|| read(stderr));
+        while let Ok(None) = child.try_wait() {
+            // Polling the client takes a moment, so this loop does not spin.
+            if is_late() || !is_client_waiting(client) {
+                break;
+            }
+        }
         // Usually, the process has ended by itself.
         let _ = child.kill();
         (child.wait(), body.join().unwrap_or_default(), errors.join().unwrap_or_default())
     });
     let status = status?;
-    let limit = |reason: &str| Response::refusal("503 Service Unavailable", reason);
-    Ok(match status.code() {
-        _ if body.len() as u64 == MAX_ANSWER => limit("the answer is too large for the page"),
-        Some(0..=3) if body.starts_with(b"{") => {
-            Response { status: "200 OK", kind: "application/json", body }
-        }
+
+    let unavailable = |reason: &str| Ok(HttpResponse::refusal("503 Service Unavailable", reason));
+    let ended_normally = status.code().is_some_and(|code| NORMAL_EXIT_CODES.contains(&code));
+    if body.len() as u64 == MAX_ANSWER {
+        unavailable("the answer is too large for the page")
+    } else if ended_normally && body.starts_with(b"{") {
+        Ok(HttpResponse::ok("application/json", body))
+    } else if ended_normally {
         // The watchdog of the process has printed which limit was reached.
-        Some(0..=3) => limit(&String::from_utf8_lossy(&body)),
-        _ if is_late() => limit("inconclusive: the time limit was reached (`--timeout`)"),
-        _ => {
-            return Err(io::Error::other(format!(
-                "{status}\n{}",
-                String::from_utf8_lossy(&errors)
-            )));
-        }
-    })
+        unavailable(&String::from_utf8_lossy(&body))
+    } else if is_late() {
+        unavailable("inconclusive: the time limit was reached (`--timeout`)")
+    } else {
+        Err(io::Error::other(format!("{status}\n{}", String::from_utf8_lossy(&errors))))
+    }
 }
 
 /// Reads a pipe up to its end, an error, or [`MAX_ANSWER`] bytes.
 fn read(pipe: Option<impl Read>) -> Vec<u8> {
     let mut bytes = Vec::new();
-    pipe.map(|pipe| pipe.take(MAX_ANSWER).read_to_end(&mut bytes));
+    if let Some(pipe) = pipe {
+        let _ = pipe.take(MAX_ANSWER).read_to_end(&mut bytes);
+    }
     bytes
 }
