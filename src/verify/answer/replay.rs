@@ -169,7 +169,7 @@ impl DivergenceReplayer<'_> {
         let Self { program, fact, budget } = *self;
         let run = check_claim(program, schedule, fact, side == Side::Holds, budget).ok()?;
 
-        // `check_divergence` does not compare inputs and choices if only one run has faults.
+        // `check_divergence` does not compare choices if only one run has faults.
         let old_inputs = witness.schedules[side.index()].inputs(program);
         let old_choices = witness.runs[side.index()].ultimate_of(&program.choices);
         if schedule.inputs(program) != old_inputs

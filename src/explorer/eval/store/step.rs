@@ -149,7 +149,7 @@ impl StepFacts {
 /// not borrow the extent, which may grow in the meantime.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct ExtentCursor {
-    /// The next position to test.
+    /// Where the lookup goes on. On a chain, this is the last match, which `end` then excludes.
     position: u32,
     start: u32,
     end: u32,

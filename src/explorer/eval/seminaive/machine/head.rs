@@ -64,15 +64,8 @@ impl StepMachine {
     /// Interns the fact in `head_row`, and emits it.
     pub(super) fn derive_head_row(&mut self, rule: &PlannedRule) -> Result<(), EvalError> {
         let head = &rule.head;
-        let addressee = match head.destination {
-            Destination::At(_) => match self.node_names.binary_search(&self.head_row[0]) {
-                Ok(node) => NodeId::new(node),
-                // A message to a name outside the network is dropped.
-                Err(_) => return Ok(()),
-            },
-            Destination::Here | Destination::Everywhere => self.node,
-        };
 
+        // A value of the wrong type is an error even in a message that is then dropped.
         if let Some(lattice) = self.cells.lattice(head.relation)
             && let Some(value) = self.head_row.last_mut()
         {
@@ -86,6 +79,15 @@ impl StepMachine {
                 }
             }
         }
+
+        let addressee = match head.destination {
+            Destination::At(_) => match self.node_names.binary_search(&self.head_row[0]) {
+                Ok(node) => NodeId::new(node),
+                // A message to a name outside the network is dropped.
+                Err(_) => return Ok(()),
+            },
+            Destination::Here | Destination::Everywhere => self.node,
+        };
 
         let columns = &self.head_row[destination_len(head)..];
         let fact = self.table.intern_row(head.relation, columns);
