@@ -1,4 +1,4 @@
-//! The closed sets of words in the answers of this crate (see
+//! The verdicts and other fixed words in the answers of this crate (see
 //! [`watershed::keywords`](mod@watershed::keywords)).
 
 watershed::keywords! {
