@@ -1,17 +1,24 @@
 //! Finds where a graph of components needs coordination (`watershed flow`).
 //!
-//! The method follows Alvaro, Conway, Hellerstein, Maier, *Blazes: Coordination analysis for
-//! distributed programs* (ICDE 2014). Components are boxes, and streams connect them. Each path
-//! through a component is annotated. The annotation says whether the order of its inputs matters,
-//! and whether it writes state. [`mod@derive`] computes the annotations from the rules of a
-//! program.
+//! A system is a [`Graph`] of *components*, connected by *streams*. Each *path* from an input of a
+//! component to one of its outputs has an [`Annotation`], which says whether the path is sensitive
+//! to message order and whether it writes state. From these annotations, each stream gets a
+//! [`Label`] that describes its *contents*: the set of all facts that it ever carries. A label
+//! above `Async` is an *anomaly*, which means that the contents may depend on message order.
 //!
-//! Each stream gets a label from `Seal` to `Diverge`, which [`mod@infer`] computes. [`strategy`]
-//! proposes where to seal streams and where to order messages. It infers the labels again to check
-//! that each proposal helps.
+//! [`question`] is the entry point, and the work has five stages:
 //!
-//! The paper's rules miss some races. Each correction is explained in [`mod@infer`], and
-//! `docs/flow.md` lists them all.
+//! 1. [`mod@read`] reads the *description*, a YAML file. It either annotates the paths (the paper's
+//!    *grey box*) or names a Dedalus program, from which [`mod@derive`] computes the annotations
+//!    (the *white box*).
+//! 2. [`mod@infer`] labels the streams. It also explains our corrections to the paper's rules,
+//!    which miss some races.
+//! 3. [`strategy`] proposes where to seal streams and where to order messages.
+//! 4. If there is a program, [`contents`] model-checks each stream to confirm or refute its label.
+//! 5. [`view`], [`json`] and [`dot`] present the answer.
+//!
+//! "Blazes, §V" and the like refer to <https://arxiv.org/abs/1309.3324>. The user's guide is
+//! `docs/flow.md`.
 
 pub mod contents;
 pub mod derive;
@@ -28,22 +35,41 @@ pub mod view;
 mod yaml;
 
 pub use derive::{Derived, derive};
-pub use graph::{Annotation, Component, Gate, Graph, Key, Path, Port, Stream};
-pub use infer::{Coordination, Labelling, Order, infer};
+pub use graph::{
+    Annotation, ColumnSet, Component, ComponentPath, Gate, Graph, PathId, Port, Stream,
+};
+pub use infer::{Coordination, DeliveryOrder, Labelling, infer};
 pub use label::Label;
-pub use read::{Read, read};
-pub use strategy::{Plan, plan};
+pub use read::{ParsedDescription, read};
+pub use strategy::{FlowPlan, plan};
 
 /// The labels of a graph, and the coordination that it needs.
 #[derive(Debug, Clone)]
+// RENAME: FlowAnalysis
 pub struct Answer {
-    /// The labels without further coordination, and how they follow.
+    /// The labels without further coordination, and their derivation.
     pub labelling: Labelling,
     /// The coordination that removes all anomalies.
-    pub plan: Plan,
+    pub plan: FlowPlan,
 }
 
 /// Labels a graph and looks for the coordination that it needs.
+///
+/// # Examples
+/// A counter that does not wait for all words may report different counts in different runs.
+///
+/// ```
+/// use blazes::flow::{analyse, read};
+/// use dedalus::syntax::load::Input;
+///
+/// let text = "Count: { paths: [{ from: words, to: counts, label: OW, gate: [batch] }] }";
+/// let input = Input::Text { name: "count.yaml".into(), text: text.into() };
+/// let graph = read(&input).graph.unwrap();
+///
+/// let analysis = analyse(&graph);
+/// assert_eq!(analysis.labelling.worst().unwrap().name(), "Run");
+/// assert!(!analysis.plan.after.is_anomalous());
+/// ```
 pub fn analyse(graph: &Graph) -> Answer {
     let labelling = infer(graph, &Coordination::none(graph));
     let plan = plan(graph, &labelling);

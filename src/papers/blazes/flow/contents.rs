@@ -1,39 +1,55 @@
 //! Decides whether the *contents* of a stream are the same in every fair run of an instance. The
 //! contents are all facts that the stream ever carries. If they differ, the answer has two runs.
 //!
-//! **Method.** If a relation has an exact persistence rule, it eventually holds all facts that ever
-//! arrived. For any other relation, a *record* is added: a relation that keeps these facts. No rule
-//! of the program reads the record, so the runs stay the same. The contents are the facts of the
-//! record that become permanently true.
+//! **Reduction to confluence.** We add a *history relation* that accumulates all facts of the
+//! stream, and make it the only output. It is a history variable in the sense of Abadi and Lamport
+//! (*The Existence of Refinement Mappings*, Theoretical Computer Science, 1991): no rule of the
+//! program reads it, so the runs stay the same. The contents are then exactly the facts that become
+//! permanently true. A relation with an exact persistence rule is its own history.
 //!
-//! Runs that were found with the record are replayed without it. The fact must hold in some step of
-//! one run, and in no step of the other, however often its loop repeats.
+//! For example, node `a` sends `p()` and `q()` to node `b`, which has the first of these rules:
 //!
-//! **Columns that merge.** The record merges in the same way. So the contents have one value for
-//! each key: the join of all values that the stream ever carries.
+//! ```text
+//! both() :- p(), q();
+//! history() :- both();          // added
+//! history()@next :- history();  // added
+//! ```
 //!
-//! **States.** Rules may keep a relation and later remove facts from it. Then there are two
+//! If each message is sent once, `both()` never becomes permanently true. But `history()` does if
+//! the messages arrive together, so two runs have different outcomes.
+//!
+//! Such runs are replayed on the original program. The fact must hold in some step of one run, and
+//! in no step of the other, however often its loop repeats.
+//!
+//! **Lattices.** If the last column merges, so does that of the history. The contents then have one
+//! value for each key: the join of all values that the stream ever carries.
+//!
+//! **Mutable state.** Rules may keep a relation and later remove facts from it. Then there are two
 //! questions: whether the same facts ever arrive, and whether the same facts eventually remain. For
-//! example, two copies that overwrite a value may both see all values, and still end with different
-//! ones.
+//! example, two replicas that overwrite a value may both see all values, and still end with
+//! different ones.
+
+mod replicas;
+
+pub use replicas::{ReplicaDifference, compare_replicas};
 
 use analysis::analyse;
 use dedalus::program::{
-    Atom, Destination, Expr, Fact, Head, HeadTerm, Kind, LocatedFact, NodeId, Program, Relation,
+    Atom, Destination, Expr, Fact, Head, HeadTerm, Kind, LocatedFact, Program, Relation,
     RelationId, Rule, RuleKind, Term, VariableId,
 };
 use dedalus::schedule::Schedule;
 use search::explore::Progress;
 use semantics::budget::{Bound, Budget};
 use semantics::replay::{LassoRun, check_lasso};
-use std::collections::{BTreeMap, BTreeSet};
 use verify::statistics::SearchStatistics;
 use verify::{Answer, Basis, Plan, Problem, RuntimeFailure, Verdict, decide};
 
 /// The result of exploring the contents of a stream.
 #[derive(Debug, Clone)]
-pub struct Contents {
+pub struct ExploredContents {
     /// Whether the contents are the same in every run.
+    // RENAME: determinism
     pub found: Found,
     /// Search statistics.
     pub search: SearchStatistics,
@@ -41,6 +57,7 @@ pub struct Contents {
 
 /// Whether the contents of a stream are the same in every run.
 #[derive(Debug, Clone)]
+// RENAME: StreamDeterminism
 pub enum Found {
     /// They are the same. Either a theorem shows it for all instances, or every message order of
     /// this instance was explored.
@@ -53,6 +70,7 @@ pub enum Found {
 
 /// How two runs differ in a fact.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+// RENAME: ContentsComparison
 pub enum Claim {
     /// The stream carries the fact in the first run, and never in the second.
     Carried,
@@ -62,6 +80,7 @@ pub enum Claim {
 
 /// Two replayed fair runs with different contents.
 #[derive(Debug, Clone)]
+// RENAME: ContentsDifference
 pub struct Difference {
     /// How the runs differ in the fact.
     pub claim: Claim,
@@ -74,11 +93,12 @@ pub struct Difference {
 }
 
 impl Claim {
-    /// Returns whether the statement about the first run is true of a run.
+    /// Returns whether the fact is ever carried in this run, or becomes permanently true in it,
+    /// respectively.
     fn holds(self, program: &Program, run: &LassoRun, fact: &LocatedFact) -> bool {
         match self {
             Claim::Ultimate => run.holds(fact),
-            Claim::Carried => carried(program, run, fact),
+            Claim::Carried => is_ever_carried(program, run, fact),
         }
     }
 }
@@ -86,29 +106,35 @@ impl Claim {
 /// Returns whether a stream carries a fact in some step of a run. If the last column merges, all
 /// values that the stream ever carries for the same key are joined, and the result must be the
 /// value of the fact.
-fn carried(program: &Program, run: &LassoRun, fact: &LocatedFact) -> bool {
-    let records = run.records.iter().filter(|record| record.node == fact.node);
-    let mut facts = records
-        .flat_map(|record| &record.derived)
-        .filter(|other| other.relation == fact.fact.relation);
-    let (Some(lattice), Some((value, key))) =
-        (&program.relation(fact.fact.relation).lattice, fact.fact.values.split_last())
-    else {
-        return facts.any(|other| *other == fact.fact);
-    };
-    let of_cell =
-        facts.filter_map(|other| other.values.split_last().filter(|(_, other)| *other == key));
-    let joined = of_cell.map(|(value, _)| *value).reduce(|a, b| lattice.join(a, b).unwrap_or(a));
-    joined == Some(*value)
+fn is_ever_carried(program: &Program, run: &LassoRun, located: &LocatedFact) -> bool {
+    let fact = &located.fact;
+    let steps = run.records.iter().filter(|step| step.node == located.node);
+    let mut carried =
+        steps.flat_map(|step| &step.derived).filter(|derived| derived.relation == fact.relation);
+
+    if let Some(lattice) = &program.relation(fact.relation).lattice
+        && let Some((&expected, key)) = fact.values.split_last()
+    {
+        let joined = carried
+            .filter_map(|derived| derived.values.split_last())
+            .filter(|&(_, derived_key)| derived_key == key)
+            .map(|(&value, _)| value)
+            .reduce(|a, b| lattice.join(a, b).unwrap_or(a));
+        joined == Some(expected)
+    } else {
+        carried.any(|derived| derived == fact)
+    }
 }
 
 /// A question about the contents of a stream.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+// RENAME: ContentsQuery
 pub struct Asked {
     /// The relation that the stream carries.
     pub relation: RelationId,
-    /// Whether rules may remove facts of the relation. Then the facts that eventually remain are
-    /// compared, too.
+    /// Whether to compare the facts that eventually remain too, which matters if rules can remove
+    /// facts of the relation.
+    // RENAME: compare_ultimate
     pub lasts: bool,
 }
 
@@ -121,61 +147,85 @@ pub struct Asked {
 /// If evidence does not replay. An internal error is better than a wrong answer.
 pub fn contents(
     program: &Program,
-    asked: Asked,
+    query: Asked,
     budget: &Budget,
     plan: Plan,
     watch: &mut dyn FnMut(Progress),
-) -> Result<Contents, Box<RuntimeFailure>> {
+) -> Result<ExploredContents, Box<RuntimeFailure>> {
     if let Err(bound) = budget.check() {
-        return Ok(Contents { found: Found::Open(bound), search: SearchStatistics::default() });
+        return Ok(ExploredContents {
+            found: Found::Open(bound),
+            search: SearchStatistics::default(),
+        });
     }
-    let relation = asked.relation;
-    let mut explore = |explored: &Program, claim: Claim| -> Result<Contents, Box<RuntimeFailure>> {
-        let answer = decide(&Problem::new(explored, &analyse(explored)), plan, budget, watch)?;
-        let search = answer.known.statistics;
-        let found = match (answer.verdict, answer.basis) {
-            (Verdict::Diffluent, _) => {
-                Found::Different(Box::new(difference(program, (relation, claim), answer, budget)))
-            }
-            (Verdict::Confluent, basis) => Found::Same(basis),
-            (_, Basis::Bound(bound)) => Found::Open(bound),
-            (_, Basis::Explored | Basis::Runs | Basis::Theorem(_)) => {
-                unreachable!("internal error: an answer without a bound is open")
-            }
-        };
-        Ok(Contents { found, search })
-    };
-    let carried = explore(&recorded(program, relation), Claim::Carried)?;
-    if !asked.lasts || matches!(carried.found, Found::Different(_)) {
+
+    let carried = compare_runs(program, query.relation, Claim::Carried, budget, plan, watch)?;
+    if !query.lasts || matches!(carried.found, Found::Different(_)) {
         return Ok(carried);
     }
-    let in_the_end = explore(&watched(program, relation), Claim::Ultimate)?;
+    let ultimate = compare_runs(program, query.relation, Claim::Ultimate, budget, plan, watch)?;
+
     let mut search = carried.search;
-    search.add(&in_the_end.search);
-    let found = match (carried.found, in_the_end.found) {
+    search.add(&ultimate.search);
+    let result = match (carried.found, ultimate.found) {
         (_, different @ Found::Different(_)) => different,
         (open @ Found::Open(_), _) | (_, open @ Found::Open(_)) => open,
-        (Found::Same(Basis::Theorem(_)), same) | (same, _) => same,
+        // Both say `Same`. Report the weaker basis, which is a theorem only if both are.
+        (Found::Same(Basis::Theorem(_)), weaker) | (weaker, _) => weaker,
     };
-    Ok(Contents { found, search })
+    Ok(ExploredContents { found: result, search })
 }
 
-/// Replays the two runs of an answer without the record.
-fn difference(
+/// Looks for two runs that differ in `relation` in the way that `claim` describes.
+fn compare_runs(
     program: &Program,
-    (relation, claim): (RelationId, Claim),
+    relation: RelationId,
+    claim: Claim,
+    budget: &Budget,
+    plan: Plan,
+    watch: &mut dyn FnMut(Progress),
+) -> Result<ExploredContents, Box<RuntimeFailure>> {
+    let instrumented = match claim {
+        Claim::Carried => with_history_output(program, relation),
+        Claim::Ultimate => with_only_output(program, relation),
+    };
+    let answer =
+        decide(&Problem::new(&instrumented, &analyse(&instrumented)), plan, budget, watch)?;
+
+    let search = answer.known.statistics;
+    let result = match (answer.verdict, answer.basis) {
+        (Verdict::Diffluent, _) => {
+            Found::Different(Box::new(replay_witness(program, relation, claim, answer, budget)))
+        }
+        (Verdict::Confluent, basis) => Found::Same(basis),
+        (_, Basis::Bound(bound)) => Found::Open(bound),
+        (_, Basis::Explored | Basis::Runs | Basis::Theorem(_)) => {
+            unreachable!("internal error: an answer without a bound is open")
+        }
+    };
+    Ok(ExploredContents { found: result, search })
+}
+
+/// Replays the two runs of an answer on the original program, and asserts that they differ.
+fn replay_witness(
+    program: &Program,
+    relation: RelationId,
+    claim: Claim,
     answer: Answer,
     budget: &Budget,
 ) -> Difference {
     let witness = answer.witness.expect("internal error: two runs differ, and there is no witness");
-    let patient = Budget { max_facts: budget.max_facts, ..Budget::default() };
-    let replay = |schedule: &Schedule| match check_lasso(program, schedule, &patient) {
+    // The replay must finish even if the search has used up the time.
+    let replay_budget = Budget { max_facts: budget.max_facts, ..Budget::default() };
+    let replay = |schedule: &Schedule| match check_lasso(program, schedule, &replay_budget) {
         Ok(run) => run,
         Err(error) => {
             panic!("internal error: a witness does not replay: {}", error.describe(program))
         }
     };
     let runs = [replay(&witness.schedules[0]), replay(&witness.schedules[1])];
+
+    // The witness may name the history relation, which the original program does not have.
     let fact = LocatedFact { fact: Fact { relation, ..witness.fact.fact }, ..witness.fact };
     assert!(
         claim.holds(program, &runs[0], &fact) && !claim.holds(program, &runs[1], &fact),
@@ -185,7 +235,7 @@ fn difference(
 }
 
 /// Returns the program with `relation` as its only output, and without properties and observers.
-fn watched(program: &Program, relation: RelationId) -> Program {
+fn with_only_output(program: &Program, relation: RelationId) -> Program {
     Program {
         choices: Vec::new(),
         properties: Vec::new(),
@@ -197,17 +247,19 @@ fn watched(program: &Program, relation: RelationId) -> Program {
 }
 
 /// Returns the program with the contents of `relation` as its only output.
-fn recorded(program: &Program, relation: RelationId) -> Program {
-    let mut recorded = watched(program, relation);
-    let kept = |rule: &Rule| rule.head.relation == relation && rule.is_exact_persistence();
-    if program.rules.iter().any(kept) {
-        return recorded;
+fn with_history_output(program: &Program, relation: RelationId) -> Program {
+    let mut instrumented = with_only_output(program, relation);
+    let persists_relation =
+        |rule: &Rule| rule.head.relation == relation && rule.is_exact_persistence();
+    if program.rules.iter().any(persists_relation) {
+        return instrumented;
     }
-    let record = RelationId(
+
+    let history = RelationId(
         u32::try_from(program.relations.len()).expect("fewer relations than bytes of a program"),
     );
     let source = program.relation(relation);
-    recorded.relations.push(Relation {
+    instrumented.relations.push(Relation {
         // No program can contain a relation with this name.
         name: format!("all that {} carries", source.name),
         kind: Kind::Idb,
@@ -215,17 +267,18 @@ fn recorded(program: &Program, relation: RelationId) -> Program {
         normalised: false,
         ..source.clone()
     });
-    recorded.rules.push(copying(source, RuleKind::Deductive, relation, record));
-    recorded.rules.push(copying(source, RuleKind::Inductive, record, record));
-    recorded.strata.push(program.strata[relation.0 as usize]);
-    recorded.observer_strata.push(0);
-    recorded.integers.push(program.integers[relation.0 as usize].clone());
-    recorded.outputs = vec![record];
-    recorded
+
+    instrumented.rules.push(copy_rule(source, RuleKind::Deductive, relation, history));
+    instrumented.rules.push(copy_rule(source, RuleKind::Inductive, history, history));
+    instrumented.strata.push(program.strata[relation.0 as usize]);
+    instrumented.observer_strata.push(0);
+    instrumented.integers.push(program.integers[relation.0 as usize].clone());
+    instrumented.outputs = vec![history];
+    instrumented
 }
 
-/// Returns the rule `to(X̄) :- from(X̄)`.
-fn copying(source: &Relation, kind: RuleKind, from: RelationId, to: RelationId) -> Rule {
+/// Returns the rule `to(X̄) :- from(X̄)` of the given kind, with the arity and span of `source`.
+fn copy_rule(source: &Relation, kind: RuleKind, from: RelationId, to: RelationId) -> Rule {
     let variables = || (0..source.arity as u32).map(VariableId);
     let span = source.span;
     Rule {
@@ -250,78 +303,4 @@ fn copying(source: &Relation, kind: RuleKind, from: RelationId, to: RelationId) 
         can_err: false,
         span,
     }
-}
-
-/// How two copies of a component differ in one run.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Apart {
-    /// The index of the run: 0 or 1.
-    pub run: usize,
-    /// The copy that has more facts.
-    pub one: NodeId,
-    /// The other copy.
-    pub other: NodeId,
-    /// A fact that the first copy puts on the stream in this run, and the other copy never does.
-    /// Includes its addressee.
-    pub answers: Option<LocatedFact>,
-    /// A fact that the first copy keeps forever, and the other copy does not.
-    pub keeps: Option<Fact>,
-}
-
-/// Returns how the copies of a component at `nodes` differ in the two runs. They may differ in the
-/// facts that they put on the stream, or in the facts of the relations `kept` that they keep
-/// forever. For each run, the result has the first two copies that differ. Copies whose state
-/// differs come first, because this difference is permanent.
-pub fn apart(
-    program: &Program,
-    difference: &Difference,
-    nodes: &[NodeId],
-    kept: &[RelationId],
-) -> Vec<Apart> {
-    let relation = difference.fact.fact.relation;
-    let sent = program
-        .rules
-        .iter()
-        .any(|rule| rule.head.relation == relation && rule.kind == RuleKind::Async);
-    let mut found = Vec::new();
-    for (number, run) in difference.runs.iter().enumerate() {
-        // The facts are compared without their addressee, which is only reported.
-        let answers = |node: NodeId| -> BTreeMap<&Fact, NodeId> {
-            let mut found = BTreeMap::new();
-            for record in run.records.iter().filter(|record| record.node == node) {
-                let to_others =
-                    record.sent.iter().filter(|_| sent).map(|sent| (&sent.fact, sent.node));
-                let here = record.derived.iter().filter(|_| !sent).map(|fact| (fact, node));
-                for (fact, to) in
-                    to_others.chain(here).filter(|(fact, _)| fact.relation == relation)
-                {
-                    found.entry(fact).or_insert(to);
-                }
-            }
-            found
-        };
-        let state = |node: NodeId| -> BTreeSet<Fact> {
-            let here = run
-                .ultimate
-                .iter()
-                .filter(|fact| fact.node == node && kept.contains(&fact.fact.relation));
-            here.map(|fact| fact.fact.clone()).collect()
-        };
-        let pairs = nodes.iter().flat_map(|&one| nodes.iter().map(move |&other| (one, other)));
-        let differing = pairs.filter_map(|(one, other)| {
-            let theirs = answers(other);
-            let more = answers(one).into_iter().find(|(fact, _)| !theirs.contains_key(fact));
-            let answers = more.map(|(fact, node)| LocatedFact { node, fact: fact.clone() });
-            let keeps = state(one).difference(&state(other)).next().cloned();
-            (answers.is_some() || keeps.is_some()).then_some(Apart {
-                run: number,
-                one,
-                other,
-                answers,
-                keeps,
-            })
-        });
-        found.extend(differing.min_by_key(|apart| apart.keeps.is_none()));
-    }
-    found
 }

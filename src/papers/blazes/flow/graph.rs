@@ -1,37 +1,46 @@
 //! The component graph: components with annotated paths, connected by streams.
+//!
+//! An *interface* is an input or output of a component. A *partition* of a stream consists of the
+//! facts that agree on certain columns, such as all clicks of one campaign. A stream is *sealed* by
+//! these columns, its *key*, if its producers end each partition with a *punctuation*: a message
+//! that promises that nothing more will follow for this partition.
 
 use dedalus::source::Span;
+use itertools::Itertools;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
-/// Columns whose values distinguish the partitions of a stream.
-pub type Key = BTreeSet<String>;
+/// The names of the columns by which a stream is partitioned.
+pub type ColumnSet = BTreeSet<String>;
 
-/// The partitions within which the order of inputs matters to a path.
+/// The partitions within which the order of inputs matters to a path. For example, a path that
+/// counts clicks per campaign has the gate `campaign`.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+// RENAME: PathGate
 pub enum Gate {
     /// The partitions are unknown, written `*`.
     Unknown,
     /// There is one partition for each combination of values of these columns. Without columns, the
     /// whole input is one partition.
-    Columns(Key),
+    Columns(ColumnSet),
 }
 
 impl fmt::Display for Gate {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Gate::Unknown => f.write_str("*"),
-            Gate::Columns(columns) => f.write_str(&listed(columns)),
+            Gate::Columns(columns) => f.write_str(&show_columns(columns)),
         }
     }
 }
 
 /// Returns the column names, separated by commas.
-pub fn listed(columns: &Key) -> String {
-    columns.iter().map(String::as_str).collect::<Vec<_>>().join(", ")
+pub fn show_columns(columns: &ColumnSet) -> String {
+    columns.iter().join(", ")
 }
 
-/// What a path does: CR, CW, OR or OW.
+/// Whether a path is confluent (C) or order-sensitive (O), and whether it only reads state (R) or
+/// also writes it (W).
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Annotation {
     /// The gate of an order-sensitive path. `None` if the path is confluent.
@@ -63,37 +72,68 @@ impl fmt::Display for Annotation {
 
 /// A path from an input of a component to one of its outputs.
 #[derive(Debug, Clone)]
-pub struct Path {
+pub struct ComponentPath {
     /// The input, as an index into [`Component::inputs`].
     pub from: usize,
     /// The output, as an index into [`Component::outputs`].
     pub to: usize,
     /// What the path does.
     pub annotation: Annotation,
-    /// The columns of the input that the output still has, one to one, with their names in the
-    /// output.
+    /// Maps each input column that reaches the output unchanged to its name there.
     pub keeps: BTreeMap<String, String>,
-    /// For an order-sensitive path: the inputs that decide what it sees, as indices into
-    /// [`Component::inputs`]. Only a graph from a program has them. Otherwise,
-    /// [`super::infer::racing_inputs`] returns them for the whole component.
-    pub decides: Option<Vec<usize>>,
-    /// The place of the path in the source.
+    /// The inputs that can affect what this path sees, if a program's rules reveal them. Read them
+    /// through [`Component::racing_inputs`].
+    pub racing_inputs: Option<Vec<usize>>,
+    /// The path's annotation, or the head or literal from which it was derived.
     pub span: Span,
 }
 
-/// A component.
+/// Identifies a path within a graph.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub struct PathId {
+    /// The index into [`Graph::components`].
+    pub component: usize,
+    /// The index into [`Component::paths`].
+    pub index: usize,
+}
+
+/// A unit of computation and storage, such as a cache or a stage of a pipeline.
 #[derive(Debug, Clone)]
+// RENAME: FlowComponent
 pub struct Component {
     /// The name of the component.
     pub name: String,
-    /// Whether several copies of the component run, and each sees all inputs.
+    /// Whether several replicas of the component run, and each sees all inputs.
     pub replicated: bool,
     /// The names of its inputs.
     pub inputs: Vec<String>,
     /// The names of its outputs.
     pub outputs: Vec<String>,
     /// The paths through the component.
-    pub paths: Vec<Path>,
+    pub paths: Vec<ComponentPath>,
+}
+
+impl Component {
+    /// Returns the inputs that can affect what an order-sensitive path sees, as ascending indices
+    /// into [`Self::inputs`].
+    ///
+    /// Unless the path lists them, these are the inputs of all paths that write, or of all paths if
+    /// none writes (correction 1 in [`mod@super::infer`]).
+    pub fn racing_inputs(&self, path: &ComponentPath) -> Vec<usize> {
+        path.racing_inputs.clone().unwrap_or_else(|| self.default_racing_inputs())
+    }
+
+    /// Returns the [racing inputs](Self::racing_inputs) of the paths that do not list their own.
+    pub(super) fn default_racing_inputs(&self) -> Vec<usize> {
+        let writing_paths = self.paths.iter().filter(|path| path.annotation.writes);
+        let mut inputs: Vec<usize> = writing_paths.map(|path| path.from).collect();
+        if inputs.is_empty() {
+            inputs = self.paths.iter().map(|path| path.from).collect();
+        }
+        inputs.sort_unstable();
+        inputs.dedup();
+        inputs
+    }
 }
 
 /// An input or output of a component.
@@ -117,15 +157,20 @@ pub struct Stream {
     /// Whether data comes from outside, possibly in addition to the outputs.
     pub external: bool,
     /// The key by which the producers signal which partitions are complete.
-    pub seal: Option<Key>,
-    /// Whether several copies of a component read or write the stream.
+    pub seal: Option<ColumnSet>,
+    /// Whether several replicas of a component read or write the stream.
     pub replicated: bool,
-    /// The place where the stream is declared. Without a declaration, the first place that names
+    /// The span where the stream is declared. Without a declaration, the first span that names
     /// its interface.
     pub span: Span,
 }
 
 impl Stream {
+    /// Returns whether the stream feeds some input of a component.
+    pub fn feeds(&self, component: usize) -> bool {
+        self.to.iter().any(|port| port.component == component)
+    }
+
     /// Returns whether no component reads the stream.
     pub fn is_sink(&self) -> bool {
         self.to.is_empty()
@@ -134,25 +179,41 @@ impl Stream {
 
 /// A one-to-one dependency between two sets of columns: each set determines the other.
 #[derive(Debug, Clone)]
-pub struct Injective {
+pub struct InjectiveDependency {
     /// The first set of columns.
-    pub from: Key,
+    pub from: ColumnSet,
     /// The second set of columns.
-    pub to: Key,
+    pub to: ColumnSet,
 }
 
-/// A component graph.
+/// The dataflow of a whole system.
 #[derive(Debug, Clone, Default)]
+// RENAME: FlowGraph
 pub struct Graph {
     /// The components.
     pub components: Vec<Component>,
     /// The streams between the components.
     pub streams: Vec<Stream>,
     /// The one-to-one dependencies between columns.
-    pub injective: Vec<Injective>,
+    pub injective: Vec<InjectiveDependency>,
 }
 
 impl Graph {
+    /// Looks up a path.
+    pub fn path(&self, id: PathId) -> &ComponentPath {
+        &self.components[id.component].paths[id.index]
+    }
+
+    /// Returns the number of paths in all components.
+    pub fn path_count(&self) -> usize {
+        self.components.iter().map(|component| component.paths.len()).sum()
+    }
+
+    /// Returns the names of the streams with these indices.
+    pub fn stream_names(&self, streams: &[usize]) -> Vec<String> {
+        streams.iter().map(|&stream| self.streams[stream].name.clone()).collect()
+    }
+
     /// Returns the name of an input: `Component.interface`.
     pub fn input_name(&self, port: Port) -> String {
         let component = &self.components[port.component];
@@ -166,23 +227,64 @@ impl Graph {
     }
 
     /// Returns the name of a path: `Component: input → output`.
-    pub fn path_name(&self, component: usize, path: usize) -> String {
-        let component = &self.components[component];
-        let path = &component.paths[path];
+    pub fn path_name(&self, id: PathId) -> String {
+        let component = &self.components[id.component];
+        let path = self.path(id);
         format!(
             "{}: {} → {}",
             component.name, component.inputs[path.from], component.outputs[path.to]
         )
     }
 
-    /// Returns whether copies of a component may produce an output. This is so if the component is
-    /// marked as replicated, or a stream next to it is.
+    /// Returns whether several replicas may produce an output: the component is marked as
+    /// replicated, or so is a stream that enters it or leaves this output.
     pub fn is_replicated(&self, output: Port) -> bool {
-        let marked = |stream: &Stream| {
-            stream.replicated
-                && (stream.from.contains(&output)
-                    || stream.to.iter().any(|port| port.component == output.component))
-        };
-        self.components[output.component].replicated || self.streams.iter().any(marked)
+        let is_adjacent =
+            |stream: &Stream| stream.from.contains(&output) || stream.feeds(output.component);
+        self.components[output.component].replicated
+            || self.streams.iter().any(|stream| stream.replicated && is_adjacent(stream))
+    }
+
+    /// Marks streams as external until every stream is reachable from an external one. Otherwise
+    /// the streams of a closed cycle would get no label, although their components may start by
+    /// themselves.
+    pub(super) fn mark_unreachable_streams_external(&mut self) {
+        let mut outputs_by_input: BTreeMap<Port, Vec<Port>> = BTreeMap::new();
+        for (index, component) in self.components.iter().enumerate() {
+            for path in &component.paths {
+                let input = Port { component: index, interface: path.from };
+                let output = Port { component: index, interface: path.to };
+                outputs_by_input.entry(input).or_default().push(output);
+            }
+        }
+        let mut streams_by_output: BTreeMap<Port, Vec<usize>> = BTreeMap::new();
+        for (index, stream) in self.streams.iter().enumerate() {
+            for &output in &stream.from {
+                streams_by_output.entry(output).or_default().push(index);
+            }
+        }
+
+        let mut reached: Vec<bool> = self.streams.iter().map(|stream| stream.external).collect();
+        let mut pending: Vec<usize> =
+            self.streams.iter().positions(|stream| stream.external).collect();
+        loop {
+            while let Some(stream) = pending.pop() {
+                let inputs = self.streams[stream].to.iter();
+                let outputs = inputs.filter_map(|input| outputs_by_input.get(input)).flatten();
+                let successors =
+                    outputs.filter_map(|output| streams_by_output.get(output)).flatten();
+                for &successor in successors {
+                    if !reached[successor] {
+                        reached[successor] = true;
+                        pending.push(successor);
+                    }
+                }
+            }
+
+            let Some(unreached) = reached.iter().position(|is_reached| !is_reached) else { return };
+            self.streams[unreached].external = true;
+            reached[unreached] = true;
+            pending.push(unreached);
+        }
     }
 }

@@ -1,13 +1,12 @@
-//! The JSON object of `flow`.
+//! The answer of `flow` as JSON. The doc comments of these types are published in its schema.
 
 pub mod contents;
 
-use crate::flow::graph::Key;
-use crate::flow::infer::{Order, Step};
-use crate::flow::json::contents::{ContentsObject, contents};
+use crate::flow::infer::{DeliveryOrder, InferenceStep};
+use crate::flow::json::contents::{ContentsObject, contents_by_stream};
 use crate::flow::question::{Described, Examined};
-use crate::flow::strategy::{Measure, Strategy};
-use crate::flow::{Graph, Label};
+use crate::flow::strategy::{Measure, RaceStrategy};
+use crate::flow::{Answer, Graph, Label, PathId};
 use crate::keywords::{FlowVerdict, MeasureKind};
 use dedalus::source::SourceMap;
 use schemars::JsonSchema;
@@ -128,72 +127,61 @@ impl FlowObject {
         diagnostics: Vec<DiagnosticObject>,
         statistics: Statistics,
     ) -> Self {
-        let (graph, answer) = (described.graph(), &examined.answer);
-        let named = |labels: &[Label]| {
-            graph
-                .streams
-                .iter()
-                .zip(labels)
-                .map(|(stream, label)| (stream.name.clone(), label.name()))
-                .collect()
-        };
-        let labelling = &answer.labelling;
-        let seals =
-            graph.streams.iter().zip(&labelling.labels).filter_map(|(stream, label)| match label {
-                Label::Seal(key) => Some((stream.name.clone(), columns(key))),
-                _ => None,
-            });
-        let name = |&stream: &usize| graph.streams[stream].name.clone();
+        let graph = described.graph();
+        let Answer { labelling, plan } = &examined.answer;
+        let strategies =
+            plan.strategies.iter().map(|strategy| StrategyObject::new(graph, sources, strategy));
+        let steps = labelling.steps.iter().map(|step| StepObject::new(graph, sources, step));
+        let sinks = graph.streams.iter().filter(|stream| stream.is_sink());
+        let replicated = graph.components.iter().filter(|component| component.replicated);
+
         FlowObject {
             program: files,
             verdict: examined.verdict().into(),
-            labels: named(&labelling.labels),
-            strategies: (answer.plan.strategies.iter())
-                .map(|strategy| StrategyObject::new(graph, sources, strategy))
-                .collect(),
+            labels: labels_by_stream(graph, &labelling.labels),
+            strategies: strategies.collect(),
             diagnostics,
             statistics,
-            seals: seals.collect(),
-            sinks: graph
-                .streams
-                .iter()
-                .filter(|stream| stream.is_sink())
-                .map(|stream| stream.name.clone())
-                .collect(),
-            labels_after: named(&answer.plan.after.labels),
-            derivation: labelling
-                .steps
-                .iter()
-                .map(|step| StepObject::new(graph, sources, step))
-                .collect(),
-            cycles: labelling.cycles.iter().map(|cycle| cycle.iter().map(name).collect()).collect(),
-            rules: rules(described),
-            replicated: (graph.components.iter())
-                .filter(|component| component.replicated)
-                .map(|component| component.name.clone())
-                .collect(),
-            contents: contents(described, examined),
+            seals: seals_by_stream(graph, &labelling.labels),
+            sinks: sinks.map(|stream| stream.name.clone()).collect(),
+            labels_after: labels_by_stream(graph, &plan.after.labels),
+            derivation: steps.collect(),
+            cycles: labelling.cycles.iter().map(|cycle| graph.stream_names(cycle)).collect(),
+            rules: program_files(described),
+            replicated: replicated.map(|component| component.name.clone()).collect(),
+            contents: contents_by_stream(described, examined),
         }
     }
 }
 
-fn rules(described: &Described) -> Vec<String> {
+fn labels_by_stream(graph: &Graph, labels: &[Label]) -> BTreeMap<String, &'static str> {
+    let names = graph.streams.iter().map(|stream| stream.name.clone());
+    names.zip(labels.iter().map(Label::name)).collect()
+}
+
+fn seals_by_stream(graph: &Graph, labels: &[Label]) -> BTreeMap<String, Vec<String>> {
+    let mut seals = BTreeMap::new();
+    for (stream, label) in graph.streams.iter().zip(labels) {
+        if let Label::Seal(key) = label {
+            seals.insert(stream.name.clone(), key.iter().cloned().collect());
+        }
+    }
+    seals
+}
+
+fn program_files(described: &Described) -> Vec<String> {
     match described {
         Described::Annotated(_) => Vec::new(),
-        Described::Derived(white) => {
-            white.files.iter().map(|file| file.display().to_string()).collect()
+        Described::Derived(white_box) => {
+            white_box.files.iter().map(|file| file.display().to_string()).collect()
         }
     }
-}
-
-fn columns(key: &Key) -> Vec<String> {
-    key.iter().cloned().collect()
 }
 
 impl PathObject {
-    fn new(graph: &Graph, sources: &SourceMap, component: usize, path: usize) -> Self {
-        let component = &graph.components[component];
-        let path = &component.paths[path];
+    fn new(graph: &Graph, sources: &SourceMap, id: PathId) -> Self {
+        let component = &graph.components[id.component];
+        let path = graph.path(id);
         PathObject {
             component: component.name.clone(),
             from: component.inputs[path.from].clone(),
@@ -205,44 +193,49 @@ impl PathObject {
 }
 
 impl StepObject {
-    fn new(graph: &Graph, sources: &SourceMap, step: &Step) -> Self {
+    fn new(graph: &Graph, sources: &SourceMap, step: &InferenceStep) -> Self {
         StepObject {
-            path: PathObject::new(graph, sources, step.component, step.path),
+            path: PathObject::new(graph, sources, step.path),
             input: step.input.to_string(),
             rule: step.rule.number(),
             reason: step.rule.reason(),
-            gives: step.gives.to_string(),
+            gives: step.contribution.to_string(),
         }
     }
 }
 
 impl StrategyObject {
-    fn new(graph: &Graph, sources: &SourceMap, strategy: &Strategy) -> Self {
-        let measures = strategy.measures.iter().map(|(measure, leaves)| {
-            let (kind, streams, key) = match measure {
-                Measure::Seal { streams, key } => {
-                    (MeasureKind::Seal, streams.clone(), columns(key))
-                }
-                Measure::Order(order) => {
-                    let into = |stream: &usize| {
-                        let ports = &graph.streams[*stream].to;
-                        ports.iter().any(|port| port.component == strategy.component)
-                    };
-                    let kind = if *order == Order::Fixed {
-                        MeasureKind::Sequence
-                    } else {
-                        MeasureKind::Order
-                    };
-                    (kind, (0..graph.streams.len()).filter(into).collect(), Vec::new())
-                }
-            };
-            let streams =
-                streams.into_iter().map(|stream| graph.streams[stream].name.clone()).collect();
-            MeasureObject { kind, streams, key, leaves: leaves.to_string() }
-        });
-        StrategyObject {
-            path: PathObject::new(graph, sources, strategy.component, strategy.path),
-            measures: measures.collect(),
+    fn new(graph: &Graph, sources: &SourceMap, strategy: &RaceStrategy) -> Self {
+        let component = strategy.path.component;
+        let measures = strategy
+            .measures
+            .iter()
+            .map(|(measure, label)| MeasureObject::new(graph, component, measure, label))
+            .collect();
+        StrategyObject { path: PathObject::new(graph, sources, strategy.path), measures }
+    }
+}
+
+impl MeasureObject {
+    fn new(graph: &Graph, component: usize, measure: &Measure, label_after: &Label) -> Self {
+        let leaves = label_after.to_string();
+        match measure {
+            Measure::Seal { streams, key } => MeasureObject {
+                kind: MeasureKind::Seal,
+                streams: graph.stream_names(streams),
+                key: key.iter().cloned().collect(),
+                leaves,
+            },
+            Measure::Order(order) => {
+                let kind = if *order == DeliveryOrder::Fixed {
+                    MeasureKind::Sequence
+                } else {
+                    MeasureKind::Order
+                };
+                let inputs = graph.streams.iter().filter(|stream| stream.feeds(component));
+                let streams = inputs.map(|stream| stream.name.clone()).collect();
+                MeasureObject { kind, streams, key: Vec::new(), leaves }
+            }
         }
     }
 }

@@ -4,37 +4,40 @@
 //! key k signals that no more data arrives for one value of k. So each partition of g must lie in
 //! one partition of k. In other words, the columns of g must determine the columns of k.
 //!
-//! The paper has another condition: some columns of g are an injective function of k. An injective
+//! For example, a server sends clicks to a reporter, which counts them by `id` and `campaign`. Once
+//! the server has sealed a campaign, all counts of that campaign are final. Sealing a time window
+//! makes no count final, because a later window may add to any of them.
+//!
+//! The paper words it differently: some columns of g are an injective function of k. An injective
 //! function has an inverse, so these columns determine k. The identity is injective, so the usual
 //! case is k ⊆ g. Other cases follow from the dependencies that the description declares.
 
-use crate::flow::graph::{Gate, Injective, Key};
+use crate::flow::graph::{ColumnSet, Gate, InjectiveDependency};
 
 /// Returns whether `key` completes the partitions of `gate`. No key completes the partitions of an
 /// unknown gate.
-pub fn compatible(gate: &Gate, key: &Key, injective: &[Injective]) -> bool {
+pub fn is_compatible(gate: &Gate, key: &ColumnSet, injective: &[InjectiveDependency]) -> bool {
     match gate {
         Gate::Unknown => false,
-        Gate::Columns(columns) => key.is_subset(&determined(columns, injective)),
+        Gate::Columns(columns) => key.is_subset(&determined_columns(columns, injective)),
     }
 }
 
 /// Returns all columns that the given columns determine: the closure under one-to-one dependencies,
 /// in both directions. The time is quadratic in the number of dependencies.
-fn determined(columns: &Key, injective: &[Injective]) -> Key {
+fn determined_columns(columns: &ColumnSet, injective: &[InjectiveDependency]) -> ColumnSet {
     let mut closure = columns.clone();
     loop {
-        let before = closure.len();
+        let old_size = closure.len();
         for dependency in injective {
-            for (one, other) in
-                [(&dependency.from, &dependency.to), (&dependency.to, &dependency.from)]
-            {
-                if !one.is_empty() && one.is_subset(&closure) {
-                    closure.extend(other.iter().cloned());
+            let InjectiveDependency { from, to } = dependency;
+            for (determinant, dependent) in [(from, to), (to, from)] {
+                if !determinant.is_empty() && determinant.is_subset(&closure) {
+                    closure.extend(dependent.iter().cloned());
                 }
             }
         }
-        if closure.len() == before {
+        if closure.len() == old_size {
             return closure;
         }
     }
@@ -44,23 +47,23 @@ fn determined(columns: &Key, injective: &[Injective]) -> Key {
 mod tests {
     use super::*;
 
-    fn key(columns: &[&str]) -> Key {
+    fn key(columns: &[&str]) -> ColumnSet {
         columns.iter().map(ToString::to_string).collect()
     }
 
     #[test]
     fn each_partition_of_the_gate_lies_in_one_of_the_key() {
         let gate = Gate::Columns(key(&["id", "campaign"]));
-        assert!(compatible(&gate, &key(&["campaign"]), &[]));
-        assert!(compatible(&gate, &key(&["campaign", "id"]), &[]));
-        assert!(!compatible(&gate, &key(&["window"]), &[]));
+        assert!(is_compatible(&gate, &key(&["campaign"]), &[]));
+        assert!(is_compatible(&gate, &key(&["campaign", "id"]), &[]));
+        assert!(!is_compatible(&gate, &key(&["window"]), &[]));
         assert!(
-            !compatible(&gate, &key(&["campaign", "window"]), &[]),
+            !is_compatible(&gate, &key(&["campaign", "window"]), &[]),
             "the window of a group is not known"
         );
-        assert!(!compatible(&Gate::Unknown, &key(&["campaign"]), &[]));
+        assert!(!is_compatible(&Gate::Unknown, &key(&["campaign"]), &[]));
         assert!(
-            !compatible(&Gate::Columns(Key::new()), &key(&["campaign"]), &[]),
+            !is_compatible(&Gate::Columns(ColumnSet::new()), &key(&["campaign"]), &[]),
             "one group, many partitions"
         );
     }
@@ -68,13 +71,17 @@ mod tests {
     #[test]
     fn dependencies_lead_from_the_gate_to_the_key() {
         let injective = [
-            Injective { from: key(&["company"]), to: key(&["symbol"]) },
-            Injective { from: key(&["symbol", "day"]), to: key(&["sheet"]) },
+            InjectiveDependency { from: key(&["company"]), to: key(&["symbol"]) },
+            InjectiveDependency { from: key(&["symbol", "day"]), to: key(&["sheet"]) },
         ];
         let gate = Gate::Columns(key(&["symbol"]));
-        assert!(compatible(&gate, &key(&["company"]), &injective));
-        assert!(!compatible(&gate, &key(&["sheet"]), &injective), "the day is missing");
-        assert!(compatible(&Gate::Columns(key(&["company", "day"])), &key(&["sheet"]), &injective));
-        assert!(compatible(&Gate::Columns(key(&["sheet"])), &key(&["company"]), &injective));
+        assert!(is_compatible(&gate, &key(&["company"]), &injective));
+        assert!(!is_compatible(&gate, &key(&["sheet"]), &injective), "the day is missing");
+        assert!(is_compatible(
+            &Gate::Columns(key(&["company", "day"])),
+            &key(&["sheet"]),
+            &injective
+        ));
+        assert!(is_compatible(&Gate::Columns(key(&["sheet"])), &key(&["company"]), &injective));
     }
 }

@@ -1,22 +1,24 @@
 //! The labels of streams, by severity (Blazes, fig. 8).
 
-use crate::flow::graph::{Key, listed};
+use crate::flow::graph::{ColumnSet, show_columns};
 use std::fmt;
 
-/// What is known about the contents of a stream. The order is by severity. Two seals with different
-/// keys are incomparable, and join to [`Label::Async`].
+/// What is known about the contents of a stream, from the least severe label to the most severe.
+///
+/// Combine labels with [`Label::join`] rather than `max`, because the derived order also ranks
+/// seals with different keys, neither of which implies the other.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+// RENAME: StreamLabel
 pub enum Label {
-    /// The contents are the same in every run, in any order. Each partition by this key ends with a
-    /// punctuation.
-    Seal(Key),
-    /// The contents are the same in every run, in any order.
+    /// Like `Async`, and each partition by this key ends with a punctuation.
+    Seal(ColumnSet),
+    /// The contents are the same in every run, although their order may differ.
     Async,
     /// The contents may differ from run to run.
     Run,
-    /// The contents may differ between copies of the producer, for a while.
+    /// The contents may differ between replicas of the producer, for a while.
     Inst,
-    /// The contents may differ between copies forever, because their states do.
+    /// The contents may differ between replicas forever, because their states do.
     Diverge,
 }
 
@@ -43,13 +45,7 @@ impl Label {
     #[must_use]
     pub fn join(self, other: Label) -> Label {
         match (self, other) {
-            (Label::Seal(a), Label::Seal(b)) => {
-                if a == b {
-                    Label::Seal(a)
-                } else {
-                    Label::Async
-                }
-            }
+            (Label::Seal(a), Label::Seal(b)) if a != b => Label::Async,
             (a, b) => a.max(b),
         }
     }
@@ -58,7 +54,7 @@ impl Label {
 impl fmt::Display for Label {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Label::Seal(key) => write!(f, "Seal[{}]", listed(key)),
+            Label::Seal(key) => write!(f, "Seal[{}]", show_columns(key)),
             other => f.write_str(other.name()),
         }
     }

@@ -1,11 +1,10 @@
 //! Proposes where to seal streams and where to order messages (Blazes, §V-B).
 //!
-//! An anomaly begins at a path that turns a harmless label into a harmful one. There are three ways
-//! to remove it:
+//! A *race* is a path that turns a harmless label into an anomaly. Three *measures* can counter it:
 //!
 //! - Seal the inputs that are written, by a key that the gate determines.
 //! - Fix the order of all messages to the component in advance.
-//! - Let the copies of the component agree on an order. Then only different runs can differ.
+//! - Let the replicas of the component agree on an order. Then only different runs can differ.
 //!
 //! A seal is proposed only if the race disappears when the graph is labeled again.
 //!
@@ -13,17 +12,19 @@
 //! because a component then waits for one partition only, and not for all messages. The plan
 //! continues with the next race until none is left.
 
-use crate::flow::graph::{Gate, Graph, Key};
-use crate::flow::infer::{Coordination, Labelling, Order, infer, racing_inputs};
+use crate::flow::graph::{ColumnSet, Gate, Graph, PathId, Port};
+use crate::flow::infer::{Coordination, DeliveryOrder, Labelling, infer};
 use crate::flow::label::Label;
+use itertools::Itertools;
 use std::collections::BTreeSet;
 
-/// The maximum number of races for which seals are tried. For other races, messages are ordered.
-/// Each race costs a few inferences.
-const EXAMINED: usize = 64;
+/// Each candidate seal costs a labeling of the whole graph, so after this many races only ordering
+/// is proposed.
+const MAX_RACES_WITH_SEALS: usize = 64;
 
 /// A way to remove a race.
 #[derive(Debug, Clone, PartialEq, Eq)]
+// RENAME: RaceMeasure
 pub enum Measure {
     /// The producers of these streams signal which partitions by this key are complete. The
     /// component waits for these signals.
@@ -31,164 +32,158 @@ pub enum Measure {
         /// The streams, as indices into [`Graph::streams`].
         streams: Vec<usize>,
         /// The columns of the key.
-        key: Key,
+        key: ColumnSet,
     },
     /// Messages to the component are ordered.
-    Order(Order),
+    Order(DeliveryOrder),
 }
 
 /// A race and the measures that remove it.
 #[derive(Debug, Clone)]
-pub struct Strategy {
-    /// The component, as an index into [`Graph::components`].
-    pub component: usize,
-    /// The path where the anomaly begins, as an index into the component's paths.
-    pub path: usize,
-    /// The measures, each with the label that remains behind the path. The plan takes the first
+pub struct RaceStrategy {
+    /// The path where the anomaly begins.
+    pub path: PathId,
+    /// The measures, each with the label that the path then contributes. The plan takes the first
     /// one.
     pub measures: Vec<(Measure, Label)>,
 }
 
 /// The measures that remove all anomalies.
 #[derive(Debug, Clone)]
-pub struct Plan {
+pub struct FlowPlan {
     /// The races, in the order in which they were found.
-    pub strategies: Vec<Strategy>,
+    pub strategies: Vec<RaceStrategy>,
     /// The labels after the first measure for each race.
     pub after: Labelling,
 }
 
 /// Looks for measures that remove all anomalies.
-pub fn plan(graph: &Graph, labelling: &Labelling) -> Plan {
+pub fn plan(graph: &Graph, labelling: &Labelling) -> FlowPlan {
     let mut coordination = Coordination::none(graph);
     let mut after = labelling.clone();
     let mut strategies = Vec::new();
-    // Each iteration removes one race permanently: seals and orders remain, and labels never become
-    // more severe.
-    while let Some(&(component, path)) = after.races.first() {
-        let examine = strategies.len() < EXAMINED;
-        let measures = measures(graph, &coordination, component, path, examine);
-        let (first, _) = &measures[0];
-        coordination = with(&coordination, component, first);
+
+    // This terminates because each iteration removes a race for good: measures are never withdrawn,
+    // and labels never become more severe.
+    while let Some(&path) = after.races.first() {
+        let mut measures = Vec::new();
+        if strategies.len() < MAX_RACES_WITH_SEALS {
+            measures.extend(effective_seals(graph, &coordination, path));
+        } else if strategies.len() == MAX_RACES_WITH_SEALS {
+            tracing::info!(races = strategies.len(), "too many races: no more seals are tried");
+        }
+        measures.extend(orderings(graph, path));
+
+        let (best, _) = &measures[0];
+        best.apply(path.component, &mut coordination);
         after = infer(graph, &coordination);
-        strategies.push(Strategy { component, path, measures });
+        strategies.push(RaceStrategy { path, measures });
     }
-    Plan { strategies, after }
+    FlowPlan { strategies, after }
 }
 
-fn with(coordination: &Coordination, component: usize, measure: &Measure) -> Coordination {
-    let mut changed = coordination.clone();
-    match measure {
-        Measure::Seal { streams, key } => {
-            for &stream in streams {
-                changed.seals[stream] = Some(key.clone());
+impl Measure {
+    /// Adds this measure against a race in `component` to `coordination`.
+    fn apply(&self, component: usize, coordination: &mut Coordination) {
+        match self {
+            Measure::Seal { streams, key } => {
+                for &stream in streams {
+                    coordination.seals[stream] = Some(key.clone());
+                }
             }
+            Measure::Order(order) => coordination.orders[component] = *order,
         }
-        Measure::Order(order) => changed.orders[component] = *order,
     }
-    changed
 }
 
-/// Returns the measures that remove a race, best first. There is always one, because a fixed order
-/// always works.
-fn measures(
+/// Returns the orderings that counter a race, with the resulting labels. The first is a fixed
+/// order, which always works.
+fn orderings(graph: &Graph, race: PathId) -> Vec<(Measure, Label)> {
+    let mut measures = vec![(Measure::Order(DeliveryOrder::Fixed), Label::Async)];
+    let output = Port { component: race.component, interface: graph.path(race).to };
+    if graph.is_replicated(output) {
+        measures.push((Measure::Order(DeliveryOrder::Agreed), Label::Run));
+    }
+    measures
+}
+
+/// Returns the candidate seals that do remove a race, with the resulting labels.
+fn effective_seals(
     graph: &Graph,
     coordination: &Coordination,
-    component: usize,
-    path: usize,
-    examine: bool,
+    race: PathId,
 ) -> Vec<(Measure, Label)> {
-    let mut found: Vec<(Measure, Label)> = Vec::new();
-    let judged = |measure: &Measure| {
-        let after = infer(graph, &with(coordination, component, measure));
-        let step = after.steps.iter().find(|step| (step.component, step.path) == (component, path));
-        step.filter(|_| !after.races.contains(&(component, path))).map(|step| step.gives.clone())
-    };
-    if examine {
-        for candidate in seals(graph, coordination, component, path) {
-            if let Some(left) = judged(&candidate).filter(|left| !left.is_anomaly())
-                && !found.iter().any(|(known, _)| *known == candidate)
-            {
-                found.push((candidate, left));
-            }
+    let mut seals: Vec<(Measure, Label)> = Vec::new();
+    for candidate in candidate_seals(graph, coordination, race) {
+        if seals.iter().any(|(seal, _)| *seal == candidate) {
+            continue;
         }
-    }
-    found.push((Measure::Order(Order::Fixed), Label::Async));
-    let output = graph.components[component].paths[path].to;
-    if graph.is_replicated(super::graph::Port { component, interface: output }) {
-        found.push((Measure::Order(Order::Agreed), Label::Run));
-    }
-    found
-}
 
-/// Returns the seals that may help, for each column of the gate. The inputs that race can be sealed
-/// at the streams from outside that lead to them, or at the streams right before them.
-fn seals(
-    graph: &Graph,
-    coordination: &Coordination,
-    component: usize,
-    path: usize,
-) -> Vec<Measure> {
-    let Some(Gate::Columns(columns)) = &graph.components[component].paths[path].annotation.gate
-    else {
-        return Vec::new();
-    };
-    let decides = &graph.components[component].paths[path].decides;
-    let racing: BTreeSet<usize> =
-        decides.clone().unwrap_or_else(|| racing_inputs(graph, component)).into_iter().collect();
-    let direct: Vec<usize> = streams_into(graph, component, &racing);
-    let known = |streams: &[usize]| -> Vec<usize> {
-        streams.iter().copied().filter(|&stream| coordination.seals[stream].is_none()).collect()
-    };
-    let mut found = Vec::new();
-    for column in columns {
-        let key: Key = [column.clone()].into();
-        for streams in [sources(graph, &direct, column), Some(direct.clone())].into_iter().flatten()
+        let mut with_seal = coordination.clone();
+        candidate.apply(race.component, &mut with_seal);
+        let after = infer(graph, &with_seal);
+        if !after.races.contains(&race)
+            && let Some(step) = after.steps.iter().find(|step| step.path == race)
+            && !step.contribution.is_anomaly()
         {
-            let unsealed = known(&streams);
-            // A seal from the description is not replaced, because other components may depend on
-            // it.
-            if !unsealed.is_empty() {
-                found.push(Measure::Seal { streams: unsealed, key: key.clone() });
-            }
+            seals.push((candidate, step.contribution.clone()));
         }
     }
-    found
+    seals
 }
 
-fn streams_into(graph: &Graph, component: usize, inputs: &BTreeSet<usize>) -> Vec<usize> {
-    let feeds = |stream: &usize| {
-        let ports = &graph.streams[*stream].to;
-        ports.iter().any(|port| port.component == component && inputs.contains(&port.interface))
-    };
-    (0..graph.streams.len()).filter(feeds).collect()
-}
+/// Returns up to two seals for each column of the gate: one on the external streams that lead to
+/// the racing inputs, and one on the streams that feed these inputs directly.
+fn candidate_seals(graph: &Graph, coordination: &Coordination, race: PathId) -> Vec<Measure> {
+    let path = graph.path(race);
+    let Some(Gate::Columns(columns)) = &path.annotation.gate else { return Vec::new() };
+    let racing_inputs = graph.components[race.component].racing_inputs(path);
+    let direct_streams = streams_into(graph, race.component, &racing_inputs);
 
-/// Returns the streams from outside that lead to `streams`. Returns `None` if a path in between
-/// does not keep `column` under its name.
-fn sources(graph: &Graph, streams: &[usize], column: &str) -> Option<Vec<usize>> {
-    let mut sources = BTreeSet::new();
-    let mut seen: BTreeSet<usize> = streams.iter().copied().collect();
-    let mut pending: Vec<usize> = streams.to_vec();
-    while let Some(stream) = pending.pop() {
-        if graph.streams[stream].external {
-            sources.insert(stream);
+    let mut candidates = Vec::new();
+    for column in columns {
+        let mut propose = |mut streams: Vec<usize>| {
+            // An existing seal is not replaced, because other components may depend on it.
+            streams.retain(|&stream| coordination.seals[stream].is_none());
+            if !streams.is_empty() {
+                candidates.push(Measure::Seal { streams, key: ColumnSet::from([column.clone()]) });
+            }
+        };
+        if let Some(sources) = external_sources(graph, &direct_streams, column) {
+            propose(sources);
         }
-        for port in &graph.streams[stream].from {
-            let component = &graph.components[port.component];
-            for path in component.paths.iter().filter(|path| path.to == port.interface) {
-                if path.annotation.gate.is_some()
-                    || path.keeps.get(column).is_none_or(|behind| behind != column)
-                {
+        propose(direct_streams.clone());
+    }
+    candidates
+}
+
+/// Returns the streams that feed any of these inputs of a component. `inputs` must be sorted.
+fn streams_into(graph: &Graph, component: usize, inputs: &[usize]) -> Vec<usize> {
+    let is_target =
+        |port: &Port| port.component == component && inputs.binary_search(&port.interface).is_ok();
+    graph.streams.iter().positions(|stream| stream.to.iter().any(is_target)).collect()
+}
+
+/// Returns the external streams that lead to `streams`, or `None` if a path in between is
+/// order-sensitive, drops `column` or renames it.
+fn external_sources(graph: &Graph, streams: &[usize], column: &str) -> Option<Vec<usize>> {
+    let mut upstream: BTreeSet<usize> = streams.iter().copied().collect();
+    let mut pending = streams.to_vec();
+    while let Some(stream) = pending.pop() {
+        for output in &graph.streams[stream].from {
+            let producer = &graph.components[output.component];
+            for path in producer.paths.iter().filter(|path| path.to == output.interface) {
+                let keeps_column = path.keeps.get(column).is_some_and(|name| name == column);
+                if path.annotation.gate.is_some() || !keeps_column {
                     return None;
                 }
-                for before in streams_into(graph, port.component, &[path.from].into()) {
-                    if seen.insert(before) {
-                        pending.push(before);
+                for predecessor in streams_into(graph, output.component, &[path.from]) {
+                    if upstream.insert(predecessor) {
+                        pending.push(predecessor);
                     }
                 }
             }
         }
     }
-    Some(sources.into_iter().collect())
+    Some(upstream.into_iter().filter(|&stream| graph.streams[stream].external).collect())
 }

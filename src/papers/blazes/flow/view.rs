@@ -1,12 +1,13 @@
-//! The answer of `flow` as a document.
+//! The answer of `flow` as a document: the labels, their derivation, the proposed coordination and,
+//! for a program, the evidence from its runs.
 
 mod contents;
 
-use crate::flow::graph::listed as listed_keys;
-use crate::flow::infer::{Labelling, Order, Step};
+use crate::flow::graph::show_columns;
+use crate::flow::infer::{DeliveryOrder, InferenceStep, Labelling};
 use crate::flow::question::{Described, Examined, Verdict};
-use crate::flow::strategy::{Measure, Strategy};
-use crate::flow::{Graph, Label};
+use crate::flow::strategy::{FlowPlan, Measure, RaceStrategy};
+use crate::flow::{Answer, Graph, Label};
 use crate::keywords::FlowVerdict;
 use dedalus::source::SourceMap;
 use report::document::{Block, Document, Headline, Part, Text};
@@ -21,26 +22,11 @@ const MAX_STREAMS: usize = 4;
 
 /// Returns the first line of the answer.
 pub fn headline(graph: &Graph, examined: &Examined) -> Headline {
-    let labels = &examined.answer.labelling.labels;
-    let stream = |at: usize| {
-        let (name, label) = (&graph.streams[at].name, &labels[at]);
-        if label.is_anomaly() {
-            format!("{name} is {label}")
-        } else {
-            format!("{name} is not {label}, because two runs differ")
-        }
-    };
     let verdict = examined.verdict();
     let (tone, meaning) = match verdict {
         Verdict::Anomaly => {
-            let anomalies: Vec<String> = examined.anomalies().into_iter().map(stream).collect();
-            (
-                Tone::Bad,
-                format!(
-                    "timing may change the contents of a stream: {}",
-                    listed(&anomalies, MAX_STREAMS)
-                ),
-            )
+            let anomalies = describe_anomalies(graph, examined);
+            (Tone::Bad, format!("timing may change the contents of a stream: {anomalies}"))
         }
         Verdict::NoAnomaly => {
             let streams = match graph.streams.len() {
@@ -60,99 +46,117 @@ pub fn headline(graph: &Graph, examined: &Examined) -> Headline {
     Headline::new(FlowVerdict::from(verdict), tone, meaning)
 }
 
-/// Returns the answer. `verbose` adds pictures of the runs.
+fn describe_anomalies(graph: &Graph, examined: &Examined) -> String {
+    let mut phrases = Vec::new();
+    for stream in examined.anomalies() {
+        let name = &graph.streams[stream].name;
+        let label = &examined.answer.labelling.labels[stream];
+        if label.is_anomaly() {
+            phrases.push(format!("{name} is {label}"));
+        } else {
+            phrases.push(format!("{name} is not {label}, because two runs differ"));
+        }
+    }
+    listed(&phrases, MAX_STREAMS)
+}
+
+/// Returns the whole answer. `verbose` adds the traces of the runs that differ.
 pub fn document<'a>(
     described: &'a Described,
     sources: &'a SourceMap,
     examined: &'a Examined,
     verbose: bool,
 ) -> Document<'a> {
-    let (graph, answer) = (described.graph(), &examined.answer);
-    let streams = graph.streams.iter().zip(&answer.labelling.labels).map(|(stream, label)| {
-        let ends = match (stream.external, stream.is_sink()) {
-            (true, _) => "from outside",
-            (_, true) => "sink",
-            _ => "",
-        };
-        let tone = if label.is_anomaly() { Tone::Bad } else { Tone::Strong };
-        (tone, vec![stream.name.clone(), label.to_string(), ends.to_string()])
-    });
-    let header = ["stream", "label", ""].map(str::to_string).to_vec();
-    let mut parts = vec![Part::new("streams", vec![Block::Table(header, streams.collect())])];
-    let mut derivation: Vec<Text> =
-        answer.labelling.steps.iter().map(|step| derived(graph, step)).collect();
-    derivation.extend(cycles(graph, &answer.labelling));
-    parts.push(
-        Part::new("derivation", vec![Block::List(derivation)])
-            .heading("How the labels are derived"),
-    );
-    if !answer.plan.strategies.is_empty() {
-        let mut items: Vec<Text> = Vec::new();
-        for strategy in &answer.plan.strategies {
-            items.extend(coordination(graph, sources, strategy));
-        }
-        let worst = answer.plan.after.worst().map_or(String::new(), Label::to_string);
-        let measures = counted(answer.plan.strategies.len() as u64, "measure");
-        let after = format!(
-            "With the first choice at each place ({measures}), the worst label is {worst}."
-        );
-        let blocks = vec![Block::List(items), Block::Text(after.into())];
-        parts.push(Part::new("coordination", blocks).heading("Where to add sealing or ordering"));
+    let graph = described.graph();
+    let Answer { labelling, plan } = &examined.answer;
+    let mut parts = vec![streams_part(graph, labelling), derivation_part(graph, labelling)];
+    if !plan.strategies.is_empty() {
+        parts.push(coordination_part(graph, sources, plan));
     }
-    let (evidence, commands) = contents::parts(described, sources, examined, verbose);
-    parts.extend(evidence);
-    parts.push(view::next(commands, &[]));
+
+    let evidence = contents::evidence_view(described, sources, examined, verbose);
+    parts.extend(evidence.parts);
+    parts.push(view::next(evidence.replay_commands, &[]));
     Document { headline: headline(graph, examined), parts, ..Document::default() }
 }
 
-fn derived(graph: &Graph, step: &Step) -> Text {
-    let path = &graph.components[step.component].paths[step.path];
-    let name = graph.path_name(step.component, step.path);
-    let (rule, reason) = (step.rule.number(), step.rule.reason());
-    format!(
-        "{name} {}: {} gives {}, because {reason} (rule {rule})",
-        path.annotation, step.input, step.gives
-    )
-    .into()
+fn streams_part<'a>(graph: &Graph, labelling: &Labelling) -> Part<'a> {
+    let header = ["stream", "label", ""].map(str::to_string).to_vec();
+    let mut rows = Vec::new();
+    for (stream, label) in graph.streams.iter().zip(&labelling.labels) {
+        let role = if stream.external {
+            "from outside"
+        } else if stream.is_sink() {
+            "sink"
+        } else {
+            ""
+        };
+        let tone = if label.is_anomaly() { Tone::Bad } else { Tone::Strong };
+        rows.push((tone, vec![stream.name.clone(), label.to_string(), role.to_string()]));
+    }
+    Part::new("streams", vec![Block::Table(header, rows)])
 }
 
-fn cycles(graph: &Graph, labelling: &Labelling) -> Vec<Text> {
-    let of = |cycle: &Vec<usize>| {
-        let names: Vec<String> =
-            cycle.iter().map(|&stream| graph.streams[stream].name.clone()).collect();
-        let worst =
-            cycle.first().map_or(String::new(), |&stream| labelling.labels[stream].to_string());
-        format!(
-            "cycle {}: all of it gets its most severe label, {worst}",
-            listed(&names, MAX_STREAMS)
-        )
-        .into()
-    };
-    labelling.cycles.iter().map(of).collect()
+fn derivation_part<'a>(graph: &Graph, labelling: &Labelling) -> Part<'a> {
+    let steps = labelling.steps.iter().map(|step| describe_step(graph, step));
+    let cycles = labelling.cycles.iter().map(|cycle| describe_cycle(graph, labelling, cycle));
+    let items = steps.chain(cycles).map(Text::from).collect();
+    Part::new("derivation", vec![Block::List(items)]).heading("How the labels are derived")
 }
 
-fn coordination(graph: &Graph, sources: &SourceMap, strategy: &Strategy) -> Vec<Text> {
-    let span = graph.components[strategy.component].paths[strategy.path].span;
-    let place = SpanObject::new(sources, span).short().unwrap_or_default();
-    let name = graph.path_name(strategy.component, strategy.path);
-    let choice = |(number, (measure, leaves)): (usize, &(Measure, _))| {
-        let or = if number == 0 { "" } else { "or " };
-        format!("{name} ({place}): {or}{}: {leaves}", words(graph, strategy.component, measure))
-            .into()
-    };
-    strategy.measures.iter().enumerate().map(choice).collect()
+fn describe_step(graph: &Graph, step: &InferenceStep) -> String {
+    let InferenceStep { path, input, rule, contribution } = step;
+    let name = graph.path_name(*path);
+    let annotation = &graph.path(*path).annotation;
+    let reason = rule.reason();
+    let number = rule.number();
+    format!("{name} {annotation}: {input} gives {contribution}, because {reason} (rule {number})")
 }
 
-/// Returns a measure in words.
-fn words(graph: &Graph, component: usize, measure: &Measure) -> String {
+fn describe_cycle(graph: &Graph, labelling: &Labelling, cycle: &[usize]) -> String {
+    let names = listed(&graph.stream_names(cycle), MAX_STREAMS);
+    let label = cycle.first().map_or(String::new(), |&stream| labelling.labels[stream].to_string());
+    format!("cycle {names}: all of it gets its most severe label, {label}")
+}
+
+fn coordination_part<'a>(graph: &Graph, sources: &SourceMap, plan: &FlowPlan) -> Part<'a> {
+    let items = plan
+        .strategies
+        .iter()
+        .flat_map(|strategy| describe_strategy(graph, sources, strategy))
+        .collect();
+    let worst = plan.after.worst().map_or(String::new(), Label::to_string);
+    let measures = counted(plan.strategies.len() as u64, "measure");
+    let summary =
+        format!("With the first choice at each place ({measures}), the worst label is {worst}.");
+
+    let blocks = vec![Block::List(items), Block::Text(summary.into())];
+    Part::new("coordination", blocks).heading("Where to add sealing or ordering")
+}
+
+/// Returns one line for each of the alternative measures against a race.
+fn describe_strategy(graph: &Graph, sources: &SourceMap, strategy: &RaceStrategy) -> Vec<Text> {
+    let span = graph.path(strategy.path).span;
+    let location = SpanObject::new(sources, span).short().unwrap_or_default();
+    let name = graph.path_name(strategy.path);
+
+    let mut lines = Vec::new();
+    for (measure, label) in &strategy.measures {
+        let or = if lines.is_empty() { "" } else { "or " };
+        let action = describe_measure(graph, strategy.path.component, measure);
+        lines.push(format!("{name} ({location}): {or}{action}: {label}").into());
+    }
+    lines
+}
+
+fn describe_measure(graph: &Graph, component: usize, measure: &Measure) -> String {
     let component = &graph.components[component].name;
     match measure {
         Measure::Seal { streams, key } => {
-            let names: Vec<String> =
-                streams.iter().map(|&stream| graph.streams[stream].name.clone()).collect();
-            format!("seal {} by {}", names.join(" and "), listed_keys(key))
+            let names = graph.stream_names(streams);
+            format!("seal {} by {}", names.join(" and "), show_columns(key))
         }
-        Measure::Order(Order::Agreed) => {
+        Measure::Order(DeliveryOrder::Agreed) => {
             format!("let the replicas of {component} agree on the order of messages")
         }
         Measure::Order(_) => {

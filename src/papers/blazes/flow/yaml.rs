@@ -1,4 +1,4 @@
-//! Parses YAML into a tree whose values have places in the text.
+//! Parses YAML into a tree whose values have source spans, for diagnostics.
 //!
 //! The parser saphyr returns a stream of events. It is not recursive, and does not expand aliases.
 //! This file builds the tree from the events, and enforces limits on size, depth and repetition. So
@@ -6,6 +6,7 @@
 
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::source::{FileId, SourceMap, Span};
+use itertools::Itertools;
 use saphyr_parser::{Event, Marker, Parser, ScalarStyle};
 use std::collections::BTreeMap;
 
@@ -16,262 +17,293 @@ pub const MAX_DEPTH: usize = 32;
 /// The maximum number of values. The values of an alias count each time it is used.
 pub const MAX_VALUES: usize = 200_000;
 
-/// A value with its place.
+/// The anchor number that saphyr gives to a value without an anchor (`&name`).
+const NO_ANCHOR: usize = 0;
+
+/// A value with its span.
 #[derive(Debug, Clone)]
-pub struct Node {
-    /// The place of the value in the text.
+pub struct YamlNode {
+    /// The span of the value in the text.
     pub span: Span,
     /// The value.
-    pub kind: Kind,
+    pub kind: YamlValue,
 }
 
 /// The three kinds of YAML values.
 #[derive(Debug, Clone)]
-pub enum Kind {
-    /// A text, and whether it was written without quotes.
-    Scalar(String, bool),
+pub enum YamlValue {
+    /// A text. It is *plain* if it is neither quoted nor a block, and only then can it mean `null`
+    /// or `true`.
+    Scalar { text: String, is_plain: bool },
     /// A list of items.
-    Sequence(Vec<Node>),
+    Sequence(Vec<YamlNode>),
     /// A mapping from keys to values, in order.
-    Mapping(Vec<(Node, Node)>),
+    Mapping(Vec<(YamlNode, YamlNode)>),
 }
 
-impl Node {
-    /// Describes the value in words.
-    pub fn described(&self) -> String {
+impl YamlNode {
+    /// Describes the value for a message of the form "expected …, found …".
+    pub fn describe(&self) -> String {
         match &self.kind {
-            Kind::Scalar(text, true) if text.is_empty() => "nothing".to_string(),
-            Kind::Scalar(text, _) => format!("`{}`", clipped(text)),
-            Kind::Sequence(_) => "a list".to_string(),
-            Kind::Mapping(_) => "a mapping".to_string(),
+            YamlValue::Scalar { text, is_plain: true } if text.is_empty() => "nothing".to_string(),
+            YamlValue::Scalar { text, .. } => format!("`{}`", clipped(text)),
+            YamlValue::Sequence(_) => "a list".to_string(),
+            YamlValue::Mapping(_) => "a mapping".to_string(),
+        }
+    }
+
+    /// Returns the text of a scalar.
+    pub fn text(&self) -> Option<&str> {
+        match &self.kind {
+            YamlValue::Scalar { text, .. } => Some(text),
+            _ => None,
+        }
+    }
+
+    /// Returns the text of a plain scalar.
+    pub fn plain_text(&self) -> Option<&str> {
+        match &self.kind {
+            YamlValue::Scalar { text, is_plain: true } => Some(text),
+            _ => None,
         }
     }
 
     /// Returns whether the value is empty or `null`.
     pub fn is_null(&self) -> bool {
-        matches!(&self.kind, Kind::Scalar(text, true) if matches!(text.as_str(), "" | "~" | "null" | "Null" | "NULL"))
+        matches!(self.plain_text(), Some("" | "~" | "null" | "Null" | "NULL"))
+    }
+
+    /// Returns whether the value is a mapping, which `null` is not.
+    pub fn is_mapping(&self) -> bool {
+        matches!(self.kind, YamlValue::Mapping(_))
+    }
+
+    /// Returns the items of a list. `null` counts as an empty list, and any other value as a list
+    /// with one item.
+    pub fn items(&self) -> &[YamlNode] {
+        match &self.kind {
+            YamlValue::Sequence(items) => items,
+            _ if self.is_null() => &[],
+            _ => std::slice::from_ref(self),
+        }
     }
 }
 
-/// Returns the beginning of a text that may be long.
+/// Shortens a user's text with an ellipsis if it is too long to quote in a message.
 pub fn clipped(text: &str) -> String {
-    const SHOWN: usize = 40;
-    if text.chars().count() <= SHOWN {
+    const MAX_CHARS: usize = 40;
+    if text.chars().count() <= MAX_CHARS {
         return text.to_string();
     }
-    text.chars().take(SHOWN - 1).chain(['…']).collect()
-}
-
-/// A list or mapping that is being read.
-struct Open {
-    start: Marker,
-    anchor: usize,
-    /// The items of a list, or the keys and values of a mapping in turn.
-    items: Vec<Node>,
-    mapping: bool,
+    text.chars().take(MAX_CHARS - 1).chain(['…']).collect()
 }
 
 /// Parses a file that contains one YAML document.
 ///
 /// # Errors
 /// If the text is not valid YAML, or exceeds a limit.
-pub fn parse(sources: &SourceMap, file: FileId) -> Result<Node, Box<Diagnostic>> {
+pub fn parse(sources: &SourceMap, file: FileId) -> Result<YamlNode, Box<Diagnostic>> {
     let text = &sources.file(file).text;
+    let file_start = Span::new(file, 0, 0);
     if text.len() > MAX_BYTES {
-        let span = Span::new(file, 0, 0);
-        return Err(too_much(
-            span,
-            &format!("a description of at most {MAX_BYTES} bytes"),
-            &format!("{}", text.len()),
-        ));
+        let expected = format!("a description of at most {MAX_BYTES} bytes");
+        return Err(limit_exceeded(file_start, &expected, &text.len().to_string()));
     }
-    let places = ByteOffsets {
-        file,
-        offsets: text.char_indices().map(|(at, _)| at).chain([text.len()]).collect(),
+
+    let offsets = ByteOffsets::new(file, text);
+    let mut builder = TreeBuilder {
+        offsets,
+        open: Vec::new(),
+        anchors: BTreeMap::new(),
+        value_count: 0,
+        root: None,
     };
-    let mut builder =
-        Builder { places, open: Vec::new(), anchors: BTreeMap::new(), values: 0, root: None };
     for event in Parser::new_from_str(text) {
         match event {
-            Ok((event, span)) => builder.take(event, span.start, span.end)?,
+            Ok((event, span)) => builder.handle_event(event, span.start, span.end)?,
             Err(error) => {
-                let at = builder.places.span(*error.marker(), *error.marker());
-                let message = format!("this is not valid YAML: {}", error.info());
-                return Err(Box::new(
-                    Diagnostic::at(codes::NOT_YAML, at, message, "not YAML from here on").help(
-                        "indent with spaces, and write a space after the colon in `key: value`",
-                    ),
-                ));
+                let span = builder.offsets.span(*error.marker(), *error.marker());
+                return Err(syntax_error(span, error.info()));
             }
         }
     }
-    builder.root.ok_or_else(|| {
-        Box::new(
-            Diagnostic::at(
-                codes::WRONG_SHAPE,
-                Span::new(file, 0, 0),
-                "expected a mapping of components, found an empty file",
-                "nothing here",
-            )
-            .help("begin with `components:`"),
-        )
-    })
+    builder.root.ok_or_else(|| empty_file(file_start))
 }
 
-fn too_much(span: Span, expected: &str, found: &str) -> Box<Diagnostic> {
-    Box::new(
-        Diagnostic::at(
-            codes::TOO_MUCH_YAML,
-            span,
-            format!("expected {expected}, found {found}"),
-            "beyond the limit",
-        )
-        .help("split the system into several files, or use fewer aliases"),
-    )
-}
-
-fn too_deep(span: Span) -> Box<Diagnostic> {
-    too_much(span, &format!("lists and mappings nested at most {MAX_DEPTH} deep"), "deeper ones")
-}
-
-/// Converts positions in characters to positions in bytes.
+/// Converts saphyr's positions, which count characters, to positions in bytes.
 struct ByteOffsets {
     file: FileId,
+    /// The offset of each character, followed by the length of the text.
     offsets: Vec<usize>,
 }
 
 impl ByteOffsets {
+    fn new(file: FileId, text: &str) -> Self {
+        let offsets = text.char_indices().map(|(offset, _)| offset).chain([text.len()]).collect();
+        ByteOffsets { file, offsets }
+    }
+
     fn span(&self, start: Marker, end: Marker) -> Span {
-        let byte = |marker: Marker| self.offsets[marker.index().min(self.offsets.len() - 1)];
-        let (start, end) = (byte(start), byte(end));
-        Span::new(self.file, start, end.max(start))
+        let offset = |marker: Marker| self.offsets[marker.index().min(self.offsets.len() - 1)];
+        let start = offset(start);
+        let end = offset(end).max(start);
+        Span::new(self.file, start, end)
     }
 }
 
-struct Builder {
-    places: ByteOffsets,
-    open: Vec<Open>,
-    /// Values with an anchor. Each has its number of values and its nesting depth.
-    anchors: BTreeMap<usize, (Node, usize, usize)>,
-    values: usize,
-    root: Option<Node>,
+/// A list or mapping whose end has not been read yet.
+struct OpenCollection {
+    start: Marker,
+    anchor: usize,
+    /// The items of a list, or the alternating keys and values of a mapping.
+    items: Vec<YamlNode>,
+    is_mapping: bool,
 }
 
-impl Builder {
-    fn take(
+struct TreeBuilder {
+    offsets: ByteOffsets,
+    /// The collections around the current position, outermost first.
+    open: Vec<OpenCollection>,
+    /// The complete values to which an alias (`*name`) can refer, by anchor number.
+    anchors: BTreeMap<usize, (YamlNode, TreeSize)>,
+    value_count: usize,
+    root: Option<YamlNode>,
+}
+
+impl TreeBuilder {
+    fn handle_event(
         &mut self,
         event: Event<'_>,
         start: Marker,
         end: Marker,
     ) -> Result<(), Box<Diagnostic>> {
-        let span = self.places.span(start, end);
+        let span = self.offsets.span(start, end);
         match event {
-            Event::DocumentStart(_) if self.root.is_some() => Err(Box::new(
-                Diagnostic::at(
-                    codes::WRONG_SHAPE,
-                    span,
-                    "expected one document, found a second one",
-                    "a second document",
-                )
-                .help("one file describes one system: remove the `---`"),
-            )),
+            Event::DocumentStart(_) if self.root.is_some() => Err(second_document(span)),
             Event::Scalar(text, style, anchor, _) => {
-                let kind = Kind::Scalar(text.into_owned(), style == ScalarStyle::Plain);
-                self.close(Node { span, kind }, anchor, 1)
+                let is_plain = style == ScalarStyle::Plain;
+                let kind = YamlValue::Scalar { text: text.into_owned(), is_plain };
+                self.add_node(YamlNode { span, kind }, anchor, 1)
             }
-            Event::Alias(anchor) => match self.anchors.get(&anchor) {
-                Some((_, _, depth)) if self.open.len() + depth > MAX_DEPTH => Err(too_deep(span)),
-                Some((node, values, _)) => {
-                    let (node, values) = (Node { span, ..node.clone() }, *values);
-                    self.close(node, 0, values)
+            Event::Alias(anchor) => self.expand_alias(anchor, span),
+            Event::SequenceStart(anchor, _) | Event::MappingStart(anchor, _) => {
+                if self.open.len() == MAX_DEPTH {
+                    return Err(too_deep(span));
                 }
-                None => Err(Box::new(
-                    Diagnostic::at(
-                        codes::NOT_YAML,
-                        span,
-                        "this alias refers to a value that contains it",
-                        "refers to itself",
-                    )
-                    .help("write the value out"),
-                )),
-            },
-            Event::SequenceStart(anchor, _) => self.begin(start, span, anchor, false),
-            Event::MappingStart(anchor, _) => self.begin(start, span, anchor, true),
-            Event::SequenceEnd | Event::MappingEnd => {
-                let Some(open) = self.open.pop() else { return Ok(()) };
-                let span = self.places.span(open.start, end);
-                let kind = if open.mapping {
-                    Kind::Mapping(pairs(open.items))
-                } else {
-                    Kind::Sequence(open.items)
-                };
-                self.close(Node { span, kind }, open.anchor, 1)
+                let is_mapping = matches!(event, Event::MappingStart(..));
+                self.open.push(OpenCollection { start, anchor, items: Vec::new(), is_mapping });
+                Ok(())
             }
+            Event::SequenceEnd | Event::MappingEnd => self.close_collection(end),
             _ => Ok(()),
         }
     }
 
-    fn begin(
-        &mut self,
-        start: Marker,
-        span: Span,
-        anchor: usize,
-        mapping: bool,
-    ) -> Result<(), Box<Diagnostic>> {
-        if self.open.len() == MAX_DEPTH {
+    fn expand_alias(&mut self, anchor: usize, span: Span) -> Result<(), Box<Diagnostic>> {
+        // The parser rejects unknown anchors, so a missing one belongs to an open collection.
+        let Some((node, size)) = self.anchors.get(&anchor) else { return Err(cyclic_alias(span)) };
+        if self.open.len() + size.depth > MAX_DEPTH {
             return Err(too_deep(span));
         }
-        self.open.push(Open { start, anchor, items: Vec::new(), mapping });
-        Ok(())
+        self.add_node(YamlNode { span, ..node.clone() }, NO_ANCHOR, size.values)
     }
 
-    /// Adds a complete value to the collection that contains it. `values` is the number of values
-    /// to count.
-    fn close(&mut self, node: Node, anchor: usize, values: usize) -> Result<(), Box<Diagnostic>> {
-        self.values += values;
-        if self.values > MAX_VALUES {
-            return Err(too_much(node.span, &format!("at most {MAX_VALUES} values"), "more"));
+    fn close_collection(&mut self, end: Marker) -> Result<(), Box<Diagnostic>> {
+        let Some(collection) = self.open.pop() else { return Ok(()) };
+        let span = self.offsets.span(collection.start, end);
+        let kind = if collection.is_mapping {
+            YamlValue::Mapping(collection.items.into_iter().tuples().collect())
+        } else {
+            YamlValue::Sequence(collection.items)
+        };
+        self.add_node(YamlNode { span, kind }, collection.anchor, 1)
+    }
+
+    /// Adds a complete node to the innermost open collection, or makes it the root. `new_values` is
+    /// how many of its values have not been counted against [`MAX_VALUES`] yet.
+    fn add_node(
+        &mut self,
+        node: YamlNode,
+        anchor: usize,
+        new_values: usize,
+    ) -> Result<(), Box<Diagnostic>> {
+        self.value_count += new_values;
+        if self.value_count > MAX_VALUES {
+            return Err(limit_exceeded(node.span, &format!("at most {MAX_VALUES} values"), "more"));
         }
-        if anchor != 0 {
-            let (size, depth) = measure(&node);
-            self.anchors.insert(anchor, (node.clone(), size, depth));
+
+        if anchor != NO_ANCHOR {
+            self.anchors.insert(anchor, (node.clone(), TreeSize::measure(&node)));
         }
         match self.open.last_mut() {
-            Some(open) => open.items.push(node),
+            Some(parent) => parent.items.push(node),
             None => self.root = Some(node),
         }
         Ok(())
     }
 }
 
-fn pairs(items: Vec<Node>) -> Vec<(Node, Node)> {
-    let mut pairs = Vec::with_capacity(items.len() / 2);
-    let mut items = items.into_iter();
-    while let (Some(key), Some(value)) = (items.next(), items.next()) {
-        pairs.push((key, value));
-    }
-    pairs
+struct TreeSize {
+    values: usize,
+    /// The nesting depth of lists and mappings, which is 0 for a scalar.
+    depth: usize,
 }
 
-/// Returns the number of values in a tree, and the nesting depth of its lists and mappings.
-fn measure(node: &Node) -> (usize, usize) {
-    let (mut count, mut deepest, mut pending) = (0, 0, vec![(node, 0)]);
-    while let Some((node, depth)) = pending.pop() {
-        count += 1;
-        deepest = deepest.max(depth);
-        match &node.kind {
-            Kind::Scalar(..) => {}
-            Kind::Sequence(items) => {
-                deepest = deepest.max(depth + 1);
-                pending.extend(items.iter().map(|item| (item, depth + 1)));
+impl TreeSize {
+    fn measure(root: &YamlNode) -> Self {
+        let mut size = TreeSize { values: 0, depth: 0 };
+        let mut pending = vec![(root, 1)];
+        while let Some((node, depth)) = pending.pop() {
+            size.values += 1;
+            match &node.kind {
+                YamlValue::Scalar { .. } => continue,
+                YamlValue::Sequence(items) => {
+                    pending.extend(items.iter().map(|item| (item, depth + 1)))
+                }
+                YamlValue::Mapping(pairs) => {
+                    for (key, value) in pairs {
+                        pending.push((key, depth + 1));
+                        pending.push((value, depth + 1));
+                    }
+                }
             }
-            Kind::Mapping(pairs) => {
-                deepest = deepest.max(depth + 1);
-                pending.extend(
-                    pairs.iter().flat_map(|(key, value)| [(key, depth + 1), (value, depth + 1)]),
-                );
-            }
+            size.depth = size.depth.max(depth);
         }
+        size
     }
-    (count, deepest)
+}
+
+fn syntax_error(span: Span, reason: &str) -> Box<Diagnostic> {
+    let message = format!("this is not valid YAML: {reason}");
+    let help = "indent with spaces, and write a space after the colon in `key: value`";
+    Box::new(Diagnostic::at(codes::NOT_YAML, span, message, "not YAML from here on").help(help))
+}
+
+fn empty_file(span: Span) -> Box<Diagnostic> {
+    let message = "expected a mapping of components, found an empty file";
+    let help = "begin with `components:`";
+    Box::new(Diagnostic::at(codes::WRONG_SHAPE, span, message, "nothing here").help(help))
+}
+
+fn second_document(span: Span) -> Box<Diagnostic> {
+    let message = "expected one document, found a second one";
+    let help = "one file describes one system: remove the `---`";
+    Box::new(Diagnostic::at(codes::WRONG_SHAPE, span, message, "a second document").help(help))
+}
+
+fn cyclic_alias(span: Span) -> Box<Diagnostic> {
+    let message = "this alias refers to a value that contains it";
+    let help = "write the value out";
+    Box::new(Diagnostic::at(codes::NOT_YAML, span, message, "refers to itself").help(help))
+}
+
+fn limit_exceeded(span: Span, expected: &str, found: &str) -> Box<Diagnostic> {
+    let message = format!("expected {expected}, found {found}");
+    let help = "split the system into several files, or use fewer aliases";
+    Box::new(Diagnostic::at(codes::TOO_MUCH_YAML, span, message, "beyond the limit").help(help))
+}
+
+fn too_deep(span: Span) -> Box<Diagnostic> {
+    let expected = format!("lists and mappings nested at most {MAX_DEPTH} deep");
+    limit_exceeded(span, &expected, "deeper ones")
 }

@@ -1,11 +1,12 @@
 //! Assigns rules to components, and finds the relations that are streams.
 //!
 //! A rule belongs to the component that names the relation of its head. There is one exception: the
-//! exact persistence rule of a relation that messages carry. It says that the relation is kept
-//! where it arrives, so it belongs to the components that read the relation. A rule that no
-//! component names is *outside*.
+//! exact persistence rule (`m(X)@next :- m(X)`) of a relation that messages carry. It says that the
+//! relation is kept where it arrives, so it belongs to the components that read the relation. A
+//! rule that no component names is *outside*.
 //!
-//! A relation is a **stream** if it changes, and if one of these conditions is true:
+//! A relation is a **stream** if it changes, if some component derives or reads it, and if one of
+//! these conditions is true:
 //!
 //! - Messages carry it.
 //! - A component reads it, and it comes from other rules or from events.
@@ -13,216 +14,254 @@
 //!   nothing reads it.
 
 use crate::flow::read::program::Description;
+use crate::flow::read::shape::suggestion_or;
+use crate::flow::yaml::clipped;
 use analysis::Analysis;
 use dedalus::diagnostic::{Diagnostic, codes};
-use dedalus::program::resolve::nearest;
-use dedalus::program::{Program, RelationId, Rule, RuleId, RuleKind};
+use dedalus::program::{Program, RelationId, RuleId, RuleKind};
+use dedalus::source::Span;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The components that derive and read each relation.
 #[derive(Debug)]
-pub struct Owners {
+pub struct Ownership {
     /// For each relation, the component that names it.
     pub of_relation: Vec<Option<usize>>,
     /// For each rule, the component that it belongs to.
     pub of_rule: Vec<Option<usize>>,
     /// For each rule, whether it is an exact persistence rule.
-    pub persists: Vec<bool>,
+    pub is_persistence_rule: Vec<bool>,
     /// For each relation, whether messages carry it.
-    pub sent: Vec<bool>,
+    pub is_message: Vec<bool>,
     /// For each relation, whether it has an exact persistence rule.
-    pub guarded: Vec<bool>,
+    pub is_guarded: Vec<bool>,
+    /// For each relation, whether it has any inductive rule, which keeps facts for at least a step.
+    pub is_persisted: Vec<bool>,
     /// For each relation, whether it is the same at all steps of all runs.
-    pub constant: Vec<bool>,
+    pub is_constant: Vec<bool>,
     /// For each relation, the components whose rules read it.
     pub readers: Vec<BTreeSet<usize>>,
 }
 
 /// A relation that flows between components, into one, or out of one.
 #[derive(Debug, Clone, Copy)]
-pub struct Carried {
+pub struct StreamRelation {
     /// The relation.
     pub relation: RelationId,
     /// Whether the relation comes from outside, possibly in addition to a component.
     pub external: bool,
 }
 
-impl Owners {
+impl Ownership {
     /// Assigns rules to components. Reports relations that the description names wrongly.
-    pub fn of(
+    pub fn new(
         program: &Program,
         analysis: &Analysis,
         description: &Description,
-        findings: &mut Vec<Diagnostic>,
-    ) -> Owners {
-        let of_relation = named(program, description, findings);
-        let persists: Vec<bool> =
+        diagnostics: &mut Vec<Diagnostic>,
+    ) -> Ownership {
+        let relation_count = program.relations.len();
+        let of_relation = assign_relations(program, description, diagnostics);
+        let is_persistence_rule: Vec<bool> =
             program.rules.iter().map(|rule| rule.is_exact_persistence()).collect();
-        let (mut sent, mut guarded) =
-            (vec![false; program.relations.len()], vec![false; program.relations.len()]);
-        for (rule, &persists) in program.rules.iter().zip(&persists) {
-            sent[rule.head.relation.0 as usize] |= rule.kind == RuleKind::Async;
-            guarded[rule.head.relation.0 as usize] |= persists;
-        }
-        let owner = |(rule, &persists): (&Rule, &bool)| {
+
+        let mut is_message = vec![false; relation_count];
+        let mut is_guarded = vec![false; relation_count];
+        let mut is_persisted = vec![false; relation_count];
+        for (rule, &is_persistence) in program.rules.iter().zip(&is_persistence_rule) {
             let head = rule.head.relation.0 as usize;
-            of_relation[head].filter(|_| !(persists && sent[head]))
-        };
-        let of_rule: Vec<Option<usize>> = program.rules.iter().zip(&persists).map(owner).collect();
-        let mut readers = vec![BTreeSet::new(); program.relations.len()];
-        for (rule, owner) in program.rules.iter().zip(&of_rule) {
-            for relation in rule.reads() {
-                readers[relation.0 as usize].extend(owner);
+            match rule.kind {
+                RuleKind::Async => is_message[head] = true,
+                RuleKind::Inductive => is_persisted[head] = true,
+                RuleKind::Deductive => {}
+            }
+            if is_persistence {
+                is_guarded[head] = true;
             }
         }
-        let constant = (0..program.relations.len() as u32).map(RelationId);
-        let constant =
-            constant.map(|relation| analysis.polarity.flags(relation).is_constant()).collect();
-        Owners { of_relation, of_rule, persists, sent, guarded, constant, readers }
+
+        let mut of_rule = Vec::new();
+        let mut readers = vec![BTreeSet::new(); relation_count];
+        for (rule, &is_persistence) in program.rules.iter().zip(&is_persistence_rule) {
+            let head = rule.head.relation.0 as usize;
+            let runs_at_receiver = is_persistence && is_message[head];
+            let owner = if runs_at_receiver { None } else { of_relation[head] };
+            of_rule.push(owner);
+            if let Some(component) = owner {
+                for relation in rule.reads() {
+                    readers[relation.0 as usize].insert(component);
+                }
+            }
+        }
+
+        let relations = (0..relation_count as u32).map(RelationId);
+        let is_constant =
+            relations.map(|relation| analysis.polarity.flags(relation).is_constant()).collect();
+        Ownership {
+            of_relation,
+            of_rule,
+            is_persistence_rule,
+            is_message,
+            is_guarded,
+            is_persisted,
+            is_constant,
+            readers,
+        }
     }
 
     /// Returns the streams, in the order of relations.
-    pub fn streams(&self, program: &Program) -> Vec<Carried> {
-        let mut read = vec![false; program.relations.len()];
-        for (rule, _) in
-            program.rules.iter().zip(&self.persists).filter(|(_, persists)| !**persists)
-        {
-            for relation in rule.reads().filter(|&relation| relation != rule.head.relation) {
-                read[relation.0 as usize] = true;
-            }
+    pub fn streams(&self, program: &Program) -> Vec<StreamRelation> {
+        let mut is_derived_outside = vec![false; program.relations.len()];
+        for id in self.outside_rules() {
+            let head = program.rules[id.0 as usize].head.relation;
+            is_derived_outside[head.0 as usize] = true;
         }
+        let outputs = Self::system_outputs(program);
+
         let mut streams = Vec::new();
-        let mut outside = vec![false; program.relations.len()];
-        for (at, rule) in program.rules.iter().enumerate() {
-            outside[rule.head.relation.0 as usize] |=
-                self.of_rule[at].is_none() && !self.persists[at];
-        }
-        for (at, declared) in program.relations.iter().enumerate() {
-            let relation = RelationId(at as u32);
-            if self.constant[at] || declared.observer {
+        for (index, definition) in program.relations.iter().enumerate() {
+            let relation = RelationId(index as u32);
+            let owner = self.of_relation[index];
+            let readers = &self.readers[index];
+            let touches_component = owner.is_some() || !readers.is_empty();
+            if self.is_constant[index] || definition.observer || !touches_component {
                 continue;
             }
-            let from = self.of_relation[at];
-            let external = outside[at] || declared.is_edb();
-            let leaves = if program.outputs_declared {
-                program.outputs.contains(&relation)
-            } else {
-                !read[at]
-            };
-            let crosses = self.readers[at].iter().any(|&reader| from != Some(reader));
-            let inside = from.is_some() || !self.readers[at].is_empty();
-            if inside && (self.sent[at] || crosses || (leaves && from.is_some())) {
-                streams.push(Carried { relation, external });
+
+            let enters_component = readers.iter().any(|&reader| owner != Some(reader));
+            let leaves_system = owner.is_some() && outputs.contains(&relation);
+            if self.is_message[index] || enters_component || leaves_system {
+                let external = is_derived_outside[index] || definition.is_edb();
+                streams.push(StreamRelation { relation, external });
             }
         }
         streams
     }
 
-    /// Returns the rules of a relation that belong to no component, without exact persistence
-    /// rules.
-    pub fn rules_outside<'a>(
-        &'a self,
-        program: &'a Program,
-        relation: RelationId,
-    ) -> impl Iterator<Item = RuleId> + 'a {
-        let outside = move |&at: &usize| {
-            program.rules[at].head.relation == relation
-                && self.of_rule[at].is_none()
-                && !self.persists[at]
-        };
-        (0..program.rules.len()).filter(outside).map(|at| RuleId(at as u32))
+    /// Returns the declared outputs or, without a declaration, the relations from which no other
+    /// relation is derived.
+    fn system_outputs(program: &Program) -> BTreeSet<RelationId> {
+        if program.outputs_declared {
+            return program.outputs.iter().copied().collect();
+        }
+
+        let mut unread: BTreeSet<_> = (0..program.relations.len() as u32).map(RelationId).collect();
+        for rule in &program.rules {
+            for relation in rule.reads().filter(|&relation| relation != rule.head.relation) {
+                unread.remove(&relation);
+            }
+        }
+        unread
     }
 
-    /// Returns whether a stream is an input of a component. A relation that the component derives
-    /// itself is an input only if messages carry it.
-    pub fn is_input(&self, component: usize, stream: Carried) -> bool {
-        let at = stream.relation.0 as usize;
-        self.readers[at].contains(&component)
-            && (self.sent[at] || self.of_relation[at] != Some(component))
+    /// Returns the rules of a component.
+    pub fn rules(&self, component: usize) -> impl Iterator<Item = RuleId> {
+        self.rule_ids().filter(move |id| self.of_rule[id.0 as usize] == Some(component))
     }
 
-    /// Reports rules outside all components whose contribution to a stream may depend on message
-    /// order.
-    pub fn races_outside(
+    /// Returns the rules that belong to no component, apart from exact persistence rules.
+    fn outside_rules(&self) -> impl Iterator<Item = RuleId> {
+        self.rule_ids().filter(|id| {
+            self.of_rule[id.0 as usize].is_none() && !self.is_persistence_rule[id.0 as usize]
+        })
+    }
+
+    fn rule_ids(&self) -> impl Iterator<Item = RuleId> {
+        (0..self.of_rule.len() as u32).map(RuleId)
+    }
+
+    /// Returns whether the relation of a stream is an input of a component. A relation that the
+    /// component derives itself is an input only if messages carry it.
+    pub fn is_input(&self, component: usize, relation: RelationId) -> bool {
+        self.readers[relation.0 as usize].contains(&component)
+            && !self.is_local(component, relation)
+    }
+
+    /// Returns whether a component derives a relation without sending it.
+    pub fn is_local(&self, component: usize, relation: RelationId) -> bool {
+        self.of_relation[relation.0 as usize] == Some(component)
+            && !self.is_message[relation.0 as usize]
+    }
+
+    /// Reports, for each stream, the first rule outside all components whose contribution may
+    /// depend on message order. No path would account for such a race.
+    pub fn check_outside_rules(
         &self,
         program: &Program,
         analysis: &Analysis,
-        streams: &[Carried],
-    ) -> Vec<Diagnostic> {
-        let mut found = Vec::new();
+        streams: &[StreamRelation],
+        diagnostics: &mut Vec<Diagnostic>,
+    ) {
+        let racing_rules: Vec<_> = self
+            .outside_rules()
+            .filter(|&id| !analysis.polarity.derived(id).occurs)
+            .map(|id| &program.rules[id.0 as usize])
+            .collect();
+
         for stream in streams {
-            let Some(rule) = self
-                .rules_outside(program, stream.relation)
-                .find(|&rule| !analysis.polarity.derived(rule).occurs)
+            let Some(rule) = racing_rules.iter().find(|rule| rule.head.relation == stream.relation)
             else {
                 continue;
             };
             let name = &program.relation(stream.relation).name;
             let message = format!(
-                "this rule for `{name}` belongs to no component, but what it derives may depend on message order"
+                "this rule for `{name}` belongs to no component, but what it derives may depend \
+                 on message order"
             );
-            found.push(
-                Diagnostic::at(codes::RACE_OUTSIDE, program.rules[rule.0 as usize].span, message, "in no component")
-                    .help(format!(
-                        "add `{name}`, or the relations that this rule reads, to a component of the description"
-                    )),
+            let help = format!(
+                "add `{name}`, or the relations that this rule reads, to a component of the \
+                 description"
+            );
+            diagnostics.push(
+                Diagnostic::at(codes::RACE_OUTSIDE, rule.span, message, "in no component")
+                    .help(help),
             );
         }
-        found
     }
 }
 
-/// Returns the component that names each relation.
-fn named(
+/// Returns the component that names each relation. Reports names that no rule derives, and names
+/// that are used twice.
+fn assign_relations(
     program: &Program,
     description: &Description,
-    findings: &mut Vec<Diagnostic>,
+    diagnostics: &mut Vec<Diagnostic>,
 ) -> Vec<Option<usize>> {
-    let mut heads = vec![false; program.relations.len()];
-    for rule in &program.rules {
-        heads[rule.head.relation.0 as usize] = true;
-    }
-    let known = || {
-        program
-            .relations
-            .iter()
-            .zip(&heads)
-            .filter(|(_, heads)| **heads)
-            .map(|(relation, _)| relation.name.as_str())
-    };
+    let heads: BTreeSet<RelationId> = program.rules.iter().map(|rule| rule.head.relation).collect();
     let mut owners = vec![None; program.relations.len()];
-    let mut first = BTreeMap::new();
-    for (component, described) in description.components.iter().enumerate() {
-        for (name, span) in &described.rules {
-            let Some(relation) =
-                program.relation_named(name).filter(|relation| heads[relation.0 as usize])
+    let mut mentions = BTreeMap::new();
+    for (index, component) in description.components.iter().enumerate() {
+        for (name, span) in &component.rules {
+            let Some(relation) = program.relation_named(name).filter(|id| heads.contains(id))
             else {
-                let message = format!(
-                    "expected a relation that rules derive, found `{}`",
-                    crate::flow::yaml::clipped(name)
-                );
-                let help = match nearest(name, known()) {
-                    Some(near) => format!("did you mean `{near}`?"),
-                    None => "a component consists of the rules that derive the relations it names"
-                        .to_string(),
-                };
-                findings.push(
-                    Diagnostic::at(codes::NO_SUCH_RULES, *span, message, "no rule derives it")
-                        .help(help),
-                );
+                diagnostics.push(no_such_rules(program, &heads, name, *span));
                 continue;
             };
-            if let Some(before) = first.insert(relation, *span) {
-                let message = format!("`{name}` is in two components");
-                findings.push(
-                    Diagnostic::at(codes::IN_TWO_COMPONENTS, *span, message, "second component")
-                        .with(before, "first component")
-                        .help("components cannot share rules: keep the relation in one of them"),
-                );
-                continue;
+            match mentions.insert(relation, *span) {
+                Some(earlier) => diagnostics.push(in_two_components(name, *span, earlier)),
+                None => owners[relation.0 as usize] = Some(index),
             }
-            owners[relation.0 as usize] = Some(component);
         }
     }
     owners
+}
+
+fn no_such_rules(
+    program: &Program,
+    heads: &BTreeSet<RelationId>,
+    name: &str,
+    span: Span,
+) -> Diagnostic {
+    let message = format!("expected a relation that rules derive, found `{}`", clipped(name));
+    let candidates = heads.iter().map(|&head| program.relation(head).name.as_str());
+    let fallback = "a component consists of the rules that derive the relations it names";
+    Diagnostic::at(codes::NO_SUCH_RULES, span, message, "no rule derives it")
+        .help(suggestion_or(name, candidates, fallback))
+}
+
+fn in_two_components(name: &str, span: Span, earlier: Span) -> Diagnostic {
+    let message = format!("`{name}` is in two components");
+    Diagnostic::at(codes::IN_TWO_COMPONENTS, span, message, "second component")
+        .with(earlier, "first component")
+        .help("components cannot share rules: keep the relation in one of them")
 }

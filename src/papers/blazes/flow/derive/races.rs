@@ -2,9 +2,10 @@
 //! matters.
 //!
 //! Assume that the inputs of all components are the same in every run, and also all relations that
-//! are kept forever ([`assumed`]). Under this assumption, the type system of [`analysis::polarity`]
-//! finds the rules that *occur*. They derive the same facts in every fair run, each at some step.
-//! These rules have no race. In any other rule, some literals *race*.
+//! are kept forever ([`RaceAnalysis::is_assumed`]). Under this assumption, the type system of
+//! [`analysis::polarity`] finds the rules that *occur*. Such a rule derives the same facts in every
+//! fair run, although not always at the same step. These rules have no race. In any other rule,
+//! some literals *race*.
 //!
 //! - A relation is a **state** if its facts hold forever once they hold. It is also a state if
 //!   rules derive it from states and constants in the same step. These rules may negate and
@@ -20,11 +21,20 @@
 //! - An atom with `exact` counts as negated. A momentary atom of a relation that merges a column
 //!   races even alone, because it can matter which values arrive together.
 //!
+//! For example, a client sends `ask(C)` and `click(C, Id)` to a server that has this rule:
+//!
+//! ```text
+//! unpopular(C) :- ask(C), notin click(C, _);
+//! ```
+//!
+//! If the server persists both relations, only the negated literal races, and its gate is the first
+//! column. If it does not persist `ask`, both literals race with an unknown gate.
+//!
 //! So negation and aggregation are not the only causes of races. Two messages that meet only if
 //! they arrive together race, too (semantics §6, erratum 2). And not every aggregate races: a count
 //! that is compared with `>=` does not.
 
-use crate::flow::derive::owners::{Carried, Owners};
+use crate::flow::derive::owners::{Ownership, StreamRelation};
 use analysis::polarity::Granted;
 use analysis::recurrence::Recurrence;
 use analysis::{Analysis, Flags, Polarity};
@@ -33,22 +43,23 @@ use dedalus::program::{
     When,
 };
 use dedalus::source::Span;
+use itertools::Itertools;
 use std::collections::BTreeSet;
 
 /// A literal that reads a relation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Literal {
+pub struct RelationRead {
     /// The relation that the literal reads.
     pub relation: RelationId,
     /// The position of the literal in the body. Positive atoms come first, then negated atoms.
     pub index: usize,
-    /// The place of the literal in the source.
+    /// The span of the literal in the source.
     pub span: Span,
 }
 
 /// How a literal races.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Race {
+pub enum RaceScope {
     /// Order matters only within partitions. The set has the columns of the relation that the rule
     /// fixes.
     Within(BTreeSet<usize>),
@@ -56,63 +67,52 @@ pub enum Race {
     Momentary,
 }
 
-/// The properties of rules if all inputs, and all relations that are kept forever, are the same in
-/// every run.
+/// What the type system says about the rules if all inputs, and all relations that are kept
+/// forever, are the same in every run.
 #[derive(Debug)]
-pub struct Races {
+pub struct RaceAnalysis {
     polarity: Polarity,
     /// For each relation, whether it is assumed to be the same in every run. These are streams, and
     /// relations that are kept forever.
-    pub assumed: Vec<bool>,
+    pub is_assumed: Vec<bool>,
     /// For each relation, whether it is a state.
-    pub state: Vec<bool>,
+    pub is_state: Vec<bool>,
 }
 
-/// Runs the type system under the assumption that streams, and relations that are kept forever, are
-/// the same in every run.
-fn assumed(
-    program: &Program,
-    analysis: &Analysis,
-    owners: &Owners,
-    streams: &[Carried],
-) -> Polarity {
-    let mut granted = Granted::nothing(program);
-    for (flags, &guarded) in granted.relations.iter_mut().zip(&owners.guarded) {
-        *flags = Flags { up: guarded, occurs: guarded, ..Flags::default() };
-    }
-    for stream in streams {
-        granted.relations[stream.relation.0 as usize].occurs = true;
-    }
-    with(program, analysis, granted)
+/// Runs the type system without assumptions. Unlike the usual analysis, it does not excuse *late*
+/// literals, such as `notin ack(X)` in a rule that resends `X`, because the labels do not excuse
+/// them either.
+pub fn strict_polarity(program: &Program, analysis: &Analysis) -> Polarity {
+    polarity_assuming(program, analysis, Granted::nothing(program))
 }
 
-/// Runs the type system without assumptions. A relation then occurs only if its rules occur with
-/// all their literals. Labels need this, because they ignore that facts can be removed.
-pub fn strict(program: &Program, analysis: &Analysis) -> Polarity {
-    with(program, analysis, Granted::nothing(program))
-}
-
-fn with(program: &Program, analysis: &Analysis, granted: Granted) -> Polarity {
+fn polarity_assuming(program: &Program, analysis: &Analysis, granted: Granted) -> Polarity {
     let recurrence = Recurrence::of(program, &analysis.dependencies);
     let granted = Granted { all_literals: true, ..granted };
     Polarity::granted(program, &analysis.dependencies, &recurrence, &analysis.counters, &granted)
 }
 
-impl Races {
+impl RaceAnalysis {
     /// Types a program under the assumption at the top of this file.
-    pub fn of(
+    pub fn new(
         program: &Program,
         analysis: &Analysis,
-        owners: &Owners,
-        streams: &[Carried],
-    ) -> Races {
-        let polarity = assumed(program, analysis, owners, streams);
-        let state = states(program, &polarity);
-        let mut assumed = owners.guarded.clone();
-        for stream in streams {
-            assumed[stream.relation.0 as usize] = true;
+        owners: &Ownership,
+        streams: &[StreamRelation],
+    ) -> RaceAnalysis {
+        let mut granted = Granted::nothing(program);
+        let mut is_assumed = owners.is_guarded.clone();
+        for (flags, &is_guarded) in granted.relations.iter_mut().zip(&owners.is_guarded) {
+            *flags = Flags { up: is_guarded, occurs: is_guarded, ..Flags::default() };
         }
-        Races { polarity, assumed, state }
+        for stream in streams {
+            granted.relations[stream.relation.0 as usize].occurs = true;
+            is_assumed[stream.relation.0 as usize] = true;
+        }
+
+        let polarity = polarity_assuming(program, analysis, granted);
+        let is_state = find_states(program, &polarity);
+        RaceAnalysis { polarity, is_assumed, is_state }
     }
 
     /// Returns whether the rule derives the same facts in every run, each at some step.
@@ -121,100 +121,127 @@ impl Races {
     }
 
     /// Returns the literals of a rule whose relations change.
-    pub fn changing(&self, rule: &Rule) -> Vec<Literal> {
+    pub fn changing_literals(&self, rule: &Rule) -> Vec<RelationRead> {
         let positive = rule.positive.iter().map(|atom| (atom.relation, atom.span));
         let negative = rule.negative.iter().map(|atom| (atom.relation, atom.span));
-        let literal = |(index, (relation, span))| Literal { relation, index, span };
-        let all = positive.chain(negative).enumerate().map(literal);
-        all.filter(|literal: &Literal| !self.polarity.flags(literal.relation).is_constant())
+        positive
+            .chain(negative)
+            .enumerate()
+            .map(|(index, (relation, span))| RelationRead { relation, index, span })
+            .filter(|literal| !self.polarity.flags(literal.relation).is_constant())
             .collect()
     }
 
     /// Returns the literals of a rule that race.
-    pub fn racing(&self, program: &Program, id: RuleId) -> Vec<(Literal, Race)> {
+    pub fn racing_literals(&self, program: &Program, id: RuleId) -> Vec<(RelationRead, RaceScope)> {
         let rule = &program.rules[id.0 as usize];
         if self.occurs(id) {
             return Vec::new();
         }
-        let changing = self.changing(rule);
-        let negated =
-            |literal: &Literal| rule.positive.get(literal.index).is_none_or(|atom| atom.exact);
-        let merges = |literal: &Literal| program.relation(literal.relation).lattice.is_some();
-        let aggregated = rule.head.is_aggregated();
-        if !changing.iter().all(|literal| self.state[literal.relation.0 as usize]) {
-            let alone = changing.len() == 1
-                && !negated(&changing[0])
-                && !merges(&changing[0])
-                && !aggregated;
-            let momentary = |literal| (literal, Race::Momentary);
-            return if alone { Vec::new() } else { changing.into_iter().map(momentary).collect() };
+        let changing = self.changing_literals(rule);
+        let is_nonmonotonic =
+            |literal: &RelationRead| rule.head.is_aggregated() || counts_as_negated(rule, literal);
+
+        let reads_only_states =
+            changing.iter().all(|literal| self.is_state[literal.relation.0 as usize]);
+        if reads_only_states {
+            return changing
+                .into_iter()
+                .filter(is_nonmonotonic)
+                .map(|literal| (literal, RaceScope::Within(gate_columns(program, rule, &literal))))
+                .collect();
         }
-        let races = changing.into_iter().filter(|literal| aggregated || negated(literal));
-        races
-            .map(|literal| {
-                let mut columns = fixed(rule, &literal, aggregated);
-                // All values of a cell merge, so the merging column separates nothing.
-                let relation = program.relation(literal.relation);
-                columns.retain(|&column| relation.lattice.is_none() || column + 1 < relation.arity);
-                (literal, Race::Within(columns))
-            })
-            .collect()
+
+        // A rule that handles each momentary fact on its own does not care when it arrives.
+        if let [literal] = changing.as_slice()
+            && !is_nonmonotonic(literal)
+            && program.relation(literal.relation).lattice.is_none()
+        {
+            return Vec::new();
+        }
+        changing.into_iter().map(|literal| (literal, RaceScope::Momentary)).collect()
     }
+}
+
+fn counts_as_negated(rule: &Rule, literal: &RelationRead) -> bool {
+    let is_negated = literal.index >= rule.positive.len();
+    is_negated || rule.positive[literal.index].exact
+}
+
+/// Returns the columns that partition the race of a literal.
+fn gate_columns(program: &Program, rule: &Rule, literal: &RelationRead) -> BTreeSet<usize> {
+    let mut columns = fixed_columns(rule, literal);
+    let relation = program.relation(literal.relation);
+    if relation.lattice.is_some() {
+        // The values in the last column merge, so it separates nothing.
+        columns.retain(|&column| column != relation.arity - 1);
+    }
+    columns
 }
 
 /// Returns the columns of a literal's relation that the rule fixes. Facts with other values in
 /// these columns do not affect the literal.
-fn fixed(rule: &Rule, literal: &Literal, aggregated: bool) -> BTreeSet<usize> {
-    let group: BTreeSet<VariableId> = (rule.head.terms.iter())
-        .filter_map(|term| match term {
-            HeadTerm::Expr(Expr::Variable(variable)) => Some(*variable),
-            _ => None,
-        })
-        .collect();
-    let within = |variable: &VariableId| !aggregated || group.contains(variable);
+fn fixed_columns(rule: &Rule, literal: &RelationRead) -> BTreeSet<usize> {
+    // An aggregate ranges over all variables except those by which it groups.
+    let is_aggregated = rule.head.is_aggregated();
+    let mut group_by = BTreeSet::new();
+    for term in &rule.head.terms {
+        if let HeadTerm::Expr(Expr::Variable(variable)) = term {
+            group_by.insert(*variable);
+        }
+    }
+    let is_fixed_variable = |variable: &VariableId| !is_aggregated || group_by.contains(variable);
+
     if let Some(atom) = rule.positive.get(literal.index) {
-        let fixes = |term: &Term| match term {
+        let is_fixed = |term: &Term| match term {
             Term::Constant(_) => true,
-            Term::Variable(variable) => within(variable),
+            Term::Variable(variable) => is_fixed_variable(variable),
             Term::Anonymous => false,
         };
-        return (0..atom.terms.len()).filter(|&column| fixes(&atom.terms[column])).collect();
+        atom.terms.iter().positions(is_fixed).collect()
+    } else {
+        let atom = &rule.negative[literal.index - rule.positive.len()];
+        let is_fixed = |term: &NegatedTerm| match term {
+            NegatedTerm::Expr(Expr::Constant(_)) => true,
+            NegatedTerm::Expr(Expr::Variable(variable)) => is_fixed_variable(variable),
+            NegatedTerm::Expr(_) => !is_aggregated,
+            NegatedTerm::Existential(_) => false,
+        };
+        atom.terms.iter().positions(is_fixed).collect()
     }
-    let terms = &rule.negative[literal.index - rule.positive.len()].terms;
-    let fixes = |term: &NegatedTerm| match term {
-        NegatedTerm::Expr(Expr::Constant(_)) => true,
-        NegatedTerm::Expr(Expr::Variable(variable)) => within(variable),
-        NegatedTerm::Expr(_) => !aggregated,
-        NegatedTerm::Existential(_) => false,
-    };
-    (0..terms.len()).filter(|&column| fixes(&terms[column])).collect()
 }
 
 /// Finds the states: the greatest set of relations that are kept forever or constant, or derived in
 /// one step from members of the set.
-fn states(program: &Program, polarity: &Polarity) -> Vec<bool> {
-    let flags = |relation: RelationId| polarity.flags(relation);
-    let mut state: Vec<bool> =
-        program.relations.iter().map(|relation| !relation.is_edb()).collect();
-    for given in program.facts.iter().filter(|given| given.when != When::Always) {
-        state[given.fact.relation.0 as usize] = false;
+fn find_states(program: &Program, polarity: &Polarity) -> Vec<bool> {
+    let never_shrinks = |relation: RelationId| {
+        let flags = polarity.flags(relation);
+        flags.up || flags.is_constant()
+    };
+
+    // Start with all relations but the events and those with facts for a particular step.
+    let mut is_state: Vec<bool> = (0..program.relations.len() as u32)
+        .map(RelationId)
+        .map(|relation| never_shrinks(relation) || !program.relation(relation).is_edb())
+        .collect();
+    for given in &program.facts {
+        if given.when != When::Always && !never_shrinks(given.fact.relation) {
+            is_state[given.fact.relation.0 as usize] = false;
+        }
     }
-    for (at, state) in state.iter_mut().enumerate() {
-        let flags = flags(RelationId(at as u32));
-        *state |= flags.up || flags.is_constant();
-    }
+
     loop {
-        let before = state.clone();
+        let was_state = is_state.clone();
         for rule in &program.rules {
             let head = rule.head.relation;
-            let derived = rule.kind == RuleKind::Deductive
-                && rule.reads().all(|relation| state[relation.0 as usize]);
-            if !derived && !flags(head).up && !flags(head).is_constant() {
-                state[head.0 as usize] = false;
+            let is_view_of_states = rule.kind == RuleKind::Deductive
+                && rule.reads().all(|relation| is_state[relation.0 as usize]);
+            if !is_view_of_states && !never_shrinks(head) {
+                is_state[head.0 as usize] = false;
             }
         }
-        if state == before {
-            return state;
+        if is_state == was_state {
+            return is_state;
         }
     }
 }

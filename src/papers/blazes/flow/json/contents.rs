@@ -1,7 +1,8 @@
-//! The facts that a stream carries in the runs of a program, for `flow`.
+//! The result of exploring each stream, as JSON. The doc comments of these types are published in
+//! the schema of `flow`.
 
-use crate::flow::contents::{Apart, Claim, Difference, Found};
-use crate::flow::question::{Described, Evidence, Examined};
+use crate::flow::contents::{Claim, Difference, Found, ReplicaDifference};
+use crate::flow::question::{Described, Examined, StreamEvidence};
 use crate::keywords::{ContentsClaim, ContentsVerdict};
 use dedalus::program::Program;
 use dedalus::schedule::critical;
@@ -71,68 +72,77 @@ pub struct ApartObject {
 }
 
 /// Returns the answer for each stream, or `None` if there is no program.
-pub fn contents(
+pub fn contents_by_stream(
     described: &Described,
     examined: &Examined,
 ) -> Option<BTreeMap<String, ContentsObject>> {
-    let Described::Derived(white) = described else { return None };
-    let streams = white.derived.graph.streams.iter().zip(examined.evidence.as_ref()?);
-    Some(
-        streams
-            .map(|(stream, found)| (stream.name.clone(), object(&white.program, found)))
-            .collect(),
-    )
+    let Described::Derived(white_box) = described else { return None };
+    let streams = white_box.derived.graph.streams.iter().zip(examined.evidence.as_ref()?);
+    let objects = streams.map(|(stream, evidence)| {
+        (stream.name.clone(), contents_object(&white_box.program, evidence))
+    });
+    Some(objects.collect())
 }
 
-fn object(program: &Program, evidence: &Evidence) -> ContentsObject {
-    let (found, basis, witness) = match &evidence.contents.found {
-        Found::Same(basis) => (ContentsVerdict::Same, basis.to_string(), None),
-        Found::Different(difference) => {
-            (ContentsVerdict::Different, "explored".to_string(), Some(difference))
-        }
-        Found::Open(bound) => (ContentsVerdict::Open, format!("bound:{bound}"), None),
+fn contents_object(program: &Program, evidence: &StreamEvidence) -> ContentsObject {
+    let copies = if evidence.is_replicated {
+        Some(evidence.apart.iter().map(|pair| apart_object(program, pair)).collect())
+    } else {
+        None
     };
-    ContentsObject {
-        found,
-        basis,
-        witness: witness.map(|difference| carried_object(program, difference)),
-        copies: evidence
-            .copies
-            .then(|| evidence.apart.iter().map(|apart| apart_object(program, apart)).collect()),
+    match &evidence.contents.found {
+        Found::Same(basis) => ContentsObject {
+            found: ContentsVerdict::Same,
+            basis: basis.to_string(),
+            witness: None,
+            copies,
+        },
+        Found::Different(difference) => ContentsObject {
+            found: ContentsVerdict::Different,
+            basis: "explored".to_string(),
+            witness: Some(carried_object(program, difference)),
+            copies,
+        },
+        Found::Open(bound) => ContentsObject {
+            found: ContentsVerdict::Open,
+            basis: format!("bound:{bound}"),
+            witness: None,
+            copies,
+        },
+    }
+}
+
+/// Converts the first (`index` 0) or second run of a difference.
+fn run_object(program: &Program, difference: &Difference, index: usize) -> CarryingObject {
+    let run = &difference.runs[index];
+    let (stem, cycle) = run.records.split_at(run.stem);
+    CarryingObject {
+        holds: index == 0,
+        schedule: difference.schedules[index].show(program),
+        stem: stem.iter().map(|step| StepObject::new(program, step)).collect(),
+        cycle: cycle.iter().map(|step| StepObject::new(program, step)).collect(),
     }
 }
 
 fn carried_object(program: &Program, difference: &Difference) -> CarriedObject {
     let [first, second] = &difference.schedules;
-    let run = |number: usize| {
-        let run = &difference.runs[number];
-        let steps: Vec<StepObject> =
-            run.records.iter().map(|record| StepObject::new(program, record)).collect();
-        let (stem, cycle) = steps.split_at(run.stem);
-        CarryingObject {
-            holds: number == 0,
-            schedule: difference.schedules[number].show(program),
-            stem: stem.to_vec(),
-            cycle: cycle.to_vec(),
-        }
-    };
     CarriedObject {
         fact: program.show_fact(difference.fact.node, &difference.fact.fact),
         claim: match difference.claim {
             Claim::Carried => ContentsClaim::Carried,
             Claim::Ultimate => ContentsClaim::Ultimate,
         },
-        schedules: vec![run(0), run(1)],
+        schedules: vec![run_object(program, difference, 0), run_object(program, difference, 1)],
         critical: critical(first, second),
     }
 }
 
-fn apart_object(program: &Program, apart: &Apart) -> ApartObject {
+fn apart_object(program: &Program, pair: &ReplicaDifference) -> ApartObject {
     ApartObject {
-        run: apart.run,
-        one: program.show_node(apart.one),
-        other: program.show_node(apart.other),
-        answers: apart.answers.as_ref().map(|fact| program.show_fact(fact.node, &fact.fact)),
-        keeps: apart.keeps.as_ref().map(|fact| program.show_fact(apart.one, fact)),
+        run: pair.run,
+        one: program.show_node(pair.one),
+        other: program.show_node(pair.other),
+        answers: pair.extra_output.as_ref().map(|fact| program.show_fact(fact.node, &fact.fact)),
+        keeps: pair.keeps.as_ref().map(|fact| program.show_fact(pair.one, fact)),
     }
 }

@@ -1,25 +1,33 @@
 //! Reads descriptions that name a program. Each component is a set of rules of the program.
 //! [`mod@crate::flow::derive`] derives the streams and paths.
 
-use crate::flow::graph::{Injective, Key};
-use crate::flow::read::shape::{Fields, Findings};
-use crate::flow::read::{TOP_HELP, injective};
+use crate::flow::graph::{ColumnSet, InjectiveDependency};
+use crate::flow::read::shape::{REPLICATED, SEAL, Spellings, YamlEntry, YamlFields, YamlReader};
+use crate::flow::read::{TOP_HELP, read_dependencies};
 use crate::flow::yaml;
-use crate::flow::yaml::{Kind, Node};
+use crate::flow::yaml::{YamlNode, YamlValue};
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::source::{FileId, SourceMap, Span};
 
 /// The description of a program's components.
 #[derive(Debug, Default)]
+// RENAME: ProgramDescription
 pub struct Description {
     /// The components, in order.
     pub components: Vec<ComponentRules>,
-    /// Remarks about streams.
-    pub streams: Vec<Remark>,
+    /// The streams about which the description says something.
+    pub streams: Vec<StreamAnnotation>,
     /// The one-to-one dependencies between columns.
-    pub injective: Vec<Injective>,
-    /// The place where the program is named.
+    pub injective: Vec<InjectiveDependency>,
+    /// The span where the program is named.
     pub span: Option<Span>,
+}
+
+impl Description {
+    /// Returns what the description says about the stream of a relation, if anything.
+    pub fn stream(&self, relation: &str) -> Option<&StreamAnnotation> {
+        self.streams.iter().find(|stream| stream.relation == relation)
+    }
 }
 
 /// A component: all rules that derive certain relations.
@@ -27,66 +35,67 @@ pub struct Description {
 pub struct ComponentRules {
     /// The name of the component.
     pub name: String,
-    /// The place of the name.
+    /// The span of the name.
     pub span: Span,
-    /// The relations that the rules derive, with the places where they are named.
+    /// The relations that the rules derive, with the spans where they are named.
     pub rules: Vec<(String, Span)>,
-    /// Whether several copies of the component run. `None` if the description does not say it.
+    /// Whether several replicas of the component run. `None` if the description does not say it.
     pub replicated: Option<bool>,
 }
 
-/// A remark about a stream.
+/// What the user adds to a stream that is derived from the rules.
 #[derive(Debug)]
-pub struct Remark {
+pub struct StreamAnnotation {
     /// The name of the relation that the stream carries.
     pub relation: String,
-    /// The place of the name.
+    /// The span of the name.
     pub span: Span,
-    /// The names of the columns, and the place where they are given.
+    /// The names of the columns, and the span where they are given.
     pub columns: Option<(Vec<String>, Span)>,
     /// The key by which the producers signal which partitions are complete.
-    pub seal: Option<Key>,
-    /// Whether several copies of a component read or write the stream.
+    pub seal: Option<ColumnSet>,
+    /// Whether several replicas of a component read or write the stream.
     pub replicated: bool,
 }
 
-const COMPONENT_HELP: &str = "a component of a program is `Name: { rules: [relation, other], rep: true }`; it derives these relations";
-const STREAM_HELP: &str = "a stream of a program is `relation: { columns: [a, b], seal: [a], rep: true }`; the rules define its ends";
+const COMPONENT_HELP: &str = "a component of a program is `Name: { rules: [relation, other], \
+    rep: true }`; it derives \
+     these relations";
+const STREAM_HELP: &str = "a stream of a program is `relation: { columns: [a, b], seal: [a], \
+    rep: true }`; the rules \
+     define its ends";
 
-/// Returns the program files that a description names, each with its place. Returns `None` if it
+/// Returns the program files that a description names, each with its span. Returns `None` if it
 /// names no program.
-pub fn named_files(root: &Node) -> Option<Vec<(String, Span)>> {
-    let Kind::Mapping(pairs) = &root.kind else { return None };
-    let named =
-        |(key, _): &&(Node, Node)| matches!(&key.kind, Kind::Scalar(text, _) if text == "program");
-    let (_, value) = pairs.iter().find(named)?;
+pub fn named_files(root: &YamlNode) -> Option<Vec<(String, Span)>> {
+    let YamlValue::Mapping(pairs) = &root.kind else { return None };
+    let (_, value) = pairs.iter().find(|(key, _)| key.text() == Some("program"))?;
     // In the paper's format, `program` may be the name of a component.
-    let files: &[Node] = match &value.kind {
-        Kind::Mapping(_) => return None,
-        Kind::Sequence(items) => items,
-        Kind::Scalar(..) => std::slice::from_ref(value),
+    let files: &[YamlNode] = match &value.kind {
+        YamlValue::Mapping(_) => return None,
+        YamlValue::Sequence(items) => items,
+        YamlValue::Scalar { .. } => std::slice::from_ref(value),
     };
-    let text = |node: &Node| match &node.kind {
-        Kind::Scalar(text, _) => Some((text.clone(), node.span)),
-        _ => None,
-    };
-    files.iter().map(text).collect()
+    files.iter().map(|file| file.text().map(|name| (name.to_string(), file.span))).collect()
 }
 
-/// Reads the description in `file`.
-pub fn describe(sources: &SourceMap, file: FileId) -> (Description, Vec<Diagnostic>) {
-    let mut findings = Findings::default();
+/// Reads the description in `file`. It is incomplete if one of the diagnostics is an error.
+pub fn read_description(sources: &SourceMap, file: FileId) -> (Description, Vec<Diagnostic>) {
+    let mut reader = YamlReader::default();
     let mut description = Description::default();
     let root = match yaml::parse(sources, file) {
         Ok(root) => root,
         Err(problem) => return (description, vec![*problem]),
     };
-    for (name, span, value) in findings.entries(&root, "a mapping of components", TOP_HELP) {
+
+    for YamlEntry { name, span, value } in
+        reader.entries(&root, "a mapping of components", TOP_HELP)
+    {
         match name {
             "program" => description.span = Some(value.span),
-            "components" => description.components = components(value, &mut findings),
-            "streams" => description.streams = streams(value, &mut findings),
-            "injective" => description.injective = injective(value, &mut findings),
+            "components" => description.components = read_components(value, &mut reader),
+            "streams" => description.streams = read_streams(value, &mut reader),
+            "injective" => description.injective = read_dependencies(value, &mut reader),
             _ => {
                 let message = format!(
                     "expected program, components, streams or injective, found `{}`",
@@ -94,68 +103,83 @@ pub fn describe(sources: &SourceMap, file: FileId) -> (Description, Vec<Diagnost
                 );
                 let help =
                     "next to `program`, the top level has `components`, `streams` and `injective`";
-                findings.at(codes::UNKNOWN_FIELD, span, message, "unknown key", help);
+                reader.report(codes::UNKNOWN_FIELD, span, message, "unknown key", help);
             }
         }
     }
-    (description, findings.diagnostics)
+    (description, reader.diagnostics)
 }
 
-fn components(node: &Node, findings: &mut Findings) -> Vec<ComponentRules> {
-    let mut found = Vec::new();
-    for (name, span, value) in findings.entries(node, "a mapping of components", COMPONENT_HELP) {
-        let known: &[&[&'static str]] = &[&["rules"], &["rep", "Rep", "replicated"]];
-        let expected = "a mapping that describes a component of the program";
-        let Some(fields) = findings.fields(value, expected, known, COMPONENT_HELP) else {
+fn read_components(node: &YamlNode, reader: &mut YamlReader) -> Vec<ComponentRules> {
+    const FIELDS: &[Spellings] = &[&["rules"], REPLICATED];
+    const EXPECTED: &str = "a mapping that describes a component of the program";
+
+    let mut components = Vec::new();
+    for entry in reader.entries(node, "a mapping of components", COMPONENT_HELP) {
+        let Some(fields) = reader.fields(entry.value, EXPECTED, FIELDS, COMPONENT_HELP) else {
             continue;
         };
         let Some(rules) = fields.get("rules") else {
-            findings.shape(value, "a component with `rules`", COMPONENT_HELP);
+            reader.report_wrong_shape(entry.value, "a component with `rules`", COMPONENT_HELP);
             continue;
         };
-        let rules = names(rules, "the name of a relation", COMPONENT_HELP, findings);
-        let replicated = fields.get("rep").map(|node| findings.truth(node));
-        found.push(ComponentRules { name: name.to_string(), span, rules, replicated });
-    }
-    found
-}
-
-fn streams(node: &Node, findings: &mut Findings) -> Vec<Remark> {
-    let mut found = Vec::new();
-    for (name, span, value) in findings.entries(node, "a mapping of streams", STREAM_HELP) {
-        let known: &[&[&'static str]] =
-            &[&["columns"], &["seal", "Seal"], &["rep", "Rep", "replicated"]];
-        let expected = "a mapping that describes a stream of the program";
-        let Some(fields) = findings.fields(value, expected, known, STREAM_HELP) else { continue };
-        found.push(Remark {
-            relation: name.to_string(),
-            span,
-            columns: columns(&fields, findings),
-            seal: super::wiring::seal(fields.get("seal").copied(), findings),
-            replicated: fields.get("rep").is_some_and(|node| findings.truth(node)),
+        components.push(ComponentRules {
+            name: entry.name.to_string(),
+            span: entry.span,
+            rules: read_names(rules, "the name of a relation", COMPONENT_HELP, reader),
+            replicated: reader.replicated(&fields),
         });
     }
-    found
+    components
 }
 
-/// Reads column names in order. `_` skips a name, so it may be repeated.
-fn columns(fields: &Fields<'_>, findings: &mut Findings) -> Option<(Vec<String>, Span)> {
+fn read_streams(node: &YamlNode, reader: &mut YamlReader) -> Vec<StreamAnnotation> {
+    const FIELDS: &[Spellings] = &[&["columns"], SEAL, REPLICATED];
+    const EXPECTED: &str = "a mapping that describes a stream of the program";
+
+    let mut streams = Vec::new();
+    for entry in reader.entries(node, "a mapping of streams", STREAM_HELP) {
+        let Some(fields) = reader.fields(entry.value, EXPECTED, FIELDS, STREAM_HELP) else {
+            continue;
+        };
+        streams.push(StreamAnnotation {
+            relation: entry.name.to_string(),
+            span: entry.span,
+            columns: read_columns(&fields, reader),
+            seal: reader.seal(&fields),
+            replicated: reader.replicated(&fields).unwrap_or(false),
+        });
+    }
+    streams
+}
+
+/// Reads the field `columns`, if there is one. `_` leaves a column unnamed, so it may be repeated.
+fn read_columns(fields: &YamlFields<'_>, reader: &mut YamlReader) -> Option<(Vec<String>, Span)> {
     let node = fields.get("columns")?;
-    let named = names(node, "the name of a column", STREAM_HELP, findings);
-    for (at, (name, span)) in named.iter().enumerate() {
-        if let Some((_, before)) =
-            named[..at].iter().find(|(other, _)| other == name && other != "_")
+    let columns = read_names(node, "the name of a column", STREAM_HELP, reader);
+    for (index, (name, span)) in columns.iter().enumerate() {
+        if name != "_"
+            && let Some((_, first_use)) =
+                columns[..index].iter().find(|(earlier, _)| earlier == name)
         {
-            findings.twice(name, *span, *before);
+            reader.report_duplicate(name, *span, *first_use);
         }
     }
-    Some((named.into_iter().map(|(name, _)| name).collect(), node.span))
+    let names = columns.into_iter().map(|(name, _)| name).collect();
+    Some((names, node.span))
 }
 
-fn names(node: &Node, expected: &str, help: &str, findings: &mut Findings) -> Vec<(String, Span)> {
-    let items = findings.items(node);
-    items
-        .into_iter()
-        .filter_map(|item| Some((findings.text(item, expected, help)?.to_string(), item.span)))
-        .collect()
+fn read_names(
+    node: &YamlNode,
+    expected: &str,
+    help: &str,
+    reader: &mut YamlReader,
+) -> Vec<(String, Span)> {
+    let mut names = Vec::new();
+    for item in node.items() {
+        if let Some(name) = reader.text(item, expected, help) {
+            names.push((name.to_string(), item.span));
+        }
+    }
+    names
 }

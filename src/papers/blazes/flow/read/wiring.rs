@@ -1,135 +1,150 @@
-//! Reads streams. Each declared stream connects the interfaces that it names. If no stream names
-//! any, there is one stream for each interface name.
+//! Reads the declared streams, and connects the components with them.
+//!
+//! A stream such as `words: { from: Split.out, to: Count.in }` names its ends. If no stream does,
+//! as in the paper's format, then interfaces with the same name are connected.
 
-use crate::flow::graph::{Component, Graph, Key, Port, Stream};
-use crate::flow::read::shape::{Fields, Findings};
-use crate::flow::yaml::{Kind, Node, clipped};
+use crate::flow::graph::{ColumnSet, Component, Graph, Port, Stream};
+use crate::flow::read::component::PortSpans;
+use crate::flow::read::shape::{
+    REPLICATED, SEAL, Spellings, YamlFields, YamlReader, suggestion_or,
+};
+use crate::flow::yaml::{YamlNode, YamlValue, clipped};
 use dedalus::diagnostic::codes;
-use dedalus::program::resolve::nearest;
 use dedalus::source::Span;
 use std::collections::BTreeMap;
 
-const STREAM_HELP: &str = "a stream is `name: { from: A.out, to: B.in, seal: [column], rep: true }`; without `from` it comes \
-                           from outside, without `to` it leaves";
+const STREAM_HELP: &str = "a stream is `name: { from: A.out, to: B.in, seal: [column], \
+    rep: true }`; without `from` it comes from outside, without `to` it leaves";
 
 /// A declared stream. Its interfaces are not resolved yet.
-pub struct Draft<'n> {
+pub struct DeclaredStream<'n> {
     name: String,
     span: Span,
-    from: Vec<&'n Node>,
-    to: Vec<&'n Node>,
-    seal: Option<Key>,
+    from: &'n [YamlNode],
+    to: &'n [YamlNode],
+    seal: Option<ColumnSet>,
     replicated: bool,
 }
 
-/// Reads the streams that a file declares.
-pub fn drafts<'n>(node: &'n Node, findings: &mut Findings) -> Vec<Draft<'n>> {
-    let mut drafts: Vec<Draft<'n>> = Vec::new();
-    let mut first: BTreeMap<String, Span> = BTreeMap::new();
-    if let Kind::Sequence(items) = &node.kind {
-        for item in items {
-            let Some(fields) = fields(item, findings) else { continue };
-            let Some(name) = fields.get("name") else {
-                findings.shape(item, "a stream with a `name`", STREAM_HELP);
-                continue;
-            };
-            let Some(text) = findings.text(name, "the name of a stream", STREAM_HELP) else {
-                continue;
-            };
-            match first.get(text) {
-                Some(&before) => findings.twice(text, name.span, before),
-                None => {
-                    first.insert(text.to_string(), name.span);
-                    drafts.push(draft(text, name.span, &fields, findings));
-                }
-            }
-        }
-        return drafts;
-    }
-    for (name, span, value) in findings.entries(node, "a mapping of streams", STREAM_HELP) {
-        if let Some(fields) = fields(value, findings) {
-            drafts.push(draft(name, span, &fields, findings));
+impl<'n> DeclaredStream<'n> {
+    fn read(name: &str, span: Span, fields: &YamlFields<'n>, reader: &mut YamlReader) -> Self {
+        let ends = |field: &str| fields.get(field).map(|node| node.items()).unwrap_or_default();
+        DeclaredStream {
+            name: name.to_string(),
+            span,
+            from: ends("from"),
+            to: ends("to"),
+            seal: reader.seal(fields),
+            replicated: reader.replicated(fields).unwrap_or(false),
         }
     }
-    drafts
-}
 
-fn fields<'n>(node: &'n Node, findings: &mut Findings) -> Option<Fields<'n>> {
-    let known: &[&[&'static str]] =
-        &[&["name"], &["from"], &["to"], &["seal", "Seal"], &["rep", "Rep", "replicated"]];
-    findings.fields(node, "a mapping that describes a stream", known, STREAM_HELP)
-}
-
-fn draft<'n>(name: &str, span: Span, fields: &Fields<'n>, findings: &mut Findings) -> Draft<'n> {
-    let ends = |node: Option<&&'n Node>, findings: &mut Findings| {
-        node.map_or_else(Vec::new, |node| findings.items(node))
-    };
-    Draft {
-        name: name.to_string(),
-        span,
-        from: ends(fields.get("from"), findings),
-        to: ends(fields.get("to"), findings),
-        seal: seal(fields.get("seal").copied(), findings),
-        replicated: fields.get("rep").is_some_and(|node| findings.truth(node)),
+    fn has_ends(&self) -> bool {
+        !self.from.is_empty() || !self.to.is_empty()
     }
 }
 
-/// Reads the key of a `seal`.
-pub fn seal(node: Option<&Node>, findings: &mut Findings) -> Option<Key> {
-    let node = node?;
-    let key = findings.columns(node, "`seal: [campaign]`: the columns whose values are sealed");
-    if key.is_empty() {
-        findings.shape(node, "the columns by which the stream is sealed", "`seal: [campaign]`");
-        return None;
+/// Reads the value of `streams`: a mapping from names to streams, or a list of streams that each
+/// have a `name`.
+pub fn read_streams<'n>(node: &'n YamlNode, reader: &mut YamlReader) -> Vec<DeclaredStream<'n>> {
+    if let YamlValue::Sequence(items) = &node.kind {
+        return read_stream_list(items, reader);
     }
-    Some(key)
+
+    let mut streams = Vec::new();
+    for entry in reader.entries(node, "a mapping of streams", STREAM_HELP) {
+        if let Some(fields) = read_fields(entry.value, reader) {
+            streams.push(DeclaredStream::read(entry.name, entry.span, &fields, reader));
+        }
+    }
+    streams
 }
 
-/// Adds the streams to a graph whose components are known.
-pub fn wire(graph: &mut Graph, drafts: &[Draft<'_>], places: &PortSpans, findings: &mut Findings) {
-    if drafts.iter().all(|draft| draft.from.is_empty() && draft.to.is_empty()) {
-        by_name(graph, drafts, places, findings);
-        return;
+fn read_stream_list<'n>(items: &'n [YamlNode], reader: &mut YamlReader) -> Vec<DeclaredStream<'n>> {
+    let mut streams = Vec::new();
+    let mut first_uses: BTreeMap<&str, Span> = BTreeMap::new();
+    for item in items {
+        let Some(fields) = read_fields(item, reader) else { continue };
+        let Some(name_node) = fields.get("name") else {
+            reader.report_wrong_shape(item, "a stream with a `name`", STREAM_HELP);
+            continue;
+        };
+        let Some(name) = reader.text(name_node, "the name of a stream", STREAM_HELP) else {
+            continue;
+        };
+
+        if let Some(&first_use) = first_uses.get(name) {
+            reader.report_duplicate(name, name_node.span, first_use);
+        } else {
+            first_uses.insert(name, name_node.span);
+            streams.push(DeclaredStream::read(name, name_node.span, &fields, reader));
+        }
     }
-    for draft in drafts {
-        if draft.from.is_empty() && draft.to.is_empty() {
+    streams
+}
+
+fn read_fields<'n>(node: &'n YamlNode, reader: &mut YamlReader) -> Option<YamlFields<'n>> {
+    const FIELDS: &[Spellings] = &[&["name"], &["from"], &["to"], SEAL, REPLICATED];
+    reader.fields(node, "a mapping that describes a stream", FIELDS, STREAM_HELP)
+}
+
+/// Adds the streams to a graph that has only components so far. `port_spans` has an entry for each
+/// component.
+pub fn connect(
+    graph: &mut Graph,
+    declarations: &[DeclaredStream<'_>],
+    port_spans: &[PortSpans],
+    reader: &mut YamlReader,
+) {
+    if declarations.iter().any(DeclaredStream::has_ends) {
+        connect_declared_ends(graph, declarations, reader);
+        connect_remaining_ports(graph, port_spans, reader);
+    } else {
+        let mut streams = streams_by_interface_name(&graph.components, port_spans);
+        annotate_streams(&mut streams, declarations, reader);
+        graph.streams = streams.into_values().collect();
+    }
+}
+
+fn connect_declared_ends(
+    graph: &mut Graph,
+    declarations: &[DeclaredStream<'_>],
+    reader: &mut YamlReader,
+) {
+    for declared in declarations {
+        if !declared.has_ends() {
             let message =
-                format!("the stream `{}` has neither `from` nor `to`", clipped(&draft.name));
-            findings.at(codes::WRONG_SHAPE, draft.span, message, "no ends", STREAM_HELP);
+                format!("the stream `{}` has neither `from` nor `to`", clipped(&declared.name));
+            reader.report(codes::WRONG_SHAPE, declared.span, message, "no ends", STREAM_HELP);
             continue;
         }
-        let from = ports(&draft.from, &graph.components, Side::Output, findings);
-        let to = ports(&draft.to, &graph.components, Side::Input, findings);
         graph.streams.push(Stream {
-            name: draft.name.clone(),
-            external: draft.from.is_empty(),
-            from,
-            to,
-            seal: draft.seal.clone(),
-            replicated: draft.replicated,
-            span: draft.span,
+            name: declared.name.clone(),
+            external: declared.from.is_empty(),
+            from: resolve_ports(declared.from, &graph.components, Side::Output, reader),
+            to: resolve_ports(declared.to, &graph.components, Side::Input, reader),
+            seal: declared.seal.clone(),
+            replicated: declared.replicated,
+            span: declared.span,
         });
     }
-    rest(graph, places, findings);
 }
 
-/// For each component, the places where its inputs and outputs are first named.
-pub type PortSpans = Vec<(Vec<Span>, Vec<Span>)>;
-
+#[derive(Clone, Copy)]
 enum Side {
     Input,
     Output,
 }
 
 impl Side {
-    fn interfaces<'c>(&self, component: &'c Component) -> &'c [String] {
+    fn interfaces(self, component: &Component) -> &[String] {
         match self {
             Side::Input => &component.inputs,
             Side::Output => &component.outputs,
         }
     }
 
-    fn name(&self) -> &'static str {
+    fn name(self) -> &'static str {
         match self {
             Side::Input => "input",
             Side::Output => "output",
@@ -137,154 +152,149 @@ impl Side {
     }
 }
 
-fn ports(
-    nodes: &[&Node],
+/// Resolves names of the form `Component.interface`. Reports unknown ones, and skips duplicates.
+fn resolve_ports(
+    nodes: &[YamlNode],
     components: &[Component],
     side: Side,
-    findings: &mut Findings,
+    reader: &mut YamlReader,
 ) -> Vec<Port> {
-    let mut found: Vec<Port> = Vec::new();
+    let mut ports = Vec::new();
     for node in nodes {
-        let Some(text) = findings.text(node, "`Component.interface`", STREAM_HELP) else {
+        let Some(name) = reader.text(node, "`Component.interface`", STREAM_HELP) else { continue };
+        let Some(port) = find_port(name, components, side) else {
+            let message =
+                format!("expected an {} of a component, found `{}`", side.name(), clipped(name));
+            let help = unknown_port_help(name, components, side);
+            reader.report(codes::UNKNOWN_INTERFACE, node.span, message, "unknown", &help);
             continue;
         };
-        let named = components.iter().enumerate().find_map(|(component, declared)| {
-            let rest = text.strip_prefix(declared.name.as_str())?.strip_prefix('.')?;
-            let interface = side.interfaces(declared).iter().position(|name| name == rest)?;
-            Some(Port { component, interface })
-        });
-        match named {
-            Some(port) if found.contains(&port) => {}
-            Some(port) => found.push(port),
-            None => {
-                let known: Vec<String> = (components.iter())
-                    .flat_map(|component| {
-                        side.interfaces(component)
-                            .iter()
-                            .map(move |name| format!("{}.{name}", component.name))
-                    })
-                    .collect();
-                let near = nearest(text, known.iter().map(String::as_str));
-                let help = match near {
-                    Some(near) => format!("did you mean `{near}`?"),
-                    None => format!(
-                        "an {} of a component is where one of its paths begins or ends",
-                        side.name()
-                    ),
-                };
-                let message = format!(
-                    "expected an {} of a component, found `{}`",
-                    side.name(),
-                    clipped(text)
-                );
-                findings.at(codes::UNKNOWN_INTERFACE, node.span, message, "unknown", &help);
-            }
+        if !ports.contains(&port) {
+            ports.push(port);
         }
     }
-    found
+    ports
 }
 
-/// Adds a stream for each interface without one. Inputs then read from outside, and outputs leave
-/// the system.
-fn rest(graph: &mut Graph, places: &PortSpans, findings: &mut Findings) {
-    for (component, (inputs, outputs)) in places.iter().enumerate() {
-        for (interface, &span) in inputs.iter().enumerate() {
+fn find_port(name: &str, components: &[Component], side: Side) -> Option<Port> {
+    // Both parts of the name may contain dots, so we cannot simply split it.
+    components.iter().enumerate().find_map(|(index, component)| {
+        let suffix = name.strip_prefix(component.name.as_str())?.strip_prefix('.')?;
+        let interface = side.interfaces(component).iter().position(|name| name == suffix)?;
+        Some(Port { component: index, interface })
+    })
+}
+
+fn unknown_port_help(name: &str, components: &[Component], side: Side) -> String {
+    let mut port_names = Vec::new();
+    for component in components {
+        for interface in side.interfaces(component) {
+            port_names.push(format!("{}.{interface}", component.name));
+        }
+    }
+    let fallback =
+        format!("an {} of a component is where one of its paths begins or ends", side.name());
+    suggestion_or(name, port_names.iter().map(String::as_str), &fallback)
+}
+
+/// Connects each interface without a stream to the outside world, with a warning if it is an input.
+fn connect_remaining_ports(graph: &mut Graph, port_spans: &[PortSpans], reader: &mut YamlReader) {
+    for (component, spans) in port_spans.iter().enumerate() {
+        for (interface, &span) in spans.inputs.iter().enumerate() {
             let port = Port { component, interface };
             if graph.streams.iter().any(|stream| stream.to.contains(&port)) {
                 continue;
             }
             let name = graph.input_name(port);
             let message = format!("no stream feeds `{}`", clipped(&name));
-            findings.at(
-                codes::INPUT_NOT_FED,
-                span,
-                message,
-                "taken as an outside stream without a seal",
-                "declare the stream: `name: { to: Component.input }`",
-            );
-            push(graph, name, Vec::new(), vec![port], span);
+            let label = "taken as an outside stream without a seal";
+            let help = "declare the stream: `name: { to: Component.input }`";
+            reader.report(codes::INPUT_NOT_FED, span, message, label, help);
+
+            let stream = unconnected_stream(unused_name(graph, name), span);
+            graph.streams.push(Stream { to: vec![port], external: true, ..stream });
         }
-        for (interface, &span) in outputs.iter().enumerate() {
+
+        for (interface, &span) in spans.outputs.iter().enumerate() {
             let port = Port { component, interface };
             if !graph.streams.iter().any(|stream| stream.from.contains(&port)) {
-                let name = graph.output_name(port);
-                push(graph, name, vec![port], Vec::new(), span);
+                let stream = unconnected_stream(unused_name(graph, graph.output_name(port)), span);
+                graph.streams.push(Stream { from: vec![port], ..stream });
             }
         }
     }
 }
 
-fn push(graph: &mut Graph, name: String, from: Vec<Port>, to: Vec<Port>, span: Span) {
-    let mut unlike = name.clone();
-    while graph.streams.iter().any(|stream| stream.name == unlike) {
-        unlike.push('\'');
+/// Appends primes to a name until no stream has it.
+fn unused_name(graph: &Graph, mut name: String) -> String {
+    while graph.streams.iter().any(|stream| stream.name == name) {
+        name.push('\'');
     }
-    let external = from.is_empty();
-    graph.streams.push(Stream {
-        name: unlike,
-        from,
-        to,
-        external,
+    name
+}
+
+fn unconnected_stream(name: String, span: Span) -> Stream {
+    Stream {
+        name,
+        from: Vec::new(),
+        to: Vec::new(),
+        external: false,
         seal: None,
         replicated: false,
         span,
-    });
+    }
 }
 
-/// Adds one stream for each interface name. All outputs with this name feed all inputs with this
-/// name. The stream also comes from outside if a component reads it, and no other component feeds
-/// it.
-fn by_name(graph: &mut Graph, drafts: &[Draft<'_>], places: &PortSpans, findings: &mut Findings) {
+/// Creates one stream for each interface name, from all outputs to all inputs with that name.
+fn streams_by_interface_name(
+    components: &[Component],
+    port_spans: &[PortSpans],
+) -> BTreeMap<String, Stream> {
     let mut streams: BTreeMap<String, Stream> = BTreeMap::new();
-    for (component, declared) in graph.components.iter().enumerate() {
-        let sides = [
-            (&declared.inputs, &places[component].0, true),
-            (&declared.outputs, &places[component].1, false),
-        ];
-        for (interfaces, spans, input) in sides {
-            for (interface, name) in interfaces.iter().enumerate() {
-                let stream = streams.entry(name.clone()).or_insert_with(|| Stream {
-                    name: name.clone(),
-                    from: Vec::new(),
-                    to: Vec::new(),
-                    external: false,
-                    seal: None,
-                    replicated: false,
-                    span: spans[interface],
-                });
-                let ports = if input { &mut stream.to } else { &mut stream.from };
-                ports.push(Port { component, interface });
+    for (index, (component, spans)) in components.iter().zip(port_spans).enumerate() {
+        for (side, spans) in [(Side::Input, &spans.inputs), (Side::Output, &spans.outputs)] {
+            for (interface, name) in side.interfaces(component).iter().enumerate() {
+                let stream = streams
+                    .entry(name.clone())
+                    .or_insert_with(|| unconnected_stream(name.clone(), spans[interface]));
+                let port = Port { component: index, interface };
+                match side {
+                    Side::Input => stream.to.push(port),
+                    Side::Output => stream.from.push(port),
+                }
             }
         }
     }
+
+    // A consumer that no other component feeds must get its data from outside.
     for stream in streams.values_mut() {
-        let fed = |reader: &Port| stream.from.iter().any(|port| port.component != reader.component);
-        stream.external = stream.to.iter().any(|reader| !fed(reader));
+        let is_fed_by_another =
+            |input: &Port| stream.from.iter().any(|output| output.component != input.component);
+        stream.external = !stream.to.iter().all(is_fed_by_another);
     }
-    for draft in drafts {
-        match streams.get_mut(&draft.name) {
-            Some(stream) => {
-                stream.seal = draft.seal.clone();
-                stream.replicated = draft.replicated;
-                stream.span = draft.span;
-            }
-            None => {
-                let near = nearest(&draft.name, streams.keys().map(String::as_str));
-                let help = near.map_or_else(
-                    || "without `from` and `to`, a stream has the name of the interfaces that it joins".to_string(),
-                    |near| format!("did you mean `{near}`?"),
-                );
-                let message =
-                    format!("expected the name of an interface, found `{}`", clipped(&draft.name));
-                findings.at(
-                    codes::UNKNOWN_INTERFACE,
-                    draft.span,
-                    message,
-                    "no path begins or ends here",
-                    &help,
-                );
-            }
+    streams
+}
+
+/// Transfers `seal` and `rep` from each declaration to the stream with its name.
+fn annotate_streams(
+    streams: &mut BTreeMap<String, Stream>,
+    declarations: &[DeclaredStream<'_>],
+    reader: &mut YamlReader,
+) {
+    const HELP: &str =
+        "without `from` and `to`, a stream has the name of the interfaces that it joins";
+
+    for declared in declarations {
+        if let Some(stream) = streams.get_mut(&declared.name) {
+            stream.seal = declared.seal.clone();
+            stream.replicated = declared.replicated;
+            stream.span = declared.span;
+        } else {
+            let message =
+                format!("expected the name of an interface, found `{}`", clipped(&declared.name));
+            let label = "no path begins or ends here";
+            let help = suggestion_or(&declared.name, streams.keys().map(String::as_str), HELP);
+            reader.report(codes::UNKNOWN_INTERFACE, declared.span, message, label, &help);
         }
     }
-    graph.streams = streams.into_values().collect();
 }

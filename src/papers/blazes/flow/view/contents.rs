@@ -1,113 +1,140 @@
-//! What streams carry in the runs of a program: whether the runs confirm each label, and the runs
-//! themselves.
+//! Shows whether the runs of a program confirm each label, with the runs that differ.
 
 use crate::flow::Label;
-use crate::flow::contents::{Apart, Claim, Difference, Found};
-use crate::flow::question::{Described, Evidence, Examined};
+use crate::flow::contents::{Claim, Difference, Found, ReplicaDifference};
+use crate::flow::question::{Described, Examined, StreamEvidence};
 use dedalus::escape;
 use dedalus::program::Program;
 use dedalus::source::SourceMap;
+use itertools::Itertools;
 use report::document::{Part, Row};
+use semantics::budget::Bound;
+use std::path::PathBuf;
 use verify::Basis;
 use watershed::view;
 use watershed::view::advice;
 use witness::trace::{Recorded, Subject};
 
-const ONLY: &str = "the label rests on syntactic analysis alone";
+const SYNTACTIC_ONLY: &str = "the label rests on syntactic analysis alone";
 
-/// Returns the evidence for all labels, and the commands that replay the runs. A graph without a
-/// program has neither.
-pub fn parts<'a>(
+#[derive(Default)]
+pub struct EvidenceView<'a> {
+    pub parts: Vec<Part<'a>>,
+    /// A caption and a shell command for each run that the parts mention.
+    pub replay_commands: Vec<(String, String)>,
+}
+
+/// Returns the evidence for all labels, which is empty for a graph without a program.
+pub fn evidence_view<'a>(
     described: &'a Described,
     sources: &'a SourceMap,
     examined: &'a Examined,
     verbose: bool,
-) -> (Vec<Part<'a>>, Vec<(String, String)>) {
-    let (Described::Derived(white), Some(found)) = (described, &examined.evidence) else {
-        return Default::default();
+) -> EvidenceView<'a> {
+    let (Described::Derived(white_box), Some(all_evidence)) = (described, &examined.evidence)
+    else {
+        return EvidenceView::default();
     };
-    let program = &white.program;
-    let graph = &white.derived.graph;
-    let mut runs: Vec<String> = Vec::new();
+    let program = &white_box.program;
+
+    let mut runs = NumberedRuns::default();
     let mut rows = Vec::new();
-    let mut pictures = Vec::new();
-    for ((stream, label), evidence) in
-        graph.streams.iter().zip(&examined.answer.labelling.labels).zip(found)
-    {
-        let Found::Different(difference) = &evidence.contents.found else {
-            rows.push(Row::new(stream.name.as_str(), same(label, &evidence.contents.found)));
-            continue;
-        };
-        let numbers = difference
-            .schedules
-            .each_ref()
-            .map(|schedule| number(&mut runs, schedule.show(program)));
-        let fact = program.show_fact(difference.fact.node, &difference.fact.fact);
-        let refuted = if label.is_anomaly() { "" } else { ": the label is wrong" };
-        let [first, second] = numbers;
-        let how = match difference.claim {
-            Claim::Carried => {
-                format!("{fact} is carried in run {first}, but never in run {second}")
+    let mut traces = Vec::new();
+    for (stream, evidence) in all_evidence.iter().enumerate() {
+        let name = white_box.derived.graph.streams[stream].name.as_str();
+        let label = &examined.answer.labelling.labels[stream];
+        match &evidence.contents.found {
+            Found::Same(basis) => rows.push(Row::new(name, describe_same(label, basis))),
+            Found::Open(bound) => rows.push(Row::new(name, describe_open(label, *bound))),
+            Found::Different(difference) => {
+                let schedules = difference.schedules.each_ref();
+                let run_numbers = schedules.map(|schedule| runs.intern(schedule.show(program)));
+                let summary = describe_difference(program, label, difference, run_numbers);
+                rows.push(Row::new(name, summary));
+                for line in describe_replicas(program, label, evidence, run_numbers) {
+                    rows.push(Row::new("", line));
+                }
+                if verbose {
+                    traces.push(traces_part(program, sources, difference, run_numbers));
+                }
             }
-            Claim::Ultimate => {
-                format!("{fact} becomes permanently true in run {first}, but not in run {second}")
-            }
-        };
-        rows.push(Row::new(stream.name.as_str(), format!("differs{refuted}: {how}")));
-        rows.extend(
-            copies(program, label, evidence, numbers).into_iter().map(|line| Row::new("", line)),
-        );
-        if verbose {
-            pictures.push(picture(program, sources, difference, numbers));
         }
     }
+
     let mut parts = vec![view::rows("contents", rows).heading("In the runs of the program")];
-    parts.extend(pictures);
-    let files: Vec<String> =
-        white.files.iter().map(|file| escape::shell(&file.to_string_lossy())).collect();
-    let command = |(at, schedule): (usize, &String)| {
-        let command = if schedule.len() > view::MAX_SCHEDULE {
-            "the schedule is too long for a command: `--format json` has it".to_string()
-        } else {
-            format!("watershed replay {} --schedule {}", files.join(" "), escape::shell(schedule))
-        };
-        (format!("Replay run {}", at + 1), command)
-    };
-    (parts, runs.iter().enumerate().map(command).collect())
+    parts.extend(traces);
+    EvidenceView { parts, replay_commands: runs.replay_commands(&white_box.files) }
 }
 
-/// Returns the number of a run, counted from 1. A run that is not listed yet gets a new number.
-fn number(runs: &mut Vec<String>, schedule: String) -> usize {
-    let known = runs.iter().position(|known| *known == schedule).unwrap_or_else(|| {
-        runs.push(schedule);
-        runs.len() - 1
-    });
-    known + 1
+/// The distinct runs that the answer mentions. Several streams often differ in the same two runs.
+#[derive(Default)]
+struct NumberedRuns {
+    schedules: Vec<String>,
 }
 
-/// Returns what is known of a stream without two runs that differ.
-fn same(label: &Label, found: &Found) -> String {
-    match found {
-        Found::Same(basis @ Basis::Theorem(_)) => {
-            format!("the same in every run, for any number of nodes and any input ({basis})")
+impl NumberedRuns {
+    /// Returns the number of a run, counted from 1, and adds the run if it is new.
+    fn intern(&mut self, schedule: String) -> usize {
+        if let Some(index) = self.schedules.iter().position(|known| *known == schedule) {
+            return index + 1;
         }
-        Found::Open(bound) if label.is_anomaly() => {
-            format!("no difference found up to bound:{bound} ({}): {ONLY}", advice::meaning(*bound))
+        self.schedules.push(schedule);
+        self.schedules.len()
+    }
+
+    fn replay_commands(&self, files: &[PathBuf]) -> Vec<(String, String)> {
+        let files = files.iter().map(|file| escape::shell(&file.to_string_lossy())).join(" ");
+        let mut commands = Vec::new();
+        for (number, schedule) in (1..).zip(&self.schedules) {
+            let command = if schedule.len() > view::MAX_SCHEDULE {
+                "the schedule is too long for a command: `--format json` has it".to_string()
+            } else {
+                format!("watershed replay {files} --schedule {}", escape::shell(schedule))
+            };
+            commands.push((format!("Replay run {number}"), command));
         }
-        Found::Open(bound) => {
-            format!(
-                "not confirmed: no difference found up to bound:{bound} ({})",
-                advice::meaning(*bound)
-            )
-        }
-        _ if label.is_anomaly() => {
-            format!("the same in every run on this network: all were explored, and {ONLY}")
-        }
-        _ => "the same in every run on this network: all were explored".to_string(),
+        commands
     }
 }
 
-fn picture<'a>(
+fn describe_same(label: &Label, basis: &Basis) -> String {
+    if matches!(basis, Basis::Theorem(_)) {
+        format!("the same in every run, for any number of nodes and any input ({basis})")
+    } else if label.is_anomaly() {
+        format!("the same in every run on this network: all were explored, and {SYNTACTIC_ONLY}")
+    } else {
+        "the same in every run on this network: all were explored".to_string()
+    }
+}
+
+fn describe_open(label: &Label, bound: Bound) -> String {
+    let result = format!("no difference found up to bound:{bound} ({})", advice::meaning(bound));
+    if label.is_anomaly() {
+        format!("{result}: {SYNTACTIC_ONLY}")
+    } else {
+        format!("not confirmed: {result}")
+    }
+}
+
+fn describe_difference(
+    program: &Program,
+    label: &Label,
+    difference: &Difference,
+    [first, second]: [usize; 2],
+) -> String {
+    let fact = program.show_fact(difference.fact.node, &difference.fact.fact);
+    let refuted = if label.is_anomaly() { "" } else { ": the label is wrong" };
+    let detail = match difference.claim {
+        Claim::Carried => format!("{fact} is carried in run {first}, but never in run {second}"),
+        Claim::Ultimate => {
+            format!("{fact} becomes permanently true in run {first}, but not in run {second}")
+        }
+    };
+    format!("differs{refuted}: {detail}")
+}
+
+/// Draws both runs of a difference.
+fn traces_part<'a>(
     program: &'a Program,
     sources: &'a SourceMap,
     difference: &'a Difference,
@@ -132,44 +159,49 @@ fn picture<'a>(
     view::runs::part(Subject::new(program, sources, Vec::from_iter(runs)))
 }
 
-/// Returns how copies of a component differ in the runs, if the label is about copies.
-fn copies(
+/// Describes how replicas differ within each run, if the label (`Inst` or `Diverge`) says they may.
+fn describe_replicas(
     program: &Program,
     label: &Label,
-    evidence: &Evidence,
-    numbers: [usize; 2],
+    evidence: &StreamEvidence,
+    run_numbers: [usize; 2],
 ) -> Vec<String> {
-    if !evidence.copies || *label < Label::Inst {
+    const NO_DIFFERENCE: &str =
+        "in each of these runs, all replicas send the same messages and end with the same facts";
+
+    if !evidence.is_replicated || *label < Label::Inst {
         return Vec::new();
     }
-    let apart = evidence
-        .apart
-        .iter()
-        .map(|apart| format!("in run {}: {}", numbers[apart.run], differ(program, apart)));
-    let mut lines: Vec<String> = apart.collect();
     if evidence.apart.is_empty() {
-        lines
-            .push("in each of these runs, all replicas send the same messages and end with the same facts".to_string());
-    } else if *label == Label::Diverge && evidence.apart.iter().all(|apart| apart.keeps.is_none()) {
+        return vec![NO_DIFFERENCE.to_string()];
+    }
+
+    let mut lines = Vec::new();
+    for pair in &evidence.apart {
+        lines.push(format!("in run {}: {}", run_numbers[pair.run], describe_pair(program, pair)));
+    }
+    let states_converge = evidence.apart.iter().all(|pair| pair.keeps.is_none());
+    if *label == Label::Diverge && states_converge {
         lines.push("the replicas converge in every run here".to_string());
     }
     lines
 }
 
-fn differ(program: &Program, apart: &Apart) -> String {
-    let [one, other] = [apart.one, apart.other].map(|node| program.show_node(node));
-    let answers = apart.answers.as_ref().map(|fact| {
-        let fact = program.show_fact(fact.node, &fact.fact);
-        format!("replica {one} sends {fact}, but replica {other} never does")
-    });
-    let keeps = match &apart.keeps {
-        Some(fact) => {
-            format!(
-                "replica {one} keeps {} forever, but replica {other} does not",
-                program.show_fact(apart.one, fact)
-            )
-        }
-        None => "all replicas end with the same facts".to_string(),
-    };
-    answers.into_iter().chain([keeps]).collect::<Vec<_>>().join("; ")
+fn describe_pair(program: &Program, pair: &ReplicaDifference) -> String {
+    let replica = program.show_node(pair.one);
+    let peer = program.show_node(pair.other);
+
+    let mut clauses = Vec::new();
+    if let Some(output) = &pair.extra_output {
+        let fact = program.show_fact(output.node, &output.fact);
+        clauses.push(format!("replica {replica} sends {fact}, but replica {peer} never does"));
+    }
+    if let Some(fact) = &pair.keeps {
+        let fact = program.show_fact(pair.one, fact);
+        clauses
+            .push(format!("replica {replica} keeps {fact} forever, but replica {peer} does not"));
+    } else {
+        clauses.push("all replicas end with the same facts".to_string());
+    }
+    clauses.join("; ")
 }

@@ -1,0 +1,192 @@
+//! Loads a description and, if it names a program, derives the graph from that program.
+
+use crate::flow::derive::races::strict_polarity;
+use crate::flow::read::program::{Description, read_description};
+use crate::flow::{self, Derived, Graph, ParsedDescription, derive};
+use analysis::Analysis;
+use dedalus::diagnostic::{Diagnostic, any_error, codes};
+use dedalus::program::{Program, resolve, unsupported};
+use dedalus::source::{SourceMap, Span};
+use dedalus::syntax::load::{Input, Readable};
+use std::path::{Path, PathBuf};
+use verify::read::read as read_program;
+
+/// The result of loading a description together with its program.
+#[derive(Debug, Default)]
+// RENAME: LoadedFlow
+pub struct Read {
+    /// The text of the description. If it names a program, the program's texts come first.
+    pub sources: SourceMap,
+    /// The graph, unless there is an error.
+    pub described: Option<Described>,
+    /// Errors and warnings about the description and the program.
+    pub diagnostics: Vec<Diagnostic>,
+}
+
+/// A graph and its origin.
+#[derive(Debug)]
+// RENAME: DescribedGraph
+pub enum Described {
+    /// A graph from annotations.
+    Annotated(Graph),
+    /// A graph from the rules of a program.
+    Derived(Box<WhiteBox>),
+}
+
+/// A program and the graph that was derived from it.
+#[derive(Debug)]
+pub struct WhiteBox {
+    /// The paths of the program's files.
+    pub files: Vec<PathBuf>,
+    /// The program.
+    pub program: Program,
+    /// The static analysis of the program.
+    pub analysis: Analysis,
+    /// The graph.
+    pub derived: Derived,
+}
+
+impl Described {
+    /// Returns the graph.
+    pub fn graph(&self) -> &Graph {
+        match self {
+            Described::Annotated(graph) => graph,
+            Described::Derived(white_box) => &white_box.derived.graph,
+        }
+    }
+}
+
+/// Reads a description, and the program that it names, if any. The files of the program must be
+/// below the directory of the description, or below one of the directories `includes`.
+pub fn read(input: &Input, includes: &[PathBuf]) -> Read {
+    let ParsedDescription { sources, graph, program, diagnostics } = flow::read(input);
+    match program {
+        None => Read { sources, described: graph.map(Described::Annotated), diagnostics },
+        Some(names) => load_white_box(sources, &names, &base_directory(input), includes),
+    }
+}
+
+/// Returns the directory to which the file names in a description are relative.
+fn base_directory(input: &Input) -> PathBuf {
+    let path = match input {
+        Input::Path(path) | Input::Includes(path) | Input::Edited { path, .. } => path.as_path(),
+        Input::Text { name, .. } | Input::Isolated { name, .. } => Path::new(name),
+        Input::Stdin | Input::Constant(_) => Path::new(""),
+    };
+    path.parent().map(Path::to_path_buf).unwrap_or_default()
+}
+
+/// Reads the program files with these names, and derives their graph.
+fn load_white_box(
+    yaml_sources: SourceMap,
+    names: &[(String, Span)],
+    base: &Path,
+    includes: &[PathBuf],
+) -> Read {
+    let files: Vec<PathBuf> = names.iter().map(|(name, _)| base.join(name)).collect();
+    let spans: Vec<Span> = names.iter().map(|&(_, span)| span).collect();
+    let mut directories = vec![base.to_path_buf()];
+    directories.extend_from_slice(includes);
+    let errors = check_files(&files, &spans, &directories);
+    if !errors.is_empty() {
+        return Read { sources: yaml_sources, described: None, diagnostics: errors };
+    }
+
+    let mut inputs: Vec<Input> = files.iter().cloned().map(Input::Path).collect();
+    inputs.extend(directories.into_iter().map(Input::Includes));
+    let options = resolve::Options { gap: Some(&unsupported::FLOW), ..Default::default() };
+    let loaded = read_program(&inputs, &options);
+    let mut sources = loaded.sources;
+    let mut diagnostics = loaded.diagnostics;
+    // The description can refer to a relation that no rule reads.
+    diagnostics.retain(|diagnostic| diagnostic.code != codes::UNREAD_HEAD);
+
+    // All spans must refer to one source map, so add the description to the program's and parse it
+    // again.
+    let Some((_, yaml)) = yaml_sources.files().next() else {
+        return Read { sources, described: None, diagnostics };
+    };
+    let yaml_file = sources.add(yaml.name.clone(), yaml.text.clone());
+    let (description, yaml_diagnostics) = read_description(&sources, yaml_file);
+    diagnostics.extend(yaml_diagnostics);
+
+    let described = match loaded.program {
+        Some((program, _)) if !any_error(&diagnostics) => {
+            derive_graph(program, files, &description, &mut diagnostics)
+        }
+        _ => None,
+    };
+    Read { sources, described, diagnostics }
+}
+
+/// Reports the files that do not exist or, if all do, those that are not below an allowed
+/// directory. `spans` says where the description names each file.
+fn check_files(
+    files: &[PathBuf],
+    spans: &[Span],
+    allowed_directories: &[PathBuf],
+) -> Vec<Diagnostic> {
+    let mut errors = Vec::new();
+    for (file, &span) in files.iter().zip(spans) {
+        if !file.is_file() {
+            errors.push(missing_file(file, span));
+        }
+    }
+    if !errors.is_empty() {
+        return errors;
+    }
+
+    let mut readable = Readable::default();
+    for directory in allowed_directories {
+        readable.allow(directory);
+    }
+    for (file, &span) in files.iter().zip(spans) {
+        if let Err(error) = readable.check(file, span) {
+            errors.push(*error);
+        }
+    }
+    errors
+}
+
+/// Derives the graph of a program, which must have an instance on which the labels can be checked.
+fn derive_graph(
+    mut program: Program,
+    files: Vec<PathBuf>,
+    description: &Description,
+    diagnostics: &mut Vec<Diagnostic>,
+) -> Option<Described> {
+    if program.nodes.is_empty() {
+        diagnostics.push(no_nodes(description.span));
+        return None;
+    }
+    if let Some(refusal) = program.refuses_all_instances("`flow`") {
+        diagnostics.push(refusal);
+        return None;
+    }
+
+    // Hidden rules belong to properties, which no component owns and `flow` does not check.
+    program.rules = program.visible_rules().cloned().collect();
+    let mut analysis = analysis::analyse(&program);
+    analysis.polarity = strict_polarity(&program, &analysis);
+
+    let (derived, graph_diagnostics) = derive(&program, &analysis, description);
+    diagnostics.extend(graph_diagnostics);
+    let white_box = WhiteBox { files, program, analysis, derived: derived? };
+    Some(Described::Derived(Box::new(white_box)))
+}
+
+fn missing_file(file: &Path, span: Span) -> Diagnostic {
+    let message = format!("the program file `{}` does not exist", file.display());
+    let help =
+        "the name is relative to the directory of the description: `program: word-count.ded`";
+    Diagnostic::at(codes::NO_PROGRAM, span, message, "no such file").help(help)
+}
+
+fn no_nodes(span: Option<Span>) -> Diagnostic {
+    let message = "the network of the program has no nodes, so there is nothing to run";
+    let diagnostic = match span {
+        Some(span) => Diagnostic::at(codes::NO_NODES, span, message, "this program"),
+        None => Diagnostic::new(codes::NO_NODES, message),
+    };
+    diagnostic.help("declare nodes in the program: `nodes a, b;`")
+}
