@@ -9,16 +9,29 @@ use crate::rounds::RecordedRounds;
 use crate::style::Tone;
 use dedalus::source::{FileId, SourceMap, Span};
 
-/// An answer to a question.
+/// An answer, ready to be rendered as text or as a web page.
+///
+/// ```
+/// use report::document::{Document, Headline};
+/// use report::style::{Style, Tone};
+///
+/// let document = Document {
+///     headline: Headline::new("confluent", Tone::Good, "all runs agree"),
+///     statistics: "12 states".to_string(),
+///     ..Document::default()
+/// };
+/// let text = report::terminal::print(&document, Style::plain(), false);
+/// assert_eq!(text, "confluent: all runs agree\n\n12 states\n");
+/// ```
 #[derive(Debug, Default)]
 pub struct Document<'a> {
     /// The verdict, and what it means.
     pub headline: Headline,
     /// Sentences that explain the verdict, one for each line.
     pub summary: Vec<Text>,
-    /// The parts, in their order.
+    /// The body, such as a counterexample and the commands to run next.
     pub parts: Vec<Part<'a>>,
-    /// The number of states, the time, and other figures, in one line.
+    /// The last line, with measurements such as the number of states and the time.
     pub statistics: String,
 }
 
@@ -48,6 +61,7 @@ impl Headline {
 
 /// Where a part of a document is shown.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+// RENAME: PartVisibility
 pub enum Shown {
     /// In the terminal and on a page.
     #[default]
@@ -60,13 +74,14 @@ pub enum Shown {
     InTerminal,
 }
 
-/// A part of a document.
+/// A titled group of blocks.
 #[derive(Debug, Default)]
+// RENAME: DocumentPart
 pub struct Part<'a> {
     /// The name of the part on a page, and the target of links to it. A page puts parts with the
     /// same name together.
     pub name: &'static str,
-    /// The heading. Without a heading, a terminal shows no line and a page shows the name.
+    /// The heading. If it is empty, a page shows the name instead, and a terminal shows nothing.
     pub heading: String,
     /// Where the part is shown.
     pub shown: Shown,
@@ -88,6 +103,7 @@ impl<'a> Part<'a> {
 
     /// Sets where the part is shown.
     #[must_use]
+    // RENAME: with_visibility
     pub fn shown(self, shown: Shown) -> Self {
         Part { shown, ..self }
     }
@@ -104,7 +120,7 @@ pub enum Block<'a> {
     List(Vec<Text>),
     /// Lines that a reader may copy, such as facts.
     Code(Vec<String>),
-    /// Commands that a reader may run, each after its label.
+    /// Pairs of a label and a shell command that the reader may want to run.
     Commands(Vec<(String, String)>),
     /// One asynchronous run or two, with their explanation.
     Trace(witness::trace::Subject<'a>),
@@ -114,14 +130,17 @@ pub enum Block<'a> {
     Tree(Reasons),
     /// A table: its header and its rows, each with its tone.
     Table(Vec<String>, Vec<(Tone, Vec<String>)>),
-    /// The text of a program, with marks at some places. A terminal does not show it.
+    /// The text of a program, with the positions of its points of order. A terminal does not show
+    /// it.
     Program(&'a SourceMap, Vec<Span>),
-    /// A text with the numbers of the marked lines, counted from 1. A terminal does not show it.
+    /// The text of a rewritten program, and the lines to mark with `+`, counted from 1. A terminal
+    /// does not show it.
     Marked(&'a str, Vec<usize>),
 }
 
 /// A name with its value.
 #[derive(Debug, Clone, PartialEq, Eq)]
+// RENAME: LabeledRow
 pub struct Row {
     /// The name. It is empty if the row continues the one before it.
     pub name: String,
@@ -142,6 +161,7 @@ pub struct Text(pub Vec<Piece>);
 
 /// A piece of a text.
 #[derive(Debug, Clone, PartialEq, Eq)]
+// RENAME: TextPiece
 pub enum Piece {
     /// Words.
     Plain(String),
@@ -153,10 +173,11 @@ pub enum Piece {
 
 /// Where a link on a page leads.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+// RENAME: LinkTarget
 pub enum Target {
     /// A line of a file, counted from 1.
     Line(FileId, usize),
-    /// A round of a synchronous run. Both are numbers on the page, counted from 0.
+    /// The index of a synchronous run on the page, and the index of one of its rounds.
     Round(usize, usize),
 }
 
@@ -168,12 +189,12 @@ impl Text {
         self
     }
 
-    /// Returns a link to a place of a program: `file.ded:7`.
+    /// Returns a link to a position in a program, labeled as in `file.ded:7`.
     pub fn place(sources: &SourceMap, span: Span) -> Text {
         Text::linked(sources.place(span), sources, span)
     }
 
-    /// Returns words that lead to a place of a program.
+    /// Returns a link to a position in a program, labeled with `words`.
     pub fn linked(words: String, sources: &SourceMap, span: Span) -> Text {
         let (line, _) = sources.line_column(span);
         Text(vec![Piece::Link(words, Target::Line(span.file, line))])

@@ -9,6 +9,7 @@ use witness::trace::Subject;
 
 /// The runs of an answer.
 #[derive(Debug)]
+// RENAME: DrawableRuns
 pub enum Drawable<'a> {
     /// Runs of the asynchronous network (semantics §2).
     Runs(Vec<Subject<'a>>),
@@ -40,11 +41,11 @@ fn as_svg(runs: &Drawable<'_>, all_steps: bool) -> String {
 
 fn as_itf(runs: &Drawable<'_>, index: usize) -> String {
     match runs {
-        Drawable::Runs(subjects) => itf::trace(
-            subjects[0].program,
-            Vec::from_iter(subjects.iter().flat_map(|subject| &subject.runs))[index],
-        ),
-        Drawable::Rounds(program, runs) => itf::rounds(program, &runs[index]),
+        Drawable::Runs(subjects) => {
+            let runs: Vec<_> = subjects.iter().flat_map(|subject| &subject.runs).collect();
+            itf::asynchronous_trace(subjects[0].program, runs[index])
+        }
+        Drawable::Rounds(program, runs) => itf::synchronous_trace(program, &runs[index]),
     }
 }
 
@@ -61,10 +62,11 @@ pub struct RunFormat {
 
 /// How a format writes runs.
 #[derive(Debug, Clone, Copy)]
+// RENAME: RunWriter
 pub enum Write {
     /// All runs of the answer in one text. The flag asks for all their steps (`-v`).
     All(fn(&Drawable<'_>, bool) -> String),
-    /// The run with an index from 0, which the user can select with `--run`.
+    /// One run, which the user selects with `--run`. The function gets its index, counted from 0.
     One(fn(&Drawable<'_>, usize) -> String),
 }
 

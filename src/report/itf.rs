@@ -1,5 +1,5 @@
 //! Runs in the Informal Trace Format (Apalache, ADR 015), which the trace viewers of TLA+ and Quint
-//! read.
+//! read: <https://apalache-mc.org/docs/adr/015adr-trace.html>.
 //!
 //! A trace is a sequence of states. State 0 is before the first step, and state i is after step i.
 //! A state has the node that took the step, the messages that the step received and sent, the facts
@@ -15,89 +15,114 @@
 //! variable, which this module checks. The number of messages in flight may grow in each pass
 //! (semantics §3). Then no state repeats, and the trace has one pass and no `loop`.
 //!
-//! The number of a local step grows forever, so it stands in `#meta` and is not a variable.
+//! The number of a local step grows forever, so it goes into `#meta` and is not a variable.
 
 use crate::rounds::RecordedRounds;
 use dedalus::escape;
 use dedalus::program::{Fact, LocatedFact, NodeId, Program, RelationId, Value};
+use dedalus::schedule::Delivered;
 use semantics::StepRecord;
 use semantics::budget::Budget;
+use semantics::rounds::Sent;
 use semantics::simulate::Simulation;
 use serde_json::{Map, Value as Json, json};
 use std::collections::{BTreeMap, BTreeSet};
 use witness::trace::Recorded;
 
-/// The variables of an asynchronous run. Only a program with `may` or `history` has the last two.
-const VARIABLES: [&str; 7] =
-    ["node", "delivered", "sent", "facts", "in_flight", "input", "history"];
+/// The values of the variables, by name. All states of a trace have the same variables.
+type Variables = Map<String, Json>;
 
-/// Returns the trace of an asynchronous run (semantics §2).
-pub fn trace(program: &Program, run: &Recorded<'_>) -> String {
-    let (all, stem) = (run.records.len(), run.stem);
-    let shows_snapshots =
-        run.fact.is_none() && program.properties.iter().any(|property| program.is_global(property));
-    let mut after = After {
-        program,
-        simulation: shows_snapshots.then(|| Simulation::new(program, &Budget::default())),
-        latest: BTreeMap::new(),
-        in_flight: BTreeMap::new(),
-        crashed: BTreeSet::new(),
-        history: BTreeSet::new(),
-    };
-    let has_more =
-        !(program.environment.inputs.is_empty() && program.environment.history.is_empty());
-    let names = &VARIABLES[..if has_more { 7 } else { 5 }];
-    let mut states = vec![state(0, None, names.iter().copied().zip(after.variables(None)))];
-    let again = run.records[stem..].iter();
-    for (index, record) in run.records.iter().chain(again).enumerate() {
-        after.take(record);
-        // The second pass continues to count the steps.
-        let step = if index < all {
-            record.step
-        } else {
-            record.step + steps_of(record.node, &run.records[stem..])
-        };
-        let name = format!("{}:{step}", program.show_node(record.node));
-        states.push(state(
-            index + 1,
-            Some(&name),
-            names.iter().copied().zip(after.variables(Some(record))),
-        ));
-    }
-    let closes =
-        stem < all && names.iter().all(|&name| states[all][name] == states[states.len() - 1][name]);
-    let mut about = run.title.clone();
-    if !closes {
-        states.truncate(all + 1);
-        if stem < all {
-            let lead = if about.is_empty() { String::new() } else { format!("{about}; ") };
-            about = format!(
-                "{lead}steps {} to {all} repeat forever, and the number of messages in flight grows",
-                stem + 1
-            );
-        }
-    }
-    written(&about, names, states, closes.then_some(all + 1))
+struct State {
+    /// The node and the number of the local step that led to this state, such as `n1:3`.
+    step: Option<String>,
+    variables: Variables,
 }
 
-/// Returns how many of these steps are steps of `node`.
-fn steps_of(node: NodeId, records: &[StepRecord]) -> u64 {
-    records.iter().filter(|record| record.node == node).count() as u64
+/// Returns the ITF file for an asynchronous run (semantics §2).
+pub fn asynchronous_trace(program: &Program, run: &Recorded<'_>) -> String {
+    let mut replay = Replay::new(program, run);
+    let mut states = vec![State { step: None, variables: replay.variables(None) }];
+    for record in run.records {
+        states.push(replay.advance(record, record.step));
+    }
+
+    let cycle = &run.records[run.stem..];
+    if cycle.is_empty() {
+        return to_json(&run.title, states, None);
+    }
+
+    // Go through the loop a second time, to see whether it returns to the same state.
+    let first_pass_end = run.records.len();
+    for record in cycle {
+        let steps_per_pass = cycle.iter().filter(|step| step.node == record.node).count();
+        states.push(replay.advance(record, record.step + steps_per_pass as u64));
+    }
+    if states[first_pass_end].variables == states[states.len() - 1].variables {
+        return to_json(&run.title, states, Some(first_pass_end + 1));
+    }
+
+    states.truncate(first_pass_end + 1);
+    let mut description = run.title.clone();
+    if !description.is_empty() {
+        description.push_str("; ");
+    }
+    description += &format!(
+        "steps {} to {first_pass_end} repeat forever, and the number of messages in flight grows",
+        run.stem + 1
+    );
+    to_json(&description, states, None)
 }
 
-/// The state after some steps.
-struct After<'a> {
+/// Reconstructs the global states of an asynchronous run from the records of its steps.
+struct Replay<'a> {
     program: &'a Program,
-    /// The run so far, if the trace shows snapshots.
+    /// Computes snapshots. `None` if the trace shows none, or once a step has failed.
     simulation: Option<Simulation<'a>>,
+    /// The facts of each node's latest step.
     latest: BTreeMap<NodeId, &'a BTreeSet<Fact>>,
+    /// The number of copies of each message in flight.
     in_flight: BTreeMap<LocatedFact, u64>,
     crashed: BTreeSet<NodeId>,
     history: BTreeSet<&'a Fact>,
 }
 
-impl<'a> After<'a> {
-    fn take(&mut self, record: &'a StepRecord) {
+impl<'a> Replay<'a> {
+    fn new(program: &'a Program, run: &Recorded<'_>) -> Self {
+        let is_divergence = run.fact.is_some();
+        let shows_snapshots =
+            !is_divergence && program.properties.iter().any(|property| program.is_global(property));
+        let simulation =
+            if shows_snapshots { Some(Simulation::new(program, &Budget::default())) } else { None };
+        Replay {
+            program,
+            simulation,
+            latest: BTreeMap::new(),
+            in_flight: BTreeMap::new(),
+            crashed: BTreeSet::new(),
+            history: BTreeSet::new(),
+        }
+    }
+
+    /// Applies a step, and returns the state after it.
+    fn advance(&mut self, record: &'a StepRecord, step_number: u64) -> State {
+        if record.crashes() {
+            self.crashed.insert(record.node);
+        }
+        self.update_in_flight(record);
+        self.history.extend(&record.recorded);
+        self.latest.insert(record.node, &record.derived);
+        if let Some(simulation) = &mut self.simulation {
+            let result = simulation.deliver(&record.scheduled());
+            if result.is_err() {
+                self.simulation = None;
+            }
+        }
+
+        let step = format!("{}:{step_number}", self.program.show_node(record.node));
+        State { step: Some(step), variables: self.variables(Some(record)) }
+    }
+
+    fn update_in_flight(&mut self, record: &StepRecord) {
         for delivered in &record.delivered {
             let message = LocatedFact { node: record.node, fact: delivered.fact.clone() };
             let copies = self
@@ -109,199 +134,218 @@ impl<'a> After<'a> {
         for message in &record.sent {
             *self.in_flight.entry(message.clone()).or_default() += record.copies(message);
         }
-        self.crashed.extend(record.crashes().then_some(record.node));
-        let is_cancelled = |message: &LocatedFact| {
-            message.node == record.node && record.cancelled.contains(&message.fact)
-        };
+
         self.in_flight.retain(|message, copies| {
-            *copies > 0 && !is_cancelled(message) && !self.crashed.contains(&message.node)
+            let is_cancelled =
+                message.node == record.node && record.cancelled.contains(&message.fact);
+            *copies > 0 && !is_cancelled && !self.crashed.contains(&message.node)
         });
-        self.history.extend(&record.recorded);
-        self.latest.insert(record.node, &record.derived);
-        self.simulation.take_if(|simulation| simulation.deliver(&record.scheduled()).is_err());
     }
 
-    /// Returns the values of [`VARIABLES`] after the step `last`.
-    fn variables(&mut self, last: Option<&StepRecord>) -> [Json; 7] {
+    /// Returns the variables of the current state. `last_step` is `None` in the initial state.
+    fn variables(&mut self, last_step: Option<&StepRecord>) -> Variables {
         let program = self.program;
-        let shown = |node| Some((node, self.simulation.as_mut()?.shown(node).ok()?));
-        let snapshot: Vec<_> = program.node_ids().filter_map(shown).collect();
-        let mut latest = self.latest.clone();
-        latest.extend(snapshot.iter().map(|(node, facts)| (*node, &**facts)));
-        let delivered = last.into_iter().flat_map(|record| &record.delivered).map(|delivered| {
-            let mut object = message(program, &delivered.fact);
-            object.insert("copies".to_string(), integer(delivered.copies));
-            // On ordered channels, copies of a message from several senders are different.
-            if let Some(from) = delivered.from {
-                object.insert("from".to_string(), json!(program.show_node(from)));
-            }
-            Json::Object(object)
-        });
-        let input = last.and_then(|record| record.input.as_ref());
-        let remembered = |fact: &Fact| {
-            let first = usize::from(program.environment.unlocated.contains(&fact.relation));
-            Fact { relation: fact.relation, values: fact.values[first..].into() }
-        };
-        let sent = last
-            .into_iter()
-            .flat_map(|record| &record.sent)
-            .map(|sent| addressed(program, sent, 1));
-        [
-            json!(last.map(|record| program.show_node(record.node)).unwrap_or_default()),
-            set(delivered.collect()),
-            set(sent.collect()),
-            facts(program, &latest),
-            set(self
-                .in_flight
-                .iter()
-                .map(|(sent, copies)| addressed(program, sent, *copies))
-                .collect()),
-            set(input
-                .map(|offer| Json::Object(message(program, &program.input_of(offer))))
-                .into_iter()
-                .collect()),
-            set(self
-                .history
-                .iter()
-                .map(|fact| Json::Object(message(program, &remembered(fact))))
-                .collect()),
-        ]
-    }
-}
-
-/// The variables of a synchronous run.
-const ROUND_VARIABLES: [&str; 4] = ["round", "crashed", "sent", "facts"];
-
-/// Returns the trace of a synchronous run (semantics §5). State 0 is before the first round.
-pub fn rounds(program: &Program, recorded: &RecordedRounds<'_>) -> String {
-    let RecordedRounds { title, run, faults, .. } = recorded;
-    let nodes: Vec<NodeId> = program.node_ids().collect();
-    let before = [integer(0), set(Vec::new()), set(Vec::new()), facts(program, &BTreeMap::new())];
-    let mut states = vec![state(0, None, ROUND_VARIABLES.into_iter().zip(before))];
-    for (time, round) in (1u64..).zip(&run.rounds) {
-        let mut at: BTreeMap<NodeId, BTreeSet<Fact>> = BTreeMap::new();
-        for fact in &round.derived {
-            let Some((location, rest)) = fact.values.split_first() else { continue };
-            let Some(node) = program.node_of(*location) else { continue };
-            at.entry(node)
-                .or_default()
-                .insert(Fact { relation: fact.relation, values: rest.into() });
-        }
-        let latest = at.iter().map(|(&node, facts)| (node, facts)).collect();
-        let crashed = nodes
+        let node = last_step.map(|step| program.show_node(step.node)).unwrap_or_default();
+        let delivered = last_step.iter().flat_map(|step| &step.delivered);
+        let sent = last_step.iter().flat_map(|step| &step.sent);
+        let facts = self.current_facts();
+        let in_flight = self
+            .in_flight
             .iter()
-            .filter(|&&node| faults.crashed(node, time))
-            .map(|&node| json!(program.show_node(node)));
-        let sent = round.sent.iter().map(|sent| {
-            let mut object = message(program, &sent.fact);
-            object.insert("from".to_string(), json!(program.show_node(sent.from)));
-            object.insert("to".to_string(), json!(program.show_node(sent.to)));
-            object.insert("lost".to_string(), json!(sent.lost));
-            Json::Object(object)
-        });
-        let variables =
-            [integer(time), set(crashed.collect()), set(sent.collect()), facts(program, &latest)];
-        states.push(state(states.len(), None, ROUND_VARIABLES.into_iter().zip(variables)));
-    }
-    written(title, &ROUND_VARIABLES, states, None)
-}
+            .map(|(message, &copies)| message_object(program, message, copies));
+        let mut variables = object_of([
+            ("node", json!(node)),
+            ("delivered", set(delivered.map(|delivered| delivery_object(program, delivered)))),
+            ("sent", set(sent.map(|message| message_object(program, message, 1)))),
+            ("facts", facts),
+            ("in_flight", set(in_flight)),
+        ]);
 
-fn written(
-    about: &str,
-    variables: &[&str],
-    states: Vec<Json>,
-    repeats_from: Option<usize>,
-) -> String {
-    let mut trace = Map::new();
-    let meta = json!({
-        "format": "ITF",
-        "format-description": "https://apalache-mc.org/docs/adr/015adr-trace.html",
-        "description": about,
-    });
-    trace.insert("#meta".to_string(), meta);
-    trace.insert("vars".to_string(), json!(variables));
-    trace.insert("states".to_string(), Json::Array(states));
-    if let Some(from) = repeats_from {
-        trace.insert("loop".to_string(), json!(from));
-    }
-    let mut text = escape::json(
-        &serde_json::to_string_pretty(&trace).expect("strings, numbers and lists are always JSON"),
-    );
-    text.push('\n');
-    text
-}
-
-fn state(
-    index: usize,
-    step: Option<&str>,
-    variables: impl Iterator<Item = (&'static str, Json)>,
-) -> Json {
-    let mut meta = Map::new();
-    meta.insert("index".to_string(), json!(index));
-    if let Some(step) = step {
-        meta.insert("step".to_string(), json!(step));
-    }
-    let mut state = Map::new();
-    state.insert("#meta".to_string(), Json::Object(meta));
-    state.extend(variables.map(|(name, value)| (name.to_string(), value)));
-    Json::Object(state)
-}
-
-/// Returns the facts of each node, by relation.
-fn facts(program: &Program, latest: &BTreeMap<NodeId, &BTreeSet<Fact>>) -> Json {
-    let of = |node: NodeId| {
-        let mut record = Map::new();
-        for (number, relation) in
-            program.relations.iter().enumerate().filter(|(_, r)| !r.builtin && !r.observer)
-        {
-            let id = RelationId(number as u32);
-            if program.input_rule(id).is_some()
-                || program.cancellation(id).is_some()
-                || program.is_hidden(id)
-            {
-                continue;
-            }
-            let rows = latest
-                .get(&node)
-                .into_iter()
-                .flat_map(|facts| facts.iter())
-                .filter(|fact| fact.relation == id);
-            record.insert(
-                relation.name.clone(),
-                set(rows.map(|fact| tuple(program, &fact.values)).collect()),
-            );
+        if !program.environment.inputs.is_empty() || !program.environment.history.is_empty() {
+            let offer = last_step.and_then(|step| step.input.as_ref());
+            let input = offer.map(|offer| fact_object(program, &program.input_of(offer)));
+            let history = self.history.iter().map(|fact| history_object(program, fact));
+            variables.extend(object_of([("input", set(input)), ("history", set(history))]));
         }
-        json!([program.show_node(node), record])
-    };
-    json!({ "#map": program.node_ids().map(of).collect::<Vec<_>>() })
+        variables
+    }
+
+    /// Encodes each node's part of the snapshot if it is available, and otherwise the facts of its
+    /// latest step.
+    fn current_facts(&mut self) -> Json {
+        let mut snapshot = BTreeMap::new();
+        if let Some(simulation) = &mut self.simulation {
+            for node in self.program.node_ids() {
+                if let Ok(facts) = simulation.shown(node) {
+                    snapshot.insert(node, facts);
+                }
+            }
+        }
+        facts_by_node(self.program, |node| match snapshot.get(&node) {
+            Some(facts) => Some(facts.as_ref()),
+            None => self.latest.get(&node).copied(),
+        })
+    }
 }
 
-fn message(program: &Program, fact: &Fact) -> Map<String, Json> {
-    let mut object = Map::new();
-    object.insert("relation".to_string(), json!(program.relation(fact.relation).name));
-    object.insert("columns".to_string(), tuple(program, &fact.values));
-    object
+/// Returns the ITF file for a synchronous run (semantics §5). State 0 is before the first round.
+pub fn synchronous_trace(program: &Program, recorded: &RecordedRounds<'_>) -> String {
+    let variables = object_of([
+        ("round", integer(0)),
+        ("crashed", set([])),
+        ("sent", set([])),
+        ("facts", facts_by_node(program, |_| None)),
+    ]);
+    let mut states = vec![State { step: None, variables }];
+
+    for (time, round) in (1u64..).zip(&recorded.run.rounds) {
+        let crashed = program.node_ids().filter(|&node| recorded.faults.crashed(node, time));
+        let facts = group_by_location(program, &round.derived);
+        let variables = object_of([
+            ("round", integer(time)),
+            ("crashed", set(crashed.map(|node| json!(program.show_node(node))))),
+            ("sent", set(round.sent.iter().map(|sent| round_message_object(program, sent)))),
+            ("facts", facts_by_node(program, |node| facts.get(&node))),
+        ]);
+        states.push(State { step: None, variables });
+    }
+    to_json(&recorded.title, states, None)
 }
 
-fn addressed(program: &Program, sent: &LocatedFact, copies: u64) -> Json {
-    let mut object = message(program, &sent.fact);
-    object.insert("to".to_string(), json!(program.show_node(sent.node)));
-    object.insert("copies".to_string(), integer(copies));
+/// Groups facts by the node in their first column, and removes that column.
+fn group_by_location(
+    program: &Program,
+    facts: &BTreeSet<Fact>,
+) -> BTreeMap<NodeId, BTreeSet<Fact>> {
+    let mut groups: BTreeMap<NodeId, BTreeSet<Fact>> = BTreeMap::new();
+    for fact in facts {
+        let Some((location, values)) = fact.values.split_first() else { continue };
+        let Some(node) = program.node_of(*location) else { continue };
+        let local_fact = Fact { relation: fact.relation, values: values.into() };
+        groups.entry(node).or_default().insert(local_fact);
+    }
+    groups
+}
+
+/// Returns the text of a file. `loop_start` is the index of the state that follows the last one.
+fn to_json(description: &str, states: Vec<State>, loop_start: Option<usize>) -> String {
+    let names: Vec<&String> = states[0].variables.keys().collect();
+    let mut trace = json!({
+        "#meta": {
+            "format": "ITF",
+            "format-description": "https://apalache-mc.org/docs/adr/015adr-trace.html",
+            "description": description,
+        },
+        "vars": names,
+    });
+    trace["states"] =
+        states.into_iter().enumerate().map(|(index, state)| state_object(index, state)).collect();
+    if let Some(loop_start) = loop_start {
+        trace["loop"] = json!(loop_start);
+    }
+
+    let text =
+        serde_json::to_string_pretty(&trace).expect("strings, numbers and lists are always JSON");
+    escape::json(&text) + "\n"
+}
+
+fn state_object(index: usize, state: State) -> Json {
+    let mut meta = json!({ "index": index });
+    if let Some(step) = state.step {
+        meta["step"] = json!(step);
+    }
+    let mut object = object_of([("#meta", meta)]);
+    object.extend(state.variables);
     Json::Object(object)
 }
 
+/// Encodes a map from each node to a record, which has a set of tuples for each relation.
+fn facts_by_node<'f>(
+    program: &Program,
+    facts_of: impl Fn(NodeId) -> Option<&'f BTreeSet<Fact>>,
+) -> Json {
+    let mut entries = Vec::new();
+    for node in program.node_ids() {
+        let mut record = Map::new();
+        for (id, relation) in (0..).map(RelationId).zip(&program.relations) {
+            if is_exported(program, id) {
+                let facts = facts_of(node).into_iter().flatten().filter(|fact| fact.relation == id);
+                let tuples = facts.map(|fact| tuple(program, &fact.values));
+                record.insert(relation.name.clone(), set(tuples));
+            }
+        }
+        entries.push(json!([program.show_node(node), record]));
+    }
+    json!({ "#map": entries })
+}
+
+/// Returns whether a relation appears in the variable `facts`.
+fn is_exported(program: &Program, id: RelationId) -> bool {
+    let relation = program.relation(id);
+    let is_internal = program.input_rule(id).is_some()
+        || program.cancellation(id).is_some()
+        || program.is_hidden(id);
+    !relation.builtin && !relation.observer && !is_internal
+}
+
+fn fact_object(program: &Program, fact: &Fact) -> Json {
+    json!({
+        "relation": program.relation(fact.relation).name,
+        "columns": tuple(program, &fact.values),
+    })
+}
+
+/// Encodes a fact of the history. If the program writes it without a location, so does the trace.
+fn history_object(program: &Program, fact: &Fact) -> Json {
+    if program.environment.unlocated.contains(&fact.relation) {
+        fact_object(program, &Fact { relation: fact.relation, values: fact.values[1..].into() })
+    } else {
+        fact_object(program, fact)
+    }
+}
+
+fn delivery_object(program: &Program, delivered: &Delivered) -> Json {
+    let mut object = fact_object(program, &delivered.fact);
+    object["copies"] = integer(delivered.copies);
+    // On ordered channels, copies of a message from several senders are different.
+    if let Some(from) = delivered.from {
+        object["from"] = json!(program.show_node(from));
+    }
+    object
+}
+
+fn message_object(program: &Program, message: &LocatedFact, copies: u64) -> Json {
+    let mut object = fact_object(program, &message.fact);
+    object["to"] = json!(program.show_node(message.node));
+    object["copies"] = integer(copies);
+    object
+}
+
+fn round_message_object(program: &Program, message: &Sent) -> Json {
+    let mut object = fact_object(program, &message.fact);
+    object["from"] = json!(program.show_node(message.from));
+    object["to"] = json!(program.show_node(message.to));
+    object["lost"] = json!(message.lost);
+    object
+}
+
+fn object_of(fields: impl IntoIterator<Item = (&'static str, Json)>) -> Map<String, Json> {
+    fields.into_iter().map(|(name, value)| (name.to_string(), value)).collect()
+}
+
 fn tuple(program: &Program, values: &[Value]) -> Json {
-    let value = |value: &Value| match value.integer() {
+    let encode = |value: &Value| match value.integer() {
         Some(integer) => json!({ "#bigint": integer.to_string() }),
         None => json!(program.symbols.text(*value)),
     };
-    json!({ "#tup": values.iter().map(value).collect::<Vec<_>>() })
+    json!({ "#tup": values.iter().map(encode).collect::<Vec<_>>() })
 }
 
 fn integer(value: u64) -> Json {
     json!({ "#bigint": value.to_string() })
 }
 
-fn set(members: Vec<Json>) -> Json {
+fn set(members: impl IntoIterator<Item = Json>) -> Json {
+    let members: Vec<Json> = members.into_iter().collect();
     json!({ "#set": members })
 }

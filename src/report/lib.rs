@@ -1,10 +1,18 @@
-//! Answers as documents, and runs as pictures.
+//! Renders answers and runs as terminal text, web pages, SVG and ITF.
 //!
-//! Each question builds a [`document::Document`]. [`terminal`] prints it, and [`page`] writes it as
-//! a web page. [`trace`] shows runs as text, on pages and in SVG, except that synchronous
-//! [`rounds`] have their own [`picture`] in text. [`itf`] writes runs as traces for other tools.
-//! [`formats`] lists these formats for the command line. All text from users is escaped where it is
-//! written.
+//! Each command describes its answer as a [`document::Document`], which [`terminal`] renders as
+//! text and [`page`] as a web page.
+//!
+//! | Module | Renders |
+//! |---|---|
+//! | [`trace`] | asynchronous runs, in all formats but ITF |
+//! | [`rounds`], [`picture`] | runs in synchronous rounds |
+//! | [`itf`] | either kind of run, for the trace viewers of TLA+ and Quint |
+//! | [`reasons`] | the provenance of a fact, as a tree |
+//! | [`svg::bars`] | bar charts |
+//!
+//! [`formats`] lists the formats for runs that the command line offers. Text from the user's
+//! program is escaped on output, so callers pass it unchanged.
 
 pub mod document;
 pub mod formats;

@@ -1,5 +1,4 @@
-//! Writes documents as web pages: one file that needs nothing else, for a browser or for paper,
-//! light and dark.
+//! Renders documents as self-contained web pages, with styles for print and for dark mode.
 //!
 //! A page has no script. `maud` escapes all text, and the content security policy allows only the
 //! page's own style, by its hash, so no symbol of a program can run or load anything.
@@ -7,15 +6,17 @@
 mod listing;
 
 use crate::document::{Block, Document, Part, Piece, Shown, Target, Text};
-use crate::reasons::{Branch, tree};
+use crate::reasons::{Branch, Reasons, tree};
+use crate::rounds::RecordedRounds;
 use crate::style::Tone;
 use crate::trace::page as trace;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use dedalus::escape;
-use dedalus::escape::lines as visible;
+use dedalus::program::Program;
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 use sha2::{Digest as _, Sha256};
+use witness::trace::Subject;
 
 /// The style of all pages.
 pub const STYLE: &str = concat!(
@@ -24,77 +25,22 @@ pub const STYLE: &str = concat!(
     include_str!("trace/trace.css")
 );
 
-/// The maximum number of facts of a list.
+/// The number of facts, or lines of code, after which a list is truncated.
 const MAX_FACTS: usize = 400;
 
-/// Returns the page of an answer. `command` has the arguments that asked for it, among them the
-/// `files`.
+/// Returns the page for an answer. `command` is the command line after `watershed`, and `files` are
+/// the source files, which the title names.
 pub fn write(document: &Document<'_>, command: &str, files: &[String], verbose: bool) -> String {
-    let policy = format!(
-        "default-src 'none'; style-src '{}'; base-uri 'none'; form-action 'none'",
-        hash(STYLE)
-    );
-    let headline = &document.headline;
-    // The mark repeats what the color shows.
-    let (class, mark) = match headline.tone {
-        Tone::Good => ("good", "✓"),
-        Tone::Bad => ("bad", "✗"),
-        _ => ("open", "?"),
-    };
-    let is_shown = |part: &&Part<'_>| {
-        part.shown != Shown::InTerminal
-            && (verbose || part.shown != Shown::Verbose)
-            && !part.blocks.is_empty()
-    };
-    let parts = document.parts.iter().filter(is_shown);
-    let mut sections: Vec<Vec<&Part<'_>>> = Vec::new();
-    for part in parts {
-        match sections.iter_mut().find(|section| section[0].name == part.name) {
-            Some(section) => section.push(part),
-            None => sections.push(vec![part]),
-        }
-    }
-    // The cause stands beside the runs, or right after them.
-    if sections.first().is_some_and(|first| first[0].name == "runs") {
-        sections[1..].sort_by_key(|section| section[0].name != "why");
-    }
-    let mut writer = Writer { runs: 0, verbose };
+    let sections = group_into_sections(&document.parts, verbose);
+    let mut writer = Writer { traces_written: 0, verbose };
     let markup = html! {
         (DOCTYPE)
         html lang="en" {
-            head {
-                meta charset="utf-8";
-                meta http-equiv="Content-Security-Policy" content=(policy);
-                meta name="viewport" content="width=device-width, initial-scale=1";
-                meta name="color-scheme" content="light dark";
-                meta name="generator" content=(concat!("watershed ", env!("CARGO_PKG_VERSION")));
-                title { (headline.verdict) ": " (escape::line(&files.join(" "))) }
-                style { (PreEscaped(STYLE)) }
-            }
+            (head(document, files))
             body {
-                header {
-                    p .asked { "watershed " (escape::line(command)) }
-                    div .verdict {
-                        h1 class=(class) { span .mark aria-hidden="true" { (mark) } " " (headline.verdict) }
-                        p .meaning { (prose(&headline.meaning)) }
-                    }
-                    @for sentence in &document.summary { p { (text(sentence)) } }
-                    nav aria-label="Parts of this page" {
-                        @for section in &sections { a href=(format!("#{}", id(section[0].name))) { (section[0].name) } " " }
-                    }
-                }
+                (header(document, command, &sections))
                 main {
-                    @for section in &sections {
-                        section id=(id(section[0].name)) {
-                            @if section[0].heading.is_empty() { h2 { (capitalized(section[0].name)) } }
-                            @for (number, part) in section.iter().enumerate() {
-                                @if !part.heading.is_empty() {
-                                    @if number == 0 { h2 { (prose(&part.heading)) } } @else { h3 { (prose(&part.heading)) } }
-                                }
-                                @for block in &part.blocks { (writer.block(block)) }
-                            }
-                        }
-                    }
+                    @for section in &sections { (writer.section(section)) }
                     @if !document.statistics.is_empty() { p .note { (document.statistics) } }
                 }
             }
@@ -103,48 +49,277 @@ pub fn write(document: &Document<'_>, command: &str, files: &[String], verbose: 
     markup.into_string() + "\n"
 }
 
-/// Returns the target of links to a part.
-fn id(name: &str) -> String {
-    name.replace(' ', "-")
-}
-
-fn capitalized(name: &str) -> String {
-    let mut letters = name.chars();
-    letters.next().map_or_else(String::new, |first| first.to_uppercase().chain(letters).collect())
-}
-
-/// Returns the hash of a text as a content security policy names it.
+/// Returns the hash by which a content security policy allows an inline style or script.
 pub fn hash(text: &str) -> String {
     format!("sha256-{}", STANDARD.encode(Sha256::digest(text.as_bytes())))
 }
 
-/// Returns words in which backticks mark code. In the symbols of a program, which have quotes, they
-/// are characters.
-fn prose(words: &str) -> Markup {
-    let is_marked = words.matches('`').count().is_multiple_of(2)
-        && !words.split('"').skip(1).step_by(2).any(|quoted| quoted.contains('`'));
+/// The visible parts that have the same name. There is at least one.
+struct Section<'d> {
+    name: &'static str,
+    parts: Vec<&'d Part<'d>>,
+}
+
+impl Section<'_> {
+    fn anchor(&self) -> String {
+        self.name.replace(' ', "-")
+    }
+}
+
+fn group_into_sections<'d>(parts: &'d [Part<'d>], verbose: bool) -> Vec<Section<'d>> {
+    let mut sections: Vec<Section<'_>> = Vec::new();
+    for part in parts {
+        let is_enabled = match part.shown {
+            Shown::Always | Shown::OnPage => true,
+            Shown::Verbose => verbose,
+            Shown::InTerminal => false,
+        };
+        if !is_enabled || part.blocks.is_empty() {
+            continue;
+        }
+        match sections.iter_mut().find(|section| section.name == part.name) {
+            Some(section) => section.parts.push(part),
+            None => sections.push(Section { name: part.name, parts: vec![part] }),
+        }
+    }
+
+    // If the page starts with runs, move their explanation up to second place.
+    if sections.first().is_some_and(|first| first.name == "runs")
+        && let Some(index) = sections.iter().position(|section| section.name == "why")
+    {
+        let explanation = sections.remove(index);
+        sections.insert(1, explanation);
+    }
+    sections
+}
+
+fn head(document: &Document<'_>, files: &[String]) -> Markup {
+    let policy = format!(
+        "default-src 'none'; style-src '{}'; base-uri 'none'; form-action 'none'",
+        hash(STYLE)
+    );
     html! {
-        @for (number, part) in words.split(|c| is_marked && c == '`').enumerate() {
-            @if number % 2 == 1 { code { (visible(part)) } } @else { (visible(part)) }
+        head {
+            meta charset="utf-8";
+            meta http-equiv="Content-Security-Policy" content=(policy);
+            meta name="viewport" content="width=device-width, initial-scale=1";
+            meta name="color-scheme" content="light dark";
+            meta name="generator" content=(concat!("watershed ", env!("CARGO_PKG_VERSION")));
+            title { (document.headline.verdict) ": " (escape::line(&files.join(" "))) }
+            style { (PreEscaped(STYLE)) }
         }
     }
 }
 
+/// Renders the command, the verdict, the summary and the table of contents.
+fn header(document: &Document<'_>, command: &str, sections: &[Section<'_>]) -> Markup {
+    let headline = &document.headline;
+    // The mark is for readers who cannot see the color.
+    let (class, mark) = match headline.tone {
+        Tone::Good => ("good", "✓"),
+        Tone::Bad => ("bad", "✗"),
+        _ => ("open", "?"),
+    };
+    html! {
+        header {
+            p .asked { "watershed " (escape::line(command)) }
+            div .verdict {
+                h1 class=(class) { span .mark aria-hidden="true" { (mark) } " " (headline.verdict) }
+                p .meaning { (prose(&headline.meaning)) }
+            }
+            @for sentence in &document.summary { p { (text(sentence)) } }
+            nav aria-label="Parts of this page" {
+                @for section in sections {
+                    a href={ "#" (section.anchor()) } { (section.name) } " "
+                }
+            }
+        }
+    }
+}
+
+/// Renders the sections of one page.
+struct Writer {
+    /// Numbers the traces, so that the anchors of their steps are unique on the page.
+    traces_written: usize,
+    verbose: bool,
+}
+
+impl Writer {
+    fn section(&mut self, section: &Section<'_>) -> Markup {
+        html! {
+            section id=(section.anchor()) {
+                @if section.parts[0].heading.is_empty() { h2 { (capitalized(section.name)) } }
+                @for (index, part) in section.parts.iter().enumerate() {
+                    @if !part.heading.is_empty() {
+                        @let heading = prose(&part.heading);
+                        @if index == 0 { h2 { (heading) } } @else { h3 { (heading) } }
+                    }
+                    @for block in &part.blocks { (self.block(block)) }
+                }
+            }
+        }
+    }
+
+    fn block(&mut self, block: &Block<'_>) -> Markup {
+        match block {
+            Block::Text(sentence) => html! { p { (text(sentence)) } },
+            Block::Rows(rows) => html! {
+                table .facts {
+                    @for row in rows {
+                        tr { th scope="row" { (row.name) } td { (text(&row.value)) } }
+                    }
+                }
+            },
+            Block::List(items) => html! {
+                ul { @for item in items { li { (text(item)) } } }
+            },
+            Block::Code(lines) => html! {
+                pre .commands {
+                    @for line in lines.iter().take(MAX_FACTS) { (escape::lines(line)) "\n" }
+                    @if lines.len() > MAX_FACTS { "and " (lines.len() - MAX_FACTS) " more\n" }
+                }
+            },
+            Block::Commands(commands) => html! {
+                @for (label, command) in commands {
+                    p .note { (label) }
+                    pre .commands { (escape::lines(command)) }
+                }
+            },
+            Block::Trace(subject) => self.trace(subject),
+            Block::Rounds(program, runs) => self.rounds(program, runs),
+            Block::Tree(reasons) => explanation(reasons),
+            Block::Table(header, rows) => table(header, rows),
+            Block::Program(sources, points_of_order) => listing::program(sources, points_of_order),
+            Block::Marked(text, marked_lines) => listing::rewritten_program(text, marked_lines),
+        }
+    }
+
+    fn trace(&mut self, subject: &Subject<'_>) -> Markup {
+        let trace = subject.trace(self.verbose);
+        let markup = html! {
+            (self.markers_if_first())
+            (trace::with_explanation(&trace, subject.sources, self.traces_written))
+        };
+        self.traces_written += 1;
+        markup
+    }
+
+    fn rounds(&mut self, program: &Program, runs: &[RecordedRounds<'_>]) -> Markup {
+        let markup = html! {
+            (self.markers_if_first())
+            @if runs.len() == 2 {
+                p .note .key {
+                    "Filled: the node does something else in this round of the other run. "
+                    "Red: a fault."
+                }
+            }
+            div .pair {
+                @for (index, run) in runs.iter().enumerate() {
+                    // Runs are compared in pairs.
+                    @let partner = if index.is_multiple_of(2) { index + 1 } else { index - 1 };
+                    @let trace = run.trace(program, runs.get(partner));
+                    (trace::steps(&trace, self.traces_written + index))
+                }
+            }
+        };
+        self.traces_written += runs.len();
+        markup
+    }
+
+    /// Defines the arrowheads for all diagrams, unless an earlier trace has done so.
+    fn markers_if_first(&self) -> Markup {
+        html! {
+            @if self.traces_written == 0 { svg .markers aria-hidden="true" { (trace::markers()) } }
+        }
+    }
+}
+
+fn table(header: &[String], rows: &[(Tone, Vec<String>)]) -> Markup {
+    html! {
+        table .facts {
+            tr { @for cell in header { th scope="col" { (escape::lines(cell)) } } }
+            @for (_, cells) in rows {
+                tr { @for cell in cells { td { (escape::lines(cell)) } } }
+            }
+        }
+    }
+}
+
+fn explanation(reasons: &Reasons) -> Markup {
+    let in_full = false;
+    let (lines, is_truncated) = tree(reasons, in_full);
+    html! {
+        div .tree tabindex="0" { (nested_lists(&lines)) }
+        @if is_truncated {
+            p .note { "The rest is left out: the text output shows it with " code { "-v" } "." }
+        }
+    }
+}
+
+/// Renders the lines of a tree, given in preorder, with the children of an item in a list inside
+/// it.
+fn nested_lists(lines: &[Branch]) -> Markup {
+    let mut open_lists = 0;
+    let mut markup = String::new();
+    for line in lines {
+        let needed_lists = line.depth + 1;
+        if needed_lists > open_lists {
+            markup.push_str("<ul class=\"reasons\">");
+            open_lists += 1;
+        } else {
+            markup.push_str("</li>");
+            markup.push_str(&"</ul></li>".repeat(open_lists - needed_lists));
+            open_lists = needed_lists;
+        }
+        markup.push_str("<li>");
+        markup.push_str(&text(&line.text).into_string());
+    }
+    markup.push_str(&"</li></ul>".repeat(open_lists));
+    PreEscaped(markup)
+}
+
+/// Renders text with its links and lists of facts.
 pub(crate) fn text(text: &Text) -> Markup {
     html! {
         @for piece in &text.0 {
             @match piece {
                 Piece::Plain(words) => (prose(words)),
-                Piece::Link(words, target) => { a href=(format!("#{}", anchor(*target))) { (visible(words)) } },
-                Piece::Facts(facts) => {
-                    @if facts.is_empty() { "nothing" }
-                    @for (number, fact) in facts.iter().take(MAX_FACTS).enumerate() {
-                        @if number > 0 { ", " }
-                        code { (visible(fact)) }
-                    }
-                    @if facts.len() > MAX_FACTS { " and " (facts.len() - MAX_FACTS) " more" }
-                }
+                Piece::Link(words, target) => {
+                    a href={ "#" (anchor(*target)) } { (escape::lines(words)) }
+                },
+                Piece::Facts(facts) => (fact_list(facts)),
             }
+        }
+    }
+}
+
+/// Renders facts as code, separated by commas.
+pub(crate) fn fact_list(facts: &[String]) -> Markup {
+    html! {
+        @if facts.is_empty() { "nothing" }
+        @for (index, fact) in facts.iter().take(MAX_FACTS).enumerate() {
+            @if index > 0 { ", " }
+            code { (escape::lines(fact)) }
+        }
+        @if facts.len() > MAX_FACTS { " and " (facts.len() - MAX_FACTS) " more" }
+    }
+}
+
+/// Renders text in which backticks mark code, as in Markdown.
+///
+/// A quoted symbol from the user's program may contain backticks too. If one does, or if they are
+/// unbalanced, all backticks are shown literally.
+pub(crate) fn prose(words: &str) -> Markup {
+    let is_balanced = words.matches('`').count().is_multiple_of(2);
+    let mut quoted_symbols = words.split('"').skip(1).step_by(2);
+    if !is_balanced || quoted_symbols.any(|symbol| symbol.contains('`')) {
+        return html! { (escape::lines(words)) };
+    }
+
+    html! {
+        @for (index, part) in words.split('`').enumerate() {
+            @let is_code = index % 2 == 1;
+            @if is_code { code { (escape::lines(part)) } } @else { (escape::lines(part)) }
         }
     }
 }
@@ -156,82 +331,10 @@ fn anchor(target: Target) -> String {
     }
 }
 
-/// Writes the content, and counts the runs on the page.
-struct Writer {
-    runs: usize,
-    verbose: bool,
-}
-
-impl Writer {
-    fn block(&mut self, block: &Block<'_>) -> Markup {
-        html! {
-            @match block {
-                Block::Text(sentence) => { p { (text(sentence)) } },
-                Block::Rows(rows) => {
-                    table .facts {
-                        @for row in rows { tr { th scope="row" { (row.name) } td { (text(&row.value)) } } }
-                    }
-                }
-                Block::List(items) => { ul { @for item in items { li { (text(item)) } } } },
-                Block::Code(lines) => {
-                    pre .commands {
-                        @for line in lines.iter().take(MAX_FACTS) { (visible(line)) "\n" }
-                        @if lines.len() > MAX_FACTS { "and " (lines.len() - MAX_FACTS) " more\n" }
-                    }
-                }
-                Block::Commands(commands) => {
-                    @for (label, command) in commands {
-                        p .note { (label) }
-                        pre .commands { (visible(command)) }
-                    }
-                }
-                Block::Trace(subject) => {
-                    @if self.runs == 0 { svg .markers aria-hidden="true" { (trace::markers()) } }
-                    (trace::whole(&subject.trace(self.verbose), subject.sources, self.runs))
-                    @let () = self.runs += 1;
-                }
-                Block::Rounds(program, runs) => {
-                    @if self.runs == 0 { svg .markers aria-hidden="true" { (trace::markers()) } }
-                    @if runs.len() == 2 { p .note .key { "Filled: the node does something else in this round of the other run. Red: a fault." } }
-                    div .pair { @for (at, run) in runs.iter().enumerate() { (trace::steps(&run.trace(program, runs.get(at ^ 1)), self.runs + at)) } }
-                    @let () = self.runs += runs.len();
-                }
-                Block::Tree(reasons) => {
-                    @let (branches, is_cut) = tree(reasons, false);
-                    div .tree tabindex="0" { (nested(&branches)) }
-                    @if is_cut { p .note { "The rest is left out: the text output shows it with " code { "-v" } "." } }
-                }
-                Block::Table(header, rows) => {
-                    table .facts {
-                        tr { @for cell in header { th scope="col" { (visible(cell)) } } }
-                        @for (_, row) in rows { tr { @for cell in row { td { (visible(cell)) } } } }
-                    }
-                }
-                Block::Program(sources, points) => (listing::listing(sources, points)),
-                Block::Marked(text, lines) => {
-                    (listing::numbered(text, |line| format!("written-line-{line}"), |line| if lines.contains(&line) { "+" } else { "" }))
-                }
-            }
-        }
+fn capitalized(name: &str) -> String {
+    let mut letters = name.chars();
+    match letters.next() {
+        Some(first) => first.to_uppercase().chain(letters).collect(),
+        None => String::new(),
     }
-}
-
-/// Returns nested lists. A list is part of the item that it explains.
-fn nested(branches: &[Branch]) -> Markup {
-    let mut open = 0;
-    let mut markup = String::new();
-    for branch in branches {
-        if branch.depth + 1 > open {
-            markup.push_str("<ul class=\"reasons\">");
-            open += 1;
-        } else {
-            markup.push_str("</li>");
-            markup.push_str(&"</ul></li>".repeat(open - branch.depth - 1));
-            open = branch.depth + 1;
-        }
-        markup.push_str("<li>");
-        markup.push_str(&text(&branch.text).into_string());
-    }
-    markup.push_str(&"</li></ul>".repeat(open));
-    PreEscaped(markup)
 }

@@ -1,4 +1,5 @@
-//! Pictures of synchronous runs: a row for each round, and below it a row for each message.
+//! Draws synchronous runs as text. Each node has a vertical *lane*, and each round has a line that
+//! is followed by a line for each message. Widths are in terminal columns.
 //!
 //! ```text
 //!      a     b     c
@@ -10,86 +11,124 @@
 
 use crate::rounds::RecordedRounds;
 use crate::wrap::{pad, shorten, width_of, wrap};
-use dedalus::program::Program;
+use dedalus::program::{NodeId, Program};
+use itertools::Itertools;
 use semantics::rounds::Sent;
 
 /// The maximum number of messages that are drawn for one round.
 const MAX_MESSAGES: usize = 24;
+/// A narrower terminal is treated as if it had this width.
+const MIN_WIDTH: usize = 40;
+const MIN_LANE_WIDTH: usize = 6;
+const MAX_LANE_WIDTH: usize = 14;
+/// The text of a message gets this much space, even if the lanes fill the terminal.
+const MIN_MESSAGE_WIDTH: usize = 12;
+/// The space after the number of a round, and after the name of a node.
+const GAP: usize = 2;
+/// The distance from the sender at which the arrow of a lost message breaks off.
+const LOST_ARROW_LENGTH: usize = 3;
+const DIVIDER: &str = " ┃ ";
 
-/// Draws one run, or two side by side if there is room. A width below 40 columns is taken as 40.
+/// Draws runs one below the other, or side by side if there are two and they fit in `width`.
 pub fn draw(program: &Program, runs: &[RecordedRounds<'_>], width: usize) -> String {
-    let width = width.max(40);
-    let drawn: Vec<Vec<String>> = runs.iter().map(|run| one(program, run, width)).collect();
-    let widest = |lines: &[String]| lines.iter().map(|line| width_of(line)).max().unwrap_or(0);
-    let line = |lines: &[String], at: usize| lines.get(at).cloned().unwrap_or_default();
-    let lines = match drawn.as_slice() {
-        [left, right] if widest(left) + 3 + widest(right) <= width => {
-            let column = widest(left);
-            let both = |at| format!("{} ┃ {}", pad(&line(left, at), column), line(right, at));
-            (0..left.len().max(right.len())).map(both).collect()
+    let width = width.max(MIN_WIDTH);
+    let pictures: Vec<Vec<String>> = runs.iter().map(|run| draw_run(program, run, width)).collect();
+
+    let lines = match pictures.as_slice() {
+        [left, right] if max_width(left) + width_of(DIVIDER) + max_width(right) <= width => {
+            side_by_side(left, right)
         }
-        _ => drawn.join(&String::new()),
+        // A blank line separates the runs.
+        _ => pictures.join(&String::new()),
     };
     lines.iter().map(|line| format!("{}\n", line.trim_end())).collect()
 }
 
-fn one(program: &Program, run: &RecordedRounds<'_>, width: usize) -> Vec<String> {
-    let nodes = Vec::from_iter(program.node_ids().map(|node| program.show_node(node)));
-    let lane = nodes.iter().map(|name| width_of(name)).max().unwrap_or(1).clamp(4, 12) + 2;
-    let margin = run.run.rounds.len().to_string().len() + 2;
-    let room = width.saturating_sub(margin + lane * nodes.len() + 1).max(12);
-    let heading: String = nodes.iter().map(|name| pad(&shorten(name, lane - 1), lane)).collect();
-    let mut lines = wrap(&run.title, width);
-    lines.push(format!("{}{heading}", " ".repeat(margin)).trim_end().to_string());
-    for at in 0..run.run.rounds.len() {
-        let mark = |node| match run.faults.crashed(node, at as u64 + 1) {
-            _ if run.crashes(node, at) => "# crash",
-            true if run.has_stopped(node, at) => " ",
-            true => "#",
-            false => "●",
-        };
-        let row: String = program.node_ids().map(|node| pad(mark(node), lane)).collect();
-        lines.push(format!("{:>width$}  {row}", at + 1, width = margin - 2).trim_end().to_string());
-        for message in run.messages(at).take(MAX_MESSAGES) {
-            let lost = if message.lost { " LOST" } else { "" };
-            let mut lead = format!("{}{}", " ".repeat(margin), arrow(message, nodes.len(), lane));
-            for text in
-                wrap(&format!("{}{lost}", program.show_fact(message.to, &message.fact)), room)
-            {
-                lines.push(format!("{lead}{text}"));
-                lead = " ".repeat(width_of(&lead));
+fn max_width(texts: &[String]) -> usize {
+    texts.iter().map(|text| width_of(text)).max().unwrap_or(0)
+}
+
+fn side_by_side(left: &[String], right: &[String]) -> Vec<String> {
+    let left_width = max_width(left);
+    let blank = String::new();
+    let pairs = left.iter().zip_longest(right).map(|pair| pair.or(&blank, &blank));
+    pairs.map(|(left, right)| format!("{}{DIVIDER}{right}", pad(left, left_width))).collect()
+}
+
+fn draw_run(program: &Program, recorded: &RecordedRounds<'_>, width: usize) -> Vec<String> {
+    let names: Vec<String> = program.node_ids().map(|node| program.show_node(node)).collect();
+    let lane_width = (max_width(&names) + GAP).clamp(MIN_LANE_WIDTH, MAX_LANE_WIDTH);
+    let round_count = recorded.run.rounds.len();
+    let digits = round_count.to_string().len();
+    let margin = " ".repeat(digits + GAP);
+    let diagram_width = margin.len() + lane_width * names.len();
+    let message_width = width.saturating_sub(diagram_width + 1).max(MIN_MESSAGE_WIDTH);
+
+    let mut lines = wrap(&recorded.title, width);
+    let heading: String =
+        names.iter().map(|name| pad(&shorten(name, lane_width - 1), lane_width)).collect();
+    lines.push(format!("{margin}{heading}").trim_end().to_string());
+
+    for round in 0..round_count {
+        let number = pad(&format!("{:>digits$}", round + 1), margin.len());
+        let marks: String = program
+            .node_ids()
+            .map(|node| pad(node_mark(recorded, node, round), lane_width))
+            .collect();
+        lines.push(format!("{number}{marks}").trim_end().to_string());
+
+        for message in recorded.messages(round).take(MAX_MESSAGES) {
+            let mut text = program.show_fact(message.to, &message.fact);
+            if message.lost {
+                text.push_str(" LOST");
+            }
+            let mut prefix = format!("{margin}{}", draw_arrow(message, names.len(), lane_width));
+            for line in wrap(&text, message_width) {
+                lines.push(format!("{prefix}{line}"));
+                prefix = " ".repeat(diagram_width);
             }
         }
-        let left_out = run.messages(at).count().saturating_sub(MAX_MESSAGES);
-        if left_out > 0 {
-            lines.push(format!("{}and {left_out} more messages", " ".repeat(margin)));
+
+        let omitted = recorded.messages(round).count().saturating_sub(MAX_MESSAGES);
+        if omitted > 0 {
+            lines.push(format!("{margin}and {omitted} more messages"));
         }
     }
     lines
 }
 
-fn arrow(message: &Sent, nodes: usize, lane: usize) -> String {
-    let mut cells: Vec<char> = vec![' '; lane * nodes];
-    (0..nodes).for_each(|node| cells[node * lane] = '│');
-    let (from, to) = (message.from.0 as usize * lane, message.to.0 as usize * lane);
-    let is_rightward = from < to;
-    let between = if is_rightward { from + 1..to } else { to + 1..from };
-    for cell in between {
-        cells[cell] = '─';
-    }
-    cells[from] = '○';
-    if message.lost {
-        // The line breaks off after a third of a lane.
-        let (stop, gone) =
-            if is_rightward { (from + 3, from + 4..to) } else { (from - 3, to + 1..from - 3) };
-        for cell in gone {
-            cells[cell] = if cell % lane == 0 { '│' } else { ' ' };
-        }
-        cells[stop] = '✗';
-    } else if is_rightward {
-        cells[to - 1] = '▶';
+fn node_mark(recorded: &RecordedRounds<'_>, node: NodeId, round: usize) -> &'static str {
+    if recorded.crashes_in(node, round) {
+        "# crash"
+    } else if recorded.has_stopped(node, round) {
+        " "
+    } else if recorded.has_crashed(node, round) {
+        "#"
     } else {
-        cells[to + 1] = '◀';
+        "●"
     }
+}
+
+/// Draws all lanes, with an arrow across them for a message between two different nodes.
+fn draw_arrow(message: &Sent, node_count: usize, lane_width: usize) -> String {
+    let mut cells = vec![' '; lane_width * node_count];
+    for node in 0..node_count {
+        cells[node * lane_width] = '│';
+    }
+
+    let from = message.from.index() * lane_width;
+    let to = message.to.index() * lane_width;
+    let length = if message.lost { LOST_ARROW_LENGTH } else { from.abs_diff(to) - 1 };
+    let tip = if from < to { from + length } else { from - length };
+
+    cells[from.min(tip)..from.max(tip)].fill('─');
+    cells[from] = '○';
+    cells[tip] = if message.lost {
+        '✗'
+    } else if from < to {
+        '▶'
+    } else {
+        '◀'
+    };
     cells.into_iter().collect()
 }

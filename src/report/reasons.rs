@@ -1,6 +1,8 @@
-//! Explanations of facts in words, as trees whose lines link to steps and rules.
+//! Puts the provenance of a fact into words, as a tree whose lines link to steps and rules.
 //!
-//! A claim that is used more than once has a number. It is explained where it first appears.
+//! Provenance is a graph of *claims*, such as "this fact holds", each of which rests on others, its
+//! *premises*. To print it as a tree, a shared claim is expanded only where it first appears. There
+//! it gets a label such as `(1)`, and later occurrences say `(see 1)`.
 
 mod asynchronous;
 
@@ -8,7 +10,11 @@ pub use asynchronous::brief;
 
 use crate::document::Text;
 use dedalus::program::{Program, RuleKind, Spelling};
+use std::collections::BTreeMap;
 use witness::provenance::Pattern;
+
+/// The index of the claim to explain.
+const ROOT: usize = 0;
 
 /// The maximum depth of a tree that is not shown in full.
 const MAX_DEPTH: usize = 40;
@@ -16,12 +22,14 @@ const MAX_DEPTH: usize = 40;
 /// The maximum number of lines of a tree that is not shown in full.
 const MAX_LINES: usize = 400;
 
-/// Claims, each with the indices of the claims on which it rests. The first claim is the one to
+/// Claims, each with the indices of its premises. The first claim is the one to
 /// explain.
+// RENAME: ExplanationGraph
 pub type Reasons = Vec<(Text, Vec<usize>)>;
 
 /// A line of a tree.
 #[derive(Debug, Clone, PartialEq, Eq)]
+// RENAME: TreeLine
 pub struct Branch {
     /// The distance from the root.
     pub depth: usize,
@@ -29,48 +37,55 @@ pub struct Branch {
     pub text: Text,
 }
 
-/// Returns the lines of the tree below the first claim, and whether lines are left out. `in_full`
-/// returns all lines.
+/// Returns the lines of the tree below the first claim in preorder, and whether it was truncated.
+/// With `in_full`, it never is.
 pub fn tree(reasons: &Reasons, in_full: bool) -> (Vec<Branch>, bool) {
-    let (max_depth, max_lines) =
-        if in_full { (usize::MAX, usize::MAX) } else { (MAX_DEPTH, MAX_LINES) };
-    let mut uses = vec![0usize; reasons.len()];
-    uses[0] = 1;
-    reasons.iter().flat_map(|(_, parts)| parts).for_each(|&part| uses[part] += 1);
-    let mut numbers: Vec<Option<usize>> = vec![None; reasons.len()];
-    let mut numbered = 0;
-    let (mut lines, mut left_out) = (Vec::new(), false);
-    let mut open = vec![(0usize, 0usize)];
-    while let Some((reason, depth)) = open.pop() {
-        if depth > max_depth || lines.len() >= max_lines {
-            left_out = true;
+    let mut occurrences = vec![0usize; reasons.len()];
+    occurrences[ROOT] = 1;
+    for &premise in reasons.iter().flat_map(|(_, premises)| premises) {
+        occurrences[premise] += 1;
+    }
+
+    let mut labels: BTreeMap<usize, usize> = BTreeMap::new();
+    let mut lines = Vec::new();
+    let mut is_truncated = false;
+    let mut stack = vec![(ROOT, 0)];
+    while let Some((claim, depth)) = stack.pop() {
+        if !in_full && (depth > MAX_DEPTH || lines.len() >= MAX_LINES) {
+            is_truncated = true;
             continue;
         }
-        let (text, parts) = &reasons[reason];
-        if let Some(number) = numbers[reason] {
-            lines.push(Branch { depth, text: text.clone().and(format!(" (see {number})")) });
-            continue;
-        }
+
+        let (text, premises) = &reasons[claim];
         let mut text = text.clone();
-        if uses[reason] > 1 && !parts.is_empty() {
-            numbered += 1;
-            numbers[reason] = Some(numbered);
-            text = text.and(format!(" ({numbered})"));
+        if let Some(label) = labels.get(&claim) {
+            lines.push(Branch { depth, text: text.and(format!(" (see {label})")) });
+            continue;
+        }
+
+        if occurrences[claim] > 1 && !premises.is_empty() {
+            let label = labels.len() + 1;
+            labels.insert(claim, label);
+            text = text.and(format!(" ({label})"));
         }
         lines.push(Branch { depth, text });
-        open.extend(parts.iter().rev().map(|&part| (part, depth + 1)));
+        stack.extend(premises.iter().rev().map(|&premise| (premise, depth + 1)));
     }
-    (lines, left_out)
+    (lines, is_truncated)
 }
 
-/// Returns why no fact matches a pattern if no rule explains it further.
+/// Explains the absence of a fact for which there is no failing rule to blame. The result starts
+/// with a colon, so that it can follow the claim.
 pub fn nothing_derives(program: &Program, pattern: &Pattern) -> &'static str {
     if program.is_history(pattern.relation) {
         return ": no step has recorded it so far";
     }
-    if program.is_built_in(pattern.relation) && !program.relation(pattern.relation).builtin {
+    let is_fault =
+        program.is_built_in(pattern.relation) && !program.relation(pattern.relation).builtin;
+    if is_fault {
         return ": no such fault has happened";
     }
+
     let mut rules = program.rules.iter().filter(|rule| rule.head.relation == pattern.relation);
     if rules.any(|rule| rule.kind == RuleKind::Async) {
         ": no message delivers it"
@@ -79,22 +94,28 @@ pub fn nothing_derives(program: &Program, pattern: &Pattern) -> &'static str {
     }
 }
 
-/// Returns a pattern with `_` for open columns, and with one variable for columns that must be
-/// equal. Returns `None` for a relation that no program can write.
+/// Formats a pattern, as in `link(#a, _, X2, X2)`: `_` matches anything, and a variable marks
+/// columns that must be equal. Returns `None` for a relation that no program can write.
 pub fn show_pattern(program: &Program, pattern: &Pattern) -> Option<String> {
-    let input =
-        program.input_rule(pattern.relation).map(|rule| program.environment.inputs[rule].relation);
-    let relation = program.relations.get(input.unwrap_or(pattern.relation).0 as usize)?;
-    let column = |value: &Option<_>| {
-        value.map_or_else(|| "_".to_string(), |value| program.show_value(value))
+    // The offer of a `may` rule is internal, so it goes by the name of the input that it offers.
+    let relation = match program.input_rule(pattern.relation) {
+        Some(rule) => program.environment.inputs[rule].relation,
+        None => pattern.relation,
     };
-    let mut columns: Vec<String> = pattern.values.iter().map(column).collect();
-    for &(first, other) in &pattern.equal {
+    let relation = program.relations.get(relation.0 as usize)?;
+
+    let show_column = |value: &Option<_>| match value {
+        Some(value) => program.show_value(*value),
+        None => "_".to_string(),
+    };
+    let mut columns: Vec<String> = pattern.values.iter().map(show_column).collect();
+    for &(first, second) in &pattern.equal {
         if columns[first] == "_" {
             columns[first] = format!("X{first}");
         }
-        columns[other] = columns[first].clone();
+        columns[second] = columns[first].clone();
     }
+
     if program.environment.unlocated.contains(&pattern.relation) {
         columns.remove(0);
     } else if program.spelling == Spelling::Hash

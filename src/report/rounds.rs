@@ -1,8 +1,11 @@
 //! Runs in synchronous rounds. The terminal has its own [picture](crate::picture) of them, whereas
 //! pages and SVG show them as traces.
+//!
+//! Here, a `round` is an index from 0, whereas the output and the times of faults count from 1.
 
 use crate::words::listed;
 use dedalus::program::{Fact, Kind, NodeId, Program, RuleKind};
+use itertools::Itertools;
 use semantics::rounds::specification::{CrashMode, FaultSet};
 use semantics::rounds::{Run, Sent};
 use std::borrow::Cow;
@@ -32,128 +35,174 @@ pub(crate) fn label(round: usize, row: usize) -> String {
 }
 
 impl RecordedRounds<'_> {
-    /// Returns a row for each round and each node at which something happens, and at least one for
-    /// each round. A row is highlighted if that node does something else in the same round of
-    /// `other`.
-    pub fn trace(&self, program: &Program, other: Option<&Self>) -> Trace {
+    /// Converts the run to a trace with a row for each round and each node at which something
+    /// happens. A row is highlighted if that node does something else in the same round of
+    /// `compared_run`.
+    pub fn trace(&self, program: &Program, compared_run: Option<&Self>) -> Trace {
         let mut rows = Vec::new();
-        let mut labels = BTreeMap::new();
+        let mut previous_labels = BTreeMap::new();
         for round in 0..self.run.rounds.len() {
-            let previous: BTreeMap<NodeId, String> = std::mem::take(&mut labels);
+            let mut labels = BTreeMap::new();
             for node in program.node_ids() {
-                let mut received = self.received(node, round);
-                let mut effects = self.effects(program, node, round);
-                let differs =
-                    other.is_some_and(|other| other.effects(program, node, round) != effects);
-                let is_last_chance = labels.is_empty() && program.node_ids().last() == Some(node);
-                if received.is_empty() && effects.is_empty() && !is_last_chance {
+                let mut row = self.row(program, node, round, &previous_labels);
+
+                // Links point to the first row of a round, so even an idle round needs one.
+                let is_needed = labels.is_empty() && program.node_ids().last() == Some(node);
+                let is_idle = row.senders.is_empty() && row.effects.is_empty();
+                if is_idle && !is_needed {
                     continue;
                 }
-                let nothing =
-                    if self.has_stopped(node, round) { "has stopped" } else { "no change" };
-                effects.extend(effects.is_empty().then(|| (Effect::Plain, nothing.to_string())));
-                let facts = Vec::from_iter(
-                    received.iter().map(|message| program.show_fact(node, &message.fact)),
-                );
-                let gets = if facts.is_empty() {
-                    String::new()
-                } else {
-                    format!(" gets {}", listed(&facts, MAX_FACTS))
-                };
-                received.dedup_by_key(|message| message.from);
-                labels.insert(node, label(round, labels.len()));
-                let lost =
-                    self.messages(round).filter(|message| message.from == node && message.lost);
-                rows.push(Row {
-                    label: labels[&node].clone(),
-                    node: node.0 as usize,
-                    trigger: format!("in round {}{gets}", round + 1),
-                    senders: received
-                        .iter()
-                        .map(|message| previous[&message.from].clone())
-                        .collect(),
-                    lost_to: lost.map(|message| message.to.0 as usize).collect(),
-                    effects,
-                    is_cited: differs,
-                    ..Row::default()
-                });
+
+                row.is_cited = compared_run
+                    .is_some_and(|run| run.effects(program, node, round) != row.effects);
+                if row.effects.is_empty() {
+                    let text =
+                        if self.has_stopped(node, round) { "has stopped" } else { "no change" };
+                    row.effects.push((Effect::Plain, text.to_string()));
+                }
+                row.label = label(round, labels.len());
+                labels.insert(node, row.label.clone());
+                rows.push(row);
             }
+            previous_labels = labels;
         }
+
         let nodes = program.node_ids().map(|node| program.show_node(node)).collect();
         let section = Section { title: self.title.clone(), rows, ..Section::default() };
         Trace { nodes, sections: vec![section], ..Trace::default() }
     }
 
-    /// Iterates over the messages between different nodes, apart from those of the last round,
-    /// which nobody receives.
+    /// Returns an unlabeled row with what a node receives and does in a round. `previous_labels`
+    /// identifies each sender's row in the round before.
+    fn row(
+        &self,
+        program: &Program,
+        node: NodeId,
+        round: usize,
+        previous_labels: &BTreeMap<NodeId, String>,
+    ) -> Row {
+        let received = self.received(node, round);
+        let mut trigger = format!("in round {}", round + 1);
+        if !received.is_empty() {
+            let facts: Vec<String> =
+                received.iter().map(|message| program.show_fact(node, &message.fact)).collect();
+            trigger += &format!(" gets {}", listed(&facts, MAX_FACTS));
+        }
+
+        let senders = received.iter().map(|message| message.from).dedup();
+        let lost = self.messages(round).filter(|message| message.from == node && message.lost);
+        Row {
+            node: node.index(),
+            trigger,
+            senders: senders.map(|sender| previous_labels[&sender].clone()).collect(),
+            lost_to: lost.map(|message| message.to.index()).collect(),
+            effects: self.effects(program, node, round),
+            ..Row::default()
+        }
+    }
+
+    /// Iterates over the messages that nodes send to other nodes in a round. Those of the last
+    /// round are omitted, because nobody receives them.
     pub(crate) fn messages(&self, round: usize) -> impl Iterator<Item = &Sent> {
+        let is_last_round = round + 1 == self.run.rounds.len();
         let sent = self.run.rounds[round].sent.iter();
-        sent.filter(move |message| message.from != message.to && round + 1 < self.run.rounds.len())
+        sent.filter(move |message| message.from != message.to && !is_last_round)
     }
 
     fn received(&self, node: NodeId, round: usize) -> Vec<&Sent> {
-        let sent = round.checked_sub(1).into_iter().flat_map(|before| self.messages(before));
-        sent.filter(|message| message.to == node && !message.lost && !self.has_stopped(node, round))
-            .collect()
+        if round == 0 || self.has_stopped(node, round) {
+            return Vec::new();
+        }
+        self.messages(round - 1).filter(|message| message.to == node && !message.lost).collect()
     }
 
-    pub(crate) fn crashes(&self, node: NodeId, round: usize) -> bool {
+    pub(crate) fn crashes_in(&self, node: NodeId, round: usize) -> bool {
         self.faults.crashes().any(|crash| crash.node == node && crash.time == round as u64 + 1)
     }
 
+    pub(crate) fn has_crashed(&self, node: NodeId, round: usize) -> bool {
+        self.faults.crashed(node, round as u64 + 1)
+    }
+
+    /// Returns whether the node has crashed, in the mode in which that also ends its local steps.
     pub(crate) fn has_stopped(&self, node: NodeId, round: usize) -> bool {
-        self.crash_mode == CrashMode::Stops && self.faults.crashed(node, round as u64 + 1)
+        self.crash_mode == CrashMode::Stops && self.has_crashed(node, round)
     }
 
-    /// Whether a fact is a message of this round that no rule stores, so that the trigger of its
-    /// row says all about it.
-    fn is_only_received(&self, program: &Program, node: NodeId, round: usize, fact: &Fact) -> bool {
-        let mut rules = program
-            .rules
-            .iter()
-            .chain(&program.synchronous)
-            .filter(|rule| rule.head.relation == fact.relation);
-        let brings = |sent: &&Sent| {
-            sent.fact.relation == fact.relation && *sent.fact.values == fact.values[1..]
-        };
-        rules.all(|rule| rule.kind == RuleKind::Async)
-            && self.received(node, round).iter().any(brings)
-    }
-
+    /// Describes what a node does in a round: whether it crashes, how its facts change, and what it
+    /// sends.
     fn effects(&self, program: &Program, node: NodeId, round: usize) -> Vec<(Effect, String)> {
+        let mut effects = Vec::new();
+        if self.crashes_in(node, round) {
+            effects.push((Effect::Fault, "CRASHES".to_string()));
+        }
+        let mut add_list = |effect, verb: &str, facts: Vec<String>| {
+            if !facts.is_empty() {
+                effects.push((effect, format!("{verb} {}", listed(&facts, MAX_FACTS))));
+            }
+        };
+
+        if !self.has_stopped(node, round) {
+            let previous = round.checked_sub(1);
+            let gained = self.difference(program, node, round, previous);
+            add_list(Effect::Plain, "gains", gained);
+            if let Some(previous) = previous {
+                let dropped = self.difference(program, node, previous, Some(round));
+                add_list(Effect::Plain, "drops", dropped);
+            }
+        }
+
+        let mut sent = Vec::new();
+        let mut lost = Vec::new();
+        for message in self.messages(round).filter(|message| message.from == node) {
+            let text = program.show_fact(message.to, &message.fact);
+            if message.lost {
+                lost.push(text);
+            } else {
+                sent.push(text);
+            }
+        }
+        add_list(Effect::Plain, "sends", sent);
+        add_list(Effect::Fault, "LOST:", lost);
+        effects
+    }
+
+    /// Formats the facts that a node has in `round`, but not in the round `baseline`.
+    fn difference(
+        &self,
+        program: &Program,
+        node: NodeId,
+        round: usize,
+        baseline: Option<usize>,
+    ) -> Vec<String> {
         let rounds = &self.run.rounds;
-        let is_shown = |fact: &&Fact| {
+        let location = program.node_value(node);
+
+        let mut texts = Vec::new();
+        for fact in rounds[round].derived.iter().filter(|fact| fact.values[0] == location) {
             let is_hidden = program.relation(fact.relation).kind == Kind::Static
                 || program.helpers.contains(&fact.relation);
-            fact.values[0] == program.node_value(node)
-                && !is_hidden
-                && !self.has_stopped(node, round)
+            let is_shared =
+                baseline.is_some_and(|baseline| rounds[baseline].derived.contains(fact));
+            if !is_hidden && !is_shared && !self.is_only_received(program, node, round, fact) {
+                texts.push(program.show_global_fact(fact));
+            }
+        }
+        texts
+    }
+
+    /// Returns whether a fact is a message of this round that no rule stores. The row already lists
+    /// it after "gets", so it is not worth listing as gained and then dropped.
+    fn is_only_received(&self, program: &Program, node: NodeId, round: usize, fact: &Fact) -> bool {
+        let rules = program.rules.iter().chain(&program.synchronous);
+        let is_only_sent = rules
+            .filter(|rule| rule.head.relation == fact.relation)
+            .all(|rule| rule.kind == RuleKind::Async);
+
+        // Unlike a message, `fact` starts with its location.
+        let carries_fact = |message: &Sent| {
+            message.fact.relation == fact.relation && *message.fact.values == fact.values[1..]
         };
-        let only_in = |one: usize, other: Option<usize>| {
-            let mut facts = Vec::from_iter(rounds[one].derived.iter().filter(is_shown));
-            facts.retain(|fact| other.is_none_or(|other| !rounds[other].derived.contains(fact)));
-            facts.retain(|fact| !self.is_only_received(program, node, one, fact));
-            Vec::from_iter(facts.into_iter().map(|fact| program.show_global_fact(fact)))
-        };
-        let sent = |lost: bool| {
-            let own =
-                self.messages(round).filter(|message| message.from == node && message.lost == lost);
-            Vec::from_iter(own.map(|message| program.show_fact(message.to, &message.fact)))
-        };
-        let mut lists = vec![
-            (Effect::Plain, "gains", only_in(round, round.checked_sub(1))),
-            (Effect::Plain, "drops", only_in(round.saturating_sub(1), Some(round))),
-            (Effect::Plain, "sends", sent(false)),
-            (Effect::Fault, "LOST:", sent(true)),
-        ];
-        lists.retain(|(.., facts)| !facts.is_empty());
-        let texts = lists
-            .into_iter()
-            .map(|(effect, lead, facts)| (effect, format!("{lead} {}", listed(&facts, MAX_FACTS))));
-        self.crashes(node, round)
-            .then(|| (Effect::Fault, "CRASHES".to_string()))
-            .into_iter()
-            .chain(texts)
-            .collect()
+        is_only_sent && self.received(node, round).into_iter().any(carries_fact)
     }
 }

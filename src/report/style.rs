@@ -1,6 +1,8 @@
-//! Emphasis in the text of a terminal.
+//! Colors and emphasis in terminal output.
 
-/// How to write text.
+use anstyle::AnsiColor;
+
+/// The capabilities of the terminal for which text is rendered.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Style {
     /// Whether to use ANSI escape sequences.
@@ -18,7 +20,7 @@ pub enum Tone {
     Good,
     /// A bad result.
     Bad,
-    /// An open question.
+    /// An inconclusive result.
     Open,
     /// A side remark.
     Faint,
@@ -30,18 +32,19 @@ impl Style {
         Style { color: false, width: 100 }
     }
 
-    /// Returns `text` in this tone.
+    /// Surrounds `text` with the escape sequences for `tone`, if colors are enabled.
     pub fn paint(self, tone: Tone, text: &str) -> String {
         if !self.color || text.is_empty() {
             return text.to_string();
         }
-        let code = match tone {
-            Tone::Strong => "1",
-            Tone::Good => "1;32",
-            Tone::Bad => "1;31",
-            Tone::Open => "1;33",
-            Tone::Faint => "2",
+
+        let ansi = match tone {
+            Tone::Strong => anstyle::Style::new().bold(),
+            Tone::Good => AnsiColor::Green.on_default().bold(),
+            Tone::Bad => AnsiColor::Red.on_default().bold(),
+            Tone::Open => AnsiColor::Yellow.on_default().bold(),
+            Tone::Faint => anstyle::Style::new().dimmed(),
         };
-        format!("\u{1b}[{code}m{text}\u{1b}[0m")
+        format!("{}{text}{}", ansi.render(), ansi.render_reset())
     }
 }

@@ -1,7 +1,7 @@
 //! What all SVG files share. [`bars`] draws charts, and [`crate::trace::svg`] draws runs.
 //!
 //! A picture needs no script, font or other file, and follows the light or dark mode of the
-//! reader's system. Shapes and words repeat what colors show. `maud` escapes all text, and
+//! reader's system. It never conveys anything by color alone. `maud` escapes all text, and
 //! [`dedalus::escape`] makes hidden characters visible.
 
 pub mod bars;
@@ -10,12 +10,12 @@ pub mod bars;
 pub(crate) const STYLE: &str = include_str!("svg/picture.css");
 
 /// Returns the text of a file with one picture.
-pub(crate) fn standing_alone(svg: maud::Markup) -> String {
+pub(crate) fn standalone_file(svg: maud::Markup) -> String {
     format!("<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n{}\n", svg.into_string())
 }
 
 /// Returns a number of pixels, rounded to a tenth.
 fn px(value: f32) -> String {
     let text = format!("{value:.1}");
-    text.strip_suffix(".0").map_or(text.clone(), str::to_string)
+    text.strip_suffix(".0").unwrap_or(&text).to_string()
 }

@@ -1,18 +1,27 @@
-//! Prints documents as text.
+//! Renders documents as text for a terminal.
 
-use crate::document::{Block, Document, Headline, Part, Shown, Text};
+use crate::document::{Block, Document, Headline, Part, Row, Shown, Text};
 use crate::picture;
-use crate::reasons::tree;
+use crate::reasons::{Reasons, tree};
 use crate::style::{Style, Tone};
-use crate::wrap::{pad, width_of};
-use std::fmt::Write as _;
+use crate::wrap::{pad, width_of, wrap_preserving_spaces};
+use itertools::Itertools;
+use witness::trace::Subject;
 
-/// The maximum number of facts of a list that is not shown in full.
+/// The name of the last part, with the commands to run next. The statistics follow it without an
+/// empty line.
+pub const NEXT: &str = "next";
+
+/// The number of facts after which a list is truncated, unless the output is verbose.
 const MAX_FACTS: usize = 12;
-/// The maximum width of a line of sentences.
+/// Wrapped text gets at least this many columns, however narrow the terminal is.
+const MIN_WIDTH: usize = 40;
+/// Text is wrapped at this column, however wide the terminal is.
 const MAX_WIDTH: usize = 120;
-/// The width of the names in a list of rows.
-const NAMES: usize = 10;
+/// The width of the column of names in a [`Block::Rows`].
+const NAME_WIDTH: usize = 10;
+/// The depth in a [`Block::Tree`] at which indentation stops growing.
+const MAX_INDENTED_DEPTH: usize = 200;
 
 /// Returns the first line of an answer.
 pub fn headline(headline: &Headline, style: Style) -> String {
@@ -20,182 +29,184 @@ pub fn headline(headline: &Headline, style: Style) -> String {
     format!("{}: {meaning}\n", style.paint(*tone, verdict))
 }
 
-/// Returns the answer as text. `verbose` adds the parts that are only for interested readers, and
-/// shows lists in full.
+/// Returns the answer as text. `verbose` adds the parts marked [`Shown::Verbose`], and shows lists
+/// in full.
 pub fn print(document: &Document<'_>, style: Style, verbose: bool) -> String {
-    let writer = Writer::new(style, verbose);
-    let mut text = headline(&document.headline, style);
-    // If an answer starts with a trace, its claim comes right after the headline.
-    let ([claim, steps], parts) = match document.parts.first().map(|part| &part.blocks[..]) {
-        Some([Block::Trace(subject)])
-            if subject.runs.len() == 2 || subject.runs[0].title.is_empty() =>
-        {
-            (writer.trace(subject), &document.parts[1..])
-        }
-        _ => (Default::default(), &document.parts[..]),
-    };
-    text.push_str(&claim);
-    for sentence in &document.summary {
-        writer.sentence("  ", sentence, &mut text);
+    let mut writer = Writer { style, verbose, output: headline(&document.headline, style) };
+
+    let mut parts = &document.parts[..];
+    if let Some(subject) = leading_trace(document) {
+        // The claim of this trace spells out the headline, so it comes before the summary.
+        let [claim, steps] = writer.render_trace(subject);
+        writer.output.push_str(&claim);
+        writer.write_paragraphs("  ", &document.summary);
+        writer.output.push_str(&steps);
+        parts = &parts[1..];
+    } else {
+        writer.write_paragraphs("  ", &document.summary);
     }
-    text.push_str(&steps);
-    let last = writer.parts(parts, &mut text);
+    writer.write_parts(parts);
+
     if !document.statistics.is_empty() {
-        let gap = if last == NEXT { "" } else { "\n" };
-        let _ = writeln!(text, "{gap}{}", style.paint(Tone::Faint, &document.statistics));
+        let last_part = parts.iter().rfind(|part| writer.is_visible(part));
+        if last_part.is_none_or(|part| part.name != NEXT) {
+            writer.write_line("");
+        }
+        writer.write_line(&style.paint(Tone::Faint, &document.statistics));
     }
-    text
+    writer.output
 }
 
-/// Returns parts of an answer as text. This is for answers that are printed while the command still
-/// works.
+/// Returns some parts as text, for commands that print their answer incrementally.
 pub fn parts(parts: &[Part<'_>], style: Style, verbose: bool) -> String {
-    let mut text = String::new();
-    Writer::new(style, verbose).parts(parts, &mut text);
-    text
+    let mut writer = Writer { style, verbose, output: String::new() };
+    writer.write_parts(parts);
+    writer.output
 }
 
-/// The name of the last part, with the commands to run next. The statistics follow it without an
-/// empty line.
-pub const NEXT: &str = "next";
+/// Returns the trace that makes up the first part, unless it is a single run with its own title.
+fn leading_trace<'d>(document: &'d Document<'_>) -> Option<&'d Subject<'d>> {
+    match &document.parts.first()?.blocks[..] {
+        [Block::Trace(subject)] if subject.runs.len() == 2 || subject.runs[0].title.is_empty() => {
+            Some(subject)
+        }
+        _ => None,
+    }
+}
 
 struct Writer {
     style: Style,
     verbose: bool,
-    max_facts: usize,
+    output: String,
 }
 
 impl Writer {
-    fn new(style: Style, verbose: bool) -> Self {
-        Writer { style, verbose, max_facts: if verbose { usize::MAX } else { MAX_FACTS } }
-    }
-
-    /// Writes the parts for a terminal, and returns the name of the last one.
-    fn parts(&self, parts: &[Part<'_>], text: &mut String) -> &'static str {
-        let is_shown = |part: &&Part<'_>| match part.shown {
+    fn is_visible(&self, part: &Part<'_>) -> bool {
+        let is_enabled = match part.shown {
             Shown::Always | Shown::InTerminal => true,
             Shown::Verbose => self.verbose,
             Shown::OnPage => false,
         };
-        let mut last = "";
-        for part in parts.iter().filter(is_shown).filter(|part| !part.blocks.is_empty()) {
-            text.push('\n');
-            last = part.name;
+        is_enabled && !part.blocks.is_empty()
+    }
+
+    fn write_line(&mut self, line: &str) {
+        self.output.push_str(line);
+        self.output.push('\n');
+    }
+
+    fn write_parts(&mut self, parts: &[Part<'_>]) {
+        for part in parts {
+            if !self.is_visible(part) {
+                continue;
+            }
+            self.write_line("");
             if !part.heading.is_empty() {
-                let _ = writeln!(text, "{}", self.style.paint(Tone::Strong, &part.heading));
+                self.write_line(&self.style.paint(Tone::Strong, &part.heading));
             }
-            part.blocks.iter().for_each(|block| self.block(block, text));
+            for block in &part.blocks {
+                self.write_block(block);
+            }
         }
-        last
     }
 
-    fn trace(&self, subject: &witness::trace::Subject<'_>) -> [String; 2] {
-        crate::trace::text(
-            &subject.trace(self.verbose),
-            Style { width: self.style.width.clamp(40, MAX_WIDTH), ..self.style },
-        )
-    }
-
-    fn block(&self, block: &Block<'_>, text: &mut String) {
+    fn write_block(&mut self, block: &Block<'_>) {
         match block {
-            Block::Text(sentence) => self.sentence("", sentence, text),
-            Block::Rows(rows) => {
-                for row in rows {
-                    let name = self.style.paint(Tone::Strong, &format!("{:<NAMES$}", row.name));
-                    let room = self.style.width.min(MAX_WIDTH).saturating_sub(NAMES + 3).max(40);
-                    let mut lines = wrapped(&row.value.plain(self.max_facts), room).into_iter();
-                    let _ = writeln!(text, "  {name} {}", lines.next().unwrap_or_default());
-                    for line in lines {
-                        let _ = writeln!(text, "  {:NAMES$} {line}", "");
-                    }
-                }
-            }
-            Block::List(items) => {
-                for item in items {
-                    self.sentence("  - ", item, text);
-                }
-            }
+            Block::Text(text) => self.write_wrapped("", 0, text),
+            Block::Rows(rows) => self.write_rows(rows),
+            Block::List(items) => self.write_paragraphs("  - ", items),
             Block::Code(lines) => {
                 for line in lines {
-                    let _ = writeln!(text, "    {line}");
+                    self.write_line(&format!("    {line}"));
                 }
             }
             Block::Commands(commands) => {
                 for (label, command) in commands {
-                    let _ = writeln!(text, "{label}: {command}");
+                    self.write_line(&format!("{label}: {command}"));
                 }
             }
             Block::Trace(subject) => {
-                text.push_str(self.trace(subject).concat().trim_start_matches('\n'))
+                let trace = self.render_trace(subject).concat();
+                self.output.push_str(trace.trim_start_matches('\n'));
             }
             Block::Rounds(program, runs) => {
-                text.push_str(&picture::draw(program, runs, self.style.width))
+                self.output.push_str(&picture::draw(program, runs, self.style.width));
             }
-            Block::Tree(reasons) => {
-                let (branches, is_cut) = tree(reasons, self.verbose);
-                for branch in branches {
-                    let _ = writeln!(
-                        text,
-                        "{}{}",
-                        "  ".repeat(branch.depth.min(200)),
-                        branch.text.plain(usize::MAX)
-                    );
-                }
-                if is_cut {
-                    text.push_str("… `-v` shows the rest\n");
-                }
-            }
-            Block::Table(header, rows) => self.table(header, rows, text),
+            Block::Tree(reasons) => self.write_tree(reasons),
+            Block::Table(header, rows) => self.write_table(header, rows),
             Block::Program(..) | Block::Marked(..) => {}
         }
     }
 
-    /// Writes a sentence after `lead`. Further lines are indented by the width of the lead.
-    fn sentence(&self, lead: &str, sentence: &Text, text: &mut String) {
-        let room = self.style.width.min(MAX_WIDTH).saturating_sub(lead.len()).max(40);
-        for (number, line) in wrapped(&sentence.plain(self.max_facts), room).iter().enumerate() {
-            let lead = if number == 0 { lead.to_string() } else { " ".repeat(lead.len()) };
-            let _ = writeln!(text, "{lead}{line}");
+    /// Returns the claim of a trace and the rest of it.
+    fn render_trace(&self, subject: &Subject<'_>) -> [String; 2] {
+        let width = self.style.width.clamp(MIN_WIDTH, MAX_WIDTH);
+        crate::trace::text(&subject.trace(self.verbose), Style { width, ..self.style })
+    }
+
+    fn write_paragraphs(&mut self, prefix: &str, paragraphs: &[Text]) {
+        for paragraph in paragraphs {
+            self.write_wrapped(prefix, prefix.len(), paragraph);
         }
     }
 
-    fn table(&self, header: &[String], rows: &[(Tone, Vec<String>)], text: &mut String) {
-        let all = || std::iter::once(header).chain(rows.iter().map(|(_, row)| &row[..]));
-        // A row with fewer cells is a remark. It may be wider than the columns.
-        let is_full = |row: &&[String]| row.len() == header.len();
-        let widths: Vec<usize> = (0..header.len())
-            .map(|column| {
-                all().filter(is_full).map(|row| width_of(&row[column])).max().unwrap_or(0)
-            })
-            .collect();
-        let line = |row: &[String]| {
-            let cells: Vec<String> =
-                row.iter().zip(&widths).map(|(cell, width)| pad(cell, *width)).collect();
-            format!("  {}", cells.join("  ")).trim_end().to_string()
-        };
-        if header.iter().any(|cell| !cell.is_empty()) {
-            let _ = writeln!(text, "{}", self.style.paint(Tone::Faint, &line(header)));
+    fn write_rows(&mut self, rows: &[Row]) {
+        let indent = "  ".len() + NAME_WIDTH + " ".len();
+        for row in rows {
+            let name = self.style.paint(Tone::Strong, &format!("{:<NAME_WIDTH$}", row.name));
+            self.write_wrapped(&format!("  {name} "), indent, &row.value);
         }
-        for (tone, row) in rows {
-            let line = line(row);
-            let line = if *tone == Tone::Strong { line } else { self.style.paint(*tone, &line) };
-            let _ = writeln!(text, "{line}");
+    }
+
+    /// Writes the first line of `text` after `prefix`, and the others after `indent` spaces.
+    fn write_wrapped(&mut self, prefix: &str, indent: usize, text: &Text) {
+        let max_facts = if self.verbose { usize::MAX } else { MAX_FACTS };
+        let line_width = self.style.width.min(MAX_WIDTH);
+        let text_width = line_width.saturating_sub(indent).max(MIN_WIDTH);
+        let lines = wrap_preserving_spaces(&text.plain(max_facts), text_width);
+
+        let line_break = format!("\n{}", " ".repeat(indent));
+        self.write_line(&format!("{prefix}{}", lines.join(&line_break)));
+    }
+
+    fn write_tree(&mut self, reasons: &Reasons) {
+        let (lines, is_truncated) = tree(reasons, self.verbose);
+        for line in lines {
+            let indent = "  ".repeat(line.depth.min(MAX_INDENTED_DEPTH));
+            self.write_line(&format!("{indent}{}", line.text.plain(usize::MAX)));
+        }
+        if is_truncated {
+            self.write_line("… `-v` shows the rest");
+        }
+    }
+
+    fn write_table(&mut self, header: &[String], rows: &[(Tone, Vec<String>)]) {
+        let mut widths: Vec<usize> = header.iter().map(|cell| width_of(cell)).collect();
+        for (_, cells) in rows {
+            // A row with fewer cells is a remark, which may overflow its column.
+            if cells.len() == header.len() {
+                for (width, cell) in widths.iter_mut().zip(cells) {
+                    *width = width_of(cell).max(*width);
+                }
+            }
+        }
+
+        if header.iter().any(|cell| !cell.is_empty()) {
+            self.write_line(&self.style.paint(Tone::Faint, &table_line(header, &widths)));
+        }
+        for (tone, cells) in rows {
+            let line = table_line(cells, &widths);
+            // In a table, `Strong` stands for an ordinary row.
+            if *tone == Tone::Strong {
+                self.write_line(&line);
+            } else {
+                self.write_line(&self.style.paint(*tone, &line));
+            }
         }
     }
 }
 
-/// Returns lines of at most `room` columns, if no word is longer. Spaces inside the text stay as
-/// they are.
-fn wrapped(text: &str, room: usize) -> Vec<String> {
-    let mut lines: Vec<String> = Vec::new();
-    for word in text.split(' ') {
-        match lines.last_mut() {
-            Some(line) if width_of(line) + 1 + width_of(word) <= room => {
-                line.push(' ');
-                line.push_str(word);
-            }
-            _ => lines.push(word.to_string()),
-        }
-    }
-    lines
+fn table_line(cells: &[String], widths: &[usize]) -> String {
+    let line = cells.iter().zip(widths).map(|(cell, &width)| pad(cell, width)).join("  ");
+    format!("  {line}").trim_end().to_string()
 }

@@ -1,196 +1,200 @@
 //! Prints a [`Trace`] as text. Long facts are wrapped, and never cut. [`page`] and [`svg`] show the
 //! same rows beside a sequence diagram.
+//!
+//! A trace starts with its *claim*, such as the violated property. Then each step has a row with
+//! its label, its node, its *trigger* (what the node handles) and its effects. The final state and
+//! the reasons for the claim come last.
 
 mod diagram;
+mod lists;
 pub mod page;
 pub mod svg;
 
 use crate::style::{Style, Tone};
 use crate::wrap::{pad, width_of};
+use lists::{wrap_item, wrap_list};
+use std::collections::BTreeSet;
 use witness::trace::{Effect, Quote, Reason, Row, Trace};
 
 /// The number of steps of a run that a page or a picture shows at most.
 pub const MAX_STEPS: usize = 800;
 
-/// Returns the claim, and then the steps with the final state and the reasons, for a terminal of
-/// `style.width` columns.
+/// The number of rows on which each candidate layout is tried.
+const SAMPLE_ROWS: usize = 100;
+
+/// Renders a trace for a terminal. Returns the claim and the rest separately, so that the caller
+/// can put a summary between them.
 pub fn text(trace: &Trace, style: Style) -> [String; 2] {
-    let width = style.width;
-    let heading = |text: &str| style.paint(Tone::Strong, text);
-    let columns = Columns::best(trace, width);
-    let mut steps = Vec::new();
+    let layout = Layout::most_compact(trace, style.width);
+    let mut steps = step_lines(trace, layout, style);
+    steps.extend(final_state_lines(trace, style));
+    let reasons = reason_lines(trace, layout, style);
+
+    let mut body = String::new();
+    for paragraph in [steps, reasons] {
+        if !paragraph.is_empty() {
+            body.push('\n');
+            body.push_str(&join_lines(paragraph));
+        }
+    }
+    [join_lines(claim_lines(trace, style.width)), body]
+}
+
+fn join_lines(lines: Vec<String>) -> String {
+    lines.into_iter().map(|line| line + "\n").collect()
+}
+
+fn claim_lines(trace: &Trace, width: usize) -> Vec<String> {
+    let mut lines = crate::wrap::wrap(&trace.title, width);
+    if let Some(rule) = &trace.rule {
+        lines.extend(quote_lines("  ", rule, width));
+    }
+    lines.extend(wrap_list("  ", &trace.conditions, ";", width));
+    lines.extend(wrap_list("  ", &trace.race, ";", width));
+    lines
+}
+
+fn step_lines(trace: &Trace, layout: Layout, style: Style) -> Vec<String> {
+    let mut lines = Vec::new();
     for section in &trace.sections {
-        steps.extend((!section.title.is_empty()).then(|| heading(&section.title)));
+        if !section.title.is_empty() {
+            lines.push(style.paint(Tone::Strong, &section.title));
+        }
         for row in &section.rows {
-            steps.extend(row.starts_loop.then(|| "  Then forever:".to_string()));
+            if row.starts_loop {
+                lines.push("  Then forever:".to_string());
+            }
             let has_fault = row.effects.iter().any(|(effect, _)| *effect == Effect::Fault);
-            steps.extend(
-                columns
-                    .lines(trace, row)
-                    .into_iter()
-                    .map(|line| if has_fault { style.paint(Tone::Bad, &line) } else { line }),
-            );
+            for line in layout.row_lines(trace, row) {
+                lines.push(if has_fault { style.paint(Tone::Bad, &line) } else { line });
+            }
         }
-        steps.extend(fill("  ", &section.ending, "", width));
+        lines.extend(wrap_list("  ", &section.ending, "", style.width));
     }
-    let names = trace
-        .final_state
-        .iter()
-        .map(|(nodes, _)| width_of(nodes))
-        .max()
-        .unwrap_or(0)
-        .min(width / 3);
-    steps.extend(trace.final_state.first().map(|_| heading(&trace.final_heading)));
+    lines
+}
+
+fn final_state_lines(trace: &Trace, style: Style) -> Vec<String> {
+    let Some(widest_name) = trace.final_state.iter().map(|(nodes, _)| width_of(nodes)).max() else {
+        return Vec::new();
+    };
+    let name_width = widest_name.min(style.width / 3);
+
+    let mut lines = vec![style.paint(Tone::Strong, &trace.final_heading)];
     for (nodes, facts) in &trace.final_state {
-        steps.extend(beside("  ", nodes, names, facts, width));
+        lines.extend(named_list("  ", nodes, name_width, facts, style.width));
     }
-    let mut reasons = Vec::new();
+    lines
+}
+
+fn reason_lines(trace: &Trace, layout: Layout, style: Style) -> Vec<String> {
+    let label_width = layout.label_width;
+    // Rules start two columns to the right of the sentence that they belong to.
+    let quote_indent = " ".repeat(label_width + 5);
+
+    let mut lines = Vec::new();
     for topic in &trace.topics {
-        reasons.extend(
-            fill("Why ", std::slice::from_ref(&topic.condition), "", width)
-                .iter()
-                .map(|line| heading(line)),
-        );
+        for line in wrap_item("Why ", &topic.condition, style.width) {
+            lines.push(style.paint(Tone::Strong, &line));
+        }
         for reason in &topic.reasons {
-            reasons.extend(fill(
-                &format!("  {:>1$} ", reason.label, columns.label),
-                &[sentence(reason)],
-                "",
-                width,
-            ));
-            reasons.extend(
-                reason.quoted.iter().flat_map(|rule| quoted(columns.label + 5, rule, width)),
-            );
+            let prefix = format!("  {:>label_width$} ", reason.label);
+            lines.extend(wrap_item(&prefix, &sentence(reason), style.width));
+            for rule in &reason.quoted {
+                lines.extend(quote_lines(&quote_indent, rule, style.width));
+            }
         }
     }
-    let paragraphs = [steps, reasons].into_iter().filter(|lines| !lines.is_empty());
-    let body = paragraphs.flat_map(|lines| [String::new()].into_iter().chain(lines)).collect();
-    [claim(trace, width), body].map(|lines| lines.into_iter().map(|line| line + "\n").collect())
+    lines
 }
 
-fn claim(trace: &Trace, width: usize) -> Vec<String> {
-    let rule = trace.rule.iter().flat_map(|rule| quoted(2, rule, width));
-    crate::wrap::wrap(&trace.title, width)
-        .into_iter()
-        .chain(rule)
-        .chain(
-            [&trace.conditions, &trace.race]
-                .into_iter()
-                .flat_map(|parts| fill("  ", parts, ";", width)),
-        )
-        .collect()
+fn quote_lines(indent: &str, rule: &Quote, width: usize) -> Vec<String> {
+    wrap_item(indent, &format!("{}: {}", rule.place, rule.text), width)
 }
 
-fn quoted(indent: usize, Quote { place, text, .. }: &Quote, width: usize) -> Vec<String> {
-    fill(&" ".repeat(indent), &[format!("{place}: {text}")], "", width)
-}
-
-/// Returns a reason with the places of the rules that it does not quote.
+/// Returns the text of a reason, followed by references to the rules that it does not quote, as in
+/// `(also line 7, line 9)`.
 fn sentence(reason: &Reason) -> String {
-    let mut places = Vec::new();
-    for Quote { place, text, .. } in &reason.mentioned {
-        if reason.text.contains(&format!("{place} needs")) {
+    let mut references = Vec::new();
+    for rule in &reason.mentioned {
+        let place = &rule.place;
+        let is_already_named = reason.text.contains(&format!("{place} needs"));
+        if is_already_named {
             continue;
         }
-        places.push(match text.split_once(' ') {
+        references.push(match rule.text.split_once(' ') {
             Some((keyword @ ("may" | "must"), _)) => format!("the `{keyword}` rule at {place}"),
             _ => place.clone(),
         });
     }
+
+    if references.is_empty() {
+        return reason.text.clone();
+    }
     let also = if reason.quoted.is_empty() { "" } else { "also " };
-    if places.is_empty() {
-        reason.text.clone()
-    } else {
-        format!("{} ({also}{})", reason.text, places.join(", "))
-    }
+    format!("{} ({also}{})", reason.text, references.join(", "))
 }
 
-/// The widths of the columns of the steps, and of a whole line.
+/// The widths in the table of steps. The effects get the rest of the line.
 #[derive(Clone, Copy)]
-struct Columns {
-    label: usize,
-    node: usize,
-    trigger: usize,
-    line: usize,
+struct Layout {
+    label_width: usize,
+    node_width: usize,
+    trigger_width: usize,
+    line_width: usize,
 }
 
-impl Columns {
-    /// Chooses the width of the triggers that gives the fewest lines, judging by the first hundred
-    /// rows.
-    fn best(trace: &Trace, line: usize) -> Columns {
+impl Layout {
+    /// Chooses the width of the triggers that gives the fewest lines, and the widest in a tie.
+    fn most_compact(trace: &Trace, line_width: usize) -> Layout {
         let rows = || trace.sections.iter().flat_map(|section| &section.rows);
-        let label = rows().map(|row| row.label.len()).max().unwrap_or(1);
-        let node = rows().map(|row| width_of(&trace.nodes[row.node])).max().unwrap_or(0);
-        let narrowest = Columns { label, node, trigger: 0, line };
-        let widths: std::collections::BTreeSet<usize> =
-            rows().map(|row| width_of(&row.trigger)).collect();
-        let options = widths
-            .range(..line.saturating_sub(label + node) / 2)
-            .rev()
-            .map(|&trigger| Columns { trigger, ..narrowest });
-        options
-            .min_by_key(|columns| {
-                rows().take(100).map(|row| columns.lines(trace, row).len()).sum::<usize>()
-            })
-            .unwrap_or(narrowest)
+        let label_width = rows().map(|row| row.label.len()).max().unwrap_or(1);
+        let node_width = rows().map(|row| width_of(&trace.nodes[row.node])).max().unwrap_or(0);
+        let narrowest = Layout { label_width, node_width, trigger_width: 0, line_width };
+
+        // Triggers get less than half of the space that they share with the effects.
+        let limit = line_width.saturating_sub(label_width + node_width) / 2;
+        let trigger_widths: BTreeSet<usize> = rows().map(|row| width_of(&row.trigger)).collect();
+        let candidates = trigger_widths
+            .range(..limit)
+            .map(|&trigger_width| Layout { trigger_width, ..narrowest });
+
+        let line_count = |layout: &Layout| -> usize {
+            rows().take(SAMPLE_ROWS).map(|row| layout.row_lines(trace, row).len()).sum()
+        };
+        candidates.rev().min_by_key(line_count).unwrap_or(narrowest)
     }
 
-    fn lines(self, trace: &Trace, row: &Row) -> Vec<String> {
+    fn row_lines(self, trace: &Trace, row: &Row) -> Vec<String> {
+        let Layout { label_width, node_width, trigger_width, line_width } = self;
         let mark = if row.is_cited { '*' } else { ' ' };
-        let lead = format!(
-            "{mark} {:>2$} {}  ",
-            row.label,
-            pad(&trace.nodes[row.node], self.node),
-            self.label
-        );
-        let effects: Vec<String> = row.effects.iter().map(|(_, text)| text.clone()).collect();
-        beside(&lead, &row.trigger, self.trigger, &effects, self.line)
+        let node = pad(&trace.nodes[row.node], node_width);
+        let prefix = format!("{mark} {:>label_width$} {node}  ", row.label);
+        named_list(&prefix, &row.trigger, trigger_width, &effect_texts(row), line_width)
     }
 }
 
-/// Returns a list to the right of a name, or below it if the name is wider than its column.
-fn beside(lead: &str, name: &str, column: usize, parts: &[String], width: usize) -> Vec<String> {
-    if width_of(name) <= column {
-        return fill(&format!("{lead}{}  ", pad(name, column)), parts, ";", width);
-    }
-    [
-        fill(lead, &[name.to_string()], "", width),
-        fill(&" ".repeat(width_of(lead) + column + 2), parts, ";", width),
-    ]
-    .concat()
+fn effect_texts(row: &Row) -> Vec<String> {
+    row.effects.iter().map(|(_, text)| text.clone()).collect()
 }
 
-/// Returns the lines of a list after `lead`. It breaks between its parts if it can, then between
-/// facts, and only then within one.
-fn fill(lead: &str, parts: &[String], separator: &str, width: usize) -> Vec<String> {
-    let indent = width_of(lead);
-    let room = width.saturating_sub(indent);
-    let mut lines: Vec<String> = Vec::new();
-    for (at, part) in parts.iter().enumerate() {
-        let part = format!("{part}{}", if at + 1 < parts.len() { separator } else { "" });
-        let overflows = width_of(&part) > room;
-        let mut depth = 0;
-        let mut previous = ' ';
-        let phrases = part.split(|c| {
-            depth += i32::from("([{".contains(c)) - i32::from(")]}".contains(c));
-            ",:+".contains(std::mem::replace(&mut previous, c))
-                && c == ' '
-                && depth == 0
-                && overflows
-        });
-        let pieces = phrases.flat_map(|phrase| {
-            let is_long = overflows && width_of(phrase) + 2 > room;
-            phrase.split(move |c| c == ' ' && is_long)
-        });
-        for (number, piece) in pieces.enumerate() {
-            match lines.last_mut() {
-                None => lines.push(format!("{lead}{piece}")),
-                Some(line) if width_of(line) + 1 + width_of(piece) <= width => {
-                    *line += &format!(" {piece}")
-                }
-                Some(_) => lines.push(format!("{}{piece}", " ".repeat(indent + 2 * number.min(1)))),
-            }
-        }
+/// Lays out a name and a list in two columns. If the name overflows its column, the list starts on
+/// the next line.
+fn named_list(
+    prefix: &str,
+    name: &str,
+    name_width: usize,
+    items: &[String],
+    line_width: usize,
+) -> Vec<String> {
+    const GAP: &str = "  ";
+    if width_of(name) <= name_width {
+        let prefix = format!("{prefix}{}{GAP}", pad(name, name_width));
+        return wrap_list(&prefix, items, ";", line_width);
     }
+
+    let indent = " ".repeat(width_of(prefix) + name_width + GAP.len());
+    let mut lines = wrap_item(prefix, name, line_width);
+    lines.extend(wrap_list(&indent, items, ";", line_width));
     lines
 }

@@ -1,4 +1,4 @@
-//! Lists and numbers in sentences.
+//! Formats lists, facts and numbers for use in sentences.
 
 use dedalus::program::{LocatedFact, Program};
 
@@ -17,10 +17,10 @@ pub fn listed(items: &[String], max: usize) -> String {
     if items.is_empty() {
         return "nothing".to_string();
     }
-    let shown = items[..items.len().min(max)].join(", ");
+    let list = items[..items.len().min(max)].join(", ");
     match items.len().saturating_sub(max) {
-        0 => shown,
-        more => format!("{shown} and {more} more"),
+        0 => list,
+        more => format!("{list} and {more} more"),
     }
 }
 
@@ -28,7 +28,7 @@ pub fn listed(items: &[String], max: usize) -> String {
 pub fn conjoined(items: &[impl ToString], max: usize) -> String {
     let items: Vec<String> = items.iter().map(ToString::to_string).collect();
     match &items[..] {
-        [others @ .., last] if (1..max).contains(&others.len()) => {
+        [others @ .., last] if !others.is_empty() && items.len() <= max => {
             format!("{} and {last}", others.join(", "))
         }
         _ => listed(&items, max),
@@ -36,17 +36,19 @@ pub fn conjoined(items: &[impl ToString], max: usize) -> String {
 }
 
 /// Returns facts as the program spells them, sorted.
+// RENAME: show_facts
 pub fn shown<'a>(
     program: &Program,
     facts: impl IntoIterator<Item = &'a LocatedFact>,
 ) -> Vec<String> {
-    let mut shown: Vec<String> =
+    let mut texts: Vec<String> =
         facts.into_iter().map(|fact| program.show_fact(fact.node, &fact.fact)).collect();
-    shown.sort_unstable();
-    shown
+    texts.sort_unstable();
+    texts
 }
 
-/// Returns distinct sets of facts, each sorted, in a sorted list.
+/// Formats each set of facts with [`shown`], and sorts the results.
+// RENAME: show_models
 pub fn shown_models<'a, M>(
     program: &Program,
     models: impl IntoIterator<Item = M>,
@@ -54,13 +56,14 @@ pub fn shown_models<'a, M>(
 where
     M: IntoIterator<Item = &'a LocatedFact>,
 {
-    let mut shown: Vec<Vec<String>> =
-        models.into_iter().map(|model| self::shown(program, model)).collect();
-    shown.sort_unstable();
-    shown
+    let mut texts: Vec<Vec<String>> =
+        models.into_iter().map(|model| shown(program, model)).collect();
+    texts.sort_unstable();
+    texts
 }
 
 /// Returns a number of bytes with its unit, such as `1.5 MiB`.
+// RENAME: show_bytes
 pub fn size(bytes: usize) -> String {
     const MEBIBYTE: f64 = 1024.0 * 1024.0;
     let mebibytes = bytes as f64 / MEBIBYTE;

@@ -1,6 +1,5 @@
 //! Program texts with numbered lines, to which other parts of a page link.
 
-use crate::page::visible;
 use dedalus::escape;
 use dedalus::source::{FileId, SourceMap, Span};
 use maud::{Markup, html};
@@ -11,32 +10,45 @@ pub fn anchor(file: FileId, line: usize) -> String {
     format!("file-{}-line-{line}", file.0)
 }
 
-/// Returns all texts of a program. The lines at `points` are marked as points of order.
-pub fn listing(sources: &SourceMap, points: &[Span]) -> Markup {
-    let marked: BTreeSet<(FileId, usize)> =
-        points.iter().map(|span| (span.file, sources.line_column(*span).0)).collect();
+/// Renders all source files of a program, and marks the lines with points of order.
+pub fn program(sources: &SourceMap, points_of_order: &[Span]) -> Markup {
+    let mut marked = BTreeSet::new();
+    for &span in points_of_order {
+        let (line, _) = sources.line_column(span);
+        marked.insert((span.file, line));
+    }
+
     html! {
-        @if !marked.is_empty() { p .note { "◆ marks a point of order: a place where the order of messages can matter." } }
+        @if !marked.is_empty() {
+            p .note { "◆ marks a point of order: a place where the order of messages can matter." }
+        }
         @for (id, file) in sources.files() {
+            @let mark_of = |line| if marked.contains(&(id, line)) { "◆" } else { "" };
             h3 { (escape::line(&file.name)) }
-            (numbered(&file.text, |line| anchor(id, line), |line| if marked.contains(&(id, line)) { "◆" } else { "" }))
+            (numbered_lines(&file.text, |line| anchor(id, line), mark_of))
         }
     }
 }
 
-/// Returns a text with the number of each line. `mark` returns the mark before a line.
-pub fn numbered(
+/// Renders a program that Watershed wrote, with a `+` before the marked lines.
+pub fn rewritten_program(text: &str, marked_lines: &[usize]) -> Markup {
+    let mark_of = |line| if marked_lines.contains(&line) { "+" } else { "" };
+    numbered_lines(text, |line| format!("written-line-{line}"), mark_of)
+}
+
+/// Renders a listing. Both functions take the number of a line, counted from 1.
+fn numbered_lines(
     text: &str,
-    anchor: impl Fn(usize) -> String,
-    mark: impl Fn(usize) -> &'static str,
+    anchor_of: impl Fn(usize) -> String,
+    mark_of: impl Fn(usize) -> &'static str,
 ) -> Markup {
     html! {
         pre .listing {
-            @for (index, line) in text.lines().enumerate() {
-                @let (number, mark) = (index + 1, mark(index + 1));
-                span id=(anchor(number)) .line .marked[!mark.is_empty()] {
-                    span .number { (format!("{mark} {number}")) }
-                    " " (visible(&line.replace('\t', "    "))) "\n"
+            @for (number, line) in (1..).zip(text.lines()) {
+                @let mark = mark_of(number);
+                span id=(anchor_of(number)) .line .marked[!mark.is_empty()] {
+                    span .number { (mark) " " (number) }
+                    " " (escape::lines(&line.replace('\t', "    "))) "\n"
                 }
             }
         }

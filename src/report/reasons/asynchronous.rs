@@ -6,37 +6,50 @@ use dedalus::source::SourceMap;
 use semantics::StepRecord;
 use witness::why::{Claim, How};
 
-/// Returns in a few words on what a fact rests directly. The words follow the fact.
+/// Describes the last step in the derivation of a fact, as in
+/// `rule vote.ded:7, from ballot(a), no veto(a)`.
 pub fn brief(
     program: &Program,
     sources: &SourceMap,
     records: &[StepRecord],
     how: How,
-    parts: &[Claim],
+    premises: &[Claim],
 ) -> String {
-    let step = |at: usize| format!("step {} at {}", at + 1, program.show_node(records[at].node));
-    let rule = |span| format!("rule {}", sources.place(span));
-    let is_shown =
-        |relation| !program.relation(relation).builtin && !program.helpers.contains(&relation);
-    let from = || {
-        let named = parts.iter().filter_map(|part| match part {
-            Claim::Holds(fact, _) if is_shown(fact.relation) => {
-                Some(program.show_global_fact(fact))
-            }
-            Claim::Absent(pattern, _) if is_shown(pattern.relation) => {
-                show_pattern(program, pattern).map(|shown| format!("no {shown}"))
-            }
-            _ => None,
-        });
-        let named: Vec<String> = named.collect();
-        if named.is_empty() { String::new() } else { format!(", from {}", named.join(", ")) }
-    };
+    let show_step =
+        |step: usize| format!("step {} at {}", step + 1, program.show_node(records[step].node));
+    let show_rule = |span| format!("rule {}", sources.place(span));
+
     match how {
         How::Given => "given".to_string(),
-        How::Rule(span) => format!("{}{}", rule(span), from()),
-        How::Sent(sent, span) => format!("sent in {} by {}{}", step(sent), rule(span), from()),
-        How::Input(span) => format!("an input, {}", rule(span)),
-        How::Kept(since, span) => format!("kept since {}, {}", step(since), rule(span)),
+        How::Rule(rule) => show_rule(rule) + &show_premises(program, premises),
+        How::Sent(step, rule) => {
+            let premises = show_premises(program, premises);
+            format!("sent in {} by {}{premises}", show_step(step), show_rule(rule))
+        }
+        How::Input(rule) => format!("an input, {}", show_rule(rule)),
+        How::Kept(since, rule) => format!("kept since {}, {}", show_step(since), show_rule(rule)),
         How::Nothing | How::Cut => String::new(),
     }
+}
+
+/// Lists the premises about the user's own relations after `, from`, if there are any.
+fn show_premises(program: &Program, premises: &[Claim]) -> String {
+    let is_user_defined =
+        |relation| !program.relation(relation).builtin && !program.helpers.contains(&relation);
+
+    let mut texts = Vec::new();
+    for premise in premises {
+        match premise {
+            Claim::Holds(fact, _) if is_user_defined(fact.relation) => {
+                texts.push(program.show_global_fact(fact));
+            }
+            Claim::Absent(pattern, _) if is_user_defined(pattern.relation) => {
+                if let Some(pattern) = show_pattern(program, pattern) {
+                    texts.push(format!("no {pattern}"));
+                }
+            }
+            _ => {}
+        }
+    }
+    if texts.is_empty() { String::new() } else { format!(", from {}", texts.join(", ")) }
 }

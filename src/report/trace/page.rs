@@ -1,116 +1,237 @@
 //! A trace on a page: a table in which each step has its slice of the sequence diagram, its text,
 //! and the state after it.
 
-use super::diagram::Diagram;
 pub use super::diagram::markers;
+use super::diagram::{Diagram, RowPosition};
 use crate::document::Text;
-use crate::page::text;
+use crate::page::{fact_list, prose, text};
 use crate::trace::MAX_STEPS;
-use dedalus::escape::lines as visible;
+use dedalus::escape;
 use dedalus::source::SourceMap;
 use maud::{Markup, html};
-use witness::trace::{Cell, Effect, Quote, Row, Trace};
+use witness::trace::{Cell, Effect, Quote, Reason, Row, Trace};
 
-/// Returns the claim, the steps, the final state and the reasons. `number` distinguishes the traces
-/// of one page.
-pub fn whole(trace: &Trace, sources: &SourceMap, number: usize) -> Markup {
-    let link = |rule: &Quote| text(&Text::linked(rule.place.clone(), sources, rule.span));
-    let quote =
-        |rule: &Quote| html! { p .rule { (link(rule)) " " code { (visible(&rule.text)) } } };
+/// With more nodes than this, their names are written vertically to save space.
+const MAX_HORIZONTAL_NAMES: usize = 5;
+/// The names are also written vertically if one has more characters than this.
+const MAX_HORIZONTAL_NAME_LENGTH: usize = 10;
+/// A name with at most this many characters stays horizontal regardless.
+const MAX_SHORT_NAME_LENGTH: usize = 2;
+/// With more nodes than this, the table may scroll sideways.
+const MAX_NODES_WITHOUT_SCROLLING: usize = 7;
+
+/// Renders the claim, the steps, the reasons and the final state. `trace_index` distinguishes the
+/// traces of one page.
+pub(crate) fn with_explanation(trace: &Trace, sources: &SourceMap, trace_index: usize) -> Markup {
     html! {
-        @if !trace.title.is_empty() { h3 { (text(&trace.title.as_str().into())) } }
-        @if let Some(rule) = &trace.rule { (quote(rule)) }
-        ul .conditions { @for condition in &trace.conditions { li { (visible(condition)) } } }
-        @if !trace.race.is_empty() { p .rule { (visible(&trace.race.join("; "))) "." } }
-        (steps(trace, number))
-        p .note .key { "Filled: cited below. Red: refused, or a fault. Dashed: delayed. Cross: lost. " span .state { "Yellow: changed by this step." } }
+        (claim(trace, sources))
+        (steps(trace, trace_index))
+        p .note .key {
+            "Filled: cited below. Red: refused, or a fault. Dashed: delayed. Cross: lost. "
+            span .state { "Yellow: changed by this step." }
+        }
         div .topics {
-            @for topic in &trace.topics { div {
-                h3 { "Why " (visible(&topic.condition)) }
-                @for reason in &topic.reasons { div .reason {
-                    @if reason.step.is_some() {
-                        a .badge href={ "#" (anchor(number, &reason.label)) } { (reason.label) }
-                    } @else {
-                        span .badge { "end" }
-                    }
-                    div {
-                        p { (visible(&reason.text)) @for rule in &reason.mentioned { " · " (link(rule)) } }
-                        @for rule in &reason.quoted { (quote(rule)) }
-                    }
-                } }
-            } }
-            @if !trace.final_state.is_empty() { div {
-                h3 { (trace.final_heading) }
-                @for (nodes, facts) in &trace.final_state { p .rule { b { (visible(nodes)) } " " (text(&Text::facts(facts.clone()))) } }
-            } }
-        }
-    }
-}
-
-pub(crate) fn anchor(number: usize, label: &str) -> String {
-    format!("trace-{}-step-{label}", number + 1)
-}
-
-/// Returns the table of steps, with at most [`MAX_STEPS`] of each section. The page must also have
-/// the [`markers`].
-pub fn steps(trace: &Trace, number: usize) -> Markup {
-    let diagram = Diagram::new(trace);
-    let slice =
-        |here, is_step| html! { td .lanes { svg .diagram { (diagram.slice(here, is_step)) } } };
-    let remark = |here, words: &str| html! { tr .remark { (slice(here, false)) td colspan=(1 + trace.columns.len()) { (visible(words)) } } };
-    let is_crowded =
-        trace.nodes.len() > 5 || trace.nodes.iter().any(|name| name.chars().count() > 10);
-    html! {
-        div .sheet .crowded[is_crowded] .huge[trace.nodes.len() > 7] { table .trace {
-            thead {
-                tr {
-                    th .lanes rowspan="2" { div { @for name in &trace.nodes { span .short[name.chars().count() <= 2] { (visible(name)) } } } }
-                    th .what rowspan="2" { "Step" }
-                    @for group in trace.columns.chunk_by(|one, other| one.0 == other.0) {
-                        th .state .first colspan=(group.len()) { (visible(&trace.nodes[group[0].0])) }
-                    }
+            @for topic in &trace.topics {
+                div {
+                    h3 { "Why " (escape::lines(&topic.condition)) }
+                    @for reason in &topic.reasons { (reason_item(reason, sources, trace_index)) }
                 }
-                tr { @for (at, (_, name)) in trace.columns.iter().enumerate() { td .state .first[starts_node(trace, at)] { (visible(name)) } } }
             }
-            @for (index, section) in trace.sections.iter().enumerate() { tbody {
-                @if !section.title.is_empty() { tr { th .part colspan=(2 + trace.columns.len()) { (visible(&section.title)) } } }
-                @for (at, row) in section.rows.iter().enumerate().take(MAX_STEPS) {
-                    @if row.starts_loop { (remark((index, at), "Then forever:")) }
-                    tr .step .cited[row.is_cited] id=(anchor(number, &row.label)) data-step=(at) {
-                        (slice((index, at), true)) (step(trace, row)) (cells(trace, &row.cells))
-                    }
-                }
-                @let end = (index, section.rows.len());
-                @if end.1 > MAX_STEPS { (remark(end, &format!("The page leaves out {} more steps.", end.1 - MAX_STEPS))) }
-                @if !section.ending.is_empty() { (remark(end, &section.ending.join(" "))) }
-                @if !section.last.is_empty() { tr .last .state { th colspan="2" { (trace.final_heading.trim_end_matches(", where it differs")) } (cells(trace, &section.last)) } }
-            } }
-        } }
-    }
-}
-
-fn starts_node(trace: &Trace, column: usize) -> bool {
-    column == 0 || trace.columns[column - 1].0 != trace.columns[column].0
-}
-
-fn step(trace: &Trace, row: &Row) -> Markup {
-    html! {
-        td .what {
-            p { b { (visible(&trace.nodes[row.node])) } " " (visible(&row.trigger)) }
-            p .effects { @for (at, (effect, words)) in row.effects.iter().enumerate() {
-                @if at > 0 { "; " }
-                span .refusal[*effect == Effect::Refusal] .fault[*effect == Effect::Fault] { (visible(words)) }
-            } }
+            @if !trace.final_state.is_empty() { (final_state(trace)) }
         }
     }
 }
 
-fn cells(trace: &Trace, cells: &[Cell]) -> Markup {
+fn claim(trace: &Trace, sources: &SourceMap) -> Markup {
     html! {
-        @for (at, cell) in cells.iter().enumerate() {
-            td .state .first[starts_node(trace, at)] .marked[cell.is_marked] {
-                @if cell.facts.is_empty() { "·" }
-                @for fact in &cell.facts { p { (visible(fact)) } }
+        @if !trace.title.is_empty() { h3 { (prose(&trace.title)) } }
+        @if let Some(rule) = &trace.rule { (quote(rule, sources)) }
+        ul .conditions {
+            @for condition in &trace.conditions { li { (escape::lines(condition)) } }
+        }
+        @if !trace.race.is_empty() { p .rule { (escape::lines(&trace.race.join("; "))) "." } }
+    }
+}
+
+fn reason_item(reason: &Reason, sources: &SourceMap, trace_index: usize) -> Markup {
+    html! {
+        div .reason {
+            @if reason.step.is_some() {
+                a .badge href={ "#" (anchor(trace_index, &reason.label)) } { (reason.label) }
+            } @else {
+                span .badge { "end" }
+            }
+            div {
+                p {
+                    (escape::lines(&reason.text))
+                    @for rule in &reason.mentioned { " · " (link(rule, sources)) }
+                }
+                @for rule in &reason.quoted { (quote(rule, sources)) }
+            }
+        }
+    }
+}
+
+fn final_state(trace: &Trace) -> Markup {
+    html! {
+        div {
+            h3 { (trace.final_heading) }
+            @for (nodes, facts) in &trace.final_state {
+                p .rule { b { (escape::lines(nodes)) } " " (fact_list(facts)) }
+            }
+        }
+    }
+}
+
+fn link(rule: &Quote, sources: &SourceMap) -> Markup {
+    text(&Text::linked(rule.place.clone(), sources, rule.span))
+}
+
+fn quote(rule: &Quote, sources: &SourceMap) -> Markup {
+    html! { p .rule { (link(rule, sources)) " " code { (escape::lines(&rule.text)) } } }
+}
+
+/// Returns the target of links to the row with this label.
+pub(crate) fn anchor(trace_index: usize, label: &str) -> String {
+    format!("trace-{}-step-{label}", trace_index + 1)
+}
+
+/// Renders the table of steps, with at most [`MAX_STEPS`] of each section. `trace_index`
+/// distinguishes the traces of one page, which must also contain the [`markers`].
+pub fn steps(trace: &Trace, trace_index: usize) -> Markup {
+    let has_long_name =
+        trace.nodes.iter().any(|name| name.chars().count() > MAX_HORIZONTAL_NAME_LENGTH);
+    let is_crowded = trace.nodes.len() > MAX_HORIZONTAL_NAMES || has_long_name;
+    let is_huge = trace.nodes.len() > MAX_NODES_WITHOUT_SCROLLING;
+
+    let table = StepTable { trace, trace_index, diagram: Diagram::new(trace) };
+    html! {
+        div .sheet .crowded[is_crowded] .huge[is_huge] {
+            table .trace {
+                thead { (table.header_rows()) }
+                @for section in 0..trace.sections.len() { tbody { (table.section_rows(section)) } }
+            }
+        }
+    }
+}
+
+/// A table with a column for the diagram, one for the text of the steps, and then the *state
+/// columns*, each of which shows one relation at one node.
+struct StepTable<'t> {
+    trace: &'t Trace,
+    trace_index: usize,
+    diagram: Diagram<'t>,
+}
+
+impl StepTable<'_> {
+    /// Renders two rows: state columns have their node in the first, and their relation in the
+    /// second.
+    fn header_rows(&self) -> Markup {
+        let trace = self.trace;
+        let columns_by_node = trace.columns.chunk_by(|(left, _), (right, _)| left == right);
+        html! {
+            tr {
+                th .lanes rowspan="2" {
+                    div {
+                        @for name in &trace.nodes {
+                            @let is_short = name.chars().count() <= MAX_SHORT_NAME_LENGTH;
+                            span .short[is_short] { (escape::lines(name)) }
+                        }
+                    }
+                }
+                th .what rowspan="2" { "Step" }
+                @for columns in columns_by_node {
+                    @let (node, _) = columns[0];
+                    th .state .first colspan=(columns.len()) { (escape::lines(&trace.nodes[node])) }
+                }
+            }
+            tr {
+                @for (column, (_, relation)) in trace.columns.iter().enumerate() {
+                    td .state .first[self.is_first_of_node(column)] { (escape::lines(relation)) }
+                }
+            }
+        }
+    }
+
+    fn section_rows(&self, section_index: usize) -> Markup {
+        let trace = self.trace;
+        let section = &trace.sections[section_index];
+        let end = RowPosition { section: section_index, row: section.rows.len() };
+        let omitted = section.rows.len().saturating_sub(MAX_STEPS);
+
+        html! {
+            @if !section.title.is_empty() {
+                tr {
+                    th .part colspan=(2 + trace.columns.len()) { (escape::lines(&section.title)) }
+                }
+            }
+            @for (row_index, row) in section.rows.iter().enumerate().take(MAX_STEPS) {
+                @let position = RowPosition { section: section_index, row: row_index };
+                @if row.starts_loop { (self.remark_row(position, "Then forever:")) }
+                (self.step_row(position, row))
+            }
+
+            @if omitted > 0 {
+                (self.remark_row(end, &format!("The page leaves out {omitted} more steps.")))
+            }
+            @if !section.ending.is_empty() { (self.remark_row(end, &section.ending.join(" "))) }
+            @if !section.last.is_empty() {
+                tr .last .state {
+                    // This row fills every state column, whether or not the nodes differ in it.
+                    th colspan="2" { (trace.final_heading.trim_end_matches(", where it differs")) }
+                    (self.state_cells(&section.last))
+                }
+            }
+        }
+    }
+
+    fn step_row(&self, position: RowPosition, row: &Row) -> Markup {
+        let id = anchor(self.trace_index, &row.label);
+        let node = &self.trace.nodes[row.node];
+        html! {
+            tr .step .cited[row.is_cited] id=(id) data-step=(position.row) {
+                td .lanes { svg .diagram { (self.diagram.step_slice(position)) } }
+                td .what {
+                    p { b { (escape::lines(node)) } " " (escape::lines(&row.trigger)) }
+                    p .effects { (effects(row)) }
+                }
+                (self.state_cells(&row.cells))
+            }
+        }
+    }
+
+    fn remark_row(&self, position: RowPosition, remark: &str) -> Markup {
+        html! {
+            tr .remark {
+                td .lanes { svg .diagram { (self.diagram.remark_slice(position)) } }
+                td colspan=(1 + self.trace.columns.len()) { (escape::lines(remark)) }
+            }
+        }
+    }
+
+    fn state_cells(&self, cells: &[Cell]) -> Markup {
+        html! {
+            @for (column, cell) in cells.iter().enumerate() {
+                td .state .first[self.is_first_of_node(column)] .marked[cell.is_marked] {
+                    @if cell.facts.is_empty() { "·" }
+                    @for fact in &cell.facts { p { (escape::lines(fact)) } }
+                }
+            }
+        }
+    }
+
+    fn is_first_of_node(&self, column: usize) -> bool {
+        let node_of = |column: usize| self.trace.columns[column].0;
+        column == 0 || node_of(column - 1) != node_of(column)
+    }
+}
+
+fn effects(row: &Row) -> Markup {
+    html! {
+        @for (index, (effect, words)) in row.effects.iter().enumerate() {
+            @if index > 0 { "; " }
+            span .refusal[*effect == Effect::Refusal] .fault[*effect == Effect::Fault] {
+                (escape::lines(words))
             }
         }
     }
