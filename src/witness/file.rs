@@ -1,4 +1,4 @@
-//! Witness files in JSON (interface, *JSON*).
+//! The JSON format of witness files, which `docs/interface.md` describes under *JSON*.
 //!
 //! The types are also the `witness` and `invariants` fields of reports, so the output of
 //! `check --format json` is a valid witness file. A file lists what each step derives and sends,
@@ -7,20 +7,20 @@
 //!
 //! The doc comments of the types with `JsonSchema` are the descriptions in `docs/schema.json`.
 
+mod claims;
 mod reader;
 pub mod restrictions;
 
+pub use claims::{Checked, ClaimedWitness, Claims, check_claimed_violation};
 pub use reader::read;
 
 use dedalus::program::{Fact, LocatedFact, Order, Program, Property, PropertyKind};
 use dedalus::schedule::{Schedule, critical, show_input, show_steps};
 use restrictions::FaultLimitsObject;
 use schemars::JsonSchema;
-use semantics::budget::Budget;
-use semantics::divergence::{check_divergence, check_faults};
-use semantics::replay::{ClaimError, LassoRun, check_claim};
+use semantics::replay::LassoRun;
 use semantics::simulate::StepRecord;
-use semantics::violation::{Violation, check_violation};
+use semantics::violation::Violation;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
@@ -163,62 +163,68 @@ impl StepObject {
     /// Converts a step to strings, as the program spells its facts.
     pub fn new(program: &Program, record: &StepRecord) -> Self {
         let show = |fact: &Fact| program.show_fact(record.node, fact);
-        let copies = || {
-            record
-                .delivered
-                .iter()
-                .flat_map(|delivered| (0..delivered.copies).map(move |_| delivered))
+        let show_message = |message: &LocatedFact| program.show_fact(message.node, &message.fact);
+        let is_listed = |fact: &&Fact| {
+            Some(*fact) != record.input.as_ref() && !program.is_hidden(fact.relation)
         };
-        let named = |(node, fact): (_, &Fact)| {
-            let names = program.columns.get(&fact.relation)?.names.iter().cloned();
-            Some((
-                program.show_fact(node, fact),
-                names.zip(fact.values.iter().map(|&value| program.show_value(value))).collect(),
-            ))
-        };
-        let delivered = record.delivered.iter().map(|delivered| (record.node, &delivered.fact));
+
+        let mut deliver = Vec::new();
+        let mut senders = Vec::new();
+        for delivered in &record.delivered {
+            for _ in 0..delivered.copies {
+                deliver.push(show(&delivered.fact));
+                senders.push(delivered.from.map(|sender| program.show_node(sender)));
+            }
+        }
+
         StepObject {
-            columns: delivered
-                .chain(record.sent.iter().map(|message| (message.node, &message.fact)))
-                .filter_map(named)
-                .collect(),
             node: program.show_node(record.node),
             step: record.step,
-            deliver: copies().map(|delivered| show(&delivered.fact)).collect(),
-            from: (program.order == Order::Fifo).then(|| {
-                copies()
-                    .map(|delivered| delivered.from.map(|from| program.show_node(from)))
-                    .collect()
-            }),
-            faults: record.faults.iter().map(|fault| fault.show(program)).collect(),
+            deliver,
+            from: if program.order == Order::Fifo { Some(senders) } else { None },
             input: record.input.as_ref().map(|offer| show_input(program, record.node, offer)),
+            faults: record.faults.iter().map(|fault| fault.show(program)).collect(),
             waiting: record.waiting_loops.iter().map(|steps| show_steps(program, steps)).collect(),
-            derived: record
-                .derived
-                .iter()
-                .filter(|&fact| {
-                    Some(fact) != record.input.as_ref() && !program.is_hidden(fact.relation)
-                })
-                .map(show)
-                .collect(),
+            derived: record.derived.iter().filter(is_listed).map(show).collect(),
+            sent: record.sent.iter().map(show_message).collect(),
             cancelled: record.cancelled.iter().map(show).collect(),
             history: record.recorded.iter().map(|fact| program.show_global_fact(fact)).collect(),
-            sent: record
-                .sent
-                .iter()
-                .map(|message| program.show_fact(message.node, &message.fact))
-                .collect(),
+            columns: named_columns(program, record),
         }
     }
+}
+
+/// Computes [`StepObject::columns`].
+fn named_columns(
+    program: &Program,
+    record: &StepRecord,
+) -> BTreeMap<String, BTreeMap<String, String>> {
+    let delivered = record.delivered.iter().map(|delivered| (record.node, &delivered.fact));
+    let sent = record.sent.iter().map(|message| (message.node, &message.fact));
+
+    let mut columns = BTreeMap::new();
+    for (node, fact) in delivered.chain(sent) {
+        let Some(declaration) = program.columns.get(&fact.relation) else { continue };
+        let names = declaration.names.iter().cloned();
+        let values = fact.values.iter().map(|&value| program.show_value(value));
+        columns.insert(program.show_fact(node, fact), names.zip(values).collect());
+    }
+    columns
+}
+
+fn step_objects(program: &Program, records: &[StepRecord]) -> Vec<StepObject> {
+    records.iter().map(|record| StepObject::new(program, record)).collect()
 }
 
 impl LassoObject {
     /// Converts a checked run. `fact` is the contested fact.
     pub fn new(program: &Program, run: &LassoRun, fact: &LocatedFact) -> Self {
-        let steps =
-            |records: &[StepRecord]| records.iter().map(|r| StepObject::new(program, r)).collect();
         let (stem, cycle) = run.records.split_at(run.stem);
-        LassoObject { holds: run.holds(fact), stem: steps(stem), cycle: steps(cycle) }
+        LassoObject {
+            holds: run.holds(fact),
+            stem: step_objects(program, stem),
+            cycle: step_objects(program, cycle),
+        }
     }
 }
 
@@ -261,14 +267,14 @@ impl InvariantObject {
     /// Describes a property with a checked violation, or a `reachable` property with a run that
     /// shows it.
     pub fn violated(program: &Program, property: &Property, violation: &Violation) -> Self {
-        let steps = |records: &[StepRecord]| {
-            records.iter().map(|record| StepObject::new(program, record)).collect()
-        };
         let (stem, cycle) = violation.records.split_at(violation.stem);
-        let object =
-            InvariantObject::new(program, property, Some(property.kind == PropertyKind::Reachable));
-        let difference = violation.difference.clone().map(BTreeMap::from);
-        InvariantObject { schedule: steps(stem), cycle: steps(cycle), difference, ..object }
+        let holds = property.kind == PropertyKind::Reachable;
+        InvariantObject {
+            schedule: step_objects(program, stem),
+            cycle: step_objects(program, cycle),
+            difference: violation.difference.clone().map(BTreeMap::from),
+            ..InvariantObject::new(program, property, Some(holds))
+        }
     }
 }
 
@@ -280,17 +286,14 @@ impl WitnessFile {
         witness: Option<WitnessObject>,
         invariants: Vec<InvariantObject>,
     ) -> Self {
+        let serial_nodes = program.node_ids().filter(|&node| program.is_serial(node));
         WitnessFile {
             schema: 1,
             command: command.to_string(),
             program: program.files.clone(),
             nodes: program.node_ids().map(|node| program.show_node(node)).collect(),
             network: program.order.name().to_string(),
-            serial: program
-                .node_ids()
-                .filter(|&node| program.is_serial(node))
-                .map(|id| program.show_node(id))
-                .collect(),
+            serial: serial_nodes.map(|node| program.show_node(node)).collect(),
             drift: program.delivery.drift,
             faults: FaultLimitsObject::new(program),
             constants: program.given_constants.clone(),
@@ -310,104 +313,10 @@ impl WitnessFile {
     }
 }
 
-/// The claims of a witness file about a program.
-#[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub struct Claims {
-    /// The contested fact and its runs.
-    pub witness: Option<ClaimedWitness>,
-    /// The properties that are violated according to the file, and the `reachable` properties that
-    /// hold, each with a schedule.
-    pub violations: Vec<(Property, Schedule)>,
-}
-
-/// A contested fact with its runs.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct ClaimedWitness {
-    /// The fact.
-    pub fact: LocatedFact,
-    /// For each run, whether the fact becomes permanently true according to the file.
-    pub schedules: Vec<(bool, Schedule)>,
-}
-
-/// The results of replaying all claims of a witness file.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Checked {
-    /// The runs of the contested fact, in the order of the file.
-    pub runs: Vec<LassoRun>,
-    /// The violations, in the order of the file.
-    pub violations: Vec<(Property, Violation)>,
-}
-
-impl ClaimedWitness {
-    /// Checks that the replayed runs of this witness are a counterexample to confluence.
-    ///
-    /// # Errors
-    /// Returns why a run in which the fact becomes permanently true, and one in which it does not,
-    /// are no counterexample.
-    pub fn check_together(&self, program: &Program, runs: &[&LassoRun]) -> Result<(), ClaimError> {
-        let with =
-            |holds: bool| runs.iter().copied().filter(move |run| run.holds(&self.fact) == holds);
-        let mut pairs = with(true).flat_map(|one| with(false).map(move |other| [one, other]));
-        pairs.try_for_each(|pair| check_divergence(program, &self.fact, pair))
-    }
-}
-
-/// Checks that the program declares a property, and that a run within the limits on faults violates
-/// it. For `reachable`, the run must show that it holds.
-///
-/// # Errors
-/// Returns the first part of this claim that is wrong.
-pub fn check_claimed_violation(
-    program: &Program,
-    schedule: &Schedule,
-    property: &Property,
-    budget: &Budget,
-) -> Result<Violation, ClaimError> {
-    if !program.properties.contains(property) {
-        return Err(ClaimError::NotDeclared(*property));
-    }
-    check_faults(program, schedule)?;
-    check_violation(program, schedule, &property.as_searched(), budget).map_err(|error| match error
-    {
-        ClaimError::NotViolated(_) => ClaimError::NotViolated(*property),
-        other => other,
-    })
-}
-
-impl Claims {
-    /// Replays all runs and checks all claims.
-    ///
-    /// # Errors
-    /// Returns the first claim that is wrong, with a name for its schedule.
-    pub fn check(
-        &self,
-        program: &Program,
-        budget: &Budget,
-    ) -> Result<Checked, (String, ClaimError)> {
-        let mut runs = Vec::new();
-        if let Some(witness) = &self.witness {
-            for (i, (holds, schedule)) in witness.schedules.iter().enumerate() {
-                let run = check_faults(program, schedule)
-                    .and_then(|()| check_claim(program, schedule, &witness.fact, *holds, budget));
-                runs.push(run.map_err(|error| (format!("schedule {}", i + 1), error))?);
-            }
-            witness
-                .check_together(program, &runs.iter().collect::<Vec<_>>())
-                .map_err(|error| ("the runs".to_string(), error))?;
-        }
-        let mut violations = Vec::new();
-        for (property, schedule) in &self.violations {
-            let violation = check_claimed_violation(program, schedule, property, budget);
-            let name = || format!("the schedule of {}", program.show_property(property));
-            violations.push((*property, violation.map_err(|error| (name(), error))?));
-        }
-        Ok(Checked { runs, violations })
-    }
-}
-
 /// The parts of a witness file that replace the program's own facts and network, or its unknown
 /// inputs.
 #[derive(Debug, Clone, Default, Deserialize)]
+// RENAME: WitnessOverrides
 pub struct Given {
     /// The same as [`WitnessFile::constants`].
     #[serde(default)]
@@ -420,8 +329,9 @@ pub struct Given {
     pub valuation: Option<String>,
 }
 
-/// Returns the instance and the valuation that a witness file specifies. Both are empty if the text
-/// is not valid JSON.
+/// Reads the constants, the instance and the valuation that a witness file specifies. All are empty
+/// if the text is not valid JSON.
+// RENAME: read_overrides
 pub fn given(text: &str) -> Given {
     serde_json::from_str(text).unwrap_or_default()
 }

@@ -1,6 +1,18 @@
-//! Witnesses: runs that are given as a schedule. This crate simulates runs, shortens them, explains
-//! them and writes them to files, and it reads the logs of real systems. It executes runs with
-//! [`semantics`] alone.
+//! Simulates, shrinks, explains and saves *witnesses*: concrete runs, such as counterexamples, that
+//! back up a verdict.
+//!
+//! A run is given by its schedule, which says which node takes each step and what it receives. An
+//! infinite run is a *lasso*: a finite *stem*, and then a loop that repeats forever. This crate
+//! executes runs through [`semantics`], and depends on no search.
+//!
+//! | Module | Purpose |
+//! |---|---|
+//! | [`run`] | simulates one fair run |
+//! | [`shrink`] | minimizes a schedule |
+//! | [`reorder`] | moves deliveries within a run, to isolate a race |
+//! | [`provenance`], [`why`] | find out why a fact holds, or why it does not |
+//! | [`trace`] | picks the steps and reasons that a reader needs |
+//! | [`mod@file`] | writes, reads and checks witness files |
 
 pub mod file;
 pub mod provenance;

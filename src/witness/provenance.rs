@@ -4,10 +4,14 @@
 //! round of a synchronous run with faults, a local step of a run ([`crate::why`]), or the snapshot
 //! that observer rules see.
 
+mod failures;
 mod moment;
+mod pattern;
 mod reasons;
 pub mod rules;
 
+pub use failures::{Failure, Site};
 pub use moment::Moment;
+pub use pattern::Pattern;
 pub use reasons::{Reason, Reasons};
-pub use rules::{Failure, Firing, Pattern, Site};
+pub use rules::Firing;

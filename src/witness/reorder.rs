@@ -1,9 +1,12 @@
-//! Variations of a run in which a few deliveries come earlier or later.
+//! Builds *variations* of a run, in which a few deliveries come earlier or later. If that changes
+//! the outcome, these deliveries are part of a race.
 //!
-//! A step depends on the previous step of its node, and on the steps that sent its messages. So a
-//! delivery can move before a step if its message does not depend on that step. All steps on which
-//! it depends are then moved, too. A delivery can always move later, except that steps which depend
-//! on it may no longer be possible.
+//! A step depends on the previous step of its node, and on the steps that sent its messages, as in
+//! Lamport's happens-before relation. A delivery can move before a *pivot* step if its message does
+//! not depend on the pivot, provided that the steps on which it does depend move too. For example,
+//! if the two steps of `a` in `a ; b{m} ; a ; b{n}` send `m` and `n`, then moving `n` before the
+//! pivot `b{m}` gives a run that starts with `a ; a ; b{n} ; b{m}`. A delivery can always move
+//! later, although the steps that depend on it may become impossible.
 //!
 //! Correctness does not depend on this analysis. Each variation is simulated from the start, and an
 //! impossible one is discarded.
@@ -22,252 +25,285 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 /// Returns the messages and timers that each step receives, each with the index of the step that
 /// sent it. Copies of a message are alike, so the oldest one is taken to arrive first.
 pub(crate) fn senders(records: &[StepRecord]) -> Vec<Vec<(&Fact, usize)>> {
+    // The sending step of each copy in flight, oldest first.
     let mut in_flight: BTreeMap<(NodeId, &Fact), VecDeque<usize>> = BTreeMap::new();
-    let mut all = Vec::new();
-    for (index, record) in records.iter().enumerate() {
+    let mut received_by_step = Vec::new();
+    for (step, record) in records.iter().enumerate() {
         let mut received = Vec::new();
         for Delivered { fact, from, copies } in &record.delivered {
-            let waiting = in_flight.entry((record.node, fact)).or_default();
-            let is_its = |sent: &usize| from.is_none_or(|from| records[*sent].node == from);
-            received
-                .extend((0..*copies).map_while(|_| {
-                    Some((fact, waiting.remove(waiting.iter().position(is_its)?)?))
-                }));
+            let queue = in_flight.entry((record.node, fact)).or_default();
+            let matches_sender = |&sent: &usize| from.is_none_or(|from| records[sent].node == from);
+            for _ in 0..*copies {
+                let Some(oldest) = queue.iter().position(matches_sender) else { break };
+                received.push((fact, queue[oldest]));
+                queue.remove(oldest);
+            }
         }
-        all.push(received);
-        record.cancelled.iter().for_each(|timer| drop(in_flight.remove(&(record.node, timer))));
+        received_by_step.push(received);
+
+        for timer in &record.cancelled {
+            in_flight.remove(&(record.node, timer));
+        }
         for message in &record.sent {
-            in_flight
-                .entry((message.node, &message.fact))
-                .or_default()
-                .extend((0..record.copies(message)).map(|_| index));
+            let queue = in_flight.entry((message.node, &message.fact)).or_default();
+            for _ in 0..record.copies(message) {
+                queue.push_back(step);
+            }
         }
     }
-    all
+    received_by_step
 }
 
-/// The direct dependencies of each step of a run, as indices of earlier steps.
+/// The happens-before relation between the steps of a run, which are identified by their indices.
 #[derive(Debug)]
+// RENAME: HappensBefore
 pub struct Causes {
-    before: Vec<Vec<usize>>,
+    /// For each step, the steps on which it depends directly.
+    predecessors: Vec<Vec<usize>>,
 }
 
 impl Causes {
     /// Finds the dependencies of the steps of a run.
+    // RENAME: new
     pub fn of(records: &[StepRecord]) -> Self {
-        let mut last: BTreeMap<NodeId, usize> = BTreeMap::new();
-        let causes = |(index, received): (usize, Vec<(&Fact, usize)>)| {
-            received
-                .into_iter()
-                .map(|(_, sender)| sender)
-                .chain(last.insert(records[index].node, index))
-                .collect()
-        };
-        Causes { before: senders(records).into_iter().enumerate().map(causes).collect() }
+        let mut latest_step: BTreeMap<NodeId, usize> = BTreeMap::new();
+        let mut predecessors = Vec::new();
+        for (step, received) in senders(records).into_iter().enumerate() {
+            let previous_step = latest_step.insert(records[step].node, step);
+            let sending_steps = received.into_iter().map(|(_, sent)| sent);
+            predecessors.push(sending_steps.chain(previous_step).collect());
+        }
+        Causes { predecessors }
     }
 
-    /// Returns all steps on which a step depends, directly or indirectly, including the step
-    /// itself.
-    pub fn past(&self, of: usize) -> BTreeSet<usize> {
+    /// Returns a step together with all steps on which it depends, directly or indirectly.
+    // RENAME: causal_past
+    pub fn past(&self, step: usize) -> BTreeSet<usize> {
         let mut past = BTreeSet::new();
-        let mut open = vec![of];
-        while let Some(step) = open.pop() {
+        let mut stack = vec![step];
+        while let Some(step) = stack.pop() {
             if past.insert(step) {
-                open.extend(&self.before[step]);
+                stack.extend(&self.predecessors[step]);
             }
         }
         past
     }
 }
 
-/// A sequence of steps that replaces a given run.
+/// A reordering of the steps of a run, which [`Following`] tries out.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Variation {
-    /// The first steps. Each delivers only messages that are in flight, because some may depend on
-    /// a delivery that is delayed.
-    first: Vec<ScheduledStep>,
-    /// The index in `first` of the step that corresponds to the step under examination.
+    /// The steps up to the pivot and the moved deliveries. If one of them is impossible, so is the
+    /// variation.
+    prefix: Vec<ScheduledStep>,
+    /// The index of the pivot in the reordered run.
+    // RENAME: pivot
     pub at: usize,
-    /// Further steps that may follow, with the same restriction on deliveries.
-    rest: Vec<ScheduledStep>,
+    /// The remaining steps, which are skipped if they are impossible.
+    suffix: Vec<ScheduledStep>,
 }
 
-/// Moves the deliveries `arrivals`, which come after `step`, into that step or into a new step just
-/// before it. Returns no variations if one of the messages depends on `step`.
+impl Variation {
+    /// Concatenates three lists of steps. The pivot is the last step of `changed`.
+    fn new(before: &[ScheduledStep], changed: &[ScheduledStep], after: &[ScheduledStep]) -> Self {
+        let prefix = [before, changed].concat();
+        Variation { at: prefix.len() - 1, prefix, suffix: after.to_vec() }
+    }
+}
+
+/// Moves the deliveries `arrivals`, which come after the step `pivot`, forward. The first variation
+/// has them in the pivot itself, and the second in a new step just before it. There are no
+/// variations if one of the messages depends on the pivot.
+// RENAME: deliver_earlier
 pub fn sooner(
     records: &[StepRecord],
     causes: &Causes,
-    step: usize,
+    pivot: usize,
     arrivals: &BTreeSet<Arrival>,
 ) -> Vec<Variation> {
-    let mut past = BTreeSet::new();
-    for arrival in arrivals {
-        past.extend(causes.past(arrival.sent));
-    }
-    if past.contains(&step) || arrivals.is_empty() {
+    let prerequisites: BTreeSet<usize> =
+        arrivals.iter().flat_map(|arrival| causes.past(arrival.sent)).collect();
+    if arrivals.is_empty() || prerequisites.contains(&pivot) {
         return Vec::new();
     }
-    let is_first = |index: &usize| *index < step || past.contains(index);
-    let (first, rest): (Vec<usize>, Vec<usize>) =
-        (0..records.len()).filter(|&index| index != step).partition(is_first);
+
+    let mut before = Vec::new();
+    let mut after = Vec::new();
+    for (step, record) in records.iter().enumerate() {
+        if step < pivot || prerequisites.contains(&step) {
+            before.push(record.scheduled());
+        } else if step > pivot {
+            let moved_away = arrivals.iter().filter(|arrival| arrival.at == step);
+            let messages = moved_away.map(|arrival| &arrival.message.fact).collect();
+            after.push(without_messages(record, &messages));
+        }
+    }
+
+    let pivot_step = records[pivot].scheduled();
     let moved: Vec<Delivered> =
         arrivals.iter().flat_map(|arrival| copies_of(records, arrival)).collect();
-    let first: Vec<ScheduledStep> =
-        first.into_iter().map(|index| records[index].scheduled()).collect();
-    let left = |index: usize| {
-        let gone = arrivals
-            .iter()
-            .filter(|arrival| arrival.at == index)
-            .map(|arrival| &arrival.message.fact);
-        without(&records[index], &gone.collect())
-    };
-    let rest: Vec<ScheduledStep> = rest.into_iter().map(left).collect();
-    let node = records[step].node;
-    let together = ScheduledStep::of(
-        node,
-        records[step].delivered.iter().cloned().chain(moved.iter().cloned()),
-    );
-    let before = [ScheduledStep::of(node, moved), records[step].scheduled()];
-    let variation = |steps: &[ScheduledStep]| {
-        let first = [&first[..], steps].concat();
-        Variation { at: first.len() - 1, first, rest: rest.clone() }
-    };
-    vec![variation(&[together]), variation(&before)]
+    let combined_step = with_deliveries(&pivot_step, &moved);
+    let new_step = ScheduledStep::of(pivot_step.node, moved);
+    vec![
+        Variation::new(&before, &[combined_step], &after),
+        Variation::new(&before, &[new_step, pivot_step], &after),
+    ]
 }
 
-/// The time until which deliveries are delayed.
+/// How long deliveries are delayed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+// RENAME: DelayUntil
 pub enum Until {
-    /// They come in the step under examination, or in a new step just before it.
+    /// They come in the pivot, or in a new step just before it.
     Step,
-    /// They come in a new step just after it.
+    /// They come in a new step just after the pivot.
     After,
 }
 
-/// Delays the messages of `arrivals`, which come in `step` or earlier, for the node of that step.
-/// Returns no variations if there is nothing to delay.
+/// Delays all copies of the messages of `arrivals` that the node of the step `pivot` receives in
+/// that step or earlier. Returns no variations if there is nothing to delay.
+// RENAME: deliver_later
 pub fn later(
     records: &[StepRecord],
-    step: usize,
+    pivot: usize,
     arrivals: &BTreeSet<Arrival>,
     until: Until,
 ) -> Vec<Variation> {
-    let node = records[step].node;
-    let gone: BTreeSet<&Fact> = arrivals.iter().map(|arrival| &arrival.message.fact).collect();
-    let of_node = records[..=step]
-        .iter()
-        .filter(|record| record.node == node)
-        .flat_map(|record| &record.delivered);
+    let node = records[pivot].node;
+    let messages: BTreeSet<&Fact> = arrivals.iter().map(|arrival| &arrival.message.fact).collect();
+    let local_steps = records[..=pivot].iter().filter(|record| record.node == node);
+    let deliveries = local_steps.flat_map(|record| &record.delivered);
     let moved: Vec<Delivered> =
-        of_node.filter(|delivered| gone.contains(&delivered.fact)).cloned().collect();
+        deliveries.filter(|delivered| messages.contains(&delivered.fact)).cloned().collect();
     if moved.is_empty() {
         return Vec::new();
     }
-    let steps = |records: &[StepRecord]| -> Vec<ScheduledStep> {
-        let left = |record: &StepRecord| {
-            if record.node == node { without(record, &gone) } else { record.scheduled() }
-        };
-        records.iter().map(left).collect()
-    };
-    let first = steps(&records[..step]);
-    let rest: Vec<ScheduledStep> = records[step + 1..].iter().map(StepRecord::scheduled).collect();
-    let alone = ScheduledStep::of(node, moved.iter().cloned());
-    let own = without(&records[step], &gone);
-    let variation = |more: &[ScheduledStep], back: usize| {
-        let first = [&first[..], more].concat();
-        Variation { at: first.len() - 1 - back, first, rest: rest.clone() }
-    };
-    match until {
-        Until::Step => {
-            let together = ScheduledStep::of(node, own.deliver.iter().cloned().chain(moved));
-            vec![variation(&[together], 0), variation(&[alone, own], 0)]
+
+    let mut before = Vec::new();
+    for record in &records[..pivot] {
+        if record.node == node {
+            before.push(without_messages(record, &messages));
+        } else {
+            before.push(record.scheduled());
         }
-        Until::After => vec![variation(&[own, alone], 1)],
+    }
+    let after: Vec<_> = records[pivot + 1..].iter().map(StepRecord::scheduled).collect();
+
+    let pivot_step = without_messages(&records[pivot], &messages);
+    let new_step = ScheduledStep::of(node, moved.iter().cloned());
+    match until {
+        Until::Step => vec![
+            Variation::new(&before, &[with_deliveries(&pivot_step, &moved)], &after),
+            Variation::new(&before, &[new_step, pivot_step], &after),
+        ],
+        Until::After => {
+            let mut variation = Variation::new(&before, &[pivot_step], &after);
+            variation.prefix.push(new_step);
+            vec![variation]
+        }
     }
 }
 
-/// Returns the copies that a delivery brings.
-fn copies_of<'r>(
-    records: &'r [StepRecord],
-    arrival: &Arrival,
-) -> impl Iterator<Item = Delivered> + use<'r> {
-    let (fact, from) = (arrival.message.fact.clone(), records[arrival.sent].node);
-    let its = move |delivered: &&Delivered| {
-        delivered.fact == fact && delivered.from.is_none_or(|sender| sender == from)
+/// Returns the entries for a delivery in the record of the receiving step.
+fn copies_of(records: &[StepRecord], arrival: &Arrival) -> Vec<Delivered> {
+    let sender = records[arrival.sent].node;
+    let is_match = |delivered: &&Delivered| {
+        delivered.fact == arrival.message.fact && delivered.from.is_none_or(|from| from == sender)
     };
-    records[arrival.at].delivered.iter().filter(its).cloned()
+    records[arrival.at].delivered.iter().filter(is_match).cloned().collect()
 }
 
-/// Returns a step without the deliveries of some facts.
-fn without(record: &StepRecord, gone: &BTreeSet<&Fact>) -> ScheduledStep {
-    let left = record.delivered.iter().filter(|delivered| !gone.contains(&delivered.fact));
-    ScheduledStep::of(record.node, left.cloned())
+/// Returns a step with the deliveries of `step` and some more. It has no input and no faults.
+fn with_deliveries(step: &ScheduledStep, extra: &[Delivered]) -> ScheduledStep {
+    ScheduledStep::of(step.node, step.deliver.iter().chain(extra).cloned())
 }
 
-/// How a variation of a run ends.
+/// Returns a step with the deliveries of `record` except `messages`. It has no input and no faults.
+fn without_messages(record: &StepRecord, messages: &BTreeSet<&Fact>) -> ScheduledStep {
+    let remaining = record.delivered.iter().filter(|delivered| !messages.contains(&delivered.fact));
+    ScheduledStep::of(record.node, remaining.cloned())
+}
+
+/// How a variation continues after the pivot and the moved deliveries.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+// RENAME: VariationEnding
 pub struct Ending {
     /// Whether the remaining steps of the original run come first, as far as they are possible.
-    pub follows: bool,
+    replays_suffix: bool,
     /// Whether messages are then delivered one by one ([`Choice::FinishApart`]).
-    pub apart: bool,
+    delivers_separately: bool,
 }
 
 impl Ending {
     /// All endings. Those with the shortest runs come first.
     pub const ALL: [Ending; 4] = [
-        Ending { follows: false, apart: false },
-        Ending { follows: true, apart: false },
-        Ending { follows: false, apart: true },
-        Ending { follows: true, apart: true },
+        Ending { replays_suffix: false, delivers_separately: false },
+        Ending { replays_suffix: true, delivers_separately: false },
+        Ending { replays_suffix: false, delivers_separately: true },
+        Ending { replays_suffix: true, delivers_separately: true },
     ];
 }
 
-/// Selects the steps of a variation and then finishes the run.
+/// A chooser that takes the steps of a variation, without their faults, and then finishes the run.
 #[derive(Debug)]
+// RENAME: VariationChooser
 pub struct Following<'v> {
     variation: &'v Variation,
     ending: Ending,
-    next: usize,
-    failed: bool,
+    steps_tried: usize,
+    is_impossible: bool,
 }
 
 impl<'v> Following<'v> {
     /// Starts with the first step of the variation.
     pub fn new(variation: &'v Variation, ending: Ending) -> Self {
-        Following { variation, ending, next: 0, failed: false }
+        Following { variation, ending, steps_tried: 0, is_impossible: false }
+    }
+
+    fn next_step(&mut self) -> Option<&'v ScheduledStep> {
+        let Variation { prefix, suffix, .. } = self.variation;
+        let index = self.steps_tried;
+        self.steps_tried += 1;
+        if index < prefix.len() {
+            Some(&prefix[index])
+        } else if self.ending.replays_suffix {
+            suffix.get(index - prefix.len())
+        } else {
+            None
+        }
     }
 }
 
 impl Chooser for Following<'_> {
     fn choose(&mut self, _: &Program, choices: &[NodeChoices]) -> Choice {
-        if self.failed {
+        if self.is_impossible {
             return Choice::Leave;
         }
-        let place = self.next;
-        self.next += 1;
-        let Variation { first, rest, .. } = self.variation;
-        let followed = || rest.get(place - first.len()).filter(|_| self.ending.follows);
-        let step = first.get(place).or_else(followed);
-        let Some(step) = step else {
-            return if self.ending.apart { Choice::FinishApart } else { Choice::Finish };
-        };
-        let of = &choices[step.node.0 as usize];
-        let there = |wanted: &Delivered| {
-            let is_it = |copies: &&Delivered| {
-                copies.fact == wanted.fact && (wanted.from.is_none() || copies.from == wanted.from)
-            };
-            let left: u64 = of.in_flight.iter().filter(is_it).map(|copies| copies.copies).sum();
-            Delivered { copies: wanted.copies.min(left), ..wanted.clone() }
-        };
-        Choice::Step(
-            ScheduledStep::of(step.node, step.deliver.iter().map(there))
-                .with_input(step.input.clone()),
-        )
+        match self.next_step() {
+            Some(step) => Choice::Step(restrict_to_in_flight(step, &choices[step.node].in_flight)),
+            None if self.ending.delivers_separately => Choice::FinishApart,
+            None => Choice::Finish,
+        }
     }
 
     fn refused(&mut self) {
-        // A step of `rest` may be refused; then it is skipped.
-        self.failed |= self.next <= self.variation.first.len();
+        let was_in_prefix = self.steps_tried <= self.variation.prefix.len();
+        if was_in_prefix {
+            self.is_impossible = true;
+        }
     }
+}
+
+/// Drops the copies that are not in flight from a step. After a reordering, some messages of the
+/// original run may not have been sent.
+fn restrict_to_in_flight(step: &ScheduledStep, in_flight: &[Delivered]) -> ScheduledStep {
+    let mut deliveries = step.deliver.clone();
+    for wanted in &mut deliveries {
+        let is_match = |message: &&Delivered| {
+            message.fact == wanted.fact && (wanted.from.is_none() || message.from == wanted.from)
+        };
+        let available: u64 = in_flight.iter().filter(is_match).map(|message| message.copies).sum();
+        wanted.copies = wanted.copies.min(available);
+    }
+    ScheduledStep::of(step.node, deliveries).with_input(step.input.clone())
 }

@@ -1,9 +1,13 @@
-//! Shortens a schedule that shows a claim, so that it still shows the claim.
+//! Minimizes a witness by delta debugging (Zeller and Hildebrandt, "Simplifying and Isolating
+//! Failure-Inducing Input", IEEE Transactions on Software Engineering, 2002).
 //!
-//! As in delta debugging, it removes sequences of steps, first long ones and then ever shorter ones
-//! down to single steps. Then it removes single deliveries. This repeats until nothing more can be
-//! removed. Every attempt is replayed with the reference evaluator, so the result is always
-//! checked. The loop is shortened first, because readers have to imagine that it repeats.
+//! The shrinker removes chunks of steps, halving their length down to single steps, and then
+//! removes single deliveries. It keeps a removal if a replay with the reference evaluator still
+//! shows the claim, so the result is always checked.
+//!
+//! Suppose that node `a` sends `m` and `n` in each step, and that node `b` violates an invariant
+//! when it receives `m`. Removing steps turns `b ; a ; a ; b{m, n}` into `a ; b{m, n}`, and
+//! removing deliveries leaves `a ; b{m}`.
 
 use dedalus::program::{LocatedFact, Program, Property, RelationId};
 use dedalus::schedule::{Schedule, ScheduledStep};
@@ -15,6 +19,7 @@ use std::collections::BTreeSet;
 
 /// What a schedule shows, and must still show when it is shorter.
 #[derive(Debug, Clone, PartialEq, Eq)]
+// RENAME: ScheduleClaim
 pub enum Claim {
     /// The schedule is a fair run in which the fact becomes permanently true (`holds`) or does not.
     Lasso {
@@ -37,6 +42,7 @@ pub enum Claim {
 
 impl Claim {
     /// Returns whether the schedule shows the claim. The simulation is reset first.
+    // RENAME: is_shown_by
     pub fn shown_in(&self, simulation: &mut Simulation<'_>, schedule: &Schedule) -> bool {
         match self {
             Claim::Lasso { fact, holds } => claim(simulation, schedule, fact, *holds).is_ok(),
@@ -48,127 +54,144 @@ impl Claim {
     }
 }
 
-/// Maximum number of local steps that are replayed.
+/// The total number of steps that may be replayed to shrink one schedule.
 const MAX_STEPS: usize = 200_000;
 
 /// Shortens a schedule that shows `claim`. A schedule that does not show it is returned unchanged.
 ///
-/// The result is locally minimal: it no longer shows the claim if any single step or delivered copy
+/// The result is locally minimal: it no longer shows the claim if any single step or delivery
 /// is removed. One pass replays O(n) schedules of n steps, and passes repeat as long as they remove
 /// something. After a fixed amount of work, the shortest schedule found so far is returned; it may
 /// not be minimal.
+// RENAME: shrink_schedule
 pub fn shrink_loop(
     program: &Program,
     schedule: &Schedule,
     claim: &Claim,
     budget: &Budget,
 ) -> Schedule {
-    // Runs are compared only if they have the same inputs.
-    let inputs = (!matches!(claim, Claim::Violation(_))).then(|| schedule.inputs(program));
+    let required_inputs = match claim {
+        // Confluence only compares runs that have the same inputs.
+        Claim::Lasso { .. } | Claim::Model { .. } => Some(schedule.inputs(program)),
+        Claim::Violation(_) => None,
+    };
     let mut shrinker = Shrinker {
         simulation: Simulation::remembering(program, budget),
         claim,
-        inputs,
+        required_inputs,
         budget,
-        left: MAX_STEPS,
+        steps_left: MAX_STEPS,
     };
+
     let mut best = schedule.clone();
-    if !shrinker.shows(&best) {
+    if !shrinker.shows_claim(&best) {
         return best;
     }
     loop {
-        let before = best.clone();
-        shrinker.drop_steps(&mut best, Part::Cycle);
-        shrinker.drop_copies(&mut best, Part::Cycle);
-        for step in 0..best.cycle.len() {
-            for index in 0..best.cycle[step].waiting_loops.len() {
-                shrinker.drop_steps(&mut best, Part::Waiting { step, index });
-            }
-        }
-        shrinker.drop_steps(&mut best, Part::Stem);
-        shrinker.drop_copies(&mut best, Part::Stem);
-        if best == before {
+        let previous = best.clone();
+        shrinker.run_pass(&mut best);
+        if best == previous {
             return best;
         }
     }
 }
 
+/// One of the lists of steps in a schedule.
 #[derive(Clone, Copy)]
-enum Part {
+enum Segment {
     Stem,
     Cycle,
-    Waiting { step: usize, index: usize },
+    /// One of the [`ScheduledStep::waiting_loops`] of a step in the cycle.
+    WaitingLoop {
+        step: usize,
+        index: usize,
+    },
 }
 
-fn part(schedule: &mut Schedule, which: Part) -> &mut Vec<ScheduledStep> {
-    match which {
-        Part::Stem => &mut schedule.stem,
-        Part::Cycle => &mut schedule.cycle,
-        Part::Waiting { step, index } => &mut schedule.cycle[step].waiting_loops[index],
+impl Segment {
+    fn steps_in(self, schedule: &mut Schedule) -> &mut Vec<ScheduledStep> {
+        match self {
+            Segment::Stem => &mut schedule.stem,
+            Segment::Cycle => &mut schedule.cycle,
+            Segment::WaitingLoop { step, index } => &mut schedule.cycle[step].waiting_loops[index],
+        }
     }
 }
 
 struct Shrinker<'a> {
     simulation: Simulation<'a>,
     claim: &'a Claim,
-    /// The inputs that a schedule must have.
-    inputs: Option<Vec<LocatedFact>>,
+    /// The inputs that every candidate must have, or `None` if inputs may be removed too.
+    required_inputs: Option<Vec<LocatedFact>>,
     budget: &'a Budget,
-    left: usize,
+    steps_left: usize,
 }
 
 impl Shrinker<'_> {
-    fn shows(&mut self, schedule: &Schedule) -> bool {
-        let cost: usize =
-            schedule.steps().map(|step| 1 + step.waiting_loops.iter().flatten().count()).sum();
-        if cost > self.left || self.budget.check().is_err() {
-            self.left = 0;
-            return false;
+    /// Tries each kind of removal once. The loop goes first, because readers have to imagine it
+    /// repeating.
+    fn run_pass(&mut self, best: &mut Schedule) {
+        self.remove_steps(best, Segment::Cycle);
+        self.remove_deliveries(best, Segment::Cycle);
+        for step in 0..best.cycle.len() {
+            for index in 0..best.cycle[step].waiting_loops.len() {
+                self.remove_steps(best, Segment::WaitingLoop { step, index });
+            }
         }
-        self.left -= cost;
-        self.inputs
-            .as_ref()
-            .is_none_or(|inputs| *inputs == schedule.inputs(self.simulation.program()))
-            && self.claim.shown_in(&mut self.simulation, schedule)
+
+        self.remove_steps(best, Segment::Stem);
+        self.remove_deliveries(best, Segment::Stem);
     }
 
-    fn drop_steps(&mut self, best: &mut Schedule, which: Part) {
-        let mut length = part(best, which).len();
-        while length > 0 {
-            // Start at the end, so that removing steps does not move those that are still to be
-            // tried.
-            let mut end = part(best, which).len();
+    /// Replays a candidate. Once a limit is reached, candidates are rejected without a replay.
+    fn shows_claim(&mut self, candidate: &Schedule) -> bool {
+        let cost: usize =
+            candidate.steps().map(|step| 1 + step.waiting_loops.iter().flatten().count()).sum();
+        if cost > self.steps_left || self.budget.check().is_err() {
+            self.steps_left = 0;
+            return false;
+        }
+        self.steps_left -= cost;
+
+        if let Some(inputs) = &self.required_inputs
+            && *inputs != candidate.inputs(self.simulation.program())
+        {
+            return false;
+        }
+        self.claim.shown_in(&mut self.simulation, candidate)
+    }
+
+    fn remove_steps(&mut self, best: &mut Schedule, segment: Segment) {
+        let mut chunk_length = segment.steps_in(best).len();
+        while chunk_length > 0 {
+            // Go backward, so that a removal does not shift the steps that are still to be tried.
+            let mut end = segment.steps_in(best).len();
             while end > 0 {
-                let start = end.saturating_sub(length);
+                let start = end.saturating_sub(chunk_length);
                 let mut candidate = best.clone();
-                part(&mut candidate, which).drain(start..end);
-                if self.shows(&candidate) {
+                segment.steps_in(&mut candidate).drain(start..end);
+                if self.shows_claim(&candidate) {
                     *best = candidate;
                 }
                 end = start;
             }
-            length /= 2;
+            chunk_length /= 2;
         }
     }
 
-    fn drop_copies(&mut self, best: &mut Schedule, which: Part) {
-        for step in (0..part(best, which).len()).rev() {
-            for fact in (0..part(best, which)[step].deliver.len()).rev() {
-                let copies = part(best, which)[step].deliver[fact].copies;
-                for keep in [0, 1] {
-                    if keep >= copies {
-                        break;
-                    }
-                    let mut candidate = best.clone();
-                    let deliver = &mut part(&mut candidate, which)[step].deliver;
-                    if keep == 0 {
-                        deliver.remove(fact);
-                    } else {
-                        deliver[fact].copies = keep;
-                    }
-                    if self.shows(&candidate) {
-                        *best = candidate;
-                        break;
+    /// Tries to remove each delivery, or failing that, to reduce it to a single copy.
+    fn remove_deliveries(&mut self, best: &mut Schedule, segment: Segment) {
+        for step in (0..segment.steps_in(best).len()).rev() {
+            for index in (0..segment.steps_in(best)[step].deliver.len()).rev() {
+                let mut without_delivery = best.clone();
+                let removed = segment.steps_in(&mut without_delivery)[step].deliver.remove(index);
+                if self.shows_claim(&without_delivery) {
+                    *best = without_delivery;
+                } else if removed.copies > 1 {
+                    let mut with_one_copy = best.clone();
+                    segment.steps_in(&mut with_one_copy)[step].deliver[index].copies = 1;
+                    if self.shows_claim(&with_one_copy) {
+                        *best = with_one_copy;
                     }
                 }
             }

@@ -1,10 +1,10 @@
-//! The full provenance of a fact in a step of a run, for the search for races and for `serve`.
-//! Answers use [`crate::trace`].
+//! Computes why and why-not provenance for a fact in a step of an asynchronous run. The search for
+//! races and `serve` use it, whereas answers show the shorter [`crate::trace`].
 //!
 //! A *claim* says that a fact holds in a step, or that no fact of a pattern holds. A fact that
 //! holds has one of these explanations:
 //!
-//! - a rule derives it, from facts of the lowest rank (`provenance::moment`),
+//! - a rule derives it, from facts of lower [rank](Moment::rank_of),
 //! - a message delivered it, and a rule sent that message,
 //! - an inductive rule derived it in the previous step of the node,
 //! - the program text gives it, or it is an input from a `may` rule.
@@ -16,8 +16,12 @@
 //! cycles, because each depends on facts of lower rank or of earlier steps. The explanation is
 //! computed from the steps of a replayed run and the rules, with the matching of the reference
 //! evaluator. It does not depend on any search.
+//!
+//! A `step` is an index into the records of the run. Facts in claims have their location as the
+//! first value, whereas the `local` facts in records and rules do not.
 
 mod claim;
+mod placement;
 pub mod readings;
 
 pub use claim::{Claim, How};
@@ -25,16 +29,16 @@ pub use claim::{Claim, How};
 use crate::provenance::rules::{Addressee, failures};
 use crate::provenance::{self, Failure, Firing, Moment, Pattern, Reasons, Site};
 use dedalus::program::{
-    Destination, Expr, Fact, Fault, InitialFact, LocatedFact, NodeId, Program, RelationId, Rule,
-    RuleKind, Term, Value, When,
+    Fact, Fault, InitialFact, LocatedFact, NodeId, Program, Rule, RuleKind, Value, When,
 };
-use dedalus::source::Span;
+use dedalus::schedule::Delivered;
 use semantics::StepRecord;
 use semantics::budget::Budget;
 use semantics::snapshot::located;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A claim with its explanation.
+// RENAME: ExplainedStepClaim
 pub type Reason = provenance::Reason<Claim, How>;
 
 /// Maximum number of claims in an explanation.
@@ -46,64 +50,32 @@ fn without_location(fact: &Fact) -> Fact {
     Fact { relation: fact.relation, values: fact.values.iter().skip(1).copied().collect() }
 }
 
-/// Returns for each operational rule the nodes at which all its positive atoms can have facts. If
-/// there is none, it returns all nodes, so that an explanation says what the rule lacks.
-fn places(program: &Program) -> Vec<BTreeSet<NodeId>> {
-    let all: BTreeSet<NodeId> = program.node_ids().collect();
-    let given = |id| if program.is_built_in(id) { all.clone() } else { BTreeSet::new() };
-    let mut can_hold: Vec<BTreeSet<NodeId>> =
-        (0..program.relations.len() as u32).map(RelationId).map(given).collect();
-    for given in &program.facts {
-        can_hold[given.fact.relation.0 as usize].insert(given.node);
-    }
-    let named = |value| BTreeSet::from_iter(program.node_of(value));
-    loop {
-        let (mut places, mut has_grown) = (Vec::new(), false);
-        for rule in &program.rules {
-            let written = if let Some(Term::Constant(name)) = rule.location {
-                named(name)
-            } else {
-                all.clone()
-            };
-            let here = rule
-                .positive
-                .iter()
-                .fold(written, |nodes, atom| &nodes & &can_hold[atom.relation.0 as usize]);
-            let there = match rule.head.destination {
-                Destination::At(Expr::Constant(name)) if !here.is_empty() => named(name),
-                Destination::At(_) | Destination::Everywhere if !here.is_empty() => all.clone(),
-                _ => here.clone(),
-            };
-            there
-                .into_iter()
-                .for_each(|node| has_grown |= can_hold[rule.head.relation.0 as usize].insert(node));
-            places.push(if here.is_empty() { all.clone() } else { here });
-        }
-        if !has_grown {
-            return places;
-        }
-    }
-}
-
-/// Explains facts of one run, and saves intermediate results for later calls.
+/// Explains facts of one run, and caches intermediate results.
 pub struct Explainer<'p> {
     program: &'p Program,
     records: &'p [StepRecord],
+    /// The steps whose facts have been ranked so far.
     moments: BTreeMap<usize, Moment<'p>>,
     /// For each operational rule, the nodes at which it may ever apply.
-    places: Vec<BTreeSet<NodeId>>,
+    nodes_by_rule: Vec<BTreeSet<NodeId>>,
 }
 
+/// How a claim is justified, and its premises.
 type Explained = (How, Vec<Claim>);
 
 impl<'p> Explainer<'p> {
-    /// Creates an explainer for a run with these steps, which must include the first one.
+    /// Creates an explainer for a run from the records of all its steps so far.
     pub fn new(program: &'p Program, records: &'p [StepRecord]) -> Self {
-        Explainer { program, records, moments: BTreeMap::new(), places: places(program) }
+        Explainer {
+            program,
+            records,
+            moments: BTreeMap::new(),
+            nodes_by_rule: placement::nodes_by_rule(program),
+        }
     }
 
-    /// Explains why a fact holds in the step with this index, which must be one of its node, or why
-    /// it does not.
+    /// Explains why a fact holds in a step, or why it does not. The fact's node must be the one
+    /// that takes the step.
     ///
     /// The first reason is about the fact, and reasons refer to each other by index. Those beyond
     /// the budget are [`How::Cut`].
@@ -115,288 +87,329 @@ impl<'p> Explainer<'p> {
         } else {
             Claim::Absent(Pattern::of(&located), step)
         };
+
+        // Premises are appended to the graph, so this visits the claims breadth first.
         let mut reasons = Reasons::of(claim, How::Cut);
-        let mut at = 0;
-        while at < reasons.len() && at < MAX_REASONS && budget.check().is_ok() {
-            let (how, parts) = self.explained(reasons.claim(at));
-            reasons.explain(at, how, parts);
-            at += 1;
+        let mut next = 0;
+        while next < reasons.len() && next < MAX_REASONS && budget.check().is_ok() {
+            let (how, premises) = match reasons.claim(next) {
+                Claim::Holds(fact, step) => self.present(fact, *step),
+                Claim::Absent(pattern, step) => self.explain_absence(pattern, *step),
+                Claim::Fails(rule, pattern, step) => self.explain_failure(*rule, pattern, *step),
+            };
+            reasons.explain(next, how, premises);
+            next += 1;
         }
         reasons.into_list()
     }
 
-    fn explained(&mut self, claim: &Claim) -> Explained {
-        match claim {
-            Claim::Holds(fact, step) => self.present(fact, *step),
-            Claim::Absent(pattern, step) => self.absent(pattern, *step),
-            Claim::Fails(rule, pattern, step) => self.failing(*rule, pattern, *step),
+    /// Returns how a fact, whose first value is its location, comes to hold in a step, and the
+    /// claims on which it rests directly.
+    // RENAME: explain_presence
+    pub fn present(&mut self, fact: &Fact, step: usize) -> Explained {
+        let local = without_location(fact);
+        if let Some(offer) = &self.records[step].input
+            && self.program.input_of(offer) == local
+            && let Some(rule) = self.program.input_rule(offer.relation)
+        {
+            return (How::Input(self.program.environment.inputs[rule].span), Vec::new());
         }
+
+        let moment = self.moment(step);
+        let is_deduced = moment.rank_of(&local).is_some_and(|rank| rank > 0);
+        if is_deduced {
+            return match moment.derivation(&local) {
+                Some((rule, firing)) => (How::Rule(rule.span), self.premises(&firing, step)),
+                None => (How::Nothing, Vec::new()),
+            };
+        }
+
+        if self.is_given(&local, step) {
+            return (How::Given, Vec::new());
+        }
+        self.explain_carried(fact, &local, step)
+            .or_else(|| self.explain_delivered(&local, step))
+            .unwrap_or((How::Nothing, Vec::new()))
     }
 
-    /// Returns the previous step of the same node.
-    fn before(&self, step: usize) -> Option<usize> {
-        (0..step).rev().find(|&earlier| self.records[earlier].node == self.records[step].node)
+    /// Explains a fact by an inductive rule in the node's previous step. Steps that merely persist
+    /// the fact are skipped, back to the one in which it appeared.
+    fn explain_carried(&mut self, fact: &Fact, local: &Fact, step: usize) -> Option<Explained> {
+        let mut since = self.previous_step(step)?;
+        let (mut rule, firing) = self.moment(since).inductive_derivation(local)?;
+        if !self.only_persists(&firing, since) {
+            return Some((How::Rule(rule.span), self.premises(&firing, since)));
+        }
+
+        while let Some(earlier) = self.previous_step(since)
+            && let Some((earlier_rule, firing)) = self.moment(earlier).inductive_derivation(local)
+            && self.only_persists(&firing, earlier)
+        {
+            since = earlier;
+            rule = earlier_rule;
+        }
+        Some((How::Kept(since, rule.span), vec![Claim::Holds(fact.clone(), since)]))
     }
 
-    /// Returns the last step that a node takes before the step `before`.
-    fn last_of(&self, node: NodeId, before: usize) -> Option<usize> {
-        (0..before).rev().find(|&step| self.records[step].node == node)
+    /// Returns whether an inductive firing just keeps a fact, as `p(X)@next :- p(X);` does, or
+    /// keeps an existing row of a table.
+    fn only_persists(&self, firing: &Firing, step: usize) -> bool {
+        let Firing { head, holding, absent, .. } = firing;
+        let is_copy = holding.len() == 1 && holding.contains(head) && absent.is_empty();
+        let is_existing_row =
+            self.program.is_table(head.relation) && self.records[step].derived.contains(head);
+        is_copy || is_existing_row
     }
 
-    fn location(&self, step: usize) -> Value {
-        self.program.node_value(self.records[step].node)
+    /// Explains a fact by the message that delivered it.
+    fn explain_delivered(&mut self, local: &Fact, step: usize) -> Option<Explained> {
+        let message = LocatedFact { node: self.records[step].node, fact: local.clone() };
+        let sent = self.sending_step(&message, step)?;
+        let (rule, firing) = self.sending_rule(&message, sent)?;
+        Some((How::Sent(sent, rule.span), self.premises(&firing, sent)))
     }
 
-    fn is_given(&self, fact: &Fact, step: usize) -> bool {
-        let record = &self.records[step];
-        let gives = |given: &InitialFact| {
-            given.node == record.node
-                && given.fact == *fact
-                && (given.when == When::Always || given.when == When::Step(record.step))
-        };
-        let is_restarted = || {
-            self.before(step)
-                .is_some_and(|before| self.records[before].faults.contains(&Fault::Restart))
-        };
-        self.program.relation(fact.relation).builtin
-            || self.program.facts.iter().any(gives)
-            || is_restarted() && self.program.boot_facts(record.node).contains(fact)
+    /// Returns the step that sent the oldest copy of a message that arrives in `receiving_step`. If
+    /// the run does not distinguish copies, they are assumed to arrive in order.
+    fn sending_step(&self, message: &LocatedFact, receiving_step: usize) -> Option<usize> {
+        let mut receipts = self.receipts(message);
+        for (step, record) in self.records.iter().enumerate() {
+            if !record.sent.contains(message) || self.is_cancelled_timer(message, step) {
+                continue;
+            }
+
+            // Match each copy that this step sends with the earliest receipt that is still free.
+            for _ in 0..record.copies(message) {
+                let is_match = |receipt: &&mut Receipt| {
+                    receipt.unmatched_copies > 0
+                        && receipt.from.is_none_or(|from| from == record.node)
+                };
+                let Some(receipt) = receipts.iter_mut().find(is_match) else { break };
+                if receipt.step == receiving_step {
+                    return Some(step);
+                }
+                receipt.unmatched_copies -= 1;
+            }
+        }
+        None
     }
 
-    /// A moment depends on the node's previous one. They are computed from the first, without
-    /// recursion, because runs can be long.
+    fn receipts(&self, message: &LocatedFact) -> Vec<Receipt> {
+        let mut receipts = Vec::new();
+        for (step, record) in self.records.iter().enumerate() {
+            for Delivered { fact, from, copies } in &record.delivered {
+                if record.node == message.node && *fact == message.fact {
+                    receipts.push(Receipt { step, from: *from, unmatched_copies: *copies });
+                }
+            }
+        }
+        receipts
+    }
+
+    /// Returns whether a message of the step `sent` is a timer that is cancelled before it fires.
+    fn is_cancelled_timer(&self, message: &LocatedFact, sent: usize) -> bool {
+        if !self.program.is_timer(message.fact.relation) {
+            return false;
+        }
+        for record in self.records[sent + 1..].iter().filter(|record| record.node == message.node) {
+            if record.delivered.iter().any(|delivered| delivered.fact == message.fact) {
+                return false;
+            }
+            if record.cancelled.contains(&message.fact) {
+                return true;
+            }
+        }
+        false
+    }
+
+    /// Returns the first rule that sends a message in a step.
+    fn sending_rule(&mut self, message: &LocatedFact, step: usize) -> Option<(&'p Rule, Firing)> {
+        let program = self.program;
+        let sender = self.records[step].node;
+        let moment = self.moment(step);
+
+        for rule in &program.rules {
+            if rule.kind != RuleKind::Async || rule.head.relation != message.fact.relation {
+                continue;
+            }
+            for firing in moment.fired(rule) {
+                let reaches_node = match firing.addressee {
+                    Addressee::Here => sender == message.node,
+                    Addressee::At(value) => program.node_of(value) == Some(message.node),
+                    Addressee::Everywhere => true,
+                };
+                if reaches_node && firing.head == message.fact {
+                    return Some((rule, firing));
+                }
+            }
+        }
+        None
+    }
+
+    /// Explains why no fact matches a pattern, by the rules that could have derived, carried or
+    /// sent one.
+    fn explain_absence(&mut self, pattern: &Pattern, step: usize) -> Explained {
+        let Some((_, local)) = pattern.split_location() else { return (How::Nothing, Vec::new()) };
+        let input_rules = &self.program.environment.inputs;
+        if let Some(rule) = input_rules.iter().find(|rule| rule.offer == pattern.relation) {
+            return (How::Input(rule.span), Vec::new());
+        }
+
+        let mut premises = self.failing_rules(RuleKind::Deductive, pattern, step);
+        if let Some(previous) = self.previous_step(step) {
+            premises.extend(self.failing_rules(RuleKind::Inductive, pattern, previous));
+        }
+
+        let node = self.records[step].node;
+        let mut messages = self.records.iter().flat_map(|record| &record.sent);
+        let is_ever_sent =
+            messages.any(|message| message.node == node && local.matches(&message.fact));
+        if !is_ever_sent {
+            // Explain why each node did not send it at its last opportunity.
+            for sender in self.program.node_ids() {
+                if let Some(last) = self.last_step_before(sender, step) {
+                    premises.extend(self.failing_rules(RuleKind::Async, pattern, last));
+                }
+            }
+        }
+        (How::Nothing, premises)
+    }
+
+    /// Returns a claim for each rule of this kind that could derive a matching fact, but does not.
+    fn failing_rules(&mut self, kind: RuleKind, pattern: &Pattern, step: usize) -> Vec<Claim> {
+        let node = self.records[step].node;
+        let mut claims = Vec::new();
+        for (index, rule) in self.program.rules.iter().enumerate() {
+            if rule.kind != kind || rule.head.relation != pattern.relation {
+                continue;
+            }
+            if kind == RuleKind::Async && !self.nodes_by_rule[index].contains(&node) {
+                continue;
+            }
+            if !self.failures(rule, pattern, step).is_empty() {
+                claims.push(Claim::Fails(index, pattern.clone(), step));
+            }
+        }
+        claims
+    }
+
+    fn failures(&mut self, rule: &Rule, pattern: &Pattern, step: usize) -> Vec<Failure> {
+        let Some((destination, local)) = pattern.split_location() else { return Vec::new() };
+        let site = Site { at: Some(self.location(step)), to: destination };
+        failures(rule, site, &local, &self.moment(step).facts, MAX_FAILURES)
+    }
+
+    /// Explains why a rule derives no fact that matches a pattern.
+    fn explain_failure(&mut self, rule_index: usize, pattern: &Pattern, step: usize) -> Explained {
+        let rule = &self.program.rules[rule_index];
+        let mut premises = Vec::new();
+        for failure in self.failures(rule, pattern, step) {
+            match failure {
+                Failure::Missing(local) => premises.push(self.absence_claim(&local, step)),
+                Failure::Present(local) => premises.push(self.presence_claim(&local, step)),
+                // What the rule derives instead holds in this step only if the rule is deductive.
+                Failure::Other(local) if rule.kind == RuleKind::Deductive => {
+                    premises.push(self.presence_claim(&local, step));
+                }
+                Failure::Other(_) | Failure::Condition(_) => {}
+            }
+        }
+        (How::Rule(rule.span), premises)
+    }
+
+    fn premises(&self, firing: &Firing, step: usize) -> Vec<Claim> {
+        let positive = firing.holding.iter().map(|fact| self.presence_claim(fact, step));
+        let negative = firing.absent.iter().map(|pattern| self.absence_claim(pattern, step));
+        positive.chain(negative).collect()
+    }
+
+    fn presence_claim(&self, local: &Fact, step: usize) -> Claim {
+        Claim::Holds(located(self.program, self.records[step].node, local), step)
+    }
+
+    fn absence_claim(&self, local: &Pattern, step: usize) -> Claim {
+        Claim::Absent(local.located(Some(self.location(step))), step)
+    }
+
+    /// Returns the ranked facts of a step.
     fn moment(&mut self, step: usize) -> &Moment<'p> {
-        let chain = std::iter::successors(Some(step), |&step| self.before(step));
+        // Each moment needs the node's previous one. Runs can be long, so we avoid recursion and
+        // compute the missing ones from the oldest on.
+        let local_steps = std::iter::successors(Some(step), |&step| self.previous_step(step));
         let missing: Vec<usize> =
-            chain.take_while(|step| !self.moments.contains_key(step)).collect();
+            local_steps.take_while(|step| !self.moments.contains_key(step)).collect();
         for step in missing.into_iter().rev() {
-            let moment = self.moment_of(step);
+            let moment = Moment::new(
+                &self.program.rules,
+                &self.program.strata,
+                Some(self.location(step)),
+                self.records[step].derived.clone(),
+                self.base_facts(step),
+            );
             self.moments.insert(step, moment);
         }
         &self.moments[&step]
     }
 
-    fn moment_of(&mut self, step: usize) -> Moment<'p> {
-        let (program, record) = (self.program, &self.records[step]);
-        let mut first: BTreeSet<Fact> =
+    /// Returns the facts that hold in a step before any deductive rule fires. The moment of the
+    /// node's previous step must be in the cache.
+    fn base_facts(&self, step: usize) -> BTreeSet<Fact> {
+        let record = &self.records[step];
+        let mut facts: BTreeSet<Fact> =
             record.delivered.iter().map(|delivered| delivered.fact.clone()).collect();
-        if let Some(before) = self.before(step) {
-            let before = self.moment(before);
-            let handed = before.rules.iter().filter(|rule| rule.kind == RuleKind::Inductive);
-            first.extend(handed.flat_map(|rule| before.fired(rule)).map(|firing| firing.head));
-        }
-        first.extend(record.derived.iter().filter(|fact| self.is_given(fact, step)).cloned());
-        first
-            .extend(record.input.iter().flat_map(|offer| [offer.clone(), program.input_of(offer)]));
-        first.retain(|fact| record.derived.contains(fact));
-        let at = Some(program.node_value(record.node));
-        Moment::new(&program.rules, &program.strata, at, record.derived.clone(), first)
-    }
-
-    /// Returns how a fact, whose first value is its location, comes to hold in a step, and the
-    /// claims on which it rests directly.
-    pub fn present(&mut self, fact: &Fact, step: usize) -> Explained {
-        let local = without_location(fact);
-        let offer =
-            self.records[step].input.as_ref().filter(|offer| self.program.input_of(offer) == local);
-        if let Some(rule) = offer.and_then(|offer| self.program.input_rule(offer.relation)) {
-            return (How::Input(self.program.environment.inputs[rule].span), Vec::new());
-        }
-        let moment = self.moment(step);
-        if moment.rank_of(&local).is_some_and(|rank| rank > 0) {
-            let Some((rule, firing)) = moment.derivation(&local) else {
-                return (How::Nothing, Vec::new());
-            };
-            return (How::Rule(rule.span), self.parts(&firing, step));
-        }
-        if self.is_given(&local, step) {
-            return (How::Given, Vec::new());
-        }
-        self.handed_on(fact, &local, step)
-            .or_else(|| self.brought(&local, step))
-            .unwrap_or((How::Nothing, Vec::new()))
-    }
-
-    /// Explains a fact by an inductive rule of the node's previous step. If that rule only persists
-    /// the fact, finds the step since which it does.
-    fn handed_on(&mut self, fact: &Fact, local: &Fact, step: usize) -> Option<Explained> {
-        let mut since = step;
-        let mut keeper: Option<Span> = None;
-        while let Some(before) = self.before(since) {
-            let moment = self.moment(before);
-            let Some((rule, firing)) = moment.handed(local) else { break };
-            let only_keeps = firing.holding.len() == 1
-                && firing.holding.contains(local)
-                && firing.absent.is_empty()
-                || self.program.is_table(local.relation)
-                    && self.records[before].derived.contains(local);
-            if !only_keeps {
-                if keeper.is_none() {
-                    return Some((How::Rule(rule.span), self.parts(&firing, before)));
-                }
-                break;
+        if let Some(previous) = self.previous_step(step) {
+            let previous = &self.moments[&previous];
+            for rule in previous.rules.iter().filter(|rule| rule.kind == RuleKind::Inductive) {
+                facts.extend(previous.fired(rule).into_iter().map(|firing| firing.head));
             }
-            keeper = Some(rule.span);
-            since = before;
         }
-        let keeper = keeper?;
-        Some((How::Kept(since, keeper), vec![Claim::Holds(fact.clone(), since)]))
+        facts.extend(record.derived.iter().filter(|fact| self.is_given(fact, step)).cloned());
+        if let Some(offer) = &record.input {
+            facts.insert(offer.clone());
+            facts.insert(self.program.input_of(offer));
+        }
+
+        // A restart, for example, loses facts that the previous step carried over.
+        facts.retain(|fact| record.derived.contains(fact));
+        facts
     }
 
-    /// Explains a fact by the message that delivered it.
-    fn brought(&mut self, local: &Fact, step: usize) -> Option<Explained> {
-        let message = LocatedFact { node: self.records[step].node, fact: local.clone() };
-        let sent = self.copies(&message).into_iter().find(|&(_, at)| at == Some(step))?.0;
-        let (rule, firing) = self.sending(&message, sent)?;
-        Some((How::Sent(sent, rule.span), self.parts(&firing, sent)))
-    }
-
-    /// Returns the copies of a message in the order of sending: the step that sends each copy and
-    /// the step that delivers it. If the run does not distinguish copies, the oldest one is assumed
-    /// to arrive first.
-    fn copies(&self, message: &LocatedFact) -> Vec<(usize, Option<usize>)> {
-        let mut arrivals: Vec<(usize, Option<NodeId>, u64)> = Vec::new();
-        for (index, record) in
-            self.records.iter().enumerate().filter(|(_, record)| record.node == message.node)
+    /// Returns whether a fact is built in, or the program text supplies it in this step.
+    fn is_given(&self, local: &Fact, step: usize) -> bool {
+        let record = &self.records[step];
+        let supplies_fact = |initial: &InitialFact| {
+            let is_due = initial.when == When::Always || initial.when == When::Step(record.step);
+            is_due && initial.node == record.node && initial.fact == *local
+        };
+        if self.program.relation(local.relation).builtin
+            || self.program.facts.iter().any(supplies_fact)
         {
-            let of = record.delivered.iter().filter(|delivered| delivered.fact == message.fact);
-            arrivals.extend(of.map(|delivered| (index, delivered.from, delivered.copies)));
-        }
-        let sends =
-            (0..self.records.len()).filter(|&index| self.records[index].sent.contains(message));
-        let sends = sends.filter(|&sent| self.cancellation(message, sent).is_none());
-        let sends =
-            sends.flat_map(|index| (0..self.records[index].copies(message)).map(move |_| index));
-        let mut arrive = |sent: usize| {
-            let is_its =
-                |from: Option<NodeId>| from.is_none_or(|from| from == self.records[sent].node);
-            let its = arrivals.iter_mut().find(|(_, from, left)| *left > 0 && is_its(*from))?;
-            its.2 -= 1;
-            Some(its.0)
-        };
-        sends.map(|sent| (sent, arrive(sent))).collect()
-    }
-
-    /// Returns the step that cancels a timer which is set in the step `set`, unless it fires first.
-    fn cancellation(&self, timer: &LocatedFact, set: usize) -> Option<usize> {
-        let fires = |record: &StepRecord| {
-            record.delivered.iter().any(|delivered| delivered.fact == timer.fact)
-        };
-        let ends = |record: &StepRecord| {
-            record.node == timer.node && (fires(record) || record.cancelled.contains(&timer.fact))
-        };
-        let later = if self.program.is_timer(timer.fact.relation) {
-            set + 1..self.records.len()
-        } else {
-            0..0
-        };
-        later
-            .into_iter()
-            .find(|&step| ends(&self.records[step]))
-            .filter(|&step| !fires(&self.records[step]))
-    }
-
-    /// Returns the first rule that sends a message in a step.
-    fn sending(&mut self, message: &LocatedFact, step: usize) -> Option<(&'p Rule, Firing)> {
-        let (program, node) = (self.program, self.records[step].node);
-        let arrives = |addressee: Addressee| match addressee {
-            Addressee::Here => node == message.node,
-            Addressee::At(value) => program.node_of(value) == Some(message.node),
-            Addressee::Everywhere => true,
-        };
-        let moment = self.moment(step);
-        let rules = program.rules.iter().filter(|rule| rule.kind == RuleKind::Async);
-        rules.filter(|rule| rule.head.relation == message.fact.relation).find_map(|rule| {
-            let fired = moment.fired(rule).into_iter();
-            fired
-                .filter(|firing| firing.head == message.fact && arrives(firing.addressee))
-                .map(|f| (rule, f))
-                .next()
-        })
-    }
-
-    /// Returns the claims on which a derivation depends.
-    fn parts(&self, firing: &Firing, step: usize) -> Vec<Claim> {
-        let holding = firing
-            .holding
-            .iter()
-            .map(|fact| Claim::Holds(located(self.program, self.records[step].node, fact), step));
-        holding.chain(firing.absent.iter().map(|pattern| self.denied(pattern, step))).collect()
-    }
-
-    /// Returns the claim that no fact matches a pattern where a rule looks for it.
-    fn denied(&self, pattern: &Pattern, step: usize) -> Claim {
-        Claim::Absent(pattern.located(Some(self.location(step))), step)
-    }
-
-    fn absent(&mut self, pattern: &Pattern, step: usize) -> Explained {
-        let Some((_, local)) = pattern.split_location() else { return (How::Nothing, Vec::new()) };
-        if let Some(rule) =
-            self.program.environment.inputs.iter().find(|rule| rule.offer == pattern.relation)
-        {
-            return (How::Input(rule.span), Vec::new());
+            return true;
         }
 
-        let mut parts = self.failing_rules(step, pattern, |kind| kind == RuleKind::Deductive);
-        if let Some(before) = self.before(step) {
-            parts.extend(self.failing_rules(before, pattern, |kind| kind == RuleKind::Inductive));
-        }
-        let here = self.records[step].node;
-        let mut sent = self.records.iter().flat_map(|record| &record.sent);
-        if !sent.any(|message| message.node == here && local.matches(&message.fact)) {
-            // Each node's async rules are asked about in the last step that could have sent the
-            // fact.
-            for node in self.program.node_ids() {
-                if let Some(last) = self.last_of(node, step) {
-                    parts.extend(self.failing_rules(last, pattern, |kind| kind == RuleKind::Async));
-                }
-            }
-        }
-        (How::Nothing, parts)
+        let follows_restart = self
+            .previous_step(step)
+            .is_some_and(|previous| self.records[previous].faults.contains(&Fault::Restart));
+        follows_restart && self.program.boot_facts(record.node).contains(local)
     }
 
-    /// Returns the rules of some kinds that could derive a fact, but do not. The pattern has the
-    /// location as first value.
-    fn failing_rules(
-        &mut self,
-        step: usize,
-        pattern: &Pattern,
-        kinds: impl Fn(RuleKind) -> bool,
-    ) -> Vec<Claim> {
-        let rules = &self.program.rules;
-        let could = |rule: &Rule| rule.head.relation == pattern.relation && kinds(rule.kind);
-        let numbers: Vec<usize> =
-            (0..rules.len()).filter(|&number| could(&rules[number])).collect();
-        let is_here = |&number: &usize| {
-            rules[number].kind != RuleKind::Async
-                || self.places[number].contains(&self.records[step].node)
-        };
-        let numbers: Vec<usize> = numbers.into_iter().filter(is_here).collect();
-        let fail =
-            numbers.into_iter().filter(|&number| !self.failures(number, pattern, step).is_empty());
-        fail.map(|number| Claim::Fails(number, pattern.clone(), step)).collect()
+    /// Returns the previous step of the same node.
+    fn previous_step(&self, step: usize) -> Option<usize> {
+        self.last_step_before(self.records[step].node, step)
     }
 
-    fn failures(&mut self, rule: usize, pattern: &Pattern, step: usize) -> Vec<Failure> {
-        let Some((to, local)) = pattern.split_location() else { return Vec::new() };
-        let site = Site { at: Some(self.location(step)), to };
-        let moment = self.moment(step);
-        failures(&moment.rules[rule], site, &local, &moment.facts, MAX_FAILURES)
+    fn last_step_before(&self, node: NodeId, step: usize) -> Option<usize> {
+        self.records[..step].iter().rposition(|record| record.node == node)
     }
 
-    fn failing(&mut self, rule: usize, pattern: &Pattern, step: usize) -> Explained {
-        let found = self.failures(rule, pattern, step);
-        let (program, records) = (self.program, self.records);
-        let place = |fact: Fact| located(program, records[step].node, &fact);
-        let of = &program.rules[rule];
-        let parts = found.into_iter().filter_map(|failure| match failure {
-            Failure::Missing(pattern) => Some(self.denied(&pattern, step)),
-            Failure::Present(fact) => Some(Claim::Holds(place(fact), step)),
-            Failure::Other(fact) if of.kind == RuleKind::Deductive => {
-                Some(Claim::Holds(place(fact), step))
-            }
-            Failure::Other(_) | Failure::Condition(_) => None,
-        });
-        (How::Rule(of.span), parts.collect())
+    fn location(&self, step: usize) -> Value {
+        self.program.node_value(self.records[step].node)
     }
+}
+
+/// A delivery of some copies of a message, which are being matched with the steps that sent them.
+struct Receipt {
+    step: usize,
+    from: Option<NodeId>,
+    unmatched_copies: u64,
 }

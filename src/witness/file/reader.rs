@@ -1,8 +1,11 @@
 //! Reads the claims of a witness file, with a diagnostic at each mistake.
+//!
+//! First, serde reads the structure into the `Raw…` types, which mirror those in [`super`] but
+//! leave names and facts unparsed. Then [`Reader`] resolves them against the program.
 
 use super::{ClaimedWitness, Claims};
-use dedalus::diagnostic::{Code, Diagnostic, codes};
-use dedalus::program::{Fact, Fault, LocatedFact, NodeId, Order, Program, Property, PropertyKind};
+use dedalus::diagnostic::{Code, Diagnostic, Label, codes};
+use dedalus::program::{LocatedFact, NodeId, Order, Program, Property, PropertyKind};
 use dedalus::schedule::{Delivered, Schedule, ScheduledStep, parse};
 use dedalus::source::{FileId, SourceMap, Span};
 use serde::Deserialize;
@@ -55,6 +58,23 @@ struct RawInvariant<'a> {
     cycle: Vec<RawStep<'a>>,
 }
 
+impl RawInvariant<'_> {
+    /// Returns whether the entry comes with a run to replay: a counterexample, or for `reachable`,
+    /// an example.
+    fn has_run(&self) -> bool {
+        // The run would belong to another instance or valuation, and is not in the file.
+        if self.case.is_some() {
+            return false;
+        }
+        let is_reachable = self.kind.is_some_and(|kind| kind.get() == "\"reachable\"");
+        if is_reachable {
+            self.holds == Some(true) && !self.schedule.is_empty()
+        } else {
+            self.holds == Some(false)
+        }
+    }
+}
+
 #[derive(Deserialize)]
 struct RawStep<'a> {
     #[serde(borrow)]
@@ -83,67 +103,33 @@ pub fn read(
 ) -> Result<Claims, (SourceMap, Vec<Diagnostic>)> {
     let mut sources = SourceMap::new();
     let file = sources.add(name, text);
-    let raw: RawFile<'_> = match serde_json::from_str(text) {
-        Ok(raw) => raw,
-        Err(error) => {
-            let diagnostic = bad_json(file, text, &error);
-            return Err((sources, vec![diagnostic]));
-        }
-    };
-    let mut reader = Reader { program, file, text, diagnostics: Vec::new() };
-    if let Some(schema) = raw.schema.filter(|schema| schema.get() != "1") {
-        let message = "unsupported witness format: expected `\"schema\": 1`";
-        reader.diagnostics.push(
-            Diagnostic::at(codes::WITNESS_NO_JSON, reader.span(schema), message, "unknown version")
-                .help("create the file again with this version of watershed: `check … --witness FILE`"),
-        );
-        return Err((sources, reader.diagnostics));
-    }
-    let witness = raw.witness.as_ref().and_then(|witness| reader.witness(witness));
-    let violations: Vec<_> = raw
-        .invariants
-        .iter()
-        .filter(|i| {
-            i.holds == Some(i.kind.is_some_and(|kind| kind.get() == "\"reachable\""))
-                && i.case.is_none()
-        })
-        .filter(|i| i.holds == Some(false) || !i.schedule.is_empty())
-        .filter_map(|invariant| reader.invariant(invariant))
-        .collect();
-    let mut diagnostics = parse::each_node_once(reader.diagnostics);
-    if diagnostics.is_empty() && witness.is_none() && violations.is_empty() {
-        let message =
-            "the file has no witness and no violated invariant, so there is nothing to replay";
-        diagnostics.push(Diagnostic::at(
-            codes::WITNESS_NO_JSON,
-            Span::new(file, 0, 0),
-            message,
-            "",
-        ));
-    }
-    if diagnostics.is_empty() {
-        Ok(Claims { witness, violations })
-    } else {
-        Err((sources, diagnostics))
-    }
+    let reader = Reader { program, file, text, diagnostics: Vec::new() };
+    reader.claims().map_err(|diagnostics| (sources, diagnostics))
 }
 
-fn bad_json(file: FileId, text: &str, error: &serde_json::Error) -> Diagnostic {
+/// Converts an error of `serde_json` to a diagnostic at the offending character.
+fn json_diagnostic(file: FileId, text: &str, error: &serde_json::Error) -> Diagnostic {
     // `serde_json` counts lines from 1. It counts columns in bytes from 1, and uses 0 for the
     // position before the first byte.
-    let line_start: usize =
-        text.split_inclusive('\n').take(error.line().saturating_sub(1)).map(str::len).sum();
-    let mut at = (line_start + error.column().saturating_sub(1)).min(text.len());
-    while !text.is_char_boundary(at) {
-        at -= 1;
+    let earlier_lines = text.split_inclusive('\n').take(error.line().saturating_sub(1));
+    let line_start: usize = earlier_lines.map(str::len).sum();
+    let mut start = (line_start + error.column().saturating_sub(1)).min(text.len());
+    while !text.is_char_boundary(start) {
+        start -= 1;
     }
-    let end = at + text[at..].chars().next().map_or(0, char::len_utf8);
-    let full = error.to_string();
-    let reason = full.rsplit_once(" at line ").map_or(full.as_str(), |(reason, _)| reason);
+    let end = start + text[start..].chars().next().map_or(0, char::len_utf8);
+
+    // The diagnostic shows the position, so the message need not repeat it.
+    let mut reason = error.to_string();
+    if let Some(suffix) = reason.rfind(" at line ") {
+        reason.truncate(suffix);
+    }
     let message = format!("this is not a witness file: {reason}");
-    Diagnostic::at(codes::WITNESS_NO_JSON, Span::new(file, at, end), message, "found here")
+    Diagnostic::at(codes::WITNESS_NO_JSON, Span::new(file, start, end), message, "found here")
 }
 
+/// Resolves the values in a file. A method that returns `None` has added a diagnostic. Callers
+/// often read on before they pass that failure up, so that the user sees more errors at once.
 struct Reader<'a> {
     program: &'a Program,
     file: FileId,
@@ -152,87 +138,107 @@ struct Reader<'a> {
 }
 
 impl<'a> Reader<'a> {
-    fn span(&self, raw: Raw<'a>) -> Span {
-        let start = (raw.get().as_ptr() as usize).saturating_sub(self.text.as_ptr() as usize);
-        Span::new(self.file, start, start + raw.get().len())
-    }
-
-    fn fail<T>(&mut self, code: Code, raw: Raw<'a>, message: impl Into<String>) -> Option<T> {
-        let span = self.span(raw);
-        self.diagnostics.push(Diagnostic::at(code, span, message, ""));
-        None
-    }
-
-    fn value<T: DeserializeOwned>(&mut self, raw: Raw<'a>, what: &str) -> Option<T> {
-        match serde_json::from_str(raw.get()) {
-            Ok(value) => Some(value),
-            Err(_) => self.fail(codes::WITNESS_NO_JSON, raw, format!("expected {what}")),
+    fn claims(mut self) -> Result<Claims, Vec<Diagnostic>> {
+        let raw: RawFile<'a> = serde_json::from_str(self.text)
+            .map_err(|error| vec![json_diagnostic(self.file, self.text, &error)])?;
+        if let Some(schema) = raw.schema
+            && schema.get() != "1"
+        {
+            return Err(vec![self.unknown_version(schema)]);
         }
+
+        let witness = raw.witness.as_ref().and_then(|witness| self.witness(witness));
+        let with_runs = raw.invariants.iter().filter(|invariant| invariant.has_run());
+        let violations: Vec<_> =
+            with_runs.filter_map(|invariant| self.violation(invariant)).collect();
+
+        let diagnostics = parse::each_node_once(self.diagnostics);
+        if !diagnostics.is_empty() {
+            return Err(diagnostics);
+        }
+        if witness.is_none() && violations.is_empty() {
+            let message =
+                "the file has no witness and no violated invariant, so there is nothing to replay";
+            let start = Span::new(self.file, 0, 0);
+            return Err(vec![Diagnostic::at(codes::WITNESS_NO_JSON, start, message, "")]);
+        }
+        Ok(Claims { witness, violations })
+    }
+
+    fn unknown_version(&self, schema: Raw<'a>) -> Diagnostic {
+        let message = "unsupported witness format: expected `\"schema\": 1`";
+        let help = "create the file again with this version of watershed: `check … --witness FILE`";
+        Diagnostic::at(codes::WITNESS_NO_JSON, self.span(schema), message, "unknown version")
+            .help(help)
     }
 
     fn witness(&mut self, raw: &RawWitness<'a>) -> Option<ClaimedWitness> {
         let fact = self.fact(raw.fact, None);
-        let schedules = (raw.schedules.iter())
-            .map(|lasso| {
-                let schedule =
-                    Schedule { stem: self.steps(&lasso.stem), cycle: self.steps(&lasso.cycle) };
-                (lasso.holds, schedule)
-            })
-            .collect();
+        let mut schedules = Vec::new();
+        for lasso in &raw.schedules {
+            let schedule =
+                Schedule { stem: self.steps(&lasso.stem), cycle: self.steps(&lasso.cycle) };
+            schedules.push((lasso.holds, schedule));
+        }
         Some(ClaimedWitness { fact: fact?, schedules })
     }
 
-    /// Reads a violated property. Files of earlier versions have no `kind`, and `never` only.
-    fn invariant(&mut self, raw: &RawInvariant<'a>) -> Option<(Property, Schedule)> {
-        let mut name: Option<String> = self.value(raw.name, "the name of a relation");
+    fn violation(&mut self, raw: &RawInvariant<'a>) -> Option<(Property, Schedule)> {
+        let name: Option<String> = self.value(raw.name, "the name of a relation");
         let schedule = Schedule { stem: self.steps(&raw.schedule), cycle: self.steps(&raw.cycle) };
-        let kind = match raw.kind {
-            None => PropertyKind::Never,
-            Some(kind) => {
-                let words: String =
-                    self.value(kind, "`never`, `finally`, `finally never` or `reachable`")?;
-                match PropertyKind::ALL.into_iter().find(|kind| kind.name() == words) {
-                    Some(kind) => kind,
-                    None if words == "converge" => {
-                        let mut declared = self.program.convergences.iter();
-                        let Some(found) = declared.find(|one| {
-                            Some(&one.relation) == name.as_ref() && one.role == raw.among
-                        }) else {
-                            return self.fail(
-                                codes::UNKNOWN_FACT_IN_SCHEDULE,
-                                raw.name,
-                                "the program does not declare this `converge`",
-                            );
-                        };
-                        name = Some(found.differences.clone());
-                        PropertyKind::FinallyNever
-                    }
-                    None => {
-                        return self.fail(codes::WITNESS_NO_JSON, kind, "unknown kind of property");
-                    }
-                }
-            }
+        let property = self.property(raw, name.as_deref())?;
+        Some((property, schedule))
+    }
+
+    /// Reads the property of an entry. `name` is `None` if it was malformed.
+    fn property(&mut self, raw: &RawInvariant<'a>, name: Option<&str>) -> Option<Property> {
+        let Some(raw_kind) = raw.kind else {
+            // Earlier versions only had `never`, and wrote no `kind`.
+            return self.resolve_property(raw.name, PropertyKind::Never, name?);
         };
-        let name = name?;
-        match self.program.relation_named(&name) {
-            Some(relation) => {
-                let span = self.program.relation(relation).span;
-                let declared = self
-                    .program
-                    .properties
-                    .iter()
-                    .find(|one| (one.kind, one.relation) == (kind, relation));
-                Some((
-                    declared.copied().unwrap_or(Property { kind, relation, span, promise: None }),
-                    schedule,
-                ))
-            }
-            None => self.fail(
-                codes::UNKNOWN_FACT_IN_SCHEDULE,
-                raw.name,
-                format!("the program has no relation `{name}`"),
-            ),
+
+        let keyword: String =
+            self.value(raw_kind, "`never`, `finally`, `finally never` or `reachable`")?;
+        match PropertyKind::ALL.into_iter().find(|kind| kind.name() == keyword) {
+            Some(kind) => self.resolve_property(raw.name, kind, name?),
+            None if keyword == "converge" => self.convergence(raw, name),
+            None => self.fail(codes::WITNESS_NO_JSON, raw_kind, "unknown kind of property"),
         }
+    }
+
+    /// Resolves `converge`, which stands for `finally never` on a generated relation with the
+    /// differences between replicas.
+    fn convergence(&mut self, raw: &RawInvariant<'a>, name: Option<&str>) -> Option<Property> {
+        for declared in &self.program.convergences {
+            if name == Some(&declared.relation) && declared.role == raw.among {
+                let differences = &declared.differences;
+                return self.resolve_property(raw.name, PropertyKind::FinallyNever, differences);
+            }
+        }
+        let message = "the program does not declare this `converge`";
+        self.fail(codes::UNKNOWN_FACT_IN_SCHEDULE, raw.name, message)
+    }
+
+    /// Returns the property about the relation `name`. One that the program does not declare is
+    /// accepted here, and rejected when the claims are checked.
+    fn resolve_property(
+        &mut self,
+        raw_name: Raw<'a>,
+        kind: PropertyKind,
+        name: &str,
+    ) -> Option<Property> {
+        let Some(relation) = self.program.relation_named(name) else {
+            let message = format!("the program has no relation `{name}`");
+            return self.fail(codes::UNKNOWN_FACT_IN_SCHEDULE, raw_name, message);
+        };
+
+        for property in &self.program.properties {
+            if property.kind == kind && property.relation == relation {
+                return Some(*property);
+            }
+        }
+        let span = self.program.relation(relation).span;
+        Some(Property { kind, relation, span, promise: None })
     }
 
     fn steps(&mut self, raw: &[RawStep<'a>]) -> Vec<ScheduledStep> {
@@ -242,66 +248,49 @@ impl<'a> Reader<'a> {
     fn step(&mut self, raw: &RawStep<'a>) -> Option<ScheduledStep> {
         let name: String = self.value(raw.node, "the name of a node")?;
         let node = self.node(raw.node, &name)?;
-        let copies: Vec<Option<LocatedFact>> =
+        let mut step = ScheduledStep::of(node, self.deliveries(raw, node)?);
+
+        // The other fields use the syntax of schedules. We parse each by completing it to a step,
+        // so that the fault `restart` becomes `n1 restart`, for example.
+        for &fault in &raw.faults {
+            let text: String = self.value(fault, "a fault, such as `restart` or `omission n2`")?;
+            let parsed = self.parse_steps(fault, &format!("{name} {text}"))?;
+            step.faults.extend(parsed.into_iter().flat_map(|step| step.faults));
+        }
+        step.faults.sort_unstable();
+
+        if let Some(input) = raw.input {
+            let text: String = self.value(input, "a fact in quotes")?;
+            let parsed = self.parse_steps(input, &format!("{name} may {text}"))?;
+            step.input = parsed.into_iter().find_map(|step| step.input);
+        }
+
+        for &waiting_loop in &raw.waiting {
+            let text: String = self.value(waiting_loop, "a schedule in quotes")?;
+            let parsed = self.parse_steps(waiting_loop, &format!("{name} waiting ({text})"))?;
+            let loops = parsed.into_iter().flat_map(|step| step.waiting_loops);
+            step.waiting_loops.push(loops.flatten().collect());
+        }
+        Some(step)
+    }
+
+    fn deliveries(&mut self, raw: &RawStep<'a>, node: NodeId) -> Option<Vec<Delivered>> {
+        let messages: Vec<Option<LocatedFact>> =
             raw.deliver.iter().map(|&fact| self.fact(fact, Some(node))).collect();
-        let copies: Option<Vec<LocatedFact>> = copies.into_iter().collect();
         let senders = self.senders(raw)?;
-        let copies = copies?.into_iter().zip(senders);
-        let copies =
-            copies.map(|(message, from)| Delivered { fact: message.fact, from, copies: 1 });
-        let faults: Option<Vec<Vec<Fault>>> =
-            raw.faults.iter().map(|&fault| self.faults(fault, &name)).collect();
-        let mut faults = faults?.concat();
-        faults.sort_unstable();
-        let input = match raw.input {
-            Some(input) => self.input(input, &name)?,
-            None => None,
-        };
-        let loops = raw
-            .waiting
-            .iter()
-            .map(|&steps| self.waiting_loop(steps, &name))
-            .collect::<Option<_>>()?;
-        Some(
-            ScheduledStep::of(node, copies)
-                .with_input(input)
-                .with_faults(faults)
-                .with_waiting_loops(loops),
-        )
-    }
 
-    /// Reads a waiting loop of a step of the node `name`.
-    fn waiting_loop(&mut self, raw: Raw<'a>, name: &str) -> Option<Vec<ScheduledStep>> {
-        let text: String = self.value(raw, "a schedule in quotes")?;
-        let read = parse::parse(self.program, "", &format!("{name} waiting ({text})"));
-        Some(
-            self.as_read(raw, read)?
-                .stem
-                .into_iter()
-                .flat_map(|step| step.waiting_loops)
-                .flatten()
-                .collect(),
-        )
-    }
-
-    /// Reads the input of a step of the node `name`.
-    fn input(&mut self, raw: Raw<'a>, name: &str) -> Option<Option<Fact>> {
-        let text: String = self.value(raw, "a fact in quotes")?;
-        let read = parse::parse(self.program, "", &format!("{name} may {text}"));
-        Some(self.as_read(raw, read)?.stem.into_iter().find_map(|step| step.input))
-    }
-
-    /// Reads a fault of a step of the node `name`.
-    fn faults(&mut self, raw: Raw<'a>, name: &str) -> Option<Vec<Fault>> {
-        let text: String = self.value(raw, "a fault, such as `restart` or `omission n2`")?;
-        let read = parse::parse(self.program, "", &format!("{name} {text}"));
-        Some(self.as_read(raw, read)?.stem.into_iter().flat_map(|step| step.faults).collect())
+        let mut deliveries = Vec::new();
+        for (message, from) in messages.into_iter().zip(senders) {
+            deliveries.push(Delivered { fact: message?.fact, from, copies: 1 });
+        }
+        Some(deliveries)
     }
 
     /// Reads the senders of the deliveries of a step. Without ordered channels, they are ignored.
     fn senders(&mut self, raw: &RawStep<'a>) -> Option<Vec<Option<NodeId>>> {
-        let Some(from) = raw.from.as_ref().filter(|_| self.program.order == Order::Fifo) else {
-            return Some(vec![None; raw.deliver.len()]);
+        let from = match &raw.from {
+            Some(from) if self.program.order == Order::Fifo => from,
+            _ => return Some(vec![None; raw.deliver.len()]),
         };
         if from.len() != raw.deliver.len() {
             let message = format!(
@@ -311,53 +300,75 @@ impl<'a> Reader<'a> {
             );
             return self.fail(codes::WITNESS_NO_JSON, raw.node, message);
         }
-        let senders: Vec<Option<Option<NodeId>>> = (from.iter())
-            .map(|&from| {
-                let name: Option<String> = self.value(from, "the name of a node")?;
-                match name {
-                    Some(name) => self.node(from, &name).map(Some),
-                    None => Some(None),
-                }
-            })
-            .collect();
-        senders.into_iter().collect()
+
+        let errors_before = self.diagnostics.len();
+        let mut senders = Vec::new();
+        for &sender in from {
+            // A message that is not on an ordered channel has the sender `null`.
+            let name: Option<String> = self.value(sender, "the name of a node").flatten();
+            senders.push(name.and_then(|name| self.node(sender, &name)));
+        }
+        if self.diagnostics.len() == errors_before { Some(senders) } else { None }
     }
 
     fn node(&mut self, raw: Raw<'a>, name: &str) -> Option<NodeId> {
         let program = self.program;
-        let found = program.node_ids().find(|&node| program.show_node(node) == name);
-        if found.is_none() {
+        let node = program.node_ids().find(|&node| program.show_node(node) == name);
+        if node.is_none() {
             let message = format!("`{name}` is not a node of the network");
             let diagnostic =
                 Diagnostic::at(codes::UNKNOWN_NODE_IN_SCHEDULE, self.span(raw), message, "unknown");
             self.diagnostics.push(diagnostic.help(parse::network(program)));
         }
-        found
+        node
     }
 
     /// Reads a fact. If `node` is given, the fact must be at that node.
     fn fact(&mut self, raw: Raw<'a>, node: Option<NodeId>) -> Option<LocatedFact> {
         let text: String = self.value(raw, "a fact in quotes")?;
-        self.as_read(raw, parse::parse_fact(self.program, "", &text, node))
+        self.report_errors_at(raw, parse::parse_fact(self.program, "", &text, node))
     }
 
-    /// Moves diagnostics about an embedded text to the position of that text in the file.
-    fn as_read<T>(
+    fn parse_steps(&mut self, raw: Raw<'a>, text: &str) -> Option<Vec<ScheduledStep>> {
+        let schedule = self.report_errors_at(raw, parse::parse(self.program, "", text))?;
+        Some(schedule.stem)
+    }
+
+    fn value<T: DeserializeOwned>(&mut self, raw: Raw<'a>, expected: &str) -> Option<T> {
+        match serde_json::from_str(raw.get()) {
+            Ok(value) => Some(value),
+            Err(_) => self.fail(codes::WITNESS_NO_JSON, raw, format!("expected {expected}")),
+        }
+    }
+
+    /// Takes the result of parsing the contents of the JSON string `raw`, and points its errors at
+    /// that string.
+    fn report_errors_at<T>(
         &mut self,
         raw: Raw<'a>,
-        read: Result<T, (SourceMap, Vec<Diagnostic>)>,
+        result: Result<T, (SourceMap, Vec<Diagnostic>)>,
     ) -> Option<T> {
-        let diagnostics = match read {
-            Ok(fact) => return Some(fact),
+        let diagnostics = match result {
+            Ok(parsed) => return Some(parsed),
             Err((_, diagnostics)) => diagnostics,
         };
         for mut diagnostic in diagnostics.into_iter().filter(Diagnostic::is_error) {
-            let label = diagnostic.primary.map(|label| label.text).unwrap_or_default();
-            diagnostic.primary =
-                Some(dedalus::diagnostic::Label { span: self.span(raw), text: label });
+            let text = diagnostic.primary.map(|label| label.text).unwrap_or_default();
+            diagnostic.primary = Some(Label { span: self.span(raw), text });
             diagnostic.secondary.clear();
             self.diagnostics.push(diagnostic);
         }
         None
+    }
+
+    fn fail<T>(&mut self, code: Code, raw: Raw<'a>, message: impl Into<String>) -> Option<T> {
+        self.diagnostics.push(Diagnostic::at(code, self.span(raw), message, ""));
+        None
+    }
+
+    fn span(&self, raw: Raw<'a>) -> Span {
+        // `raw` borrows from the text, so the difference of their addresses is its offset.
+        let start = (raw.get().as_ptr() as usize).saturating_sub(self.text.as_ptr() as usize);
+        Span::new(self.file, start, start + raw.get().len())
     }
 }

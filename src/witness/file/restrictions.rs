@@ -1,4 +1,7 @@
-//! The restrictions on deliveries and steps, and the limits on faults, that a witness file names.
+//! The assumptions under which the runs of a witness file were found: restrictions such as `fifo`,
+//! `serial` and `drift`, and limits on faults.
+//!
+//! A file records them because command-line options can override what the program declares.
 
 use dedalus::program::{FaultLimits, Order, Program};
 use schemars::JsonSchema;
@@ -22,23 +25,21 @@ pub struct FaultLimitsObject {
 impl FaultLimitsObject {
     /// Describes the limits of a program. Returns `None` if its runs have no faults.
     pub fn new(program: &Program) -> Option<Self> {
+        if !program.faults.allow_any() {
+            return None;
+        }
         let FaultLimits { omissions, crashes, restarts, duplications, ref nodes, .. } =
             program.faults;
         let faulty =
             nodes.as_ref().map(|nodes| nodes.iter().map(|&node| program.show_node(node)).collect());
-        program.faults.allow_any().then_some(FaultLimitsObject {
-            omissions,
-            crashes,
-            restarts,
-            duplications,
-            faulty,
-        })
+        Some(FaultLimitsObject { omissions, crashes, restarts, duplications, faulty })
     }
 }
 
 /// The restrictions on deliveries and steps under which the runs of a witness file were found.
 #[derive(Debug, Clone, Default, Deserialize)]
 #[serde(default)]
+// RENAME: WitnessRestrictions
 pub struct Restrictions {
     network: Option<String>,
     serial: Vec<String>,
@@ -47,7 +48,7 @@ pub struct Restrictions {
 }
 
 impl Restrictions {
-    /// Reads them from a witness file. Without valid JSON there are none.
+    /// Reads the restrictions from the text of a witness file. Invalid JSON yields none.
     pub fn read(text: &str) -> Self {
         serde_json::from_str(text).unwrap_or_default()
     }
@@ -59,19 +60,22 @@ impl Restrictions {
 
     /// Returns the declarations of `program` that the runs of the file need not respect, such as
     /// `serial`.
+    // RENAME: ignored_declarations
     pub fn ignored(&self, program: &Program) -> Vec<&'static str> {
-        let is_free =
-            |node| program.is_serial(node) && !self.serial.contains(&program.show_node(node));
-        let is_faster =
-            program.delivery.drift.is_some_and(|drift| self.drift.is_none_or(|own| own > drift));
-        let is_unordered = program.order == Order::Fifo && self.order() == Some(Order::Any);
-        let declared = [
-            ("serial", program.node_ids().any(is_free)),
-            ("drift", is_faster),
-            ("fifo", is_unordered),
-        ]
-        .into_iter();
-        declared.filter(|(_, is_ignored)| *is_ignored).map(|(name, _)| name).collect()
+        let mut ignored = Vec::new();
+        let mut serial_nodes = program.node_ids().filter(|&node| program.is_serial(node));
+        if serial_nodes.any(|node| !self.serial.contains(&program.show_node(node))) {
+            ignored.push("serial");
+        }
+        if let Some(declared) = program.delivery.drift
+            && self.drift.is_none_or(|drift| drift > declared)
+        {
+            ignored.push("drift");
+        }
+        if program.order == Order::Fifo && self.order() == Some(Order::Any) {
+            ignored.push("fifo");
+        }
+        ignored
     }
 
     /// Returns the limits on the faults of the runs. A file that states none allows none.

@@ -3,6 +3,10 @@
 //! Each fact has a *rank*. It is 0 if the fact holds before any rule is applied. Otherwise, it is
 //! one more than the highest rank of the facts from which it is first derived. Strata are evaluated
 //! in order. A fact is explained only by facts of lower rank, so explanations have no cycles.
+//!
+//! For example, take the rules `p() :- q();`, `q() :- p();` and `p() :- m();`. When `m()` arrives,
+//! it has rank 0, `p()` has rank 1 and `q()` has rank 2, so `p()` is explained by `m()` and not by
+//! `q()`.
 
 use super::rules::{Firing, firings};
 use dedalus::program::{Fact, Rule, RuleKind, Value};
@@ -10,34 +14,36 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// A set of facts that hold at the same time, with the rules that apply to them.
 #[derive(Debug)]
+// RENAME: RankedMoment
 pub struct Moment<'g> {
     /// The rules that apply.
     pub rules: &'g [Rule],
     strata: &'g [usize],
-    at: Option<Value>,
+    location: Option<Value>,
     /// All facts that hold.
     pub facts: BTreeSet<Fact>,
     ranks: BTreeMap<Fact, usize>,
 }
 
 impl<'g> Moment<'g> {
-    /// Creates a moment in which `facts` hold at the location `at`. `first` contains those that
-    /// hold before any rule is applied. `strata` has the stratum of each relation. `at` is `None`
+    /// Creates a moment in which `facts` hold at `location`. `base_facts` contains those that hold
+    /// before any rule is applied. `strata` has the stratum of each relation. `location` is `None`
     /// if atoms have their location as first argument.
     pub fn new(
         rules: &'g [Rule],
         strata: &'g [usize],
-        at: Option<Value>,
+        location: Option<Value>,
         facts: BTreeSet<Fact>,
-        first: BTreeSet<Fact>,
+        base_facts: BTreeSet<Fact>,
     ) -> Self {
-        let ranks = first.into_iter().map(|fact| (fact, 0)).collect();
-        let mut moment = Moment { rules, strata, at, facts, ranks };
-        moment.rank();
+        let ranks = base_facts.into_iter().map(|fact| (fact, 0)).collect();
+        let mut moment = Moment { rules, strata, location, facts, ranks };
+        moment.assign_ranks();
         moment
     }
 
-    /// Returns the rank of a fact, or `None` if it does not hold.
+    /// Returns the height of the derivation that first yields a fact, which is 0 for a base fact,
+    /// or `None` if it does not hold.
     pub fn rank_of(&self, fact: &Fact) -> Option<usize> {
         self.ranks.get(fact).copied()
     }
@@ -48,75 +54,88 @@ impl<'g> Moment<'g> {
         self.rules.iter().filter(move |rule| (rule.kind == RuleKind::Deductive) == deductive)
     }
 
-    /// Returns the first rule that derives a fact from facts of lower rank, with its derivation.
+    /// Returns the first deductive rule that derives a fact from facts of lower rank, with its
+    /// derivation.
     pub fn derivation(&self, fact: &Fact) -> Option<(&'g Rule, Firing)> {
-        let rank = self.rank_of(fact)?;
-        let lower = |part: &Fact| self.rank_of(part).is_some_and(|of| of < rank);
-        let known: BTreeSet<Fact> = self.facts.iter().filter(|part| lower(part)).cloned().collect();
-        self.deriving(true).filter(|rule| rule.head.relation == fact.relation).find_map(|rule| {
-            let all = firings(rule, self.at, &known, &self.facts);
-            all.into_iter().find(|firing| firing.head == *fact).map(|firing| (rule, firing))
-        })
+        let limit = self.rank_of(fact)?;
+        let has_lower_rank =
+            |premise: &&Fact| self.rank_of(premise).is_some_and(|rank| rank < limit);
+        let premises: BTreeSet<Fact> = self.facts.iter().filter(has_lower_rank).cloned().collect();
+        self.first_derivation(fact, self.rules_of_kind(RuleKind::Deductive), &premises)
     }
 
     /// Returns everything that a rule derives from the facts of this moment.
     pub fn fired(&self, rule: &Rule) -> Vec<Firing> {
-        firings(rule, self.at, &self.facts, &self.facts)
+        firings(rule, self.location, &self.facts, &self.facts)
     }
 
     /// Returns the first inductive or async rule that derives a fact, with its derivation. In
     /// synchronous rounds, a sent fact has its sender as additional first column.
+    // RENAME: temporal_derivation
     pub fn consequence(&self, fact: &Fact) -> Option<(&'g Rule, Firing)> {
-        self.first(fact, self.deriving(false))
+        let rules = self.rules.iter().filter(|rule| rule.kind != RuleKind::Deductive);
+        self.first_derivation(fact, rules, &self.facts)
     }
 
     /// Returns the first inductive rule that derives a fact for the next step, with its derivation.
-    pub fn handed(&self, fact: &Fact) -> Option<(&'g Rule, Firing)> {
-        self.first(fact, self.rules.iter().filter(|rule| rule.kind == RuleKind::Inductive))
+    pub fn inductive_derivation(&self, fact: &Fact) -> Option<(&'g Rule, Firing)> {
+        self.first_derivation(fact, self.rules_of_kind(RuleKind::Inductive), &self.facts)
     }
 
-    fn first(
+    fn rules_of_kind(&self, kind: RuleKind) -> impl Iterator<Item = &'g Rule> + use<'g> {
+        self.rules.iter().filter(move |rule| rule.kind == kind)
+    }
+
+    /// Returns the first of `rules` that derives a fact if positive atoms may only match
+    /// `premises`.
+    fn first_derivation(
         &self,
         fact: &Fact,
         rules: impl Iterator<Item = &'g Rule>,
+        premises: &BTreeSet<Fact>,
     ) -> Option<(&'g Rule, Firing)> {
-        rules.filter(|rule| rule.head.relation == fact.relation).find_map(|rule| {
-            self.fired(rule)
-                .into_iter()
-                .find(|firing| firing.head == *fact)
-                .map(|firing| (rule, firing))
-        })
-    }
-
-    fn rank(&mut self) {
-        let strata = self.strata;
-        for stratum in 0..strata.iter().map(|stratum| stratum + 1).max().unwrap_or(1) {
-            loop {
-                let known: BTreeSet<Fact> = self.ranks.keys().cloned().collect();
-                let mut new: BTreeMap<Fact, usize> = BTreeMap::new();
-                for rule in self
-                    .deriving(true)
-                    .filter(|rule| strata[rule.head.relation.0 as usize] == stratum)
-                {
-                    for firing in firings(rule, self.at, &known, &self.facts) {
-                        if self.facts.contains(&firing.head) && !known.contains(&firing.head) {
-                            let rank = firing
-                                .holding
-                                .iter()
-                                .filter_map(|part| self.rank_of(part))
-                                .max()
-                                .unwrap_or(0)
-                                + 1;
-                            let least = new.entry(firing.head).or_insert(rank);
-                            *least = rank.min(*least);
-                        }
-                    }
+        for rule in rules.filter(|rule| rule.head.relation == fact.relation) {
+            for firing in firings(rule, self.location, premises, &self.facts) {
+                if firing.head == *fact {
+                    return Some((rule, firing));
                 }
-                if new.is_empty() {
-                    break;
-                }
-                self.ranks.extend(new);
             }
         }
+        None
+    }
+
+    /// Ranks the derived facts by naive evaluation, one stratum after the other.
+    fn assign_ranks(&mut self) {
+        let last_stratum = self.strata.iter().copied().max().unwrap_or(0);
+        for stratum in 0..=last_stratum {
+            loop {
+                let new_ranks = self.immediate_consequences(stratum);
+                if new_ranks.is_empty() {
+                    break;
+                }
+                self.ranks.extend(new_ranks);
+            }
+        }
+    }
+
+    /// Applies the rules of a stratum once to the ranked facts. Returns each new fact with the
+    /// lowest rank that one of its derivations gives it.
+    fn immediate_consequences(&self, stratum: usize) -> BTreeMap<Fact, usize> {
+        let ranked: BTreeSet<Fact> = self.ranks.keys().cloned().collect();
+        let mut new_ranks = BTreeMap::new();
+        for rule in self.rules_of_kind(RuleKind::Deductive) {
+            if self.strata[rule.head.relation.0 as usize] != stratum {
+                continue;
+            }
+            for firing in firings(rule, self.location, &ranked, &self.facts) {
+                if self.facts.contains(&firing.head) && !ranked.contains(&firing.head) {
+                    let premise_ranks = firing.holding.iter().filter_map(|fact| self.rank_of(fact));
+                    let rank = premise_ranks.max().unwrap_or(0) + 1;
+                    let lowest = new_ranks.entry(firing.head).or_insert(rank);
+                    *lowest = rank.min(*lowest);
+                }
+            }
+        }
+        new_ranks
     }
 }

@@ -1,35 +1,39 @@
 //! An explanation as a graph of claims. Each claim is explained once, even if several others depend
 //! on it.
 
+use itertools::Itertools;
 use rustc_hash::FxHashMap;
-use std::collections::BTreeSet;
 use std::hash::Hash;
 
-/// A claim with its explanation.
+/// A claim of type `C`, with a justification of type `H`.
 #[derive(Debug, Clone)]
+// RENAME: ProvenanceNode
 pub struct Reason<C, H> {
     /// The claim.
     pub claim: C,
-    /// The kind of explanation.
+    /// How the claim follows from its premises.
     pub how: H,
     /// The indices of the claims on which this one depends.
+    // RENAME: premises
     pub parts: Vec<usize>,
 }
 
 /// A graph of claims, in the order in which they were added.
 #[derive(Debug)]
+// RENAME: ProvenanceGraph
 pub struct Reasons<C, H> {
     list: Vec<Reason<C, H>>,
-    known: FxHashMap<C, usize>,
-    open: H,
+    index_of: FxHashMap<C, usize>,
+    unexplained: H,
 }
 
 impl<C: Clone + Eq + Hash, H: Copy> Reasons<C, H> {
-    /// Creates a graph with one claim. `open` is the explanation of claims that are not explained
-    /// yet.
-    pub fn of(claim: C, open: H) -> Self {
-        let mut reasons = Reasons { list: Vec::new(), known: FxHashMap::default(), open };
-        reasons.number(claim);
+    /// Creates a graph with one claim. `unexplained` is the explanation of claims that are not
+    /// explained yet.
+    // RENAME: new
+    pub fn of(claim: C, unexplained: H) -> Self {
+        let mut reasons = Reasons { list: Vec::new(), index_of: FxHashMap::default(), unexplained };
+        reasons.intern(claim);
         reasons
     }
 
@@ -44,17 +48,16 @@ impl<C: Clone + Eq + Hash, H: Copy> Reasons<C, H> {
     }
 
     /// Returns the claim with this index.
-    pub fn claim(&self, at: usize) -> &C {
-        &self.list[at].claim
+    pub fn claim(&self, index: usize) -> &C {
+        &self.list[index].claim
     }
 
     /// Sets the explanation of a claim, and the claims on which it depends. New claims are added to
     /// the graph.
-    pub fn explain(&mut self, at: usize, how: H, parts: Vec<C>) {
-        let mut numbers: Vec<usize> = parts.into_iter().map(|part| self.number(part)).collect();
-        let mut seen = BTreeSet::new();
-        numbers.retain(|&number| seen.insert(number));
-        (self.list[at].how, self.list[at].parts) = (how, numbers);
+    pub fn explain(&mut self, index: usize, how: H, premises: Vec<C>) {
+        let premises = premises.into_iter().map(|claim| self.intern(claim)).unique().collect();
+        self.list[index].how = how;
+        self.list[index].parts = premises;
     }
 
     /// Returns all claims with their explanations.
@@ -62,11 +65,16 @@ impl<C: Clone + Eq + Hash, H: Copy> Reasons<C, H> {
         self.list
     }
 
-    fn number(&mut self, claim: C) -> usize {
-        let number = self.list.len();
-        *self.known.entry(claim).or_insert_with_key(|claim| {
-            self.list.push(Reason { claim: claim.clone(), how: self.open, parts: Vec::new() });
-            number
+    /// Returns the index of a claim, after adding it if it is new.
+    fn intern(&mut self, claim: C) -> usize {
+        let next_index = self.list.len();
+        *self.index_of.entry(claim).or_insert_with_key(|claim| {
+            self.list.push(Reason {
+                claim: claim.clone(),
+                how: self.unexplained,
+                parts: Vec::new(),
+            });
+            next_index
         })
     }
 }

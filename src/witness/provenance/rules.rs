@@ -1,11 +1,12 @@
-//! Finds how rules fire and where they fail. Facts are matched as in the reference evaluator,
-//! [`semantics::eval::naive`].
+//! Evaluates single rules like the reference evaluator, [`semantics::eval::naive`], but records
+//! which facts each derivation uses.
+//!
+//! A `location` is where the body is evaluated. It is `None` if atoms have their location as first
+//! argument.
 
-use dedalus::program::{
-    Condition, Destination, Expr, Fact, HeadTerm, NegatedAtom, NegatedTerm, RelationId, Rule, Term,
-    Value, VariableId,
-};
-use dedalus::source::Span;
+use super::Pattern;
+pub use super::failures::failures;
+use dedalus::program::{Atom, Expr, Fact, NegatedAtom, NegatedTerm, Rule, Term, Value, VariableId};
 pub use semantics::eval::naive::Addressee;
 use semantics::eval::naive::{
     Binding, Members, add_member, is_forbidden, key, match_atom, matches_term, of_relation, row,
@@ -13,73 +14,6 @@ use semantics::eval::naive::{
 };
 use semantics::eval::scalar;
 use std::collections::{BTreeMap, BTreeSet};
-
-/// A set of facts of one relation. Each column has a fixed value or any value, and columns without
-/// a fixed value may have to be equal.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct Pattern {
-    /// The relation.
-    pub relation: RelationId,
-    /// The value of each column, or `None` for any value. If atoms have their location as first
-    /// argument, the location comes first.
-    pub values: Vec<Option<Value>>,
-    /// Pairs of columns without a fixed value that must be equal.
-    pub equal: Vec<(usize, usize)>,
-}
-
-impl Pattern {
-    /// Creates the pattern that matches only `fact`.
-    pub fn of(fact: &Fact) -> Self {
-        let values = fact.values.iter().copied().map(Some).collect();
-        Pattern { relation: fact.relation, values, equal: Vec::new() }
-    }
-
-    /// Converts a pattern of delivered facts to a pattern of sent facts, which belong to
-    /// `relation`. Sent facts have the sender as an additional first column, and any sender
-    /// matches.
-    pub fn sent_as(&self, relation: RelationId) -> Self {
-        Pattern { relation, ..self.located(None) }
-    }
-
-    /// Adds the location as first column. `None` matches any location.
-    pub fn located(&self, location: Option<Value>) -> Self {
-        let values = std::iter::once(location).chain(self.values.iter().copied()).collect();
-        Pattern {
-            relation: self.relation,
-            values,
-            equal: self.equal.iter().map(|&(a, b)| (a + 1, b + 1)).collect(),
-        }
-    }
-
-    /// Separates the location, which is the first column, from the rest of the pattern. Returns
-    /// `None` if there are no columns.
-    pub fn split_location(&self) -> Option<(Option<Value>, Self)> {
-        let (&location, rest) = self.values.split_first()?;
-        let equal =
-            self.equal.iter().filter(|&&(a, _)| a > 0).map(|&(a, b)| (a - 1, b - 1)).collect();
-        Some((location, Pattern { relation: self.relation, values: rest.to_vec(), equal }))
-    }
-
-    /// Returns whether two patterns agree in each column that both of them fix.
-    pub fn overlaps(&self, other: &Pattern) -> bool {
-        self.values
-            .iter()
-            .zip(&other.values)
-            .all(|(own, its)| own.is_none() || its.is_none() || own == its)
-    }
-
-    /// Returns whether the pattern matches a fact.
-    pub fn matches(&self, fact: &Fact) -> bool {
-        self.relation == fact.relation
-            && self.values.len() == fact.values.len()
-            && self
-                .values
-                .iter()
-                .zip(&fact.values)
-                .all(|(wanted, value)| wanted.is_none_or(|wanted| wanted == *value))
-            && self.equal.iter().all(|&(a, b)| fact.values[a] == fact.values[b])
-    }
-}
 
 /// A derivation of a fact by one rule.
 #[derive(Debug, Clone)]
@@ -95,53 +29,70 @@ pub struct Firing {
     pub absent: BTreeSet<Pattern>,
 }
 
-/// Returns everything that a rule derives at the location `at`, which is `None` if atoms have their
-/// location as first argument. Positive atoms match facts in `known`, and negated atoms are checked
-/// against `facts`.
+/// Returns everything that a rule derives at a location. Positive atoms match facts in `known`, and
+/// negated atoms are checked against `facts`.
 ///
 /// Bindings that fail with a runtime error derive nothing, because a run with such an error has no
 /// outcome.
 pub fn firings(
     rule: &Rule,
-    at: Option<Value>,
+    location: Option<Value>,
     known: &BTreeSet<Fact>,
     facts: &BTreeSet<Fact>,
 ) -> Vec<Firing> {
-    type Group = (Members, BTreeSet<Fact>, BTreeSet<Pattern>);
+    let matches = match_body(rule, location, known, facts);
+    if rule.head.is_aggregated() {
+        return aggregate_firings(rule, matches);
+    }
+
+    let mut firings = Vec::new();
+    for BodyMatch { binding, positive } in matches {
+        let Ok((addressee, values)) = key(rule, &binding) else { continue };
+        firings.push(Firing {
+            head: head_fact(rule, values),
+            addressee,
+            holding: positive.into_iter().collect(),
+            absent: rule.negative.iter().filter_map(|atom| of_negated(atom, &binding)).collect(),
+        });
+    }
+    firings
+}
+
+/// The matches that an aggregate combines into one fact, with all their premises.
+#[derive(Default)]
+struct Group {
+    members: Members,
+    holding: BTreeSet<Fact>,
+    absent: BTreeSet<Pattern>,
+}
+
+/// Returns one firing for each group of an aggregating rule.
+fn aggregate_firings(rule: &Rule, matches: Vec<BodyMatch>) -> Vec<Firing> {
     let mut groups: BTreeMap<(Addressee, Vec<Value>), Group> = BTreeMap::new();
-    let mut plain = Vec::new();
-    let Some(start) = start(rule, at) else { return plain };
-    for (binding, holding) in satisfied(rule, facts, prefixes(rule, known, start).0) {
-        let Ok(group) = key(rule, &binding) else { continue };
-        let absent = rule.negative.iter().filter_map(|atom| of_negated(atom, &binding));
-        if rule.head.is_aggregated() {
-            let (members, all, none) = groups.entry(group).or_default();
-            add_member(rule, &binding, members);
-            all.extend(holding);
-            none.extend(absent);
-        } else {
-            let absent = absent.collect();
-            let (addressee, values) = group;
-            let head = Fact { relation: rule.head.relation, values: values.into() };
-            plain.push(Firing { head, addressee, holding: holding.into_iter().collect(), absent });
+    for BodyMatch { binding, positive } in matches {
+        let Ok(key) = key(rule, &binding) else { continue };
+        let group = groups.entry(key).or_default();
+        add_member(rule, &binding, &mut group.members);
+        group.holding.extend(positive);
+        group.absent.extend(rule.negative.iter().filter_map(|atom| of_negated(atom, &binding)));
+    }
+
+    let mut firings = Vec::new();
+    for ((addressee, key_columns), Group { members, holding, absent }) in groups {
+        if let Ok(values) = row(rule, &key_columns, &members) {
+            firings.push(Firing { head: head_fact(rule, values), addressee, holding, absent });
         }
     }
-    let rows =
-        groups.into_iter().filter_map(|((addressee, columns), (members, holding, absent))| {
-            let values = row(rule, &columns, &members).ok()?;
-            Some(Firing {
-                head: Fact { relation: rule.head.relation, values: values.into() },
-                addressee,
-                holding,
-                absent,
-            })
-        });
-    plain.extend(rows);
-    plain
+    firings
+}
+
+pub(super) fn head_fact(rule: &Rule, values: Vec<Value>) -> Fact {
+    Fact { relation: rule.head.relation, values: values.into() }
 }
 
 /// One way to satisfy the body of a rule.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+// RENAME: InstantiatedBody
 pub struct Body {
     /// The facts that match the positive atoms, in the order of the atoms.
     pub positive: Vec<Fact>,
@@ -149,292 +100,178 @@ pub struct Body {
     pub denied: Vec<Pattern>,
 }
 
-/// Returns all ways to satisfy the body of a rule at the location `at`. The parameters are those of
-/// [`firings`], but each member of an aggregate's group has an entry of its own.
+/// Returns all ways to satisfy the body of a rule. The parameters are those of [`firings`], but
+/// each member of an aggregate's group has an entry of its own.
 pub fn bodies(
     rule: &Rule,
-    at: Option<Value>,
+    location: Option<Value>,
     known: &BTreeSet<Fact>,
     facts: &BTreeSet<Fact>,
 ) -> Vec<Body> {
-    let Some(start) = start(rule, at) else { return Vec::new() };
-    let complete = satisfied(rule, facts, prefixes(rule, known, start).0).into_iter();
-    complete.filter_map(|(binding, positive)| body(rule, &binding, positive)).collect()
+    let matches = match_body(rule, location, known, facts);
+    matches.into_iter().filter_map(|matched| matched.into_body(rule)).collect()
 }
 
-/// Completes bindings of the positive atoms: returns those with which all conditions and negated
-/// atoms hold.
-fn satisfied(
-    rule: &Rule,
-    facts: &BTreeSet<Fact>,
-    prefixes: Vec<(Binding, Vec<Fact>)>,
-) -> Vec<(Binding, Vec<Fact>)> {
-    let complete = |(binding, positive): (Binding, Vec<Fact>)| {
-        let mut bindings = satisfying(rule, vec![binding], &mut |_| {});
-        bindings.retain(|binding| is_forbidden(rule, facts, binding) == Ok(false));
-        bindings.into_iter().map(move |binding| (binding, positive.clone()))
-    };
-    prefixes.into_iter().flat_map(complete).collect()
-}
-
-/// Returns the ways to satisfy the positive atoms and conditions of a rule such that only its
-/// negated atoms prevent a fact that matches `wanted`. `wanted` has no location. For rules with
-/// aggregates, the result is empty.
+/// Returns the bodies that would derive a fact that matches `wanted`, if a negated atom did not
+/// block them. `wanted` has no location. For rules with aggregates, the result is empty.
+// RENAME: blocked_bodies
 pub fn denied_bodies(
     rule: &Rule,
-    at: Option<Value>,
+    location: Option<Value>,
     wanted: &Pattern,
     facts: &BTreeSet<Fact>,
 ) -> Vec<Body> {
-    let Some(start) = start(rule, at).filter(|_| !rule.head.is_aggregated()) else {
+    if rule.head.is_aggregated() {
         return Vec::new();
-    };
-    // Without any facts, all negated atoms hold. So this checks only the conditions.
-    let complete = satisfied(rule, &BTreeSet::new(), prefixes(rule, facts, start).0).into_iter();
-    complete
-        .filter_map(|(binding, positive)| {
-            if is_forbidden(rule, facts, &binding) != Ok(true) {
-                return None;
+    }
+
+    // Checking the negated atoms against the empty set makes all of them hold.
+    let ignoring_negation = match_body(rule, location, facts, &BTreeSet::new());
+    let mut bodies = Vec::new();
+    for matched in ignoring_negation {
+        if is_forbidden(rule, facts, &matched.binding) != Ok(true) {
+            continue;
+        }
+        let Ok((_, values)) = key(rule, &matched.binding) else { continue };
+        if wanted.matches(&head_fact(rule, values)) {
+            bodies.extend(matched.into_body(rule));
+        }
+    }
+    bodies
+}
+
+/// A binding of variables, with the facts that have matched the positive atoms so far.
+pub(super) struct BodyMatch {
+    pub binding: Binding,
+    positive: Vec<Fact>,
+}
+
+impl BodyMatch {
+    /// Instantiates the negated atoms too. Returns `None` after a runtime error in one of them.
+    fn into_body(self, rule: &Rule) -> Option<Body> {
+        let patterns = rule.negative.iter().map(|atom| of_negated(atom, &self.binding));
+        Some(Body { positive: self.positive, denied: patterns.collect::<Option<_>>()? })
+    }
+}
+
+/// Returns the matches with which the whole body holds. The parameters are those of [`firings`].
+fn match_body(
+    rule: &Rule,
+    location: Option<Value>,
+    known: &BTreeSet<Fact>,
+    facts: &BTreeSet<Fact>,
+) -> Vec<BodyMatch> {
+    let Some(binding) = initial_binding(rule, location) else { return Vec::new() };
+    let Ok(joined) = join_positive_atoms(rule, known, binding) else { return Vec::new() };
+
+    let mut matches = Vec::new();
+    for BodyMatch { binding, positive } in joined {
+        // The conditions can bind further variables, and in more than one way.
+        for binding in satisfying(rule, vec![binding], &mut |_| {}) {
+            if is_forbidden(rule, facts, &binding) == Ok(false) {
+                matches.push(BodyMatch { binding, positive: positive.clone() });
             }
-            let head =
-                Fact { relation: rule.head.relation, values: key(rule, &binding).ok()?.1.into() };
-            if wanted.matches(&head) { body(rule, &binding, positive) } else { None }
-        })
-        .collect()
-}
-
-fn body(rule: &Rule, binding: &Binding, positive: Vec<Fact>) -> Option<Body> {
-    let denied =
-        rule.negative.iter().map(|atom| of_negated(atom, binding)).collect::<Option<_>>()?;
-    Some(Body { positive, denied })
-}
-
-/// Returns the initial binding of a rule at a location, or `None` if the rule does not fire there.
-fn start(rule: &Rule, at: Option<Value>) -> Option<Binding> {
-    let mut start = vec![None; rule.variables.len()];
-    let fires =
-        rule.location.zip(at).is_none_or(|(location, at)| matches_term(location, at, &mut start));
-    fires.then_some(start)
-}
-
-/// The reason why a rule does not derive a fact.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Failure {
-    /// A positive atom needs a fact that matches this pattern, but there is none.
-    Missing(Pattern),
-    /// A negated atom forbids this fact, but it holds.
-    Present(Fact),
-    /// The condition at this position does not hold.
-    Condition(Span),
-    /// The rule derives this fact instead, or derives the fact for another node.
-    Other(Fact),
-}
-
-/// The locations of a body and its head. Both are `None` if atoms have their location as first
-/// argument.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub struct Site {
-    /// The location of the body.
-    pub at: Option<Value>,
-    /// The location at which the head should hold. It need not be a node.
-    pub to: Option<Value>,
-}
-
-/// Explains why a rule does not derive a fact that matches `wanted`. For each way that comes
-/// closest, it returns the literal that fails, and at most `most` of them. The result is empty if
-/// the head of the rule can never match.
-pub fn failures(
-    rule: &Rule,
-    site: Site,
-    wanted: &Pattern,
-    facts: &BTreeSet<Fact>,
-    most: usize,
-) -> Vec<Failure> {
-    let Some(mut start) = start(rule, site.at) else { return Vec::new() };
-    if let Some(to) = site.to {
-        let goes = match &rule.head.destination {
-            Destination::Here => site.at == Some(to),
-            Destination::At(expr) => unifies(rule, expr, to, &mut start),
-            Destination::Everywhere => true,
-        };
-        if !goes {
-            return Vec::new();
         }
     }
-    for (term, &value) in rule.head.terms.iter().zip(&wanted.values) {
-        let (HeadTerm::Expr(expr), Some(value)) = (term, value) else { continue };
-        if !unifies(rule, expr, value, &mut start) {
-            return Vec::new();
-        }
-    }
-    let (complete, short) = prefixes(rule, facts, start);
-    let mut found: BTreeSet<Failure> = BTreeSet::new();
-    if complete.is_empty() {
-        found.extend(short.into_iter().map(Failure::Missing));
-    }
-    for (mut binding, _) in complete {
-        if let Some(failure) = failure(rule, site, wanted, facts, &mut binding) {
-            found.insert(failure);
-        }
-    }
-    found.into_iter().take(most).collect()
+    matches
 }
 
-/// Whether an expression of the head can have a value. If it is a variable that the atoms of the
-/// body bind, this binds it.
-fn unifies(rule: &Rule, expr: &Expr, value: Value, start: &mut Binding) -> bool {
-    match expr {
-        Expr::Constant(constant) => *constant == value,
-        // Variables that a condition binds are compared later.
-        Expr::Variable(variable) if !bound_late(rule, *variable) => {
-            *start[variable.0 as usize].get_or_insert(value) == value
-        }
-        _ => true,
-    }
+/// Binds the location of the body. Returns `None` if the rule is written for another location.
+pub(super) fn initial_binding(rule: &Rule, location: Option<Value>) -> Option<Binding> {
+    let mut binding = vec![None; rule.variables.len()];
+    let (Some(term), Some(location)) = (rule.location, location) else { return Some(binding) };
+    if matches_term(term, location, &mut binding) { Some(binding) } else { None }
 }
 
-fn bound_late(rule: &Rule, variable: VariableId) -> bool {
-    rule.conditions
-        .iter()
-        .any(|condition| matches!(condition, Condition::Bind { variable: v, .. } if *v == variable))
-}
-
-/// Matches all positive atoms with facts, and returns the bindings with these facts. If there are
-/// none, returns instead what is missing: the patterns of the first atom that no partial binding
-/// can match.
-fn prefixes(
+/// Extends a binding by matching the positive atoms with facts, from left to right.
+///
+/// # Errors
+/// If the join becomes empty at some atom, returns the facts that were missing: that atom's pattern
+/// for each match of the atoms before it.
+pub(super) fn join_positive_atoms(
     rule: &Rule,
     facts: &BTreeSet<Fact>,
-    start: Binding,
-) -> (Vec<(Binding, Vec<Fact>)>, BTreeSet<Pattern>) {
-    let mut bindings = vec![(start, Vec::new())];
+    binding: Binding,
+) -> Result<Vec<BodyMatch>, BTreeSet<Pattern>> {
+    let mut matches = vec![BodyMatch { binding, positive: Vec::new() }];
     for atom in &rule.positive {
-        let mut longer = Vec::new();
-        for (binding, holding) in &bindings {
+        let mut extended = Vec::new();
+        for partial in &matches {
             for fact in of_relation(facts, atom.relation) {
-                if let Some(extended) = match_atom(atom, fact, binding) {
-                    longer.push((extended, [&holding[..], std::slice::from_ref(fact)].concat()));
+                if let Some(binding) = match_atom(atom, fact, &partial.binding) {
+                    let positive = partial.positive.iter().chain([fact]).cloned().collect();
+                    extended.push(BodyMatch { binding, positive });
                 }
             }
         }
-        if longer.is_empty() {
-            let needed = bindings.iter().map(|(binding, _)| {
-                let values: Vec<Option<Value>> =
-                    atom.terms.iter().map(|term| of_term(term, binding)).collect();
-                let open = |at: usize| match atom.terms[at] {
-                    Term::Variable(variable) if values[at].is_none() => Some(variable.0),
-                    _ => None,
-                };
-                let equal = equal(values.len(), &open);
-                Pattern { relation: atom.relation, values, equal }
-            });
-            return (Vec::new(), needed.collect());
+
+        if extended.is_empty() {
+            let missing = matches.iter().map(|partial| required_pattern(atom, &partial.binding));
+            return Err(missing.collect());
         }
-        bindings = longer;
+        matches = extended;
     }
-    (bindings, BTreeSet::new())
+    Ok(matches)
 }
 
-fn of_term(term: &Term, binding: &Binding) -> Option<Value> {
-    match term {
+/// Returns the pattern of facts that a positive atom accepts under a partial binding.
+fn required_pattern(atom: &Atom, binding: &Binding) -> Pattern {
+    let fixed_value = |term: &Term| match term {
         Term::Constant(value) => Some(*value),
         Term::Variable(variable) => binding[variable.0 as usize],
         Term::Anonymous => None,
-    }
+    };
+    let values: Vec<Option<Value>> = atom.terms.iter().map(fixed_value).collect();
+
+    let free_variable = |column: usize| match atom.terms[column] {
+        Term::Variable(variable) if values[column].is_none() => Some(variable.0),
+        _ => None,
+    };
+    Pattern { relation: atom.relation, equal: equal(values.len(), &free_variable), values }
 }
 
-/// Returns the pattern of facts that a negated atom forbids. Existential variables match any value.
+/// Returns the pattern of facts that a negated atom forbids, or `None` after a runtime error.
+/// Existential variables match any value.
+// RENAME: forbidden_pattern
 pub(crate) fn of_negated(atom: &NegatedAtom, binding: &Binding) -> Option<Pattern> {
-    let values = atom.terms.iter().map(|term| match term {
-        NegatedTerm::Expr(expr) => evaluate(expr, binding).map(Some),
-        NegatedTerm::Existential(_) => Some(None),
-    });
-    let open = |at: usize| match atom.terms[at] {
-        NegatedTerm::Existential(number) => Some(number),
+    let mut values = Vec::new();
+    for term in &atom.terms {
+        values.push(match term {
+            NegatedTerm::Expr(expr) => Some(evaluate(expr, binding)?),
+            NegatedTerm::Existential(_) => None,
+        });
+    }
+
+    let free_variable = |column: usize| match atom.terms[column] {
+        NegatedTerm::Existential(variable) => Some(variable),
         NegatedTerm::Expr(_) => None,
     };
-    let equal = equal(atom.terms.len(), &open);
-    Some(Pattern { relation: atom.relation, values: values.collect::<Option<_>>()?, equal })
+    Some(Pattern { relation: atom.relation, equal: equal(values.len(), &free_variable), values })
 }
 
-/// Pairs each column that has a number with the first earlier column that has the same number.
-pub(crate) fn equal(columns: usize, open: &dyn Fn(usize) -> Option<u32>) -> Vec<(usize, usize)> {
-    let first =
-        |at: usize| (0..at).find(|&before| open(before).is_some() && open(before) == open(at));
-    (0..columns).filter_map(|at| first(at).map(|before| (before, at))).collect()
-}
-
-fn evaluate(expr: &Expr, binding: &Binding) -> Option<Value> {
-    scalar::evaluate(expr, &|variable| binding[variable.0 as usize].unwrap_or(Value::Int(0))).ok()
-}
-
-/// Returns the reason why a binding of the positive atoms does not derive the wanted fact.
-fn failure(
-    rule: &Rule,
-    site: Site,
-    wanted: &Pattern,
-    facts: &BTreeSet<Fact>,
-    binding: &mut Binding,
-) -> Option<Failure> {
-    for condition in &rule.conditions {
-        let (met, span) = match condition {
-            Condition::Compare { comparator, left, right, checked, span } => {
-                let sides = evaluate(left, binding).zip(evaluate(right, binding));
-                (
-                    sides.is_some_and(|(l, r)| {
-                        scalar::compare(*comparator, l, r, *checked) == Ok(true)
-                    }),
-                    *span,
-                )
-            }
-            Condition::Bind { variable, value, span } => {
-                binding[variable.0 as usize] = evaluate(value, binding);
-                (binding[variable.0 as usize].is_some(), *span)
-            }
-            Condition::Member { pattern, value, each, span } => {
-                // The first match stands for all.
-                let all =
-                    evaluate(value, binding).and_then(|all| scalar::candidates(all, *each).ok());
-                let found = all.into_iter().flatten().find_map(|candidate| {
-                    let mut bound = Vec::new();
-                    let of = |variable: VariableId| {
-                        binding[variable.0 as usize].unwrap_or(Value::Int(0))
-                    };
-                    (scalar::matches(pattern, candidate, &of, &mut bound) == Ok(true))
-                        .then_some(bound)
-                });
-                let met = found.is_some();
-                let bound = found.into_iter().flatten();
-                bound.for_each(|(variable, value)| binding[variable.0 as usize] = Some(value));
-                (met, *span)
-            }
-        };
-        if !met {
-            return Some(Failure::Condition(span));
+/// Pairs the first column of each free variable with each of its later columns. For
+/// `p(X, Y, X, X)`, the result is `[(0, 2), (0, 3)]`.
+// RENAME: equal_columns
+pub(crate) fn equal(
+    arity: usize,
+    free_variable: &dyn Fn(usize) -> Option<u32>,
+) -> Vec<(usize, usize)> {
+    let mut pairs = Vec::new();
+    for column in 1..arity {
+        let Some(variable) = free_variable(column) else { continue };
+        if let Some(first) = (0..column).find(|&earlier| free_variable(earlier) == Some(variable)) {
+            pairs.push((first, column));
         }
     }
-    for atom in &rule.negative {
-        let denied = of_negated(atom, binding)?;
-        if let Some(present) = of_relation(facts, atom.relation).find(|fact| denied.matches(fact)) {
-            return Some(Failure::Present(present.clone()));
-        }
-    }
-    if rule.head.is_aggregated() {
-        let same = |head: &Fact| {
-            let plain = rule.head.terms.iter().zip(&head.values).zip(&wanted.values);
-            plain.into_iter().all(|((term, value), wanted)| {
-                matches!(term, HeadTerm::Aggregate(_))
-                    || wanted.is_none_or(|wanted| wanted == *value)
-            })
-        };
-        let other = firings(rule, site.at, facts, facts).into_iter().map(|firing| firing.head);
-        return other
-            .into_iter()
-            .find(|head| same(head) && !wanted.matches(head))
-            .map(Failure::Other);
-    }
-    let (addressee, values) = key(rule, binding).ok()?;
-    let head = Fact { relation: rule.head.relation, values: values.into() };
-    let elsewhere = matches!((addressee, site.to), (Addressee::At(place), Some(to)) if place != to);
-    (elsewhere || !wanted.matches(&head)).then_some(Failure::Other(head))
+    pairs
+}
+
+/// Returns the value of an expression, or `None` after a runtime error.
+pub(super) fn evaluate(expr: &Expr, binding: &Binding) -> Option<Value> {
+    scalar::evaluate(expr, &|variable| value_of(variable, binding)).ok()
+}
+
+/// Returns the value of a variable, or 0 as a placeholder if it is unbound.
+pub(super) fn value_of(variable: VariableId, binding: &Binding) -> Value {
+    binding[variable.0 as usize].unwrap_or(Value::Int(0))
 }

@@ -1,5 +1,8 @@
-//! Derives one run of a divergence from the other by moving a single delivery, so that the
-//! difference between them is the race.
+//! Proposes runs that differ from a given run by moving a single step.
+//!
+//! The two runs of a counterexample to confluence may differ in many irrelevant ways. If one of
+//! them can be replaced by such a *neighbor* of the other, the difference that remains is the race.
+//! Only *busy* steps, which receive a message or take an input, are worth moving.
 
 use super::{Causes, Ending, Following, Variation, senders};
 use crate::run::interact;
@@ -10,91 +13,137 @@ use semantics::{LassoRun, StepRecord};
 
 /// The number of steps that all variations of one run may take.
 const MAX_STEPS: usize = 1_500;
+/// A run with at least this many steps before its loop is too long to look for neighbors.
+const STEM_LIMIT: usize = MAX_STEPS / 8;
+/// The number of pairs of steps that are considered for reordering.
+const MAX_PAIRS: usize = MAX_STEPS / 8;
 
-fn takes_something(step: &ScheduledStep) -> bool {
+fn is_busy(step: &ScheduledStep) -> bool {
     !step.deliver.is_empty() || step.input.is_some()
 }
 
-/// Returns whether the nodes take the same messages and inputs in two schedules, except in at most
-/// two steps.
-pub fn are_close(program: &Program, schedules: [&Schedule; 2]) -> bool {
-    let differing = |node: NodeId| {
-        let [one, other] = schedules.map(|schedule| {
-            Vec::from_iter(
-                schedule.stem.iter().filter(|step| step.node == node && takes_something(step)),
-            )
-        });
-        (0..one.len().max(other.len())).filter(|&at| one.get(at) != other.get(at)).count()
-    };
-    program.node_ids().map(differing).sum::<usize>() <= 2
+/// Returns whether the stems of two schedules give each node the same busy steps, apart from at
+/// most two steps in total, as after one swap.
+pub fn are_close(program: &Program, [first, second]: [&Schedule; 2]) -> bool {
+    let mut differences = 0;
+    for node in program.node_ids() {
+        let first = busy_steps(first, node);
+        let second = busy_steps(second, node);
+        let indices = 0..first.len().max(second.len());
+        differences += indices.filter(|&index| first.get(index) != second.get(index)).count();
+    }
+    differences <= 2
+}
+
+fn busy_steps(schedule: &Schedule, node: NodeId) -> Vec<&ScheduledStep> {
+    schedule.stem.iter().filter(|step| step.node == node && is_busy(step)).collect()
 }
 
 /// Iterates over schedules in which one step of a run comes earlier or later among those of its
-/// node, the smallest and latest moves first. The other steps follow as far as they are still
-/// possible, and then the run goes on fairly. Callers must replay these schedules, because a limit
-/// may have cut them short. None has a fault, and if the run has some, the first one only drops
-/// them.
+/// node, starting with the smallest and latest moves. The other steps follow as far as they are
+/// still possible, and then the run goes on fairly.
+///
+/// The schedules have no faults. If the run has some, the first schedule only removes them. Callers
+/// must replay each schedule, because a limit may have cut it short.
 pub fn neighbors<'a>(
     program: &'a Program,
     run: &'a LassoRun,
     budget: &Budget,
 ) -> impl Iterator<Item = Schedule> + use<'a> {
-    let records = &run.records[..if run.stem < MAX_STEPS / 8 { run.stem } else { 0 }];
-    let mut moves = Vec::new();
-    for late in (0..records.len()).rev() {
-        let is_busy = |&at: &usize| {
-            records[at].node == records[late].node && takes_something(&records[at].scheduled())
-        };
-        let earlier = (0..late).rev().filter(|early| is_busy(early) && is_busy(&late));
-        moves.extend(earlier.enumerate().map(|(distance, early)| (distance, early, late)));
+    let stem = if run.stem < STEM_LIMIT { &run.records[..run.stem] } else { &[] };
+
+    let mut without_faults = None;
+    if stem.iter().any(|record| !record.faults.is_empty()) {
+        // The steps can stay as they are, because the chooser ignores their faults.
+        let suffix = stem.iter().map(StepRecord::scheduled).collect();
+        without_faults = Some(Variation { prefix: Vec::new(), at: 0, suffix });
     }
-    moves.sort_by_key(|&(distance, ..)| distance);
-    moves.truncate(MAX_STEPS / 8);
+    let reordered = closest_pairs(stem).into_iter().flat_map(|pair| reverse_pair(stem, pair));
+    let mut variations = without_faults.into_iter().chain(reordered);
+
+    // Give up on a neighbor that gets much longer than the run itself.
     let budget = Budget { max_transitions: 4 * run.records.len() + 64, ..budget.clone() };
-    let has_faults = records.iter().any(|record| !record.faults.is_empty());
-    let unmoved = has_faults.then(|| Variation {
-        first: Vec::new(),
-        at: 0,
-        rest: records.iter().map(StepRecord::scheduled).collect(),
-    });
-    let variations = moves.into_iter().flat_map(|(distance, early, late)| {
-        moved(records, early, late).into_iter().take(1 + distance)
-    });
-    unmoved.into_iter().chain(variations).scan(0, move |steps, variation| {
-        (*steps < MAX_STEPS && budget.check().is_ok()).then_some(())?;
-        let run = interact(
-            program,
-            &mut Following::new(&variation, Ending { follows: true, apart: true }),
-            &budget,
-        );
-        *steps += 1 + run.records.len();
-        Some(run.schedule)
+    let ending = Ending { replays_suffix: true, delivers_separately: true };
+    let mut steps_taken = 0;
+    std::iter::from_fn(move || {
+        let variation = variations.next()?;
+        if steps_taken >= MAX_STEPS || budget.check().is_err() {
+            return None;
+        }
+        let neighbor = interact(program, &mut Following::new(&variation, ending), &budget);
+        steps_taken += 1 + neighbor.records.len();
+        Some(neighbor.schedule)
     })
 }
 
-/// Returns the run with the step `late` just before `early`, and the one with `early` just after
-/// `late`. Returns neither if the messages of `late` depend on `early`.
-fn moved(records: &[StepRecord], early: usize, late: usize) -> Vec<Variation> {
+/// The indices of two busy steps of the same node.
+struct StepPair {
+    early: usize,
+    late: usize,
+    /// The number of busy steps of that node between them.
+    distance: usize,
+}
+
+/// Returns the pairs to reorder, sorted by distance, and among equals with the latest first.
+fn closest_pairs(records: &[StepRecord]) -> Vec<StepPair> {
+    let busy: Vec<usize> =
+        (0..records.len()).filter(|&step| is_busy(&records[step].scheduled())).collect();
+
+    let mut pairs = Vec::new();
+    for &late in busy.iter().rev() {
+        let earlier =
+            busy.iter().filter(|&&step| step < late && records[step].node == records[late].node);
+        for (distance, &early) in earlier.rev().enumerate() {
+            pairs.push(StepPair { early, late, distance });
+        }
+    }
+    pairs.sort_by_key(|pair| pair.distance);
+    pairs.truncate(MAX_PAIRS);
+    pairs
+}
+
+/// Returns the variations in which the late step of a pair precedes the early one. There are none
+/// if its messages depend on the early one.
+fn reverse_pair(records: &[StepRecord], pair: StepPair) -> Vec<Variation> {
+    let StepPair { early, late, distance } = pair;
     let causes = Causes::of(records);
-    let needed: Vec<usize> =
-        senders(records)[late].iter().flat_map(|&(_, sender)| causes.past(sender)).collect();
-    if needed.contains(&early) {
+    let prerequisites: Vec<usize> =
+        senders(records)[late].iter().flat_map(|&(_, sent)| causes.past(sent)).collect();
+    if prerequisites.contains(&early) {
         return Vec::new();
     }
-    let is_hastened = |at: usize| at < early || at == late || needed.contains(&at);
-    let is_independent = |at: usize| {
-        if records[at].node == records[early].node {
-            at != early
+
+    // Move `late` to just before `early`, along with the steps that lead to its messages.
+    let advanced = move_to_front(records, |step| {
+        step < early || step == late || prerequisites.contains(&step)
+    });
+    if distance == 0 {
+        // Moving `early` instead would put the busy steps of the node in the same order.
+        return vec![advanced];
+    }
+
+    // Move `early` to just after `late`, along with the steps of other nodes that depend on it.
+    let is_delayed = |step: usize| {
+        if records[step].node == records[early].node {
+            step == early
         } else {
-            !causes.past(at).contains(&early)
+            causes.past(step).contains(&early)
         }
     };
-    let variation = |comes_first: &dyn Fn(usize) -> bool| {
-        let (first, rest): (Vec<usize>, Vec<usize>) =
-            (0..records.len()).partition(|&at| at <= late && comes_first(at));
-        let [first, rest] = [first, rest]
-            .map(|steps| Vec::from_iter(steps.into_iter().map(|at| records[at].scheduled())));
-        Variation { at: first.len() - 1, first, rest }
-    };
-    vec![variation(&is_hastened), variation(&is_independent)]
+    let delayed = move_to_front(records, |step| step <= late && !is_delayed(step));
+    vec![advanced, delayed]
+}
+
+/// Returns the variation that takes the selected steps first, and then the others.
+fn move_to_front(records: &[StepRecord], is_selected: impl Fn(usize) -> bool) -> Variation {
+    let mut prefix = Vec::new();
+    let mut suffix = Vec::new();
+    for (step, record) in records.iter().enumerate() {
+        if is_selected(step) {
+            prefix.push(record.scheduled());
+        } else {
+            suffix.push(record.scheduled());
+        }
+    }
+    Variation { at: prefix.len() - 1, prefix, suffix }
 }

@@ -7,6 +7,7 @@ use dedalus::source::Span;
 /// A claim that can be explained. Facts and patterns have their location as first value, and are
 /// followed by the index of a step.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
+// RENAME: StepClaim
 pub enum Claim {
     /// The fact holds.
     Holds(Fact, usize),
@@ -16,8 +17,9 @@ pub enum Claim {
     Fails(usize, Pattern, usize),
 }
 
-/// The kind of explanation of a claim.
+/// How a claim follows from its premises.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+// RENAME: StepJustification
 pub enum How {
     /// The program text gives the fact, or the fact is built in.
     Given,
@@ -30,7 +32,7 @@ pub enum How {
     Input(Span),
     /// The rule at this position has persisted the fact since the step with this index.
     Kept(usize, Span),
-    /// Nothing derives or delivers the fact. The dependencies, if any, are the rules that fail to.
+    /// Nothing derives or delivers the fact. The premises, if any, are the rules that fail to.
     Nothing,
     /// The claim is not explained, because the explanation became too large.
     Cut,

@@ -1,0 +1,98 @@
+//! Chooses the first steps of a run at random. A seed gives the same run on every machine.
+
+use super::{Choice, Chooser, NodeChoices};
+use dedalus::program::{Fact, NodeId, Order, Program};
+use dedalus::schedule::{Delivered, ScheduledStep};
+use rand::rngs::ChaCha8Rng;
+use rand::{RngExt, SeedableRng};
+use std::collections::BTreeSet;
+
+/// A run has at most this many random steps, times the number of nodes.
+const MAX_STEPS_PER_NODE: usize = 12;
+
+pub struct RandomChooser {
+    generator: ChaCha8Rng,
+    steps_left: usize,
+}
+
+impl RandomChooser {
+    pub fn new(program: &Program, seed: u64) -> Self {
+        let mut generator = ChaCha8Rng::seed_from_u64(seed);
+        let max_steps = MAX_STEPS_PER_NODE.saturating_mul(program.nodes.len());
+        let steps_left = generator.random_range(0..=max_steps);
+        RandomChooser { generator, steps_left }
+    }
+
+    /// Returns true with probability `1 / n`.
+    fn one_in(&mut self, n: i32) -> bool {
+        self.generator.random_range(0..n) == 0
+    }
+
+    fn pick<'a, T>(&mut self, items: &'a [T]) -> &'a T {
+        &items[self.generator.random_range(0..items.len())]
+    }
+
+    fn draw_deliveries(&mut self, order: Order, choices: &NodeChoices) -> Vec<Delivered> {
+        // Some steps deliver nothing, so that messages are delayed.
+        if self.one_in(3) {
+            return Vec::new();
+        }
+        if choices.serial {
+            return self.pick(&choices.deliver_together()).deliver.clone();
+        }
+
+        let mut deliveries = Vec::new();
+        if order == Order::Fifo {
+            for (sender, batches) in &choices.channels {
+                deliveries.extend(self.draw_channel_prefix(*sender, batches));
+            }
+        }
+        for message in choices.unordered() {
+            let is_delayed = self.one_in(2);
+            if !is_delayed {
+                let copies = self.generator.random_range(1..=message.copies);
+                deliveries.push(Delivered { copies, ..message.clone() });
+            }
+        }
+        deliveries
+    }
+
+    /// Draws a prefix of an ordered channel. A batch has the messages of one step, which have no
+    /// order among themselves, so a prefix is some whole batches and any subset of the next.
+    fn draw_channel_prefix(
+        &mut self,
+        sender: NodeId,
+        batches: &[BTreeSet<Fact>],
+    ) -> Vec<Delivered> {
+        let whole_batches = self.generator.random_range(0..=batches.len());
+        let mut facts: Vec<&Fact> = batches[..whole_batches].iter().flatten().collect();
+        if let Some(next_batch) = batches.get(whole_batches) {
+            for fact in next_batch {
+                if self.one_in(2) {
+                    facts.push(fact);
+                }
+            }
+        }
+        facts
+            .into_iter()
+            .map(|fact| Delivered { fact: fact.clone(), from: Some(sender), copies: 1 })
+            .collect()
+    }
+}
+
+impl Chooser for RandomChooser {
+    fn choose(&mut self, program: &Program, choices: &[NodeChoices]) -> Choice {
+        if self.steps_left == 0 || choices.is_empty() {
+            return Choice::Finish;
+        }
+        self.steps_left -= 1;
+
+        let chosen = self.pick(choices);
+        if !chosen.inputs.is_empty() && self.one_in(4) {
+            let input = self.pick(&chosen.inputs).clone();
+            return Choice::Step(ScheduledStep::of(chosen.node, []).with_input(Some(input)));
+        }
+        let deliveries = self.draw_deliveries(program.order, chosen);
+        Choice::Step(ScheduledStep::of(chosen.node, deliveries))
+    }
+}
