@@ -142,11 +142,6 @@ fn read_open(mut loaded: Loaded, unknowns: Unknowns, options: &resolve::Options)
     read.diagnostics.retain(|diagnostic| !is_about_stand_in(diagnostic, &read.sources));
 
     let Some((program, analysis)) = read.program.take() else { return read };
-    if let Some(error) = unknown_address_error(&program, &unknowns, &stand_ins) {
-        read.diagnostics.push(error);
-        return read;
-    }
-
     read.diagnostics.push(values_needed_error(&unknowns));
     let options = options.clone();
     read.open = Some(Box::new(Open { loaded, options, unknowns, stand_ins, program, analysis }));
@@ -224,22 +219,6 @@ fn add_resolver_diagnostics(loaded: &mut Loaded, mut diagnostics: Vec<Diagnostic
 
     diagnostics.retain(|diagnostic| !loaded.diagnostics.contains(diagnostic));
     loaded.diagnostics.extend(diagnostics);
-}
-
-/// Returns an error if the inferred network has a node that only stands in for an unknown constant.
-fn unknown_address_error(
-    program: &Program,
-    unknowns: &Unknowns,
-    stand_ins: &Valuation,
-) -> Option<Diagnostic> {
-    let is_node = |name| {
-        program.value(&stand_ins.constants[name]).and_then(|value| program.node_of(value)).is_some()
-    };
-    let (name, span) = unknowns.constants.iter().find(|(name, _)| is_node(name))?;
-    let message =
-        format!("the network cannot be inferred, because a message can be sent to `?{name}`");
-    let error = Diagnostic::at(codes::MISPLACED_UNKNOWN, *span, message, "may be an address");
-    Some(error.help("declare the network, such as `nodes a, b;`"))
 }
 
 /// Returns a warning if several files declare a network, because they are probably separate

@@ -39,6 +39,12 @@ pub struct Valuation {
     pub given: Vec<bool>,
 }
 
+/// Returns whether a symbol looks like those that [`Unknowns::stand_ins`] gives to unknown
+/// constants.
+pub(crate) fn is_stand_in(symbol: &str) -> bool {
+    symbol.starts_with('?')
+}
+
 impl Unknowns {
     /// Collects the unknown inputs from the syntax trees of a program. Also returns diagnostics
     /// about unknowns in places where none are allowed.

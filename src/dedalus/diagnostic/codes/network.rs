@@ -54,7 +54,9 @@ codes! {
     ENDLESS_NETWORK = "E0508", "a network that cannot be inferred",
         "Without a declaration, the network contains every address \
          to which a message can be sent. Here, a rule\n\
-         computes addresses, and there may be infinitely many of them.\n\n\
+         computes addresses, and there may be infinitely many of them, \
+         or they come from a count, a sum, a merged\n\
+         value or an unknown constant.\n\n\
          wrong:  hop(#M, M)@async :- hop(#N, N), M == N + 1;      hop(#1, 1)@1;\n\
          right:  nodes 1, 2, 3;      hop(#M, M)@async :- hop(#N, \
          N), M == N + 1;      hop(#1, 1)@1;";

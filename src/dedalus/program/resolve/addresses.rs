@@ -15,18 +15,25 @@
 //! relation are tracked independently, whereas atoms of inputs are matched with whole facts, so
 //! that `route(target, N)` does not take `N` from other rows. Negation and time are ignored, which
 //! can only add addresses.
+//!
+//! A missing node would lose its messages, and with them perhaps a counterexample. So whatever the
+//! analysis cannot follow counts as "any value": a count or a sum, the join of a lattice, and an
+//! unknown constant. If such a value is an address, the user has to declare the network.
 
 mod domains;
 
 use super::constants::Constants;
 use super::drafts::Drafts;
+use super::environment::find_built_in;
 use super::observers::RuleRole;
+use crate::program::environment::Word;
 use crate::program::rule::Behavior;
 use crate::program::{
     Atom, Condition, Destination, Expr, Head, HeadTerm, RelationId, Rule, RuleKind, Term, Value,
     VariableId,
 };
 use crate::source::Span;
+use crate::syntax::unknowns::is_stand_in;
 use domains::{CannotFire, Domain, Domains, GivenFact, Values, join};
 use itertools::Itertools;
 use rustc_hash::{FxHashMap, FxHashSet};
@@ -55,7 +62,7 @@ pub struct OutsideAddress {
 #[derive(Default)]
 pub struct Addresses {
     pub outside: Vec<OutsideAddress>,
-    /// The position of a rule head that may compute infinitely many addresses.
+    /// The position of a rule head that may send to any value.
     pub unbounded_sender: Option<Span>,
 }
 
@@ -86,6 +93,8 @@ pub fn find_addresses(
 
     let mut search = AddressSearch {
         drafts,
+        mode,
+        restarted: find_built_in(drafts, Word::Restarted),
         facts: FxHashMap::default(),
         derived: rules.iter().map(|(rule, _)| rule.head.relation).collect(),
         address_variables: FxHashSet::default(),
@@ -97,7 +106,7 @@ pub fn find_addresses(
     search.trace_addresses_back();
     search.collect_facts(constants);
 
-    let mut addresses = search.run_to_fixpoint(mode);
+    let mut addresses = search.run_to_fixpoint();
     if mode == NetworkMode::Fixed {
         for address in &mut addresses.outside {
             address.is_placeholder = search.is_placeholder(address);
@@ -112,6 +121,9 @@ fn has_address(head: &Head) -> bool {
 
 struct AddressSearch<'r> {
     drafts: &'r Drafts<'r>,
+    mode: NetworkMode,
+    /// The built-in `restarted()`, which can hold without any fact or rule.
+    restarted: Option<RelationId>,
     rules: Vec<(&'r Rule, RuleRole)>,
     /// The facts of each relation that a relevant rule reads.
     facts: FxHashMap<RelationId, Vec<GivenFact>>,
@@ -184,24 +196,34 @@ impl AddressSearch<'_> {
             }
         }
 
+        let is_unknown = |value: Value| {
+            let name = value.symbol().map(|symbol| constants.symbols.name(symbol));
+            self.mode == NetworkMode::Growing && name.is_some_and(is_stand_in)
+        };
         for fact in self.drafts.facts.iter().filter(|fact| fact.is_valid) {
             let atom = &fact.atom;
             let Some(facts) = self.facts.get_mut(&atom.relation) else { continue };
             let values: Vec<_> =
                 atom.columns.iter().map(|column| constants.argument_value(column)).collect();
+            let unknown_columns: Vec<usize> =
+                values.iter().positions(|value| value.is_some_and(is_unknown)).collect();
+
             for (column, value) in values.iter().enumerate() {
-                if let Some(value) = value
-                    && let Some(Some(domain)) =
-                        self.address_columns.get_mut(&(atom.relation, column))
-                {
+                let Some(domain) = self.address_columns.get_mut(&(atom.relation, column)) else {
+                    continue;
+                };
+                if unknown_columns.contains(&column) {
+                    *domain = None;
+                } else if let (Some(domain), Some(value)) = (domain, value) {
                     domain.entry(*value).or_insert(atom.span);
                 }
             }
-            facts.push(GivenFact { node: fact.node(constants), values, span: atom.span });
+            let node = fact.node(constants);
+            facts.push(GivenFact { node, values, unknown_columns, span: atom.span });
         }
     }
 
-    fn run_to_fixpoint(&mut self, mode: NetworkMode) -> Addresses {
+    fn run_to_fixpoint(&mut self) -> Addresses {
         let mut addresses = Addresses::default();
         let mut seen: FxHashSet<Value> = self.nodes.keys().copied().collect();
         for pass in 1.. {
@@ -231,7 +253,7 @@ impl AddressSearch<'_> {
                         origin,
                         is_placeholder: false,
                     });
-                    if mode == NetworkMode::Growing {
+                    if self.mode == NetworkMode::Growing {
                         self.nodes.insert(value, origin);
                         changed = true;
                     }
@@ -319,11 +341,24 @@ impl AddressSearch<'_> {
         atom: &Atom,
         domains: &mut Domains,
     ) -> Result<(), CannotFire> {
+        if self.restarted == Some(atom.relation) {
+            return Ok(());
+        }
+
         let (rule, role) = self.rules[index];
-        let (location, terms) = match atom.terms.split_first() {
+        let (location, mut terms) = match atom.terms.split_first() {
             Some((location, terms)) if role.has_located_body() => (Some(*location), terms),
             _ => (rule.location, &atom.terms[..]),
         };
+        // Unless a lattice is a total order, a join can differ from all the values that were
+        // merged.
+        if self.mode == NetworkMode::Growing
+            && let Some((lattice, _)) = &self.drafts.entry(atom.relation).lattice
+            && !lattice.is_total()
+            && let [key @ .., _] = terms
+        {
+            terms = key;
+        }
         let is_address = |term: &Term| match *term {
             Term::Variable(variable) => self.address_variables.contains(&(index, variable)),
             _ => false,

@@ -90,7 +90,7 @@ pub fn read(
 
 /// Finds `restarted()` or `crashed(#N)`. They are built in unless the program says where their
 /// facts come from.
-fn find_built_in(drafts: &Drafts<'_>, word: Word) -> Option<RelationId> {
+pub fn find_built_in(drafts: &Drafts<'_>, word: Word) -> Option<RelationId> {
     drafts.named(word.name()).filter(|&relation| {
         let entry = drafts.entry(relation);
         entry.arity == 0 && entry.first_head.is_none() && entry.given_at().is_none()

@@ -2,7 +2,7 @@
 //!
 //! # Adding a warning
 //!
-//! 1. Give it a code in `src/dedalus/diagnostic/codes/lints.rs`, with an explanation that ends in a
+//! 1. Give it a code in `src/dedalus/diagnostic/codes.rs`, with an explanation that ends in a
 //!    `wrong:` and a `right:` program.
 //! 2. Write a function `check(&Program, &mut Vec<Diagnostic>)` in a new file of `lints/`.
 //!    [`static_state`] is a good one to copy.

@@ -284,8 +284,7 @@ fn empty_network() -> Diagnostic {
 }
 
 fn unbounded_network(sender: Span) -> Diagnostic {
-    let message =
-        "the network is not declared, and this rule may compute infinitely many addresses";
+    let message = "the network is not declared, and the addresses of this rule cannot be inferred";
     let help = "declare the network, such as `nodes 1, 2, 3;`, or name it on the command line: \
                 `--nodes 1,2,3`";
     Diagnostic::at(codes::ENDLESS_NETWORK, sender, message, "which nodes are these?").help(help)

@@ -23,6 +23,8 @@ pub struct GivenFact {
     pub node: Option<Value>,
     /// The columns, with `None` for an expression that has an error.
     pub values: Vec<Option<Value>>,
+    /// The columns that have an unknown constant such as `?v`, which can be any value.
+    pub unknown_columns: Vec<usize>,
     pub span: Span,
 }
 
@@ -97,19 +99,26 @@ impl Domains {
         nodes: &Values,
     ) -> Result<(), CannotFire> {
         let location = location.unwrap_or(Term::Anonymous);
-        let mut matched_columns = vec![Values::new(); terms.len()];
+        let mut matched_columns = vec![Some(Values::new()); terms.len()];
         let mut matched_nodes = Values::new();
         let mut has_match = false;
         for fact in facts {
+            let mut columns = terms.iter().zip(&fact.values).enumerate();
             let matches = self.allows(location, fact.node)
-                && terms.iter().zip(&fact.values).all(|(&term, &value)| self.allows(term, value));
+                && columns.all(|(column, (&term, &value))| {
+                    fact.unknown_columns.contains(&column) || self.allows(term, value)
+                });
             if !matches {
                 continue;
             }
             has_match = true;
-            for (column, value) in matched_columns.iter_mut().zip(&fact.values) {
-                if let Some(value) = value {
-                    column.insert(*value, fact.span);
+            for (column, (domain, value)) in
+                matched_columns.iter_mut().zip(&fact.values).enumerate()
+            {
+                if fact.unknown_columns.contains(&column) {
+                    *domain = None;
+                } else if let (Some(domain), Some(value)) = (domain, value) {
+                    domain.insert(*value, fact.span);
                 }
             }
             if let Some(node) = fact.node {
@@ -120,8 +129,10 @@ impl Domains {
         }
 
         require(has_match)?;
-        for (&term, values) in terms.iter().zip(&matched_columns) {
-            self.restrict(term, values)?;
+        for (&term, domain) in terms.iter().zip(&matched_columns) {
+            if let Some(values) = domain {
+                self.restrict(term, values)?;
+            }
         }
         self.restrict(location, &matched_nodes)
     }
