@@ -1,8 +1,9 @@
-//! A best-first search for a goal, which a [`Guide`] directs.
+//! Best-first search with partial expansion, directed by a [`Guide`].
 //!
-//! The cheapest state is expanded first. A state may have too many steps to list them all, so the
-//! guide lists them in stages, and each stage costs more than the one before it. If no goal is
-//! found, all stages of all states were expanded.
+//! The cheapest state is expanded first. Because a state may have too many steps to list at once,
+//! the guide lists them in *stages*, and after each stage the state returns to the queue at a
+//! higher cost. Costs only affect the order: if no goal is found, all stages of all states were
+//! expanded.
 
 use indexmap::IndexSet;
 use rustc_hash::FxBuildHasher;
@@ -12,39 +13,60 @@ use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 use std::hash::Hash;
 
-/// Lists and rates the steps of a best-first search.
+/// The budget is checked and progress is reported once in this many expansions.
+const CHECK_INTERVAL: usize = 256;
+
+/// States are numbered in the order in which they are found.
+pub type StateNumber = u32;
+
+pub const INITIAL_STATE: StateNumber = 0;
+
+/// Generates the successors of states, and assigns their costs.
 pub trait Guide: Sized {
     /// A state. Equal states are expanded once.
     type State: Hash + Eq;
     /// What leads from one state to another.
     type Step;
-    /// How much a stage of a state costs more than the stage before it.
+    /// What is added to the cost of a state after each of its stages.
     const STAGE_COST: u32;
 
     /// Returns whether the search ends in this state.
     fn is_goal(&self, state: &Self::State) -> bool;
 
-    /// Takes the steps of one stage from the state with this number, and adds the states after
-    /// them. Returns whether a later stage has more steps.
+    /// Adds the successors that belong to one stage of a state, counting stages from 0. Returns
+    /// whether the state has further stages.
     ///
     /// # Errors
     /// Returns an error if a limit is reached.
     fn expand(
         &mut self,
         frontier: &mut Frontier<Self>,
-        state: u32,
+        state: StateNumber,
         stage: u32,
     ) -> Result<bool, Bound>;
 }
 
-/// The states of a best-first search, numbered in the order in which they were found.
+/// All states found so far, with a queue of those that are not fully expanded.
 #[derive(Debug)]
 pub struct Frontier<G: Guide> {
     states: IndexSet<G::State, FxBuildHasher>,
-    /// For each state but the first one, the state and the step by which it was found.
-    arrivals: Vec<(u32, G::Step)>,
-    /// Costs, states and stages. Among equal costs, the latest state comes first.
-    queue: BinaryHeap<(Reverse<u32>, u32, u32)>,
+    /// How each state was first reached, starting with state 1.
+    edges: Vec<Edge<G::Step>>,
+    queue: BinaryHeap<Queued>,
+}
+
+#[derive(Debug)]
+struct Edge<Step> {
+    parent: StateNumber,
+    step: Step,
+}
+
+/// The next stage of a state. The heap yields the lowest cost first, and then the newest state.
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct Queued {
+    cost: Reverse<u32>,
+    state: StateNumber,
+    stage: u32,
 }
 
 impl<G: Guide> Frontier<G> {
@@ -52,19 +74,27 @@ impl<G: Guide> Frontier<G> {
     pub fn new(initial: G::State, cost: u32) -> Self {
         Frontier {
             states: IndexSet::from_iter([initial]),
-            arrivals: Vec::new(),
-            queue: [(Reverse(cost), 0, 0)].into(),
+            edges: Vec::new(),
+            queue: [Queued { cost: Reverse(cost), state: INITIAL_STATE, stage: 0 }].into(),
         }
     }
 
-    /// Adds the state to which a step leads from the state `from`. Returns its number if it is new.
-    pub fn add(&mut self, from: u32, step: G::Step, state: G::State, cost: u32) -> Option<u32> {
-        let (number, is_new) = self.states.insert_full(state);
-        is_new.then(|| {
-            self.arrivals.push((from, step));
-            self.queue.push((Reverse(cost), number as u32, 0));
-            number as u32
-        })
+    /// Adds the state to which a step leads from `parent`. Returns its number if it is new.
+    pub fn add(
+        &mut self,
+        parent: StateNumber,
+        step: G::Step,
+        state: G::State,
+        cost: u32,
+    ) -> Option<StateNumber> {
+        let (index, is_new) = self.states.insert_full(state);
+        if !is_new {
+            return None;
+        }
+        let number = index as StateNumber;
+        self.edges.push(Edge { parent, step });
+        self.queue.push(Queued { cost: Reverse(cost), state: number, stage: 0 });
+        Some(number)
     }
 
     /// Iterates over all states in the order of their numbers.
@@ -72,15 +102,18 @@ impl<G: Guide> Frontier<G> {
         self.states.iter()
     }
 
-    /// Returns the state with this number.
-    pub fn state(&self, number: u32) -> &G::State {
+    pub fn state(&self, number: StateNumber) -> &G::State {
         &self.states[number as usize]
     }
 
     /// Iterates over the steps that led to a state, from the last one to the first one.
-    pub fn steps_back(&self, state: u32) -> impl Iterator<Item = &G::Step> {
-        let arrival = |state: u32| self.arrivals.get(state.checked_sub(1)? as usize);
-        std::iter::successors(arrival(state), move |(from, _)| arrival(*from)).map(|(_, step)| step)
+    pub fn steps_back(&self, state: StateNumber) -> impl Iterator<Item = &G::Step> {
+        std::iter::successors(self.edge_to(state), |edge| self.edge_to(edge.parent))
+            .map(|edge| &edge.step)
+    }
+
+    fn edge_to(&self, state: StateNumber) -> Option<&Edge<G::Step>> {
+        if state == INITIAL_STATE { None } else { self.edges.get(state as usize - 1) }
     }
 
     /// Searches for a goal, and reports the progress. Returns the number of the goal, or `None` if
@@ -92,35 +125,38 @@ impl<G: Guide> Frontier<G> {
         &mut self,
         guide: &mut G,
         budget: &Budget,
-        update: &mut dyn FnMut(Progress),
-    ) -> Result<Option<u32>, Bound> {
-        let mut expanded = 0usize;
-        while let Some((Reverse(cost), state, stage)) = self.queue.pop() {
+        report_progress: &mut dyn FnMut(Progress),
+    ) -> Result<Option<StateNumber>, Bound> {
+        let mut expansions = 0usize;
+        while let Some(Queued { cost: Reverse(cost), state, stage }) = self.queue.pop() {
             if guide.is_goal(self.state(state)) {
                 return Ok(Some(state));
             }
+
             let states = self.states.len();
             if states > budget.max_states {
                 return Err(Bound::States);
             }
-            expanded += 1;
-            if expanded.is_multiple_of(256) {
-                let is_full = states > self.states.capacity() / 8 * 7;
-                budget.check_growth(if is_full {
-                    2 * states * size_of::<(G::State, G::Step)>()
-                } else {
-                    0
-                })?;
-                update(Progress {
-                    states,
-                    expanded: states - self.queue.len(),
-                    ..Progress::default()
-                });
+            expansions += 1;
+            if expansions.is_multiple_of(CHECK_INTERVAL) {
+                budget.check_growth(self.imminent_growth())?;
+                let expanded = states - self.queue.len();
+                report_progress(Progress { states, expanded, ..Progress::default() });
             }
-            if guide.expand(self, state, stage)? {
-                self.queue.push((Reverse(cost.saturating_add(G::STAGE_COST)), state, stage + 1));
+
+            let has_more_stages = guide.expand(self, state, stage)?;
+            if has_more_stages {
+                let cost = Reverse(cost.saturating_add(G::STAGE_COST));
+                self.queue.push(Queued { cost, state, stage: stage + 1 });
             }
         }
         Ok(None)
+    }
+
+    /// Estimates the bytes that will soon be allocated because the tables double in size.
+    fn imminent_growth(&self) -> usize {
+        let states = self.states.len();
+        let is_nearly_full = states > self.states.capacity() / 8 * 7;
+        if is_nearly_full { 2 * states * size_of::<(G::State, G::Step)>() } else { 0 }
     }
 }

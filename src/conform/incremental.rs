@@ -1,31 +1,36 @@
-//! Evaluates steps in a time that depends on what changes, and not on how many facts a node keeps.
+//! Incremental view maintenance: evaluates a step in a time that depends on what has changed, and
+//! not on how many facts the node stores.
 //!
-//! The evaluator keeps the facts of its last evaluation, and counts the derivations of each (Gupta,
-//! Mumick and Subrahmanian, *Maintaining views incrementally*, 1993). If a fact comes or goes, only
-//! the bindings that it can affect are evaluated: once with the fact, and once without it. The
-//! difference changes the counts of other facts. Relations are updated in the order of their
-//! dependencies. Runtime errors are counted like facts, so an error counts only if it is still
-//! there at the end.
+//! This is the *counting algorithm* (Gupta, Mumick and Subrahmanian, *Maintaining Views
+//! Incrementally*, SIGMOD 1993). The evaluator keeps the facts of its last evaluation, and counts
+//! the derivations of each. With `busy() <- job(J)`, for example, `job(1)` and `job(2)` give
+//! `busy()` a count of 2, so removing one job merely lowers that count.
 //!
-//! **Recursion.** Facts on a cycle can be each other's only derivations. So a fact of a recursive
-//! relation goes as soon as it loses any derivation, and comes back if it has one left when all
-//! such facts are gone (Hu, Motik and Horrocks, *Optimised maintenance of Datalog
-//! materialisations*, 2018).
+//! When a fact is added or removed, only the bindings that it can affect are evaluated, once with
+//! the fact and once without it, and the difference changes the counts of other facts. Relations
+//! are updated in the order of their dependencies. Runtime errors are counted like facts, so an
+//! error is reported only if it is still there at the end.
 //!
-//! **Columns that merge.** The values that are derived for a cell are counted, and only their join
-//! is a fact. While facts come back, cells only grow. Recursive rules are monotone, so what the old
-//! value derived is below what the new one derives, and losing it removes nothing.
+//! **Recursion.** Facts on a cycle can be each other's only derivations, so we *delete and
+//! rederive* them: a fact of a recursive relation is deleted as soon as it loses any derivation,
+//! and restored if it has one left when all such facts are gone (Hu, Motik and Horrocks, *Optimised
+//! Maintenance of Datalog Materialisations*, AAAI 2018).
+//!
+//! **Lattices.** If the last column of a relation merges, its other columns identify a *cell*. (Any
+//! other fact is a cell of its own.) All values that are derived for a cell are counted, but only
+//! their join is a fact. During rederivation, cells only grow. Recursive rules are monotone, so
+//! what the old value derived is below what the new one derives, and losing it deletes nothing.
 
 mod facts;
 mod groups;
 
-use crate::maps::{Map, Maps};
+use crate::maps::{MapId, MapTable};
 use dedalus::program::binding::Binding;
 use dedalus::program::{Fact, NodeId, Program, RelationId, Rule, RuleId, RuleKind, Value};
 use explorer::eval::seminaive::components;
 use explorer::eval::store::{FactId, FactTable};
-use facts::Facts;
-use groups::Group;
+use facts::{BodyMatch, IndexedFacts};
+use groups::AggregateGroup;
 use rustc_hash::FxHashMap;
 use search::sorting::InsertAll;
 use semantics::budget::Budget;
@@ -34,170 +39,264 @@ use semantics::eval::{EvalError, RuntimeError};
 use semantics::snapshot::located;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The numbers of facts and of sets of facts, which several evaluators share.
+/// The component and the stratum of inductive and async heads, which no rule reads in this step.
+const AFTER_DEDUCTION: usize = usize::MAX;
+
+/// Interns facts and sets of facts for several evaluators.
 #[derive(Debug, Default)]
+// RENAME: FactSetStore
 pub struct Store {
-    /// All facts.
+    /// All facts seen so far.
     pub facts: FactTable,
-    /// Sets of facts, as maps from their numbers to 1.
-    pub maps: Maps,
+    /// Sets and multisets whose keys are identifiers from `facts`.
+    pub maps: MapTable,
 }
 
 impl Store {
-    /// Returns the set of these facts.
-    pub fn set_of<'f>(&mut self, facts: impl IntoIterator<Item = &'f Fact>) -> Map {
+    /// Interns these facts, and returns their set.
+    pub fn set_of<'f>(&mut self, facts: impl IntoIterator<Item = &'f Fact>) -> MapId {
         self.maps.set_of(facts.into_iter().map(|fact| self.facts.intern(fact).0))
     }
 
-    /// Returns the members of a set.
-    pub fn members(&self, set: Map) -> impl Iterator<Item = &Fact> {
-        self.maps.entries(set).into_iter().map(|[fact, _]| self.facts.get(FactId(fact)))
+    /// Returns the members of a set, in the order in which they were interned.
+    pub fn members(&self, set: MapId) -> impl Iterator<Item = &Fact> {
+        self.maps.keys(set).map(|key| self.facts.get(FactId(key)))
+    }
+
+    pub(crate) fn relation_of(&self, fact: FactId) -> RelationId {
+        self.facts.get(fact).relation
     }
 }
 
 /// The rules that an evaluator applies.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+// RENAME: EvaluatedRules
 pub enum Rules {
     /// The operational rules, at this node.
     Operational(NodeId),
-    /// The history rules, after a step of this node. What they derive counts as kept.
+    /// The history rules, after a step of this node. Their results are in [`DerivedSets::kept`].
     History(NodeId),
     /// The deductive observer rules.
     Observers,
 }
 
-/// What an evaluation derives.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct Derived {
-    /// The facts that inductive rules derive: those that a restart loses, and the durable ones.
-    pub kept: [Map; 2],
-    /// The facts of watched relations. Those of an operational step have its node as first value.
-    pub watched: Map,
-}
-
-/// The two rounds in which the facts of a component are updated.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Phase {
-    Remove,
-    Settle,
-}
-
-/// What a binding gives to the head of its rule.
-type Derivation = Result<(Key, Members), RuntimeError>;
-
-/// An evaluator that remembers its last evaluation.
-///
-/// What inductive and async rules derive has relations of its own here: those of the program,
-/// shifted by once and twice their number. The first value of a sent fact is its addressee.
-#[derive(Debug)]
-pub struct Incremental<'p> {
-    program: &'p Program,
-    budget: Budget,
-    which: Rules,
-    watched: Vec<bool>,
-    rules: &'p [Rule],
-    /// For each relation, the rules that read it.
-    readers: Vec<Vec<RuleId>>,
-    /// For each relation, its component, and whether the component is recursive.
-    components: Vec<(usize, bool)>,
-    state: State,
-}
-
-#[derive(Debug, Default)]
-struct State {
-    /// The sets of facts that were given last. Empty before the first evaluation.
-    given: Vec<Map>,
-    facts: Facts,
-    /// For each cell and each value that is given or derived for it, how often. A fact that does
-    /// not merge is its own cell.
-    counts: BTreeMap<(FactId, FactId), u32>,
-    /// The fact that holds for each cell.
-    holding: FxHashMap<FactId, FactId>,
-    groups: BTreeMap<(RuleId, Key), Group>,
-    /// The runtime errors by stratum, and how often each occurs.
-    errors: BTreeMap<(usize, RuleId, RuntimeError), u32>,
-    /// The cells to update, by component.
-    pending: BTreeSet<(usize, Phase, FactId)>,
-    /// The component whose facts are coming back.
-    growing: Option<usize>,
-    derived: Derived,
-    sent: BTreeSet<(NodeId, FactId)>,
-}
-
-/// Adds 1 to a count or subtracts 1. No count is 0.
-fn count<K: Ord>(counts: &mut BTreeMap<K, u32>, key: K, is_added: bool) {
-    let before = counts.get(&key).copied().unwrap_or(0);
-    match if is_added { before + 1 } else { before - 1 } {
-        0 => counts.remove(&key),
-        after => counts.insert(key, after),
-    };
-}
-
-impl<'p> Incremental<'p> {
-    /// Creates an evaluator. `watched` says for each relation whether [`Derived::watched`] has its
-    /// facts.
-    pub fn new(program: &'p Program, which: Rules, watched: Vec<bool>, budget: Budget) -> Self {
-        let rules =
-            if let Rules::Operational(_) = which { &program.rules } else { &program.observers };
-        let mut components: Vec<_> =
-            components(program, rules).into_iter().map(|number| (number, false)).collect();
-        let mut readers = vec![Vec::new(); program.relations.len()];
-        for (id, rule) in Self::own(rules, which) {
-            let head = rule.head.relation.0 as usize;
-            let read: BTreeSet<_> = rule.reads().insert_all();
-            for relation in read {
-                readers[relation.0 as usize].push(id);
-                let is_on_cycle = components[relation.0 as usize].0 == components[head].0;
-                components[head].1 |= is_on_cycle && rule.kind == RuleKind::Deductive;
-            }
-        }
-        Incremental {
-            program,
-            budget,
-            which,
-            watched,
-            rules,
-            readers,
-            components,
-            state: State::default(),
+impl Rules {
+    fn node(self) -> Option<NodeId> {
+        match self {
+            Rules::Operational(node) | Rules::History(node) => Some(node),
+            Rules::Observers => None,
         }
     }
 
-    fn own(rules: &[Rule], which: Rules) -> impl Iterator<Item = (RuleId, &Rule)> {
-        (0..).map(RuleId).zip(rules).filter(move |(_, rule)| match which {
+    fn select(self, rules: &[Rule]) -> impl Iterator<Item = (RuleId, &Rule)> {
+        (0..).map(RuleId).zip(rules).filter(move |(_, rule)| match self {
             Rules::Operational(_) => true,
             Rules::History(_) => rule.kind == RuleKind::Inductive,
             Rules::Observers => rule.kind == RuleKind::Deductive,
         })
     }
+}
 
-    /// Applies the rules to the union of some sets of facts, which includes those of built-in
-    /// relations. The time depends on how each set differs from the one at its place in the last
-    /// call. All calls have the same number of sets, at least one.
+/// The facts that a node carries from one step to the next.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct StoredFacts {
+    /// The facts that a restart loses.
+    pub volatile: MapId,
+    /// The facts that survive a restart.
+    pub durable: MapId,
+}
+
+impl StoredFacts {
+    /// Iterates over both sets.
+    pub fn iter(&self) -> impl Iterator<Item = &MapId> {
+        [&self.volatile, &self.durable].into_iter()
+    }
+}
+
+/// The result of an evaluation, apart from the messages ([`Incremental::sent`]).
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct DerivedSets {
+    /// The facts that inductive rules derive.
+    // RENAME: stored
+    pub kept: StoredFacts,
+    /// The facts of watched relations. Those of an operational step have its node as first value.
+    pub watched: MapId,
+}
+
+/// Whether a fact or a derivation appears or disappears.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Change {
+    Add,
+    Remove,
+}
+
+impl Change {
+    fn opposite(self) -> Change {
+        match self {
+            Change::Add => Change::Remove,
+            Change::Remove => Change::Add,
+        }
+    }
+
+    /// Adds one occurrence of `key` to a multiset, or removes one.
+    fn apply<K: Ord>(self, counts: &mut BTreeMap<K, u32>, key: K) {
+        let before = counts.get(&key).copied().unwrap_or(0);
+        let after = match self {
+            Change::Add => before + 1,
+            Change::Remove => before - 1,
+        };
+        if after == 0 {
+            counts.remove(&key);
+        } else {
+            counts.insert(key, after);
+        }
+    }
+}
+
+/// The two phases in which the cells of a component are updated, in their order.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Phase {
+    /// Empties a recursive cell that has lost a derivation, even if it has others.
+    Delete,
+    /// Gives a cell the fact that its counts support, if any.
+    Rederive,
+}
+
+/// A cell to update. The order of the fields determines the order of updates.
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct PendingCell {
+    component: usize,
+    phase: Phase,
+    cell: FactId,
+}
+
+/// A runtime error. The least one is reported, as in the reference evaluator.
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct RuleError {
+    stratum: usize,
+    rule: RuleId,
+    error: RuntimeError,
+}
+
+/// A relation's strongly connected component in the dependency graph of the deductive rules.
+#[derive(Debug, Clone, Copy)]
+struct Component {
+    /// A component depends only on itself and on those with lower numbers.
+    number: usize,
+    is_recursive: bool,
+}
+
+/// What one binding contributes to the head of its rule.
+type Derivation = Result<(Key, Members), RuntimeError>;
+
+/// An evaluator that remembers its last evaluation, and computes only what differs from it.
+#[derive(Debug)]
+// RENAME: IncrementalEvaluator
+pub struct Incremental<'p> {
+    program: &'p Program,
+    budget: Budget,
+    selection: Rules,
+    /// The operational rules or the observer rules, from which `selection` selects.
+    rules: &'p [Rule],
+    /// For each relation, whether its facts go into [`DerivedSets::watched`].
+    watched: Vec<bool>,
+    /// For each relation, the selected rules that read it.
+    readers: Vec<Vec<RuleId>>,
+    /// For each relation, its component.
+    components: Vec<Component>,
+    state: Materialization,
+}
+
+/// Everything that is remembered of the last evaluation.
+#[derive(Debug, Default)]
+struct Materialization {
+    /// The sets of facts that were given last. Empty before the first evaluation.
+    given: Vec<MapId>,
+    facts: IndexedFacts,
+    /// For each pair `(cell, fact)`, how often the fact is given or derived for the cell.
+    support: BTreeMap<(FactId, FactId), u32>,
+    /// The fact that holds in each cell.
+    cells: FxHashMap<FactId, FactId>,
+    groups: BTreeMap<(RuleId, Key), AggregateGroup>,
+    /// How often each runtime error occurs.
+    errors: BTreeMap<RuleError, u32>,
+    pending: BTreeSet<PendingCell>,
+    /// The component that is in [`Phase::Rederive`], if any.
+    rederiving: Option<usize>,
+    derived: DerivedSets,
+    sent: BTreeSet<(NodeId, FactId)>,
+}
+
+impl<'p> Incremental<'p> {
+    /// Creates an evaluator. `watched` says for each relation whether [`DerivedSets::watched`] has
+    /// its facts.
+    pub fn new(program: &'p Program, selection: Rules, watched: Vec<bool>, budget: Budget) -> Self {
+        let rules = match selection {
+            Rules::Operational(_) => &program.rules,
+            Rules::History(_) | Rules::Observers => &program.observers,
+        };
+
+        let mut components: Vec<Component> = components(program, rules)
+            .into_iter()
+            .map(|number| Component { number, is_recursive: false })
+            .collect();
+        let mut readers = vec![Vec::new(); program.relations.len()];
+        for (id, rule) in selection.select(rules) {
+            let head = rule.head.relation.0 as usize;
+            let body: BTreeSet<_> = rule.reads().insert_all();
+            for relation in body {
+                readers[relation.0 as usize].push(id);
+                let is_on_cycle = components[relation.0 as usize].number == components[head].number;
+                if is_on_cycle && rule.kind == RuleKind::Deductive {
+                    components[head].is_recursive = true;
+                }
+            }
+        }
+
+        let state = Materialization::default();
+        Incremental { program, budget, selection, rules, watched, readers, components, state }
+    }
+
+    /// Applies the rules to the union of the `given` sets, which must include the facts of built-in
+    /// relations. The time depends on how much each set differs from the one at the same index in
+    /// the last call. All calls must pass the same number of sets, and at least one.
     ///
     /// # Errors
-    /// Returns the errors of the reference evaluator.
-    pub fn evaluate(&mut self, store: &mut Store, given: &[Map]) -> Result<Derived, EvalError> {
+    /// Returns the same runtime error as the reference evaluator, or the limit that was reached.
+    pub fn evaluate(
+        &mut self,
+        store: &mut Store,
+        given: &[MapId],
+    ) -> Result<DerivedSets, EvalError> {
         if self.state.given.is_empty() {
-            self.start(store, given.len());
+            self.state.given = vec![MapId::default(); given.len()];
+            self.apply_rules_without_positive_atoms(store);
         }
-        let mut differences = Vec::new();
+
+        let mut changed = Vec::new();
         for (old, &new) in self.state.given.iter_mut().zip(given) {
-            store.maps.differences(std::mem::replace(old, new), new, &mut differences);
+            store.maps.diff(*old, new, &mut changed);
+            *old = new;
         }
-        for [fact, _, is_given] in differences {
-            self.support(store, FactId(fact), is_given != 0);
+        for entry in changed {
+            let change = if entry.new == 0 { Change::Remove } else { Change::Add };
+            self.count_support(store, FactId(entry.key), change);
         }
-        self.update(store).inspect_err(|_| self.state = State::default())?;
-        match self.state.errors.first_key_value() {
-            Some((&(_, rule, error), _)) => Err(EvalError::RuntimeError { rule, error }),
+
+        if let Err(error) = self.update_pending_cells(store) {
+            // The counts are only half updated, so the next call must start from scratch.
+            self.state = Materialization::default();
+            return Err(error);
+        }
+        match self.state.errors.keys().next() {
+            Some(&RuleError { rule, error, .. }) => Err(EvalError::RuntimeError { rule, error }),
             None => Ok(self.state.derived),
         }
     }
 
     /// Returns whether a fact holds in the last evaluation.
     pub fn holds(&self, store: &Store, fact: FactId) -> bool {
-        self.state.facts.contains(store.facts.get(fact).relation, fact)
+        self.state.facts.contains(store.relation_of(fact), fact)
     }
 
     /// Returns whether a relation has a fact in the last evaluation.
@@ -210,180 +309,255 @@ impl<'p> Incremental<'p> {
         &self.state.sent
     }
 
-    /// Applies the rules that need no fact.
-    fn start(&mut self, store: &mut Store, sets: usize) {
-        self.state.given = vec![Map::default(); sets];
-        for (id, rule) in
-            Self::own(self.rules, self.which).filter(|(_, rule)| rule.positive.is_empty())
-        {
-            let Some(binding) = self.first_binding(rule) else { continue };
-            for derivation in self.derivations(store, rule, binding, None) {
-                self.derive(store, id, derivation, true);
+    /// Such rules can fire on an empty database, where no change would trigger them.
+    fn apply_rules_without_positive_atoms(&mut self, store: &mut Store) {
+        for (id, rule) in self.selection.select(self.rules) {
+            if rule.positive.is_empty()
+                && let Some(binding) = self.bind_location(rule)
+            {
+                for derivation in self.derivations(store, rule, binding, None) {
+                    self.count_derivation(store, id, derivation, Change::Add);
+                }
             }
         }
     }
 
-    fn node(&self) -> Option<NodeId> {
-        if let Rules::Operational(node) | Rules::History(node) = self.which {
-            Some(node)
-        } else {
-            None
-        }
-    }
-
-    /// Returns the binding of the location, or `None` if the rule is at another node.
-    fn first_binding(&self, rule: &Rule) -> Option<Binding> {
+    /// Returns a binding of nothing but the rule's location, or `None` if it is at another node.
+    fn bind_location(&self, rule: &Rule) -> Option<Binding> {
         let mut binding = vec![None; rule.variables.len()];
-        let location = rule.location.zip(self.node());
-        let is_here = location.is_none_or(|(term, node)| {
-            naive::matches_term(term, self.program.node_value(node), &mut binding)
-        });
-        is_here.then_some(binding)
-    }
-
-    /// Returns the relation of the program for a relation of this evaluator, and how often it is
-    /// shifted.
-    fn unshifted(&self, relation: RelationId) -> (RelationId, u32) {
-        let relations = self.program.relations.len() as u32;
-        (RelationId(relation.0 % relations), relation.0 / relations)
-    }
-
-    /// Counts that a fact is given or derived once more, or once less.
-    fn support(&mut self, store: &mut Store, id: FactId, is_added: bool) {
-        let Fact { relation, ref values } = *store.facts.get(id);
-        let cell =
-            match (&self.program.relation(self.unshifted(relation).0).lattice, values.split_last())
-            {
-                (Some(_), Some((_, cell))) => {
-                    let cell = cell.to_vec();
-                    store.facts.intern_row(relation, &cell)
-                }
-                _ => id,
-            };
-        count(&mut self.state.counts, (cell, id), is_added);
-        let (component, is_recursive) =
-            self.components.get(relation.0 as usize).copied().unwrap_or((usize::MAX, false));
-        if is_recursive && !is_added && self.state.growing != Some(component) {
-            self.state.pending.insert((component, Phase::Remove, cell));
+        if let Some(location) = rule.location
+            && let Some(node) = self.selection.node()
+        {
+            let is_here =
+                naive::matches_term(location, self.program.node_value(node), &mut binding);
+            if !is_here {
+                return None;
+            }
         }
-        self.state.pending.insert((component, Phase::Settle, cell));
+        Some(binding)
+    }
+
+    /// Returns the relation under which a head is counted.
+    ///
+    /// `p(1)`, `p(1)@next` and `p(1)@async` need separate counts, so each kind of rule has a block
+    /// of relation numbers. The first block is the program's own. In the async block, a fact has
+    /// its addressee as an additional first value.
+    fn encode_relation(&self, relation: RelationId, kind: RuleKind) -> RelationId {
+        let block = match kind {
+            RuleKind::Deductive => 0,
+            RuleKind::Inductive => 1,
+            RuleKind::Async => 2,
+        };
+        RelationId(block * self.program.relations.len() as u32 + relation.0)
+    }
+
+    /// The inverse of [`Self::encode_relation`].
+    fn decode_relation(&self, encoded: RelationId) -> (RelationId, RuleKind) {
+        let block_size = self.program.relations.len() as u32;
+        let kind = match encoded.0 / block_size {
+            0 => RuleKind::Deductive,
+            1 => RuleKind::Inductive,
+            _ => RuleKind::Async,
+        };
+        (RelationId(encoded.0 % block_size), kind)
+    }
+
+    /// Returns the cell of a fact, which for a lattice is interned as a row without the last
+    /// column.
+    fn cell_of(&self, store: &mut Store, id: FactId) -> FactId {
+        let Fact { relation: encoded, ref values } = *store.facts.get(id);
+        let (relation, _) = self.decode_relation(encoded);
+        if self.program.relation(relation).lattice.is_some()
+            && let Some((_, key_columns)) = values.split_last()
+        {
+            let key_columns = key_columns.to_vec();
+            return store.facts.intern_row(encoded, &key_columns);
+        }
+        id
+    }
+
+    /// Counts that a fact is given or derived once more or once less, and schedules its cell.
+    fn count_support(&mut self, store: &mut Store, fact: FactId, change: Change) {
+        let cell = self.cell_of(store, fact);
+        change.apply(&mut self.state.support, (cell, fact));
+
+        let component = match self.components.get(store.relation_of(fact).0 as usize) {
+            Some(&component) => component,
+            None => Component { number: AFTER_DEDUCTION, is_recursive: false },
+        };
+        let pending = |phase| PendingCell { component: component.number, phase, cell };
+        // During rederivation, support is only lost because a lattice value has grown.
+        let is_rederiving = self.state.rederiving == Some(component.number);
+        if component.is_recursive && change == Change::Remove && !is_rederiving {
+            self.state.pending.insert(pending(Phase::Delete));
+        }
+        self.state.pending.insert(pending(Phase::Rederive));
     }
 
     /// Updates cells until the facts agree with the counts.
-    fn update(&mut self, store: &mut Store) -> Result<(), EvalError> {
+    fn update_pending_cells(&mut self, store: &mut Store) -> Result<(), EvalError> {
         let limit = self.budget.max_facts;
-        let mut added = 0;
-        while let Some((component, phase, cell)) = self.state.pending.pop_first() {
-            self.state.growing = (phase == Phase::Settle).then_some(component);
-            let new = if phase == Phase::Settle { self.joined(store, cell)? } else { None };
-            let old = match new {
-                Some(new) => self.state.holding.insert(cell, new),
-                None => self.state.holding.remove(&cell),
+        // A lattice value can grow forever while the number of facts stays the same, so the limit
+        // applies to additions too.
+        let mut additions = 0;
+        while let Some(PendingCell { component, phase, cell }) = self.state.pending.pop_first() {
+            let new = match phase {
+                Phase::Delete => {
+                    self.state.rederiving = None;
+                    None
+                }
+                Phase::Rederive => {
+                    self.state.rederiving = Some(component);
+                    self.supported_fact(store, cell)?
+                }
             };
+            let old = match new {
+                Some(new) => self.state.cells.insert(cell, new),
+                None => self.state.cells.remove(&cell),
+            };
+
             if old != new {
-                new.map_or(Ok(()), |new| self.change(store, new, true))?;
-                old.map_or(Ok(()), |old| self.change(store, old, false))?;
-                added += usize::from(new.is_some() && component != usize::MAX);
+                if let Some(new) = new {
+                    self.change_fact(store, new, Change::Add)?;
+                    if component != AFTER_DEDUCTION {
+                        additions += 1;
+                    }
+                }
+                if let Some(old) = old {
+                    self.change_fact(store, old, Change::Remove)?;
+                }
             }
-            if added.max(self.state.facts.len()) > limit {
+            if additions > limit || self.state.facts.len() > limit {
                 return Err(EvalError::TooManyFacts { limit });
             }
         }
-        self.state.growing = None;
+        self.state.rederiving = None;
         Ok(())
     }
 
-    /// Returns the fact that holds for a cell according to the counts.
-    fn joined(&self, store: &mut Store, cell: FactId) -> Result<Option<FactId>, EvalError> {
-        let mut parts = self
-            .state
-            .counts
-            .range((cell, FactId(0))..=(cell, FactId(u32::MAX)))
-            .map(|(key, _)| key.1);
+    /// Returns the join of everything that is given or derived for a cell, if there is anything.
+    fn supported_fact(&self, store: &mut Store, cell: FactId) -> Result<Option<FactId>, EvalError> {
+        let whole_cell = (cell, FactId(0))..=(cell, FactId(u32::MAX));
+        let mut parts = self.state.support.range(whole_cell).map(|(&(_, fact), _)| fact);
         let Some(first) = parts.next() else { return Ok(None) };
-        let relation = self.unshifted(store.facts.get(first).relation).0;
+        let (relation, _) = self.decode_relation(store.relation_of(first));
         let Some(lattice) = &self.program.relation(relation).lattice else {
             return Ok(Some(first));
         };
+
         let mut fact = store.facts.get(first).clone();
         let last = fact.values.len() - 1;
         for part in parts {
             let joined = lattice.join(fact.values[last], store.facts.get(part).values[last]);
+            // The counts do not say which rule derived a part, so the rule is a placeholder.
             fact.values[last] =
                 joined.map_err(|error| EvalError::RuntimeError { rule: RuleId(0), error })?;
         }
         Ok(Some(store.facts.intern(&fact)))
     }
 
-    /// Lets a fact come or go, and counts what this changes.
-    fn change(&mut self, store: &mut Store, id: FactId, comes: bool) -> Result<(), EvalError> {
+    /// Adds or removes a fact, and updates the counts of everything that rules derive from it.
+    fn change_fact(
+        &mut self,
+        store: &mut Store,
+        id: FactId,
+        change: Change,
+    ) -> Result<(), EvalError> {
         let fact = store.facts.get(id).clone();
-        self.publish(store, &fact, comes);
+        self.update_results(store, &fact, change);
         let Some(readers) = self.readers.get(fact.relation.0 as usize).cloned() else {
+            // No rule reads an inductive or async head.
             return Ok(());
         };
-        if comes {
+
+        // In both directions, the joins must see the fact.
+        if change == Change::Add {
             self.state.facts.insert(id, &fact);
         }
         for reader in readers {
-            let rule = &self.rules[reader.0 as usize];
-            let Some(first) = self.first_binding(rule) else { continue };
-            for (read, binding) in
-                self.state.facts.affected(&store.facts, rule, &first, id, &self.budget)?
-            {
-                let without = if read.contains(&id) {
-                    Vec::new()
-                } else {
-                    self.derivations(store, rule, binding.clone(), Some(id))
-                };
-                let with = self.derivations(store, rule, binding, None);
-                if with != without {
-                    for derivation in with {
-                        self.derive(store, reader, derivation, comes);
-                    }
-                    for derivation in without {
-                        self.derive(store, reader, derivation, !comes);
-                    }
-                }
-            }
+            self.propagate(store, reader, id, change)?;
         }
-        if !comes {
+        if change == Change::Remove {
             self.state.facts.remove(id, &fact);
         }
         Ok(())
     }
 
-    /// Enters a fact into the results, or takes it out.
-    fn publish(&mut self, store: &mut Store, fact: &Fact, comes: bool) {
-        let program = self.program;
-        let (relation, shifts) = self.unshifted(fact.relation);
-        let Derived { kept, watched } = &mut self.state.derived;
-        let (set, id) = match (shifts, self.which) {
-            (0, _) if !self.watched[relation.0 as usize] => return,
-            (0, Rules::Operational(node)) => {
-                (watched, store.facts.intern(&located(program, node, fact)))
+    /// Counts the derivations that one rule gains and loses when a fact is added or removed.
+    fn propagate(
+        &mut self,
+        store: &mut Store,
+        reader: RuleId,
+        fact: FactId,
+        change: Change,
+    ) -> Result<(), EvalError> {
+        let rule = &self.rules[reader.0 as usize];
+        let Some(location) = self.bind_location(rule) else { return Ok(()) };
+        let matches =
+            self.state.facts.affected_matches(&store.facts, rule, &location, fact, &self.budget)?;
+
+        for BodyMatch { premises, binding } in matches {
+            let without_fact = if premises.contains(&fact) {
+                Vec::new()
+            } else {
+                self.derivations(store, rule, binding.clone(), Some(fact))
+            };
+            let with_fact = self.derivations(store, rule, binding, None);
+            if with_fact == without_fact {
+                continue;
             }
-            (0, _) => (watched, store.facts.intern(fact)),
-            (1, _) => (
-                &mut kept[usize::from(program.is_durable(relation))],
-                store.facts.intern_row(relation, &fact.values),
-            ),
-            _ => {
-                let Some(to) = program.node_of(fact.values[0]) else { return };
-                let message = (to, store.facts.intern_row(relation, &fact.values[1..]));
-                if comes {
-                    self.state.sent.insert(message)
-                } else {
-                    self.state.sent.remove(&message)
-                };
-                return;
+            for derivation in with_fact {
+                self.count_derivation(store, reader, derivation, change);
             }
-        };
-        *set = store.maps.with(*set, id.0, u32::from(comes));
+            for derivation in without_fact {
+                self.count_derivation(store, reader, derivation, change.opposite());
+            }
+        }
+        Ok(())
     }
 
-    /// Evaluates the rest of a rule for a binding of its positive atoms, as if the fact `hidden`
-    /// did not hold.
+    /// Applies a change to the watched, stored or sent facts, if it concerns one of them.
+    fn update_results(&mut self, store: &mut Store, fact: &Fact, change: Change) {
+        let program = self.program;
+        let (relation, kind) = self.decode_relation(fact.relation);
+        let DerivedSets { kept: stored, watched } = &mut self.state.derived;
+        let mut update_set = |set: &mut MapId, id: FactId| {
+            *set = match change {
+                Change::Add => store.maps.with_member(*set, id.0),
+                Change::Remove => store.maps.without(*set, id.0),
+            };
+        };
+
+        match kind {
+            RuleKind::Deductive if self.watched[relation.0 as usize] => {
+                let id = match self.selection {
+                    Rules::Operational(node) => store.facts.intern(&located(program, node, fact)),
+                    Rules::History(_) | Rules::Observers => store.facts.intern(fact),
+                };
+                update_set(watched, id);
+            }
+            RuleKind::Deductive => {}
+            RuleKind::Inductive => {
+                let set = if program.is_durable(relation) {
+                    &mut stored.durable
+                } else {
+                    &mut stored.volatile
+                };
+                update_set(set, store.facts.intern_row(relation, &fact.values));
+            }
+            RuleKind::Async => {
+                let Some(addressee) = program.node_of(fact.values[0]) else { return };
+                let message = (addressee, store.facts.intern_row(relation, &fact.values[1..]));
+                match change {
+                    Change::Add => self.state.sent.insert(message),
+                    Change::Remove => self.state.sent.remove(&message),
+                };
+            }
+        }
+    }
+
+    /// Evaluates the rest of a rule for a binding of its positive atoms. Negated atoms do not see
+    /// the fact `hidden`.
     fn derivations(
         &mut self,
         store: &Store,
@@ -392,10 +566,10 @@ impl<'p> Incremental<'p> {
         hidden: Option<FactId>,
     ) -> Vec<Derivation> {
         let mut derivations = Vec::new();
-        for binding in
-            naive::satisfying(rule, vec![binding], &mut |error| derivations.push(Err(error)))
-        {
-            match self.state.facts.forbid(&store.facts, rule, &binding, hidden) {
+        let bindings =
+            naive::satisfying(rule, vec![binding], &mut |error| derivations.push(Err(error)));
+        for binding in bindings {
+            match self.state.facts.is_blocked_by_negation(&store.facts, rule, &binding, hidden) {
                 Ok(true) => {}
                 Ok(false) => {
                     let mut members = Members::new();
@@ -409,75 +583,85 @@ impl<'p> Incremental<'p> {
     }
 
     /// Counts a derivation once more, or once less.
-    fn derive(&mut self, store: &mut Store, id: RuleId, derivation: Derivation, is_added: bool) {
+    fn count_derivation(
+        &mut self,
+        store: &mut Store,
+        id: RuleId,
+        derivation: Derivation,
+        change: Change,
+    ) {
+        let ((to, columns), members) = match derivation {
+            Ok(contribution) => contribution,
+            Err(error) => return self.count_error(id, error, change),
+        };
+        let has_aggregates = !members.is_empty();
+        if !has_aggregates {
+            self.count_head(store, id, to, Ok(columns), change);
+            return;
+        }
+
+        // A group derives a single row, which is replaced whenever its aggregates change.
         let rule = &self.rules[id.0 as usize];
-        match derivation {
-            Err(error) => self.conclude(store, id, Addressee::Here, Err(error), is_added),
-            Ok(((to, values), members)) if members.is_empty() => {
-                self.conclude(store, id, to, Ok(values), is_added)
+        let group = self.state.groups.entry((id, (to, columns.clone()))).or_default();
+        let before = group.head_row(rule, &columns);
+        group.count(rule, members, change);
+        let after = group.head_row(rule, &columns);
+        if before != after {
+            if let Some(row) = after {
+                self.count_head(store, id, to, row, Change::Add);
             }
-            Ok((key, members)) => {
-                let group = self.state.groups.entry((id, key.clone())).or_default();
-                let before = group.row(rule, &key.1);
-                group.count(rule, members, is_added);
-                let after = group.row(rule, &key.1);
-                if before != after {
-                    if let Some(row) = after {
-                        self.conclude(store, id, key.0, row, true);
-                    }
-                    if let Some(row) = before {
-                        self.conclude(store, id, key.0, row, false);
-                    }
-                }
+            if let Some(row) = before {
+                self.count_head(store, id, to, row, Change::Remove);
             }
         }
     }
 
-    /// Counts the columns of a head, or the error in their place.
-    fn conclude(
+    /// Counts the head of a rule with the values in `row`, or the error in computing them.
+    fn count_head(
         &mut self,
         store: &mut Store,
         id: RuleId,
         to: Addressee,
         row: Result<Vec<Value>, RuntimeError>,
-        is_added: bool,
+        change: Change,
     ) {
         let program = self.program;
         let rule = &self.rules[id.0 as usize];
         let values = match row.and_then(|values| naive::admitted(program, rule, values)) {
             Ok(Some(values)) => values,
             Ok(None) => return,
-            Err(error) => {
-                let strata = if self.which == Rules::Observers {
-                    &program.observer_strata
-                } else {
-                    &program.strata
-                };
-                let stratum = (rule.kind == RuleKind::Deductive)
-                    .then(|| strata[rule.head.relation.0 as usize]);
-                return count(
-                    &mut self.state.errors,
-                    (stratum.unwrap_or(usize::MAX), id, error),
-                    is_added,
-                );
-            }
+            Err(error) => return self.count_error(id, error, change),
         };
-        let (shifts, addressees) = match (rule.kind, to) {
-            (RuleKind::Deductive, _) => (0, vec![None]),
-            (RuleKind::Inductive, _) => (1, vec![None]),
-            (RuleKind::Async, Addressee::Here) => {
-                (2, vec![self.node().map(|node| program.node_value(node))])
-            }
-            (RuleKind::Async, Addressee::At(name)) => (2, vec![Some(name)]),
-            (RuleKind::Async, Addressee::Everywhere) => {
-                (2, program.nodes.iter().copied().map(Some).collect())
-            }
-        };
-        let relation = RelationId(rule.head.relation.0 + shifts * program.relations.len() as u32);
-        for addressee in addressees {
+
+        let here = self.selection.node().map(|node| program.node_value(node));
+        let relation = self.encode_relation(rule.head.relation, rule.kind);
+        let mut count_for = |addressee: Option<Value>| {
             let row: Vec<Value> = addressee.into_iter().chain(values.iter().copied()).collect();
             let fact = store.facts.intern_row(relation, &row);
-            self.support(store, fact, is_added);
+            self.count_support(store, fact, change);
+        };
+        match (rule.kind, to) {
+            (RuleKind::Deductive | RuleKind::Inductive, _) => count_for(None),
+            (RuleKind::Async, Addressee::Here) => count_for(here),
+            (RuleKind::Async, Addressee::At(name)) => count_for(Some(name)),
+            (RuleKind::Async, Addressee::Everywhere) => {
+                for &name in &program.nodes {
+                    count_for(Some(name));
+                }
+            }
         }
+    }
+
+    fn count_error(&mut self, id: RuleId, error: RuntimeError, change: Change) {
+        let rule = &self.rules[id.0 as usize];
+        let strata = match self.selection {
+            Rules::Observers => &self.program.observer_strata,
+            Rules::Operational(_) | Rules::History(_) => &self.program.strata,
+        };
+        let stratum = match rule.kind {
+            RuleKind::Deductive => strata[rule.head.relation.0 as usize],
+            RuleKind::Inductive | RuleKind::Async => AFTER_DEDUCTION,
+        };
+        change.apply(&mut self.state.errors, RuleError { stratum, rule: id, error });
     }
 }

@@ -1,12 +1,12 @@
-//! The JSON object of `conform`.
+//! The answer of `conform` as JSON. The doc comments of these types are published in the schema.
 
 use crate::keywords::ConformVerdict;
-use crate::question::{Attempt, Conformance, Explanation};
+use crate::question::{Conformance, Explanation, NearMiss};
 use crate::view::ConformCase;
-use dedalus::program::Fact;
+use dedalus::program::{Fact, LocatedFact};
 use schemars::JsonSchema;
+use semantics::log::LoggedStep;
 use serde::Serialize;
-use std::collections::BTreeSet;
 use watershed::json::{DiagnosticObject, Statistics, nodes};
 use witness::file::StepObject;
 
@@ -127,7 +127,9 @@ impl ConformObject {
             statistics,
             logged: case.steps.len(),
             run: match result {
-                Conformance::Accepted(explanation) => Some(run(case, explanation)),
+                Conformance::Accepted(explanation) => {
+                    Some(ExplainingRunObject::new(case, explanation))
+                }
                 _ => None,
             },
             violation: match result {
@@ -135,70 +137,68 @@ impl ConformObject {
                     line: case.line(*logged),
                     property: case.program.show_property(&violation.property),
                     facts: violation.facts.clone(),
-                    run: run(case, &violation.run),
+                    run: ExplainingRunObject::new(case, &violation.run),
                 }),
                 _ => None,
             },
             refused: match result {
                 Conformance::Refused { logged, attempts, .. }
-                | Conformance::Open { logged: Some(logged), attempts, .. } => Some(RefusedObject {
-                    line: case.steps[*logged].line(),
-                    text: case
-                        .lines(*logged)
-                        .last()
-                        .map(|(_, text)| text.to_string())
-                        .unwrap_or_default(),
-                    attempts: attempts.iter().map(|found| attempt(case, *logged, found)).collect(),
-                    suspects: case
-                        .answer
-                        .suspects()
-                        .iter()
-                        .map(|&other| case.steps[other].line())
-                        .collect(),
-                    limit: case.answer.limit().map(|bound| format!("bound:{bound}")),
-                }),
+                | Conformance::Open { logged: Some(logged), attempts, .. } => {
+                    Some(RefusedObject::new(case, *logged, attempts))
+                }
                 _ => None,
             },
         }
     }
 }
 
-fn run(case: &ConformCase<'_>, run: &Explanation) -> ExplainingRunObject {
-    ExplainingRunObject {
-        schedule: run.schedule.show(case.program),
-        instance: run.instance.clone(),
-        lines: run
-            .logged
-            .iter()
-            .map(|logged| logged.map(|logged| case.steps[logged].line()))
-            .collect(),
-        evaluated: run.evaluated,
+impl RefusedObject {
+    fn new(case: &ConformCase<'_>, logged: usize, attempts: &[NearMiss]) -> Self {
+        let step = &case.steps[logged];
+        let last_line = case.lines(logged).last().map_or("", |(_, text)| text);
+        RefusedObject {
+            line: step.line(),
+            text: last_line.to_string(),
+            attempts: attempts
+                .iter()
+                .map(|attempt| AttemptObject::new(case, step, attempt))
+                .collect(),
+            suspects: case.answer.suspects().iter().map(|&suspect| case.line(suspect)).collect(),
+            limit: case.answer.limit().map(|bound| format!("bound:{bound}")),
+        }
     }
 }
 
-fn attempt(case: &ConformCase<'_>, logged: usize, attempt: &Attempt) -> AttemptObject {
-    let (program, logged) = (case.program, &case.steps[logged]);
-    let show = |fact: &Fact| program.show_fact(logged.node, fact);
-    let all = |facts: &BTreeSet<Fact>| facts.iter().map(show).collect();
-    let step = attempt.step.as_ref().ok();
-    AttemptObject {
-        run: run(case, &attempt.before),
-        carried: all(&attempt.carried),
-        in_flight: all(&attempt.in_flight),
-        absent: all(&attempt.absent),
-        step: step.map(|step| StepObject::new(program, step)),
-        missing: step.map_or_else(Vec::new, |step| {
-            logged.holds.difference(&step.derived).map(show).collect()
-        }),
-        unsent: attempt
-            .unsent
-            .iter()
-            .map(|message| program.show_fact(message.node, &message.fact))
-            .collect(),
-        unlogged: attempt
-            .unlogged
-            .iter()
-            .map(|message| program.show_fact(message.node, &message.fact))
-            .collect(),
+impl ExplainingRunObject {
+    fn new(case: &ConformCase<'_>, run: &Explanation) -> Self {
+        ExplainingRunObject {
+            schedule: run.schedule.show(case.program),
+            instance: run.instance.clone(),
+            lines: run.logged.iter().map(|logged| logged.map(|index| case.line(index))).collect(),
+            evaluated: run.evaluated,
+        }
+    }
+}
+
+impl AttemptObject {
+    fn new(case: &ConformCase<'_>, logged: &LoggedStep, attempt: &NearMiss) -> Self {
+        let program = case.program;
+        let show_fact = |fact: &Fact| program.show_fact(logged.node, fact);
+        let show_message = |message: &LocatedFact| program.show_fact(message.node, &message.fact);
+        let missing = match &attempt.step {
+            Ok(step) => logged.holds.difference(&step.derived).map(show_fact).collect(),
+            Err(_) => Vec::new(),
+        };
+
+        AttemptObject {
+            run: ExplainingRunObject::new(case, &attempt.before),
+            carried: attempt.carried.iter().map(show_fact).collect(),
+            in_flight: attempt.in_flight.iter().map(show_fact).collect(),
+            absent: attempt.absent.iter().map(show_fact).collect(),
+            step: attempt.step.as_ref().ok().map(|step| StepObject::new(program, step)),
+            missing,
+            unsent: attempt.unsent.iter().map(show_message).collect(),
+            unlogged: attempt.unlogged.iter().map(show_message).collect(),
+        }
     }
 }

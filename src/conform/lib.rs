@@ -1,19 +1,29 @@
-//! `conform`: is there a run of the program that explains what a real system logged?
+//! Trace validation, for `watershed conform`: is there a run of the program that explains what a
+//! real system logged?
 //!
-//! [`semantics::log`] has the definition, and [`crate::log`] reads the lines. [`crate::matching`]
-//! looks for a run with a fast evaluator, and counts copies of messages up to a cap. So it can only
-//! err by finding a run that needs more copies than were sent. [`question`] replays each run, and
-//! searches again with a higher cap if a copy is missing.
+//! A log describes some steps of the system, each perhaps only in part. A run *explains* the log if
+//! it contains these steps, in each node's order ([`semantics::log`] has the exact definition).
+//! Cirstea, Kuppe, Loillier and Merz do the same for TLA⁺ with TLC
+//! (<https://arxiv.org/abs/2404.16075>).
 //!
-//! If the run violates a `never` property, a second search looks for a run that explains the log
-//! and violates none.
+//! Start reading at [`question::conform`], which has an example.
+//!
+//! | Module | Purpose |
+//! |---|---|
+//! | [`log`] | Parses a log of JSON lines, and resolves its facts against the program. |
+//! | [`question`] | Runs the searches, replays what they find, and decides the verdict. |
+//! | [`matching`] | One search, in the product of the program and the log. |
+//! | [`best_first`] | Its algorithm, which knows nothing about Dedalus. |
+//! | [`incremental`] | Evaluates only what changes between steps, so that long logs stay cheap. |
+//! | [`maps`] | Persistent maps, through which states share their sets of facts. |
+//! | [`view`], [`json`], [`keywords`] | The answer as a document and as JSON. |
 
-pub mod best_first;
+mod best_first;
 pub mod incremental;
 pub mod json;
 pub mod keywords;
 pub mod log;
 pub mod maps;
-pub mod matching;
+mod matching;
 pub mod question;
 pub mod view;

@@ -1,161 +1,223 @@
-//! Maps that share their common parts, so that a small change of a large map takes little time and
-//! memory.
+//! Persistent, hash-consed maps from numbers to numbers, in which states keep their sets of facts.
 //!
-//! A map with few entries is a sorted list. A larger one is a trie that splits its keys by their
-//! lowest digits. The form depends only on the entries, and each part is stored once. So equal maps
-//! have equal numbers.
+//! Maps share their common parts, so a small change to a large map takes little time and memory. A
+//! map with few entries is a sorted list. A larger one is a trie that branches on the digits of its
+//! keys, lowest first. Because the form depends only on the entries, and each list and trie is
+//! interned, equal maps have equal identifiers.
 
 use search::words::Slices;
 
-/// The maximum number of entries of a list.
-const MAX_LIST: usize = 16;
+/// A map with more entries is a trie.
+const MAX_LIST_LEN: usize = 16;
 
-/// The number of bits of a digit.
-const BITS: u32 = 3;
+const BITS_PER_DIGIT: u32 = 3;
 
-const BRANCHES: usize = 1 << BITS;
+const BRANCHES: usize = 1 << BITS_PER_DIGIT;
 
-/// The number of a map in [`Maps`]. The default is the empty map.
+/// Identifies a map in a [`MapTable`]. The default is the empty map.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct Map(u32);
+pub struct MapId(u32);
 
-/// A table of maps from numbers to numbers. A key without an entry has the value 0.
+/// A key whose value differs between two maps.
+#[derive(Debug, Clone, Copy)]
+pub struct ChangedEntry {
+    /// The key.
+    pub key: u32,
+    /// Its value in the old map, or 0 if it was added.
+    pub old: u32,
+    /// Its value in the new map, or 0 if it was removed.
+    pub new: u32,
+}
+
+/// A table of immutable maps. A key without an entry has the value 0, and a *set* is a map in which
+/// each member has the value 1.
 ///
 /// ```
-/// use search::words::{Map, Maps};
+/// use conform::maps::{MapId, MapTable};
 ///
-/// let mut maps = Maps::default();
-/// let one = maps.with(Map::default(), 7, 1);
-/// assert_eq!(maps.get(one, 7), 1);
-/// assert_eq!(maps.with(one, 7, 0), Map::default());
+/// let mut maps = MapTable::default();
+/// let empty = MapId::default();
+/// let map = maps.with(empty, 7, 2);
+/// assert_eq!(maps.get(map, 7), 2);
+/// assert_eq!(maps.without(map, 7), empty);
 /// ```
 #[derive(Debug, Clone)]
-pub struct Maps {
-    /// A list has keys and values in turn. A trie has its number of entries and then its branches,
-    /// so its length is odd.
+pub struct MapTable {
+    /// A list is stored as alternating keys and values, and a trie as its number of entries
+    /// followed by its branches. The two cannot be confused, because only a trie has an odd length.
     parts: Slices,
 }
 
-impl Default for Maps {
+/// `[key, value]`. It is an array so that a stored list can be read in place.
+type Entry = [u32; 2];
+
+struct Trie {
+    /// The number of entries in all branches.
+    len: usize,
+    branches: [MapId; BRANCHES],
+}
+
+impl Default for MapTable {
     fn default() -> Self {
         let mut parts = Slices::default();
+        // The empty list comes first, which makes it `MapId::default()`.
         parts.intern(&[]);
-        Maps { parts }
+        MapTable { parts }
     }
 }
 
-fn digit(key: u32, depth: u32) -> usize {
-    (key >> (BITS * depth)) as usize % BRANCHES
-}
-
-impl Maps {
-    /// Returns the value of a key.
-    pub fn get(&self, mut map: Map, key: u32) -> u32 {
+impl MapTable {
+    /// Returns the value of a key, or 0 if it has no entry.
+    pub fn get(&self, mut map: MapId, key: u32) -> u32 {
         let mut depth = 0;
-        while let Some(trie) = self.trie(map) {
-            map = Map(trie[1 + digit(key, depth)]);
+        while let Some(trie) = self.as_trie(map) {
+            map = trie.branches[digit(key, depth)];
             depth += 1;
         }
-        self.list(map).iter().find(|entry| entry[0] == key).map_or(0, |entry| entry[1])
+        look_up(self.as_list(map), key)
     }
 
-    /// Returns the map in which a key has this value. The time is logarithmic in the size of the
-    /// map.
-    pub fn with(&mut self, map: Map, key: u32, value: u32) -> Map {
-        self.changed(map, [key, value], 0)
+    /// Returns `map` with `key` set to `value`, in time logarithmic in the size of the map.
+    pub fn with(&mut self, map: MapId, key: u32, value: u32) -> MapId {
+        self.update(map, key, value, 0)
     }
 
-    /// Returns the map in which these keys have the value 1.
-    pub fn set_of(&mut self, keys: impl IntoIterator<Item = u32>) -> Map {
-        let mut entries: Vec<[u32; 2]> = keys.into_iter().map(|key| [key, 1]).collect();
+    /// Returns `set` with `key` added to it.
+    pub fn with_member(&mut self, set: MapId, key: u32) -> MapId {
+        self.with(set, key, 1)
+    }
+
+    /// Returns `map` without an entry for `key`.
+    pub fn without(&mut self, map: MapId, key: u32) -> MapId {
+        self.with(map, key, 0)
+    }
+
+    /// Returns the set of these keys, which may repeat.
+    pub fn set_of(&mut self, keys: impl IntoIterator<Item = u32>) -> MapId {
+        let mut entries: Vec<Entry> = keys.into_iter().map(|key| [key, 1]).collect();
         entries.sort_unstable();
         entries.dedup();
-        self.built(&entries, 0)
+        self.build(&entries, 0)
     }
 
-    /// Returns the keys with their values, sorted.
-    pub fn entries(&self, map: Map) -> Vec<[u32; 2]> {
-        let Some(trie) = self.trie(map) else { return self.list(map).to_vec() };
-        let mut entries: Vec<[u32; 2]> =
-            trie[1..].iter().flat_map(|&branch| self.entries(Map(branch))).collect();
-        entries.sort_unstable();
-        entries
+    /// Returns the keys in ascending order. The iterator does not borrow the table.
+    pub fn keys(&self, map: MapId) -> impl Iterator<Item = u32> + use<> {
+        self.entries(map).into_iter().map(|[key, _]| key)
     }
 
-    /// Appends each key whose values differ, with its value in `old` and in `new`. Common parts are
-    /// not read.
-    pub fn differences(&self, old: Map, new: Map, found: &mut Vec<[u32; 3]>) {
-        if old == new {
+    /// Appends the entries in which two maps differ to `changes`, without reading shared parts.
+    pub fn diff(&self, old_map: MapId, new_map: MapId, changes: &mut Vec<ChangedEntry>) {
+        if old_map == new_map {
             return;
         }
-        if let (Some(old), Some(new)) = (self.trie(old), self.trie(new)) {
-            for at in 1..=BRANCHES {
-                self.differences(Map(old[at]), Map(new[at]), found);
+        if let Some(old_trie) = self.as_trie(old_map)
+            && let Some(new_trie) = self.as_trie(new_map)
+        {
+            for branch in 0..BRANCHES {
+                self.diff(old_trie.branches[branch], new_trie.branches[branch], changes);
             }
             return;
         }
-        let old = self.entries(old);
-        let new = self.entries(new);
-        let value = |entries: &[[u32; 2]], key| {
-            entries.binary_search_by_key(&key, |entry| entry[0]).map_or(0, |at| entries[at][1])
-        };
-        found.extend(
-            old.iter()
-                .map(|&[key, was]| [key, was, value(&new, key)])
-                .filter(|[_, was, is]| was != is),
-        );
-        found.extend(
-            new.iter().filter(|entry| value(&old, entry[0]) == 0).map(|&[key, is]| [key, 0, is]),
-        );
+
+        let old_entries = self.entries(old_map);
+        let new_entries = self.entries(new_map);
+        for &[key, old] in &old_entries {
+            let new = look_up(&new_entries, key);
+            if old != new {
+                changes.push(ChangedEntry { key, old, new });
+            }
+        }
+        for &[key, new] in &new_entries {
+            if look_up(&old_entries, key) == 0 {
+                changes.push(ChangedEntry { key, old: 0, new });
+            }
+        }
     }
 
-    /// Returns the number of bytes that the table may allocate at its next growth.
+    /// Returns the number of bytes that the table may allocate when it next grows.
     pub fn growth(&self) -> usize {
         self.parts.growth()
     }
 
-    fn trie(&self, map: Map) -> Option<[u32; 1 + BRANCHES]> {
-        self.parts.get(map.0).try_into().ok()
+    fn as_trie(&self, map: MapId) -> Option<Trie> {
+        let [len, branches @ ..]: [u32; 1 + BRANCHES] = self.parts.get(map.0).try_into().ok()?;
+        Some(Trie { len: len as usize, branches: branches.map(MapId) })
     }
 
-    fn list(&self, map: Map) -> &[[u32; 2]] {
-        self.parts.get(map.0).as_chunks().0
+    /// The map must not be a trie.
+    fn as_list(&self, map: MapId) -> &[Entry] {
+        let (entries, _) = self.parts.get(map.0).as_chunks();
+        entries
     }
 
-    fn size(&self, map: Map) -> u32 {
-        self.trie(map).map_or(self.list(map).len() as u32, |trie| trie[0])
+    fn len(&self, map: MapId) -> usize {
+        match self.as_trie(map) {
+            Some(trie) => trie.len,
+            None => self.as_list(map).len(),
+        }
     }
 
-    fn changed(&mut self, map: Map, entry @ [key, value]: [u32; 2], depth: u32) -> Map {
-        if let Some(mut trie) = self.trie(map) {
-            let at = 1 + digit(key, depth);
-            let branch = self.changed(Map(trie[at]), entry, depth + 1);
-            trie[0] = trie[0] - self.size(Map(trie[at])) + self.size(branch);
-            trie[at] = branch.0;
-            if trie[0] as usize > MAX_LIST {
-                return Map(self.parts.intern(&trie));
+    /// Returns all entries, sorted by key.
+    fn entries(&self, map: MapId) -> Vec<Entry> {
+        let Some(trie) = self.as_trie(map) else { return self.as_list(map).to_vec() };
+        let mut entries: Vec<Entry> =
+            trie.branches.iter().flat_map(|&branch| self.entries(branch)).collect();
+        entries.sort_unstable();
+        entries
+    }
+
+    /// Like [`Self::with`], for a branch that is `depth` levels below the root.
+    fn update(&mut self, map: MapId, key: u32, value: u32, depth: u32) -> MapId {
+        if let Some(mut trie) = self.as_trie(map) {
+            let branch = &mut trie.branches[digit(key, depth)];
+            trie.len -= self.len(*branch);
+            *branch = self.update(*branch, key, value, depth + 1);
+            trie.len += self.len(*branch);
+            if trie.len > MAX_LIST_LEN {
+                return self.intern_trie(&trie);
             }
         }
+
+        // The map is a list or is about to become one, so it is cheap to rebuild.
         let mut entries = self.entries(map);
-        entries.retain(|other| other[0] != key);
+        entries.retain(|&[existing, _]| existing != key);
         if value != 0 {
-            entries.insert(entries.partition_point(|other| other[0] < key), entry);
+            let position = entries.partition_point(|&[existing, _]| existing < key);
+            entries.insert(position, [key, value]);
         }
-        self.built(&entries, depth)
+        self.build(&entries, depth)
     }
 
-    fn built(&mut self, sorted: &[[u32; 2]], depth: u32) -> Map {
-        if sorted.len() <= MAX_LIST {
-            return Map(self.parts.intern(sorted.as_flattened()));
+    /// Builds a branch that is `depth` levels below the root.
+    fn build(&mut self, sorted: &[Entry], depth: u32) -> MapId {
+        if sorted.len() <= MAX_LIST_LEN {
+            return MapId(self.parts.intern(sorted.as_flattened()));
         }
-        let mut trie = [sorted.len() as u32; 1 + BRANCHES];
-        for branch in 0..BRANCHES {
-            let own: Vec<_> =
-                sorted.iter().copied().filter(|entry| digit(entry[0], depth) == branch).collect();
-            trie[1 + branch] = self.built(&own, depth + 1).0;
-        }
-        Map(self.parts.intern(&trie))
+        let branches = std::array::from_fn(|branch| {
+            let entries: Vec<Entry> =
+                sorted.iter().copied().filter(|&[key, _]| digit(key, depth) == branch).collect();
+            self.build(&entries, depth + 1)
+        });
+        self.intern_trie(&Trie { len: sorted.len(), branches })
     }
+
+    fn intern_trie(&mut self, trie: &Trie) -> MapId {
+        let mut words = [0; 1 + BRANCHES];
+        words[0] = trie.len as u32;
+        words[1..].copy_from_slice(&trie.branches.map(|branch| branch.0));
+        MapId(self.parts.intern(&words))
+    }
+}
+
+/// Returns the branch to which a key belongs, `depth` levels below the root.
+fn digit(key: u32, depth: u32) -> usize {
+    (key >> (BITS_PER_DIGIT * depth)) as usize % BRANCHES
+}
+
+fn look_up(sorted: &[Entry], wanted: u32) -> u32 {
+    let Ok(position) = sorted.binary_search_by_key(&wanted, |&[key, _]| key) else { return 0 };
+    let [_, value] = sorted[position];
+    value
 }
 
 #[cfg(test)]
@@ -166,26 +228,33 @@ mod tests {
 
     proptest! {
         #[test]
-        fn equal_maps_have_equal_numbers(changes in prop::collection::vec((0..60u32, 0..3u32, 0..2u32), 0..300)) {
-            let mut maps = Maps::default();
-            let mut plain = BTreeMap::new();
-            let mut versions = vec![(Map::default(), plain.clone())];
-            for (key, value, spread) in changes {
-                let key = key << (24 * spread);
-                plain.insert(key, value);
-                plain.retain(|_, value| *value != 0);
-                let map = maps.with(versions[versions.len() - 1].0, key, value);
+        fn equal_maps_have_equal_identifiers(
+            updates in prop::collection::vec((0..60u32, 0..3u32, any::<bool>()), 0..300)
+        ) {
+            let mut maps = MapTable::default();
+            let mut map = MapId::default();
+            let mut expected = BTreeMap::new();
+            let mut versions = vec![(map, expected.clone())];
+            for (key, value, is_high) in updates {
+                // Keys that differ only in their high digits make the trie deep.
+                let key = if is_high { key << 24 } else { key };
+                expected.insert(key, value);
+                expected.retain(|_, value| *value != 0);
+                map = maps.with(map, key, value);
                 prop_assert_eq!(maps.get(map, key), value);
-                let entries: Vec<[u32; 2]> = plain.iter().map(|(&key, &value)| [key, value]).collect();
-                prop_assert_eq!(map, maps.built(&entries, 0));
-                let (old, mut patched) = versions[versions.len() / 2].clone();
-                let mut found = Vec::new();
-                maps.differences(old, map, &mut found);
-                for [key, was, is] in found {
-                    prop_assert!(patched.insert(key, is).unwrap_or(0) == was && was != is);
+                let entries = Vec::from_iter(expected.iter().map(|(&key, &value)| [key, value]));
+                prop_assert_eq!(map, maps.build(&entries, 0));
+
+                // Patching an earlier version with the diff must give the current one.
+                let (earlier, mut patched) = versions[versions.len() / 2].clone();
+                let mut changes = Vec::new();
+                maps.diff(earlier, map, &mut changes);
+                for ChangedEntry { key, old, new } in changes {
+                    prop_assert_ne!(old, new);
+                    prop_assert_eq!(patched.insert(key, new).unwrap_or(0), old);
                 }
                 patched.retain(|_, value| *value != 0);
-                prop_assert_eq!(&patched, &plain);
+                prop_assert_eq!(&patched, &expected);
                 versions.push((map, patched));
             }
         }

@@ -1,46 +1,51 @@
 //! Searches for a run that explains a log, as [`semantics::log`] defines it.
 //!
-//! The system is the program together with a position in the log ([`system`]). A best-first search
-//! explores it, and [`guide`] chooses the steps. In most logs, the next step can be taken as
-//! logged, and then the search never returns to earlier states. The time for such a step does not
-//! depend on what came before: states share their sets of facts, and only changes are evaluated.
+//! The transition system is the product of the program and the log: a state also says how many
+//! logged steps each node has taken. A best-first search explores it. In most logs, the next step
+//! can be taken as logged, so the search never backtracks. The time for such a step does not grow
+//! with the run, because states share their sets of facts and only changes are evaluated.
 //!
-//! The system has a network of its own ([`network`]). Other searches decide the faults of a message
-//! when it is sent. Here that would multiply the states by all ways to place the faults, so a fault
-//! is decided when a line needs it.
+//! In these modules, a *line* is a logged step, even if the file spreads it over several lines of
+//! text. A step of a run that matches no line is *unlogged*, and a message is *awaited* if a line
+//! that is not yet explained receives it.
+//!
+//! - [`lines`] indexes the log, and guesses the order in which its lines happened.
+//! - [`system`] defines states and steps.
+//! - [`network`] holds the messages in flight, and chooses faults lazily.
+//! - [`guide`] decides which steps to try first, and argues why a refusal is right.
 
 mod guide;
 mod lines;
 mod network;
 mod system;
 
-use crate::best_first::Frontier;
+pub use guide::DeliveryStrategy;
+
+use crate::best_first::{Frontier, StateNumber};
 use dedalus::program::{Fact, InitialFact, LocatedFact, Program};
 use dedalus::schedule::ScheduledStep;
 use guide::LogGuide;
-pub use guide::Strategy;
 use search::explore::Progress;
-use search::sorting::InsertAll;
 use semantics::budget::{Bound, Budget};
 use semantics::log::{LoggedStep, Options};
 use std::collections::BTreeSet;
-use system::{Step, System};
+use system::{LogSystem, RunEnd, Step};
+use verify::statistics::SearchStatistics;
 
-/// How a search runs.
+/// What varies between the searches for one log.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Settings {
-    /// Up to how many copies of a message are counted, if steps that are not logged send them. More
-    /// count as any number.
+pub struct MatchSettings {
+    /// If an unlogged step sends an unordered message of which this many copies are in flight,
+    /// their number becomes unbounded. Without this, resending would create states forever.
     pub cap: u32,
-    /// Which runs are tried first.
-    pub strategy: Strategy,
-    /// Whether only runs count that violate no `never` property.
-    pub keeps_properties: bool,
+    pub strategy: DeliveryStrategy,
+    /// Whether steps that violate a `never` property are left out.
+    pub avoids_violations: bool,
 }
 
-/// A step of a run.
+/// A step of a [`MatchedRun`].
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Taken {
+pub struct MatchedStep {
     /// The step, with the faults that the run needs.
     pub step: ScheduledStep,
     /// The index of the logged step that this step explains.
@@ -49,118 +54,132 @@ pub struct Taken {
     pub sent: BTreeSet<LocatedFact>,
 }
 
-/// A run that a search has found. It may need more copies of a message than were sent.
+/// A run that a search has found. It must be replayed, because it may receive more copies of a
+/// message than were sent.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Run {
-    /// The steps that can be taken.
-    pub steps: Vec<Taken>,
-    /// A step after these that fails, violates a property, or is not as the log says. It has no
-    /// sent messages.
-    pub last: Option<Taken>,
-    /// The facts that the node of `last` carries into this step.
+pub struct MatchedRun {
+    /// The steps that the search has taken.
+    pub steps: Vec<MatchedStep>,
+    /// A further step that the search rejected, because it fails, violates a property or
+    /// contradicts the log. Its `sent` is empty.
+    pub rejected: Option<MatchedStep>,
+    /// The facts that the node carries into the rejected step.
     pub carried: BTreeSet<Fact>,
-    /// Whether one of `steps` violates a `never` property, or a rule for one fails.
+    /// Whether one of `steps` violates a `never` property, or a rule for one fails. This is only
+    /// computed if there is no rejected step.
     pub violates: bool,
 }
 
-impl Run {
-    /// Iterates over all steps, with the last one.
-    pub fn all(&self) -> impl Iterator<Item = &Taken> {
-        self.steps.iter().chain(&self.last)
+impl MatchedRun {
+    /// Iterates over all steps, including the rejected one.
+    pub fn all_steps(&self) -> impl Iterator<Item = &MatchedStep> {
+        self.steps.iter().chain(&self.rejected)
     }
 }
 
-/// A search. It can be used once.
+/// One search. Call [`LogSearch::run`] once. If it finds nothing, the other methods say how far it
+/// got.
 #[derive(Debug)]
-pub struct Search<'a> {
+pub struct LogSearch<'a> {
     guide: LogGuide<'a>,
     frontier: Frontier<LogGuide<'a>>,
     budget: &'a Budget,
 }
 
-impl<'a> Search<'a> {
-    /// Creates a search. If the log has inputs, the program must have no events, and `initial` has
-    /// those that the snapshot of the initial state shows.
+impl<'a> LogSearch<'a> {
+    /// Creates a search. If the log has inputs, the program must have no events, and
+    /// `initial_events` has those that the snapshot of the initial state shows.
     pub fn new(
         program: &'a Program,
         log: &[LoggedStep],
-        initial: &[InitialFact],
+        initial_events: &[InitialFact],
         options: Options,
-        settings: Settings,
+        settings: MatchSettings,
         budget: &'a Budget,
     ) -> Self {
-        let mut system = System::new(program, log, options, settings.cap, budget);
-        system.observes = settings.keeps_properties;
-        if system.has_observers {
-            system.observe_initial(initial);
+        let mut system = LogSystem::new(program, log, options, settings.cap, budget);
+        if system.has_global_invariants {
+            system.observe_initial_state(initial_events);
         }
-        let (guide, frontier) = LogGuide::new(system, settings.strategy, budget);
-        Search { guide, frontier, budget }
+        let guide = LogGuide::new(system, settings, budget);
+        let frontier = guide.initial_frontier();
+        LogSearch { guide, frontier, budget }
     }
 
-    /// Returns the numbers of states, transitions and evaluated local steps so far.
-    pub fn statistics(&self) -> (usize, usize, u64) {
-        (self.frontier.states().len(), self.guide.transitions, self.guide.system.evaluated())
-    }
-
-    /// Searches for a run that explains the log, and reports the progress. Returns `None` if there
-    /// is none.
+    /// Searches for a run that explains the log. Returns `None` if there is none.
     ///
     /// # Errors
-    /// Returns an error if a limit is reached.
-    pub fn run(&mut self, update: &mut dyn FnMut(Progress)) -> Result<Option<Run>, Bound> {
-        let goal = self.frontier.search(&mut self.guide, self.budget, update)?;
-        goal.map(|goal| self.run_to(goal, None, true)).transpose()
+    /// Returns the limit that was reached.
+    pub fn run(
+        &mut self,
+        report_progress: &mut dyn FnMut(Progress),
+    ) -> Result<Option<MatchedRun>, Bound> {
+        let goal = self.frontier.search(&mut self.guide, self.budget, report_progress)?;
+        goal.map(|goal| self.run_to(goal, RunEnd::Goal)).transpose()
     }
 
-    /// Returns the index of the first logged step that no state explains together with all before
-    /// it.
+    pub fn add_costs_to(&self, statistics: &mut SearchStatistics) {
+        statistics.states += self.frontier.states().len();
+        statistics.transitions += self.guide.transitions;
+        statistics.local_steps += self.guide.system.evaluated_steps();
+        statistics.searches += 1;
+    }
+
+    /// Returns the index of the line after the longest prefix of the log that a state explains.
     pub fn first_unexplained(&self) -> usize {
-        self.guide.nearest.0
+        self.guide.longest_prefix
     }
 
-    /// Returns the first logged step of each node that no state explains, in ascending order.
-    pub fn unexplained(&self) -> Vec<usize> {
-        let lines = &self.guide.system.lines;
-        let first = |node: dedalus::program::NodeId| {
-            let done = self.frontier.states().map(|state| state.at(node).done).max()?;
-            lines.of_node(node, done).map(|index| index as usize)
-        };
-        Vec::from_iter(
-            self.guide.system.program.node_ids().filter_map(first).insert_all::<BTreeSet<_>>(),
-        )
+    /// Returns the first line of each node that no state explains, in ascending order.
+    pub fn first_unexplained_of_each_node(&self) -> Vec<usize> {
+        let system = &self.guide.system;
+        let mut unexplained = BTreeSet::new();
+        for node in system.program.node_ids() {
+            let progress = self.frontier.states().map(|state| state.nodes[node].explained);
+            if let Some(line) = system.lines.of_node(node, progress.max().unwrap_or(0)) {
+                unexplained.insert(line as usize);
+            }
+        }
+        unexplained.into_iter().collect()
     }
 
-    /// Returns up to three runs that explain everything before the first unexplained step, and then
-    /// attempt it. Those with the fewest differences come first. At most `max_states` states are
+    /// Returns a few runs that explain everything before the first unexplained line, and then
+    /// attempt it. Those with the fewest mismatches come first. At most `max_states` states are
     /// examined.
     ///
     /// # Errors
-    /// Returns an error if a step reaches a limit.
-    pub fn attempts(&mut self, max_states: usize) -> Result<Vec<Run>, Bound> {
-        let attempts = self.guide.attempts(&self.frontier, max_states)?;
-        attempts.into_iter().map(|(state, step)| self.run_to(state, Some(&step), false)).collect()
+    /// Returns the limit that a step reached.
+    pub fn attempts(&mut self, max_states: usize) -> Result<Vec<MatchedRun>, Bound> {
+        let attempts = self.guide.best_attempts(&self.frontier, max_states)?;
+        attempts
+            .into_iter()
+            .map(|(state, step)| self.run_to(state, RunEnd::Rejected(&step)))
+            .collect()
     }
 
-    /// Returns the run that gets furthest in the log before a rule fails in its last step.
-    pub fn failure(&mut self) -> Option<Run> {
-        let (_, state, step) = self.guide.failure.clone()?;
-        self.run_to(state, Some(&step), false).ok()
+    /// Returns the run that gets furthest in the log before a rule fails with a runtime error.
+    pub fn failing_run(&mut self) -> Option<MatchedRun> {
+        let failure = self.guide.failure.clone()?;
+        self.run_to(failure.state, RunEnd::Rejected(&failure.step)).ok()
     }
 
-    /// Returns the run that gets furthest in the log before its last step violates a `never`
-    /// property.
+    /// Returns the run that gets furthest in the log before it violates a `never` property.
     ///
     /// # Errors
-    /// Returns an error if a step reaches a limit.
-    pub fn violation(&mut self) -> Result<Option<Run>, Bound> {
-        let found = self.guide.violation.clone();
-        found.map(|(_, state, step)| self.run_to(state, Some(&step), false)).transpose()
+    /// Returns the limit that a step reached.
+    pub fn violating_run(&mut self) -> Result<Option<MatchedRun>, Bound> {
+        let Some(violation) = self.guide.violation.clone() else { return Ok(None) };
+        self.run_to(violation.state, RunEnd::Rejected(&violation.step)).map(Some)
     }
 
-    fn run_to(&mut self, state: u32, last: Option<&Step>, observes: bool) -> Result<Run, Bound> {
+    fn run_to(&mut self, state: StateNumber, end: RunEnd<'_>) -> Result<MatchedRun, Bound> {
         let mut steps: Vec<&Step> = self.frontier.steps_back(state).collect();
         steps.reverse();
-        self.guide.system.run(&steps, last, observes)
+        self.guide.system.reconstruct(&steps, end)
     }
+}
+
+/// Returns whether a `never` property is about global snapshots, rather than the steps of one node.
+pub fn has_global_invariants(program: &Program) -> bool {
+    program.nevers().any(|relation| program.relation(relation).observer)
 }

@@ -1,10 +1,12 @@
-//! The facts that hold, with indexes that are built when a join first needs them.
+//! The facts that hold in the incremental evaluator, and the joins over them. An index is built
+//! when a join first needs it, and maintained from then on.
 
 use dedalus::program::binding::{Binding, value_of};
 use dedalus::program::{
     Atom, Expr, Fact, NegatedAtom, NegatedTerm, RelationId, Rule, Term, Value, scalar,
 };
 use explorer::eval::store::{FactId, FactTable, hash_row};
+use itertools::Itertools;
 use rustc_hash::FxHashMap;
 use search::sorting::SharedSort;
 use semantics::budget::Budget;
@@ -12,19 +14,29 @@ use semantics::eval::naive::{match_atom, matches_term};
 use semantics::eval::{EvalError, RuntimeError};
 use std::collections::BTreeSet;
 
-/// The facts that the positive atoms of a rule read, and the binding that they give.
-type Match = (Vec<FactId>, Binding);
+/// When joins are ordered, each bound column is estimated to leave one of 2⁶ facts.
+const SELECTIVITY_BITS: usize = 6;
 
-#[derive(Debug, Default)]
-pub(super) struct Facts {
-    relations: FxHashMap<RelationId, Extent>,
-    len: usize,
-    /// The number of facts that joins have tried.
-    work: usize,
+/// Joins check the budget whenever they have tried this many facts.
+const BUDGET_INTERVAL: usize = 1024;
+
+/// A way to satisfy the positive atoms of a rule.
+pub(super) struct BodyMatch {
+    /// For each positive atom, the fact that it reads.
+    pub premises: Vec<FactId>,
+    pub binding: Binding,
 }
 
 #[derive(Debug, Default)]
-struct Extent {
+pub(super) struct IndexedFacts {
+    relations: FxHashMap<RelationId, RelationFacts>,
+    len: usize,
+    /// The number of facts that joins have tried.
+    tried: usize,
+}
+
+#[derive(Debug, Default)]
+struct RelationFacts {
     all: BTreeSet<FactId>,
     indexes: Vec<Index>,
 }
@@ -36,134 +48,161 @@ struct Index {
     facts: BTreeSet<(u64, FactId)>,
 }
 
-fn hash_of(columns: &[usize], fact: &Fact) -> u64 {
+fn hash_columns(columns: &[usize], fact: &Fact) -> u64 {
     hash_row(fact.relation, &Vec::from_iter(columns.iter().map(|&column| fact.values[column])))
 }
 
-impl Facts {
+impl IndexedFacts {
     pub fn len(&self) -> usize {
         self.len
     }
 
     pub fn size(&self, relation: RelationId) -> usize {
-        self.relations.get(&relation).map_or(0, |extent| extent.all.len())
+        self.relations.get(&relation).map_or(0, |facts| facts.all.len())
     }
 
     pub fn contains(&self, relation: RelationId, id: FactId) -> bool {
-        self.relations.get(&relation).is_some_and(|extent| extent.all.contains(&id))
+        self.relations.get(&relation).is_some_and(|facts| facts.all.contains(&id))
     }
 
     pub fn insert(&mut self, id: FactId, fact: &Fact) {
-        let extent = self.relations.entry(fact.relation).or_default();
-        self.len += usize::from(extent.all.insert(id));
-        for index in &mut extent.indexes {
-            index.facts.insert((hash_of(&index.columns, fact), id));
+        let facts = self.relations.entry(fact.relation).or_default();
+        if facts.all.insert(id) {
+            self.len += 1;
+        }
+        for index in &mut facts.indexes {
+            index.facts.insert((hash_columns(&index.columns, fact), id));
         }
     }
 
     pub fn remove(&mut self, id: FactId, fact: &Fact) {
-        let extent = self.relations.entry(fact.relation).or_default();
-        self.len -= usize::from(extent.all.remove(&id));
-        for index in &mut extent.indexes {
-            index.facts.remove(&(hash_of(&index.columns, fact), id));
+        let facts = self.relations.entry(fact.relation).or_default();
+        if facts.all.remove(&id) {
+            self.len -= 1;
+        }
+        for index in &mut facts.indexes {
+            index.facts.remove(&(hash_columns(&index.columns, fact), id));
         }
     }
 
-    /// Returns all facts that have the known values in their columns, and perhaps others.
+    /// Returns the facts that agree with `pattern`, in which `None` matches any value. Hash
+    /// collisions may add others.
     fn candidates(
         &mut self,
         table: &FactTable,
         relation: RelationId,
-        known: &[Option<Value>],
+        pattern: &[Option<Value>],
     ) -> impl Iterator<Item = FactId> + use<'_> {
-        let Extent { all, indexes } = self.relations.entry(relation).or_default();
-        let columns = || (0..known.len()).filter(|&column| known[column].is_some());
-        let at = indexes
-            .iter()
-            .position(|index| index.columns.iter().copied().eq(columns()))
-            .unwrap_or_else(|| {
-                let columns: Vec<usize> = columns().collect();
-                let facts = all.iter().map(|&id| (hash_of(&columns, table.get(id)), id)).collect();
-                indexes.push(Index { columns, facts });
-                indexes.len() - 1
-            });
-        let hash = hash_row(relation, &Vec::from_iter(known.iter().flatten().copied()));
-        indexes[at].facts.range((hash, FactId(0))..=(hash, FactId(u32::MAX))).map(|&(_, id)| id)
+        let index = self.relations.entry(relation).or_default().index_for(table, pattern);
+        let bound_values: Vec<Value> = pattern.iter().flatten().copied().collect();
+        let hash = hash_row(relation, &bound_values);
+        index.facts.range((hash, FactId(0))..=(hash, FactId(u32::MAX))).map(|&(_, id)| id)
     }
 
-    /// Returns the matches of a rule's positive atoms that read a fact, or for which a negated atom
-    /// may match it.
-    pub fn affected(
+    /// Returns the matches of a rule that a change of the fact `id` can affect: those in which a
+    /// positive atom reads it, or a negated atom might. All of them extend the binding `location`.
+    pub fn affected_matches(
         &mut self,
         table: &FactTable,
         rule: &Rule,
-        first: &Binding,
+        location: &Binding,
         id: FactId,
         budget: &Budget,
-    ) -> Result<Vec<Match>, EvalError> {
-        let fact = table.get(id);
+    ) -> Result<Vec<BodyMatch>, EvalError> {
         let mut matches = Vec::new();
         if rule.positive.iter().any(|atom| self.size(atom.relation) == 0) {
             return Ok(matches);
         }
-        let positive =
-            rule.positive.iter().enumerate().filter(|(_, atom)| atom.relation == fact.relation);
-        let positive =
-            positive.filter_map(|(at, atom)| Some((Some(at), match_atom(atom, fact, first)?)));
-        let negative = rule.negative.iter().filter(|atom| atom.relation == fact.relation);
-        let negative = negative.filter_map(|atom| Some((None, narrowed(rule, atom, fact, first)?)));
-        for (done, binding) in positive.chain(negative) {
-            let mut found = vec![(vec![id; rule.positive.len()], binding)];
-            let mut left: Vec<usize> =
-                (0..rule.positive.len()).filter(|&at| Some(at) != done).collect();
-            // Each known column is estimated to leave 1 of 64 facts.
-            while let Some((_, binding)) = found.first()
-                && let Some(next) = (0..left.len()).min_by_key(|&next| {
-                    let atom = &rule.positive[left[next]];
-                    self.size(atom.relation)
-                        >> (6 * known(atom, binding).iter().flatten().count()).min(31)
-                })
+
+        let fact = table.get(id);
+        let atom_count = rule.positive.len();
+        // The join overwrites the premises of all atoms that it visits.
+        let seed = |binding| BodyMatch { premises: vec![id; atom_count], binding };
+        for (position, atom) in rule.positive.iter().enumerate() {
+            if atom.relation == fact.relation
+                && let Some(binding) = match_atom(atom, fact, location)
             {
-                found = self.extended(table, rule, left.remove(next), &found, budget)?;
+                let other_atoms = (0..atom_count).filter(|&other| other != position).collect();
+                matches.extend(self.join(table, rule, seed(binding), other_atoms, budget)?);
             }
-            matches.append(&mut found);
         }
-        matches.shared_sort_by(|one, other| one.0.cmp(&other.0));
-        matches.dedup_by(|one, other| one.0 == other.0);
+        for atom in &rule.negative {
+            if atom.relation == fact.relation
+                && let Some(binding) = bind_through_negation(rule, atom, fact, location)
+            {
+                let all_atoms = (0..atom_count).collect();
+                matches.extend(self.join(table, rule, seed(binding), all_atoms, budget)?);
+            }
+        }
+
+        // A match is found once for each atom that fits the fact, but must be counted only once.
+        matches.shared_sort_by(|a, b| a.premises.cmp(&b.premises));
+        matches.dedup_by(|a, b| a.premises == b.premises);
         Ok(matches)
     }
 
-    /// Joins partial matches with one more positive atom.
-    fn extended(
+    /// Joins a partial match with the positive atoms at the positions `remaining`, always taking
+    /// the most selective one next.
+    fn join(
         &mut self,
         table: &FactTable,
         rule: &Rule,
-        at: usize,
-        partial: &[Match],
+        seed: BodyMatch,
+        mut remaining: Vec<usize>,
         budget: &Budget,
-    ) -> Result<Vec<Match>, EvalError> {
-        let atom = &rule.positive[at];
+    ) -> Result<Vec<BodyMatch>, EvalError> {
+        let mut matches = vec![seed];
+        // All partial matches bind the same variables, so any of them serves for the estimate.
+        while let Some(sample) = matches.first() {
+            let estimates = remaining.iter().map(|&position| {
+                self.estimate_candidates(&rule.positive[position], &sample.binding)
+            });
+            let Some(best) = estimates.position_min() else { break };
+            let position = remaining.remove(best);
+            matches = self.join_atom(table, rule, position, &matches, budget)?;
+        }
+        Ok(matches)
+    }
+
+    fn estimate_candidates(&self, atom: &Atom, binding: &Binding) -> usize {
+        let bound_columns = pattern_of(atom, binding).iter().flatten().count();
+        // A longer shift could overflow.
+        let shift = (SELECTIVITY_BITS * bound_columns).min(31);
+        self.size(atom.relation) >> shift
+    }
+
+    /// Joins partial matches with the positive atom at `position`.
+    fn join_atom(
+        &mut self,
+        table: &FactTable,
+        rule: &Rule,
+        position: usize,
+        partial: &[BodyMatch],
+        budget: &Budget,
+    ) -> Result<Vec<BodyMatch>, EvalError> {
+        let atom = &rule.positive[position];
         let mut extended = Vec::new();
-        let mut work = self.work;
-        for (read, binding) in partial {
-            for id in self.candidates(table, atom.relation, &known(atom, binding)) {
+        let mut tried = self.tried;
+        for BodyMatch { premises, binding } in partial {
+            for id in self.candidates(table, atom.relation, &pattern_of(atom, binding)) {
                 if let Some(binding) = match_atom(atom, table.get(id), binding) {
-                    let mut read = read.clone();
-                    read[at] = id;
-                    extended.push((read, binding));
+                    let mut premises = premises.clone();
+                    premises[position] = id;
+                    extended.push(BodyMatch { premises, binding });
                 }
-                work += 1;
-                if work.is_multiple_of(1024) {
+
+                tried += 1;
+                if tried.is_multiple_of(BUDGET_INTERVAL) {
                     budget.check().map_err(EvalError::Stopped)?;
                 }
             }
         }
-        self.work = work;
+        self.tried = tried;
         Ok(extended)
     }
 
     /// Returns whether a fact other than `hidden` matches a negated atom of a rule.
-    pub fn forbid(
+    pub fn is_blocked_by_negation(
         &mut self,
         table: &FactTable,
         rule: &Rule,
@@ -171,28 +210,10 @@ impl Facts {
         hidden: Option<FactId>,
     ) -> Result<bool, RuntimeError> {
         for atom in &rule.negative {
-            let value = |term: &NegatedTerm| match term {
-                NegatedTerm::Expr(expr) => {
-                    scalar::evaluate(expr, &|variable| value_of(binding, variable)).map(Some)
-                }
-                NegatedTerm::Existential(_) => Ok(None),
-            };
-            let known: Vec<Option<Value>> =
-                atom.terms.iter().map(value).collect::<Result<_, _>>()?;
-            let same = |column: usize| match atom.terms[column] {
-                NegatedTerm::Existential(number) => atom.terms.iter().position(
-                    |term| matches!(term, NegatedTerm::Existential(other) if *other == number),
-                ),
-                NegatedTerm::Expr(_) => None,
-            };
-            let fits = |values: &[Value]| {
-                (0..values.len())
-                    .all(|at| known[at].or(same(at).map(|first| values[first])) == Some(values[at]))
-            };
-            let mut candidates = self.candidates(table, atom.relation, &known);
-            if atom.time.is_none()
-                && candidates.any(|id| Some(id) != hidden && fits(&table.get(id).values))
-            {
+            let pattern = negated_pattern_of(atom, binding)?;
+            let mut candidates = self.candidates(table, atom.relation, &pattern);
+            let blocks = |id| Some(id) != hidden && matches_negated(atom, &pattern, table.get(id));
+            if atom.time.is_none() && candidates.any(blocks) {
                 return Ok(true);
             }
         }
@@ -200,8 +221,25 @@ impl Facts {
     }
 }
 
-/// Returns the values that a binding gives to the columns of an atom.
-fn known(atom: &Atom, binding: &Binding) -> Vec<Option<Value>> {
+impl RelationFacts {
+    /// Returns the index on the columns that `pattern` binds, and builds it if necessary.
+    fn index_for(&mut self, table: &FactTable, pattern: &[Option<Value>]) -> &Index {
+        let bound_columns = || pattern.iter().positions(Option::is_some);
+        let fits = |index: &Index| index.columns.iter().copied().eq(bound_columns());
+        if let Some(position) = self.indexes.iter().position(fits) {
+            return &self.indexes[position];
+        }
+
+        let columns: Vec<usize> = bound_columns().collect();
+        let facts =
+            self.all.iter().map(|&id| (hash_columns(&columns, table.get(id)), id)).collect();
+        self.indexes.push(Index { columns, facts });
+        &self.indexes[self.indexes.len() - 1]
+    }
+}
+
+/// Returns the value of each column of an atom, or `None` if it is not bound yet.
+fn pattern_of(atom: &Atom, binding: &Binding) -> Vec<Option<Value>> {
     let value = |term: &Term| match *term {
         Term::Constant(value) => Some(value),
         Term::Variable(variable) => binding[variable.0 as usize],
@@ -210,17 +248,61 @@ fn known(atom: &Atom, binding: &Binding) -> Vec<Option<Value>> {
     atom.terms.iter().map(value).collect()
 }
 
-/// Binds the variables of positive atoms as they must be bound if a negated atom matches a fact.
-fn narrowed(rule: &Rule, atom: &NegatedAtom, fact: &Fact, first: &Binding) -> Option<Binding> {
-    let mut binding = first.clone();
-    let fits = atom.terms.iter().zip(&fact.values).all(|(term, &value)| match *term {
-        NegatedTerm::Expr(Expr::Constant(constant)) => constant == value,
-        NegatedTerm::Expr(Expr::Variable(variable)) => {
-            let term = Term::Variable(variable);
-            !rule.positive.iter().any(|atom| atom.terms.contains(&term))
-                || matches_term(term, value, &mut binding)
+/// Returns the value of each column of a negated atom, or `None` for an existential variable.
+fn negated_pattern_of(
+    atom: &NegatedAtom,
+    binding: &Binding,
+) -> Result<Vec<Option<Value>>, RuntimeError> {
+    let value = |term: &NegatedTerm| match term {
+        NegatedTerm::Expr(expr) => {
+            scalar::evaluate(expr, &|variable| value_of(binding, variable)).map(Some)
         }
-        _ => true,
-    });
-    fits.then_some(binding)
+        NegatedTerm::Existential(_) => Ok(None),
+    };
+    atom.terms.iter().map(value).collect()
+}
+
+/// Returns whether a fact agrees with the pattern of a negated atom. An existential variable that
+/// is repeated, as in `notin edge(X, X)`, must have the same value in all its columns.
+fn matches_negated(atom: &NegatedAtom, pattern: &[Option<Value>], fact: &Fact) -> bool {
+    fact.values.iter().enumerate().all(|(column, &value)| match atom.terms[column] {
+        NegatedTerm::Expr(_) => pattern[column] == Some(value),
+        NegatedTerm::Existential(variable) => {
+            let first_column = atom.terms.iter().position(
+                |term| matches!(term, NegatedTerm::Existential(other) if *other == variable),
+            );
+            first_column.is_some_and(|first| fact.values[first] == value)
+        }
+    })
+}
+
+/// Binds the variables of positive atoms as they must be bound for a negated atom to match `fact`,
+/// or returns `None` if it cannot match. In `todo(J) <- job(J), notin done(J)`, for example,
+/// `done(7)` only affects matches with `J = 7`. Computed columns are ignored, which only adds
+/// matches.
+fn bind_through_negation(
+    rule: &Rule,
+    atom: &NegatedAtom,
+    fact: &Fact,
+    location: &Binding,
+) -> Option<Binding> {
+    let mut binding = location.clone();
+    for (term, &value) in atom.terms.iter().zip(&fact.values) {
+        let fits = match *term {
+            NegatedTerm::Expr(Expr::Constant(constant)) => constant == value,
+            NegatedTerm::Expr(Expr::Variable(variable)) => {
+                let term = Term::Variable(variable);
+                let is_joined = rule.positive.iter().any(|atom| atom.terms.contains(&term));
+                if !is_joined {
+                    continue;
+                }
+                matches_term(term, value, &mut binding)
+            }
+            _ => continue,
+        };
+        if !fits {
+            return None;
+        }
+    }
+    Some(binding)
 }

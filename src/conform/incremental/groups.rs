@@ -1,15 +1,22 @@
-//! The groups of aggregates, to which tuples come and from which they go.
+//! Maintains aggregates incrementally.
+//!
+//! A *group* consists of the bindings that agree on the head's other columns, as with SQL's
+//! `GROUP BY`. In `votes(T, count<V>) <- vote(T, V)`, there is one for each `T`. Each aggregate
+//! ranges over the distinct tuples that these bindings give it, and reads their first values.
 
-use super::count;
+use super::Change;
 use dedalus::aggregate::{AggregateFunction, Behavior, Totals};
 use dedalus::program::{HeadTerm, Rule, Value, scalar};
+use itertools::izip;
 use semantics::eval::RuntimeError;
 use semantics::eval::naive::Members;
 use std::collections::BTreeMap;
 
-/// For each aggregate of a head, its tuples.
 #[derive(Debug, Default)]
-pub(super) struct Group(Vec<Tuples>);
+pub(super) struct AggregateGroup {
+    /// The tuples of each aggregate in the head. Empty until a binding is counted.
+    aggregates: Vec<Tuples>,
+}
 
 #[derive(Debug, Default)]
 struct Tuples {
@@ -19,64 +26,85 @@ struct Tuples {
     totals: Totals,
 }
 
-fn functions(rule: &Rule) -> impl Iterator<Item = AggregateFunction> {
+fn aggregate_functions(rule: &Rule) -> impl Iterator<Item = AggregateFunction> {
     rule.head.terms.iter().filter_map(|term| match term {
         HeadTerm::Aggregate(aggregate) => Some(aggregate.function),
         HeadTerm::Expr(_) => None,
     })
 }
 
-impl Group {
-    /// Counts the tuples of one binding once more, or once less.
-    pub fn count(&mut self, rule: &Rule, members: Members, is_added: bool) {
-        self.0.resize_with(members.len(), Tuples::default);
-        for ((function, tuples), tuple) in
-            functions(rule).zip(&mut self.0).zip(members.into_iter().flatten())
+impl AggregateGroup {
+    /// Adds or removes one binding, for which `members` has one tuple per aggregate.
+    pub fn count(&mut self, rule: &Rule, members: Members, change: Change) {
+        self.aggregates.resize_with(members.len(), Tuples::default);
+        let changed = members.into_iter().flatten();
+        for (function, tuples, tuple) in
+            izip!(aggregate_functions(rule), &mut self.aggregates, changed)
         {
-            let value = tuple[0];
-            let before = tuples.counts.len();
-            count(&mut tuples.counts, tuple, is_added);
-            if let (Value::Int(value), true) = (value, tuples.counts.len() != before) {
-                let change =
-                    if is_added { AggregateFunction::add } else { AggregateFunction::remove };
-                tuples.totals = change(function, tuples.totals, value);
-            }
+            tuples.count(function, tuple, change);
         }
     }
 
-    /// Returns the columns of the head, or `None` if the group is empty. `plain` has the columns
+    /// Returns the columns of the head, or `None` if the group is empty. `key` has the columns
     /// without an aggregate.
-    pub fn row(&self, rule: &Rule, plain: &[Value]) -> Option<Result<Vec<Value>, RuntimeError>> {
-        self.0.first()?.counts.first_key_value()?;
-        let results: Vec<_> = functions(rule)
-            .zip(&self.0)
-            .map(|(function, tuples)| tuples.result(function))
+    pub fn head_row(&self, rule: &Rule, key: &[Value]) -> Option<Result<Vec<Value>, RuntimeError>> {
+        if self.aggregates.first().is_none_or(|tuples| tuples.counts.is_empty()) {
+            return None;
+        }
+
+        let results: Vec<_> = aggregate_functions(rule)
+            .zip(&self.aggregates)
+            .map(|(function, tuples)| tuples.aggregate(function))
             .collect();
         if let Some(error) = results.iter().filter_map(|result| result.err()).min() {
             return Some(Err(error));
         }
-        let mut plain = plain.iter().copied();
-        let mut results = results.into_iter().flatten().flatten();
-        let value = |term: &HeadTerm| {
-            if let HeadTerm::Expr(_) = term { plain.next() } else { results.next() }
-        };
-        Some(Ok(rule.head.terms.iter().filter_map(value).collect()))
+
+        let mut key_values = key.iter().copied();
+        let mut aggregate_values = results.into_iter().filter_map(Result::ok).flatten();
+        let row = rule.head.terms.iter().filter_map(|term| match term {
+            HeadTerm::Expr(_) => key_values.next(),
+            HeadTerm::Aggregate(_) => aggregate_values.next(),
+        });
+        Some(Ok(row.collect()))
     }
 }
 
 impl Tuples {
-    fn result(&self, function: AggregateFunction) -> Result<Option<Value>, RuntimeError> {
-        // Integers come before all other values, so the last tuple shows whether there are others.
-        let ends = self.counts.keys().take(1).chain(self.counts.keys().next_back());
-        let ends: Vec<Value> = ends.map(|tuple| tuple[0]).collect();
+    fn count(&mut self, function: AggregateFunction, tuple: Vec<Value>, change: Change) {
+        let value = tuple[0];
+        let distinct_before = self.counts.len();
+        change.apply(&mut self.counts, tuple);
+
+        if self.counts.len() != distinct_before
+            && let Value::Int(value) = value
+        {
+            self.totals = match change {
+                Change::Add => function.add(self.totals, value),
+                Change::Remove => function.remove(self.totals, value),
+            };
+        }
+    }
+
+    /// Computes the aggregate without iterating over the tuples.
+    fn aggregate(&self, function: AggregateFunction) -> Result<Option<Value>, RuntimeError> {
+        let least = self.counts.keys().next().map(|tuple| tuple[0]);
+        let greatest = self.counts.keys().next_back().map(|tuple| tuple[0]);
+        // Integers sort before all other values.
+        let has_only_integers = matches!(greatest, Some(Value::Int(_)));
+
         match function.behavior() {
             Behavior::Count => Ok(Some(Value::Int(self.counts.len() as i64))),
-            Behavior::Arithmetic if matches!(ends[..], [_, Value::Int(_)]) => function
-                .result(self.totals)
-                .map(|sum| Some(Value::Int(sum)))
-                .ok_or(RuntimeError::IntegerBeyond64Bits),
+            Behavior::Arithmetic if has_only_integers => {
+                let total =
+                    function.result(self.totals).ok_or(RuntimeError::IntegerBeyond64Bits)?;
+                Ok(Some(Value::Int(total)))
+            }
+            // The extremes suffice for `min` and `max`, and for the error that arithmetic on other
+            // values raises.
             Behavior::Best(_) | Behavior::Arithmetic => {
-                scalar::aggregate(function, ends.into_iter())
+                let extremes: Vec<Value> = least.into_iter().chain(greatest).collect();
+                scalar::aggregate(function, extremes.into_iter())
             }
         }
     }

@@ -1,579 +1,618 @@
-//! Chooses the steps of the search for a run that explains a log. They are tried in stages:
+//! Chooses which steps the search tries, and in which order.
 //!
-//! 1. A message that no later line receives arrives at once, because its line is probably missing.
-//!    With [`Strategy::Late`], such messages arrive only when nothing else is possible.
-//! 2. The next logged step is taken, without any other step before it.
-//! 3. All other steps are tried, with more and more messages.
+//! A state costs more the more lines it leaves unexplained, plus a *penalty* for recent steps that
+//! strayed from the log. Its steps are tried in stages:
 //!
-//! **Why a refusal is right.** If no run is found, all states were expanded in full, with three
-//! exceptions.
+//! - Stage 0 delivers a message that is not awaited, because its line is probably missing from the
+//!   log. If there is none, or with [`DeliveryStrategy::Late`], it does the same as stage 1.
+//! - Stage 1 takes the next line as logged, without any other step before it.
+//! - Stage 2 + n tries all steps with n deliveries that the log does not mention.
 //!
-//! - *Copies* of a message are counted up to a cap. More copies count as any number. This only adds
-//!   runs.
-//! - *Useless steps.* A step is left out if all that it does is to remove timers or unordered
-//!   messages. Every run from the state after it is also possible from the state before it, because
-//!   nothing has to arrive.
-//! - *Complete logs.* If a node can take its next logged step now, without a fault or a limited
-//!   input, the search only expands the steps of this node. Let π be a run from this state that
-//!   explains some lines. No step of another node changes what this node can do first: the messages
-//!   of its next logged step are in flight, only the node itself takes them away, and its other
-//!   steps receive only its own timers. So the first step of this node in π can be moved to the
-//!   front. If π has no step of this node, it is also possible after the logged step, because more
-//!   messages in flight never prevent a step. Either way, fewer steps of π or fewer logged steps
-//!   are left. With `--ordered`, all logged steps that must come before this one are already taken,
-//!   so the order holds too. This is not used if steps cannot be moved, which is with `drift` or
-//!   global snapshots, or if the step receives an ordered message, which another sender might send
-//!   too.
+//! # Why a refusal is right
+//!
+//! If no run is found, all states were expanded in full, apart from three reductions.
+//!
+//! **Counter abstraction** (Pnueli, Xu and Zuck, *Liveness with (0, 1, ∞)-Counter Abstraction*, CAV
+//! 2002). Copies of a message are counted up to a cap, and more count as any number. With a cap of
+//! 4, once `a` has sent `ping()` in five unlogged steps, `b` can receive it a hundred times. This
+//! only adds runs.
+//!
+//! **Subsumption**, as in coverability (Finkel and Schnoebelen, *Well-Structured Transition Systems
+//! Everywhere!*, TCS 2001). An unlogged step is left out if all it does is consume timers or
+//! unordered messages, as when `b` ignores a stale `ack(1)` from `a`. Every run from the state
+//! after it is also possible from the state before it, because nothing has to arrive.
+//!
+//! **Partial-order reduction** for complete logs, in the style of persistent sets (Godefroid,
+//! *Partial-Order Methods for the Verification of Concurrent Systems*, LNCS 1032, 1996). If a node
+//! can take its next line now, without a fault or a limited input, only the steps of this node are
+//! expanded. Suppose that `a` logs the arrival of `x()`, `b` logs that of `y()`, and both are in
+//! flight. Then we try `a` before `b`, and never `b` before `a`.
+//!
+//! To see why, let π be a run from this state that explains some lines. No step of another node
+//! changes what the chosen node can do first: the messages of its next line are in flight, only the
+//! node itself takes them away, and its other steps receive only its own timers. So its first step
+//! in π can be moved to the front. If π has no step of this node, π is also possible after the
+//! logged step, because more messages in flight never prevent a step. Either way, fewer steps of π
+//! or fewer lines are left, and induction does the rest. With `--ordered`, all lines that must
+//! precede this one are already explained, so the order is respected too.
+//!
+//! This reduction is off where steps cannot be moved: with `drift`, while global snapshots are
+//! checked, or if the step receives an ordered message, which another sender might send too.
 
+mod attempts;
+
+use super::MatchSettings;
+use super::lines::LineIndex;
 use super::network::Delivery;
-use super::system::{State, Step, System};
-use crate::best_first::{Frontier, Guide};
+use super::system::{LogSystem, State, Step};
+use crate::best_first::{Frontier, Guide, INITIAL_STATE, StateNumber};
 use dedalus::program::{NodeId, Value};
-use explorer::eval::store::FactId;
+use itertools::Itertools;
 use rustc_hash::FxHashMap;
 use search::sorting::{InsertAll, SharedSort};
 use semantics::budget::{Bound, Budget};
+use semantics::eval::EvalError;
 use semantics::log::Ending;
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
-/// How much a logged step that is left counts against a state. A message that no later line
-/// receives counts as 1 when it arrives. So several of them can arrive before anything else is
-/// tried.
-const LEFT: u32 = 8;
+/// What each unexplained line adds to the cost of a state.
+const LINE_COST: u32 = 8;
 
-/// How much a fault or any other step that the log does not have counts against a state, for each
-/// message and besides.
-const DETOUR: u32 = 24;
+/// The penalty for a [`Likelihood::Likely`] step. It is so small that several such steps can be
+/// taken before anything else is tried.
+const LIKELY_STEP_PENALTY: u32 = 1;
 
-/// The stage in which the next logged step is tried.
-const AS_LOGGED: u32 = 1;
+/// The penalty for a fault, for a line out of turn, and for an ordinary unlogged step and each of
+/// its deliveries.
+const DETOUR_PENALTY: u32 = 24;
 
-/// The maximum number of nearest states that are remembered.
-const MAX_NEAREST: usize = 4096;
+/// The stages before this one only try the most promising steps.
+const FIRST_EXHAUSTIVE_STAGE: u32 = 2;
 
-/// When messages arrive that no line receives. This only changes which runs the search tries first.
+const MAX_FURTHEST_STATES: usize = 4096;
+
+/// Time and memory are checked once in this many transitions.
+const BUDGET_INTERVAL: usize = 256;
+
+/// When to deliver messages that no line receives. This only changes which runs are tried first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Strategy {
+pub enum DeliveryStrategy {
     /// As soon as they are sent.
     Early,
-    /// When a line needs it.
+    /// Only when following the log gets stuck.
     Late,
 }
 
-/// How near a step is to the log: the number of logged steps that are explained before it, from the
-/// start of the log and in all, and whether it is logged.
-type Nearness = (usize, u32, bool);
-
 #[derive(Debug)]
 pub(super) struct LogGuide<'a> {
-    pub system: System<'a>,
-    strategy: Strategy,
+    pub system: LogSystem<'a>,
+    settings: MatchSettings,
     budget: &'a Budget,
-    /// The states of which only the steps of one node are expanded.
-    focus: FxHashMap<u32, NodeId>,
-    /// The greatest number of logged steps from the start of the log that a state explains, and the
-    /// states that do.
-    pub nearest: (usize, Vec<u32>),
-    /// The nearest step in which a rule fails, and the nearest one that violates a property, each
-    /// with its state.
-    pub failure: Option<(Nearness, u32, Step)>,
-    pub violation: Option<(Nearness, u32, Step)>,
+    /// For the states to which partial-order reduction applies, the only node to expand.
+    chosen_nodes: FxHashMap<StateNumber, NodeId>,
+    /// The length of the longest prefix of the log that a state explains.
+    pub longest_prefix: usize,
+    /// The first states that were found to explain this prefix.
+    furthest_states: Vec<StateNumber>,
+    /// Among the steps with a runtime error, the one that is furthest in the log.
+    pub failure: Option<RejectedStep>,
+    /// Among the steps that violate a `never` property, the one that is furthest in the log.
+    pub violation: Option<RejectedStep>,
     pub transitions: usize,
 }
 
-/// A state that is being expanded.
-struct Visit<'f, 'a> {
-    frontier: &'f mut Frontier<LogGuide<'a>>,
-    number: u32,
-    state: State,
-    /// The logged steps that can come next, in the order in which to try them.
-    next: Vec<u32>,
+/// A step that the search did not take, but may have to report.
+#[derive(Debug, Clone)]
+pub(super) struct RejectedStep {
+    /// The state before the step.
+    pub state: StateNumber,
+    pub step: Step,
+    progress: LogProgress,
 }
 
-/// What came of a step.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-struct Tried {
-    is_new: bool,
-    /// Whether the step uses up neither a fault nor a limited input.
-    is_free: bool,
+/// How far in the log a step is. Greater is further, and earlier fields count more.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct LogProgress {
+    explained_prefix: usize,
+    lines_left: Reverse<u32>,
+    is_logged: bool,
+}
+
+/// A state that is being expanded.
+struct Expansion<'f, 'a> {
+    frontier: &'f mut Frontier<LogGuide<'a>>,
+    number: StateNumber,
+    state: State,
+    /// The lines that can come next, in the order in which to try them.
+    enabled_lines: Vec<LineIndex>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Likelihood {
+    /// An unlogged step that the real system has probably taken. It is exempt from subsumption.
+    Likely,
+    Ordinary,
+}
+
+/// What came of trying a step.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Tried {
+    /// The step is impossible, contradicts its line, fails, or violates a property.
+    Rejected,
+    /// It uses up a fault or a limited input.
+    Costly,
+    /// It uses up neither.
+    Free { is_new_state: bool },
+}
+
+impl Tried {
+    fn is_free(self) -> bool {
+        matches!(self, Tried::Free { .. })
+    }
+}
+
+/// A step to which an exhaustive stage adds a subset of the `optional` deliveries.
+struct BaseStep<'d> {
+    step: Step,
+    optional: &'d [Delivery],
 }
 
 impl Guide for LogGuide<'_> {
     type State = State;
     type Step = Step;
-    const STAGE_COST: u32 = DETOUR;
+    const STAGE_COST: u32 = DETOUR_PENALTY;
 
     fn is_goal(&self, state: &State) -> bool {
-        self.left(state) == 0
+        self.lines_left(state) == 0
     }
 
     fn expand(
         &mut self,
         frontier: &mut Frontier<Self>,
-        number: u32,
+        number: StateNumber,
         stage: u32,
     ) -> Result<bool, Bound> {
         let state = frontier.state(number).clone();
-        let lines = &self.system.lines.all;
-        let mut next = Vec::from_iter(self.next(&state));
-        let explained = self.explained(&state);
-        next.retain(|&logged| {
-            !self.system.options.ordered || lines[logged as usize].earlier <= explained
-        });
-        next.shared_sort_by_key(|&logged| lines[logged as usize].rank);
-        let visit = &mut Visit { frontier, number, state, next };
-        let is_early = self.strategy == Strategy::Early && !self.system.options.complete;
-        if stage < AS_LOGGED && is_early && self.deliver_unawaited(visit)? {
+        let enabled_lines = self.enabled_lines(&state);
+        let from = &mut Expansion { frontier, number, state, enabled_lines };
+
+        let delivers_early =
+            self.settings.strategy == DeliveryStrategy::Early && !self.system.options.complete;
+        if stage == 0 && delivers_early {
+            let has_delivered = self.deliver_unawaited(from)?;
+            if has_delivered {
+                return Ok(true);
+            }
+        }
+        if stage < FIRST_EXHAUSTIVE_STAGE {
+            self.follow_log(from)?;
             return Ok(true);
         }
-        if stage <= AS_LOGGED {
-            return self.follow_log(visit).map(|()| true);
+
+        let extra_deliveries = (stage - FIRST_EXHAUSTIVE_STAGE) as usize;
+        let chosen_node = self.chosen_nodes.get(&number).copied();
+        let mut has_more_stages = false;
+        for node in self.system.program.node_ids() {
+            let is_pruned = chosen_node.is_some_and(|chosen| chosen != node);
+            if is_pruned || from.state.nodes[node].has_crashed {
+                continue;
+            }
+            let can_receive_more = self.try_all_steps(from, node, extra_deliveries)?;
+            if can_receive_more {
+                has_more_stages = true;
+            }
         }
-        let mut is_more = false;
-        let focus = self.focus.get(&number).copied();
-        for node in
-            self.system.program.node_ids().filter(|&node| focus.is_none_or(|only| only == node))
-        {
-            is_more |= !visit.state.at(node).has_crashed
-                && self.try_all(visit, node, (stage - AS_LOGGED - 1) as usize)?;
-        }
-        Ok(is_more)
+        Ok(has_more_stages)
     }
 }
 
 impl<'a> LogGuide<'a> {
-    pub fn new(
-        system: System<'a>,
-        strategy: Strategy,
-        budget: &'a Budget,
-    ) -> (Self, Frontier<Self>) {
-        let frontier =
-            Frontier::new(system.initial(), (system.lines.all.len() as u32).saturating_mul(LEFT));
-        let focus = FxHashMap::default();
-        let nearest = (0, vec![0]);
-        (
-            LogGuide {
-                system,
-                strategy,
-                budget,
-                focus,
-                nearest,
-                failure: None,
-                violation: None,
-                transitions: 0,
-            },
-            frontier,
-        )
-    }
-
-    /// Returns the next logged step of each node.
-    fn next(&self, state: &State) -> impl Iterator<Item = u32> {
-        self.system
-            .program
-            .node_ids()
-            .filter_map(|node| self.system.lines.of_node(node, state.at(node).done))
-    }
-
-    /// Returns the number of logged steps before the first one that is not explained.
-    fn explained(&self, state: &State) -> usize {
-        self.next(state).min().map_or(self.system.lines.all.len(), |first| first as usize)
-    }
-
-    fn left(&self, state: &State) -> u32 {
-        self.system.lines.all.len() as u32 - state.nodes.iter().map(|node| node.done).sum::<u32>()
-    }
-
-    fn is_awaited(&self, state: &State, node: NodeId, fact: FactId) -> bool {
-        self.system.lines.awaited(node, state.at(node).done, fact) > 0
-    }
-
-    /// Returns the timers that may fire without a line.
-    fn timers(&self, state: &State, node: NodeId) -> Vec<Delivery> {
-        if self.system.options.has_timers {
-            return Vec::new();
+    pub fn new(system: LogSystem<'a>, settings: MatchSettings, budget: &'a Budget) -> Self {
+        LogGuide {
+            system,
+            settings,
+            budget,
+            chosen_nodes: FxHashMap::default(),
+            longest_prefix: 0,
+            furthest_states: vec![INITIAL_STATE],
+            failure: None,
+            violation: None,
+            transitions: 0,
         }
-        let timers = self.system.store.maps.entries(state.at(node).inbox.timers);
-        timers.into_iter().map(|[fact, _]| Delivery { fact: FactId(fact), packet: None }).collect()
     }
 
-    /// Returns the messages that a step with `size` of them may receive without a line, apart from
-    /// timers.
-    fn messages(&mut self, state: &State, node: NodeId, size: usize) -> Vec<Delivery> {
-        if self.system.options.complete {
-            return Vec::new();
+    pub fn initial_frontier(&self) -> Frontier<Self> {
+        let state = self.system.initial_state();
+        let cost = self.lines_left(&state).saturating_mul(LINE_COST);
+        Frontier::new(state, cost)
+    }
+
+    /// Returns the first unexplained line of each node.
+    fn next_lines(&self, state: &State) -> impl Iterator<Item = LineIndex> {
+        NodeId::enumerate(&state.nodes)
+            .filter_map(|(id, node)| self.system.lines.of_node(id, node.explained))
+    }
+
+    /// Returns the next lines that `--ordered` does not hold back, sorted by rank.
+    fn enabled_lines(&self, state: &State) -> Vec<LineIndex> {
+        let lines = &self.system.lines;
+        let mut enabled: Vec<LineIndex> = self.next_lines(state).collect();
+        if self.system.options.ordered {
+            let prefix = self.explained_prefix(state);
+            enabled.retain(|&line| lines[line].required_prefix <= prefix);
         }
-        let inbox = &state.at(node).inbox;
-        self.system.network(node, 0, |network| {
-            let unordered = network.maps.entries(inbox.unordered).into_iter();
-            let in_packets = network.in_packets(inbox, state.left, size).into_iter();
-            let in_packets = in_packets.filter(|copy| network.in_flight(inbox, copy.fact) == 0);
-            unordered
-                .map(|[fact, _]| Delivery { fact: FactId(fact), packet: None })
-                .chain(in_packets)
-                .collect()
-        })
+        enabled.shared_sort_by_key(|&line| lines[line].rank);
+        enabled
     }
 
-    /// Returns the steps that receive the messages and take the input of a line, and nothing else.
-    fn as_logged(&mut self, state: &State, logged: u32) -> Vec<Step> {
-        let line = &self.system.lines.all[logged as usize];
-        let node = line.node;
-        let ending = line.ending;
-        let offers = line.offers.clone();
-        let received = line.received.clone().unwrap_or_default();
-        let ways = self
-            .system
-            .network(node, 0, |network| network.ways(&state.at(node).inbox, state.left, &received));
-        let step = |copies: &Vec<Delivery>, offer| Step {
-            node,
-            copies: copies.clone(),
-            offer,
-            logged: Some(logged),
-            ending,
-            detours: 0,
-        };
-        ways.iter().flat_map(|copies| offers.iter().map(|&offer| step(copies, offer))).collect()
+    /// Returns the number of lines before the first unexplained one.
+    fn explained_prefix(&self, state: &State) -> usize {
+        self.next_lines(state).min().map_or(self.system.lines.len(), |first| first as usize)
     }
 
-    /// Delivers a message that no later line receives. Returns whether this leads to a new state.
-    fn deliver_unawaited(&mut self, visit: &mut Visit<'_, 'a>) -> Result<bool, Bound> {
+    fn lines_left(&self, state: &State) -> u32 {
+        let explained: u32 = state.nodes.iter().map(|node| node.explained).sum();
+        self.system.lines.len() as u32 - explained
+    }
+
+    /// Tries to deliver each message that is not awaited, until one leads to a new state without a
+    /// fault. Returns whether one does.
+    fn deliver_unawaited(&mut self, from: &mut Expansion<'_, 'a>) -> Result<bool, Bound> {
         for node in self.system.program.node_ids() {
-            for copy in self.messages(&visit.state, node, 1) {
-                let needs_no_fault = copy.packet.is_none_or(|(_, is_second)| !is_second);
-                if needs_no_fault && !self.is_awaited(&visit.state, node, copy.fact) {
-                    let step = Step { node, copies: vec![copy], ..Step::default() };
-                    if self
-                        .try_step(visit, step, Some(1))?
-                        .is_some_and(|tried| tried.is_new && tried.is_free)
-                    {
-                        return Ok(true);
-                    }
+            let explained = from.state.nodes[node].explained;
+            for delivery in self.system.unlogged_messages(&from.state, node, 1) {
+                let is_duplicate = delivery.slot.is_some_and(|slot| slot.is_duplicate);
+                if is_duplicate
+                    || self.system.lines.awaited_copies(node, explained, delivery.fact) > 0
+                {
+                    continue;
+                }
+                let step = Step::idle(node).also_receiving(&[delivery]);
+                let tried = self.try_step(from, step, Likelihood::Likely)?;
+                if matches!(tried, Tried::Free { is_new_state: true }) {
+                    return Ok(true);
                 }
             }
         }
         Ok(false)
     }
 
-    /// Takes the first logged step that is possible, perhaps with a timer that the log does not
-    /// have.
-    fn follow_log(&mut self, visit: &mut Visit<'_, 'a>) -> Result<(), Bound> {
-        let program = self.system.program;
-        for logged in visit.next.clone() {
-            for step in self.as_logged(&visit.state, logged) {
-                let is_free = |tried: Option<Tried>| tried.is_some_and(|tried| tried.is_free);
-                let mut is_taken = is_free(self.try_step(visit, step.clone(), None)?);
-                for timer in
-                    if is_taken { Vec::new() } else { self.likely_timers(&visit.state, &step) }
-                {
-                    let copies = [&step.copies[..], &[timer]].concat();
-                    is_taken = is_taken
-                        || is_free(self.try_step(visit, Step { copies, ..step.clone() }, None)?);
-                }
-                if !is_taken {
+    /// Tries the enabled lines, until one can be taken without a fault or a limited input.
+    fn follow_log(&mut self, from: &mut Expansion<'_, 'a>) -> Result<(), Bound> {
+        for line in from.enabled_lines.clone() {
+            for step in self.system.steps_as_logged(&from.state, line) {
+                let is_free = self.try_with_optional_timer(from, &step)?;
+                if !is_free {
                     continue;
                 }
-                let node = step.node;
-                if let Some(ending) =
-                    self.logged_ending(&visit.state, &step).filter(|_| step.ending.is_none())
+
+                if step.ending.is_none()
+                    && let Some(ending) = self.ending_in_next_line(&from.state, &step)
                 {
-                    self.try_step(visit, Step { ending: Some(ending), ..step.clone() }, None)?;
+                    let with_ending = Step { ending: Some(ending), ..step.clone() };
+                    self.try_step(from, with_ending, Likelihood::Ordinary)?;
                 }
-                let is_ordered = |copy: &Delivery| copy.packet.is_some();
-                let can_move = program.delivery.drift.is_none()
-                    && !(self.system.observes && self.system.has_observers);
-                if self.system.options.complete && can_move && !step.copies.iter().any(is_ordered) {
-                    self.focus.insert(visit.number, node);
+                if self.can_move_to_front(&step) {
+                    self.chosen_nodes.insert(from.number, step.node);
                 }
                 return Ok(());
             }
         }
-        let is_slowest =
-            |&node: &NodeId| visit.state.at(node).lead == 0 && !visit.state.at(node).has_crashed;
-        let slowest: Vec<NodeId> = program.node_ids().filter(is_slowest).collect();
-        for node in slowest.into_iter().filter(|_| program.delivery.drift.is_some()) {
-            self.try_step(visit, Step { node, ..Step::default() }, Some(1))?;
+
+        // With `drift`, the lines may just be waiting for the slowest nodes to catch up.
+        let program = self.system.program;
+        if program.delivery.drift.is_some() {
+            for id in program.node_ids() {
+                let node = &from.state.nodes[id];
+                if node.lead == 0 && !node.has_crashed {
+                    self.try_step(from, Step::idle(id), Likelihood::Likely)?;
+                }
+            }
         }
         Ok(())
     }
 
-    /// Returns the timers that may fire in a logged step. Those come first whose values the line
-    /// has.
+    /// Tries a step as it is, and then with each unlogged timer, until a variant is
+    /// [`Tried::Free`]. Returns whether one is.
+    fn try_with_optional_timer(
+        &mut self,
+        from: &mut Expansion<'_, 'a>,
+        step: &Step,
+    ) -> Result<bool, Bound> {
+        if self.try_step(from, step.clone(), Likelihood::Ordinary)?.is_free() {
+            return Ok(true);
+        }
+        for timer in self.likely_timers(&from.state, step) {
+            let with_timer = step.also_receiving(&[timer]);
+            if self.try_step(from, with_timer, Likelihood::Ordinary)?.is_free() {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    /// Returns whether a [`Tried::Free`] logged step meets the other conditions of partial-order
+    /// reduction.
+    fn can_move_to_front(&self, step: &Step) -> bool {
+        let has_drift = self.system.program.delivery.drift.is_some();
+        let checks_snapshots = self.settings.avoids_violations && self.system.has_global_invariants;
+        let receives_from_packet = step.deliveries.iter().any(|delivery| delivery.slot.is_some());
+        self.system.options.complete && !has_drift && !checks_snapshots && !receives_from_packet
+    }
+
+    /// Returns the unlogged timers that may fire in a step, starting with those whose values all
+    /// occur in its line. If the line sends `retry(7)`, for example, `timeout(7)` comes before
+    /// `timeout(8)`. Ties go to the timer that was interned last.
     fn likely_timers(&self, state: &State, step: &Step) -> Vec<Delivery> {
-        let facts = &self.system.store.facts;
-        if !step.copies.is_empty() && self.system.program.is_serial(step.node) {
+        if !step.deliveries.is_empty() && self.system.program.is_serial(step.node) {
             return Vec::new();
         }
-        let line = step.logged.map(|logged| &self.system.lines.all[logged as usize]);
-        let named = line
-            .iter()
-            .flat_map(|line| line.sent.iter().map(|message| &message.1).chain(&line.holds));
-        let values: BTreeSet<&Value> = named.flat_map(|&fact| &facts.get(fact).values).insert_all();
-        let mut timers = self.timers(state, step.node);
-        let is_named = |timer: &Delivery| {
-            facts.get(timer.fact).values.iter().all(|value| values.contains(value))
+
+        let facts = &self.system.store.facts;
+        let logged_values: BTreeSet<&Value> = match step.line {
+            Some(index) => {
+                let line = &self.system.lines[index];
+                let sent = line.sent.iter().map(|(_, fact)| fact);
+                sent.chain(&line.holds).flat_map(|&fact| &facts.get(fact).values).insert_all()
+            }
+            None => BTreeSet::new(),
         };
-        timers.shared_sort_by_key(|timer| Reverse((is_named(timer), timer.fact)));
+
+        let mut timers = self.system.unlogged_timers(state, step.node);
+        timers.shared_sort_by_key(|timer| {
+            let values = &facts.get(timer.fact).values;
+            let fits_line = values.iter().all(|value| logged_values.contains(value));
+            Reverse((fits_line, timer.fact))
+        });
         timers
     }
 
-    /// Returns the ending of the line that follows a step, if the line says nothing else.
-    fn logged_ending(&self, state: &State, step: &Step) -> Option<Ending> {
-        let lines = &self.system.lines;
-        let next = lines
-            .of_node(step.node, state.at(step.node).done + u32::from(step.logged.is_some()))?;
-        lines.all[next as usize].ending.filter(|_| lines.all[next as usize].is_only_ending)
+    /// Returns the restart or crash in the node's line after `step`, if that line says nothing
+    /// else. The step can then explain that line too.
+    fn ending_in_next_line(&self, state: &State, step: &Step) -> Option<Ending> {
+        let explained = state.nodes[step.node].explained;
+        let position = if step.line.is_some() { explained + 1 } else { explained };
+        self.system.lines.bare_ending(step.node, position)
     }
 
-    /// Tries all steps of a node that receive `size` messages that the log does not have. Returns
-    /// whether there can be more.
-    fn try_all(
+    /// Tries all steps of a node with exactly `extra` deliveries that the log does not mention.
+    /// Returns whether a step could have more.
+    fn try_all_steps(
         &mut self,
-        visit: &mut Visit<'_, 'a>,
+        from: &mut Expansion<'_, 'a>,
         node: NodeId,
-        size: usize,
+        extra: usize,
     ) -> Result<bool, Bound> {
-        let program = self.system.program;
-        let timers = self.timers(&visit.state, node);
-        let all = [self.messages(&visit.state, node, size + 1), timers.clone()].concat();
-        let mut starts = vec![(Step { node, ..Step::default() }, &all)];
-        if let Some(&logged) =
-            visit.next.iter().find(|&&logged| self.system.lines.all[logged as usize].node == node)
-        {
-            let others = if self.system.lines.all[logged as usize].received.is_some() {
-                &timers
-            } else {
-                &all
-            };
-            starts.extend(
-                self.as_logged(&visit.state, logged).into_iter().map(|step| (step, others)),
-            );
-        }
-        // A log with inputs has all steps of `may` rules, but need not mention those of `must`
-        // rules.
-        let has_inputs = self.system.options.has_inputs;
-        if size == 0 && program.environment.inputs.iter().any(|rule| rule.is_fair || !has_inputs) {
-            for (step, others) in
-                starts.clone().into_iter().filter(|(step, _)| step.offer.is_none())
-            {
-                // If the idle step fails, this is noticed when it is tried.
-                let mut offers = self.system.offers(&visit.state, &step).unwrap_or_default();
-                offers.retain(|&offer| {
-                    !has_inputs
-                        || program.is_obligation(self.system.store.facts.get(offer).relation)
-                });
-                starts.extend(
-                    offers
-                        .into_iter()
-                        .map(|offer| (Step { offer: Some(offer), ..step.clone() }, others)),
-                );
+        let timers = self.system.unlogged_timers(&from.state, node);
+        // Looking one message further into each channel reveals whether another stage is needed.
+        let mut deliverable = self.system.unlogged_messages(&from.state, node, extra + 1);
+        deliverable.extend(&timers);
+
+        let mut bases = vec![BaseStep { step: Step::idle(node), optional: &deliverable }];
+        let lines = &self.system.lines;
+        if let Some(&line) = from.enabled_lines.iter().find(|&&line| lines[line].node == node) {
+            let lists_its_messages = lines[line].received.is_some();
+            let optional = if lists_its_messages { &timers } else { &deliverable };
+            for step in self.system.steps_as_logged(&from.state, line) {
+                bases.push(BaseStep { step, optional });
             }
         }
-        let left = visit.state.left;
-        let crash_matters =
-            program.delivery.drift.is_some() || self.system.observes && program.watches_crashes();
-        for (start, others) in starts {
-            let logged = self.logged_ending(&visit.state, &start);
-            let mut endings = vec![start.ending];
-            for (ending, is_allowed) in [
-                (Ending::Restart, left.restarts > 0),
-                (Ending::Crash, left.crashes > 0 && crash_matters),
-            ] {
-                endings.extend(
-                    (start.ending.is_none() && (is_allowed || logged == Some(ending)))
-                        .then_some(Some(ending)),
-                );
-            }
-            let mut choice = (size <= others.len()).then(|| Vec::from_iter(0..size));
-            while let Some(chosen) = choice {
-                let copies: Vec<Delivery> = start
-                    .copies
-                    .iter()
-                    .copied()
-                    .chain(chosen.iter().map(|&at| others[at]))
-                    .collect();
+        // A step that takes an offer receives nothing.
+        if extra == 0 {
+            let with_offers = self.variants_with_offers(&from.state, &bases);
+            bases.extend(with_offers);
+        }
+
+        for base in bases {
+            let endings = self.possible_endings(&from.state, &base.step);
+            for chosen in base.optional.iter().copied().combinations(extra) {
                 for &ending in &endings {
-                    self.try_step(
-                        visit,
-                        Step { copies: copies.clone(), ending, ..start.clone() },
-                        None,
-                    )?;
+                    let step = Step { ending, ..base.step.also_receiving(&chosen) };
+                    self.try_step(from, step, Likelihood::Ordinary)?;
                 }
-                choice = following(chosen, others.len());
             }
         }
-        Ok(size < if program.is_serial(node) { all.len().min(1) } else { all.len() })
+
+        let is_serial = self.system.program.is_serial(node);
+        let max_extra = if is_serial { deliverable.len().min(1) } else { deliverable.len() };
+        Ok(extra < max_extra)
     }
 
-    /// Takes a step, and adds the state after it. `cost` is that of a step that is not logged but
-    /// likely. Returns `None` if the step is impossible, not as logged, fails, or violates a
-    /// property.
+    /// Returns the variants of `bases` that take an offer which the log does not mention. A log
+    /// with inputs has all steps of `may` rules, but need not mention those of `must` rules.
+    fn variants_with_offers<'d>(
+        &mut self,
+        state: &State,
+        bases: &[BaseStep<'d>],
+    ) -> Vec<BaseStep<'d>> {
+        let program = self.system.program;
+        let has_inputs = self.system.options.has_inputs;
+        let can_be_unlogged =
+            program.environment.inputs.iter().any(|rule| rule.is_fair || !has_inputs);
+        if !can_be_unlogged {
+            return Vec::new();
+        }
+
+        let mut variants = Vec::new();
+        for base in bases.iter().filter(|base| base.step.offer.is_none()) {
+            // If the idle step fails, this is noticed when it is tried.
+            let offers = self.system.available_offers(state, &base.step).unwrap_or_default();
+            for offer in offers {
+                if !has_inputs || program.is_obligation(self.system.store.relation_of(offer)) {
+                    let step = Step { offer: Some(offer), ..base.step.clone() };
+                    variants.push(BaseStep { step, optional: base.optional });
+                }
+            }
+        }
+        variants
+    }
+
+    /// Returns the ways in which a step can end, where `None` is without a restart or crash.
+    fn possible_endings(&self, state: &State, step: &Step) -> Vec<Option<Ending>> {
+        let mut endings = vec![step.ending];
+        if step.ending.is_some() {
+            return endings;
+        }
+
+        // An unlogged crash is only tried if it can free the other nodes from waiting, or if a
+        // property can see it.
+        let program = self.system.program;
+        let is_crash_observed = self.settings.avoids_violations && program.watches_crashes();
+        let crash_matters = program.delivery.drift.is_some() || is_crash_observed;
+
+        let logged = self.ending_in_next_line(state, step);
+        for ending in [Ending::Restart, Ending::Crash] {
+            let is_allowed = match ending {
+                Ending::Restart => state.faults_left.restarts > 0,
+                Ending::Crash => state.faults_left.crashes > 0 && crash_matters,
+            };
+            let is_in_log = logged == Some(ending);
+            if is_allowed || is_in_log {
+                endings.push(Some(ending));
+            }
+        }
+        endings
+    }
+
+    /// Takes a step if possible, and adds the state after it to the frontier unless it is subsumed.
     fn try_step(
         &mut self,
-        visit: &mut Visit<'_, 'a>,
+        from: &mut Expansion<'_, 'a>,
         mut step: Step,
-        cost: Option<u32>,
-    ) -> Result<Option<Tried>, Bound> {
+        likelihood: Likelihood,
+    ) -> Result<Tried, Bound> {
+        self.count_transition()?;
+        let Some(after) = self.successor(from, &step)? else { return Ok(Tried::Rejected) };
+        let can_be_subsumed = step.line.is_none() && likelihood == Likelihood::Ordinary;
+        if can_be_subsumed && self.is_subsumed(&from.state, &after, step.node) {
+            return Ok(Tried::Free { is_new_state: false });
+        }
+
+        let uses_fault = after.faults_left != from.state.faults_left;
+        let uses_input = after.inputs_taken != from.state.inputs_taken;
+        step.penalty = self.penalty_after(from, &step, likelihood);
+        if uses_fault {
+            step.penalty = step.penalty.saturating_add(DETOUR_PENALTY);
+        }
+
+        let is_new_state = self.add_state(from, step, after);
+        Ok(if uses_fault || uses_input { Tried::Costly } else { Tried::Free { is_new_state } })
+    }
+
+    fn count_transition(&mut self) -> Result<(), Bound> {
         self.transitions += 1;
         if self.transitions > self.budget.max_transitions {
             return Err(Bound::Transitions);
         }
-        if self.transitions.is_multiple_of(256) {
+        if self.transitions.is_multiple_of(BUDGET_INTERVAL) {
             self.budget.check_growth(self.system.store.maps.growth())?;
         }
-        let Some(after) = self.after(visit, &step)? else { return Ok(None) };
-        let is_free = (after.left, &after.inputs) == (visit.state.left, &visit.state.inputs);
-        if step.logged.is_none()
-            && cost.is_none()
-            && self.is_useless(&visit.state, &after, step.node)
-        {
-            return Ok(Some(Tried { is_new: false, is_free }));
-        }
-        let before = visit.frontier.steps_back(visit.number).next().map_or(0, |step| step.detours);
-        let detours = match step.logged {
-            Some(logged)
-                if visit.next.first() == Some(&logged) || self.strategy == Strategy::Late =>
-            {
-                0
-            }
-            Some(_) => before.saturating_add(DETOUR),
-            None => before.saturating_add(cost.unwrap_or(DETOUR * (1 + step.copies.len() as u32))),
-        };
-        step.detours =
-            detours.saturating_add(if after.left == visit.state.left { 0 } else { DETOUR });
-        let explained = self.explained(&after);
-        let cost = self.left(&after).saturating_mul(LEFT).saturating_add(step.detours);
-        let new = visit.frontier.add(visit.number, step, after, cost);
-        if explained > self.nearest.0 {
-            self.nearest = (explained, Vec::new());
-        }
-        if explained == self.nearest.0 && self.nearest.1.len() < MAX_NEAREST {
-            self.nearest.1.extend(new);
-        }
-        Ok(Some(Tried { is_new: new.is_some(), is_free }))
+        Ok(())
     }
 
-    /// Returns the state after a step. Remembers a step that fails or violates a property instead.
-    fn after(&mut self, visit: &Visit<'_, 'a>, step: &Step) -> Result<Option<State>, Bound> {
-        let system = &mut self.system;
-        let taken = system.take(&visit.state, step).and_then(|taken| {
-            let Some((mut state, local)) = taken else { return Ok(None) };
-            let violates =
-                system.observes && system.observe(&visit.state, step, &local, &mut state)?;
-            Ok(Some((state, violates)))
-        });
-        let nearness = || {
-            (
-                self.explained(&visit.state),
-                u32::MAX - self.left(&visit.state),
-                step.logged.is_some(),
-            )
-        };
-        match taken {
-            Ok(Some((state, false))) => return Ok(Some(state)),
-            Ok(Some(_))
-                if self.violation.as_ref().is_none_or(|(known, ..)| *known < nearness()) =>
-            {
-                self.violation = Some((nearness(), visit.number, step.clone()));
-            }
-            Ok(_) => {}
-            Err(error) => {
-                error.bound().map_or(Ok(()), Err)?;
-                if self.failure.as_ref().is_none_or(|(known, ..)| *known < nearness()) {
-                    self.failure = Some((nearness(), visit.number, step.clone()));
+    /// Returns the accumulated penalty after a step, not counting its faults. Following the log
+    /// forgives all earlier detours.
+    fn penalty_after(&self, from: &Expansion<'_, 'a>, step: &Step, likelihood: Likelihood) -> u32 {
+        let added = match (step.line, likelihood) {
+            (Some(line), _) => {
+                let is_in_turn = from.enabled_lines.first() == Some(&line);
+                if is_in_turn || self.settings.strategy == DeliveryStrategy::Late {
+                    return 0;
                 }
+                DETOUR_PENALTY
             }
+            (None, Likelihood::Likely) => LIKELY_STEP_PENALTY,
+            (None, Likelihood::Ordinary) => DETOUR_PENALTY * (1 + step.deliveries.len() as u32),
+        };
+        let previous_step = from.frontier.steps_back(from.number).next();
+        previous_step.map_or(0, |previous| previous.penalty).saturating_add(added)
+    }
+
+    /// Adds a successor to the frontier, and notes how far it gets. Returns whether it is new.
+    fn add_state(&mut self, from: &mut Expansion<'_, 'a>, step: Step, state: State) -> bool {
+        let prefix = self.explained_prefix(&state);
+        if prefix > self.longest_prefix {
+            self.longest_prefix = prefix;
+            self.furthest_states.clear();
+        }
+
+        let cost = self.lines_left(&state).saturating_mul(LINE_COST).saturating_add(step.penalty);
+        let Some(number) = from.frontier.add(from.number, step, state, cost) else { return false };
+        if prefix == self.longest_prefix && self.furthest_states.len() < MAX_FURTHEST_STATES {
+            self.furthest_states.push(number);
+        }
+        true
+    }
+
+    /// Returns the state after a step, or `None` if it is [`Tried::Rejected`]. Runtime errors and
+    /// violations are remembered, in case the search finds no run.
+    fn successor(&mut self, from: &Expansion<'_, 'a>, step: &Step) -> Result<Option<State>, Bound> {
+        let error = match self.take_and_observe(from, step) {
+            Ok(state) => return Ok(state),
+            Err(error) => error,
+        };
+        if let Some(bound) = error.bound() {
+            return Err(bound);
+        }
+        if let Some(further) = self.record_if_further(from, step, self.failure.as_ref()) {
+            self.failure = Some(further);
         }
         Ok(None)
     }
 
-    /// Returns whether a step of a node has only removed timers and unordered messages.
-    fn is_useless(&self, before: &State, after: &State, node: NodeId) -> bool {
-        let old = &before.at(node).inbox;
-        let new = &after.at(node).inbox;
-        let mut differences = Vec::new();
-        let mut restored = after.clone();
-        let inbox = &mut restored.nodes[node].inbox;
-        inbox.timers = old.timers;
-        inbox.unordered = old.unordered;
-        self.system.store.maps.differences(old.timers, new.timers, &mut differences);
-        self.system.store.maps.differences(old.unordered, new.unordered, &mut differences);
-        restored == *before && differences.iter().all(|[_, was, is]| is < was)
-    }
-
-    /// Returns up to three different attempts to take the first unexplained step, each with its
-    /// state.
-    pub fn attempts(
+    /// Like [`Self::successor`], but passes on runtime errors.
+    fn take_and_observe(
         &mut self,
-        frontier: &Frontier<Self>,
-        max_states: usize,
-    ) -> Result<Vec<(u32, Step)>, Bound> {
-        let logged = self.nearest.0 as u32;
-        let mut attempts = Vec::new();
-        let max_states = if self.nearest.0 < self.system.lines.all.len() { max_states } else { 0 };
-        for number in Vec::from_iter(self.nearest.1.iter().copied().take(max_states)) {
-            let state = frontier.state(number);
-            let line = &self.system.lines.all[logged as usize];
-            let node = line.node;
-            let ending = line.ending;
-            let received = line.received.clone();
-            let copies: Vec<Delivery> =
-                received.iter().flatten().map(|&fact| Delivery { fact, packet: None }).collect();
-            let plain = Step {
-                node,
-                copies,
-                offer: line.offers.first().copied().flatten(),
-                logged: Some(logged),
-                ending,
-                detours: 0,
-            };
-            let possible = self.as_logged(state, logged).into_iter().next();
-            let inbox = &state.at(node).inbox;
-            let unsent = self.system.network(node, 0, |network| {
-                let is_unsent =
-                    |&&fact: &&FactId| network.ways(inbox, state.left, &[fact]).is_empty();
-                received.iter().flatten().filter(is_unsent).count()
-            });
-            let absent = unsent + usize::from(possible.is_none());
-            let step = possible.unwrap_or(plain);
-            let mut others =
-                if received.is_some() { Vec::new() } else { self.messages(state, node, 1) };
-            others.extend(self.likely_timers(state, &step).into_iter().take(8));
-            let with = |copy: &Delivery| Step {
-                copies: [&step.copies[..], &[*copy]].concat(),
-                ..step.clone()
-            };
-            for step in std::iter::once(step.clone()).chain(others.iter().map(with)) {
-                let (kept, differences) = match self.system.local(state, &step) {
-                    Ok(local) => (
-                        local.derived.kept,
-                        self.system.differences(&step, &local, state.at(node).inbox.timers),
-                    ),
-                    // The attempt may be impossible, so its error says nothing about the program.
-                    Err(error) => error.bound().map_or(Ok((state.at(node).kept, 0)), Err)?,
-                };
-                attempts.push((
-                    absent + differences,
-                    number,
-                    step,
-                    (state.at(node).kept, kept, absent),
-                ));
+        from: &Expansion<'_, 'a>,
+        step: &Step,
+    ) -> Result<Option<State>, EvalError> {
+        let Some(mut successor) = self.system.take(&from.state, step)? else { return Ok(None) };
+        if self.settings.avoids_violations {
+            let violates = self.system.observe(&from.state, step, &mut successor)?;
+            if violates {
+                if let Some(further) = self.record_if_further(from, step, self.violation.as_ref()) {
+                    self.violation = Some(further);
+                }
+                return Ok(None);
             }
         }
-        attempts.shared_sort_by_key(|&(differences, number, ..)| (differences, number));
-        let mut seen = BTreeSet::new();
-        attempts.retain(|&(.., kind)| seen.insert(kind));
-        Ok(attempts.into_iter().take(3).map(|(_, number, step, _)| (number, step)).collect())
+        Ok(Some(successor.state))
     }
-}
 
-/// Returns the next choice of indices below `count`, in lexicographic order.
-fn following(mut chosen: Vec<usize>, count: usize) -> Option<Vec<usize>> {
-    let size = chosen.len();
-    let at = (0..size).rev().find(|&at| chosen[at] < count - size + at)?;
-    let first = chosen[at] + 1;
-    for (offset, index) in chosen[at..].iter_mut().enumerate() {
-        *index = first + offset;
+    /// Returns a record of a rejected step if it is further in the log than the `best` so far.
+    fn record_if_further(
+        &self,
+        from: &Expansion<'_, 'a>,
+        step: &Step,
+        best: Option<&RejectedStep>,
+    ) -> Option<RejectedStep> {
+        let progress = LogProgress {
+            explained_prefix: self.explained_prefix(&from.state),
+            lines_left: Reverse(self.lines_left(&from.state)),
+            is_logged: step.line.is_some(),
+        };
+        if best.is_some_and(|best| best.progress >= progress) {
+            return None;
+        }
+        Some(RejectedStep { state: from.number, step: step.clone(), progress })
     }
-    Some(chosen)
+
+    /// Returns whether `after` equals `before`, except that `node` may have fewer timers and
+    /// unordered messages.
+    fn is_subsumed(&self, before: &State, after: &State, node: NodeId) -> bool {
+        let old = &before.nodes[node].inbox;
+        let new = &after.nodes[node].inbox;
+        let mut restored = after.clone();
+        restored.nodes[node].inbox.timers = old.timers;
+        restored.nodes[node].inbox.unordered = old.unordered;
+        if restored != *before {
+            return false;
+        }
+
+        let mut changes = Vec::new();
+        self.system.store.maps.diff(old.timers, new.timers, &mut changes);
+        self.system.store.maps.diff(old.unordered, new.unordered, &mut changes);
+        changes.iter().all(|change| change.new < change.old)
+    }
 }

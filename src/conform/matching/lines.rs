@@ -1,36 +1,116 @@
-//! A log with facts as numbers, and the order in which its lines are tried.
+//! The log as the search reads it: with interned facts, indexed by node, and ranked in the order in
+//! which its lines probably happened.
 
-use dedalus::program::{Fact, NodeId, Program};
+use dedalus::program::{Fact, NodeId, Program, RelationId};
 use explorer::eval::store::{FactId, FactTable};
 use rustc_hash::FxHashMap;
 use semantics::log::{Ending, LoggedStep};
+use std::ops::Index;
 
-/// A logged step.
+/// The index of a line in the whole log.
+pub(super) type LineIndex = u32;
+
+/// An addressee, and the fact that is sent to it.
+pub(super) type Message = (NodeId, FactId);
+
+/// A [`LoggedStep`] with interned facts. Fields with the same name mean the same.
 #[derive(Debug)]
 pub(super) struct Line {
     pub node: NodeId,
-    /// The number of logged steps that end before this one starts.
-    pub earlier: usize,
-    /// Its place in the order in which the search tries to take the logged steps.
+    /// With `--ordered`, this many lines from the start of the log must be explained before this
+    /// one.
+    pub required_prefix: usize,
+    /// The search tries lines with lower ranks first.
     pub rank: u32,
+    /// The inputs that are events.
     pub events: Vec<FactId>,
-    /// The offers of `may` rules of which the step must take one. `None` stands for a step that
-    /// takes no offer.
+    /// The offers of `may` or `must` rules that could have given the line its remaining input. The
+    /// step must take one of them, where `None` stands for taking no offer.
     pub offers: Vec<Option<FactId>>,
     pub received: Option<Vec<FactId>>,
-    pub sent: Vec<(NodeId, FactId)>,
+    pub sent: Vec<Message>,
     pub holds: Vec<FactId>,
     pub ending: Option<Ending>,
+    /// Whether the line says nothing except that the node restarts or crashes.
     pub is_only_ending: bool,
+}
+
+impl Line {
+    fn new(
+        program: &Program,
+        log: &[LoggedStep],
+        step: &LoggedStep,
+        facts: &mut FactTable,
+    ) -> Line {
+        let input_rules = |relation: RelationId| {
+            program.environment.inputs.iter().filter(move |rule| rule.relation == relation)
+        };
+        let (offered, events): (Vec<&Fact>, Vec<&Fact>) =
+            step.input.iter().partition(|fact| input_rules(fact.relation).next().is_some());
+        let events = intern_all(facts, events);
+        let offers = match offered[..] {
+            [] => vec![None],
+            [fact] => input_rules(fact.relation)
+                .map(|rule| Some(facts.intern_row(rule.offer, &fact.values)))
+                .collect(),
+            // A step takes at most one offer, so nothing can explain this line.
+            _ => Vec::new(),
+        };
+
+        // A restart or crash on its own may belong to the node's previous step, so it does not wait
+        // for other nodes.
+        let is_only_ending = step.is_only_ending();
+        let required_prefix = if is_only_ending {
+            0
+        } else {
+            log.partition_point(|earlier| earlier.line() < step.first_line())
+        };
+
+        Line {
+            node: step.node,
+            required_prefix,
+            rank: 0,
+            events,
+            offers,
+            received: step.received.as_ref().map(|received| intern_all(facts, received)),
+            sent: step.sent.iter().map(|sent| (sent.node, facts.intern(&sent.fact))).collect(),
+            holds: intern_all(facts, &step.holds),
+            ending: step.ending,
+            is_only_ending,
+        }
+    }
+
+    fn received_messages(&self) -> impl Iterator<Item = Message> {
+        self.received.iter().flatten().map(|&fact| (self.node, fact))
+    }
+}
+
+fn intern_all<'f>(table: &mut FactTable, facts: impl IntoIterator<Item = &'f Fact>) -> Vec<FactId> {
+    facts.into_iter().map(|fact| table.intern(fact)).collect()
 }
 
 #[derive(Debug)]
 pub(super) struct Lines {
-    pub all: Vec<Line>,
-    /// For each node, its logged steps in order.
-    by_node: Vec<Vec<u32>>,
-    /// For each copy of a message that arrives, the position of its step among those of the node.
-    receipts: FxHashMap<(NodeId, FactId), Vec<u32>>,
+    all: Vec<Line>,
+    /// For each node, its lines in order. An index into such a list is a *position*.
+    by_node: Vec<Vec<LineIndex>>,
+    /// For each message, the positions at which its addressee receives it, once per copy.
+    receipts: FxHashMap<Message, Vec<u32>>,
+}
+
+impl Index<LineIndex> for Lines {
+    type Output = Line;
+
+    fn index(&self, index: LineIndex) -> &Line {
+        &self.all[index as usize]
+    }
+}
+
+/// The logged copies of one message, part way through the ranking.
+#[derive(Default)]
+struct Copies {
+    in_flight: usize,
+    unsent: usize,
 }
 
 impl Lines {
@@ -41,92 +121,86 @@ impl Lines {
             receipts: FxHashMap::default(),
         };
         for (index, step) in (0..).zip(log) {
-            let rules = |fact: &Fact| {
-                let relation = fact.relation;
-                program.environment.inputs.iter().filter(move |rule| rule.relation == relation)
-            };
-            let (offered, events): (Vec<&Fact>, Vec<&Fact>) =
-                step.input.iter().partition(|fact| rules(fact).next().is_some());
-            let earlier = log.partition_point(|other| other.line() < step.first_line());
-            let line = Line {
-                node: step.node,
-                earlier: if step.is_only_ending() { 0 } else { earlier },
-                rank: 0,
-                events: events.into_iter().map(|fact| facts.intern(fact)).collect(),
-                offers: match offered[..] {
-                    [] => vec![None],
-                    [fact] => rules(fact)
-                        .map(|rule| Some(facts.intern_row(rule.offer, &fact.values)))
-                        .collect(),
-                    _ => Vec::new(),
-                },
-                received: step
-                    .received
-                    .as_ref()
-                    .map(|all| all.iter().map(|fact| facts.intern(fact)).collect()),
-                sent: step
-                    .sent
-                    .iter()
-                    .map(|message| (message.node, facts.intern(&message.fact)))
-                    .collect(),
-                holds: step.holds.iter().map(|fact| facts.intern(fact)).collect(),
-                ending: step.ending,
-                is_only_ending: step.is_only_ending(),
-            };
-            let own = &mut lines.by_node[step.node];
-            for &fact in line.received.iter().flatten() {
-                lines.receipts.entry((step.node, fact)).or_default().push(own.len() as u32);
+            let line = Line::new(program, log, step, facts);
+            let position = lines.by_node[line.node].len() as u32;
+            for message in line.received_messages() {
+                lines.receipts.entry(message).or_default().push(position);
             }
-            own.push(index);
+            lines.by_node[line.node].push(index);
             lines.all.push(line);
         }
-        lines.rank();
+        lines.assign_ranks();
         lines
     }
 
-    /// Returns the logged step of a node that follows its first `done` ones.
-    pub fn of_node(&self, node: NodeId, done: u32) -> Option<u32> {
-        self.by_node[node].get(done as usize).copied()
+    pub fn len(&self) -> usize {
+        self.all.len()
     }
 
-    /// Returns how many copies of a message a node receives after its first `done` logged steps.
-    pub fn awaited(&self, node: NodeId, done: u32, fact: FactId) -> u32 {
-        let positions = self.receipts.get(&(node, fact)).map_or(&[][..], Vec::as_slice);
-        (positions.len() - positions.partition_point(|&position| position < done)) as u32
+    /// Returns the line at this position among those of a node.
+    pub fn of_node(&self, node: NodeId, position: u32) -> Option<LineIndex> {
+        self.by_node[node].get(position as usize).copied()
     }
 
-    /// Puts the logged steps into an order that is likely for a run. It keeps the order of each
-    /// node, and each message is sent before it arrives, as far as the log says both. Otherwise, it
-    /// is the order of the log.
-    fn rank(&mut self) {
-        // For each message, the copies in flight and those that are not sent yet.
-        let mut copies: FxHashMap<(NodeId, FactId), [usize; 2]> = FxHashMap::default();
+    /// Returns the restart or crash at this position, provided that its line says nothing else.
+    pub fn bare_ending(&self, node: NodeId, position: u32) -> Option<Ending> {
+        let line = &self[self.of_node(node, position)?];
+        if line.is_only_ending { line.ending } else { None }
+    }
+
+    /// Returns how many copies of a message a node receives after its first `explained` lines.
+    pub fn awaited_copies(&self, node: NodeId, explained: u32, fact: FactId) -> u32 {
+        let Some(positions) = self.receipts.get(&(node, fact)) else { return 0 };
+        let received = positions.partition_point(|&position| position < explained);
+        (positions.len() - received) as u32
+    }
+
+    /// Ranks the lines by a topological sort of happens-before, as far as the log reveals it: each
+    /// node keeps its order, and a message is sent before it arrives. The order of the log breaks
+    /// ties and cycles.
+    fn assign_ranks(&mut self) {
+        let mut copies: FxHashMap<Message, Copies> = FxHashMap::default();
         for &message in self.all.iter().flat_map(|line| &line.sent) {
-            copies.entry(message).or_default()[1] += 1;
+            copies.entry(message).or_default().unsent += 1;
         }
-        let mut done = vec![0; self.by_node.len()];
-        for rank in 0..self.all.len() as u32 {
-            let next =
-                || self.by_node.iter().zip(&done).filter_map(|(own, &done)| own.get(done).copied());
-            let is_ready = |&index: &u32| {
-                let line = &self.all[index as usize];
-                line.received
-                    .iter()
-                    .flatten()
-                    .all(|&fact| !matches!(copies.get(&(line.node, fact)), Some(&[0, unsent]) if unsent > 0))
-            };
-            let Some(index) = next().filter(is_ready).min().or_else(|| next().min()) else { break };
+
+        let mut positions = vec![0; self.by_node.len()];
+        let mut rank = 0;
+        while let Some(index) = self.next_to_rank(&positions, &copies) {
             let line = &mut self.all[index as usize];
             line.rank = rank;
-            done[line.node] += 1;
-            for &fact in line.received.iter().flatten() {
-                copies
-                    .entry((line.node, fact))
-                    .and_modify(|[in_flight, _]| *in_flight = in_flight.saturating_sub(1));
+            rank += 1;
+            positions[line.node] += 1;
+
+            for message in line.received_messages() {
+                if let Some(copies) = copies.get_mut(&message) {
+                    copies.in_flight = copies.in_flight.saturating_sub(1);
+                }
             }
-            for &message in &line.sent {
-                copies.entry(message).and_modify(|counts| *counts = [counts[0] + 1, counts[1] - 1]);
+            for message in &line.sent {
+                if let Some(copies) = copies.get_mut(message) {
+                    copies.in_flight += 1;
+                    copies.unsent -= 1;
+                }
             }
         }
+    }
+
+    /// Chooses among the lines at `positions`, preferring those that wait for no message.
+    fn next_to_rank(
+        &self,
+        positions: &[u32],
+        copies: &FxHashMap<Message, Copies>,
+    ) -> Option<LineIndex> {
+        let candidates = || {
+            NodeId::enumerate(positions)
+                .filter_map(|(node, &position)| self.of_node(node, position))
+        };
+        let is_sent_later = |message| {
+            copies.get(&message).is_some_and(|copies| copies.in_flight == 0 && copies.unsent > 0)
+        };
+        let ready =
+            candidates().filter(|&index| !self[index].received_messages().any(is_sent_later));
+        ready.min().or_else(|| candidates().min())
     }
 }

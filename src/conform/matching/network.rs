@@ -1,54 +1,96 @@
-//! The messages in flight to a node, with faults that are decided when a delivery needs them.
+//! The messages in flight to a node, with faults that are chosen only when a delivery needs them.
 //!
-//! **Faults.** An unordered message need never be lost, because it can stay in flight. An ordered
-//! one is lost when a later one arrives, and a message is doubled when its second copy arrives. One
-//! fault covers all that a step sends to a node, so these messages stay together as a [`Packet`]. A
-//! run with the faults at the sending steps has the same deliveries.
+//! A message is *ordered* if its relation travels on a FIFO connection. A *channel* is one such
+//! connection from one sender.
 //!
-//! **Complete logs** say which messages will still arrive. Further copies of an unordered message
-//! are not stored, because no step can receive them. An ordered channel is closed at a packet that
-//! cannot be passed with the omissions that are left, because nothing behind it can arrive.
+//! # Lazy faults
+//!
+//! This reduction is our own, and closest to *delayed choice* (Gligoric et al., *Test Generation
+//! through Programming in UDITA*, ICSE 2010). Suppose that `a` sends `m(1)`, `m(2)` and `m(3)` to
+//! `b` in three steps on one channel, and one omission is allowed. Choosing faults when sending, as
+//! the other searches do, would give four states. We keep one, and if `b` then logs `m(2)`, we
+//! spend the omission on `m(1)` in hindsight.
+//!
+//! In general, an ordered message is lost when a later one arrives, and a message is duplicated
+//! when its second copy arrives. An unordered message need never be lost, because it can stay in
+//! flight. One fault covers all that a step sends to a node, so these messages stay together as a
+//! [`Packet`]. A run with the faults at the sending steps has the same deliveries.
+//!
+//! # Complete logs
+//!
+//! A complete log says which messages will still arrive, so we drop the others, much as a
+//! dead-variable reduction would. If `a` keeps resending an unordered `ping()` that `b` logs twice,
+//! a third copy is not stored, because no step can receive it. Likewise, a channel is cut off after
+//! a packet that cannot be passed with the remaining omissions, because nothing behind it can
+//! arrive.
 
-use crate::maps::{Map, Maps};
+use crate::maps::{MapId, MapTable};
 use dedalus::program::{NodeId, Program};
 use explorer::eval::store::{FactId, FactTable};
 use search::sorting::{InsertAll, SharedSort};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Stands for any number of copies of a message.
-const MANY: u32 = u32::MAX;
+/// Stands for any number of copies of a message, like ω in a coverability graph.
+pub(super) const UNBOUNDED: u32 = u32::MAX;
 
 /// What one step has sent to one node, as far as the order or a duplication can matter.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub(super) struct Packet {
     pub from: NodeId,
-    /// The index of the sending step in its run. It is 0 in a search.
-    pub step: u32,
-    /// Whether a fault already loses some of the messages, or doubles some.
-    pub loses: bool,
-    pub doubles: bool,
+    /// The index of the sending step in its run. During a search it is 0, so that it does not
+    /// distinguish states.
+    pub sending_step: u32,
+    /// Whether an omission or the sender's crash already affects the packet, so that losing more of
+    /// it is free.
+    pub is_lossy: bool,
+    /// Whether a duplication was already spent on the packet.
+    pub is_duplicated: bool,
     /// The ordered messages in flight.
-    pub first: Vec<FactId>,
-    /// The second copies that a duplication would add.
-    pub second: Vec<FactId>,
+    pub originals: Vec<FactId>,
+    /// The second copies that a duplication would add, whether ordered or not.
+    pub duplicates: Vec<FactId>,
 }
 
+/// Everything that can still arrive at a node.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Hash)]
 pub(super) struct Inbox {
-    pub timers: Map,
+    /// The set of pending timers.
+    pub timers: MapId,
     /// The number of copies of each unordered message.
-    pub unordered: Map,
-    /// The packets of each sender are in the order of sending.
+    pub unordered: MapId,
+    /// Each sender's packets with ordered messages are in the order of sending.
     pub packets: Vec<Packet>,
 }
 
-/// A copy of a message that a step receives.
+/// A timer or one copy of a message that a step receives.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Delivery {
     pub fact: FactId,
-    /// The packet, and whether this is the second copy. `None` for timers, and for unordered copies
-    /// in flight.
-    pub packet: Option<(usize, bool)>,
+    /// `None` if it comes from [`Inbox::timers`] or [`Inbox::unordered`].
+    pub slot: Option<PacketSlot>,
+}
+
+impl Delivery {
+    /// The delivery of a timer, or of an unordered copy that is in flight.
+    pub fn direct(fact: FactId) -> Delivery {
+        Delivery { fact, slot: None }
+    }
+
+    fn original(fact: FactId, packet: usize) -> Delivery {
+        Delivery { fact, slot: Some(PacketSlot { packet, is_duplicate: false }) }
+    }
+
+    fn duplicate(fact: FactId, packet: usize) -> Delivery {
+        Delivery { fact, slot: Some(PacketSlot { packet, is_duplicate: true }) }
+    }
+}
+
+/// Where a copy is among the packets of an inbox.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct PacketSlot {
+    /// An index into [`Inbox::packets`].
+    pub packet: usize,
+    pub is_duplicate: bool,
 }
 
 /// The numbers of faults that a run can still have.
@@ -60,264 +102,373 @@ pub(super) struct FaultsLeft {
     pub crashes: u32,
 }
 
-/// A message that a fault affects.
-#[derive(Debug, Clone, Copy)]
-pub(super) struct MessageFault {
-    pub step: u32,
-    pub to: NodeId,
-    pub fact: FactId,
-    pub is_lost: bool,
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Fate {
+    Lost,
+    Duplicated,
 }
 
-/// What the changes of a node's inbox depend on.
+/// A fault that an earlier step turns out to have had.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct MessageFault {
+    pub sending_step: u32,
+    pub to: NodeId,
+    pub fact: FactId,
+    pub fate: Fate,
+}
+
+/// The operations on the inbox of one node, with the context that they need.
 pub(super) struct Network<'a> {
     pub program: &'a Program,
     pub facts: &'a FactTable,
-    pub maps: &'a mut Maps,
+    pub maps: &'a mut MapTable,
     pub node: NodeId,
-    /// The maximum number of copies of a message that the node can still receive.
-    pub awaited: &'a dyn Fn(FactId) -> u32,
+    /// How many more copies of a message the node may receive: [`UNBOUNDED`], unless the log is
+    /// complete.
+    pub max_receipts: &'a dyn Fn(FactId) -> u32,
 }
+
+/// A sender, and the connection of a message from it.
+type Channel = (NodeId, Option<u32>);
 
 impl Network<'_> {
     fn connection(&self, fact: FactId) -> Option<u32> {
         self.program.connection(self.facts.get(fact).relation)
     }
 
+    fn is_ordered(&self, fact: FactId) -> bool {
+        self.connection(fact).is_some()
+    }
+
     fn is_timer(&self, fact: FactId) -> bool {
         self.program.is_timer(self.facts.get(fact).relation)
     }
 
-    /// Returns the number of copies of a timer or an unordered message that can arrive without a
-    /// fault.
-    pub fn in_flight(&self, inbox: &Inbox, fact: FactId) -> u32 {
-        self.maps.get(if self.is_timer(fact) { inbox.timers } else { inbox.unordered }, fact.0)
+    fn fault(&self, packet: &Packet, fact: FactId, fate: Fate) -> MessageFault {
+        MessageFault { sending_step: packet.sending_step, to: self.node, fact, fate }
     }
 
-    /// Returns the copies in packets that a step with `size` messages may be able to receive.
-    pub fn in_packets(&self, inbox: &Inbox, left: FaultsLeft, size: usize) -> Vec<Delivery> {
-        let mut copies = Vec::new();
-        let mut ahead = BTreeMap::<_, usize>::new();
-        for (at, packet) in inbox.packets.iter().enumerate() {
-            let is_near = |&&fact: &&FactId| {
-                let ahead = ahead.get(&(packet.from, self.connection(fact))).copied().unwrap_or(0);
-                ahead < size.saturating_add(left.omissions as usize)
-            };
-            for (facts, is_second) in [(&packet.first, false), (&packet.second, true)] {
-                copies.extend(
-                    facts
-                        .iter()
-                        .filter(is_near)
-                        .map(|&fact| Delivery { fact, packet: Some((at, is_second)) }),
-                );
+    fn extract_unordered(&self, facts: &mut Vec<FactId>) -> Vec<FactId> {
+        facts.extract_if(.., |fact| !self.is_ordered(*fact)).collect()
+    }
+
+    /// Returns how many copies of a timer or an unordered message can arrive without a fault.
+    fn direct_copies(&self, inbox: &Inbox, fact: FactId) -> u32 {
+        let counts = if self.is_timer(fact) { inbox.timers } else { inbox.unordered };
+        self.maps.get(counts, fact.0)
+    }
+
+    /// Returns the messages that may be able to arrive in a step that receives `batch_size` of
+    /// them. The duplicate of an unordered message is left out while a copy is in flight anyway.
+    pub fn deliverable(&self, inbox: &Inbox, left: FaultsLeft, batch_size: usize) -> Vec<Delivery> {
+        let direct = self.maps.keys(inbox.unordered).map(FactId).map(Delivery::direct);
+        let mut in_packets = self.deliverable_from_packets(inbox, left, batch_size);
+        in_packets.retain(|delivery| self.direct_copies(inbox, delivery.fact) == 0);
+        direct.chain(in_packets).collect()
+    }
+
+    /// Returns the copies that are near enough to the front of their channel. Unless it is lossy,
+    /// each packet ahead of a copy must arrive in the same batch or use up an omission.
+    fn deliverable_from_packets(
+        &self,
+        inbox: &Inbox,
+        left: FaultsLeft,
+        batch_size: usize,
+    ) -> Vec<Delivery> {
+        let reach = batch_size.saturating_add(left.omissions as usize);
+        let mut deliveries = Vec::new();
+        let mut packets_ahead: BTreeMap<Channel, usize> = BTreeMap::new();
+        for (index, packet) in inbox.packets.iter().enumerate() {
+            let originals = packet.originals.iter().map(|&fact| Delivery::original(fact, index));
+            let duplicates = packet.duplicates.iter().map(|&fact| Delivery::duplicate(fact, index));
+            for delivery in originals.chain(duplicates) {
+                let channel = (packet.from, self.connection(delivery.fact));
+                if packets_ahead.get(&channel).copied().unwrap_or(0) < reach {
+                    deliveries.push(delivery);
+                }
             }
-            for connection in
-                packet.first.iter().map(|&fact| self.connection(fact)).insert_all::<BTreeSet<_>>()
-            {
-                *ahead.entry((packet.from, connection)).or_default() += usize::from(!packet.loses);
+
+            if !packet.is_lossy {
+                let connections: BTreeSet<_> =
+                    packet.originals.iter().map(|&fact| self.connection(fact)).insert_all();
+                for connection in connections {
+                    *packets_ahead.entry((packet.from, connection)).or_default() += 1;
+                }
             }
         }
-        copies
+        deliveries
     }
 
-    /// Returns the ways to take these messages, which are sorted, from an inbox. Some may need too
-    /// many faults.
-    pub fn ways(&self, inbox: &Inbox, left: FaultsLeft, facts: &[FactId]) -> Vec<Vec<Delivery>> {
-        let mut ways = vec![Vec::new()];
-        let in_packets = self.in_packets(inbox, left, facts.len());
-        for (at, &fact) in facts.iter().enumerate() {
-            let before = facts[..at].iter().rev().take_while(|&&other| other == fact).count();
-            let choices: Vec<Delivery> = match (before as u32) < self.in_flight(inbox, fact) {
-                true => vec![Delivery { fact, packet: None }],
-                false => in_packets.iter().copied().filter(|copy| copy.fact == fact).collect(),
+    /// Returns the ways to choose a copy in the inbox for each of `facts`, in which equal facts
+    /// must be adjacent. Some of the ways may need too many faults.
+    pub fn ways_to_receive(
+        &self,
+        inbox: &Inbox,
+        left: FaultsLeft,
+        facts: &[FactId],
+    ) -> Vec<Vec<Delivery>> {
+        let in_packets = self.deliverable_from_packets(inbox, left, facts.len());
+        let mut ways: Vec<Vec<Delivery>> = vec![Vec::new()];
+        for (index, &fact) in facts.iter().enumerate() {
+            let copies_taken =
+                facts[..index].iter().rev().take_while(|&&earlier| earlier == fact).count() as u32;
+            let choices: Vec<Delivery> = if copies_taken < self.direct_copies(inbox, fact) {
+                vec![Delivery::direct(fact)]
+            } else {
+                in_packets.iter().copied().filter(|delivery| delivery.fact == fact).collect()
             };
-            let follows = |way: &[Delivery], copy: Delivery| {
-                before == 0 || copy.packet.is_none() || way[at - 1] < copy
-            };
-            let longer = |way: &Vec<Delivery>| {
-                let next = choices.iter().filter(|&&copy| follows(way, copy));
-                Vec::from_iter(next.map(|&copy| [&way[..], &[copy]].concat()))
-            };
-            ways = ways.iter().flat_map(longer).collect();
+
+            let mut extended = Vec::new();
+            for way in &ways {
+                for &choice in &choices {
+                    // Equal facts take their slots in ascending order, which avoids permutations
+                    // and uses no slot twice.
+                    let is_ascending =
+                        copies_taken == 0 || choice.slot.is_none() || way[index - 1] < choice;
+                    if is_ascending {
+                        extended.push([way.as_slice(), &[choice]].concat());
+                    }
+                }
+            }
+            ways = extended;
         }
         ways
     }
 
-    /// Takes copies out of an inbox, and appends the faults that this needs. Returns `None` if that
-    /// is not possible.
+    /// Takes a batch of deliveries out of an inbox, and returns the faults that this implies. If
+    /// the batch cannot arrive, returns `None` and leaves `inbox` and `left` half updated.
     pub fn receive(
         &mut self,
         inbox: &mut Inbox,
         left: &mut FaultsLeft,
-        copies: &[Delivery],
-        message_faults: &mut Vec<MessageFault>,
-    ) -> Option<()> {
-        let in_packets = || copies.iter().filter_map(|copy| Some((copy.fact, copy.packet?)));
-        for (fact, (at, is_second)) in in_packets() {
-            if is_second && !inbox.packets[at].doubles {
-                left.duplications = left.duplications.checked_sub(1)?;
-                self.double(inbox, at, message_faults);
+        batch: &[Delivery],
+    ) -> Option<Vec<MessageFault>> {
+        let mut faults = Vec::new();
+        for delivery in batch {
+            if let Some(slot) = delivery.slot {
+                self.take_from_packet(inbox, left, delivery.fact, slot, &mut faults)?;
             }
-            let packet = &mut inbox.packets[at];
-            if is_second && self.connection(fact).is_some() {
-                message_faults.push(MessageFault {
-                    step: packet.step,
-                    to: self.node,
-                    fact,
-                    is_lost: false,
-                });
-            }
-            if is_second { &mut packet.second } else { &mut packet.first }
-                .retain(|&other| other != fact);
         }
-        for (fact, (at, is_second)) in
-            in_packets().filter(|&(fact, _)| self.connection(fact).is_some())
-        {
-            let from = inbox.packets[at].from;
-            let is_on_channel =
-                |other: &mut FactId| self.connection(*other) == self.connection(fact);
-            for earlier in (0..at + usize::from(is_second)).rev() {
-                let packet = &mut inbox.packets[earlier];
-                if packet.from != from {
-                    continue;
-                }
-                let lost: Vec<FactId> = packet.first.extract_if(.., is_on_channel).collect();
-                // A lost message has no second copy.
-                if lost
-                    .iter()
-                    .any(|&fact| copies.contains(&Delivery { fact, packet: Some((earlier, true)) }))
-                {
+        // Only now that the whole batch is out can we tell what it has overtaken.
+        for &delivery in batch {
+            self.lose_overtaken(inbox, left, delivery, batch, &mut faults)?;
+        }
+        for delivery in batch {
+            if !self.is_ordered(delivery.fact) {
+                self.take_direct_copy(inbox, delivery.fact)?;
+            }
+        }
+        Some(faults)
+    }
+
+    /// Returns `None` if the copy needs a duplication, and none is left.
+    fn take_from_packet(
+        &mut self,
+        inbox: &mut Inbox,
+        left: &mut FaultsLeft,
+        fact: FactId,
+        slot: PacketSlot,
+        faults: &mut Vec<MessageFault>,
+    ) -> Option<()> {
+        let packet = &mut inbox.packets[slot.packet];
+        if !slot.is_duplicate {
+            packet.originals.retain(|&original| original != fact);
+            return Some(());
+        }
+
+        if !packet.is_duplicated {
+            left.duplications = left.duplications.checked_sub(1)?;
+            packet.is_duplicated = true;
+            // All unordered duplicates are put in flight at once, because they need not arrive.
+            for duplicate in self.extract_unordered(&mut packet.duplicates) {
+                faults.push(self.fault(packet, duplicate, Fate::Duplicated));
+                let copies = self.maps.get(inbox.unordered, duplicate.0).saturating_add(1);
+                inbox.unordered = self.maps.with(inbox.unordered, duplicate.0, copies);
+            }
+        }
+
+        if self.is_ordered(fact) {
+            faults.push(self.fault(packet, fact, Fate::Duplicated));
+        }
+        packet.duplicates.retain(|&duplicate| duplicate != fact);
+        Some(())
+    }
+
+    /// If a delivery is ordered, loses everything ahead of it on its channel. Returns `None` if
+    /// that is impossible.
+    fn lose_overtaken(
+        &self,
+        inbox: &mut Inbox,
+        left: &mut FaultsLeft,
+        delivery: Delivery,
+        batch: &[Delivery],
+        faults: &mut Vec<MessageFault>,
+    ) -> Option<()> {
+        let Some(slot) = delivery.slot else { return Some(()) };
+        let Some(connection) = self.connection(delivery.fact) else { return Some(()) };
+        let is_on_connection = |fact: FactId| self.connection(fact) == Some(connection);
+        let sender = inbox.packets[slot.packet].from;
+
+        // A duplicate also travels behind the originals of its own packet.
+        let packets_ahead = if slot.is_duplicate { slot.packet + 1 } else { slot.packet };
+        for index in (0..packets_ahead).rev() {
+            let packet = &mut inbox.packets[index];
+            if packet.from != sender {
+                continue;
+            }
+            let lost: Vec<FactId> =
+                packet.originals.extract_if(.., |fact| is_on_connection(*fact)).collect();
+
+            // A lost message has no duplicate.
+            if lost.iter().any(|&fact| batch.contains(&Delivery::duplicate(fact, index))) {
+                return None;
+            }
+            packet.duplicates.retain(|&fact| {
+                let is_overtaken = index != slot.packet && is_on_connection(fact);
+                !is_overtaken && !lost.contains(&fact)
+            });
+
+            if !lost.is_empty() && !packet.is_lossy {
+                if !self.program.faults.can_lose(sender, self.node) {
                     return None;
                 }
-                packet.second.retain_mut(|other| {
-                    !lost.contains(other) && (earlier == at || !is_on_channel(other))
-                });
-                if !lost.is_empty() && !std::mem::replace(&mut packet.loses, true) {
-                    left.omissions = left
-                        .omissions
-                        .checked_sub(1)
-                        .filter(|_| self.program.faults.can_lose(from, self.node))?;
-                }
-                let step = packet.step;
-                message_faults.extend(lost.into_iter().map(|fact| MessageFault {
-                    step,
-                    to: self.node,
-                    fact,
-                    is_lost: true,
-                }));
+                left.omissions = left.omissions.checked_sub(1)?;
+                packet.is_lossy = true;
             }
-        }
-        for &Delivery { fact, .. } in copies {
-            if self.connection(fact).is_none() {
-                let map =
-                    if self.is_timer(fact) { &mut inbox.timers } else { &mut inbox.unordered };
-                let copies = self.maps.get(*map, fact.0);
-                let is_many = copies == MANY && (self.awaited)(fact) > 0;
-                *map = self.maps.with(
-                    *map,
-                    fact.0,
-                    if is_many {
-                        MANY
-                    } else if copies == MANY {
-                        0
-                    } else {
-                        copies.checked_sub(1)?
-                    },
-                );
-            }
+            faults.extend(lost.into_iter().map(|fact| self.fault(packet, fact, Fate::Lost)));
         }
         Some(())
     }
 
-    /// Spends a duplication on a packet. All its unordered messages are doubled at once, because a
-    /// copy need not arrive.
-    fn double(&mut self, inbox: &mut Inbox, at: usize, message_faults: &mut Vec<MessageFault>) {
-        let packet = &mut inbox.packets[at];
-        packet.doubles = true;
-        for fact in packet
-            .second
-            .extract_if(.., |fact| self.connection(*fact).is_none())
-            .collect::<Vec<_>>()
-        {
-            message_faults.push(MessageFault {
-                step: packet.step,
-                to: self.node,
-                fact,
-                is_lost: false,
-            });
-            let copies = self.maps.get(inbox.unordered, fact.0).saturating_add(1);
-            inbox.unordered = self.maps.with(inbox.unordered, fact.0, copies);
-        }
+    /// Removes a timer or one copy of an unordered message. Returns `None` if there is none.
+    fn take_direct_copy(&mut self, inbox: &mut Inbox, fact: FactId) -> Option<()> {
+        let counts = if self.is_timer(fact) { &mut inbox.timers } else { &mut inbox.unordered };
+        let remaining = match self.maps.get(*counts, fact.0) {
+            0 => return None,
+            UNBOUNDED if (self.max_receipts)(fact) == 0 => 0,
+            UNBOUNDED => UNBOUNDED,
+            copies => copies - 1,
+        };
+        *counts = self.maps.with(*counts, fact.0, remaining);
+        Some(())
     }
 
-    /// Adds a packet whose `first` has all its messages. More than `cap` copies of an unordered one
-    /// count as any number.
+    /// Adds a packet whose `originals` still include the unordered messages. These move to
+    /// [`Inbox::unordered`], where more than `cap` copies count as [`UNBOUNDED`].
     pub fn send(&mut self, inbox: &mut Inbox, mut packet: Packet, cap: u32) {
-        for fact in
-            packet.first.extract_if(.., |fact| self.connection(*fact).is_none()).collect::<Vec<_>>()
-        {
+        for fact in self.extract_unordered(&mut packet.originals) {
             let copies = self.maps.get(inbox.unordered, fact.0);
-            if copies < (self.awaited)(fact) {
-                inbox.unordered = self.maps.with(
-                    inbox.unordered,
-                    fact.0,
-                    if copies < cap { copies + 1 } else { MANY },
-                );
+            if copies < (self.max_receipts)(fact) {
+                let copies = if copies < cap { copies + 1 } else { UNBOUNDED };
+                inbox.unordered = self.maps.with(inbox.unordered, fact.0, copies);
             }
         }
         inbox.packets.push(packet);
     }
 
     /// Drops what no step can receive, and sorts the packets, so that more inboxes are equal.
-    pub fn tidy(&self, inbox: &mut Inbox, left: FaultsLeft) {
-        let mut channels: BTreeMap<_, Channel> = BTreeMap::new();
+    pub fn normalize(&self, inbox: &mut Inbox, left: FaultsLeft) {
+        self.drop_unreceivable(inbox, left);
+
+        // The sort is stable, so each channel keeps its order.
+        inbox.packets.shared_sort_by_key(|packet| {
+            if self.has_ordered_messages(packet) {
+                PacketKey::Ordered { sender: packet.from }
+            } else {
+                PacketKey::Unordered { duplicates: packet.duplicates.clone() }
+            }
+        });
+
+        // Among unordered packets with the same contents, one for each remaining duplication is
+        // enough.
+        let max_equal = left.duplications.max(1);
+        let mut repetitions = 0;
+        inbox.packets.dedup_by(|packet, previous| {
+            let is_repeated =
+                !self.has_ordered_messages(previous) && previous.duplicates == packet.duplicates;
+            repetitions = if is_repeated { repetitions + 1 } else { 0 };
+            repetitions >= max_equal
+        });
+    }
+
+    fn has_ordered_messages(&self, packet: &Packet) -> bool {
+        !packet.originals.is_empty() || packet.duplicates.iter().any(|&fact| self.is_ordered(fact))
+    }
+
+    /// Drops the messages behind a blocked part of a channel, and duplicates that are impossible or
+    /// not needed.
+    fn drop_unreceivable(&self, inbox: &mut Inbox, left: FaultsLeft) {
+        let mut fronts: BTreeMap<Channel, ChannelFront> = BTreeMap::new();
         for packet in &mut inbox.packets {
-            let from = packet.from;
-            let is_open = |fact: &FactId| {
-                channels.get(&(from, self.connection(*fact))).is_none_or(|at| !at.is_closed)
+            let sender = packet.from;
+            let is_blocked = |fact| {
+                fronts.get(&(sender, self.connection(fact))).is_some_and(|front| front.is_blocked)
             };
-            packet.first.retain(is_open);
-            let can_double = packet.doubles || left.duplications > 0;
-            let is_lacking =
-                |fact: &FactId| self.maps.get(inbox.unordered, fact.0) < (self.awaited)(*fact);
-            packet.second.retain(|fact| can_double && is_open(fact) && is_lacking(fact));
-            let omissions =
-                if self.program.faults.can_lose(from, self.node) { left.omissions } else { 0 };
-            let mut with_dead = BTreeSet::new();
-            for &fact in packet.first.iter().filter(|_| !packet.loses) {
-                let connection = self.connection(fact);
-                let awaited = (self.awaited)(fact);
-                let channel = channels.entry((from, connection)).or_default();
-                channel.dead += u32::from(awaited == 0 && with_dead.insert(connection));
-                let copies =
-                    channel.copies.entry(fact).and_modify(|copies| *copies += 1).or_insert(1);
-                channel.is_closed |= channel.dead.max(copies.saturating_sub(awaited)) > omissions;
+            packet.originals.retain(|&fact| !is_blocked(fact));
+
+            let can_duplicate = packet.is_duplicated || left.duplications > 0;
+            let is_needed =
+                |fact: FactId| self.maps.get(inbox.unordered, fact.0) < (self.max_receipts)(fact);
+            packet.duplicates.retain(|&fact| can_duplicate && !is_blocked(fact) && is_needed(fact));
+
+            if !packet.is_lossy {
+                self.extend_fronts(&mut fronts, packet, left);
             }
         }
-        let is_ordered = |packet: &Packet| {
-            !packet.first.is_empty()
-                || packet.second.iter().any(|&fact| self.connection(fact).is_some())
-        };
-        inbox.packets.retain(|packet| !packet.first.is_empty() || !packet.second.is_empty());
-        inbox.packets.shared_sort_by_key(|packet| {
-            if is_ordered(packet) { Ok(packet.from) } else { Err(packet.second.clone()) }
-        });
-        // No more equal packets can be doubled than duplications are left.
-        let mut equal = 0;
-        inbox.packets.dedup_by(|packet, before| {
-            equal =
-                if !is_ordered(before) && before.second == packet.second { equal + 1 } else { 0 };
-            equal >= left.duplications.max(1)
-        });
+        inbox
+            .packets
+            .retain(|packet| !packet.originals.is_empty() || !packet.duplicates.is_empty());
+    }
+
+    /// Adds a packet to the fronts of its channels, and blocks those that now take more omissions
+    /// to pass than are left.
+    fn extend_fronts(
+        &self,
+        fronts: &mut BTreeMap<Channel, ChannelFront>,
+        packet: &Packet,
+        left: FaultsLeft,
+    ) {
+        let can_lose = self.program.faults.can_lose(packet.from, self.node);
+        let omissions_left = if can_lose { left.omissions } else { 0 };
+
+        let mut counted_connections = BTreeSet::new();
+        for &fact in &packet.originals {
+            let connection = self.connection(fact);
+            let max_receipts = (self.max_receipts)(fact);
+            let front = fronts.entry((packet.from, connection)).or_default();
+            if max_receipts == 0 {
+                let is_first_in_packet = counted_connections.insert(connection);
+                if is_first_in_packet {
+                    front.unwanted_packets += 1;
+                }
+            }
+            let copies = front.copies.entry(fact).or_default();
+            *copies += 1;
+
+            // Both numbers are lower bounds on the omissions that are needed.
+            let surplus_copies = copies.saturating_sub(max_receipts);
+            if front.unwanted_packets.max(surplus_copies) > omissions_left {
+                front.is_blocked = true;
+            }
+        }
     }
 }
 
-/// What is known about the front of an ordered channel. Only packets count whose loss would need
-/// another omission.
+/// The sort key of a packet in a normalized inbox.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+enum PacketKey {
+    Ordered { sender: NodeId },
+    Unordered { duplicates: Vec<FactId> },
+}
+
+/// A summary of the first packets on a channel. Lossy packets are ignored, because passing them is
+/// free.
 #[derive(Default)]
-struct Channel {
+struct ChannelFront {
     /// The number of packets with a message that no line receives.
-    dead: u32,
+    unwanted_packets: u32,
+    /// The number of packets that contain each message.
     copies: BTreeMap<FactId, u32>,
-    is_closed: bool,
+    /// Whether nothing behind these packets can arrive.
+    is_blocked: bool,
 }

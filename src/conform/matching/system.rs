@@ -1,118 +1,195 @@
-//! A program together with a position in a log: its states, and the state after a step.
+//! The product of a program and a log as a transition system: its states, and the state after a
+//! step.
+//!
+//! [`observe`] checks steps against the `never` properties, and [`reconstruct`] turns a path into a
+//! run that can be replayed.
 
-use super::lines::Lines;
-use super::network::{Delivery, FaultsLeft, Inbox, MessageFault, Network, Packet};
-use super::{Run, Taken};
-use crate::incremental::{Derived, Incremental, Rules, Store};
-use crate::maps::Map;
-use dedalus::program::{
-    Affected, Fact, Fault, FaultLimits, InitialFact, LocatedFact, NodeId, Program, When,
-};
-use dedalus::schedule::{Delivered, ScheduledStep};
+mod observe;
+mod reconstruct;
+
+pub(super) use reconstruct::RunEnd;
+
+use super::has_global_invariants;
+use super::lines::{LineIndex, Lines, Message};
+use super::network::{Delivery, FaultsLeft, Inbox, MessageFault, Network, Packet, UNBOUNDED};
+use crate::incremental::{DerivedSets, Incremental, Rules, Store, StoredFacts};
+use crate::maps::MapId;
+use dedalus::program::{FaultLimits, NodeId, Program, When};
 use explorer::eval::store::FactId;
 use explorer::system::local::Observation;
+use observe::ObservedStep;
 use rustc_hash::FxHashMap;
-use search::sorting::{InsertAll, SharedSort};
-use semantics::budget::{Bound, Budget};
+use semantics::budget::Budget;
 use semantics::eval::{EvalError, RuntimeError};
 use semantics::log::{Ending, LoggedStep, Options};
-use semantics::snapshot::defined;
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub(super) struct State {
-    pub nodes: Box<[Node]>,
-    pub left: FaultsLeft,
-    /// How often each `may` rule with a limit was applied.
-    pub inputs: Box<[u32]>,
-    history: Map,
+    pub nodes: Box<[NodeState]>,
+    pub faults_left: FaultsLeft,
+    /// For each input rule, how often it was applied. This stays 0 for a rule without a limit.
+    pub inputs_taken: Box<[u32]>,
+    /// The facts of the history relations.
+    history: MapId,
 }
 
 impl State {
-    pub fn at(&self, node: NodeId) -> &Node {
-        &self.nodes[node]
+    /// Makes all leads relative to the slowest running node again.
+    fn normalize_leads(&mut self) {
+        let running = self.nodes.iter().filter(|node| !node.has_crashed);
+        let slowest = running.map(|node| node.lead).min().unwrap_or(0);
+        for node in self.nodes.iter_mut().filter(|node| !node.has_crashed) {
+            node.lead -= slowest;
+        }
     }
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Hash)]
-pub(super) struct Node {
-    /// The facts that a restart loses, and the durable ones.
-    pub kept: [Map; 2],
-    /// The number of its steps, up to the one with its last event.
+pub(super) struct NodeState {
+    pub stored: StoredFacts,
+    /// The number of steps taken. It stops at the node's last scheduled event, after which it no
+    /// longer matters.
     clock: u64,
     /// How many more steps it has taken than the slowest running node. It is 0 without `drift`.
     pub lead: u32,
-    boots: bool,
+    /// Whether the next step gets the boot facts, because the node has just restarted.
+    is_booting: bool,
     pub has_crashed: bool,
     pub inbox: Inbox,
-    /// The number of its logged steps that are explained.
-    pub done: u32,
-    /// What observers read in its latest step had that been idle, and as it was. Only a log with
-    /// events needs this.
-    latest: Option<[Map; 2]>,
-    /// What snapshots show of it, if the system observes. `None` if an idle step fails.
-    shown: Option<Map>,
+    /// How many of the node's lines are explained.
+    pub explained: u32,
+    /// Observable facts of the last step. They are only recorded if the log has inputs.
+    last_step: Option<ObservedStep>,
+    /// The node's part of the global snapshot. `None` if no invariant needs it, or if an idle step
+    /// of the node fails.
+    snapshot: Option<MapId>,
 }
 
+/// The choices that make up one step of one node.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(super) struct Step {
     pub node: NodeId,
-    pub copies: Vec<Delivery>,
+    pub deliveries: Vec<Delivery>,
+    /// The offer of a `may` or `must` rule that the step takes.
     pub offer: Option<FactId>,
-    pub logged: Option<u32>,
+    /// The line that the step is meant to explain.
+    pub line: Option<LineIndex>,
     pub ending: Option<Ending>,
-    /// How much the steps since the last logged one count against the state after this step.
-    pub detours: u32,
+    /// Search penalty accumulated since the run last followed the log, including this step.
+    pub penalty: u32,
 }
 
-/// The result of a local step.
+impl Step {
+    /// An unlogged step in which nothing arrives.
+    pub fn idle(node: NodeId) -> Step {
+        Step { node, ..Step::default() }
+    }
+
+    /// Returns this step with further deliveries.
+    pub fn also_receiving(&self, extra: &[Delivery]) -> Step {
+        Step { deliveries: [self.deliveries.as_slice(), extra].concat(), ..*self }
+    }
+}
+
+/// What the rules of a node derive in one step.
 #[derive(Debug)]
-pub(super) struct Local {
-    pub derived: Derived,
-    /// What the async rules derive, sorted.
-    pub sent: Vec<(NodeId, FactId)>,
-    /// The number of logged facts that do not hold.
-    missing: usize,
-    violates: bool,
+pub(super) struct LocalResult {
+    pub derived: DerivedSets,
+    /// What the async rules derive, sorted. Besides messages, these are timers, their
+    /// cancellations, and offers.
+    sent: Vec<Message>,
+    /// How many of the facts that the line lists under `holds` are not derived.
+    missing_facts: usize,
+    violates_local_invariant: bool,
+}
+
+impl LocalResult {
+    fn sent_to(&self, node: NodeId) -> impl Iterator<Item = FactId> {
+        self.sent.iter().filter(move |&&(to, _)| to == node).map(|&(_, fact)| fact)
+    }
+}
+
+/// Everything on which a [`LocalResult`] depends.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+struct LocalInput {
+    node: NodeId,
+    stored: StoredFacts,
+    arriving: MapId,
+    /// The step's line, but only if it has facts under `holds`, so that other lines share results.
+    line_to_check: Option<LineIndex>,
+}
+
+/// The result of taking a step.
+pub(super) struct Successor {
+    pub state: State,
+    local: Rc<LocalResult>,
+    /// The faults of earlier steps that the deliveries imply.
+    message_faults: Vec<MessageFault>,
 }
 
 /// The facts that the program gives to a node.
-#[derive(Debug, Default)]
-struct Given {
-    always: Map,
+#[derive(Debug)]
+struct GivenFacts {
+    always: MapId,
+    /// The scheduled events by the number of their step, counted from 1.
     events: BTreeMap<u64, Vec<FactId>>,
+    /// The facts that arrive in the first step after a restart.
     boot: Vec<FactId>,
-    /// What snapshots show of the node before its first step.
-    shown: Option<Map>,
+    /// The value of [`NodeState::snapshot`] before the first step.
+    initial_snapshot: Option<MapId>,
 }
 
-/// A node, its facts, what arrives, and the logged step whose facts are looked up.
-type LocalKey = (NodeId, [Map; 2], Map, Option<u32>);
+impl GivenFacts {
+    fn of_each_node(program: &Program, store: &mut Store) -> Vec<GivenFacts> {
+        let mut given = Vec::new();
+        for node in program.node_ids() {
+            let always = store.set_of(&program.static_facts(node));
+            let boot =
+                program.boot_facts(node).iter().map(|fact| store.facts.intern(fact)).collect();
+            given.push(GivenFacts {
+                always,
+                events: BTreeMap::new(),
+                boot,
+                initial_snapshot: None,
+            });
+        }
+        for initial in &program.facts {
+            if let When::Step(step) = initial.when {
+                let event = store.facts.intern(&initial.fact);
+                given[initial.node].events.entry(step).or_default().push(event);
+            }
+        }
+        given
+    }
+}
 
 #[derive(Debug)]
-pub(super) struct System<'a> {
+struct NodeEvaluators<'a> {
+    operational: Incremental<'a>,
+    history: Incremental<'a>,
+}
+
+#[derive(Debug)]
+pub(super) struct LogSystem<'a> {
     pub program: &'a Program,
     pub options: Options,
     pub lines: Lines,
     pub store: Store,
-    /// Whether steps are checked against the `never` properties.
-    pub observes: bool,
     /// Whether a `never` property is about global snapshots.
-    pub has_observers: bool,
+    pub has_global_invariants: bool,
+    /// See [`super::MatchSettings::cap`].
     cap: u32,
-    given: Vec<Given>,
-    /// For each node, its operational rules and its history rules.
-    evaluators: Vec<[Incremental<'a>; 2]>,
+    given: Vec<GivenFacts>,
+    evaluators: Vec<NodeEvaluators<'a>>,
     observers: Incremental<'a>,
-    known: FxHashMap<LocalKey, Result<Rc<Local>, EvalError>>,
-    /// The index that the packets of the next step get, and the faults so far. Only [`System::run`]
-    /// needs them.
-    index: u32,
-    message_faults: Vec<MessageFault>,
+    cache: FxHashMap<LocalInput, Result<Rc<LocalResult>, EvalError>>,
+    /// The [`Packet::sending_step`] of new packets, which only [`Self::reconstruct`] sets.
+    step_index: u32,
 }
 
-impl<'a> System<'a> {
+impl<'a> LogSystem<'a> {
     pub fn new(
         program: &'a Program,
         log: &[LoggedStep],
@@ -122,511 +199,414 @@ impl<'a> System<'a> {
     ) -> Self {
         let mut store = Store::default();
         let lines = Lines::new(program, log, &mut store.facts);
-        let has_observers = program.nevers().any(|relation| program.relation(relation).observer);
-        let none = vec![false; program.relations.len()];
-        let observation = Observation::of(program).filter(|_| has_observers);
-        let read = observation.map_or(none.clone(), |observation| observation.relations());
-        let mut given: Vec<Given> = Vec::new();
-        for node in program.node_ids() {
-            given.push(Given {
-                always: store.set_of(&program.static_facts(node)),
-                events: BTreeMap::new(),
-                boot: program
-                    .boot_facts(node)
-                    .iter()
-                    .map(|fact| store.facts.intern(fact))
-                    .collect(),
-                shown: None,
-            });
-        }
-        for fact in &program.facts {
-            if let When::Step(step) = fact.when {
-                given[fact.node]
-                    .events
-                    .entry(step)
-                    .or_default()
-                    .push(store.facts.intern(&fact.fact));
-            }
-        }
-        let evaluator = |rules, watched: &Vec<bool>| {
-            Incremental::new(program, rules, watched.clone(), budget.clone())
+        let given = GivenFacts::of_each_node(program, &mut store);
+
+        let has_global_invariants = has_global_invariants(program);
+        let no_relations = vec![false; program.relations.len()];
+        let observed_relations = match Observation::of(program) {
+            Some(observation) if has_global_invariants => observation.relations(),
+            _ => no_relations.clone(),
         };
-        let of_node = |node| {
-            [evaluator(Rules::Operational(node), &read), evaluator(Rules::History(node), &none)]
+        let evaluator = |rules, watched: &[bool]| {
+            Incremental::new(program, rules, watched.to_vec(), budget.clone())
         };
-        System {
+        let evaluators = program.node_ids().map(|node| NodeEvaluators {
+            operational: evaluator(Rules::Operational(node), &observed_relations),
+            history: evaluator(Rules::History(node), &no_relations),
+        });
+
+        LogSystem {
             program,
             options,
             lines,
             store,
-            observes: false,
-            has_observers,
+            has_global_invariants,
             cap,
             given,
-            evaluators: program.node_ids().map(of_node).collect(),
-            observers: evaluator(Rules::Observers, &none),
-            known: FxHashMap::default(),
-            index: 0,
-            message_faults: Vec::new(),
+            evaluators: evaluators.collect(),
+            observers: evaluator(Rules::Observers, &no_relations),
+            cache: FxHashMap::default(),
+            step_index: 0,
         }
     }
 
-    /// Computes the snapshot of the initial state, which also has these events of first steps.
-    pub fn observe_initial(&mut self, events: &[InitialFact]) {
-        for node in self.program.node_ids() {
-            let own: Vec<Fact> =
-                events.iter().filter(|one| one.node == node).map(|one| one.fact.clone()).collect();
-            let start = Node { kept: [self.store.set_of(&own), Map::default()], ..Node::default() };
-            self.given[node].shown = self.idle_facts(node, &start, None).ok();
-        }
-    }
-
-    pub fn initial(&self) -> State {
+    pub fn initial_state(&self) -> State {
         let FaultLimits { omissions, crashes, restarts, duplications, .. } = self.program.faults;
+        let nodes = self
+            .given
+            .iter()
+            .map(|given| NodeState { snapshot: given.initial_snapshot, ..NodeState::default() });
         State {
-            nodes: self
-                .given
-                .iter()
-                .map(|given| Node { shown: given.shown, ..Node::default() })
-                .collect(),
-            left: FaultsLeft { omissions, duplications, restarts, crashes },
-            inputs: vec![0; self.program.environment.inputs.len()].into(),
-            history: Map::default(),
+            nodes: nodes.collect(),
+            faults_left: FaultsLeft { omissions, duplications, restarts, crashes },
+            inputs_taken: vec![0; self.program.environment.inputs.len()].into(),
+            history: MapId::default(),
         }
     }
 
-    /// Returns the number of local steps that were evaluated.
-    pub fn evaluated(&self) -> u64 {
-        self.known.len() as u64
+    /// Returns the number of distinct local steps that were evaluated.
+    pub fn evaluated_steps(&self) -> u64 {
+        self.cache.len() as u64
     }
 
-    /// Calls `work` with the network of a node that has `done` logged steps behind it.
-    pub fn network<T>(
+    /// Calls `work` with the network of a node whose first `explained` lines are explained.
+    fn with_network<T>(
         &mut self,
         node: NodeId,
-        done: u32,
+        explained: u32,
         work: impl FnOnce(&mut Network<'_>) -> T,
     ) -> T {
-        let lines = &self.lines;
-        let Store { facts, maps } = &mut self.store;
-        let complete = self.options.complete;
-        let awaited = &|fact| if complete { lines.awaited(node, done, fact) } else { u32::MAX };
-        work(&mut Network { program: self.program, facts, maps, node, awaited })
-    }
-
-    /// Evaluates a step, whether or not its messages are in flight.
-    pub fn local(&mut self, state: &State, step: &Step) -> Result<Rc<Local>, EvalError> {
-        self.local_from(state.at(step.node), step)
-    }
-
-    fn local_from(&mut self, at: &Node, step: &Step) -> Result<Rc<Local>, EvalError> {
-        let node = step.node;
-        let given = &self.given[node];
-        let line = step.logged.map(|logged| &self.lines.all[logged as usize]);
-        let events =
-            given.events.get(&(at.clock + 1)).into_iter().chain(line.map(|line| &line.events));
-        let events = events.chain(at.boots.then_some(&given.boot)).flatten().copied();
-        let arriving = events.chain(step.offer).chain(step.copies.iter().map(|copy| copy.fact));
-        let arriving = self.store.maps.set_of(arriving.map(|fact| fact.0));
-        let holds = line.map_or(&[][..], |line| &line.holds);
-        let key = (node, at.kept, arriving, step.logged.filter(|_| !holds.is_empty()));
-        let program = self.program;
-        let store = &mut self.store;
-        let [evaluator, _] = &mut self.evaluators[node];
-        let evaluate = || {
-            let derived =
-                evaluator.evaluate(store, &[given.always, at.kept[0], at.kept[1], arriving])?;
-            let to_others = evaluator.sent().iter().filter(|(to, _)| *to != node);
-            let relations = to_others.map(|&(_, fact)| store.facts.get(fact).relation);
-            if let Some(rule) = relations
-                .filter(|&id| program.is_timer(id))
-                .find_map(|id| program.misplacing_rule(id))
-            {
-                return Err(EvalError::RuntimeError { rule, error: RuntimeError::TimerElsewhere });
+        let max_receipts = &|fact| {
+            if self.options.complete {
+                self.lines.awaited_copies(node, explained, fact)
+            } else {
+                UNBOUNDED
             }
-            Ok(Rc::new(Local {
-                derived,
-                sent: evaluator.sent().iter().copied().collect(),
-                missing: holds.iter().filter(|&&fact| !evaluator.holds(store, fact)).count(),
-                violates: program.nevers().any(|relation| evaluator.has_facts(relation)),
-            }))
         };
-        self.known.entry(key).or_insert_with(evaluate).clone()
+        let Store { facts, maps } = &mut self.store;
+        work(&mut Network { program: self.program, facts, maps, node, max_receipts })
     }
 
-    /// Returns the number of facts and messages in which a step differs from its line. `timers` are
-    /// those that wait in the step.
-    pub fn differences(&self, step: &Step, local: &Local, timers: Map) -> usize {
-        let Some(line) = step.logged.map(|logged| &self.lines.all[logged as usize]) else {
-            return 0;
-        };
-        let waits = |&(to, fact): &(NodeId, FactId)| {
-            to == step.node && self.store.maps.get(timers, fact.0) > 0
-        };
-        let unsent = line
-            .sent
-            .iter()
-            .filter(|message| local.sent.binary_search(message).is_err() && !waits(message));
-        let is_message = |fact| self.program.is_message(self.store.facts.get(fact).relation);
-        let to_log = local.sent.iter().filter(|_| self.options.has_sends && !line.is_only_ending);
-        let unlogged =
-            to_log.filter(|message| is_message(message.1) && !line.sent.contains(message));
-        local.missing + unsent.count() + unlogged.count()
+    /// Returns the timers that may fire although no line says so.
+    pub fn unlogged_timers(&self, state: &State, node: NodeId) -> Vec<Delivery> {
+        if self.options.has_timers {
+            return Vec::new();
+        }
+        let timers = self.store.maps.keys(state.nodes[node].inbox.timers);
+        timers.map(FactId).map(Delivery::direct).collect()
     }
 
-    /// Returns the offers of `may` rules that a node can take.
-    pub fn offers(&mut self, state: &State, step: &Step) -> Result<Vec<FactId>, EvalError> {
-        let program = self.program;
-        let idle = Step { node: step.node, logged: step.logged, ..Step::default() };
-        let has_room = |rule: usize| {
-            program.environment.inputs[rule].limit.is_none_or(|max| state.inputs[rule] < max)
-        };
-        let sent = self.local(state, &idle)?;
-        let sent = sent.sent.iter().map(|&(_, fact)| fact);
-        Ok(sent
-            .filter(|&fact| {
-                program.input_rule(self.store.facts.get(fact).relation).is_some_and(has_room)
-            })
-            .collect())
-    }
-
-    /// Returns the state after a step, or `None` if the step is impossible or not as logged. The
-    /// state is not observed yet.
-    pub fn take(
+    /// Returns the messages that may arrive although no line says so, in a step that receives
+    /// `batch_size` of them.
+    pub fn unlogged_messages(
         &mut self,
-        from: &State,
-        step: &Step,
-    ) -> Result<Option<(State, Rc<Local>)>, EvalError> {
-        let program = self.program;
-        let node = step.node;
-        let at = step.node.0 as usize;
-        let is_ahead = program.delivery.drift.is_some_and(|drift| from.at(node).lead >= drift);
-        if from.at(node).has_crashed || is_ahead || step.copies.len() > 1 && program.is_serial(node)
-        {
-            return Ok(None);
+        state: &State,
+        node: NodeId,
+        batch_size: usize,
+    ) -> Vec<Delivery> {
+        if self.options.complete {
+            return Vec::new();
         }
-        let mut state = from.clone();
-        if self.advance(&mut state, step).and_then(|()| self.receive(&mut state, step)).is_none() {
-            return Ok(None);
-        }
-        if let Some(offer) = step.offer {
-            if !step.copies.is_empty() || !self.offers(from, step)?.contains(&offer) {
-                return Ok(None);
-            }
-            let rule = program.input_rule(self.store.facts.get(offer).relation);
-            if let Some(rule) = rule {
-                state.inputs[rule] += u32::from(program.environment.inputs[rule].limit.is_some());
-            }
-        }
-        let local = self.local(from, step)?;
-        if self.differences(step, &local, state.at(node).inbox.timers) > 0 {
-            return Ok(None);
-        }
-        self.send(&mut state, step, &local);
-        let own = &mut state.nodes[at];
-        let given = &self.given[at];
-        own.kept = local.derived.kept;
-        own.clock = (own.clock + 1).min(given.events.last_key_value().map_or(0, |(&last, _)| last));
-        own.lead += u32::from(program.delivery.drift.is_some());
-        own.boots = step.ending == Some(Ending::Restart) && !given.boot.is_empty();
-        match step.ending {
-            Some(Ending::Restart) => own.kept[0] = Map::default(),
-            Some(Ending::Crash) => {
-                *own = Node { has_crashed: true, done: own.done, ..Node::default() }
-            }
-            None => {}
-        }
-        let least = state
-            .nodes
-            .iter()
-            .filter(|node| !node.has_crashed)
-            .map(|node| node.lead)
-            .min()
-            .unwrap_or(0);
-        for node in state.nodes.iter_mut().filter(|node| !node.has_crashed) {
-            node.lead -= least;
-        }
-        Ok(Some((state, local)))
+        let NodeState { inbox, explained, .. } = &state.nodes[node];
+        self.with_network(node, *explained, |network| {
+            network.deliverable(inbox, state.faults_left, batch_size)
+        })
     }
 
-    /// Counts the lines that a step explains. If the log does not have its ending, this uses up a
-    /// fault.
-    fn advance(&self, state: &mut State, step: &Step) -> Option<()> {
-        let done = &mut state.nodes[step.node].done;
-        *done += u32::from(step.logged.is_some());
-        let Some(ending) = step.ending else { return Some(()) };
-        let next = self.lines.of_node(step.node, *done).map(|next| &self.lines.all[next as usize]);
-        if step.logged.is_some_and(|logged| self.lines.all[logged as usize].ending.is_some()) {
-            return Some(());
-        } else if next.is_some_and(|next| next.is_only_ending && next.ending == step.ending) {
-            *done += 1;
-            return Some(());
-        }
-        let left = if ending == Ending::Restart {
-            &mut state.left.restarts
-        } else {
-            &mut state.left.crashes
-        };
-        *left = left.checked_sub(1).filter(|_| self.program.faults.allow(step.node))?;
-        Some(())
+    /// See [`Network::ways_to_receive`].
+    pub fn ways_to_receive(
+        &mut self,
+        state: &State,
+        node: NodeId,
+        facts: &[FactId],
+    ) -> Vec<Vec<Delivery>> {
+        let NodeState { inbox, explained, .. } = &state.nodes[node];
+        self.with_network(node, *explained, |network| {
+            network.ways_to_receive(inbox, state.faults_left, facts)
+        })
     }
 
-    fn receive(&mut self, state: &mut State, step: &Step) -> Option<()> {
-        let Node { inbox, done, .. } = &mut state.nodes[step.node];
-        let left = &mut state.left;
-        let mut message_faults = Vec::new();
-        self.network(step.node, *done, |network| {
-            network.receive(inbox, left, &step.copies, &mut message_faults)
-        })?;
-        self.message_faults = message_faults;
-        Some(())
-    }
+    /// Returns the steps that receive the messages and take the input of a line, and nothing else.
+    pub fn steps_as_logged(&mut self, state: &State, index: LineIndex) -> Vec<Step> {
+        let node = self.lines[index].node;
+        let received = self.lines[index].received.clone().unwrap_or_default();
+        let ways = self.ways_to_receive(state, node, &received);
 
-    /// Sets and cancels the timers of a step, and sends its messages.
-    fn send(&mut self, state: &mut State, step: &Step, local: &Local) {
-        let program = self.program;
-        let from = step.node;
-        let Store { facts, maps } = &mut self.store;
-        let own =
-            || local.sent.iter().filter(|(to, _)| *to == from).map(|&(_, id)| (id, facts.get(id)));
-        let timers = &mut state.nodes[from].inbox.timers;
-        for (id, _) in own().filter(|(_, fact)| program.is_timer(fact.relation)) {
-            *timers = maps.with(*timers, id.0, 1);
-        }
-        let deletions: Vec<_> =
-            own().filter(|(_, fact)| program.cancellation(fact.relation).is_some()).collect();
-        let restarts = step.ending == Some(Ending::Restart);
-        for [id, _] in
-            if restarts || !deletions.is_empty() { maps.entries(*timers) } else { Vec::new() }
-        {
-            let timer = facts.get(FactId(id));
-            let is_deleted = deletions.iter().any(|(_, deletion)| program.cancels(deletion, timer));
-            if is_deleted || restarts && !program.is_durable(timer.relation) {
-                *timers = maps.with(*timers, id, 0);
-            }
-        }
-        let crashes = step.ending == Some(Ending::Crash);
-        let cap = if step.logged.is_some() { u32::MAX } else { self.cap };
-        for (to, Node { inbox, done, has_crashed, .. }) in program.node_ids().zip(&mut state.nodes)
-        {
-            let sent = local.sent.iter().filter(|message| message.0 == to).map(|message| message.1);
-            let first: Vec<FactId> =
-                sent.filter(|&id| program.is_message(self.store.facts.get(id).relation)).collect();
-            let can_double =
-                state.left.duplications > 0 && program.faults.allow(from) && to != from && !crashes;
-            let second = if can_double { first.clone() } else { Vec::new() };
-            let packet =
-                Packet { from, step: self.index, loses: crashes, doubles: false, first, second };
-            if !*has_crashed && (to == from || !packet.first.is_empty()) {
-                self.network(to, *done, |network| {
-                    network.send(inbox, packet, cap);
-                    network.tidy(inbox, state.left);
+        let line = &self.lines[index];
+        let mut steps = Vec::new();
+        for way in ways {
+            for &offer in &line.offers {
+                steps.push(Step {
+                    node,
+                    deliveries: way.clone(),
+                    offer,
+                    line: Some(index),
+                    ending: line.ending,
+                    penalty: 0,
                 });
             }
         }
+        steps
     }
 
-    /// Returns what observers read in an idle step, which has the events of a logged step if one is
-    /// given.
-    fn idle_facts(
+    /// Returns the offers of input rules that `step` could take without exceeding their limits.
+    pub fn available_offers(
         &mut self,
-        node: NodeId,
-        at: &Node,
-        logged: Option<u32>,
-    ) -> Result<Map, EvalError> {
-        Ok(self.local_from(at, &Step { node, logged, ..Step::default() })?.derived.watched)
-    }
-
-    /// Returns what snapshots show of a node, as [`semantics::snapshot::shown`] defines it.
-    fn shown(&mut self, latest: Option<[Map; 2]>, mut after: Map) -> Map {
-        let Some([before, during]) = latest else { return after };
-        let Store { facts, maps } = &mut self.store;
-        let mut differences = Vec::new();
-        maps.differences(after, during, &mut differences);
-        for [fact, _, holds] in differences {
-            if self.program.is_event(facts.get(FactId(fact)).relation)
-                || maps.get(before, fact) != holds
-            {
-                after = maps.with(after, fact, holds);
-            }
-        }
-        after
-    }
-
-    /// Records a step from `from` in the state after it. Returns whether the step violates a
-    /// `never` property.
-    ///
-    /// A snapshot anticipates the events of a node's next step. Any number of idle steps may come
-    /// before a logged one, so its events are anticipated only in the snapshot right before it,
-    /// which every run with this step has.
-    pub fn observe(
-        &mut self,
-        from: &State,
+        state: &State,
         step: &Step,
-        local: &Local,
-        state: &mut State,
-    ) -> Result<bool, EvalError> {
-        if !self.has_observers {
-            return Ok(local.violates);
-        }
-        let at = from.at(step.node);
-        let index = step.node.0 as usize;
-        let with_events =
-            step.logged.filter(|&logged| !self.lines.all[logged as usize].events.is_empty());
-        let before = defined(self.idle_facts(step.node, at, with_events))?;
-        if with_events.is_some() {
-            let mut due = from.clone();
-            due.nodes[index].shown = before.map(|idle| self.shown(at.latest, idle));
-            if self.violates(&due)? {
-                return Ok(true);
-            }
-        }
-        let boots = step.ending == Some(Ending::Restart);
-        let mut next =
-            Node { kept: local.derived.kept, clock: at.clock + 1, boots, ..Node::default() };
-        if boots {
-            next.kept[0] = Map::default();
-        }
-        let latest = before.filter(|_| !boots).map(|before| [before, local.derived.watched]);
-        let after =
-            defined(self.idle_facts(step.node, &next, None))?.filter(|_| boots || before.is_some());
-        state.nodes[index].shown = after.map(|after| self.shown(latest, after));
-        state.nodes[index].latest = latest.filter(|_| self.options.has_inputs);
-        if !self.program.environment.history.is_empty() {
-            let read = [local.derived.watched, self.crashed(state), state.history];
-            let [_, evaluator] = &mut self.evaluators[index];
-            let recorded = evaluator.evaluate(&mut self.store, &read)?.kept[0];
-            for [fact, _] in self.store.maps.entries(recorded) {
-                state.history = self.store.maps.with(state.history, fact, 1);
-            }
-        }
-        Ok(self.violates(state)? || local.violates)
-    }
+    ) -> Result<Vec<FactId>, EvalError> {
+        let idle = Step { line: step.line, ..Step::idle(step.node) };
+        let local = self.evaluate(&state.nodes[step.node], &idle)?;
 
-    /// Returns the facts of `crashed` in a state.
-    fn crashed(&mut self, state: &State) -> Map {
-        let program = self.program;
-        let crashed = program.nodes.iter().zip(&state.nodes).filter(|(_, node)| node.has_crashed);
-        let fact = |(&name, _)| {
-            Some(Fact { relation: program.environment.crashed?, values: [name].into() })
-        };
-        self.store.set_of(&Vec::from_iter(crashed.filter_map(fact)))
-    }
-
-    /// Returns whether the snapshot of a state violates a `never` property.
-    fn violates(&mut self, state: &State) -> Result<bool, EvalError> {
-        let parts = state
-            .nodes
-            .iter()
-            .map(|node| node.shown)
-            .chain([Some(self.crashed(state)), Some(state.history)]);
-        let Some(snapshot) = parts.collect::<Option<Vec<Map>>>() else { return Ok(false) };
-        self.observers.evaluate(&mut self.store, &snapshot)?;
-        let is_violated = |relation| {
-            self.program.relation(relation).observer && self.observers.has_facts(relation)
-        };
-        Ok(self.program.nevers().any(is_violated))
-    }
-
-    /// Takes steps again that a search has taken, and gives each fault to the step that sends its
-    /// messages.
-    pub fn run(
-        &mut self,
-        steps: &[&Step],
-        last: Option<&Step>,
-        observes: bool,
-    ) -> Result<Run, Bound> {
-        let mut run = Run::default();
-        let mut state = self.initial();
-        let mut message_faults = Vec::new();
-        let limit = |error: EvalError| {
-            error.bound().expect("internal error: a step of the search fails later")
-        };
-        for (index, &step) in (0..).zip(steps) {
-            self.index = index;
-            let taken = self.take(&state, step).map_err(limit)?;
-            let (mut next, local) =
-                taken.expect("internal error: a step of the search cannot be taken again");
-            message_faults.append(&mut self.message_faults);
-            if observes && !run.violates {
-                let observed = self.observe(&state, step, &local, &mut next);
-                run.violates = observed.or_else(|error| error.bound().map_or(Ok(true), Err))?;
-            }
-            let message = |&(node, fact): &(_, _)| LocatedFact {
-                node,
-                fact: self.store.facts.get(fact).clone(),
+        let mut offers = Vec::new();
+        for &(_, fact) in &local.sent {
+            let Some(rule) = self.program.input_rule(self.store.relation_of(fact)) else {
+                continue;
             };
-            run.steps.push(Taken {
-                sent: local.sent.iter().map(message).insert_all(),
-                ..self.taken(&state, step)
+            let limit = self.program.environment.inputs[rule].limit;
+            if limit.is_none_or(|limit| state.inputs_taken[rule] < limit) {
+                offers.push(fact);
+            }
+        }
+        Ok(offers)
+    }
+
+    /// Evaluates the rules for a step, whether or not its messages are in flight.
+    pub fn evaluate(
+        &mut self,
+        node: &NodeState,
+        step: &Step,
+    ) -> Result<Rc<LocalResult>, EvalError> {
+        let input = LocalInput {
+            node: step.node,
+            stored: node.stored,
+            arriving: self.arriving_facts(node, step),
+            line_to_check: step.line.filter(|&line| !self.lines[line].holds.is_empty()),
+        };
+        if let Some(result) = self.cache.get(&input) {
+            return result.clone();
+        }
+        let result = self.evaluate_uncached(input).map(Rc::new);
+        self.cache.insert(input, result.clone());
+        result
+    }
+
+    /// Returns the set of all events, inputs, timers and messages that arrive in a step.
+    fn arriving_facts(&mut self, node: &NodeState, step: &Step) -> MapId {
+        let given = &self.given[step.node];
+        let scheduled = given.events.get(&(node.clock + 1)).into_iter().flatten();
+        let logged = step.line.iter().flat_map(|&line| &self.lines[line].events);
+        let boot: &[FactId] = if node.is_booting { &given.boot } else { &[] };
+        let delivered = step.deliveries.iter().map(|delivery| &delivery.fact);
+
+        let arriving = scheduled.chain(logged).chain(boot).chain(&step.offer).chain(delivered);
+        self.store.maps.set_of(arriving.map(|fact| fact.0))
+    }
+
+    fn evaluate_uncached(&mut self, input: LocalInput) -> Result<LocalResult, EvalError> {
+        let LocalInput { node, stored, arriving, line_to_check } = input;
+        let program = self.program;
+        let evaluator = &mut self.evaluators[node].operational;
+        let given = [self.given[node].always, stored.volatile, stored.durable, arriving];
+        let derived = evaluator.evaluate(&mut self.store, &given)?;
+
+        for &(to, fact) in evaluator.sent() {
+            let relation = self.store.relation_of(fact);
+            if to != node
+                && program.is_timer(relation)
+                && let Some(rule) = program.misplacing_rule(relation)
+            {
+                return Err(EvalError::RuntimeError { rule, error: RuntimeError::TimerElsewhere });
+            }
+        }
+
+        let expected = line_to_check.iter().flat_map(|&line| &self.lines[line].holds);
+        Ok(LocalResult {
+            derived,
+            sent: evaluator.sent().iter().copied().collect(),
+            missing_facts: expected.filter(|&&fact| !evaluator.holds(&self.store, fact)).count(),
+            violates_local_invariant: program.nevers().any(|never| evaluator.has_facts(never)),
+        })
+    }
+
+    /// Returns the number of facts and messages in which a step differs from its line. A timer that
+    /// is among the `pending_timers` counts as sent.
+    pub fn count_mismatches(
+        &self,
+        step: &Step,
+        local: &LocalResult,
+        pending_timers: MapId,
+    ) -> usize {
+        let Some(index) = step.line else { return 0 };
+        let line = &self.lines[index];
+        let mut mismatches = local.missing_facts;
+
+        for &(to, fact) in &line.sent {
+            let is_sent = local.sent.binary_search(&(to, fact)).is_ok();
+            let is_pending = to == step.node && self.store.maps.get(pending_timers, fact.0) > 0;
+            if !is_sent && !is_pending {
+                mismatches += 1;
+            }
+        }
+
+        let lists_all_messages = self.options.has_sends && !line.is_only_ending;
+        if lists_all_messages {
+            for &(to, fact) in &local.sent {
+                if self.is_message(fact) && !line.sent.contains(&(to, fact)) {
+                    mismatches += 1;
+                }
+            }
+        }
+        mismatches
+    }
+
+    fn is_message(&self, fact: FactId) -> bool {
+        self.program.is_message(self.store.relation_of(fact))
+    }
+
+    /// Takes a step, or returns `None` if it is impossible or contradicts its line. Snapshots and
+    /// history are left to [`Self::observe`].
+    pub fn take(&mut self, from: &State, step: &Step) -> Result<Option<Successor>, EvalError> {
+        let program = self.program;
+        let node = &from.nodes[step.node];
+        let is_too_far_ahead = program.delivery.drift.is_some_and(|drift| node.lead >= drift);
+        let receives_too_many = step.deliveries.len() > 1 && program.is_serial(step.node);
+        if node.has_crashed || is_too_far_ahead || receives_too_many {
+            return Ok(None);
+        }
+
+        // Consume the lines, faults, messages and input that the step needs.
+        let mut state = from.clone();
+        if self.advance_in_log(&mut state, step).is_none() {
+            return Ok(None);
+        }
+        let Some(message_faults) = self.receive(&mut state, step) else { return Ok(None) };
+        if let Some(offer) = step.offer {
+            if !step.deliveries.is_empty() || !self.available_offers(from, step)?.contains(&offer) {
+                return Ok(None);
+            }
+            if let Some(rule) = program.input_rule(self.store.relation_of(offer))
+                && program.environment.inputs[rule].limit.is_some()
+            {
+                state.inputs_taken[rule] += 1;
+            }
+        }
+
+        let local = self.evaluate(node, step)?;
+        if self.count_mismatches(step, &local, state.nodes[step.node].inbox.timers) > 0 {
+            return Ok(None);
+        }
+
+        self.update_timers(&mut state.nodes[step.node].inbox.timers, step, &local);
+        self.send_messages(&mut state, step, &local);
+        self.update_node(&mut state.nodes[step.node], step, &local);
+        state.normalize_leads();
+        Ok(Some(Successor { state, local, message_faults }))
+    }
+
+    /// Counts the lines that a step explains. A restart or crash that is not in the log uses up a
+    /// fault, and the result is `None` if the node cannot have one.
+    fn advance_in_log(&self, state: &mut State, step: &Step) -> Option<()> {
+        let explained = &mut state.nodes[step.node].explained;
+        if step.line.is_some() {
+            *explained += 1;
+        }
+
+        let Some(ending) = step.ending else { return Some(()) };
+        let is_in_own_line = step.line.is_some_and(|line| self.lines[line].ending.is_some());
+        if is_in_own_line {
+            return Some(());
+        }
+        let is_next_line = self.lines.bare_ending(step.node, *explained) == Some(ending);
+        if is_next_line {
+            *explained += 1;
+            return Some(());
+        }
+
+        if !self.program.faults.allow(step.node) {
+            return None;
+        }
+        let left = match ending {
+            Ending::Restart => &mut state.faults_left.restarts,
+            Ending::Crash => &mut state.faults_left.crashes,
+        };
+        *left = left.checked_sub(1)?;
+        Some(())
+    }
+
+    /// See [`Network::receive`].
+    fn receive(&mut self, state: &mut State, step: &Step) -> Option<Vec<MessageFault>> {
+        let NodeState { inbox, explained, .. } = &mut state.nodes[step.node];
+        self.with_network(step.node, *explained, |network| {
+            network.receive(inbox, &mut state.faults_left, &step.deliveries)
+        })
+    }
+
+    /// Sets the timers of a step, and then removes those that it cancels or that its restart loses.
+    fn update_timers(&mut self, timers: &mut MapId, step: &Step, local: &LocalResult) {
+        let program = self.program;
+        let Store { facts, maps } = &mut self.store;
+        let mut cancellations = Vec::new();
+        for id in local.sent_to(step.node) {
+            let fact = facts.get(id);
+            if program.is_timer(fact.relation) {
+                *timers = maps.with_member(*timers, id.0);
+            }
+            if program.cancellation(fact.relation).is_some() {
+                cancellations.push(fact);
+            }
+        }
+
+        let restarts = step.ending == Some(Ending::Restart);
+        if !restarts && cancellations.is_empty() {
+            return;
+        }
+        for key in maps.keys(*timers) {
+            let timer = facts.get(FactId(key));
+            let is_canceled = cancellations.iter().any(|fact| program.cancels(fact, timer));
+            let is_lost = restarts && !program.is_durable(timer.relation);
+            if is_canceled || is_lost {
+                *timers = maps.without(*timers, key);
+            }
+        }
+    }
+
+    fn send_messages(&mut self, state: &mut State, step: &Step, local: &LocalResult) {
+        let from = step.node;
+        let crashes = step.ending == Some(Ending::Crash);
+        let can_duplicate =
+            state.faults_left.duplications > 0 && self.program.faults.allow(from) && !crashes;
+        // There are only finitely many logged steps, so their messages can be counted exactly.
+        let cap = if step.line.is_some() { UNBOUNDED } else { self.cap };
+
+        for (to, addressee) in NodeId::enumerate(&mut state.nodes) {
+            let originals: Vec<FactId> =
+                local.sent_to(to).filter(|&fact| self.is_message(fact)).collect();
+            // The sender's own inbox is always normalized, because the step may have received from
+            // it.
+            let is_affected = to == from || !originals.is_empty();
+            if addressee.has_crashed || !is_affected {
+                continue;
+            }
+
+            let duplicates =
+                if can_duplicate && to != from { originals.clone() } else { Vec::new() };
+            let packet = Packet {
+                from,
+                sending_step: self.step_index,
+                is_lossy: crashes,
+                is_duplicated: false,
+                originals,
+                duplicates,
+            };
+            self.with_network(to, addressee.explained, |network| {
+                network.send(&mut addressee.inbox, packet, cap);
+                network.normalize(&mut addressee.inbox, state.faults_left);
             });
-            state = next;
         }
-        self.index = 0;
-        if let Some(step) = last {
-            run.last = Some(self.taken(&state, step));
-            run.carried = state
-                .at(step.node)
-                .kept
-                .iter()
-                .flat_map(|&set| self.store.members(set))
-                .cloned()
-                .insert_all();
-            if self.receive(&mut state, step).is_some() {
-                message_faults.append(&mut self.message_faults);
-            }
-        }
-        for MessageFault { step, to, fact, is_lost } in message_faults {
-            let message = LocatedFact { node: to, fact: self.store.facts.get(fact).clone() };
-            add_fault(&mut run.steps[step as usize].step.faults, message, is_lost);
-        }
-        Ok(run)
     }
 
-    fn taken(&self, state: &State, step: &Step) -> Taken {
-        let delivered = |copy: &Delivery| {
-            let fact = self.store.facts.get(copy.fact).clone();
-            let packet = copy.packet.filter(|_| self.program.connection(fact.relation).is_some());
-            Delivered {
-                fact,
-                from: packet.map(|(at, _)| state.at(step.node).inbox.packets[at].from),
-                copies: 1,
-            }
-        };
-        let fault = |ending| {
-            if ending == Ending::Restart {
-                Fault::Restart
-            } else {
-                Fault::Crash(Affected::Only(Vec::new()))
-            }
-        };
-        let scheduled = ScheduledStep::of(step.node, step.copies.iter().map(delivered))
-            .with_input(step.offer.map(|offer| self.store.facts.get(offer).clone()))
-            .with_faults(step.ending.map(fault).into_iter().collect());
-        Taken {
-            step: scheduled,
-            logged: step.logged.map(|logged| logged as usize),
-            sent: [].into(),
+    /// Stores what a step has derived, advances the node's clock, and applies a restart or crash.
+    fn update_node(&self, node: &mut NodeState, step: &Step, local: &LocalResult) {
+        let given = &self.given[step.node];
+        let last_event = given.events.keys().next_back().copied().unwrap_or(0);
+        node.stored = local.derived.kept;
+        node.clock = (node.clock + 1).min(last_event);
+        if self.program.delivery.drift.is_some() {
+            node.lead += 1;
         }
-    }
-}
 
-/// Lets the faults of a step lose or double one more message.
-fn add_fault(faults: &mut Vec<Fault>, message: LocatedFact, is_lost: bool) {
-    for fault in faults.iter_mut() {
-        let (messages, fits) = match fault {
-            Fault::Crash(Affected::Only(lost)) => (lost, true),
-            Fault::Omission(to, Affected::Only(lost)) => (lost, is_lost && *to == message.node),
-            Fault::Duplication(to, Affected::Only(doubled)) => {
-                (doubled, !is_lost && *to == message.node)
+        node.is_booting = step.ending == Some(Ending::Restart) && !given.boot.is_empty();
+        match step.ending {
+            Some(Ending::Restart) => node.stored.volatile = MapId::default(),
+            Some(Ending::Crash) => {
+                *node = NodeState {
+                    has_crashed: true,
+                    explained: node.explained,
+                    ..NodeState::default()
+                };
             }
-            _ => continue,
-        };
-        if fits {
-            return messages.insert(messages.partition_point(|other| *other < message), message);
+            None => {}
         }
     }
-    let fault = if is_lost { Fault::Omission } else { Fault::Duplication };
-    faults.push(fault(message.node, Affected::Only(vec![message])));
-    faults.shared_sort();
 }

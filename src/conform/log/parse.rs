@@ -1,0 +1,263 @@
+//! Parses the JSON of one line of a log, and keeps the span of each string for later diagnostics.
+
+use dedalus::diagnostic::{Diagnostic, codes};
+use dedalus::program::resolve::nearest;
+use dedalus::source::Span;
+use itertools::Itertools;
+use semantics::log::Ending;
+use serde::Deserialize;
+use serde::de::IgnoredAny;
+use serde_json::value::RawValue;
+use std::collections::BTreeMap;
+
+/// From this depth of nesting on, values of `step` are compared as written, which bounds recursion.
+const MAX_DEPTH: usize = 16;
+
+/// The fields that have a meaning. All others are ignored.
+const FIELDS: [&str; 8] =
+    ["node", "step", "input", "received", "sent", "holds", "restart", "crash"];
+
+/// This field is for comments, so it is not taken for a misspelling of `node`.
+const COMMENT_FIELD: &str = "note";
+
+/// A line whose node and facts are still strings. A field that it lacks is `None`.
+#[derive(Debug)]
+pub(super) struct ParsedLine {
+    pub number: usize,
+    pub span: Span,
+    pub node: LoggedString,
+    /// The value of `step`, in its [`canonical`] spelling.
+    pub step: Option<String>,
+    pub input: Option<Vec<LoggedString>>,
+    pub received: Option<Vec<LoggedString>>,
+    pub sent: Option<Vec<LoggedString>>,
+    pub holds: Option<Vec<LoggedString>>,
+    pub ending: Option<Ending>,
+}
+
+impl ParsedLine {
+    /// Iterates over the lists of facts that the line has, including empty ones.
+    pub fn fact_lists(&self) -> impl Iterator<Item = &Vec<LoggedString>> {
+        [&self.input, &self.received, &self.sent, &self.holds].into_iter().flatten()
+    }
+}
+
+/// A decoded JSON string.
+#[derive(Debug)]
+pub(super) struct LoggedString {
+    pub text: String,
+    /// Where it is in the log, including its quotes.
+    pub span: Span,
+    /// Whether the log has exactly `text` between the quotes, without escapes.
+    is_verbatim: bool,
+}
+
+impl LoggedString {
+    /// Translates a span in `text` to one in the log. Escapes shift the offsets, so if there are
+    /// any, this is the whole string.
+    pub fn span_in_log(&self, inner: Span) -> Span {
+        if !self.is_verbatim {
+            return self.span;
+        }
+        let after_quote = self.span.start as usize + 1;
+        Span::new(
+            self.span.file,
+            after_quote + inner.start as usize,
+            after_quote + inner.end as usize,
+        )
+    }
+}
+
+/// The fields of a line as slices of its text, from which their spans can be recovered.
+#[derive(Deserialize)]
+struct RawLine<'a> {
+    #[serde(borrow)]
+    node: &'a RawValue,
+    #[serde(borrow, default)]
+    step: Option<&'a RawValue>,
+    #[serde(borrow, default)]
+    input: Option<&'a RawValue>,
+    #[serde(borrow, default)]
+    received: Option<&'a RawValue>,
+    #[serde(borrow, default)]
+    sent: Option<&'a RawValue>,
+    #[serde(borrow, default)]
+    holds: Option<&'a RawValue>,
+    #[serde(default)]
+    restart: Option<bool>,
+    #[serde(default)]
+    crash: Option<bool>,
+}
+
+/// The text of a line that is not blank.
+pub(super) struct SourceLine<'a> {
+    /// Counted from 1.
+    pub number: usize,
+    pub text: &'a str,
+    pub span: Span,
+}
+
+impl SourceLine<'_> {
+    pub fn parse(&self) -> Result<ParsedLine, Box<Diagnostic>> {
+        // Serde would read a list as the fields in their order.
+        if self.text.trim_start().starts_with('[') {
+            return Err(not_a_step(self.span, "this is a list"));
+        }
+        let raw: RawLine<'_> =
+            serde_json::from_str(self.text).map_err(|error| self.json_error(&error))?;
+
+        Ok(ParsedLine {
+            number: self.number,
+            span: self.span,
+            input: self.parse_facts(raw.input)?,
+            received: self.parse_facts(raw.received)?,
+            sent: self.parse_facts(raw.sent)?,
+            holds: self.parse_facts(raw.holds)?,
+            node: self.parse_node(raw.node)?,
+            ending: self.parse_ending(&raw)?,
+            step: raw.step.map(|step| canonical(step, 0)),
+        })
+    }
+
+    /// Parses a field that has one string or a list of strings.
+    fn parse_facts(
+        &self,
+        field: Option<&RawValue>,
+    ) -> Result<Option<Vec<LoggedString>>, Box<Diagnostic>> {
+        let Some(raw) = field else { return Ok(None) };
+        let items: Vec<&RawValue> = serde_json::from_str(raw.get()).unwrap_or_else(|_| vec![raw]);
+        let facts = items.into_iter().map(|item| self.parse_string(item)).try_collect()?;
+        Ok(Some(facts))
+    }
+
+    fn parse_node(&self, raw: &RawValue) -> Result<LoggedString, Box<Diagnostic>> {
+        let is_number = raw.get().starts_with(|c: char| c.is_ascii_digit());
+        if is_number {
+            Ok(LoggedString { text: raw.get().to_string(), span: self.span, is_verbatim: false })
+        } else {
+            self.parse_string(raw)
+        }
+    }
+
+    fn parse_string(&self, raw: &RawValue) -> Result<LoggedString, Box<Diagnostic>> {
+        // The value is a slice of the line, so their addresses give its offset.
+        let json = raw.get();
+        let offset = json.as_ptr().addr().saturating_sub(self.text.as_ptr().addr());
+        let span = self.span_at(offset, json.len());
+
+        let Ok(text) = serde_json::from_str::<String>(json) else {
+            let message = "expected a string or a list of strings";
+            let error = Diagnostic::at(codes::LOG_LINE, span, message, "not a string")
+                .help("write a fact as in the program, in quotes: \"m(#a, 1)\"");
+            return Err(Box::new(error));
+        };
+        // Any escape would add more than the two quotes.
+        let is_verbatim = json.len() == text.len() + 2;
+        Ok(LoggedString { text, span, is_verbatim })
+    }
+
+    fn parse_ending(&self, raw: &RawLine<'_>) -> Result<Option<Ending>, Box<Diagnostic>> {
+        match (raw.restart, raw.crash) {
+            (Some(true), Some(true)) => {
+                Err(not_a_step(self.span, "a node cannot restart after a permanent `crash`"))
+            }
+            (Some(true), _) => Ok(Some(Ending::Restart)),
+            (_, Some(true)) => Ok(Some(Ending::Crash)),
+            _ => Ok(None),
+        }
+    }
+
+    /// Converts an error of Serde, and replaces its "at line 1 column 7" by a span.
+    fn json_error(&self, error: &serde_json::Error) -> Box<Diagnostic> {
+        let message = error.to_string();
+        let reason = message.rsplit_once(" at line ").map_or(message.as_str(), |(start, _)| start);
+
+        let mut offset = error.column().saturating_sub(1).min(self.text.len());
+        while !self.text.is_char_boundary(offset) {
+            offset -= 1;
+        }
+        let char_len = self.text[offset..].chars().next().map_or(0, char::len_utf8);
+        not_a_step(self.span_at(offset, char_len), reason)
+    }
+
+    /// Returns the span of `len` bytes at an offset in this line.
+    fn span_at(&self, offset: usize, len: usize) -> Span {
+        let start = self.span.start as usize + offset;
+        Span::new(self.span.file, start, start + len)
+    }
+}
+
+fn not_a_step(span: Span, reason: &str) -> Box<Diagnostic> {
+    let message = format!("expected an object for one step: {reason}");
+    let help = r#"a line looks like {"node": "a", "received": "m(#a, 1)", "sent": ["ack(#b)"]}"#;
+    Box::new(Diagnostic::at(codes::LOG_LINE, span, message, "found here").help(help))
+}
+
+/// Returns a text that does not depend on the spaces, the escapes and the order of keys in a value.
+/// Numbers stay as they are written, because `serde_json::Value` would round long ones.
+fn canonical(value: &RawValue, depth: usize) -> String {
+    let text = value.get();
+    let inner = |value| canonical(value, depth + 1);
+    if depth == MAX_DEPTH {
+        text.to_string()
+    } else if let Ok(list) = serde_json::from_str::<Vec<&RawValue>>(text) {
+        format!("[{}]", list.into_iter().map(inner).join(","))
+    } else if let Ok(object) = serde_json::from_str::<BTreeMap<String, &RawValue>>(text) {
+        let mut entries =
+            object.into_iter().map(|(key, value)| format!("{key:?}:{}", inner(value)));
+        format!("{{{}}}", entries.join(","))
+    } else if let Ok(string) = serde_json::from_str::<String>(text) {
+        format!("{string:?}")
+    } else {
+        text.to_string()
+    }
+}
+
+/// Warns about unknown fields that look like known ones, once for each name.
+#[derive(Default)]
+pub(super) struct SpellChecker {
+    /// For each unknown name, the field that it resembles. `None` if there is none, or once the
+    /// warning has been given.
+    suggestions: BTreeMap<String, Option<&'static str>>,
+}
+
+impl SpellChecker {
+    pub fn check(&mut self, line: &SourceLine<'_>) -> Vec<Diagnostic> {
+        let fields: BTreeMap<String, IgnoredAny> =
+            serde_json::from_str(line.text).unwrap_or_default();
+        let mut warnings = Vec::new();
+        for name in fields.keys() {
+            if FIELDS.contains(&name.as_str()) || name == COMMENT_FIELD {
+                continue;
+            }
+            let suggestion =
+                self.suggestions.entry(name.clone()).or_insert_with(|| similar_field(name));
+            // If the line has the known field too, the unknown one is probably deliberate.
+            if let Some(intended) = *suggestion
+                && !fields.contains_key(intended)
+            {
+                warnings.push(misspelling_warning(line, name, intended));
+                *suggestion = None;
+            }
+        }
+        warnings
+    }
+}
+
+fn similar_field(name: &str) -> Option<&'static str> {
+    match name {
+        "recv" | "rcvd" | "delivered" => Some("received"),
+        _ => nearest(name, FIELDS.iter().copied()),
+    }
+}
+
+fn misspelling_warning(line: &SourceLine<'_>, name: &str, intended: &str) -> Diagnostic {
+    let quoted = format!("\"{name}\"");
+    let span = match line.text.find(&quoted) {
+        Some(offset) => line.span_at(offset, quoted.len()),
+        None => line.span,
+    };
+    let message = format!("the field `{name}` is ignored");
+    Diagnostic::at(codes::LOG_FIELD, span, message, "unknown field")
+        .help(format!("did you mean `{intended}`?"))
+}

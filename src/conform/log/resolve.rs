@@ -1,0 +1,167 @@
+//! Resolves the nodes and facts of parsed lines against a program, and groups the lines into steps.
+//!
+//! Consecutive lines of a node describe the same step if they have the same value in the field
+//! `step`, which we call their *label*.
+
+use super::MAX_ERRORS;
+use super::parse::{LoggedString, ParsedLine};
+use dedalus::diagnostic::{Diagnostic, codes};
+use dedalus::program::{Fact, Kind, LocatedFact, NodeId, Program};
+use dedalus::schedule::parse;
+use semantics::log::LoggedStep;
+use std::collections::BTreeMap;
+
+/// The latest step of a node, which its next line may continue.
+struct LatestStep<'a> {
+    index: usize,
+    label: Option<&'a str>,
+}
+
+/// Returns the steps in the order of their last lines, or the first errors.
+pub(super) fn steps(
+    program: &Program,
+    lines: &[ParsedLine],
+) -> Result<Vec<LoggedStep>, Vec<Diagnostic>> {
+    let mut resolver = Resolver::new(program);
+    let mut steps: Vec<LoggedStep> = Vec::new();
+    let mut latest_steps: BTreeMap<NodeId, LatestStep<'_>> = BTreeMap::new();
+    for line in lines {
+        if resolver.errors.len() >= MAX_ERRORS {
+            break;
+        }
+        let Some(step) = resolver.resolve_line(line) else { continue };
+
+        let label = line.step.as_deref();
+        if label.is_some()
+            && let Some(latest) = latest_steps.get(&step.node)
+            && latest.label == label
+            && steps[latest.index].ending.is_none()
+        {
+            merge(&mut steps[latest.index], step);
+        } else {
+            latest_steps.insert(step.node, LatestStep { index: steps.len(), label });
+            steps.push(step);
+        }
+    }
+    if !resolver.errors.is_empty() {
+        return Err(resolver.errors);
+    }
+
+    for step in &mut steps {
+        if let Some(received) = &mut step.received {
+            received.sort();
+        }
+    }
+    steps.sort_by_key(LoggedStep::line);
+    Ok(steps)
+}
+
+/// Adds what a later line says about the same step.
+fn merge(step: &mut LoggedStep, later: LoggedStep) {
+    step.lines.extend(later.lines);
+    step.input.extend(later.input);
+    step.sent.extend(later.sent);
+    step.holds.extend(later.holds);
+    if let Some(received) = later.received {
+        step.received.get_or_insert_default().extend(received);
+    }
+    step.ending = later.ending;
+}
+
+/// Whatever it cannot resolve is reported in `errors`, and left out of its results.
+struct Resolver<'p> {
+    program: &'p Program,
+    /// The nodes by name. A name that the program writes in quotes is also listed without them.
+    nodes: BTreeMap<String, NodeId>,
+    errors: Vec<Diagnostic>,
+}
+
+impl<'p> Resolver<'p> {
+    fn new(program: &'p Program) -> Self {
+        let mut nodes = BTreeMap::new();
+        for node in program.node_ids() {
+            let name = program.show_node(node);
+            nodes.insert(name.trim_matches('"').to_string(), node);
+            nodes.insert(name, node);
+        }
+        Resolver { program, nodes, errors: Vec::new() }
+    }
+
+    fn resolve_line(&mut self, line: &ParsedLine) -> Option<LoggedStep> {
+        let node = self.resolve_node(&line.node)?;
+        let input = line.input.iter().flatten();
+        let holds = line.holds.iter().flatten();
+        let sent = line.sent.iter().flatten();
+        Some(LoggedStep {
+            lines: vec![(line.number, line.span)],
+            node,
+            input: input.filter_map(|fact| self.resolve_input(fact, node)).collect(),
+            received: line.received.as_ref().map(|received| {
+                received.iter().filter_map(|fact| self.resolve_local_fact(fact, node)).collect()
+            }),
+            holds: holds.filter_map(|fact| self.resolve_local_fact(fact, node)).collect(),
+            sent: sent.filter_map(|fact| self.resolve_fact(fact, None)).collect(),
+            ending: line.ending,
+        })
+    }
+
+    fn resolve_node(&mut self, name: &LoggedString) -> Option<NodeId> {
+        if let Some(&node) = self.nodes.get(&name.text) {
+            return Some(node);
+        }
+        let message = format!("`{}` is not a node of the network", name.text);
+        let error = Diagnostic::at(codes::LOG_LINE, name.span, message, "unknown");
+        self.errors.push(error.help(parse::network(self.program)));
+        None
+    }
+
+    /// An input must be an event, or belong to a `may` or `must` rule.
+    fn resolve_input(&mut self, string: &LoggedString, node: NodeId) -> Option<Fact> {
+        let fact = self.resolve_local_fact(string, node)?;
+        if self.program.environment.inputs.iter().any(|rule| rule.relation == fact.relation) {
+            return Some(fact);
+        }
+
+        let relation = self.program.relation(fact.relation);
+        let help = match relation.kind {
+            Kind::Event => return Some(fact),
+            Kind::Idb => "log what a rule derives under `holds`".to_string(),
+            Kind::Static => format!("declare `event {};` in the program", relation.name),
+        };
+        let message = format!("`{}` is not an event relation, so it has no inputs", relation.name);
+        let error = Diagnostic::at(codes::LOG_INPUT, string.span, message, "not an input");
+        self.errors.push(error.help(help));
+        None
+    }
+
+    fn resolve_local_fact(&mut self, string: &LoggedString, node: NodeId) -> Option<Fact> {
+        self.resolve_fact(string, Some(node)).map(|located| located.fact)
+    }
+
+    /// Without a `node`, the fact must name its location.
+    fn resolve_fact(&mut self, string: &LoggedString, node: Option<NodeId>) -> Option<LocatedFact> {
+        let located = match parse::parse_fact(self.program, "", &string.text, node) {
+            Ok(located) => located,
+            Err((_, errors)) => {
+                for mut error in errors {
+                    for label in error.primary.iter_mut().chain(&mut error.secondary) {
+                        label.span = string.span_in_log(label.span);
+                    }
+                    self.errors.push(error);
+                }
+                return None;
+            }
+        };
+
+        let relation = self.program.relation(located.fact.relation);
+        if relation.observer {
+            let name = &relation.name;
+            let message = format!("`{name}` reads several nodes at once, so no node can log it");
+            let error =
+                Diagnostic::at(codes::LOG_LINE, string.span, message, "an observer relation");
+            self.errors.push(error.help("log the facts that its rules read"));
+            return None;
+        }
+        Some(located)
+    }
+}
