@@ -1,9 +1,9 @@
-//! The JSON object of `reproduce`.
+//! The answer of `reproduce` as JSON. The doc comments of these types are published in the schema.
 
 use crate::keywords::{PaperSource, ReproduceVerdict, RowStatus};
 use crate::reproduced::Reproduced;
 use crate::view::verdict;
-use crate::{Artifact, Judged, Kind, Row, Source, VERSION};
+use crate::{Artifact, ExpectedResult, Row, RowResult, SourceMaterial, VERSION};
 use schemars::JsonSchema;
 use serde::Serialize;
 use watershed::json::{DiagnosticObject, Statistics};
@@ -72,20 +72,21 @@ pub struct RowObject {
 }
 
 impl ReproduceObject {
-    /// Creates the object for these results. `stopped` says that the command was interrupted.
+    /// Creates the object for these results. After an interrupt, they are incomplete.
     pub fn new(
         all: &[Reproduced],
-        stopped: bool,
+        is_interrupted: bool,
         diagnostics: Vec<DiagnosticObject>,
         statistics: Statistics,
     ) -> Self {
         let verdict =
-            Some(if stopped { ReproduceVerdict::Inconclusive } else { verdict(all).into() });
-        let object = |one: &Reproduced| {
-            let rows = one.rows().map(|(row, judged)| RowObject::new(row, Some(judged))).collect();
-            ArtifactObject::new(&one.artifact, Some(one.verdict().into()), rows)
+            Some(if is_interrupted { ReproduceVerdict::Inconclusive } else { verdict(all).into() });
+        let object = |reproduced: &Reproduced| {
+            let rows =
+                reproduced.rows().map(|(row, result)| RowObject::new(row, Some(result))).collect();
+            ArtifactObject::new(&reproduced.artifact, Some(reproduced.verdict().into()), rows)
         };
-        Self::of(verdict, all.iter().map(object).collect(), diagnostics, statistics)
+        Self::from_parts(verdict, all.iter().map(object).collect(), diagnostics, statistics)
     }
 
     /// Creates the object for `--list`, which runs nothing.
@@ -95,16 +96,13 @@ impl ReproduceObject {
         statistics: Statistics,
     ) -> Self {
         let object = |artifact: &Artifact| {
-            ArtifactObject::new(
-                artifact,
-                None,
-                artifact.rows.iter().map(|row| RowObject::new(row, None)).collect(),
-            )
+            let rows = artifact.rows.iter().map(|row| RowObject::new(row, None)).collect();
+            ArtifactObject::new(artifact, None, rows)
         };
-        Self::of(None, artifacts.iter().map(object).collect(), diagnostics, statistics)
+        Self::from_parts(None, artifacts.iter().map(object).collect(), diagnostics, statistics)
     }
 
-    fn of(
+    fn from_parts(
         verdict: Option<ReproduceVerdict>,
         artifacts: Vec<ArtifactObject>,
         diagnostics: Vec<DiagnosticObject>,
@@ -126,10 +124,10 @@ impl ArtifactObject {
             name: artifact.name.clone(),
             paper: artifact.paper.clone(),
             read: match artifact.read {
-                Source::Paper => PaperSource::Paper,
-                Source::Programs => PaperSource::Programs,
-                Source::Abstract => PaperSource::Abstract,
-                Source::Digest => PaperSource::Digest,
+                SourceMaterial::Paper => PaperSource::Paper,
+                SourceMaterial::Programs => PaperSource::Programs,
+                SourceMaterial::Abstract => PaperSource::Abstract,
+                SourceMaterial::Digest => PaperSource::Digest,
             },
             verdict,
             rows,
@@ -138,11 +136,13 @@ impl ArtifactObject {
 }
 
 impl RowObject {
-    /// Converts a row. `judged` is its result, if it was run.
-    fn new(row: &Row, judged: Option<&Judged>) -> Self {
-        let reason = match (&row.kind, judged) {
-            (Kind::Erratum { why, .. }, Some(judged)) if judged.reason.is_empty() => why.clone(),
-            (_, Some(judged)) => judged.reason.clone(),
+    /// `result` is `None` if the row was not run.
+    fn new(row: &Row, result: Option<&RowResult>) -> Self {
+        let reason = match (&row.expectation, result) {
+            (ExpectedResult::Erratum { why, .. }, Some(result)) if result.reason.is_empty() => {
+                why.clone()
+            }
+            (_, Some(result)) => result.reason.clone(),
             (_, None) => String::new(),
         };
         RowObject {
@@ -151,8 +151,8 @@ impl RowObject {
             place: row.place.clone(),
             claim: row.claim.clone(),
             published: row.published.clone(),
-            here: judged.and_then(|judged| judged.here.clone()),
-            status: judged.map(|judged| judged.status.into()),
+            here: result.and_then(|result| result.here.clone()),
+            status: result.map(|result| result.status.into()),
             reason,
             note: row.note.clone(),
             arguments: row.command.clone(),

@@ -1,11 +1,13 @@
 //! Compares the output of a command with the expected result of its row.
 
-use crate::artifact::{Kind, Row};
-use crate::rows::Run;
+use crate::artifact::{ExpectedResult, Row};
+use crate::rows::ProcessOutcome;
+use itertools::Itertools;
 use serde_json::Value;
 
-/// The result of comparing a row.
+/// How the computed value of a row compares with the published one.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+// RENAME: ClaimStatus
 pub enum Status {
     /// The value is the published one.
     Agree,
@@ -50,8 +52,8 @@ impl Status {
 
 /// The result of a row.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Judged {
-    /// The status of the row.
+pub struct RowResult {
+    /// Whether the row agrees.
     pub status: Status,
     /// The value that the command computed, as text, if there is one.
     pub here: Option<String>,
@@ -59,86 +61,90 @@ pub struct Judged {
     pub reason: String,
 }
 
-impl Judged {
-    fn disagree(here: Option<String>, reason: impl Into<String>) -> Judged {
-        Judged { status: Status::Disagree, here, reason: reason.into() }
+impl RowResult {
+    fn disagree(here: Option<String>, reason: impl Into<String>) -> RowResult {
+        RowResult { status: Status::Disagree, here, reason: reason.into() }
     }
 }
 
-/// Compares a row with the output of its command. `run` is `None` if the row has no command.
-pub fn judge(row: &Row, run: Option<&Run>) -> Judged {
-    if let Kind::NotYet { reason } = &row.kind {
-        return Judged { status: Status::NotYet, here: None, reason: reason.clone() };
-    }
-    let (code, object) = match run {
-        Some(Run::Ended { code, .. }) if !answers(*code) => {
-            return Judged::disagree(
-                None,
-                format!("the command gave no answer ({})", in_words(*code)),
-            );
+/// Compares a row with the output of its command. `outcome` is `None` if the row has no command.
+pub fn judge(row: &Row, outcome: Option<&ProcessOutcome>) -> RowResult {
+    let (expected, status) = match &row.expectation {
+        ExpectedResult::Published => (&row.published, Status::Agree),
+        ExpectedResult::Erratum { here, .. } => (here, Status::Erratum),
+        ExpectedResult::Differs { here } => (here, Status::Differs),
+        ExpectedResult::NotComparable { here } => (here, Status::Beside),
+        ExpectedResult::Own { here } => (here, Status::Own),
+        ExpectedResult::NotYet { reason } => {
+            return RowResult { status: Status::NotYet, here: None, reason: reason.clone() };
         }
-        Some(Run::Ended { code, output }) => match serde_json::from_str::<Value>(output) {
-            Ok(object) => (*code, object),
-            Err(_) => {
-                return Judged::disagree(
-                    None,
-                    format!("the command printed no JSON object ({})", in_words(*code)),
-                );
-            }
-        },
-        Some(Run::TimedOut) => {
-            return Judged::disagree(
-                None,
-                "inconclusive: the command took longer than `--timeout`",
-            );
-        }
-        Some(Run::NotStarted(error)) => {
-            return Judged::disagree(None, format!("the command could not be started: {error}"));
-        }
-        None => return Judged::disagree(None, "the command was not run"),
     };
-    let Some(here) = select(&object, &row.value).as_ref().map(shown) else {
-        return Judged::disagree(None, format!("the command's JSON output has no `{}`", row.value));
+
+    let answer = match parse_answer(outcome) {
+        Ok(answer) => answer,
+        Err(reason) => return RowResult::disagree(None, reason),
     };
-    let here = Some(here);
-    // If the arguments or files are wrong, there is no answer, even if the value is the expected
-    // one.
-    if let Some(message) = mistaken(&object) {
-        return Judged::disagree(here, message);
+    let Some(value) = select(&answer.object, &row.value) else {
+        let reason = format!("the command's JSON output has no `{}`", row.value);
+        return RowResult::disagree(None, reason);
+    };
+    let here = Some(show_value(&value));
+
+    // If the arguments or files are wrong, even the expected value is no answer.
+    if let Some(message) = usage_error(&answer.object) {
+        return RowResult::disagree(here, message);
     }
-    if let Some(expected) = row.exit
-        && code != Some(i32::from(expected))
+    if let Some(required) = row.exit
+        && answer.exit_code != Some(i32::from(required))
     {
-        let found = code.map_or("none".to_string(), |code| code.to_string());
-        return Judged::disagree(here, format!("expected exit code {expected}, found {found}"));
+        let actual = answer.exit_code.map_or("none".to_string(), |code| code.to_string());
+        return RowResult::disagree(here, format!("expected exit code {required}, found {actual}"));
     }
-    let (expected, status) = match &row.kind {
-        Kind::Verdict => (&row.published, Status::Agree),
-        Kind::Erratum { here, .. } => (here, Status::Erratum),
-        Kind::Differs { here } => (here, Status::Differs),
-        Kind::Beside { here } => (here, Status::Beside),
-        Kind::Own { here } => (here, Status::Own),
-        Kind::NotYet { .. } => {
-            unreachable!("internal error: a row without a command was judged by one")
-        }
-    };
     if here.as_ref() != Some(expected) {
-        return Judged::disagree(here, format!("expected {expected}"));
+        return RowResult::disagree(here, format!("expected {expected}"));
     }
-    if status == Status::Erratum && !has_witness(&object) {
-        return Judged::disagree(here, "an erratum needs a witness, and the command printed none");
+    if status == Status::Erratum && !has_witness(&answer.object) {
+        return RowResult::disagree(
+            here,
+            "an erratum needs a witness, and the command printed none",
+        );
     }
-    Judged { status, here, reason: String::new() }
+    RowResult { status, here, reason: String::new() }
 }
 
-/// Returns whether a process with this exit code found an answer. A process that crashed or was
-/// killed may have printed a part of its output.
-pub(crate) fn answers(code: Option<i32>) -> bool {
+struct JsonAnswer {
+    exit_code: Option<i32>,
+    object: Value,
+}
+
+/// Returns what a command answered, or the reason why it gave no answer.
+fn parse_answer(outcome: Option<&ProcessOutcome>) -> Result<JsonAnswer, String> {
+    match outcome.ok_or("the command was not run")? {
+        ProcessOutcome::Ended { code, output } => {
+            let exit = describe_exit(*code);
+            if !is_normal_exit(*code) {
+                return Err(format!("the command gave no answer ({exit})"));
+            }
+            let object = serde_json::from_str(output)
+                .map_err(|_| format!("the command printed no JSON object ({exit})"))?;
+            Ok(JsonAnswer { exit_code: *code, object })
+        }
+        ProcessOutcome::TimedOut => {
+            Err("inconclusive: the command took longer than `--timeout`".to_string())
+        }
+        ProcessOutcome::NotStarted(error) => {
+            Err(format!("the command could not be started: {error}"))
+        }
+    }
+}
+
+/// Returns whether an exit code means yes, no, inconclusive or invalid input. With any other, the
+/// process crashed or was killed, and may have printed only a part of its output.
+pub(crate) fn is_normal_exit(code: Option<i32>) -> bool {
     matches!(code, Some(0..=3))
 }
 
-/// Describes an exit code.
-pub(crate) fn in_words(code: Option<i32>) -> String {
+pub(crate) fn describe_exit(code: Option<i32>) -> String {
     code.map_or("no exit code".to_string(), |code| format!("exit code {code}"))
 }
 
@@ -155,43 +161,50 @@ fn select(value: &Value, pointer: &str) -> Option<Value> {
 
 /// Returns a value as text. Strings have no quotes, and lists of plain values are separated by
 /// commas. Everything else is JSON.
-fn shown(value: &Value) -> String {
+fn show_value(value: &Value) -> String {
     match value {
         Value::String(text) => text.clone(),
         Value::Array(items) if items.iter().all(|item| !item.is_array() && !item.is_object()) => {
-            items.iter().map(shown).collect::<Vec<_>>().join(", ")
+            items.iter().map(show_value).join(", ")
         }
         other => other.to_string(),
     }
 }
 
-/// Returns the first error about arguments or files.
-fn mistaken(object: &Value) -> Option<String> {
-    let diagnostics = object.get("diagnostics")?.as_array()?;
-    let code = |diagnostic: &Value| diagnostic["code"].as_str().unwrap_or_default().to_string();
-    let finding = diagnostics.iter().find(|diagnostic| code(diagnostic).starts_with("E06"))?;
-    Some(format!("{}: {}", code(finding), finding["message"].as_str().unwrap_or_default()))
+/// Returns the first error about arguments or files, whose codes start with `E06`.
+fn usage_error(object: &Value) -> Option<String> {
+    for diagnostic in elements(&object["diagnostics"]) {
+        let code = diagnostic["code"].as_str().unwrap_or_default();
+        if code.starts_with("E06") {
+            let message = diagnostic["message"].as_str().unwrap_or_default();
+            return Some(format!("{code}: {message}"));
+        }
+    }
+    None
 }
 
 /// Returns whether an answer contains evidence: runs, a schedule, faults, or the reason why a
 /// program is refused.
 fn has_witness(object: &Value) -> bool {
-    let present = |pointer: &str| object.pointer(pointer).is_some_and(|value| !value.is_null());
-    let violated = object["invariants"]
-        .as_array()
-        .is_some_and(|all| all.iter().any(|one| !one["schedule"].is_null()));
-    let refused = object["verdict"].is_null()
-        && object["diagnostics"]
-            .as_array()
-            .is_some_and(|all| all.iter().any(|one| one["severity"] == "error"));
-    present("/witness") || present("/counterexample") || violated || refused
+    let has_runs = !object["witness"].is_null() || !object["counterexample"].is_null();
+    let has_violation =
+        elements(&object["invariants"]).any(|invariant| !invariant["schedule"].is_null());
+    let has_error =
+        elements(&object["diagnostics"]).any(|diagnostic| diagnostic["severity"] == "error");
+    let is_refused = object["verdict"].is_null() && has_error;
+    has_runs || has_violation || is_refused
+}
+
+/// Iterates over a JSON list. Any other value counts as empty.
+fn elements(list: &Value) -> impl Iterator<Item = &Value> {
+    list.as_array().into_iter().flatten()
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn row(kind: Kind) -> Row {
+    fn row(expectation: ExpectedResult) -> Row {
         Row {
             name: "a row".to_string(),
             source: String::new(),
@@ -201,20 +214,22 @@ mod tests {
             command: vec!["check".to_string()],
             value: "/verdict".to_string(),
             exit: None,
-            kind,
+            expectation,
             note: String::new(),
             slow: false,
         }
     }
 
-    fn ended(output: &str) -> Run {
-        Run::Ended { code: Some(0), output: output.to_string() }
+    fn ended(output: &str) -> ProcessOutcome {
+        ProcessOutcome::Ended { code: Some(0), output: output.to_string() }
     }
 
     #[test]
     fn an_erratum_needs_its_witness() {
-        let erratum =
-            row(Kind::Erratum { here: "diffluent".to_string(), why: "because".to_string() });
+        let erratum = row(ExpectedResult::Erratum {
+            here: "diffluent".to_string(),
+            why: "because".to_string(),
+        });
         let without = judge(
             &erratum,
             Some(&ended(r#"{"verdict": "diffluent", "witness": null, "invariants": []}"#)),
@@ -230,24 +245,28 @@ mod tests {
     fn a_file_that_is_not_there_is_no_answer() {
         let pinned = Row {
             value: "/diagnostics/0/code".to_string(),
-            ..row(Kind::Own { here: "E0601".to_string() })
+            ..row(ExpectedResult::Own { here: "E0601".to_string() })
         };
-        let refused = r#"{"verdict": null, "diagnostics": [{"code": "E0601", "severity": "error", "message": "none"}]}"#;
+        let refused = r#"{
+            "verdict": null,
+            "diagnostics": [{"code": "E0601", "severity": "error", "message": "none"}]
+        }"#;
         assert_eq!(judge(&pinned, Some(&ended(refused))).status, Status::Disagree);
     }
 
     #[test]
     fn exit_codes_and_missing_values_count() {
-        let verdict = row(Kind::Verdict);
+        let verdict = row(ExpectedResult::Published);
         assert_eq!(
             judge(&verdict, Some(&ended(r#"{"verdict": "confluent"}"#))).status,
             Status::Agree
         );
         assert_eq!(judge(&verdict, Some(&ended("{}"))).status, Status::Disagree);
         assert_eq!(judge(&verdict, Some(&ended("panicked"))).status, Status::Disagree);
-        assert_eq!(judge(&verdict, Some(&Run::TimedOut)).status, Status::Disagree);
+        assert_eq!(judge(&verdict, Some(&ProcessOutcome::TimedOut)).status, Status::Disagree);
         for code in [None, Some(101), Some(130)] {
-            let crashed = Run::Ended { code, output: r#"{"verdict": "confluent"}"#.to_string() };
+            let crashed =
+                ProcessOutcome::Ended { code, output: r#"{"verdict": "confluent"}"#.to_string() };
             assert_eq!(judge(&verdict, Some(&crashed)).status, Status::Disagree, "{code:?}");
         }
         let exit = Row { exit: Some(1), ..verdict };

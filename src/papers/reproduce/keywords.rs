@@ -1,15 +1,30 @@
-//! The closed sets of words in the answers of this crate (see
+//! The fixed words, such as verdicts, that scripts can rely on in the answers (see
 //! [`watershed::keywords`](mod@watershed::keywords)).
 
 watershed::keywords! {
     /// The verdict of `reproduce`.
-    ReproduceVerdict { Agree = "agree", Disagree = "disagree", NotYet = "not-yet", Inconclusive = "inconclusive" }
+    ReproduceVerdict {
+        Agree = "agree",
+        Disagree = "disagree",
+        NotYet = "not-yet",
+        Inconclusive = "inconclusive",
+    }
     /// Where published results were read.
-    PaperSource { Paper = "paper", Programs = "programs", Abstract = "abstract", Digest = "digest" }
+    PaperSource {
+        Paper = "paper",
+        Programs = "programs",
+        Abstract = "abstract",
+        Digest = "digest",
+    }
     /// How a result compares with the published one.
     RowStatus from crate::Status {
-        Agree = "agree", Erratum = "erratum", Beside = "beside", Own = "own", NotYet = "not yet",
-        Differs = "differs", Disagree = "disagree",
+        Agree = "agree",
+        Erratum = "erratum",
+        Beside = "beside",
+        Own = "own",
+        NotYet = "not yet",
+        Differs = "differs",
+        Disagree = "disagree",
     }
 }
 

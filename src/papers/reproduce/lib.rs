@@ -1,10 +1,18 @@
-//! Compares published results with the results of this tool (interface, `reproduce`).
+//! Compares published results with those of Watershed, for `watershed reproduce`.
 //!
-//! An *artifact* is a folder with a file `published.toml`. Each row of this file has a claim from a
-//! paper, and a command that answers the same question with this tool. [`artifact`] reads the file,
-//! [`rows`] runs each command in its own process, and [`judge`] compares the results. A row agrees
-//! only if the value that the command has just computed is the one in the paper. A file
-//! `authors.toml` has rows for the authors' own programs, which are not part of this repository.
+//! An *artifact* is a folder, usually in `paper-artifacts/`, with a file `published.toml`. Each
+//! *row* of this file has a claim from a paper, and a command that answers the same question. A row
+//! agrees only if the value that the command has just computed (called *here*) is the *published*
+//! one. A second file, `authors.toml`, can have rows for the authors' own programs, which are not
+//! part of this repository. docs/interface.md specifies the command.
+//!
+//! | Module | Purpose |
+//! |---|---|
+//! | [`artifact`] | Reads and validates the description of an artifact. |
+//! | [`rows`] | Runs each command in a process of its own. |
+//! | [`judge`](mod@judge) | Compares the output of a command with what its row expects. |
+//! | [`reproduced`] | Collects the results, and generates `results.md` and the charts. |
+//! | [`view`], [`json`], [`keywords`] | The answer as a document and as JSON. |
 
 mod artifact;
 pub mod json;
@@ -14,15 +22,18 @@ pub mod reproduced;
 mod rows;
 pub mod view;
 
-pub use artifact::{Artifact, Chart, Figure, Kind, Row, Source, file_name, find, read};
-pub use judge::{Judged, Status};
-pub use rows::{Executable, Run, run_figure, run_rows};
+pub use artifact::{
+    Artifact, Chart, ExpectedResult, Figure, Row, SourceMaterial, file_name, find, read,
+};
+pub use judge::{RowResult, Status};
+pub use rows::{Executable, ProcessOutcome, run_figure, run_rows};
 
 /// The version of Watershed, which is printed with the results so that they can be cited.
 pub const VERSION: &str = env!("CARGO_PKG_VERSION");
 
-/// The verdict on several rows.
+/// The verdict on several rows, ordered from best to worst.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+// RENAME: ArtifactVerdict
 pub enum Verdict {
     /// Each row has the expected answer.
     Agree,
@@ -33,9 +44,8 @@ pub enum Verdict {
 }
 
 impl Verdict {
-    /// Returns the verdict on rows with these statuses. A row that disagrees counts more than one
-    /// without an answer. If there are no rows, there is no answer.
-    pub fn of(statuses: impl IntoIterator<Item = Status>) -> Verdict {
+    /// Returns the worst verdict among rows with these statuses, or `NotYet` if there are none.
+    pub fn from_statuses(statuses: impl IntoIterator<Item = Status>) -> Verdict {
         let verdicts = statuses.into_iter().map(|status| match status {
             Status::Disagree => Verdict::Disagree,
             Status::NotYet => Verdict::NotYet,

@@ -1,195 +1,201 @@
-//! Creates the files with the results of an artifact: `results.md` and the charts. They do not
-//! contain running times, so the same results always give the same bytes.
+//! The results of an artifact, and the files that are generated from them: `results.md` and the
+//! charts. These contain no running times, so the same results always give the same bytes.
 
-use crate::{Artifact, Judged, Kind, Row, Source, Status, Verdict};
+use crate::{Artifact, Chart, ExpectedResult, Row, RowResult, SourceMaterial, Status, Verdict};
 use dedalus::escape;
+use itertools::Itertools;
 use report::svg::bars::{Bars, draw};
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
 
 /// An artifact with the results of its rows.
 #[derive(Debug, Clone)]
+// RENAME: ArtifactResults
 pub struct Reproduced {
-    /// The artifact.
+    /// The description of the rows.
     pub artifact: Artifact,
     /// The result of each row, or `None` if the row was not run.
-    pub judged: Vec<Option<Judged>>,
+    // RENAME: results
+    pub judged: Vec<Option<RowResult>>,
 }
 
 impl Reproduced {
     /// Returns the rows that were run, with their results.
-    pub fn rows(&self) -> impl Iterator<Item = (&Row, &Judged)> {
+    pub fn rows(&self) -> impl Iterator<Item = (&Row, &RowResult)> {
         self.artifact
             .rows
             .iter()
             .zip(&self.judged)
-            .filter_map(|(row, judged)| Some((row, judged.as_ref()?)))
+            .filter_map(|(row, result)| Some((row, result.as_ref()?)))
     }
 
     /// Returns the published results that were run, with their results here.
-    fn published(&self) -> impl Iterator<Item = (&Row, &Judged)> {
+    fn published(&self) -> impl Iterator<Item = (&Row, &RowResult)> {
         self.rows().filter(|(row, _)| row.is_published())
     }
 
     /// Returns the verdict on the rows that were run.
     pub fn verdict(&self) -> Verdict {
-        Verdict::of(self.rows().map(|(_, judged)| judged.status))
+        Verdict::from_statuses(self.rows().map(|(_, result)| result.status))
     }
 
     /// Returns the sentence that lists the sources of the published results.
-    pub fn sources(&self) -> String {
+    pub fn describe_sources(&self) -> String {
         let sources: BTreeSet<&str> =
             self.published().map(|(row, _)| row.source.as_str()).collect();
-        let list = Vec::from_iter(sources).join("; ");
-        match self.artifact.read {
-            _ if list.is_empty() => {
-                "These are our own expectations, which no paper states.".to_string()
-            }
-            Source::Paper => format!("Sources: {list}."),
-            _ => format!("Sources: {list}. We read these results there, and not in the paper."),
+        let list = sources.iter().join("; ");
+        if list.is_empty() {
+            "These are our own expectations, which no paper states.".to_string()
+        } else if self.artifact.read == SourceMaterial::Paper {
+            format!("Sources: {list}.")
+        } else {
+            format!("Sources: {list}. We read these results there, and not in the paper.")
         }
     }
 
-    /// Returns the generated files: `results.md`, if there are published results, and the charts
-    /// whose rows were run.
+    /// Returns the names and contents of the generated files: `results.md`, if there are published
+    /// results, and the charts whose rows were run.
     ///
     /// # Errors
     /// If a chart cannot be created, its entry contains the reason: a value that is not a number.
     pub fn files(&self) -> Vec<(&str, Result<String, String>)> {
-        let results = self.published().next().map(|_| ("results.md", Ok(self.results())));
-        let was_run = |name: &String| self.rows().any(|(row, _)| row.name == *name);
-        let charts = self.artifact.charts.iter();
-        let charts =
-            charts.filter(|chart| chart.series.iter().flat_map(|series| &series.rows).all(was_run));
-        results
-            .into_iter()
-            .chain(charts.map(|chart| (chart.file.as_str(), self.chart(chart))))
-            .collect()
+        let mut files = Vec::new();
+        if self.published().next().is_some() {
+            files.push(("results.md", Ok(self.markdown())));
+        }
+        for chart in &self.artifact.charts {
+            let mut row_names = chart.series.iter().flat_map(|series| &series.rows);
+            if row_names.all(|name| self.result_of(name).is_some()) {
+                files.push((chart.file.as_str(), self.draw_chart(chart)));
+            }
+        }
+        files
+    }
+
+    fn result_of(&self, row_name: &str) -> Option<&RowResult> {
+        self.rows().find(|(row, _)| row.name == row_name).map(|(_, result)| result)
     }
 
     /// Returns the text of `results.md`, which has the published results only.
-    fn results(&self) -> String {
-        let artifact = &self.artifact;
-        let mut text = format!(
-            "# {}: results\n\nGenerated by `watershed reproduce {} --write`.\n\n{}.\n\n{}\n\n{}.\n\n",
-            artifact.name,
-            artifact.name,
-            artifact.paper,
-            self.sources(),
-            counts(self.published())
-        );
-        let _ = writeln!(
-            text,
-            "| row | source | place | claim | {} | here | status |",
-            published_header(artifact.read)
-        );
-        text.push_str("|---|---|---|---|---|---|---|\n");
-        for (row, judged) in self.published() {
-            text.push_str(&line(row, judged));
-        }
-        let remarks = remarks(self.published());
-        if !remarks.is_empty() {
-            text.push('\n');
-        }
-        for Remark { rows, status, text: remark } in remarks {
-            let _ = writeln!(text, "- *{}* ({}): {remark}", rows.join("; "), status.in_words());
-        }
-        let figures = artifact.figures.iter().map(|figure| (&figure.title, &figure.file));
-        let charts = artifact.charts.iter().map(|chart| (&chart.title, &chart.file));
-        for (title, file) in figures.chain(charts) {
-            let _ = write!(text, "\n![{}]({file})\n", title.replace(['[', ']'], ""));
-        }
-        let commands: Vec<String> = (self.published())
-            .filter(|(row, _)| !row.command.is_empty())
-            .map(|(row, _)| {
-                let words: Vec<String> =
-                    row.command.iter().map(|word| escape::shell(word)).collect();
-                format!("watershed {}  # {}\n", words.join(" "), one_line(&row.name))
-            })
-            .collect();
-        if !commands.is_empty() {
-            let _ = write!(
-                text,
-                "\n## Commands\n\nRun these in this folder.\n\n```sh\n{}```\n",
-                commands.concat()
-            );
-        }
-        text
+    fn markdown(&self) -> String {
+        let Artifact { name, paper, figures, charts, .. } = &self.artifact;
+        let mut paragraphs = vec![
+            format!("# {name}: results\n"),
+            format!("Generated by `watershed reproduce {name} --write`.\n"),
+            format!("{paper}.\n"),
+            format!("{}\n", self.describe_sources()),
+            format!("{}.\n", describe_counts(self.published())),
+            self.markdown_table(),
+            self.markdown_remarks(),
+        ];
+        paragraphs.extend(figures.iter().map(|figure| markdown_image(&figure.title, &figure.file)));
+        paragraphs.extend(charts.iter().map(|chart| markdown_image(&chart.title, &chart.file)));
+        paragraphs.push(self.markdown_commands());
+        paragraphs.iter().filter(|paragraph| !paragraph.is_empty()).join("\n")
     }
 
-    fn chart(&self, chart: &crate::Chart) -> Result<String, String> {
-        let value = |name: &String| {
-            let found = self
-                .rows()
-                .find(|(row, _)| row.name == *name)
-                .and_then(|(_, judged)| judged.here.as_deref());
-            let number = found
-                .and_then(|found| found.parse::<f64>().ok())
-                .filter(|number| *number >= 0.0 && number.is_finite());
-            number.ok_or_else(|| {
-                format!("the row `{name}` has {} as its value", found.unwrap_or("nothing"))
-            })
-        };
-        let series: Result<Vec<(&str, Vec<f64>)>, String> = (chart.series.iter())
-            .map(|series| {
-                Ok((series.name.as_str(), series.rows.iter().map(value).collect::<Result<_, _>>()?))
-            })
-            .collect();
-        Ok(draw(&Bars {
-            title: &chart.title,
-            unit: &chart.unit,
-            groups: &chart.groups,
-            series: series?,
-        }))
+    fn markdown_table(&self) -> String {
+        let published = published_header(self.artifact.read);
+        let mut table = format!("| row | source | place | claim | {published} | here | status |\n");
+        table.push_str("|---|---|---|---|---|---|---|\n");
+        for (row, result) in self.published() {
+            table.push_str(&line(row, result));
+        }
+        table
     }
+
+    fn markdown_remarks(&self) -> String {
+        let mut list = String::new();
+        for TableRemark { rows, status, text } in remarks(self.published()) {
+            let _ = writeln!(list, "- *{}* ({}): {text}", rows.join("; "), status.in_words());
+        }
+        list
+    }
+
+    fn markdown_commands(&self) -> String {
+        let mut script = String::new();
+        for (row, _) in self.published().filter(|(row, _)| !row.command.is_empty()) {
+            let arguments = row.command.iter().map(|argument| escape::shell(argument)).join(" ");
+            let _ = writeln!(script, "watershed {arguments}  # {}", one_line(&row.name));
+        }
+        if script.is_empty() {
+            return String::new();
+        }
+        format!("## Commands\n\nRun these in this folder.\n\n```sh\n{script}```\n")
+    }
+
+    fn draw_chart(&self, chart: &Chart) -> Result<String, String> {
+        let mut series = Vec::new();
+        for bars in &chart.series {
+            let heights = bars.rows.iter().map(|name| self.bar_height(name)).try_collect()?;
+            series.push((bars.name.as_str(), heights));
+        }
+        Ok(draw(&Bars { title: &chart.title, unit: &chart.unit, groups: &chart.groups, series }))
+    }
+
+    fn bar_height(&self, row_name: &str) -> Result<f64, String> {
+        let value = self.result_of(row_name).and_then(|result| result.here.as_deref());
+        if let Some(value) = value
+            && let Ok(height) = value.parse::<f64>()
+            && height.is_finite()
+            && height >= 0.0
+        {
+            return Ok(height);
+        }
+        Err(format!("the row `{row_name}` has {} as its value", value.unwrap_or("nothing")))
+    }
+}
+
+fn markdown_image(title: &str, file: &str) -> String {
+    format!("![{}]({file})\n", title.replace(['[', ']'], ""))
 }
 
 /// Describes how many results agree, such as
 /// `3 of 5 published results agree (erratum: 1, not yet: 1)`. The total includes every published
 /// row, whatever its status. Our own expectations are counted separately.
-pub fn counts<'r>(rows: impl Iterator<Item = (&'r Row, &'r Judged)>) -> String {
+pub fn describe_counts<'r>(rows: impl Iterator<Item = (&'r Row, &'r RowResult)>) -> String {
     let (published, own): (Vec<_>, Vec<_>) = rows.partition(|(row, _)| row.is_published());
+    let agreeing = count_with_status(&published, Status::Agree);
     let mut text = match published.len() {
         0 => "no published results".to_string(),
-        all => {
-            format!("{} of {all} published results agree", with_status(&published, Status::Agree))
-        }
+        total => format!("{agreeing} of {total} published results agree"),
     };
-    let others: Vec<String> = (Status::PUBLISHED.into_iter().skip(1))
-        .map(|status| (with_status(&published, status), status.in_words()))
-        .filter(|&(count, _)| count > 0)
-        .map(|(count, status)| format!("{status}: {count}"))
-        .collect();
-    if !others.is_empty() {
-        let _ = write!(text, " ({})", others.join(", "));
+
+    let mut exceptions = Vec::new();
+    for status in Status::PUBLISHED {
+        let count = count_with_status(&published, status);
+        if status != Status::Agree && count > 0 {
+            exceptions.push(format!("{}: {count}", status.in_words()));
+        }
     }
+    if !exceptions.is_empty() {
+        let _ = write!(text, " ({})", exceptions.join(", "));
+    }
+
     if !own.is_empty() {
-        let _ = write!(
-            text,
-            "; {} of {} own expectations hold",
-            with_status(&own, Status::Own),
-            own.len()
-        );
+        let holding = count_with_status(&own, Status::Own);
+        let _ = write!(text, "; {holding} of {} own expectations hold", own.len());
     }
     text
 }
 
 /// Returns the number of rows with this status.
-pub fn with_status(rows: &[(&Row, &Judged)], status: Status) -> usize {
-    rows.iter().filter(|(_, judged)| judged.status == status).count()
+pub fn count_with_status(rows: &[(&Row, &RowResult)], status: Status) -> usize {
+    rows.iter().filter(|(_, result)| result.status == status).count()
 }
 
 /// Returns the header of the column with the published results. It marks what was read in a digest.
-pub fn published_header(read: Source) -> &'static str {
+pub fn published_header(read: SourceMaterial) -> &'static str {
     match read {
-        Source::Paper | Source::Programs | Source::Abstract => "published",
-        Source::Digest => "published (digest)",
+        SourceMaterial::Paper | SourceMaterial::Programs | SourceMaterial::Abstract => "published",
+        SourceMaterial::Digest => "published (digest)",
     }
 }
 
 /// Returns the line of a row in the table of `results.md`.
-pub fn line(row: &Row, judged: &Judged) -> String {
-    let here = judged.here.as_deref().unwrap_or("");
+// RENAME: markdown_row
+pub fn line(row: &Row, result: &RowResult) -> String {
+    let here = result.here.as_deref().unwrap_or("");
     let cells = [
         &row.name,
         &row.source,
@@ -197,14 +203,14 @@ pub fn line(row: &Row, judged: &Judged) -> String {
         &row.claim,
         &row.published,
         here,
-        judged.status.in_words(),
+        result.status.in_words(),
     ];
     format!("| {} |\n", cells.map(cell).join(" | "))
 }
 
 /// A remark below a table.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Remark {
+pub struct TableRemark {
     /// The names of the rows to which the remark applies.
     pub rows: Vec<String>,
     /// The status of these rows.
@@ -214,27 +220,32 @@ pub struct Remark {
 }
 
 /// Returns the remarks on these rows. Rows with the same remark share it.
-pub fn remarks<'r>(rows: impl Iterator<Item = (&'r Row, &'r Judged)>) -> Vec<Remark> {
-    let mut remarks: Vec<Remark> = Vec::new();
-    for (row, judged) in rows {
-        let why = match (&row.kind, judged.status) {
-            (Kind::Erratum { why, .. }, Status::Erratum) => why.as_str(),
-            _ => judged.reason.as_str(),
+pub fn remarks<'r>(rows: impl Iterator<Item = (&'r Row, &'r RowResult)>) -> Vec<TableRemark> {
+    let mut remarks: Vec<TableRemark> = Vec::new();
+    for (row, result) in rows {
+        let why = match (&row.expectation, result.status) {
+            (ExpectedResult::Erratum { why, .. }, Status::Erratum) => why.as_str(),
+            _ => result.reason.as_str(),
         };
-        let said: Vec<&str> =
-            [why, row.note.as_str()].into_iter().filter(|text| !text.is_empty()).collect();
-        let (name, status, text) = (one_line(&row.name), judged.status, one_line(&said.join("; ")));
+        let mut parts = [why, row.note.as_str()].into_iter().filter(|part| !part.is_empty());
+        let text = one_line(&parts.join("; "));
+        if text.is_empty() {
+            continue;
+        }
+
+        let name = one_line(&row.name);
+        let status = result.status;
         match remarks.iter_mut().find(|remark| remark.status == status && remark.text == text) {
-            _ if text.is_empty() => {}
             Some(remark) => remark.rows.push(name),
-            None => remarks.push(Remark { rows: vec![name], status, text }),
+            None => remarks.push(TableRemark { rows: vec![name], status, text }),
         }
     }
     remarks
 }
 
-fn one_line(text: &str) -> String {
-    text.split_whitespace().collect::<Vec<_>>().join(" ")
+/// Replaces each run of whitespace, including line breaks, by one space.
+pub(crate) fn one_line(text: &str) -> String {
+    text.split_whitespace().join(" ")
 }
 
 /// Returns the text for a table cell, on one line and with `|` escaped.

@@ -1,16 +1,16 @@
 //! Runs the commands of rows in separate processes, several at a time, with a time limit.
 
 use crate::artifact::{Artifact, Row};
-use crate::judge::{Judged, answers, in_words, judge};
+use crate::judge::{RowResult, describe_exit, is_normal_exit, judge};
 use std::io::Read as _;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
-/// The time between two checks whether a process has ended.
-const PAUSE: Duration = Duration::from_millis(5);
+/// How often we check whether a process has ended.
+const POLL_INTERVAL: Duration = Duration::from_millis(5);
 
 /// The executable that runs the commands, and its limits.
 #[derive(Debug, Clone, Copy)]
@@ -18,18 +18,26 @@ pub struct Executable<'a> {
     /// The path of the executable.
     pub file: &'a Path,
     /// The commands with the option `--threads`. They run with one thread.
+    // RENAME: threaded_commands
     pub threaded: &'a [&'a str],
     /// The time limit for each row.
     pub timeout: Duration,
     /// The number of rows that run at the same time.
+    // RENAME: parallelism
     pub at_a_time: usize,
-    /// Set if all processes must stop.
+    /// Set when the user interrupts `reproduce`, which kills all processes.
     pub interrupted: &'a AtomicBool,
+}
+
+impl Executable<'_> {
+    fn is_interrupted(&self) -> bool {
+        self.interrupted.load(Ordering::Relaxed)
+    }
 }
 
 /// The result of running a command.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Run {
+pub enum ProcessOutcome {
     /// The process ended by itself.
     Ended {
         /// The exit code, or `None` if a signal ended the process.
@@ -44,42 +52,46 @@ pub enum Run {
 }
 
 /// Runs the rows for which `wanted` is true, several at a time, and compares the results with the
-/// published ones. The result has an entry for each row, in the order of the file. Returns `None`
-/// if the command was interrupted.
+/// published ones. The result has an entry for each row, which is `None` if the row was not wanted.
+/// Returns `None` if the user interrupted `reproduce`.
 pub fn run_rows(
     artifact: &Artifact,
     executable: &Executable<'_>,
     wanted: impl Fn(&Row) -> bool + Sync,
-) -> Option<Vec<Option<Judged>>> {
-    let judged: Mutex<Vec<Option<Judged>>> = Mutex::new(vec![None; artifact.rows.len()]);
-    let next = AtomicUsize::new(0);
+) -> Option<Vec<Option<RowResult>>> {
+    let results = Mutex::new(vec![None; artifact.rows.len()]);
+    let next_index = AtomicUsize::new(0);
+    let worker = || {
+        while !executable.is_interrupted() {
+            let index = next_index.fetch_add(1, Ordering::Relaxed);
+            let Some(row) = artifact.rows.get(index) else { break };
+            if wanted(row) {
+                let result = run_row(&artifact.folder, row, executable);
+                let mut results = results.lock().expect("no thread panics while it holds the lock");
+                results[index] = Some(result);
+            }
+        }
+    };
+
+    let workers = executable.at_a_time.min(artifact.rows.len()).max(1);
     std::thread::scope(|scope| {
-        for _ in 0..executable.at_a_time.clamp(1, artifact.rows.len().max(1)) {
-            scope.spawn(|| {
-                while let Some((at, row)) = taken(&next, &artifact.rows) {
-                    if executable.interrupted.load(Ordering::Relaxed) {
-                        return;
-                    }
-                    if !wanted(row) {
-                        continue;
-                    }
-                    let run = (!row.command.is_empty()).then(|| {
-                        start(&artifact.folder, &json_arguments(row, executable), executable)
-                    });
-                    let found = judge(row, run.as_ref());
-                    judged.lock().expect("no thread panics while it holds the lock")[at] =
-                        Some(found);
-                }
-            });
+        for _ in 0..workers {
+            scope.spawn(worker);
         }
     });
-    let judged = judged.into_inner().expect("no thread panics while it holds the lock");
-    (!executable.interrupted.load(Ordering::Relaxed)).then_some(judged)
+
+    if executable.is_interrupted() {
+        return None;
+    }
+    Some(results.into_inner().expect("no thread panics while it holds the lock"))
 }
 
-fn taken<'r>(next: &AtomicUsize, rows: &'r [Row]) -> Option<(usize, &'r Row)> {
-    let at = next.fetch_add(1, Ordering::Relaxed);
-    Some((at, rows.get(at)?))
+fn run_row(folder: &Path, row: &Row, executable: &Executable<'_>) -> RowResult {
+    if row.command.is_empty() {
+        return judge(row, None);
+    }
+    let outcome = run_command(folder, &json_arguments(row, executable), executable);
+    judge(row, Some(&outcome))
 }
 
 /// Returns the arguments of a row, with options for JSON output and one thread. These come first,
@@ -87,9 +99,9 @@ fn taken<'r>(next: &AtomicUsize, rows: &'r [Row]) -> Option<(usize, &'r Row)> {
 fn json_arguments(row: &Row, executable: &Executable<'_>) -> Vec<String> {
     let (command, rest) = row.command.split_first().expect("a row that is run has a command");
     let mut arguments = vec![command.clone(), "--format".to_string(), "json".to_string()];
-    let says =
+    let sets_threads =
         rest.iter().any(|argument| argument == "--threads" || argument.starts_with("--threads="));
-    if executable.threaded.contains(&command.as_str()) && !says {
+    if executable.threaded.contains(&command.as_str()) && !sets_threads {
         arguments.extend(["--threads".to_string(), "1".to_string()]);
     }
     arguments.extend(rest.iter().cloned());
@@ -105,13 +117,17 @@ pub fn run_figure(
     command: &[String],
     executable: &Executable<'_>,
 ) -> Result<String, String> {
-    match start(folder, command, executable) {
-        Run::Ended { code, output } if answers(code) && is_picture(&output) => Ok(output),
-        Run::Ended { code, .. } => {
-            Err(format!("the command printed no SVG picture ({})", in_words(code)))
+    match run_command(folder, command, executable) {
+        ProcessOutcome::Ended { code, output } if is_normal_exit(code) && is_picture(&output) => {
+            Ok(output)
         }
-        Run::TimedOut => Err("the command took longer than `--timeout`".to_string()),
-        Run::NotStarted(error) => Err(format!("the command could not be started: {error}")),
+        ProcessOutcome::Ended { code, .. } => {
+            Err(format!("the command printed no SVG picture ({})", describe_exit(code)))
+        }
+        ProcessOutcome::TimedOut => Err("the command took longer than `--timeout`".to_string()),
+        ProcessOutcome::NotStarted(error) => {
+            Err(format!("the command could not be started: {error}"))
+        }
     }
 }
 
@@ -120,9 +136,9 @@ fn is_picture(text: &str) -> bool {
     (text.starts_with("<svg") || text.starts_with("<?xml")) && text.trim_end().ends_with("</svg>")
 }
 
-fn start(folder: &Path, arguments: &[String], executable: &Executable<'_>) -> Run {
-    let file: PathBuf = executable.file.to_path_buf();
-    let child = Command::new(file)
+fn run_command(folder: &Path, arguments: &[String], executable: &Executable<'_>) -> ProcessOutcome {
+    tracing::debug!(?folder, ?arguments, "running a command");
+    let child = Command::new(executable.file)
         .args(arguments)
         .current_dir(folder)
         .env("NO_COLOR", "1")
@@ -132,13 +148,13 @@ fn start(folder: &Path, arguments: &[String], executable: &Executable<'_>) -> Ru
         .stderr(Stdio::null())
         .spawn();
     match child {
-        Ok(child) => attend(child, executable),
-        Err(error) => Run::NotStarted(error.to_string()),
+        Ok(child) => wait_for(child, executable),
+        Err(error) => ProcessOutcome::NotStarted(error.to_string()),
     }
 }
 
 /// Waits for a process. Kills it if it reaches the time limit or if the command is interrupted.
-fn attend(mut child: Child, executable: &Executable<'_>) -> Run {
+fn wait_for(mut child: Child, executable: &Executable<'_>) -> ProcessOutcome {
     let mut pipe = child.stdout.take().expect("standard output was asked for");
     // Another thread reads the output, because a process with a full pipe does not end.
     let reader = std::thread::spawn(move || {
@@ -146,16 +162,13 @@ fn attend(mut child: Child, executable: &Executable<'_>) -> Run {
         let _ = pipe.read_to_end(&mut output);
         String::from_utf8_lossy(&output).into_owned()
     });
+
     let started = Instant::now();
     let status = loop {
+        let may_continue = started.elapsed() < executable.timeout && !executable.is_interrupted();
         match child.try_wait() {
             Ok(Some(status)) => break Some(status),
-            Ok(None)
-                if started.elapsed() < executable.timeout
-                    && !executable.interrupted.load(Ordering::Relaxed) =>
-            {
-                std::thread::sleep(PAUSE);
-            }
+            Ok(None) if may_continue => std::thread::sleep(POLL_INTERVAL),
             _ => {
                 let _ = child.kill();
                 let _ = child.wait();
@@ -163,6 +176,10 @@ fn attend(mut child: Child, executable: &Executable<'_>) -> Run {
             }
         }
     };
+
     let output = reader.join().unwrap_or_default();
-    status.map_or(Run::TimedOut, |status| Run::Ended { code: status.code(), output })
+    match status {
+        Some(status) => ProcessOutcome::Ended { code: status.code(), output },
+        None => ProcessOutcome::TimedOut,
+    }
 }

@@ -1,50 +1,66 @@
-//! The answer of `reproduce` as a document.
+//! The answer of `reproduce` as a document: a table for each artifact, and then a summary.
 
-use crate::reproduced::{Remark, Reproduced, counts, published_header, remarks, with_status};
-use crate::{Judged, Row, Status, VERSION, Verdict};
+use crate::reproduced::{
+    Reproduced, TableRemark, count_with_status, describe_counts, one_line, published_header,
+    remarks,
+};
+use crate::{Row, RowResult, Status, VERSION, Verdict};
 use report::document::{Block, Document, Headline, Part};
 use report::style::Tone;
 use report::wrap::shorten;
 
-/// The maximum width of a cell.
-const MAX_WIDTH: usize = 44;
+/// Table cells are shortened to this width.
+const MAX_CELL_WIDTH: usize = 44;
 
-/// Returns the first line of the answer. `is_stopped` says that not all artifacts were checked.
-pub fn headline(all: &[Reproduced], is_stopped: bool) -> Headline {
-    let counted = counts(all.iter().flat_map(Reproduced::rows));
-    if is_stopped {
-        return Headline::new("inconclusive", Tone::Open, format!("interrupted after {counted}"));
+/// Returns the first line of the answer. `is_interrupted` says that not all artifacts were checked.
+pub fn headline(artifacts: &[Reproduced], is_interrupted: bool) -> Headline {
+    let counts = describe_counts(artifacts.iter().flat_map(Reproduced::rows));
+    if is_interrupted {
+        return Headline::new("inconclusive", Tone::Open, format!("interrupted after {counts}"));
     }
-    let verdict = verdict(all);
-    Headline::new(verdict.name(), tone(verdict), counted)
+    let verdict = verdict(artifacts);
+    Headline::new(verdict.name(), tone(verdict), counts)
 }
 
 /// Returns the answer without the results of each artifact, which are printed when they are known.
-pub fn summary<'a>(all: &[Reproduced], is_stopped: bool) -> Document<'a> {
+pub fn summary<'a>(artifacts: &[Reproduced], is_interrupted: bool) -> Document<'a> {
     let mut parts = Vec::new();
-    if all.len() > 1 {
-        let header = ["artifact"].into_iter().chain(Status::PUBLISHED.map(Status::in_words));
-        let row = |one: &Reproduced| {
-            let rows: Vec<_> = one.rows().collect();
-            let counts =
-                Status::PUBLISHED.into_iter().map(|status| with_status(&rows, status).to_string());
-            let cells = [one.artifact.name.clone()].into_iter().chain(counts).collect();
-            (tone_of_row(one.verdict()), cells)
-        };
-        let table =
-            Block::Table(header.map(str::to_string).collect(), all.iter().map(row).collect());
-        parts.push(Part::new("summary", vec![table]));
+    if artifacts.len() > 1 {
+        parts.push(Part::new("summary", vec![summary_table(artifacts)]));
     }
+
     let mut summary = vec![format!("Computed by Watershed {VERSION}.").into()];
-    if all.is_empty() && !is_stopped {
+    if artifacts.is_empty() && !is_interrupted {
         summary.push("Add `--own` to check our own expectations.".into());
     }
-    Document { headline: headline(all, is_stopped), summary, parts, ..Document::default() }
+    Document {
+        headline: headline(artifacts, is_interrupted),
+        summary,
+        parts,
+        ..Document::default()
+    }
+}
+
+/// Returns a table that counts the statuses in each artifact.
+fn summary_table<'a>(artifacts: &[Reproduced]) -> Block<'a> {
+    let mut header = vec!["artifact".to_string()];
+    header.extend(Status::PUBLISHED.map(|status| status.in_words().to_string()));
+
+    let mut body = Vec::new();
+    for reproduced in artifacts {
+        let rows: Vec<_> = reproduced.rows().collect();
+        let mut cells = vec![reproduced.artifact.name.clone()];
+        cells.extend(Status::PUBLISHED.map(|status| count_with_status(&rows, status).to_string()));
+        body.push((tone_of_row(reproduced.verdict()), cells));
+    }
+    Block::Table(header, body)
 }
 
 /// Returns the verdict on all rows of all artifacts.
-pub fn verdict(all: &[Reproduced]) -> Verdict {
-    Verdict::of(all.iter().flat_map(Reproduced::rows).map(|(_, judged)| judged.status))
+pub fn verdict(artifacts: &[Reproduced]) -> Verdict {
+    Verdict::from_statuses(
+        artifacts.iter().flat_map(Reproduced::rows).map(|(_, result)| result.status),
+    )
 }
 
 fn tone(verdict: Verdict) -> Tone {
@@ -55,6 +71,7 @@ fn tone(verdict: Verdict) -> Tone {
     }
 }
 
+/// In a table, only the rows that need attention get the tone of their verdict.
 fn tone_of_row(verdict: Verdict) -> Tone {
     if verdict == Verdict::Agree { Tone::Strong } else { tone(verdict) }
 }
@@ -62,34 +79,30 @@ fn tone_of_row(verdict: Verdict) -> Tone {
 /// Returns the rows of an artifact as a table, with remarks below it. Every row is listed, but the
 /// remarks on measurements that are not comparable need `is_verbose`.
 pub fn artifact<'a>(reproduced: &Reproduced, is_verbose: bool) -> Part<'a> {
-    let remarked =
-        reproduced.rows().filter(|(_, judged)| is_verbose || judged.status != Status::Beside);
-    let read = reproduced.artifact.read;
-    let row = |(row, judged): (&Row, &Judged)| {
-        let here = judged.here.as_deref().unwrap_or("-");
-        let published = if row.published.is_empty() { "-" } else { &row.published };
-        let tone = match judged.status {
-            Status::Disagree => Tone::Bad,
-            Status::NotYet | Status::Differs => Tone::Open,
-            _ => Tone::Strong,
-        };
-        (
-            tone,
-            [&row.name, &row.place, published, here, judged.status.in_words()].map(cell).to_vec(),
-        )
-    };
-    let header =
-        ["row", "place", published_header(read), "here", "status"].map(str::to_string).to_vec();
-    let remark = |Remark { rows, status, text }| {
-        format!("{} ({}): {text}", rows.join("; "), status.in_words()).into()
-    };
-    let mut blocks = vec![Block::Table(header, reproduced.rows().map(row).collect())];
-    blocks.push(Block::List(remarks(remarked).into_iter().map(remark).collect()));
-    blocks.push(Block::Text(format!("  {}", reproduced.sources()).into()));
+    let header = ["row", "place", published_header(reproduced.artifact.read), "here", "status"];
+    let body = reproduced.rows().map(|(row, result)| table_row(row, result)).collect();
+    let table = Block::Table(header.map(str::to_string).to_vec(), body);
+
+    let rows_to_explain =
+        reproduced.rows().filter(|(_, result)| is_verbose || result.status != Status::Beside);
+    let mut items = Vec::new();
+    for TableRemark { rows, status, text } in remarks(rows_to_explain) {
+        items.push(format!("{} ({}): {text}", rows.join("; "), status.in_words()).into());
+    }
+
+    let sources = Block::Text(format!("  {}", reproduced.describe_sources()).into());
+    let blocks = vec![table, Block::List(items), sources];
     Part::new("artifact", blocks).heading(&reproduced.artifact.name)
 }
 
-/// Returns a cell on one line, not too wide.
-fn cell(text: &str) -> String {
-    shorten(&text.split_whitespace().collect::<Vec<_>>().join(" "), MAX_WIDTH)
+fn table_row(row: &Row, result: &RowResult) -> (Tone, Vec<String>) {
+    let tone = match result.status {
+        Status::Disagree => Tone::Bad,
+        Status::NotYet | Status::Differs => Tone::Open,
+        _ => Tone::Strong,
+    };
+    let published = if row.published.is_empty() { "-" } else { &row.published };
+    let here = result.here.as_deref().unwrap_or("-");
+    let cells = [&row.name, &row.place, published, here, result.status.in_words()];
+    (tone, cells.map(|cell| shorten(&one_line(cell), MAX_CELL_WIDTH)).to_vec())
 }

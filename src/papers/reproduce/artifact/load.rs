@@ -1,0 +1,403 @@
+//! Reads and validates the TOML file of an artifact.
+//!
+//! The `Written…` types mirror the file, so Serde rejects unknown keys and wrong types.
+//! [`Validator`] checks the rest, such as which keys each kind of row needs.
+
+use super::{Artifact, Chart, ExpectedResult, Figure, Row, SourceMaterial, file_name};
+use dedalus::diagnostic::{Diagnostic, codes};
+use dedalus::source::{FileId, SourceMap, Span};
+use dedalus::syntax::load::{Input, read_text};
+use serde::Deserialize;
+use std::collections::BTreeSet;
+use std::ops::Range;
+use std::path::{Component, Path, PathBuf};
+use toml::Spanned;
+
+/// The options, in addition to `-o`, with which a command writes a file. Rows must not use them.
+const WRITING_OPTIONS: [&str; 4] = ["--output-file", "--witness", "--checkpoint", "--write"];
+
+/// Where errors about the file as a whole point.
+const START_OF_FILE: Range<usize> = 0..0;
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Written {
+    paper: String,
+    read: SourceMaterial,
+    /// The default for the `source` of rows. It defaults to `paper` in turn.
+    source: Option<String>,
+    programs: Option<Spanned<Programs>>,
+    #[serde(default)]
+    row: Vec<WrittenRow>,
+    #[serde(default)]
+    figure: Vec<Spanned<Figure>>,
+    #[serde(default)]
+    chart: Vec<Spanned<Chart>>,
+}
+
+/// Where the authors' programs are.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Programs {
+    /// The address of the repository.
+    repository: String,
+    /// The folder of the programs in the repository.
+    folder: String,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct WrittenRow {
+    name: Spanned<String>,
+    #[serde(default)]
+    kind: WrittenKind,
+    source: Option<String>,
+    #[serde(default)]
+    place: String,
+    #[serde(default)]
+    claim: String,
+    #[serde(default)]
+    published: String,
+    #[serde(default)]
+    command: Vec<String>,
+    /// See [`Row::value`].
+    value: Option<String>,
+    exit: Option<u8>,
+    /// The value that we expect instead of the published one.
+    here: Option<String>,
+    /// Why the published value is wrong.
+    erratum: Option<String>,
+    /// Whether the authors' own program backs the erratum.
+    #[serde(default)]
+    by_authors_program: bool,
+    /// Why we cannot answer yet.
+    reason: Option<String>,
+    #[serde(default)]
+    note: String,
+    #[serde(default)]
+    slow: bool,
+}
+
+#[derive(Deserialize, Default, Clone, Copy, PartialEq, Eq)]
+#[serde(rename_all = "kebab-case")]
+enum WrittenKind {
+    #[default]
+    Verdict,
+    Erratum,
+    Differs,
+    Beside,
+    Own,
+    NotYet,
+}
+
+/// Reads an artifact. `programs` is a clone with the authors' programs, if these are to be run.
+/// `commands` are the commands that a row may run.
+///
+/// # Errors
+/// Returns all mistakes in the description, each with its place, or an error if the clone does not
+/// have the programs.
+// RENAME: read_artifact
+pub fn read(
+    directory: &Path,
+    name: &str,
+    programs: Option<&Path>,
+    commands: &[&str],
+    sources: &mut SourceMap,
+) -> Result<Artifact, Vec<Diagnostic>> {
+    let artifact_folder = directory.join(name);
+    let input = Input::Path(artifact_folder.join(file_name(programs)));
+    let (display_name, text) = read_text(&input).map_err(|error| vec![*error])?;
+    let file = sources.add(display_name, text.clone());
+    let written: Written = toml::from_str(&text).map_err(|error| {
+        let reason = error.message().trim().replace('\n', " ");
+        let message = format!("invalid description of an artifact: {reason}");
+        vec![malformed(file, &error.span().unwrap_or(START_OF_FILE), message)]
+    })?;
+
+    let mut validator = Validator {
+        file,
+        commands,
+        read: written.read,
+        row_names: BTreeSet::new(),
+        picture_files: BTreeSet::new(),
+        errors: Vec::new(),
+    };
+    let programs_folder = validator.find_programs(programs, written.programs.as_ref());
+    let default_source = written.source.as_ref().unwrap_or(&written.paper);
+    let rows = validator.convert_rows(written.row, default_source);
+    for figure in &written.figure {
+        validator.check_picture_file(&figure.get_ref().file, &figure.span());
+        validator.check_command(&figure.get_ref().command, &figure.span());
+    }
+    for chart in &written.chart {
+        validator.check_picture_file(&chart.get_ref().file, &chart.span());
+        validator.check_chart(chart.get_ref(), &chart.span(), &rows);
+    }
+    if !validator.errors.is_empty() {
+        return Err(validator.errors);
+    }
+
+    Ok(Artifact {
+        name: name.to_string(),
+        folder: programs_folder.unwrap_or(artifact_folder),
+        paper: written.paper,
+        read: written.read,
+        rows,
+        figures: written.figure.into_iter().map(Spanned::into_inner).collect(),
+        charts: written.chart.into_iter().map(Spanned::into_inner).collect(),
+    })
+}
+
+fn malformed(file: FileId, span: &Range<usize>, message: impl Into<String>) -> Diagnostic {
+    Diagnostic::at(codes::MALFORMED_ARTIFACT, Span::new(file, span.start, span.end), message, "")
+        .help("`watershed explain E1501` lists the keys that a row of each kind needs")
+}
+
+/// Collects all errors of one file.
+struct Validator<'a> {
+    file: FileId,
+    /// The commands that a row or figure may run.
+    commands: &'a [&'a str],
+    read: SourceMaterial,
+    row_names: BTreeSet<String>,
+    picture_files: BTreeSet<PathBuf>,
+    errors: Vec<Diagnostic>,
+}
+
+impl Validator<'_> {
+    fn report(&mut self, span: &Range<usize>, message: impl Into<String>) {
+        self.errors.push(malformed(self.file, span, message));
+    }
+
+    /// Returns the folder with the authors' programs, if the user has given a `clone` of their
+    /// repository.
+    fn find_programs(
+        &mut self,
+        clone: Option<&Path>,
+        written: Option<&Spanned<Programs>>,
+    ) -> Option<PathBuf> {
+        if clone.is_some() != written.is_some() {
+            let span = written.map_or(START_OF_FILE, Spanned::span);
+            self.report(&span, "expected `programs` in `authors.toml`, and in no other file");
+        }
+
+        let clone = clone?;
+        let Programs { repository, folder } = written?.get_ref();
+        let path = clone.join(folder);
+        if !path.is_dir() {
+            let clone = clone.display();
+            let message = format!("`{clone}` is not a clone of {repository}: it has no `{folder}`");
+            let help = format!("to get a clone: git clone {repository}");
+            self.errors.push(Diagnostic::new(codes::NO_PROGRAMS, message).help(help));
+        }
+        Some(path)
+    }
+
+    /// Returns the valid rows, with the published ones first.
+    fn convert_rows(&mut self, written: Vec<WrittenRow>, default_source: &str) -> Vec<Row> {
+        if written.is_empty() {
+            self.report(&START_OF_FILE, "expected at least one row (`[[row]]`), found none");
+        }
+
+        let mut rows = Vec::new();
+        for row in written {
+            let errors_before = self.errors.len();
+            self.check_row(&row);
+            if self.errors.len() == errors_before {
+                rows.push(row.into_row(default_source));
+            }
+        }
+        rows.sort_by_key(|row| !row.is_published());
+        rows
+    }
+
+    fn check_row(&mut self, row: &WrittenRow) {
+        let name = row.name.get_ref();
+        let span = &row.name.span();
+        if !self.row_names.insert(name.clone()) {
+            self.report(span, format!("two rows have the name `{name}`"));
+        }
+        self.check_keys(row);
+        self.check_values(row);
+        if row.kind != WrittenKind::NotYet && !row.command.is_empty() {
+            self.check_command(&row.command, span);
+        }
+    }
+
+    /// Checks that a row has the keys that its kind needs, and none that it forbids.
+    fn check_keys(&mut self, row: &WrittenRow) {
+        use WrittenKind::{Beside, Differs, Erratum, NotYet, Own, Verdict};
+
+        // A key is required in rows of the given kinds, and forbidden in all others.
+        let name = row.name.get_ref();
+        let mut check = |key: &str, is_present: bool, kinds: &[WrittenKind]| {
+            if is_present == kinds.contains(&row.kind) {
+                return;
+            }
+            let message = if is_present {
+                format!("expected no `{key}` in a row of this kind (`{name}`), found one")
+            } else {
+                format!("expected `{key}` in a row of this kind (`{name}`), found none")
+            };
+            self.report(&row.name.span(), message);
+        };
+
+        check("here", row.here.is_some(), &[Erratum, Differs, Beside, Own]);
+        check("erratum", row.erratum.is_some(), &[Erratum]);
+        if row.kind == Differs {
+            check("note", !row.note.is_empty(), &[Differs]);
+        }
+        check("reason", row.reason.is_some(), &[NotYet]);
+        check("command", !row.command.is_empty(), &[Verdict, Erratum, Differs, Beside, Own]);
+        if row.kind == NotYet {
+            check("value", row.value.is_some(), &[]);
+            check("exit", row.exit.is_some(), &[]);
+        } else {
+            check("published", !row.published.is_empty(), &[Verdict, Erratum, Differs, Beside]);
+        }
+    }
+
+    fn check_values(&mut self, row: &WrittenRow) {
+        let name = row.name.get_ref();
+        let span = &row.name.span();
+        for (key, text) in [
+            ("name", Some(name)),
+            ("erratum", row.erratum.as_ref()),
+            ("reason", row.reason.as_ref()),
+        ] {
+            if text.is_some_and(|text| text.trim().is_empty()) {
+                let message = format!("expected a text as `{key}` of a row, found none (`{name}`)");
+                self.report(span, message);
+            }
+        }
+
+        let must_differ = matches!(row.kind, WrittenKind::Erratum | WrittenKind::Differs);
+        if must_differ && row.here.as_ref() == Some(&row.published) {
+            let message =
+                format!("expected `here` to differ from `published` (`{name}`), found the same");
+            self.report(span, message);
+        }
+
+        let is_firsthand = self.read == SourceMaterial::Paper || row.by_authors_program;
+        if row.kind == WrittenKind::Erratum && !is_firsthand {
+            let evidence = "the paper itself, or the authors' own program";
+            let message =
+                format!("expected {evidence} behind an erratum (`{name}`), found neither");
+            self.report(span, message);
+        }
+
+        if let Some(value) = &row.value
+            && !value.is_empty()
+            && !value.starts_with('/')
+        {
+            let message =
+                format!("expected a JSON pointer that begins with `/`, found `{value}` (`{name}`)");
+            self.report(span, message);
+        }
+    }
+
+    fn check_command(&mut self, command: &[String], span: &Range<usize>) {
+        let is_known = command.first().is_some_and(|name| self.commands.contains(&name.as_str()));
+        if !is_known {
+            let known = self.commands.join(", ");
+            let actual = command.first().map_or("none".to_string(), |name| format!("`{name}`"));
+            self.report(span, format!("expected a command, one of {known}, found {actual}"));
+        }
+        if let Some(option) = command.iter().find(|argument| writes_file(argument)) {
+            self.report(span, format!("expected a command that writes no file, found `{option}`"));
+        }
+    }
+
+    /// A picture must go into an `.svg` file of its own inside the artifact's folder.
+    fn check_picture_file(&mut self, file: &str, span: &Range<usize>) {
+        let path = Path::new(file);
+        let is_inside = path.components().all(|part| matches!(part, Component::Normal(_)));
+        if !is_inside || !file.ends_with(".svg") {
+            let message =
+                format!("expected a file below the folder that ends with `.svg`, found `{file}`");
+            self.report(span, message);
+        }
+
+        // Compare components, because `a//b` and `a/./b` mean `a/b`.
+        if !self.picture_files.insert(path.components().collect()) {
+            self.report(span, format!("two figures have the file `{file}`"));
+        }
+    }
+
+    fn check_chart(&mut self, chart: &Chart, span: &Range<usize>, rows: &[Row]) {
+        if chart.groups.is_empty() || chart.series.is_empty() {
+            self.report(span, "expected `groups` and `series` of a chart, found an empty list");
+        }
+
+        for series in &chart.series {
+            if series.rows.len() != chart.groups.len() {
+                let message = format!(
+                    "expected one row for each group in `{}`, found {} rows for {} groups",
+                    series.name,
+                    series.rows.len(),
+                    chart.groups.len()
+                );
+                self.report(span, message);
+            }
+            for name in &series.rows {
+                let message = match rows.iter().find(|row| row.name == *name) {
+                    None => format!("expected the name of a row, found `{name}`"),
+                    Some(Row { expectation: ExpectedResult::NotYet { .. }, .. }) => {
+                        format!("expected a row with a value, found `{name}`, which is not yet")
+                    }
+                    Some(_) => continue,
+                };
+                self.report(span, message);
+            }
+        }
+    }
+}
+
+impl WrittenRow {
+    /// Fills in the defaults of a row that has been validated.
+    fn into_row(self, default_source: &str) -> Row {
+        let here = self.here.unwrap_or_default();
+        let expectation = match self.kind {
+            WrittenKind::Verdict => ExpectedResult::Published,
+            WrittenKind::Erratum => {
+                ExpectedResult::Erratum { here, why: self.erratum.unwrap_or_default() }
+            }
+            WrittenKind::Differs => ExpectedResult::Differs { here },
+            WrittenKind::Beside => ExpectedResult::NotComparable { here },
+            WrittenKind::Own => ExpectedResult::Own { here },
+            WrittenKind::NotYet => {
+                ExpectedResult::NotYet { reason: self.reason.unwrap_or_default() }
+            }
+        };
+        let source = if self.kind == WrittenKind::Own {
+            String::new()
+        } else {
+            self.source.unwrap_or_else(|| default_source.to_string())
+        };
+
+        Row {
+            name: self.name.into_inner(),
+            source,
+            place: self.place,
+            claim: self.claim,
+            published: self.published,
+            command: self.command,
+            value: self.value.unwrap_or_else(|| "/verdict".to_string()),
+            exit: self.exit,
+            expectation,
+            note: self.note,
+            slow: self.slow,
+        }
+    }
+}
+
+/// Returns whether an argument is an option that writes a file. Short options may be combined, as
+/// in `-qo`.
+fn writes_file(argument: &str) -> bool {
+    if argument.starts_with("--") {
+        let name = argument.split_once('=').map_or(argument, |(name, _)| name);
+        WRITING_OPTIONS.contains(&name)
+    } else {
+        argument.starts_with('-') && argument.contains('o')
+    }
+}
