@@ -3,22 +3,38 @@
 //!
 //! | File | Part |
 //! |---|---|
-//! | `clauses` | the rules as the user wrote them, before shorthands were written out |
-//! | `steps` | what each step receives, writes and sends |
-//! | `support` | on which stored facts a derivation rests, and which condition turned a message away |
-//! | `claim`, `reasons` | the conditions of the property, and the steps that brought them about |
-//! | `liveness` | the reasons for `finally` and `converge`, which are mostly about what did not happen |
-//! | `selection` | which steps get a row, and which of them two runs share |
-//! | `rows`, `words` | the text |
+//! | [`facts`] | facts whose first value is their location, as in all these files |
+//! | [`clauses`] | the rules as the user wrote them, before shorthands were written out |
+//! | [`steps`] | what each step receives, writes and sends |
+//! | [`support`], [`refusal`] | why a rule fires in a step, or why it does not |
+//! | [`claim`] | the conditions of the property |
+//! | [`reasons`] | the steps that brought them about |
+//! | [`liveness`] | the reasons for `finally` and `converge`: mostly what did not happen |
+//! | [`comparison`] | which steps two runs share, and where they part |
+//! | [`selection`] | which steps get a row |
+//! | [`rows`], [`words`] | the text |
 //!
 //! Everything that a trace states is read from the records of a simulation. Which steps and reasons
-//! it picks is a heuristic, on which no verdict depends. In these files, the first value of a fact
-//! or pattern is always its location.
+//! it picks is a heuristic, on which no verdict depends.
+//!
+//! # Terms
+//!
+//! - A *trigger* is a message, timer or input that a step handles. An *offer* is a `may` or `must`
+//!   rule, which makes an input available.
+//! - A *stored* relation is carried from step to step. An *event* holds only in a step with some
+//!   trigger, and a *view* follows from stored facts and constants.
+//! - A *helper* is a deductive rule between what a step reads and its effect.
+//! - A *guard* is a literal of a rule other than its trigger.
+//! - The *slot* of a stored fact is its node and key, under which a write would replace it.
+//! - An *observer* is a rule that reads a *snapshot*, which has the facts of all nodes.
 
 mod claim;
 mod clauses;
+mod comparison;
+mod facts;
 mod liveness;
 mod reasons;
+mod refusal;
 mod rows;
 mod selection;
 mod steps;
@@ -33,6 +49,7 @@ use semantics::simulate::{REFERENCE, Simulation, Simulator};
 
 /// A replayed run.
 #[derive(Debug, Clone)]
+// RENAME: RecordedRun
 pub struct Recorded<'a> {
     /// What the run shows. Empty if the text around it says so.
     pub title: String,
@@ -47,9 +64,9 @@ pub struct Recorded<'a> {
     pub property: Option<(Property, usize)>,
     /// Whether even idle steps get a row, because a headline counts them.
     pub shows_idle_steps: bool,
-    /// What took the steps. The trace asks it for the state between them.
+    /// The simulator with which to recompute the state between the steps.
     pub simulator: Simulator,
-    /// The limit on the facts of one step, which also applies to these questions.
+    /// The limit on the facts of one step, for that simulator.
     pub max_facts: usize,
 }
 
@@ -75,9 +92,32 @@ impl<'a> Recorded<'a> {
 }
 
 /// One run, or two that are compared, with their program.
+///
+/// ```
+/// use dedalus::program::NodeId;
+/// use dedalus::program::resolve::resolve;
+/// use dedalus::schedule::ScheduledStep;
+/// use dedalus::syntax::load::{Input, load};
+/// use semantics::Simulation;
+/// use witness::trace::{Recorded, Subject};
+///
+/// let text = "nodes a, b; go(#a)@1; ping(#b)@async :- go(#a);";
+/// let loaded = load(&[Input::Text { name: "ping.ded".into(), text: text.into() }]);
+/// let (program, _) = resolve(&loaded.sources, &loaded.trees, &Default::default());
+/// let program = program.expect("the text has no errors");
+///
+/// let mut simulation = Simulation::new(&program, &Default::default());
+/// let records = [simulation.deliver(&ScheduledStep::of(NodeId(0), [])).expect("a can start")];
+/// let run = Recorded::new(&records, records.len());
+///
+/// let trace = Subject::new(&program, &loaded.sources, [run]).trace(false);
+/// let (_, effect) = &trace.sections[0].rows[0].effects[0];
+/// assert_eq!(effect, "sends ping to b");
+/// ```
 #[derive(Debug, Clone)]
+// RENAME: TraceSubject
 pub struct Subject<'a> {
-    /// The program.
+    /// The program that the runs execute.
     pub program: &'a Program,
     /// Its text, from which rules are quoted.
     pub sources: &'a SourceMap,
@@ -103,6 +143,7 @@ impl<'a> Subject<'a> {
         let clauses = clauses::Clauses::new(self.program, self.sources);
         let runs: Vec<steps::Run<'_>> =
             self.runs.iter().map(|run| steps::Run::new(&clauses, run)).collect();
+
         let mut explanation = reasons::Explanation::new(&clauses, &runs, self.in_depth);
         let claim = claim::Claim::state(&mut explanation);
         if claim.is_liveness {
@@ -110,8 +151,12 @@ impl<'a> Subject<'a> {
         } else {
             explanation.answer_questions();
         }
+
         let selection = selection::Selection::new(&mut explanation, &claim, all_steps);
-        rows::Writer::new(&explanation, &claim, &selection).trace()
+        if clauses.is_over_work_limit() {
+            tracing::info!("the trace has fewer reasons, because explaining it is too much work");
+        }
+        rows::TraceWriter::new(&explanation, &claim, &selection).trace()
     }
 }
 
@@ -128,7 +173,7 @@ pub struct Trace {
     pub conditions: Vec<String>,
     /// Where two runs part, and what each of them takes there. Empty for one run.
     pub race: Vec<String>,
-    /// The index of that step in each run.
+    /// The index of the step at which they part, by run.
     pub parting: Option<[usize; 2]>,
     /// One run, or else the steps that two runs share followed by the rest of each.
     pub sections: Vec<Section>,
@@ -144,17 +189,20 @@ pub struct Trace {
 
 /// A rule as the program has it.
 #[derive(Debug, Clone)]
+// RENAME: RuleQuote
 pub struct Quote {
-    /// Its position.
+    /// Its position in the sources.
     pub span: Span,
     /// `line 7`, or `file.ded:7` if it is not in the first file.
+    // RENAME: line
     pub place: String,
     /// Its text, on one line.
     pub text: String,
 }
 
-/// Successive steps.
+/// The steps of one run, or those that two runs share.
 #[derive(Debug, Clone, Default)]
+// RENAME: TraceSection
 pub struct Section {
     /// Its heading, which may be empty.
     pub title: String,
@@ -167,8 +215,9 @@ pub struct Section {
     pub last: Vec<Cell>,
 }
 
-/// A step.
+/// The description of one step.
 #[derive(Debug, Clone, Default)]
+// RENAME: TraceRow
 pub struct Row {
     /// Its number among the rows, such as `7` or `7a`.
     pub label: String,
@@ -192,10 +241,11 @@ pub struct Row {
 
 /// The kind of an effect.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+// RENAME: StepEffectKind
 pub enum Effect {
-    /// A write or a message.
+    /// A write, a message or a timer, or a remark that nothing changes.
     Plain,
-    /// A condition turns the trigger away.
+    /// A guard keeps a rule from reacting to the trigger.
     Refusal,
     /// A crash, a restart, or a lost or duplicated message.
     Fault,
@@ -203,6 +253,7 @@ pub enum Effect {
 
 /// The facts of one relation at one node.
 #[derive(Debug, Clone)]
+// RENAME: StateCell
 pub struct Cell {
     /// The columns of each fact.
     pub facts: Vec<String>,
@@ -212,6 +263,7 @@ pub struct Cell {
 
 /// A condition with its reasons.
 #[derive(Debug, Clone)]
+// RENAME: TraceTopic
 pub struct Topic {
     /// The condition, such as `s2 has no log(_, 1)`.
     pub condition: String,
@@ -225,6 +277,7 @@ pub struct Topic {
 
 /// What one step contributes to a condition.
 #[derive(Debug, Clone)]
+// RENAME: TraceReason
 pub struct Reason {
     /// The index of the step among all steps of its run, or `None` if the reason is about how the
     /// run ends.

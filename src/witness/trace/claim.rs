@@ -1,34 +1,48 @@
 //! States what the runs show, and asks the first question about each of its conditions.
+//!
+//! For example, if a run violates `never two`, whose rule finds two nodes with `leader()`, the
+//! *claim* quotes that rule and has the *conditions* "a has leader" and "b has leader". Each of
+//! them becomes a *topic*, under which the trace lists its reasons.
 
-use super::clauses::{Action, Clause, Literal, matching};
-use super::reasons::{Explanation, Question, Search};
+use super::clauses::{BodyFailure, Clause, Clauses, Literal};
+use super::facts::{Located, first_match, ground_fact, has_match, matching};
+use super::reasons::{Explanation, Presence, Question, SearchRange};
+use super::steps::Run;
 use super::support::{Derivation, Scope};
-use super::words::distinct;
+use super::words::{RUN_NAMES, distinct};
 use crate::provenance::Pattern;
-use dedalus::program::{Fact, LocatedFact, Promise, Property, RelationId, Value};
+use dedalus::program::{Fact, LocatedFact, Program, Promise, Property, RelationId, Value};
 use dedalus::source::Span;
+use itertools::Itertools;
 use semantics::eval::naive::Binding;
 use semantics::snapshot::located;
 
+/// The index of the run that violates a property. Only a divergence has a second one.
+pub const ONLY_RUN: usize = 0;
+
+/// What the runs of a trace show.
 #[derive(Default)]
-pub struct Claim {
+pub(crate) struct Claim {
+    /// The rule of the property, if there is one to quote.
     pub rule: Option<Span>,
+    /// The conditions, as text.
     pub conditions: Vec<String>,
     /// The facts that the conditions are about.
     pub patterns: Vec<Pattern>,
+    /// The nodes that the conditions are about.
     pub nodes: Vec<Value>,
     /// The relations of the conditions, and the stored ones behind them.
     pub watched: Vec<RelationId>,
     /// Of two runs, the one that needs no reasons because only the other has a fault.
     pub faultless: Option<usize>,
-    /// Whether the conditions hold forever, or again and again.
+    /// Whether the conditions hold forever or infinitely often, as opposed to at one moment.
     is_lasting: bool,
     /// Whether a `finally` or `converge` property is violated.
     pub is_liveness: bool,
-    /// For such a property, the facts that should not hold and those that should, each with the
-    /// index of its topic.
-    pub unwanted: Vec<(usize, Fact)>,
-    pub wanted: Vec<(usize, Pattern)>,
+    /// For such a property, the facts that hold but should not.
+    pub unwanted: Vec<UnwantedFact>,
+    /// For such a property, the facts that should hold but do not.
+    pub wanted: Vec<WantedFact>,
     /// The values that the tests of the property compare.
     pub compared: Vec<Value>,
     /// If the relation of a `finally` is false, the conditions of the rule that comes closest to
@@ -36,388 +50,460 @@ pub struct Claim {
     pub closest: Option<Box<Claim>>,
 }
 
+pub(crate) struct UnwantedFact {
+    /// An index into [`Explanation::topics`].
+    pub topic: usize,
+    pub fact: Fact,
+}
+
+pub(crate) struct WantedFact {
+    /// An index into [`Explanation::topics`].
+    pub topic: usize,
+    pub pattern: Pattern,
+}
+
+/// How a condition relates a node to a fact.
+#[derive(Clone, Copy)]
+enum Verb {
+    Has,
+    Had,
+    HasNo,
+    HadNo,
+}
+
 impl Claim {
+    /// States the claim, and adds its topics and first questions to the explanation.
     pub fn state(explanation: &mut Explanation<'_>) -> Claim {
         let Explanation { clauses, runs, .. } = *explanation;
-        let mut claim = Claim::default();
+        let mut builder = ClaimBuilder { clauses, runs, explanation, claim: Claim::default() };
         match (runs[0].recorded.property, runs[0].recorded.fact) {
-            (Some((property, _)), _) => claim.violation(explanation, property),
-            (_, Some(fact)) if runs.len() == 2 => claim.divergence(explanation, fact),
-            _ => claim.watched.extend(&clauses.stored),
+            (Some((property, _)), _) => builder.state_violation(property),
+            (_, Some(fact)) if runs.len() == 2 => builder.state_divergence(fact),
+            _ => builder.claim.watched.extend(&clauses.stored),
         }
-        let read: Vec<RelationId> = claim.patterns.iter().map(|pattern| pattern.relation).collect();
-        let views = read.iter().filter(|read| !clauses.stored.contains(read));
-        let behind: Vec<RelationId> = views.flat_map(|&view| clauses.reads(view)).collect();
-        let stored = behind.iter().filter(|read| clauses.stored.contains(read));
-        claim.watched.extend(distinct(read.iter().chain(stored).copied()));
-        claim
-            .watched
-            .retain(|&id| !clauses.is_generated(id) && !clauses.program.relation(id).observer);
+        builder.finish()
+    }
+}
+
+struct ClaimBuilder<'e, 'a> {
+    clauses: &'a Clauses<'a>,
+    runs: &'a [Run<'a>],
+    explanation: &'e mut Explanation<'a>,
+    claim: Claim,
+}
+
+impl<'a> ClaimBuilder<'_, 'a> {
+    /// Works out which relations to watch, and says so if the conditions may hold in only a part of
+    /// the loop.
+    fn finish(self) -> Claim {
+        let ClaimBuilder { clauses, runs, mut claim, .. } = self;
+        let mentioned = claim.patterns.iter().map(|pattern| pattern.relation);
+        let views = mentioned.clone().filter(|&id| !clauses.is_stored(id));
+        let dependencies: Vec<RelationId> =
+            views.flat_map(|view| clauses.dependencies(view)).collect();
+        let stored = dependencies.iter().copied().filter(|&id| clauses.is_stored(id));
+        claim.watched.extend(distinct(mentioned.chain(stored)));
+        claim.watched.retain(|&id| !clauses.is_generated(id) && !clauses.is_observer(id));
+
         claim.conditions = distinct(claim.conditions);
-        let is_passing = behind.iter().any(|id| clauses.events.contains(id));
-        let is_busy = runs[0].steps.iter().any(|step| step.in_loop && !step.is_idle());
         if claim.is_lasting
-            && runs.len() == 1
-            && (runs[0].loop_changes_state() || is_passing && is_busy)
+            && let [run] = runs
         {
-            claim.conditions.push("this recurs in each repetition of the loop".to_string());
+            let reads_event = dependencies.iter().any(|&id| clauses.is_event(id));
+            let is_loop_busy = run.loop_steps().any(|step| !step.is_idle());
+            if run.loop_changes_state() || (reads_event && is_loop_busy) {
+                claim.conditions.push("this recurs in each repetition of the loop".to_string());
+            }
         }
         claim
     }
 
-    fn divergence(&mut self, explanation: &mut Explanation<'_>, contested: &LocatedFact) {
-        let Explanation { clauses, runs, .. } = *explanation;
+    /// States that only one of two runs ends with the contested fact.
+    fn state_divergence(&mut self, contested: &LocatedFact) {
+        let ClaimBuilder { clauses, runs, .. } = *self;
         let fact = located(clauses.program, contested.node, &contested.fact);
-        let holding = usize::from(!runs[0].last.contains(&fact) && runs[1].last.contains(&fact));
+        let is_only_in_second = !runs[0].last.contains(&fact) && runs[1].last.contains(&fact);
+        let holding = if is_only_in_second { 1 } else { 0 };
         let lacking = 1 - holding;
-        self.faultless = (0..2).find(|&run| !runs[run].has_faults() && runs[1 - run].has_faults());
-        if self.faultless != Some(lacking) {
-            let any = clauses.any(fact.relation, Some(fact.values[0]));
-            if let Some(rival) = matching(&runs[lacking].last, &any)
-                .find(|other| !runs[holding].last.contains(other))
-            {
-                self.present(explanation, lacking, runs[lacking].snapshot(), rival);
+        self.claim.faultless =
+            (0..2).find(|&run| !runs[run].has_faults() && runs[1 - run].has_faults());
+        let explains_absence = self.claim.faultless != Some(lacking);
+        let explains_presence = self.claim.faultless != Some(holding);
+
+        // Of a fact that the run has instead, only its origin matters, and not why it lasts.
+        if explains_absence {
+            let similar = clauses.wildcard(fact.relation, Some(fact.location()));
+            let mut candidates = matching(&runs[lacking].last, &similar);
+            if let Some(rival) = candidates.find(|rival| !runs[holding].last.contains(rival)) {
+                self.add_present(lacking, runs[lacking].snapshot(), rival);
             }
-            self.is_lasting = true;
-            self.absent(explanation, lacking, Pattern::of(&fact));
         }
-        self.is_lasting = true;
-        if self.faultless != Some(holding) {
-            self.present(explanation, holding, runs[holding].snapshot(), &fact);
+        self.claim.is_lasting = true;
+        if explains_absence {
+            self.add_absent(lacking, Pattern::of(&fact));
         }
+        if explains_presence {
+            self.add_present(holding, runs[holding].snapshot(), &fact);
+        }
+
+        // The topics remain, but a single sentence replaces their conditions.
         let node = clauses.program.show_node(contested.node);
-        let [one, other] = [holding, lacking].map(|run| ["A", "B"][run]);
-        let comes_and_goes = runs[lacking].steps.iter().any(|step| {
-            step.in_loop
-                && step.node == fact.values[0]
-                && step.record.derived.contains(&contested.fact)
+        let comes_and_goes = runs[lacking].loop_steps().any(|step| {
+            step.node == fact.location() && step.record.derived.contains(&contested.fact)
         });
         let contrast = if comes_and_goes { "it comes and goes forever" } else { "not" };
-        self.conditions = vec![format!(
-            "{node} ends with {} in run {one}, but {contrast} in run {other}",
-            clauses.fact(&fact)
+        self.claim.conditions = vec![format!(
+            "{node} ends with {} in run {}, but {contrast} in run {}",
+            clauses.show_fact(&fact),
+            RUN_NAMES[holding],
+            RUN_NAMES[lacking]
         )];
     }
 
-    fn violation(&mut self, explanation: &mut Explanation<'_>, property: Property) {
-        let Explanation { clauses, runs, .. } = *explanation;
-        self.is_liveness = property.kind.is_eventual();
-        self.is_lasting = self.is_liveness;
-        let any = clauses.any(property.relation, None);
-        let Some(fact) = matching(&runs[0].last, &any).next() else {
-            self.absent(explanation, 0, any.clone());
-            if self.is_liveness {
-                self.closest_rule(explanation, &any);
+    /// States why the relation of a property is true, or false, in the last snapshot.
+    fn state_violation(&mut self, property: Property) {
+        let clauses = self.clauses;
+        let run = &self.runs[ONLY_RUN];
+        self.claim.is_liveness = property.kind.is_eventual();
+        self.claim.is_lasting = self.claim.is_liveness;
+
+        let pattern = clauses.wildcard(property.relation, None);
+        let Some(fact) = first_match(&run.last, &pattern) else {
+            self.add_absent(ONLY_RUN, pattern.clone());
+            if self.claim.is_liveness {
+                self.add_closest_rule(&pattern);
             }
             return;
         };
-        match self.derivation(explanation, fact) {
-            Some((scope, derivation)) if !clauses.stored.contains(&fact.relation) => {
-                self.rule = matches!(property.promise, None | Some(Promise::Lemma))
-                    .then_some(derivation.0.span);
-                self.body(explanation, scope, derivation);
+
+        if let Some((scope, derivation)) = self.derivation(fact)
+            && !clauses.is_stored(fact.relation)
+        {
+            if matches!(property.promise, None | Some(Promise::Lemma)) {
+                self.claim.rule = Some(derivation.clause.span);
             }
-            _ if clauses.is_generated(fact.relation) => self.rule = Some(property.span),
-            _ => self.present(explanation, 0, runs[0].snapshot(), fact),
+            self.add_body(scope, &derivation);
+        } else if clauses.is_generated(fact.relation) {
+            self.claim.rule = Some(property.span);
+        } else {
+            self.add_present(ONLY_RUN, run.snapshot(), fact);
         }
     }
 
     /// Cites the rule that comes closest to deriving a missing fact from the snapshot, with the
     /// condition that fails.
-    fn closest_rule(&mut self, explanation: &mut Explanation<'_>, wanted: &Pattern) {
-        let Explanation { clauses, runs, .. } = *explanation;
-        let scope = runs[0].snapshot();
-        if clauses.is_generated(wanted.relation)
-            || !clauses.of(wanted.relation).all(Clause::observes)
-        {
+    fn add_closest_rule(&mut self, wanted: &Pattern) {
+        let ClaimBuilder { clauses, runs, .. } = *self;
+        let run = &runs[ONLY_RUN];
+        let rules = || clauses.with_head(wanted.relation);
+        if clauses.is_generated(wanted.relation) || !rules().all(Clause::observes) {
             return;
         }
-        let failures = clauses.of(wanted.relation).filter_map(|clause| {
-            let (at, bindings) =
-                clauses.solve(clause, clause.start(wanted, None)?, scope.facts).err()?;
-            Some((clause, at, bindings.into_iter().next()?))
+
+        let failures = rules()
+            .filter_map(|clause| Some((clause, clauses.failure(run.snapshot(), clause, wanted)?)));
+        let furthest = failures.max_by_key(|(clause, failure)| {
+            let atom = clause.body[failure.guard_index].pattern(&failure.bindings[0]);
+            let node = atom.and_then(|atom| atom.location());
+            let is_running = node.is_none_or(|node| !run.has_crashed(node));
+            (failure.guard_index, is_running)
         });
-        let progress = |(clause, at, binding): &(&Clause, usize, Binding)| {
-            let node = clause.body[*at].pattern(binding).and_then(|pattern| pattern.values[0]);
-            let is_running = node.is_none_or(|node| !runs[0].has_crashed(node));
-            (*at, is_running)
-        };
-        let Some((clause, at, binding)) = failures.max_by_key(progress) else { return };
+        let Some((clause, BodyFailure { guard_index, bindings })) = furthest else { return };
 
-        let mut closest = Claim { is_liveness: true, is_lasting: true, ..Claim::default() };
-        closest.literals(explanation, scope, clause, &clause.body[..at], &binding);
-        closest.failure(explanation, clause, &clause.body[at], &binding);
+        let claim = Claim { is_liveness: true, is_lasting: true, ..Claim::default() };
+        let mut builder = ClaimBuilder { clauses, runs, explanation: self.explanation, claim };
+        builder.add_literals(run.snapshot(), clause, &clause.body[..guard_index], &bindings[0]);
+        builder.add_failure(clause, &clause.body[guard_index], &bindings[0]);
+        let mut closest = builder.claim;
 
-        let rules = distinct(clauses.of(wanted.relation).map(|rule| rule.span)).len();
-        if rules > 1 {
-            self.conditions.push(format!("none of its {rules} rules gets further than this one"));
+        let count = distinct(rules().map(|rule| rule.span)).len();
+        if count > 1 {
+            let remark = format!("none of its {count} rules gets further than this one");
+            self.claim.conditions.push(remark);
         }
-        self.rule = Some(clause.span);
-        self.conditions.append(&mut closest.conditions);
-        self.closest = Some(Box::new(closest));
+        self.claim.rule = Some(clause.span);
+        self.claim.conditions.append(&mut closest.conditions);
+        self.claim.closest = Some(Box::new(closest));
     }
 
     /// Adds the conditions that make a literal false in the last snapshot.
-    fn failure(
-        &mut self,
-        explanation: &mut Explanation<'_>,
-        clause: &Clause,
-        literal: &Literal,
-        binding: &Binding,
-    ) {
-        let Explanation { clauses, runs, .. } = *explanation;
-        let run = &runs[0];
+    fn add_failure(&mut self, clause: &Clause, literal: &Literal, binding: &Binding) {
+        let clauses = self.clauses;
+        let run = &self.runs[ONLY_RUN];
         let Some(pattern) = literal.pattern(binding) else {
-            self.compared.extend(
-                literal.variables().iter().filter_map(|variable| binding[variable.0 as usize]),
-            );
-            let operands = clauses.operands(clause, literal, binding);
+            self.record_compared(literal, binding);
+            let operands = clauses.show_operands(clause, literal, binding);
             if !operands.is_empty() {
-                self.conditions
-                    .push(format!("{} fails with {operands}", clauses.quote(literal.span()).text));
+                let test = clauses.quote(literal.span()).text;
+                self.claim.conditions.push(format!("{test} fails with {operands}"));
             }
             return;
         };
 
         let is_generated = clauses.is_generated(pattern.relation);
-        if let Some(blocker) = matching(&run.last, &pattern).next() {
+        if let Some(blocker) = first_match(&run.last, &pattern) {
             if !is_generated {
-                self.present(explanation, 0, run.snapshot(), blocker);
+                self.add_present(ONLY_RUN, run.snapshot(), blocker);
             }
-            if let Some((scope, derivation)) = self.derivation(explanation, blocker)
-                && derivation.0.observes()
+            if let Some((scope, derivation)) = self.derivation(blocker)
+                && derivation.clause.observes()
             {
-                self.body(explanation, scope, derivation);
+                self.add_body(scope, &derivation);
             }
-        } else if let Some(node) = pattern.values[0]
+        } else if let Some(node) = pattern.location()
             && run.has_crashed(node)
         {
-            self.conditions.push(format!("{} has crashed", clauses.program.show_value(node)));
+            self.claim.conditions.push(format!("{} has crashed", clauses.program.show_value(node)));
         } else if !is_generated {
-            self.absent(explanation, 0, pattern);
+            self.add_absent(ONLY_RUN, pattern);
         }
     }
 
-    /// Returns how a fact of the last snapshot is derived: in the latest step of its node that has
-    /// it, or else from the snapshot.
-    fn derivation<'a>(
-        &self,
-        explanation: &Explanation<'a>,
-        fact: &Fact,
-    ) -> Option<(Scope<'a>, Derivation<'a>)> {
-        let Explanation { clauses, runs, .. } = *explanation;
-        let in_step = runs[0].latest_with(fact).map(|step| runs[0].scope(step));
-        let mut scopes = in_step
-            .filter(|_| clauses.events.contains(&fact.relation))
-            .into_iter()
-            .chain([runs[0].snapshot()])
-            .chain(in_step);
-        scopes.find_map(|scope| {
-            Some((scope, clauses.derivations(scope, fact, &[Action::Derive]).next()?))
-        })
+    fn record_compared(&mut self, test: &Literal, binding: &Binding) {
+        let values =
+            test.variables().into_iter().filter_map(|variable| binding[variable.0 as usize]);
+        self.claim.compared.extend(values);
     }
 
-    fn body<'a>(
-        &mut self,
-        explanation: &mut Explanation<'a>,
-        scope: Scope<'a>,
-        (clause, bindings): Derivation<'a>,
-    ) {
-        self.literals(explanation, scope, clause, &clause.body, &bindings[0]);
+    /// Returns how a fact of the last snapshot is derived: from the snapshot, or else in the latest
+    /// step that has it. For an event, that step is tried first.
+    fn derivation(&self, fact: &Fact) -> Option<(Scope<'a>, Derivation<'a>)> {
+        let run = &self.runs[ONLY_RUN];
+        let latest_step = run.latest_with(fact).map(|step| run.scope(step));
+        let mut scopes = Vec::new();
+        if self.clauses.is_event(fact.relation) {
+            scopes.extend(latest_step);
+        }
+        scopes.push(run.snapshot());
+        scopes.extend(latest_step);
+        scopes.into_iter().find_map(|scope| Some((scope, self.clauses.deduction(scope, fact)?)))
     }
 
-    /// Lists some literals of a clause that hold, apart from those that only test a role or a
-    /// constant.
-    fn literals(
+    fn add_body(&mut self, scope: Scope<'_>, derivation: &Derivation<'_>) {
+        let Derivation { clause, bindings } = derivation;
+        self.add_literals(scope, clause, &clause.body, &bindings[0]);
+    }
+
+    /// Adds conditions for some literals of a clause that hold, in the order of the text.
+    fn add_literals(
         &mut self,
-        explanation: &mut Explanation<'_>,
         scope: Scope<'_>,
         clause: &Clause,
         literals: &[Literal],
         binding: &Binding,
     ) {
-        let clauses = explanation.clauses;
-        let program = clauses.program;
-        let is_static = program.static_relations();
-        let mut literals: Vec<&Literal> = literals.iter().collect();
-        literals.sort_by_key(|literal| literal.span().start);
-        for literal in literals {
-            let text = clauses.quote(literal.span()).text;
-            let is_written = literal.span().start > clause.span.start;
+        let clauses = self.clauses;
+        let is_static = clauses.program.static_relations();
+        for literal in literals.iter().sorted_by_key(|literal| literal.span().start) {
             let Some(pattern) = literal.pattern(binding) else {
-                self.compared.extend(
-                    literal.variables().iter().filter_map(|variable| binding[variable.0 as usize]),
-                );
-                let operands = clauses.operands(clause, literal, binding);
-                // A test that `converge` generates has the position of a name.
-                let is_shown =
-                    is_written && !operands.is_empty() && text.contains(char::is_uppercase);
-                self.conditions.extend(is_shown.then(|| format!("{text} with {operands}")));
+                self.add_test(clause, literal, binding);
                 continue;
             };
-            // Lemmas and the conditions on one moment read copies of the user's relations.
-            let remembered =
-                program.premises.seen.iter().find(|(helper, _)| *helper == pattern.relation);
-            let relation = remembered.map_or(program.original(pattern.relation), |pair| pair.1);
-            let found = matching(scope.facts, &pattern).next().filter(|_| literal.is_positive());
-            let is_constant =
-                is_static[relation.0 as usize] && !program.relation(relation).observer;
-            let is_role =
-                pattern.values[1..].iter().flatten().all(|&value| program.node_of(value).is_some());
-            let is_open =
-                pattern.values.len() > 1 && pattern.values[1..].iter().all(Option::is_none);
-            match (found, clauses.is_generated(relation)) {
-                (Some(fact), false) if is_constant && !is_role => self.conditions.push(format!(
-                    "{} has {}",
-                    program.show_value(fact.values[0]),
-                    clauses.fact(fact)
-                )),
+            let relation = users_relation(clauses.program, pattern.relation);
+            let fact =
+                if literal.is_positive() { first_match(scope.facts, &pattern) } else { None };
+            let is_constant = is_static[relation.0 as usize] && !clauses.is_observer(relation);
+            let is_generated = clauses.is_generated(relation);
+
+            match fact {
+                Some(fact) if is_constant && !is_generated => self.add_constant(&pattern, fact),
                 _ if is_constant => {}
-                (Some(fact), true) => self
-                    .derivation(explanation, fact)
-                    .into_iter()
-                    .for_each(|(scope, inner)| self.body(explanation, scope, inner)),
-                // An atom such as `clock(#B, _)` only picks a further node.
-                (Some(fact), false) if self.is_lasting && !self.nodes.is_empty() && is_open => {
-                    self.add(explanation, 0, &Pattern { relation, ..Pattern::of(fact) }, "has");
-                }
-                (Some(fact), false) => {
-                    self.present(explanation, 0, scope, &Fact { relation, ..fact.clone() })
-                }
-                (None, true) => {
-                    if is_written {
-                        if self.is_liveness {
-                            self.wanted.push((explanation.topics.len(), pattern.clone()));
-                            explanation.start_topic(0, &text, true);
-                        }
-                        self.conditions.push(text);
+                Some(fact) if is_generated => {
+                    if let Some((scope, derivation)) = self.derivation(fact) {
+                        self.add_body(scope, &derivation);
                     }
-                    self.patterns.push(pattern.clone());
                 }
-                (None, false) => {
-                    self.absent(explanation, 0, Pattern { relation, ..pattern.clone() })
-                }
+                Some(fact) => self.add_atom(scope, &pattern, &Fact { relation, ..fact.clone() }),
+                None if is_generated => self.add_generated_negation(clause, literal, pattern),
+                None => self.add_absent(ONLY_RUN, Pattern { relation, ..pattern }),
             }
         }
     }
 
-    /// Adds a condition, to which the next questions belong.
-    fn add(
-        &mut self,
-        explanation: &mut Explanation<'_>,
-        run: usize,
-        pattern: &Pattern,
-        verb: &str,
-    ) {
-        let clauses = explanation.clauses;
-        let environment = &clauses.program.environment;
-        let holds = !verb.ends_with(" no");
-        let what = clauses.pattern(pattern);
-        let condition = match pattern.values[0] {
-            _ if environment.unlocated.contains(&pattern.relation) => format!("{what} is {holds}"),
-            Some(node) => {
-                self.nodes.push(node);
-                let verb = if !holds && environment.crashed == Some(pattern.relation) {
-                    "has not"
-                } else {
-                    verb
-                };
-                format!("{} {verb} {what}", clauses.program.show_value(node))
-            }
-            None => format!("no node has {what}"),
-        };
-        explanation.start_topic(run, &condition, holds);
-        self.conditions.push(condition);
-        self.patterns.push(pattern.clone());
+    /// Adds a condition such as `T > U with T = 2, U = 1`.
+    fn add_test(&mut self, clause: &Clause, test: &Literal, binding: &Binding) {
+        self.record_compared(test, binding);
+        let text = self.clauses.quote(test.span()).text;
+        let operands = self.clauses.show_operands(clause, test, binding);
+        // A test that `converge` generates has the span of a relation's name.
+        let shows_variable = text.contains(char::is_uppercase);
+        if has_own_text(clause, test) && shows_variable && !operands.is_empty() {
+            self.claim.conditions.push(format!("{text} with {operands}"));
+        }
     }
 
-    fn absent(&mut self, explanation: &mut Explanation<'_>, run: usize, pattern: Pattern) {
-        // If another node has this row, the one that stands in its place here says more.
-        let elsewhere = self.patterns.last().filter(|last| {
-            last.relation == pattern.relation && last.values[1..] == pattern.values[1..]
+    /// Mentions the constant fact that an atom matches, unless the atom only tests a role such as
+    /// `peer(b)`.
+    fn add_constant(&mut self, atom: &Pattern, fact: &Fact) {
+        let clauses = self.clauses;
+        let is_node = |&value: &Value| clauses.program.node_of(value).is_some();
+        let is_role = atom.arguments().iter().flatten().all(is_node);
+        if !is_role {
+            let node = clauses.show_location(fact);
+            self.claim.conditions.push(format!("{node} has {}", clauses.show_fact(fact)));
+        }
+    }
+
+    /// Adds the fact that a positive atom matches.
+    fn add_atom(&mut self, scope: Scope<'_>, atom: &Pattern, fact: &Fact) {
+        let arguments = atom.arguments();
+        let has_only_wildcards = !arguments.is_empty() && arguments.iter().all(Option::is_none);
+        if self.claim.is_lasting && !self.claim.nodes.is_empty() && has_only_wildcards {
+            // An atom such as `clock(#B, _)` only picks a further node, so it needs no reasons.
+            self.add_condition(ONLY_RUN, &Pattern::of(fact), Verb::Has);
+        } else {
+            self.add_present(ONLY_RUN, scope, fact);
+        }
+    }
+
+    /// Quotes a shorthand such as `forall`, which has become the negation of a generated relation.
+    fn add_generated_negation(&mut self, clause: &Clause, literal: &Literal, pattern: Pattern) {
+        if has_own_text(clause, literal) {
+            let text = self.clauses.quote(literal.span()).text;
+            if self.claim.is_liveness {
+                let topic = self.explanation.start_topic(ONLY_RUN, &text, Presence::Present);
+                self.claim.wanted.push(WantedFact { topic, pattern: pattern.clone() });
+            }
+            self.claim.conditions.push(text);
+        }
+        self.claim.patterns.push(pattern);
+    }
+
+    /// Adds a condition, and returns the index of its topic, to which the next questions belong.
+    fn add_condition(&mut self, run_index: usize, pattern: &Pattern, verb: Verb) -> usize {
+        let program = self.clauses.program;
+        let holds = matches!(verb, Verb::Has | Verb::Had);
+        let is_about_crash = program.environment.crashed == Some(pattern.relation);
+        let verb = match verb {
+            Verb::Has => "has",
+            Verb::Had => "had",
+            Verb::HasNo | Verb::HadNo if is_about_crash => "has not",
+            Verb::HasNo => "has no",
+            Verb::HadNo => "had no",
+        };
+
+        let what = self.clauses.show_pattern(pattern);
+        let condition = if program.environment.unlocated.contains(&pattern.relation) {
+            format!("{what} is {holds}")
+        } else if let Some(node) = pattern.location() {
+            self.claim.nodes.push(node);
+            format!("{} {verb} {what}", program.show_value(node))
+        } else {
+            format!("no node has {what}")
+        };
+
+        let presence = if holds { Presence::Present } else { Presence::Absent };
+        let topic = self.explanation.start_topic(run_index, &condition, presence);
+        self.claim.conditions.push(condition);
+        self.claim.patterns.push(pattern.clone());
+        topic
+    }
+
+    /// Adds the condition that no fact matches a pattern, and asks why.
+    fn add_absent(&mut self, run_index: usize, pattern: Pattern) {
+        let clauses = self.clauses;
+        let run = &self.runs[run_index];
+        let follows_same_row = self.claim.patterns.last().is_some_and(|previous| {
+            previous.relation == pattern.relation
+                && previous.arguments() == pattern.arguments()
+                && previous.location().is_some()
         });
-        let peer = elsewhere.and_then(|last| last.values[0]);
+
         // A condition beside an event is read in the step of that event, which may itself store the
         // fact.
-        let is_past = matching(&explanation.runs[run].last, &pattern).next().is_some();
-        self.add(explanation, run, &pattern, if is_past { "had no" } else { "has no" });
-        if let Some(values) = pattern.values.iter().copied().collect() {
-            let fact = Fact { relation: pattern.relation, values };
-            let group = explanation.clauses.group(&fact);
-            let slot = group.unwrap_or_else(|| explanation.clauses.slot(&fact));
-            let rival =
-                matching(&explanation.runs[run].last, &slot).find(|other| !pattern.matches(other));
-            if let (Some(rival), Some(_), Some(condition)) =
-                (rival, peer, self.conditions.last_mut())
-            {
-                let node = explanation.clauses.program.show_value(rival.values[0]);
-                *condition = format!("{node} has {} instead", explanation.clauses.fact(rival));
-            }
-        }
-        if self.is_liveness {
-            self.wanted.push((explanation.topics.len() - 1, pattern));
-        } else if self.is_lasting
-            || !explanation.clauses.program.relation(pattern.relation).observer
+        let verb = if has_match(&run.last, &pattern) { Verb::HadNo } else { Verb::HasNo };
+        let topic = self.add_condition(run_index, &pattern, verb);
+
+        // After "a has term(1)", it says more that "b has term(2) instead".
+        if follows_same_row
+            && let Some(rival) = self.rival(run, &pattern)
+            && let Some(condition) = self.claim.conditions.last_mut()
         {
-            let search = Search {
-                begin: 0,
-                end: explanation.runs[run].steps.len(),
-                is_deep: self.is_lasting,
-            };
-            explanation.ask(Question::Lacks(pattern, search));
+            let node = clauses.show_location(rival);
+            *condition = format!("{node} has {} instead", clauses.show_fact(rival));
+        }
+
+        let is_lasting = self.claim.is_lasting;
+        if self.claim.is_liveness {
+            self.claim.wanted.push(WantedFact { topic, pattern });
+        } else if is_lasting || !clauses.is_observer(pattern.relation) {
+            let range = SearchRange { begin: 0, end: run.steps.len(), is_deep: is_lasting };
+            self.explanation.ask(Question::Lacks { pattern, range });
         }
     }
 
-    /// Adds the condition that a fact holds. A view is opened until stored facts are reached.
-    fn present(
-        &mut self,
-        explanation: &mut Explanation<'_>,
-        number: usize,
-        scope: Scope<'_>,
-        fact: &Fact,
-    ) {
-        let Explanation { clauses, runs, .. } = *explanation;
-        let run = &runs[number];
-        let end = run.steps.len();
-        let is_current = scope.facts.contains(fact);
-        self.add(explanation, number, &Pattern::of(fact), if is_current { "has" } else { "had" });
-        if self.is_liveness {
-            return self.unwanted.push((explanation.topics.len() - 1, fact.clone()));
-        }
+    /// Returns the fact with the same key or group that a run ends with in place of a missing one.
+    fn rival(&self, run: &'a Run<'a>, missing: &Pattern) -> Option<&'a Fact> {
+        let fact = ground_fact(missing)?;
+        let slot = self.clauses.aggregate_group(&fact).unwrap_or_else(|| self.clauses.slot(&fact));
+        matching(&run.last, &slot).find(|rival| !missing.matches(rival))
+    }
 
-        let support = clauses.behind(scope, fact);
-        let is_passing = clauses.events.contains(&fact.relation)
-            && (!self.is_lasting || support.facts.is_empty());
-        let is_gone =
-            !clauses.stored.contains(&fact.relation) && (!is_current || !support.reads_state());
-        if (is_passing || is_gone)
+    /// Adds the condition that a fact holds, and asks why.
+    fn add_present(&mut self, run_index: usize, scope: Scope<'_>, fact: &Fact) {
+        let verb = if scope.facts.contains(fact) { Verb::Has } else { Verb::Had };
+        let topic = self.add_condition(run_index, &Pattern::of(fact), verb);
+        if self.claim.is_liveness {
+            self.claim.unwanted.push(UnwantedFact { topic, fact: fact.clone() });
+        } else {
+            self.ask_why_present(&self.runs[run_index], scope, fact);
+        }
+    }
+
+    /// Asks about the step that derives a transient fact, or else about the stored and absent facts
+    /// on which it rests.
+    fn ask_why_present(&mut self, run: &Run<'_>, scope: Scope<'_>, fact: &Fact) {
+        let clauses = self.clauses;
+        let is_lasting = self.claim.is_lasting;
+        let end = run.steps.len();
+        let support = clauses.support_of_fact(scope, fact);
+        let is_stored = clauses.is_stored(fact.relation);
+
+        let lasts_through_state = is_lasting && !support.facts.is_empty();
+        let is_transient = clauses.is_event(fact.relation) && !lasts_through_state;
+        let follows_from_state = is_stored || (scope.facts.contains(fact) && support.reads_state());
+        if (is_transient || !follows_from_state)
             && let Some(step) = run.latest_with(fact)
         {
-            return explanation.ask(Question::Derives(step, fact.clone()));
+            self.explanation.ask(Question::Derives { step, fact: fact.clone() });
+            return;
         }
-        if !support.absent.is_empty() && (!self.is_lasting || support.facts.is_empty()) {
-            explanation.ask(Question::View(fact.clone(), self.is_lasting));
+        if !support.absent.is_empty() && !lasts_through_state {
+            self.explanation.ask(Question::View { fact: fact.clone(), is_deep: is_lasting });
         }
-        let mut stored = if clauses.stored.contains(&fact.relation) {
-            vec![fact.clone()]
-        } else {
-            support.facts
-        };
-        stored.sort_by_key(|one| run.writer(one, end).is_none());
-        for one in stored.into_iter().take(if self.is_lasting { 1 } else { 2 }) {
-            self.nodes.push(one.values[0]);
-            explanation.ask(Question::Has(one.clone(), end));
-            if self.is_lasting {
-                explanation.ask(Question::Stays(one, fact.relation));
+
+        // Prefer rows that a step wrote to those of the initial state.
+        let mut rows = if is_stored { vec![fact.clone()] } else { support.facts };
+        rows.sort_by_key(|row| run.writer(row, end).is_none());
+        let max_rows = if is_lasting { 1 } else { 2 };
+        for row in rows.into_iter().take(max_rows) {
+            self.claim.nodes.push(row.location());
+            self.explanation.ask(Question::Has { fact: row.clone(), end });
+            if is_lasting {
+                self.explanation.ask(Question::Stays { fact: row, view: fact.relation });
             }
         }
+
         // A tombstone that was refused or removed keeps a view true.
-        for missing in support
-            .absent
-            .into_iter()
-            .filter(|one| self.is_lasting && clauses.stored.contains(&one.relation))
-        {
-            explanation.ask(Question::Lacks(missing, Search { begin: 0, end, is_deep: false }));
+        for pattern in support.absent {
+            if is_lasting && clauses.is_stored(pattern.relation) {
+                let range = SearchRange { begin: 0, end, is_deep: false };
+                self.explanation.ask(Question::Lacks { pattern, range });
+            }
         }
+    }
+}
+
+/// Whether a literal can be quoted, unlike a generated one that borrows the span of its whole rule.
+fn has_own_text(clause: &Clause, literal: &Literal) -> bool {
+    literal.span().start > clause.span.start
+}
+
+/// Lemmas and premises read generated copies of the user's relations. Returns the original of such
+/// a copy, and any other relation unchanged.
+fn users_relation(program: &Program, relation: RelationId) -> RelationId {
+    match program.premises.seen.iter().find(|(copy, _)| *copy == relation) {
+        Some(&(_, original)) => original,
+        None => program.original(relation),
     }
 }

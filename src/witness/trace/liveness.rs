@@ -12,59 +12,48 @@
 //!
 //! | File | Question |
 //! |---|---|
-//! | `replicas` | On which rows do two replicas differ, and which of them is behind? |
-//! | `updates` | Does a replica tell the others what it has written? |
-//! | `state` | Why does a node have this fact, or lack it? |
-//! | `rules` | Why does this rule not have that effect? |
-//! | `guards` | Which of its guards fails, and why? |
-//! | `firings` | If it does fire, why is that in vain? |
+//! | [`replicas`] | On which rows do two replicas differ, and which of them is behind? |
+//! | [`updates`] | Does a replica tell the others what it has written? |
+//! | [`presence`] | Why does a node have this fact, or get this message? |
+//! | [`absence`] | Why does it lack this fact, or wait for this message in vain? |
+//! | [`rules`] | Why does this rule not have that effect? |
+//! | [`guards`] | Which of its guards fails, and why? |
+//! | [`firings`] | If it does fire, why is that in vain? |
+//! | [`findings`] | Which of the findings are worth showing? |
 
+mod absence;
+mod findings;
 mod firings;
 mod guards;
+mod presence;
 mod replicas;
 mod rules;
-mod state;
 mod updates;
 
-use super::claim::Claim;
-use super::clauses::{Action, Clause, Clauses};
-use super::reasons::{Citation, Explanation, MAX_REASONS};
-use super::steps::{Run, Step};
-use super::support::Refusal;
+use super::claim::{Claim, ONLY_RUN, UnwantedFact, WantedFact};
+use super::clauses::{Action, Clauses};
+use super::facts::{Located, Relations, matching};
+use super::reasons::Explanation;
+use super::steps::{Received, Run, Step};
+use super::support::Support;
 use crate::provenance::Pattern;
-use dedalus::program::Fact;
-use dedalus::source::Span;
+use dedalus::program::{Fact, Value};
+use findings::{Finding, FindingKind};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// What a question adds to the distance, by how likely it is to lead to the cause.
+// What a question adds to the distance, by how likely it is to lead to the cause.
 const LIKELY: usize = 1;
 const POSSIBLE: usize = 3;
 const UNLIKELY: usize = 6;
 
-/// The penalty for each reason that already cites the same rule.
-const REPETITION: usize = 10;
-
-/// The bonus for the write or the message that directly explains a reason.
-const CONTINUATION: usize = 2;
-
-/// A finding whose penalty exceeds that of the nearest obstacle by more than this is left out,
-/// except with `--why`.
-const MAX_EXCESS: usize = 11;
-
-/// Limits on the search.
+/// Questions at a greater distance are dropped.
 const MAX_DISTANCE: usize = 24;
+
+/// No more questions than these are answered.
 const MAX_QUESTIONS: usize = 400;
 
-/// The kind of a finding, whose value is its penalty.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Kind {
-    /// Something goes wrong: a guard fails, a needed row is deleted, or a message goes astray.
-    Obstacle = 0,
-    /// A step writes or sends something.
-    Effect = 4,
-    /// It only connects other findings.
-    Link = 12,
-}
+/// A backward search through the run looks at this many steps.
+const MAX_STEPS: usize = 300;
 
 /// The steps from `begin` up to but excluding `end`.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -73,7 +62,8 @@ struct Window {
     end: usize,
 }
 
-/// A `moment` is the index of a step, or the number of steps for the final state.
+/// Something to explain. A `moment` is the index of a step, or the number of steps for the final
+/// state. Questions at the same distance are answered in the order of these variants.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
 enum Question {
     /// Why does this fact hold, and why has nothing removed it?
@@ -104,7 +94,8 @@ impl Path {
         Path { topic, distance: 0, parent: None }
     }
 
-    /// Brings a finding near that is almost always a mistake, however the search got there.
+    /// Caps the distance, for a finding that is almost always a mistake however the search got
+    /// there.
     fn promoted(self) -> Path {
         Path { distance: self.distance.min(POSSIBLE), ..self }
     }
@@ -114,48 +105,7 @@ impl Path {
     }
 }
 
-struct Finding<'a> {
-    path: Path,
-    kind: Kind,
-    citation: Citation<'a>,
-    refusal: Option<Refusal<'a>>,
-}
-
-impl Finding<'_> {
-    fn penalty(&self) -> usize {
-        // The step that wrote an offending fact is where a reader starts.
-        if self.path.distance == 0 && self.kind == Kind::Effect {
-            return 0;
-        }
-        self.path.distance + self.kind as usize
-    }
-
-    fn rule(&self) -> Option<Span> {
-        self.citation.clauses.first().map(|clause| clause.span)
-    }
-
-    /// Returns its penalty once another finding is shown, or `None` if it would say the same.
-    fn penalty_beside(&self, shown: &Finding<'_>, penalty: usize) -> Option<usize> {
-        let has_same_rule = self.rule().is_some() && self.rule() == shown.rule();
-        let has_same_step = self.citation.step == shown.citation.step;
-        if self.citation.text == shown.citation.text && (has_same_step || has_same_rule)
-            || has_same_rule && has_same_step
-        {
-            return None;
-        }
-
-        if !has_same_rule || shown.citation.is_fault {
-            Some(penalty)
-        } else if self.refusal.is_some() == shown.refusal.is_some()
-            && self.path.topic == shown.path.topic
-        {
-            Some(penalty + REPETITION)
-        } else {
-            Some(penalty + REPETITION / 2)
-        }
-    }
-}
-
+/// A best-first search through the questions about one run.
 struct Search<'a> {
     clauses: &'a Clauses<'a>,
     run: &'a Run<'a>,
@@ -177,38 +127,25 @@ struct Search<'a> {
 
 /// Adds the reasons for a claim to an explanation.
 pub fn explain(explanation: &mut Explanation<'_>, claim: &Claim) {
-    let clauses = explanation.clauses;
-    let run = &explanation.runs[0];
-    let convergence = run
-        .recorded
-        .property
-        .and_then(|(property, _)| clauses.program.convergence(property.relation));
-    let mut search = Search {
-        clauses,
-        run,
-        end: run.steps.len(),
-        is_convergence: convergence.is_some(),
-        updates: Vec::new(),
-        stuck: Vec::new(),
-        open: BTreeMap::new(),
-        answered: BTreeSet::new(),
-        findings: Vec::new(),
-    };
+    let mut search = Search::new(explanation.clauses, &explanation.runs[ONLY_RUN]);
+    let detailed_claim = claim.closest.as_deref().unwrap_or(claim);
 
-    let rows = search.compare_replicas(explanation, claim.closest.as_deref().unwrap_or(claim));
+    let rows = search.compare_replicas(explanation, detailed_claim);
     search.answer_questions();
     if rows.is_empty() {
         search.ask_about_conditions(claim);
     } else {
         search.note_reused_counter(rows[0].path);
+        // Fall back on weaker guesses for as long as there is no convincing cause.
         if !search.has_near_obstacle() {
             search.note_unused_message(&rows);
         }
         if !search.has_near_obstacle() {
-            search.note_views(claim.closest.as_deref().unwrap_or(claim));
+            search.note_views(detailed_claim);
         }
     }
     search.answer_questions();
+
     for row in &rows {
         search.note_spared(row);
     }
@@ -220,166 +157,115 @@ pub fn explain(explanation: &mut Explanation<'_>, claim: &Claim) {
     for index in search.select(explanation.in_depth) {
         let Finding { citation, refusal, .. } = &search.findings[index];
         if let (Some(step), Some(refusal)) = (citation.step, refusal) {
-            explanation.refusals.entry((0, step)).or_insert_with(|| refusal.clone());
+            explanation.refusals.entry((ONLY_RUN, step)).or_insert_with(|| refusal.clone());
         }
         explanation.citations.push(citation.clone());
     }
 }
 
 impl<'a> Search<'a> {
+    fn new(clauses: &'a Clauses<'a>, run: &'a Run<'a>) -> Self {
+        let property = run.recorded.property;
+        let convergence =
+            property.and_then(|(property, _)| clauses.program.convergence(property.relation));
+        Search {
+            clauses,
+            run,
+            end: run.steps.len(),
+            is_convergence: convergence.is_some(),
+            updates: Vec::new(),
+            stuck: Vec::new(),
+            open: BTreeMap::new(),
+            answered: BTreeSet::new(),
+            findings: Vec::new(),
+        }
+    }
+
     fn ask(&mut self, path: Path, question: Question) {
         self.open.entry((path.distance, question)).or_insert(path);
     }
 
     fn ask_about_conditions(&mut self, claim: &Claim) {
-        for (topic, fact) in &claim.unwanted {
+        let moment = self.end;
+        for UnwantedFact { topic, fact } in &claim.unwanted {
             let path = Path::root(*topic);
-            self.ask(path, Question::Has { fact: fact.clone(), moment: self.end });
-            if !self.is_convergence && self.clauses.slot(fact) == Pattern::of(fact) {
+            self.ask(path, Question::Has { fact: fact.clone(), moment });
+            if !self.is_convergence && !self.clauses.is_replaceable(fact) {
                 self.note_missing_delete(path.plus(POSSIBLE), fact);
                 self.note_persistence(path, fact);
             }
         }
-        for (topic, pattern) in &claim.wanted {
-            self.ask(
-                Path::root(*topic),
-                Question::Lacks { pattern: pattern.clone(), moment: self.end },
-            );
+        for WantedFact { topic, pattern } in &claim.wanted {
+            self.ask(Path::root(*topic), Question::Lacks { pattern: pattern.clone(), moment });
         }
     }
 
-    fn has_near_obstacle(&self) -> bool {
-        self.findings
-            .iter()
-            .any(|finding| finding.kind == Kind::Obstacle && finding.path.distance <= UNLIKELY)
-    }
-
+    /// Answers the open questions and those that they raise, the nearest first.
     fn answer_questions(&mut self) {
         while let Some(((distance, question), path)) = self.open.pop_first() {
-            let has_room = distance <= MAX_DISTANCE
+            let is_within_limits = distance <= MAX_DISTANCE
                 && self.answered.len() < MAX_QUESTIONS
-                && !self.clauses.is_spent();
-            if !has_room || !self.answered.insert(question.clone()) {
+                && !self.clauses.is_over_work_limit();
+            if !is_within_limits || self.answered.contains(&question) {
                 continue;
             }
+            self.answered.insert(question.clone());
+
             match question {
-                Question::Has { fact, moment } => self.has(path, &fact, moment),
-                Question::Wrote { fact, moment } => self.wrote(path, &fact, moment),
-                Question::Stays { fact, moment } => self.stays(path, &fact, moment),
-                Question::Lacks { pattern, moment } => self.lacks(path, &pattern, moment),
-                Question::Misses { event, window } => self.misses(path, &event, window),
+                Question::Has { fact, moment } => self.explain_presence(path, &fact, moment),
+                Question::Wrote { fact, moment } => self.explain_write(path, &fact, moment),
+                Question::Stays { fact, moment } => self.explain_persistence(path, &fact, moment),
+                Question::Lacks { pattern, moment } => self.explain_absence(path, &pattern, moment),
+                Question::Misses { event, window } => {
+                    self.explain_missing_event(path, &event, window)
+                }
                 Question::Receives { message, step } => {
-                    self.receives(path, &message, &self.run.steps[step])
+                    self.explain_arrival(path, &message, &self.run.steps[step])
                 }
             }
         }
     }
 
-    /// Adds a finding, and returns the path for the questions that it raises.
-    fn note(
-        &mut self,
-        path: Path,
-        kind: Kind,
-        step: Option<&Step<'_>>,
-        text: String,
-        clauses: Vec<&'a Clause>,
-    ) -> Path {
-        let citation = Citation {
-            topic: path.topic,
-            step: step.map(|step| step.index),
-            text,
-            clauses,
-            is_fault: false,
-        };
-        self.findings.push(Finding { path, kind, citation, refusal: None });
-        Path { parent: Some(self.findings.len() - 1), ..path }
-    }
-
-    /// Puts the helpers that test something right after the rule with the effect, and leaves out
-    /// `may` rules.
-    fn rules_to_cite(&self, mut chain: Vec<&'a Clause>) -> Vec<&'a Clause> {
-        if let Some(may) = chain.iter().position(|clause| self.clauses.is_optional(clause.target)) {
-            chain.truncate(may);
-        }
-        if let Some(helpers) = chain.get_mut(1..) {
-            helpers.sort_by_key(|clause| !clause.has_test());
-        }
-        chain
-    }
-
-    /// Whether a question follows from an obstacle, apart from mere links.
-    fn follows_obstacle(&self, path: Path) -> bool {
-        let ancestors = std::iter::successors(path.parent, |&at| self.findings[at].path.parent);
-        ancestors.map(|at| self.findings[at].kind).find(|&kind| kind != Kind::Link)
-            == Some(Kind::Obstacle)
-    }
-
-    fn note_fault(
-        &mut self,
-        path: Path,
-        step: &Step<'_>,
-        text: String,
-        clauses: Vec<&'a Clause>,
-    ) -> Path {
-        let index = self.findings.len();
-        let path = self.note(path, Kind::Obstacle, Some(step), text, clauses);
-        self.findings[index].citation.is_fault = true;
-        path
-    }
-
-    fn note_restart(&mut self, path: Path, step: &Step<'_>) -> Path {
-        self.note_fault(path, step, self.clauses.restart(step), Vec::new())
-    }
-
-    fn note_loss(&mut self, path: Path, step: &Step<'_>, message: &Fact) -> Path {
-        let support = self
-            .clauses
-            .support_of_effect(self.run, step, message, &[Action::Send])
-            .unwrap_or_default();
-        self.note_fault(
-            path,
-            step,
-            self.clauses.loss(step, message),
-            self.rules_to_cite(support.chain),
-        )
-    }
-
-    /// Adds what is rarely beside the point, even if no question leads to it: faults, and messages
+    /// Adds what is rarely irrelevant, even if no question leads to it: faults, and messages
     /// without a handler.
     fn note_anomalies(&mut self) {
         let clauses = self.clauses;
-        let path = Path::root(self.findings.first().map_or(0, |finding| finding.path.topic))
-            .plus(UNLIKELY);
+        let first_topic = self.findings.first().map_or(0, |finding| finding.path.topic);
+        let path = Path::root(first_topic).plus(UNLIKELY);
         let rules = clauses.program.rules.iter().chain(&clauses.program.observers);
-        let mut handled: BTreeSet<_> = rules.flat_map(|rule| rule.reads()).collect();
-        handled.extend(clauses.program.properties.iter().map(|property| property.relation));
+        let mut read_or_noted: Relations = rules.flat_map(|rule| rule.reads()).collect();
+        read_or_noted.extend(clauses.program.properties.iter().map(|property| property.relation));
 
         for step in &self.run.steps {
-            for (message, _) in &step.received {
-                if handled.insert(message.relation) {
-                    let text = format!("receives {}, which no rule reads", clauses.fact(message));
-                    self.note(path, Kind::Obstacle, Some(step), text, Vec::new());
+            for Received { message, .. } in &step.received {
+                if read_or_noted.insert(message.relation) {
+                    let text =
+                        format!("receives {}, which no rule reads", clauses.show_fact(message));
+                    self.note(path, FindingKind::Obstacle, Some(step), text, Vec::new());
                 }
             }
-            if let Some(message) = step.lost().next() {
-                self.note_loss(path.plus(MAX_DISTANCE), step, message);
-                let window = Window { begin: step.index, end: self.end };
-                self.ask(path, Question::Misses { event: Pattern::of(message), window });
-            } else if step.record.crashes() {
-                self.note_fault(path, step, "crashes".to_string(), Vec::new());
-            }
-            for (message, _) in step.sent.iter().filter(|(_, copies)| *copies > 1) {
-                self.note_fault(
-                    path,
-                    step,
-                    format!("{}, and it is duplicated", clauses.sending(message)),
-                    Vec::new(),
-                );
-            }
-            if step.restarts() {
-                let parent = self.note_restart(path.plus(MAX_DISTANCE), step).parent;
-                self.ask_about_recovery(Path { parent, distance: 0, ..path }, step);
-            }
+            self.note_faults_of(path, step);
+        }
+    }
+
+    fn note_faults_of(&mut self, path: Path, step: &Step<'_>) {
+        // If a question leads to the same loss or restart, its finding should win.
+        let last_resort = path.plus(MAX_DISTANCE);
+        if let Some(message) = step.lost().next() {
+            self.note_loss(last_resort, step, message);
+            let window = Window { begin: step.index, end: self.end };
+            self.ask(path, Question::Misses { event: Pattern::of(message), window });
+        } else if step.record.crashes() {
+            self.note_fault(path, step, "crashes".to_string(), Vec::new());
+        }
+
+        for message in step.duplicated() {
+            let text = format!("{}, and it is duplicated", self.clauses.describe_send(message));
+            self.note_fault(path, step, text, Vec::new());
+        }
+        if step.restarts() {
+            let after_restart = self.note_restart(last_resort, step);
+            self.ask_about_recovery(Path { distance: 0, ..after_restart }, step);
         }
     }
 
@@ -387,22 +273,14 @@ impl<'a> Search<'a> {
     /// record.
     fn ask_about_recovery(&mut self, path: Path, restart: &Step<'_>) {
         let clauses = self.clauses;
-        let Some(step) =
-            self.run.steps[restart.index + 1..].iter().find(|step| step.node == restart.node)
-        else {
-            return;
-        };
-        for (message, _) in &step.sent {
-            if let Some(support) =
-                clauses.support_of_effect(self.run, step, message, &[Action::Send])
-                && support
-                    .triggers
-                    .iter()
-                    .any(|one| Some(one.relation) == clauses.program.environment.restarted)
-            {
+        let mut later = self.run.steps[restart.index + 1..].iter();
+        let Some(step) = later.find(|step| step.node == restart.node) else { return };
+        for message in step.messages() {
+            let Some(support) = self.support_of_send(step, message) else { continue };
+            if support.triggers.iter().any(|trigger| clauses.is_recovery(trigger)) {
                 let read = support.facts.clone();
-                let path =
-                    self.note_effect(path, Kind::Effect, step, &clauses.sending(message), support);
+                let text = clauses.describe_send(message);
+                let path = self.note_effect(path, FindingKind::Effect, step, &text, support);
                 for fact in read {
                     self.ask(path.plus(POSSIBLE), Question::Stays { fact, moment: step.index });
                 }
@@ -410,41 +288,52 @@ impl<'a> Search<'a> {
         }
     }
 
-    /// Returns the indices of the findings to show, each followed by those that explain it.
-    fn select(&self, in_depth: bool) -> Vec<usize> {
-        let mut chosen: Vec<usize> = Vec::new();
-        let mut left: BTreeMap<usize, usize> =
-            self.findings.iter().map(Finding::penalty).enumerate().collect();
-        let obstacles = self.findings.iter().filter(|finding| finding.kind == Kind::Obstacle);
-        let max_penalty = obstacles.map(Finding::penalty).min().unwrap_or(UNLIKELY) + MAX_EXCESS;
-        let is_fault = |index: usize| self.findings[index].citation.is_fault;
+    fn support(&self, step: &Step<'_>, fact: &Fact, actions: &[Action]) -> Option<Support<'a>> {
+        self.clauses.support_of_effect(self.run, step, fact, actions)
+    }
 
-        while let Some((&best, &penalty)) =
-            left.iter().min_by_key(|&(&index, &penalty)| (!is_fault(index), penalty))
-        {
-            let is_wanted = is_fault(best) || penalty <= max_penalty;
-            if !in_depth && (chosen.len() == MAX_REASONS || !is_wanted) {
-                break;
-            }
-            chosen.push(best);
+    fn support_of_send(&self, step: &Step<'_>, message: &Fact) -> Option<Support<'a>> {
+        self.support(step, message, &[Action::Send])
+    }
 
-            let reweigh = |(index, mut penalty): (usize, usize)| {
-                let finding = &self.findings[index];
-                if finding.path.parent == Some(best) && finding.kind == Kind::Effect {
-                    penalty = penalty.saturating_sub(CONTINUATION);
-                }
-                Some((index, finding.penalty_beside(&self.findings[best], penalty)?))
-            };
-            left = left.into_iter().filter_map(reweigh).collect();
-        }
+    /// Iterates backward over at most [`MAX_STEPS`] steps before `end`.
+    fn steps_back_from(&self, end: usize) -> impl Iterator<Item = &'a Step<'a>> + use<'a> {
+        self.run.steps[..end].iter().rev().take(MAX_STEPS)
+    }
 
-        chosen.sort_by_cached_key(|&index| {
-            let mut ancestors = Vec::from_iter(std::iter::successors(Some(index), |&at| {
-                self.findings[at].path.parent
-            }));
-            ancestors.reverse();
-            ancestors
+    /// Returns the end of the run if the same facts match a pattern from some moment on, and else
+    /// that moment. Asking at the end also finds out why they never change.
+    fn last_moment(&self, moment: usize, pattern: &Pattern) -> usize {
+        let run = self.run;
+        let mut later =
+            run.steps[moment..].iter().filter(|step| step.node == run.steps[moment].node);
+        let is_stable = later.all(|step| {
+            !step.changes().any(|fact| pattern.matches(fact))
+                && matching(run.facts_in(step), pattern).eq(matching(&run.last, pattern))
         });
-        chosen
+        if is_stable && !self.clauses.is_event(pattern.relation) { self.end } else { moment }
+    }
+
+    /// Whether a pattern is about a row whose final value is already being explained.
+    fn is_stuck(&self, pattern: &Pattern) -> bool {
+        self.stuck.iter().any(|slot| {
+            let mut columns = slot.values.iter().zip(&pattern.values);
+            slot.relation == pattern.relation
+                && columns.all(|(key, value)| key.is_none() || key == value)
+        })
+    }
+
+    /// Whether a fact is a row of a table whose only value is a number.
+    fn is_counter(&self, row: &Fact) -> bool {
+        let Some(keys) = self.clauses.key_count(row.relation) else { return false };
+        matches!(row.arguments()[keys..], [Value::Int(_)])
+    }
+
+    /// Whether the `may` or `must` rule that a step takes reads a fact.
+    fn enables_input(&self, step: &Step<'_>, fact: &Fact) -> bool {
+        step.triggers
+            .iter()
+            .filter_map(|input| self.clauses.support_of_input(self.run.scope(step.index), input))
+            .any(|offer| offer.facts.contains(fact))
     }
 }

@@ -1,16 +1,24 @@
 //! Chooses the reasons for an invariant or a divergence, breadth first from all conditions at once.
-//! The answer to a question is at most a few steps, each with the rule that acted or refused there,
-//! and it raises further questions.
+//!
+//! The answer to a [`Question`] cites a few steps, each with the rule that acted or refused there,
+//! and raises further questions. For example, "which step wrote `leader`?" cites the step that
+//! received the last vote, and asks why that vote was sent. This file has the queue and the
+//! citations, while [`presence`] and [`absence`] have the answers.
 
 mod absence;
+mod presence;
 
 use super::Topic;
-use super::clauses::{Action, Clause, Clauses, matching};
-use super::steps::{Run, Step};
-use super::support::{Refusal, Support};
-use super::words::distinct;
+use super::clauses::{Action, Clause, Clauses};
+use super::facts::Located;
+use super::refusal::Refusal;
+use super::steps::{Received, Run, Step};
+use super::support::Support;
+use super::words::RUN_NAMES;
 use crate::provenance::Pattern;
 use dedalus::program::{Fact, RelationId};
+use dedalus::source::Span;
+use itertools::Itertools;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 /// The number of reasons in a short explanation.
@@ -21,43 +29,52 @@ const MAX_QUESTIONS: usize = 2_000;
 
 /// Where to look for the reason why something is missing.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Search {
-    /// The indices of the first step, and of the one after the last.
+pub(crate) struct SearchRange {
+    /// The index of the first step.
     pub begin: usize,
+    /// The index of the step after the last.
     pub end: usize,
     /// Whether to go on to the nodes that could have sent it.
     pub is_deep: bool,
 }
 
-/// A leading `usize` is the index of the step in question. A trailing one limits the search to the
+/// Something to explain. A `step` is an index into the run, and `end` limits the search to the
 /// steps before that index.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Question {
+pub(crate) enum Question {
     /// Which step wrote this fact?
-    Has(Fact, usize),
+    Has { fact: Fact, end: usize },
     /// How does this step get this event?
-    Derives(usize, Fact),
+    Derives { step: usize, fact: Fact },
     /// Why does this step send this message?
-    Sends(usize, Fact),
-    /// Which missing facts make this view true? The flag is [`Search::is_deep`].
-    View(Fact, bool),
-    /// Why does nothing replace this row, which a view of this relation shows?
-    Stays(Fact, RelationId),
+    Sends { step: usize, message: Fact },
+    /// Which missing facts make this view true? See also [`SearchRange::is_deep`].
+    View { fact: Fact, is_deep: bool },
+    /// Why does nothing replace this stored fact, which `view` reads?
+    Stays { fact: Fact, view: RelationId },
     /// Did a step change the state around this row, and leave it alone?
-    Spared(Fact, usize),
+    Spared { row: Fact, end: usize },
     /// Did a `delete` rule remove such a fact, which could have kept a rule from firing?
-    Deleted(Pattern, usize),
+    Deleted { pattern: Pattern, end: usize },
     /// Was such a fact lost, removed or refused?
-    Lacks(Pattern, Search),
+    Lacks { pattern: Pattern, range: SearchRange },
     /// Did a restart erase such a fact?
-    Forgot(Pattern, usize),
+    Forgot { pattern: Pattern, end: usize },
     /// Was the fact that blocked this step corrected afterwards?
-    Late(usize, Fact),
+    Late { step: usize, blocker: Fact },
+}
+
+/// Whether a topic says that there is a fact, or that there is none.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Presence {
+    Present,
+    Absent,
 }
 
 /// A reason, before its step has a label.
 #[derive(Clone)]
-pub struct Citation<'a> {
+pub(crate) struct Citation<'a> {
+    /// An index into [`Explanation::topics`].
     pub topic: usize,
     /// `None` if it is about how the run ends.
     pub step: Option<usize>,
@@ -67,9 +84,18 @@ pub struct Citation<'a> {
     pub is_fault: bool,
 }
 
-pub struct Explanation<'a> {
+impl Citation<'_> {
+    /// Returns the position of the rule to quote.
+    pub fn rule(&self) -> Option<Span> {
+        self.clauses.first().map(|clause| clause.span)
+    }
+}
+
+/// The reasons that have been found so far, and the open questions.
+pub(crate) struct Explanation<'a> {
     pub clauses: &'a Clauses<'a>,
     pub runs: &'a [Run<'a>],
+    /// Whether to go beyond [`MAX_REASONS`], as `--why` does.
     pub in_depth: bool,
     pub topics: Vec<Topic>,
     pub citations: Vec<Citation<'a>>,
@@ -77,42 +103,54 @@ pub struct Explanation<'a> {
     pub refusals: BTreeMap<(usize, usize), Refusal<'a>>,
     /// The topic of the current question.
     topic: usize,
+    /// The open questions, each with the index of its topic.
     queue: VecDeque<(usize, Question)>,
-    /// Questions that wait until there are no others.
-    remote: VecDeque<(usize, Question)>,
-    asked: BTreeSet<(usize, Question)>,
+    /// Those that wait until `queue` is empty.
+    deferred: VecDeque<(usize, Question)>,
+    /// The answered questions, each with the index of its run.
+    answered: BTreeSet<(usize, Question)>,
 }
 
 impl<'a> Explanation<'a> {
     pub fn new(clauses: &'a Clauses<'a>, runs: &'a [Run<'a>], in_depth: bool) -> Self {
-        let (topics, citations, refusals, queue, remote, asked) = Default::default();
         Explanation {
             clauses,
             runs,
             in_depth,
-            topics,
-            citations,
-            refusals,
+            topics: Vec::new(),
+            citations: Vec::new(),
+            refusals: BTreeMap::new(),
             topic: 0,
-            queue,
-            remote,
-            asked,
+            queue: VecDeque::new(),
+            deferred: VecDeque::new(),
+            answered: BTreeSet::new(),
         }
     }
 
-    pub fn start_topic(&mut self, run: usize, condition: &str, holds: bool) {
-        let suffix = if self.runs.len() == 2 { [" in run A", " in run B"][run] } else { "" };
+    /// Adds a topic to which the next questions belong, and returns its index.
+    pub fn start_topic(&mut self, run: usize, condition: &str, presence: Presence) -> usize {
+        let condition = if self.runs.len() == 2 {
+            format!("{condition} in run {}", RUN_NAMES[run])
+        } else {
+            condition.to_string()
+        };
+        let holds = presence == Presence::Present;
         self.topic = self.topics.len();
-        self.topics.push(Topic {
-            condition: format!("{condition}{suffix}"),
-            holds,
-            run,
-            reasons: Vec::new(),
-        });
+        self.topics.push(Topic { condition, holds, run, reasons: Vec::new() });
+        self.topic
     }
 
+    pub fn citations_in(&self, run_index: usize) -> impl Iterator<Item = &Citation<'a>> {
+        self.citations.iter().filter(move |citation| self.topics[citation.topic].run == run_index)
+    }
+
+    fn run_index(&self) -> usize {
+        self.topics[self.topic].run
+    }
+
+    /// Returns the run of the current topic.
     fn run(&self) -> &'a Run<'a> {
-        &self.runs[self.topics[self.topic].run]
+        &self.runs[self.run_index()]
     }
 
     pub fn ask(&mut self, question: Question) {
@@ -123,78 +161,84 @@ impl<'a> Explanation<'a> {
         self.queue.push_front((self.topic, question));
     }
 
+    /// Reopens the current question, to be answered once there are no others.
+    fn defer(&mut self, question: Question) {
+        self.answered.remove(&(self.run_index(), question.clone()));
+        self.deferred.push_back((self.topic, question));
+    }
+
     fn is_full(&self) -> bool {
         !self.in_depth && self.citations.len() == MAX_REASONS
     }
 
+    /// Answers questions until there are none left or a limit is reached.
     pub fn answer_questions(&mut self) {
         while let Some((topic, question)) =
-            self.queue.pop_front().or_else(|| self.remote.pop_front())
+            self.queue.pop_front().or_else(|| self.deferred.pop_front())
         {
-            self.topic = topic;
-            let has_room =
-                !self.is_full() && self.asked.len() < MAX_QUESTIONS && !self.clauses.is_spent();
-            if !has_room || !self.asked.insert((self.topics[topic].run, question.clone())) {
-                continue;
+            if self.is_full()
+                || self.answered.len() >= MAX_QUESTIONS
+                || self.clauses.is_over_work_limit()
+            {
+                break;
             }
-            let steps = &self.run().steps;
-            match question {
-                Question::Has(fact, end) => self.has(&fact, end),
-                Question::Derives(step, fact) => self.derives(&steps[step], &fact),
-                Question::Sends(step, message) => self.sends(&steps[step], &message),
-                Question::View(fact, is_deep) => self.view(&fact, is_deep),
-                Question::Stays(fact, view) => self.stays(&fact, view),
-                Question::Spared(fact, end) => self.spared(&fact, end),
-                Question::Deleted(pattern, end) => self.deleted(&pattern, end),
-                Question::Lacks(pattern, search) => self.lacks(&pattern, search),
-                Question::Forgot(pattern, end) => self.forgot(&pattern, end),
-                Question::Late(step, fact) => self.late(&steps[step], &fact),
+            self.topic = topic;
+            let is_new = self.answered.insert((self.run_index(), question.clone()));
+            if is_new {
+                self.answer(question);
             }
         }
-        self.cite_faults();
+        for run_index in 0..self.runs.len() {
+            self.ensure_fault_is_cited(run_index);
+        }
     }
 
-    /// A fault is rarely beside the point, so one that no question has led to takes the place of
-    /// the last reason.
-    fn cite_faults(&mut self) {
-        for (number, run) in self.runs.iter().enumerate() {
-            let Some(topic) = self.topics.iter().position(|topic| topic.run == number) else {
-                continue;
-            };
-            let is_cited =
-                |one: &Citation<'_>| self.topics[one.topic].run == number && one.is_fault;
-            let lost = run
-                .steps
-                .iter()
-                .filter(|step| step.has_fault())
-                .map(|step| (step, step.forgotten().chain(step.lost()).next()));
-            if let Some((step, fact)) = lost
-                .min_by_key(|(_, fact)| fact.is_none())
-                .filter(|_| !self.citations.iter().any(is_cited))
-            {
-                self.topic = topic;
-                self.citations.truncate(self.citations.len() - usize::from(self.is_full()));
-                match fact {
-                    Some(fact) => self.cite_loss(step, fact),
-                    None if step.record.crashes() => {
-                        self.cite(step, "crashes".to_string(), Vec::new())
-                    }
-                    None if step.restarts() => {
-                        self.cite(step, self.clauses.restart(step), Vec::new())
-                    }
-                    None => {
-                        for (message, _) in step.sent.iter().filter(|(_, copies)| *copies > 1) {
-                            self.cite(
-                                step,
-                                format!(
-                                    "sends {}, and it is duplicated",
-                                    self.clauses.fact(message)
-                                ),
-                                Vec::new(),
-                            );
-                        }
-                    }
-                }
+    fn answer(&mut self, question: Question) {
+        let steps = &self.run().steps;
+        match question {
+            Question::Has { fact, end } => self.explain_write(&fact, end),
+            Question::Derives { step, fact } => self.explain_event(&steps[step], &fact),
+            Question::Sends { step, message } => self.explain_send(&steps[step], &message),
+            Question::View { fact, is_deep } => self.explain_view(&fact, is_deep),
+            Question::Stays { fact, view } => self.explain_persistence(&fact, view),
+            Question::Spared { row, end } => self.cite_spared_row(&row, end),
+            Question::Deleted { pattern, end } => self.cite_last_deletion(&pattern, end),
+            Question::Lacks { pattern, range } => self.explain_absence(&pattern, range),
+            Question::Forgot { pattern, end } => self.cite_erasing_restarts(&pattern, end),
+            Question::Late { step, blocker } => self.cite_late_correction(&steps[step], &blocker),
+        }
+    }
+
+    /// A fault is rarely irrelevant, so this cites one even if no question has led to it, in place
+    /// of the last reason if necessary.
+    fn ensure_fault_is_cited(&mut self, run_index: usize) {
+        let Explanation { clauses, runs, .. } = *self;
+        let Some(topic) = self.topics.iter().position(|topic| topic.run == run_index) else {
+            return;
+        };
+        if self.citations_in(run_index).any(|citation| citation.is_fault) {
+            return;
+        }
+
+        // Prefer a fault that loses a fact or a message.
+        let faulty_steps = runs[run_index].steps.iter().filter(|step| step.has_fault());
+        let losses = faulty_steps.map(|step| (step, step.forgotten().chain(step.lost()).next()));
+        let Some((step, lost)) = losses.min_by_key(|(_, lost)| lost.is_none()) else { return };
+
+        self.topic = topic;
+        if self.is_full() {
+            self.citations.pop();
+        }
+        if let Some(fact) = lost {
+            self.cite_loss(step, fact);
+        } else if step.record.crashes() {
+            self.cite(step, "crashes".to_string(), Vec::new());
+        } else if step.restarts() {
+            self.cite(step, clauses.describe_restart(step), Vec::new());
+        } else {
+            for message in step.duplicated() {
+                let text = format!("sends {}, and it is duplicated", clauses.show_fact(message));
+                self.cite(step, text, Vec::new());
             }
         }
     }
@@ -202,336 +246,136 @@ impl<'a> Explanation<'a> {
     /// Cites a lost message, or the restart that erases a fact.
     fn cite_loss(&mut self, step: &Step<'_>, fact: &Fact) {
         let clauses = self.clauses;
-        let known = self.citations.len();
-        if fact.values[0] == step.node {
-            self.cite(step, clauses.restart(step), Vec::new());
+        let new_index = self.citations.len();
+        if fact.location() == step.node {
+            self.cite(step, clauses.describe_restart(step), Vec::new());
         } else {
             let chain = self.support(step, fact, &[Action::Send]).unwrap_or_default().chain;
-            self.cite(step, clauses.loss(step, fact), chain);
+            self.cite(step, clauses.describe_loss(step, fact), chain);
         }
-        self.citations[known..].iter_mut().for_each(|citation| citation.is_fault = true);
+        if let Some(citation) = self.citations.get_mut(new_index) {
+            citation.is_fault = true;
+        }
     }
 
+    /// Adds a reason to the current topic, unless there is no room or it repeats another.
     fn cite(&mut self, step: &Step<'_>, text: String, clauses: Vec<&'a Clause>) {
-        let rule = |clauses: &[&Clause]| clauses.first().map(|clause| clause.span);
-        let is_same = |known: &Citation<'_>| {
-            let is_here = self.topics[known.topic].run == self.topics[self.topic].run
-                && known.step == Some(step.index);
-            let are_two_facts = known.topic != self.topic
-                && self.topics[known.topic].holds
-                && self.topics[self.topic].holds;
-            is_here
-                && rule(&known.clauses) == rule(&clauses)
-                && (known.text == text || !clauses.is_empty() && !are_two_facts)
-        };
-        if !self.is_full() && !self.citations.iter().any(is_same) {
-            self.citations.push(Citation {
-                topic: self.topic,
-                step: Some(step.index),
-                text,
-                clauses,
-                is_fault: false,
-            });
+        let new =
+            Citation { topic: self.topic, step: Some(step.index), text, clauses, is_fault: false };
+        let is_repetition = self.citations_in(self.run_index()).any(|old| self.repeats(&new, old));
+        if !self.is_full() && !is_repetition {
+            self.citations.push(new);
         }
+    }
+
+    /// A rule is cited once for each step, unless it produces the facts of two different topics
+    /// there.
+    fn repeats(&self, new: &Citation<'_>, old: &Citation<'_>) -> bool {
+        if new.step != old.step || new.rule() != old.rule() {
+            return false;
+        }
+        let are_two_facts =
+            new.topic != old.topic && self.topics[new.topic].holds && self.topics[old.topic].holds;
+        new.text == old.text || (new.rule().is_some() && !are_two_facts)
     }
 
     /// Cites an effect with the nearest clause that tests something, and asks what led to it.
     fn cite_effect(&mut self, step: &Step<'_>, text: &str, support: &Support<'a>) {
         let mut chain = support.chain.clone();
         chain.sort_by_key(|clause| !clause.has_test());
+        let on = self.clauses.on_triggers(&support.triggers);
+
         // Members of a quorum that all do the same would crowd out the step that made them do it.
-        let on = self.clauses.on(&support.triggers);
-        let is_peer = |known: &Citation<'_>| {
-            let is_alike = known.topic == self.topic
-                && known.clauses.first().is_some_and(|own| own.span == chain[0].span);
-            is_alike
-                && known.text.ends_with(&on)
-                && known.step.is_some_and(|at| self.run().steps[at].node != step.node)
+        let is_same_at_peer = |old: &Citation<'_>| {
+            old.topic == self.topic
+                && old.rule() == Some(chain[0].span)
+                && old.text.ends_with(&on)
+                && old.step.is_some_and(|index| self.run().steps[index].node != step.node)
         };
-        if self.in_depth || on.is_empty() || !self.citations.iter().any(is_peer) {
+        if self.in_depth || on.is_empty() || !self.citations.iter().any(is_same_at_peer) {
             self.cite(step, format!("{text}{on}"), chain);
         }
-        self.ask_about(step, support);
+        self.ask_about_support(step, support);
     }
 
-    fn ask_about(&mut self, step: &Step<'_>, support: &Support<'a>) {
+    /// Asks about the messages and the state that made a rule fire in a step.
+    fn ask_about_support(&mut self, step: &Step<'_>, support: &Support<'a>) {
         let clauses = self.clauses;
-        let negated = support.absent.iter().flat_map(|pattern| clauses.reads(pattern.relation));
-        let helpers =
-            support.absent.iter().filter(|pattern| !clauses.stored.contains(&pattern.relation));
-        for table in helpers
-            .flat_map(|pattern| clauses.reads(pattern.relation))
-            .filter(|&read| clauses.keys(read).is_some())
-        {
-            self.ask(Question::Deleted(clauses.any(table, Some(step.node)), step.index));
-        }
-        for relation in support.facts.iter().map(|fact| fact.relation).chain(negated) {
-            self.ask_first(Question::Forgot(clauses.any(relation, Some(step.node)), step.index));
-        }
+        self.ask_about_lost_state(step, support);
+
         // A message can also act through a negation, as the last of all votes does.
-        self.ask_senders(
-            step,
-            if support.triggers.is_empty() { &step.triggers } else { &support.triggers },
-        );
+        let is_untriggered = support.triggers.is_empty();
+        let messages = if is_untriggered { &step.triggers } else { &support.triggers };
+        self.ask_senders(step, messages);
+
         for pattern in &support.absent {
-            let is_stored = clauses.stored.contains(&pattern.relation);
-            if is_stored
-                || support.triggers.is_empty() && clauses.arriving.contains(&pattern.relation)
-            {
-                self.ask(Question::Lacks(
-                    pattern.clone(),
-                    Search { begin: 0, end: step.index, is_deep: false },
-                ));
+            let may_be_late = is_untriggered && clauses.is_arriving(pattern.relation);
+            if clauses.is_stored(pattern.relation) || may_be_late {
+                let range = SearchRange { begin: 0, end: step.index, is_deep: false };
+                self.ask(Question::Lacks { pattern: pattern.clone(), range });
             }
         }
-        // If the trigger completes a quorum, its other members matter as much.
-        let is_joined = |fact: &&Fact| {
-            step.before.contains(fact)
-                && support
-                    .facts
-                    .iter()
-                    .any(|new| new.relation == fact.relation && !step.before.contains(new))
-        };
-        let asks_all = support.triggers.is_empty()
-            || self.in_depth
-            || clauses.program.is_history(support.chain[0].target);
-        for fact in support.facts.iter().filter(|fact| asks_all || is_joined(fact)) {
-            // A deductive rule may have stored the fact in this very step.
-            self.ask(Question::Has(fact.clone(), step.index + 1));
+
+        let asks_all =
+            is_untriggered || self.in_depth || clauses.program.is_history(support.chain[0].target);
+        for fact in &support.facts {
+            // If the trigger completes a quorum, its earlier members matter as much.
+            let is_new_member =
+                |new: &Fact| new.relation == fact.relation && !step.before.contains(new);
+            if asks_all || (step.before.contains(fact) && support.facts.iter().any(is_new_member)) {
+                // A deductive rule may have stored the fact in this very step.
+                self.ask(Question::Has { fact: fact.clone(), end: step.index + 1 });
+            }
         }
     }
 
-    /// Asks why some messages of a step were sent. For a step of the loop, the copy that the loop
-    /// sends says more.
+    /// Asks whether a deletion or a restart has removed state that a rule reads, and which might
+    /// have stopped it.
+    fn ask_about_lost_state(&mut self, step: &Step<'_>, support: &Support<'a>) {
+        let clauses = self.clauses;
+        let end = step.index;
+        let at_node = |relation| clauses.wildcard(relation, Some(step.node));
+        let negated = support.absent.iter().map(|pattern| pattern.relation);
+
+        for helper in negated.clone().filter(|&relation| !clauses.is_stored(relation)) {
+            for relation in clauses.dependencies(helper) {
+                if clauses.is_table(relation) {
+                    self.ask(Question::Deleted { pattern: at_node(relation), end });
+                }
+            }
+        }
+
+        let under_negation = negated.flat_map(|relation| clauses.dependencies(relation));
+        for relation in support.facts.iter().map(|fact| fact.relation).chain(under_negation) {
+            self.ask_first(Question::Forgot { pattern: at_node(relation), end });
+        }
+    }
+
+    /// Asks why some of the messages that a step receives were sent.
     fn ask_senders(&mut self, step: &Step<'_>, messages: &[Fact]) {
-        let steps = &self.run().steps;
-        for (message, sender) in
-            step.received.iter().filter(|(message, _)| messages.contains(message))
-        {
-            let sends = |other: &&Step<'_>| {
-                other.node == steps[*sender].node
-                    && other.sent.iter().any(|sent| sent.0 == *message)
+        let run = self.run();
+        for Received { message, sender } in &step.received {
+            if !messages.contains(message) {
+                continue;
+            }
+            let sender = &run.steps[*sender];
+            let sends_it = |candidate: &Step<'_>| {
+                candidate.node == sender.node && candidate.messages().contains(message)
             };
-            let again = steps.iter().filter(|other| step.in_loop && other.in_loop);
-            if let Some(sender) = again.chain([&steps[*sender]]).find(sends) {
-                self.ask(Question::Sends(sender.index, message.clone()));
-            } else if steps[*sender].sets_timer() && message.values.len() > 1 {
-                self.ask(Question::Sends(*sender, message.clone()));
+            let is_timer_with_data = sender.sets_timer() && !message.arguments().is_empty();
+
+            // The copy that the loop sends says why the message keeps coming.
+            if step.in_loop
+                && let Some(resender) = run.loop_steps().find(|step| sends_it(step))
+            {
+                self.ask(Question::Sends { step: resender.index, message: message.clone() });
+            } else if sends_it(sender) || is_timer_with_data {
+                self.ask(Question::Sends { step: sender.index, message: message.clone() });
             }
         }
     }
 
     fn support(&self, step: &Step<'_>, fact: &Fact, actions: &[Action]) -> Option<Support<'a>> {
         self.clauses.support_of_effect(self.run(), step, fact, actions)
-    }
-
-    fn has(&mut self, fact: &Fact, end: usize) {
-        let clauses = self.clauses;
-        let run = self.run();
-        // A step can derive a fact of a stored relation without storing it.
-        let latest = run.latest_with(fact).filter(|&at| at < end).map(|at| &run.steps[at]);
-        if let Some(step) = latest.filter(|step| {
-            !step.before.contains(fact)
-                && run.writer(fact, end).is_none_or(|last| last.index < step.index)
-        }) {
-            return self.derives(step, fact);
-        }
-        let Some(step) = run.writer(fact, end) else { return };
-        if !step.written.contains(fact) {
-            self.forgot(&clauses.any(fact.relation, Some(step.node)), end);
-        } else if let Some(message) = step
-            .triggers
-            .iter()
-            .rfind(|one| clauses.slot(fact).matches(one) && !step.before.contains(one))
-        {
-            self.derives(step, message);
-        } else if let Some(support) = self.support(step, fact, &[Action::Write, Action::Derive]) {
-            self.cite_effect(step, &format!("sets {}", clauses.fact(fact)), &support);
-        }
-    }
-
-    fn derives(&mut self, step: &Step<'_>, fact: &Fact) {
-        if step.triggers.contains(fact) {
-            self.cite(step, format!("receives {}", self.clauses.fact(fact)), Vec::new());
-            self.ask_senders(step, std::slice::from_ref(fact));
-        } else if let Some(support) = self.support(step, fact, &[Action::Derive]) {
-            let old = support.facts.iter().find(|read| step.before.contains(read));
-            old.into_iter().for_each(|read| self.ask(Question::Has(read.clone(), step.index)));
-            self.cite_effect(step, &format!("derives {}", self.clauses.fact(fact)), &support);
-        }
-    }
-
-    /// A send gets no reason if it reads no state, unless it is a reply of a node that has some.
-    /// One that is part of a client's operation waits until there are no other questions.
-    fn sends(&mut self, step: &Step<'_>, message: &Fact) {
-        let clauses = self.clauses;
-        let steps = &self.run().steps;
-        let Some(support) = self.support(step, message, &[Action::Send]) else { return };
-        let is_reply = !step.before.is_empty()
-            && step.received.iter().any(|&(_, sender)| steps[sender].node == message.values[0]);
-        let is_telling = support.reads_state() || is_reply;
-        if is_telling && step.record.input.is_some() && !self.queue.is_empty() {
-            let question = Question::Sends(step.index, message.clone());
-            self.asked.remove(&(self.topics[self.topic].run, question.clone()));
-            self.remote.push_back((self.topic, question));
-            self.ask_about(step, &support);
-        } else if self.in_depth || is_telling {
-            self.cite_effect(step, &clauses.sending(message), &support);
-        } else {
-            self.ask_about(step, &support);
-        }
-        for fact in support.facts.iter().filter(|_| step.in_loop) {
-            if steps[step.index..]
-                .iter()
-                .all(|later| later.node != step.node || later.after.contains(fact))
-            {
-                self.ask(Question::Stays(fact.clone(), fact.relation));
-            }
-        }
-    }
-
-    fn view(&mut self, fact: &Fact, is_deep: bool) {
-        let clauses = self.clauses;
-        let run = self.run();
-        let Some(derivation) = clauses.derivations(run.snapshot(), fact, &[Action::Derive]).next()
-        else {
-            return;
-        };
-        let read = clauses.reads(fact.relation);
-        let is_local = !clauses.program.relation(fact.relation).observer;
-        let own = run.steps.iter().filter(|step| step.node == fact.values[0] || !is_local);
-        // The claim may be about a step, whose own writes it does not see.
-        let is_seen = |step: &Step<'_>, changed: &Fact| {
-            read.contains(&changed.relation)
-                && step.written.contains(changed) == run.last.contains(changed)
-        };
-        if let Some(step) =
-            own.rev().find(|step| step.changes().any(|changed| is_seen(step, changed)))
-            && step.node == fact.values[0]
-        {
-            self.cite(step, format!("now has {}", clauses.fact(fact)), vec![derivation.0]);
-        }
-        for pattern in clauses.support(run.snapshot(), &derivation).absent {
-            self.ask_first(Question::Lacks(
-                pattern,
-                Search { begin: 0, end: run.steps.len(), is_deep },
-            ));
-        }
-    }
-
-    fn late(&mut self, step: &Step<'_>, fact: &Fact) {
-        let clauses = self.clauses;
-        let mut later =
-            self.run().steps[step.index + 1..].iter().filter(|later| later.node == step.node);
-        let correction = later.find(|later| !later.written.contains(fact));
-        if let Some(later) =
-            correction.filter(|later| !later.triggers.is_empty() && later.before.contains(fact))
-        {
-            self.cite(
-                later,
-                format!(
-                    "changes {}{}, too late",
-                    clauses.pattern(&clauses.slot(fact)),
-                    clauses.on(&later.triggers)
-                ),
-                Vec::new(),
-            );
-        }
-    }
-
-    fn forgot(&mut self, pattern: &Pattern, end: usize) {
-        for step in self.run().steps[..end].iter().filter(|step| step.has_fault()) {
-            if let Some(fact) = step.forgotten().find(|fact| pattern.matches(fact)) {
-                self.cite_loss(step, fact);
-            }
-        }
-    }
-
-    fn deleted(&mut self, pattern: &Pattern, end: usize) {
-        let mut changes = self.run().steps[..end]
-            .iter()
-            .rev()
-            .flat_map(|step| step.changes().map(move |fact| (step, fact)));
-        if let Some((step, fact)) = changes.find(|(_, fact)| pattern.matches(fact))
-            && matching(&step.written, &self.clauses.slot(fact)).next().is_none()
-        {
-            self.removed(step, fact);
-        }
-    }
-
-    /// Iterates over the steps since a row was written in which a message changes other state that
-    /// `view` reads.
-    fn beside(
-        &self,
-        row: &Fact,
-        view: RelationId,
-        end: usize,
-    ) -> impl Iterator<Item = &'a Step<'a>> + use<'a> {
-        let begin = self.run().writer(row, end).map_or(0, |step| step.index + 1);
-        let mut related = self.clauses.reads(view);
-        related.retain(|&other| other != row.relation && self.clauses.keys(row.relation).is_some());
-        let node = row.values[0];
-        self.run().steps[begin..end].iter().filter(move |step| {
-            step.node == node
-                && !step.received.is_empty()
-                && step.changes().any(|fact| related.contains(&fact.relation))
-        })
-    }
-
-    fn spared(&mut self, row: &Fact, end: usize) {
-        let clauses = self.clauses;
-        if let Some(step) = self.beside(row, row.relation, end).next() {
-            let changed = distinct(
-                step.changes()
-                    .filter(|other| other.relation != row.relation)
-                    .map(|other| clauses.name(other.relation)),
-            );
-            self.cite(
-                step,
-                format!(
-                    "changes {}{}, but keeps {}",
-                    changed.join(", "),
-                    clauses.on(&step.triggers),
-                    clauses.fact(row)
-                ),
-                Vec::new(),
-            );
-        }
-    }
-
-    fn stays(&mut self, fact: &Fact, view: RelationId) {
-        let clauses = self.clauses;
-        let run = self.run();
-        let end = run.steps.len();
-        let begin = run.writer(fact, end).map_or(0, |step| step.index + 1);
-        if clauses.keys(fact.relation).is_none()
-            && clauses.program.relation(fact.relation).lattice.is_none()
-        {
-            // A rule carries it until one of its negated facts appears.
-            let carrying = clauses.derivations(run.snapshot(), fact, &[Action::Write]);
-            for pattern in carrying.flat_map(|one| clauses.support(run.snapshot(), &one).absent) {
-                self.ask(Question::Lacks(pattern, Search { begin, end, is_deep: true }));
-            }
-            return;
-        }
-        let is_unheard = |step: &&Step<'_>| {
-            let affected =
-                clauses.with_views(step.triggers.iter().map(|one| one.relation).collect());
-            !clauses.of(fact.relation).flat_map(Clause::reads).any(|read| affected.contains(&read))
-        };
-        if let Some(step) = self.beside(fact, view, end).find(is_unheard) {
-            let [row, message] = [fact, &step.triggers[0]].map(|fact| clauses.name(fact.relation));
-            self.cite(
-                step,
-                format!("keeps {}: no rule for {row} reacts to {message}", clauses.fact(fact)),
-                Vec::new(),
-            );
-            return self.ask_senders(step, &step.triggers);
-        }
-        self.refused(
-            &clauses.slot(fact),
-            &Vec::from_iter(clauses.of(fact.relation)),
-            Search { begin, end, is_deep: true },
-        );
     }
 }

@@ -2,7 +2,8 @@
 //! and not to the next one.
 
 use super::Recorded;
-use super::clauses::{Clauses, Facts};
+use super::clauses::{Clause, Clauses};
+use super::facts::{Facts, Located};
 use super::support::Scope;
 use crate::provenance::rules::firings;
 use crate::reorder::senders;
@@ -11,37 +12,82 @@ use semantics::snapshot::located;
 use semantics::{Simulation, StepRecord};
 use std::cell::OnceCell;
 
-pub struct Step<'a> {
+/// A message that a step receives, or a timer that fires in it.
+pub(crate) struct Received {
+    pub message: Fact,
+    /// The index of the step that sent or set it.
+    pub sender: usize,
+}
+
+/// A message that a step sends.
+#[derive(PartialEq)]
+pub(crate) struct Sent {
+    pub message: Fact,
+    /// The copies that the faults of the step leave: 0 if it is lost, and more than 1 if it is
+    /// duplicated.
+    pub copies: u64,
+}
+
+/// A recorded step, in the user's terms.
+pub(crate) struct Step<'a> {
+    /// Its position among the steps of all nodes.
     pub index: usize,
     pub record: &'a StepRecord,
     pub node: Value,
+    /// Whether it belongs to the part of a lasso that repeats forever.
     pub in_loop: bool,
-    /// Each message or timer, with the index of the step that sent or set it.
-    pub received: Vec<(Fact, usize)>,
-    /// These, followed by the inputs.
+    pub received: Vec<Received>,
+    /// The messages and timers of `received`, followed by the inputs.
     pub triggers: Vec<Fact>,
-    /// The stored facts of the node before the step, after its writes, and after a restart if there
-    /// is one. New facts of history are only in `written`.
+    /// The stored facts of the node before the step.
     pub before: Facts,
+    /// All its stored facts after the writes of the step, and the new facts of history.
     pub written: Facts,
+    /// Its stored facts after a restart too, if there is one. This excludes history.
     pub after: Facts,
-    /// The messages, without timers, each with the number of copies that its faults leave.
-    pub sent: Vec<(Fact, u64)>,
+    /// The messages, without timers.
+    pub sent: Vec<Sent>,
     /// The timers that it sets, even if a restart erases them at once.
     pub timers: Vec<Fact>,
-    /// The timers that a `delete` rule cancels, and those that a restart erases.
+    /// The timers that a `delete` rule cancels.
     pub cancelled: Vec<Fact>,
+    /// The timers that a restart erases.
     pub erased: Vec<Fact>,
+    /// A cache for [`Run::scope`].
     facts: OnceCell<Facts>,
 }
 
 impl Step<'_> {
+    /// Iterates over the stored facts that its rules add or remove.
     pub fn changes(&self) -> impl Iterator<Item = &Fact> {
         self.before.symmetric_difference(&self.written)
     }
 
+    pub fn changes_state(&self) -> bool {
+        self.before != self.written
+    }
+
     pub fn has_effect(&self) -> bool {
-        self.before != self.written || !self.sent.is_empty() || !self.record.cancelled.is_empty()
+        self.changes_state() || !self.sent.is_empty() || !self.record.cancelled.is_empty()
+    }
+
+    pub fn is_first_of_node(&self) -> bool {
+        self.record.step == 1
+    }
+
+    /// Whether it takes the offer of a `may` or `must` rule.
+    pub fn takes_input(&self) -> bool {
+        self.record.input.is_some()
+    }
+
+    /// Whether it takes the offer of a `must` rule.
+    pub fn takes_obligation(&self, program: &Program) -> bool {
+        self.record.input.as_ref().is_some_and(|offer| program.is_obligation(offer.relation))
+    }
+
+    /// Iterates over the messages that it sends, including lost ones.
+    pub fn messages(&self) -> impl Iterator<Item = &Fact> {
+        self.sent.iter().map(|sent| &sent.message)
     }
 
     pub fn has_fault(&self) -> bool {
@@ -63,7 +109,7 @@ impl Step<'_> {
 
     /// Iterates over the messages that it sends and the timers that it sets.
     pub fn outgoing(&self) -> impl Iterator<Item = &Fact> {
-        self.sent.iter().map(|(message, _)| message).chain(&self.timers)
+        self.messages().chain(&self.timers)
     }
 
     pub fn is_idle(&self) -> bool {
@@ -72,11 +118,15 @@ impl Step<'_> {
 
     /// Iterates over the new facts and the messages.
     pub fn results(&self) -> impl Iterator<Item = &Fact> {
-        self.written.difference(&self.before).chain(self.sent.iter().map(|(message, _)| message))
+        self.written.difference(&self.before).chain(self.messages())
     }
 
     pub fn lost(&self) -> impl Iterator<Item = &Fact> {
-        self.sent.iter().filter(|(_, copies)| *copies == 0).map(|(message, _)| message)
+        self.sent.iter().filter(|sent| sent.copies == 0).map(|sent| &sent.message)
+    }
+
+    pub fn duplicated(&self) -> impl Iterator<Item = &Fact> {
+        self.sent.iter().filter(|sent| sent.copies > 1).map(|sent| &sent.message)
     }
 
     /// Iterates over what a restart erases.
@@ -85,7 +135,8 @@ impl Step<'_> {
     }
 }
 
-pub struct Run<'a> {
+/// A recorded run, with the state between its steps.
+pub(crate) struct Run<'a> {
     program: &'a Program,
     pub recorded: &'a Recorded<'a>,
     pub steps: Vec<Step<'a>>,
@@ -96,77 +147,44 @@ pub struct Run<'a> {
 }
 
 impl<'a> Run<'a> {
+    /// Replays a recorded run.
     pub fn new(clauses: &Clauses<'a>, recorded: &'a Recorded<'a>) -> Self {
         let program = clauses.program;
         let mut simulation = recorded.simulation(program);
         let initial = initial_states(clauses, &mut simulation);
         let mut states = initial.clone();
-        let mut steps = Vec::new();
-        for (index, (record, senders)) in
-            recorded.records.iter().zip(senders(recorded.records)).enumerate()
-        {
-            let here = |fact: &Fact| located(program, record.node, fact);
-            let received: Vec<(Fact, usize)> =
-                senders.into_iter().map(|(fact, sender)| (here(fact), sender)).collect();
-            let is_given = |fact: &&Fact| {
-                let is_start = record.step == 1 && fact.values.is_empty();
-                program.relation(fact.relation).kind == Kind::Event && !is_start
-                    || Some(fact.relation) == program.environment.restarted
-            };
-            let mut triggers: Vec<Fact> = received.iter().map(|(fact, _)| fact.clone()).collect();
-            triggers.extend(record.input.iter().map(|offer| here(&program.input_of(offer))));
-            triggers.extend(record.derived.iter().filter(is_given).map(here));
-            let (posted, timers): (Vec<_>, Vec<_>) = record.sent.iter().partition(|message| {
-                message.node != record.node || !clauses.is_tick(message.fact.relation)
-            });
-            let mut timers: Vec<Fact> = timers.iter().map(|timer| here(&timer.fact)).collect();
-            timers.extend(record.cancelled.difference(&record.waiting).map(here));
-            let (erased, cancelled) = record
-                .cancelled
-                .iter()
-                .map(here)
-                .partition(|timer| is_erased(clauses, record, timer));
 
-            let [mut written, mut after] = stored_after(clauses, record);
-            // A fact that no rule carries is not gone if the program gives it or derives it again.
-            let dropped = &states[record.node.0 as usize] - &after;
-            if simulation.deliver(&record.scheduled()).is_ok() && !dropped.is_empty() {
-                let again = &dropped
-                    & &stored(
-                        clauses,
-                        record.node,
-                        &simulation.idle_facts(record.node).unwrap_or_default(),
-                    );
-                // After a restart, the initial state comes back too, although the step may have
-                // replaced it.
-                let is_constant =
-                    |read| !clauses.varying.contains(&read) && !clauses.events.contains(&read);
-                let stays = |fact: &&Fact| {
-                    !record.faults.contains(&Fault::Restart)
-                        || clauses.of(fact.relation).any(|clause| clause.reads().all(is_constant))
-                };
-                written.extend(again.iter().filter(stays).cloned());
-                after.extend(again);
-            }
+        let mut steps = Vec::new();
+        let records = recorded.records.iter().zip(senders(recorded.records));
+        for (index, (record, senders)) in records.enumerate() {
+            let locate = |fact: &Fact| located(program, record.node, fact);
+            let received: Vec<Received> = senders
+                .into_iter()
+                .map(|(message, sender)| Received { message: locate(message), sender })
+                .collect();
+            let (sent, timers) = messages_and_timers(clauses, record);
+            let stopped_timers = record.cancelled.iter().map(locate);
+            let (erased, cancelled) =
+                stopped_timers.partition(|timer| is_erased(clauses, record, timer));
+
+            let state = &mut states[record.node];
+            let NextState { written, after } = replay_step(clauses, &mut simulation, record, state);
+            let before = std::mem::replace(state, after.clone());
+
             steps.push(Step {
                 index,
                 record,
                 node: program.node_value(record.node),
                 in_loop: index >= recorded.stem,
+                triggers: collect_triggers(clauses, record, &received),
                 received,
-                triggers,
-                before: std::mem::replace(&mut states[record.node.0 as usize], after.clone()),
+                before,
                 written: &written | &record.recorded,
                 after,
+                sent,
                 timers,
                 cancelled,
                 erased,
-                sent: posted
-                    .into_iter()
-                    .map(|message| {
-                        (located(program, message.node, &message.fact), record.copies(message))
-                    })
-                    .collect(),
                 facts: OnceCell::new(),
             });
         }
@@ -176,17 +194,21 @@ impl<'a> Run<'a> {
     /// Returns what the rules see in a step.
     pub fn scope(&self, index: usize) -> Scope<'_> {
         let Step { record, facts, triggers, node, before, .. } = &self.steps[index];
-        let history =
-            self.recorded.records[..index].iter().flat_map(|earlier| &earlier.recorded).cloned();
-        let own = record.derived.iter().map(|fact| located(self.program, record.node, fact));
-        Scope {
-            facts: facts.get_or_init(|| own.chain(history).collect()),
-            triggers,
-            node: Some(*node),
-            old: before,
-        }
+        let facts = facts.get_or_init(|| {
+            let local = record.derived.iter().map(|fact| located(self.program, record.node, fact));
+            let history =
+                self.recorded.records[..index].iter().flat_map(|earlier| &earlier.recorded);
+            local.chain(history.cloned()).collect()
+        });
+        Scope { facts, triggers, node: Some(*node), old: before }
     }
 
+    /// Returns all facts that hold during a step.
+    pub fn facts_in(&self, step: &Step<'_>) -> &Facts {
+        self.scope(step.index).facts
+    }
+
+    /// Returns the facts of all nodes at the moment that the claim is about.
     pub fn snapshot(&self) -> Scope<'_> {
         Scope { facts: &self.last, triggers: &[], node: None, old: &self.last }
     }
@@ -198,14 +220,24 @@ impl<'a> Run<'a> {
 
     /// Returns the index of the last step in which a node has a fact.
     pub fn latest_with(&self, fact: &Fact) -> Option<usize> {
-        let local = Fact { relation: fact.relation, values: fact.values[1..].into() };
+        let local = Fact { relation: fact.relation, values: fact.arguments().into() };
         self.steps
             .iter()
-            .rposition(|step| step.node == fact.values[0] && step.record.derived.contains(&local))
+            .rposition(|step| step.node == fact.location() && step.record.derived.contains(&local))
+    }
+
+    pub fn loop_steps(&self) -> impl Iterator<Item = &Step<'a>> {
+        self.steps.iter().filter(|step| step.in_loop)
     }
 
     pub fn loop_changes_state(&self) -> bool {
-        self.steps.iter().any(|step| step.in_loop && step.before != step.written)
+        self.loop_steps().any(Step::changes_state)
+    }
+
+    /// Returns the index of the step after the [writer](Self::writer) of a fact, or 0 if there is
+    /// none.
+    pub fn stored_since(&self, fact: &Fact, end: usize) -> usize {
+        self.writer(fact, end).map_or(0, |step| step.index + 1)
     }
 
     pub fn has_crashed(&self, node: Value) -> bool {
@@ -236,16 +268,60 @@ fn is_erased(clauses: &Clauses<'_>, record: &StepRecord, timer: &Fact) -> bool {
     }
     let facts =
         &record.derived.iter().map(|fact| located(clauses.program, record.node, fact)).collect();
-    let scope = Scope { facts, triggers: &[], node: Some(timer.values[0]), old: facts };
-    clauses.cancelling(scope, timer).is_none()
+    let scope = Scope { facts, triggers: &[], node: Some(timer.location()), old: facts };
+    clauses.cancelling_clause(scope, timer).is_none()
 }
 
-fn stored<'f>(
+/// Returns the received messages and timers of a step, followed by its inputs.
+fn collect_triggers(
+    clauses: &Clauses<'_>,
+    record: &StepRecord,
+    received: &[Received],
+) -> Vec<Fact> {
+    let program = clauses.program;
+    let mut triggers: Vec<Fact> =
+        received.iter().map(|received| received.message.clone()).collect();
+    if let Some(offer) = &record.input {
+        triggers.push(located(program, record.node, &program.input_of(offer)));
+    }
+    for fact in &record.derived {
+        // An event such as `start()@1` only sets a node up.
+        let is_setup = record.step == 1 && fact.values.is_empty();
+        let is_input = program.relation(fact.relation).kind == Kind::Event && !is_setup;
+        if is_input || clauses.is_recovery(fact) {
+            triggers.push(located(program, record.node, fact));
+        }
+    }
+    triggers
+}
+
+/// Returns the messages that a step sends, and the timers that it sets.
+fn messages_and_timers(clauses: &Clauses<'_>, record: &StepRecord) -> (Vec<Sent>, Vec<Fact>) {
+    let mut messages = Vec::new();
+    let mut timers = Vec::new();
+    for sent in &record.sent {
+        let message = located(clauses.program, sent.node, &sent.fact);
+        if sent.node == record.node && clauses.is_tick(message.relation) {
+            timers.push(message);
+        } else {
+            messages.push(Sent { message, copies: record.copies(sent) });
+        }
+    }
+
+    // A timer that is cancelled without having waited was set in this very step.
+    for timer in record.cancelled.difference(&record.waiting) {
+        timers.push(located(clauses.program, record.node, timer));
+    }
+    (messages, timers)
+}
+
+/// Selects the facts of stored relations, and adds their location.
+fn stored_facts<'f>(
     clauses: &Clauses<'_>,
     node: NodeId,
     facts: impl IntoIterator<Item = &'f Fact>,
 ) -> Facts {
-    let facts = facts.into_iter().filter(|fact| clauses.stored.contains(&fact.relation));
+    let facts = facts.into_iter().filter(|fact| clauses.is_stored(fact.relation));
     facts.map(|fact| located(clauses.program, node, fact)).collect()
 }
 
@@ -257,54 +333,115 @@ fn initial_states(clauses: &Clauses<'_>, simulation: &mut Simulation<'_>) -> Vec
     arriving
         .retain(|&id| program.relation(id).kind != Kind::Event || program.relation(id).arity > 0);
     let reacting = clauses.with_views(arriving);
-    let state = |node| {
+
+    let initial_state = |node| {
         let idle = simulation.idle_facts(node).unwrap_or_default();
-        let given = program.facts.iter().filter(|given| {
-            given.node == node && matches!(given.when, When::Always | When::Step(1))
-        });
-        let fixed = idle.iter().filter(|fact| !reacting.contains(&fact.relation));
-        stored(clauses, node, &program.joined(fixed.chain(given.map(|given| &given.fact))))
+        let unconditional = idle.iter().filter(|fact| !reacting.contains(&fact.relation));
+        let given = program
+            .facts
+            .iter()
+            .filter(|given| {
+                given.node == node && matches!(given.when, When::Always | When::Step(1))
+            })
+            .map(|given| &given.fact);
+        stored_facts(clauses, node, &program.joined(unconditional.chain(given)))
     };
-    program.node_ids().map(state).collect()
+    program.node_ids().map(initial_state).collect()
 }
 
-/// Returns what a step writes, and what is left of that after its faults.
-fn stored_after(clauses: &Clauses<'_>, record: &StepRecord) -> [Facts; 2] {
-    let program = clauses.program;
-    if !record.faults.contains(&Fault::Restart) && !record.crashes() {
-        let carried = stored(clauses, record.node, &record.carried);
-        return [carried.clone(), carried];
+/// The stored facts with which a step leaves its node.
+struct NextState {
+    /// Before its faults.
+    written: Facts,
+    /// After its faults.
+    after: Facts,
+}
+
+/// Advances the simulation by a step, whose node has stored the facts `before`.
+fn replay_step(
+    clauses: &Clauses<'_>,
+    simulation: &mut Simulation<'_>,
+    record: &StepRecord,
+    before: &Facts,
+) -> NextState {
+    let mut next = carried_state(clauses, record);
+    let dropped = before - &next.after;
+    let delivery = simulation.deliver(&record.scheduled());
+    if delivery.is_err() || dropped.is_empty() {
+        return next;
     }
+
+    // A fact that no rule carries is not gone if the program gives it or derives it again.
+    let idle = simulation.idle_facts(record.node).unwrap_or_default();
+    let rederived = &dropped & &stored_facts(clauses, record.node, &idle);
+    let restarts = record.faults.contains(&Fault::Restart);
+    let reads_only_constants =
+        |clause: &Clause| clause.reads().all(|read| clauses.is_constant(read));
+    for fact in rederived {
+        // A restart also brings back the initial state, which the step itself may have replaced.
+        if !restarts || clauses.with_head(fact.relation).any(reads_only_constants) {
+            next.written.insert(fact.clone());
+        }
+        next.after.insert(fact);
+    }
+    next
+}
+
+/// Returns what the `@next` rules of a step write, and what is left of that after its faults.
+fn carried_state(clauses: &Clauses<'_>, record: &StepRecord) -> NextState {
+    let program = clauses.program;
+    let node = record.node;
+    if !record.faults.contains(&Fault::Restart) && !record.crashes() {
+        let carried = stored_facts(clauses, node, &record.carried);
+        return NextState { written: carried.clone(), after: carried };
+    }
+
+    // The record has only what survives the fault, so evaluate the rules again.
     let inductive = program.rules.iter().filter(|rule| rule.kind == RuleKind::Inductive);
     let fired = inductive.flat_map(|rule| {
-        firings(rule, Some(program.node_value(record.node)), &record.derived, &record.derived)
+        firings(rule, Some(program.node_value(node)), &record.derived, &record.derived)
     });
     let written: Vec<Fact> =
-        fired.map(|firing| firing.head).chain(program.static_facts(record.node)).collect();
-    let booted = record.carried.iter().cloned().chain(program.boot_facts(record.node)).collect();
-    [&written, if record.crashes() { &written } else { &booted }]
-        .map(|facts| stored(clauses, record.node, &program.joined(facts)))
+        fired.map(|firing| firing.head).chain(program.static_facts(node)).collect();
+    let rebooted: Vec<Fact> =
+        record.carried.iter().cloned().chain(program.boot_facts(node)).collect();
+    let after = if record.crashes() { &written } else { &rebooted };
+    NextState {
+        written: stored_facts(clauses, node, &program.joined(&written)),
+        after: stored_facts(clauses, node, &program.joined(after)),
+    }
 }
 
 /// Returns the snapshot that shows the claim. If the claim is about a step, its node has the facts
 /// of that step.
 fn last_facts(program: &Program, recorded: &Recorded<'_>) -> Facts {
-    let Recorded { records, stem, fact, property, .. } = *recorded;
-    let taken = &records[..property.map_or(records.len(), |(_, at)| records.len().min(at + 1))];
+    let Recorded { records, property, .. } = *recorded;
+    let taken = match property {
+        Some((_, last_step)) => &records[..records.len().min(last_step + 1)],
+        None => records,
+    };
     let mut simulation = recorded.simulation(program);
-    taken.iter().for_each(|record| drop(simulation.deliver(&record.scheduled())));
+    for record in taken {
+        // These steps have been replayed before, so an error is not ours to report.
+        let _ = simulation.deliver(&record.scheduled());
+    }
     let running_only = property.is_none_or(|(property, _)| property.kind.is_eventual());
     let mut facts = simulation.whole_snapshot(running_only).ok().flatten().unwrap_or_default();
-    let contested = fact.and_then(|fact| {
-        let own = records[stem..].iter().rev().filter(|record| record.node == fact.node);
-        own.min_by_key(|record| record.derived.contains(&fact.fact))
-    });
-    let violating = taken
-        .last()
-        .filter(|_| property.is_some_and(|(property, _)| !program.is_global(&property)));
-    if let Some(record) = contested.or(violating) {
-        facts.retain(|fact| fact.values[0] != program.node_value(record.node));
+
+    let is_local = property.is_some_and(|(property, _)| !program.is_global(&property));
+    let violating_step = if is_local { taken.last() } else { None };
+    if let Some(record) = contested_step(recorded).or(violating_step) {
+        facts.retain(|fact| fact.location() != program.node_value(record.node));
         facts.extend(record.derived.iter().map(|fact| located(program, record.node, fact)));
     }
     facts
+}
+
+/// Returns the step that shows whether the fact on which two runs differ is permanent: the last
+/// step of its node in the loop that lacks it, or else the last one that has it.
+fn contested_step<'r>(recorded: &Recorded<'r>) -> Option<&'r StepRecord> {
+    let contested = recorded.fact?;
+    let cycle = &recorded.records[recorded.stem..];
+    let steps_of_node = cycle.iter().rev().filter(|record| record.node == contested.node);
+    steps_of_node.min_by_key(|record| record.derived.contains(&contested.fact))
 }

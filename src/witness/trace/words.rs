@@ -2,14 +2,19 @@
 //! columns.
 
 use super::Quote;
-use super::clauses::{Action, Clause, Clauses, Facts, Literal, matching};
+use super::clauses::{Action, Clause, Clauses, Literal};
+use super::facts::{Facts, Located, first_match, matching};
+use super::refusal::Refusal;
 use super::steps::Step;
-use super::support::Refusal;
 use crate::provenance::Pattern;
 use dedalus::program::{Fact, RelationId, Value};
 use dedalus::source::Span;
 use dedalus::syntax::lexer::lex;
+use itertools::Itertools;
 use semantics::eval::naive::{Binding, of_relation};
+
+/// The names of two runs that are compared, by their index.
+pub const RUN_NAMES: [&str; 2] = ["A", "B"];
 
 /// Returns items without repetitions, in the order in which they first occur.
 pub fn distinct<T: Ord + Clone>(items: impl IntoIterator<Item = T>) -> Vec<T> {
@@ -22,122 +27,161 @@ impl Clauses<'_> {
         &self.program.relation(relation).name
     }
 
-    pub fn values(&self, values: &[Option<Value>]) -> String {
-        let texts = values
-            .iter()
-            .map(|value| value.map_or("_".to_string(), |value| self.program.show_value(value)));
-        texts.collect::<Vec<_>>().join(", ")
+    /// Returns `a, _, 2`.
+    fn show_values(&self, values: &[Option<Value>]) -> String {
+        let show = |value: &Option<Value>| match value {
+            Some(value) => self.program.show_value(*value),
+            None => "_".to_string(),
+        };
+        values.iter().map(show).join(", ")
+    }
+
+    /// Returns the name of the node that has a fact, or to which a message goes.
+    pub fn show_location(&self, fact: &Fact) -> String {
+        self.program.show_value(fact.location())
+    }
+
+    /// Returns `a, 2` for `log(a, 2)`.
+    pub fn show_arguments(&self, fact: &Fact) -> String {
+        self.show_values(Pattern::of(fact).arguments())
     }
 
     /// Returns `term: 2, vote: a` for the known columns of a pattern, from the one with the index
     /// `first` on.
-    fn named(&self, pattern: &Pattern, first: usize) -> String {
-        let columns = self.program.columns[&pattern.relation]
-            .names
-            .iter()
-            .zip(&pattern.values[1..])
-            .skip(first);
-        let texts = columns.filter_map(|(name, value)| {
-            Some(format!("{name}: {}", self.program.show_value((*value)?)))
-        });
-        texts.collect::<Vec<_>>().join(", ")
+    fn show_named_columns(&self, pattern: &Pattern, first: usize) -> String {
+        let names = &self.program.columns[&pattern.relation].names;
+        let mut texts = Vec::new();
+        for (name, value) in names.iter().zip(pattern.arguments()).skip(first) {
+            if let Some(value) = *value {
+                texts.push(format!("{name}: {}", self.program.show_value(value)));
+            }
+        }
+        texts.join(", ")
     }
 
     /// Returns `log(1, _)`, `ask(term: 2)`, or for a table `cell[a] = (version: 2, value: x)`.
-    pub fn pattern(&self, pattern: &Pattern) -> String {
+    pub fn show_pattern(&self, pattern: &Pattern) -> String {
         let name = self.name(pattern.relation);
-        let values = &pattern.values[1..];
-        match self.program.columns.get(&pattern.relation).map(|columns| columns.keys) {
-            _ if !pattern.equal.is_empty() => {
-                let column = |at: usize| match pattern
-                    .equal
-                    .iter()
-                    .find(|pair| [pair.0, pair.1].contains(&at))
-                {
-                    Some((0, _)) => "itself".to_string(),
-                    Some((first, _)) => format!("X{first}"),
-                    None => self.values(&pattern.values[at..=at]),
-                };
-                format!("{name}({})", Vec::from_iter((1..=values.len()).map(column)).join(", "))
-            }
-            _ if values.iter().all(Option::is_none) => name.to_string(),
-            None => format!("{name}({})", self.values(values)),
-            Some(None) => format!("{name}({})", self.named(pattern, 0)),
-            Some(Some(keys)) => {
-                let row = if keys == 0 {
-                    name.to_string()
-                } else {
-                    format!("{name}[{}]", self.values(&values[..keys]))
-                };
-                match &values[keys..] {
-                    rest if rest.iter().all(Option::is_none) => row,
-                    only @ [_] => format!("{row} = {}", self.values(only)),
-                    _ => format!("{row} = ({})", self.named(pattern, keys)),
-                }
-            }
+        if !pattern.equal.is_empty() {
+            format!("{name}({})", self.show_equal_columns(pattern))
+        } else if pattern.arguments().iter().all(Option::is_none) {
+            name.to_string()
+        } else if let Some(keys) = self.key_count(pattern.relation) {
+            self.show_row(pattern, keys)
+        } else if self.program.columns.contains_key(&pattern.relation) {
+            format!("{name}({})", self.show_named_columns(pattern, 0))
+        } else {
+            format!("{name}({})", self.show_values(pattern.arguments()))
         }
     }
 
-    pub fn fact(&self, fact: &Fact) -> String {
-        self.pattern(&Pattern::of(fact))
+    /// Returns `X1, X1, _` if the first two arguments must be equal. One that must equal the
+    /// location is `itself`.
+    fn show_equal_columns(&self, pattern: &Pattern) -> String {
+        let show_column = |column: usize| {
+            let mut pairs = pattern.equal.iter();
+            match pairs.find(|&&(first, second)| first == column || second == column) {
+                Some((0, _)) => "itself".to_string(),
+                Some((first, _)) => format!("X{first}"),
+                None => self.show_values(&[pattern.values[column]]),
+            }
+        };
+        (1..pattern.values.len()).map(show_column).join(", ")
     }
 
-    pub fn facts<'f>(&self, facts: impl IntoIterator<Item = &'f Fact>) -> String {
-        distinct(facts.into_iter().map(|fact| self.fact(fact))).join(", ")
+    /// Returns `cell[a] = 2` for a row of a table with this many key columns.
+    fn show_row(&self, row: &Pattern, keys: usize) -> String {
+        let (key, values) = row.arguments().split_at(keys);
+        let slot = self.show_slot(row.relation, key);
+        if values.iter().all(Option::is_none) {
+            slot
+        } else if values.len() == 1 {
+            format!("{slot} = {}", self.show_values(values))
+        } else {
+            format!("{slot} = ({})", self.show_named_columns(row, keys))
+        }
+    }
+
+    /// Returns `cell[a]`, or `cell` for an empty key.
+    fn show_slot(&self, relation: RelationId, key: &[Option<Value>]) -> String {
+        let name = self.name(relation);
+        if key.is_empty() { name.to_string() } else { format!("{name}[{}]", self.show_values(key)) }
+    }
+
+    pub fn show_fact(&self, fact: &Fact) -> String {
+        self.show_pattern(&Pattern::of(fact))
+    }
+
+    pub fn show_facts<'f>(&self, facts: impl IntoIterator<Item = &'f Fact>) -> String {
+        distinct(facts.into_iter().map(|fact| self.show_fact(fact))).join(", ")
     }
 
     /// Returns ` on ask(1)` for the triggers of a step, or nothing if there are none.
-    pub fn on(&self, triggers: &[Fact]) -> String {
-        if triggers.is_empty() { String::new() } else { format!(" on {}", self.facts(triggers)) }
+    pub fn on_triggers(&self, triggers: &[Fact]) -> String {
+        if triggers.is_empty() {
+            String::new()
+        } else {
+            format!(" on {}", self.show_facts(triggers))
+        }
     }
 
     /// Returns the differences between two states, such as `term 1→2`, `+leader` and `−row[a]`.
-    pub fn changes(&self, before: &Facts, after: &Facts) -> Vec<String> {
-        let mut gone = before - after;
+    pub fn show_changes(&self, before: &Facts, after: &Facts) -> Vec<String> {
+        let mut removed = before - after;
         let mut texts = Vec::new();
-        for fact in
-            after.difference(before).filter(|fact| !self.program.helpers.contains(&fact.relation))
-        {
-            let is_alone = |facts: &Facts| of_relation(facts, fact.relation).nth(1).is_none();
-            let is_scalar = fact.values.len() == 2 && is_alone(before) && is_alone(after);
+        for fact in after.difference(before) {
+            if self.program.helpers.contains(&fact.relation) {
+                continue;
+            }
+            // A relation with one argument and at most one fact is shown like a variable.
+            let has_at_most_one =
+                |facts: &Facts| of_relation(facts, fact.relation).nth(1).is_none();
+            let is_scalar =
+                fact.arguments().len() == 1 && has_at_most_one(before) && has_at_most_one(after);
             let slot = if is_scalar {
-                self.any(fact.relation, Some(fact.values[0]))
+                self.wildcard(fact.relation, Some(fact.location()))
             } else {
                 self.slot(fact)
             };
-            let keys = slot.values.iter().flatten().count();
-            let old = matching(&gone, &slot).next().cloned();
-            texts.push(match old.and_then(|old| gone.take(&old)) {
-                Some(old) if keys + 1 == fact.values.len() => {
-                    let [old, new] =
-                        [&old, fact].map(|fact| self.program.show_value(fact.values[keys]));
-                    let key = if keys > 1 {
-                        format!("[{}]", self.values(&slot.values[1..keys]))
-                    } else {
-                        String::new()
-                    };
-                    format!("{}{key} {old}→{new}", self.name(fact.relation))
-                }
-                _ if self.keys(fact.relation).is_some_and(|keys| keys + 1 < fact.values.len()) => {
-                    self.fact(fact)
-                }
-                _ => format!("+{}", self.fact(fact)),
-            });
+
+            let replaced = first_match(&removed, &slot).cloned();
+            if let Some(replaced) = &replaced {
+                removed.remove(replaced);
+            }
+            texts.push(self.show_write(&slot, replaced.as_ref(), fact));
         }
-        texts.extend(gone.iter().map(|fact| format!("−{}", self.pattern(&self.slot(fact)))));
+        texts
+            .extend(removed.iter().map(|fact| format!("−{}", self.show_pattern(&self.slot(fact)))));
         texts
     }
 
+    /// Returns `term 1→2`, `cell[a] = 2` or `+leader` for a fact that is written to a slot.
+    fn show_write(&self, slot: &Pattern, old: Option<&Fact>, new: &Fact) -> String {
+        let arity = new.arguments().len();
+        let keys = slot.arguments().iter().flatten().count();
+        if let Some(old) = old
+            && arity == keys + 1
+        {
+            let slot = self.show_slot(new.relation, &slot.arguments()[..keys]);
+            let from = self.program.show_value(old.arguments()[keys]);
+            let to = self.program.show_value(new.arguments()[keys]);
+            return format!("{slot} {from}→{to}");
+        }
+
+        let is_assignment = self.key_count(new.relation).is_some_and(|keys| keys < arity);
+        if is_assignment { self.show_fact(new) } else { format!("+{}", self.show_fact(new)) }
+    }
+
     /// Returns `changes hold from freed to held` for two facts with the same key.
-    pub fn replacement(&self, old: &Fact, new: &Fact) -> String {
-        let Some(keys) = self.keys(old.relation) else {
-            return format!("replaces {} with {}", self.fact(old), self.fact(new));
+    pub fn describe_replacement(&self, old: &Fact, new: &Fact) -> String {
+        let Some(keys) = self.key_count(old.relation) else {
+            return format!("replaces {} with {}", self.show_fact(old), self.show_fact(new));
         };
         let [from, to] = [old, new].map(|row| match row.values[1 + keys..] {
             [only] => self.program.show_value(only),
-            _ => format!("({})", self.named(&Pattern::of(row), keys)),
+            _ => format!("({})", self.show_named_columns(&Pattern::of(row), keys)),
         });
-        format!("changes {} from {from} to {to}", self.pattern(&self.slot(old)))
+        format!("changes {} from {from} to {to}", self.show_pattern(&self.slot(old)))
     }
 
     /// Returns a part of the program on one line, without its comments.
@@ -146,7 +190,9 @@ impl Clauses<'_> {
         let mut text = String::new();
         let mut end = 0;
         for token in lex(span.file, source).tokens {
-            text.extend((end < token.start).then_some(' '));
+            if end < token.start {
+                text.push(' ');
+            }
             text.push_str(&source[token.start as usize..token.end as usize]);
             end = token.end;
         }
@@ -158,88 +204,100 @@ impl Clauses<'_> {
         Quote { span, place, text }
     }
 
-    /// Returns `T = 1, U = 2` for the variables of a test.
-    pub fn operands(&self, clause: &Clause, test: &Literal, binding: &Binding) -> String {
-        let variables = distinct(test.variables()).into_iter().map(|variable| variable.0 as usize);
-        let written = variables.filter(|&at| !clause.variables[at].starts_with('_'));
-        let texts = written.filter_map(|at| {
-            Some(format!("{} = {}", clause.variables[at], self.program.show_value(binding[at]?)))
-        });
-        texts.collect::<Vec<_>>().join(", ")
+    /// Returns `line 7`, or `file.ded:7` outside the first file.
+    pub fn show_line(&self, clause: &Clause) -> String {
+        self.quote(clause.span).place
+    }
+
+    /// Returns `T = 1, U = 2` for the variables of a test, apart from anonymous ones.
+    pub fn show_operands(&self, clause: &Clause, test: &Literal, binding: &Binding) -> String {
+        let mut texts = Vec::new();
+        for variable in distinct(test.variables()) {
+            let name = &clause.variables[variable.0 as usize];
+            if !name.starts_with('_')
+                && let Some(value) = binding[variable.0 as usize]
+            {
+                texts.push(format!("{name} = {}", self.program.show_value(value)));
+            }
+        }
+        texts.join(", ")
     }
 
     /// Returns `sends ask(1) to b`, or `sets the timer retry`.
-    pub fn sending(&self, message: &Fact) -> String {
+    pub fn describe_send(&self, message: &Fact) -> String {
         if self.program.is_timer(message.relation) {
-            format!("sets the timer {}", self.fact(message))
+            format!("sets the timer {}", self.show_fact(message))
         } else {
             format!(
                 "sends {} to {}",
-                self.fact(message),
-                self.program.show_value(message.values[0])
+                self.show_fact(message),
+                self.program.show_value(message.location())
             )
         }
     }
 
     /// Returns the reason for a lost message.
-    pub fn loss(&self, step: &Step<'_>, message: &Fact) -> String {
+    pub fn describe_loss(&self, step: &Step<'_>, message: &Fact) -> String {
         let fate = if step.record.crashes() { "but crashes, so" } else { "and" };
-        format!("{}, {fate} it is lost", self.sending(message))
+        format!("{}, {fate} it is lost", self.describe_send(message))
     }
 
     /// Returns the reason for a restart, with the relations and the timers that it erases.
-    pub fn restart(&self, step: &Step<'_>) -> String {
+    pub fn describe_restart(&self, step: &Step<'_>) -> String {
         let mut erased =
             distinct(step.forgotten().map(|fact| self.name(fact.relation).to_string()));
-        erased.extend(step.erased.iter().map(|timer| format!("the timer {}", self.fact(timer))));
+        erased
+            .extend(step.erased.iter().map(|timer| format!("the timer {}", self.show_fact(timer))));
         if erased.is_empty() {
             return "restarts".to_string();
         }
         format!("restarts and loses what is not durable: {}", erased.join(", "))
     }
 
-    /// Returns what a step fails to do, such as `sends no put`.
-    pub fn omission(
-        &self,
-        step: &Step<'_>,
-        Refusal { effect: (clause, wanted), .. }: &Refusal<'_>,
-    ) -> String {
-        let derived = step.record.derived.iter().filter(|_| clause.action == Action::Derive);
-        let sent = step.record.sent.iter().map(|message| &message.fact);
-        let is_partial =
-            step.changes().chain(derived).chain(sent).any(|fact| fact.relation == clause.target);
-        let what =
-            if is_partial { self.pattern(wanted) } else { self.name(clause.target).to_string() };
-        let is_any = is_partial
-            && wanted
-                .values
-                .iter()
-                .skip(usize::from(clause.action != Action::Send))
-                .all(Option::is_none);
-        let what = if is_any { format!("other {what}") } else { what };
-        match (clause.action, wanted.values[0]) {
-            (Action::Derive, _) => format!("derives no {what}"),
-            (Action::Write, _) => format!("writes no {what}"),
-            (Action::Delete, _) => format!("does not delete {what}"),
-            (Action::Send, _) if self.program.is_timer(clause.target) => format!("sets no {what}"),
-            (Action::Send, Some(to)) if is_partial => {
-                format!("sends no {what} to {}", self.program.show_value(to))
-            }
-            (Action::Send, _) => format!("sends no {what}"),
+    /// Says briefly what a step fails to do, such as `sends no put`. Values appear only if they are
+    /// needed to tell the effect from a similar one that the step does have.
+    pub fn describe_omission(&self, step: &Step<'_>, refusal: &Refusal<'_>) -> String {
+        let Refusal { effect_clause: clause, effect, .. } = refusal;
+        let is_similar = |fact: &Fact| fact.relation == clause.target;
+        let has_similar_effect = step.changes().any(is_similar)
+            || step.record.sent.iter().any(|message| is_similar(&message.fact))
+            || (clause.action == Action::Derive && step.record.derived.iter().any(is_similar));
+
+        // Only a message is also told apart by its location.
+        let columns =
+            if clause.action == Action::Send { &effect.values } else { effect.arguments() };
+        let what = if !has_similar_effect {
+            self.name(clause.target).to_string()
+        } else if columns.iter().all(Option::is_none) {
+            format!("other {}", self.show_pattern(effect))
+        } else {
+            self.show_pattern(effect)
+        };
+
+        if clause.action == Action::Send && self.program.is_timer(clause.target) {
+            return format!("sets no {what}");
         }
+        let destination = if has_similar_effect { effect.location() } else { None };
+        self.negate_action(clause.action, &what, destination)
     }
 
     /// Says that a clause does not have an effect, such as `sends no put(1) to b`.
-    pub fn missing_effect(&self, clause: &Clause, effect: &Pattern) -> String {
-        let what = self.pattern(effect);
-        match (clause.action, effect.values[0]) {
-            _ if self.is_offer(clause) => format!("cannot take {what}"),
+    pub fn describe_missing_effect(&self, clause: &Clause, effect: &Pattern) -> String {
+        let what = self.show_pattern(effect);
+        if self.is_offer(clause) {
+            format!("cannot take {what}")
+        } else if clause.action == Action::Send && self.program.is_timer(clause.target) {
+            format!("sets no timer {what}")
+        } else {
+            self.negate_action(clause.action, &what, effect.location())
+        }
+    }
+
+    fn negate_action(&self, action: Action, what: &str, destination: Option<Value>) -> String {
+        match (action, destination) {
             (Action::Derive, _) => format!("derives no {what}"),
             (Action::Write, _) => format!("writes no {what}"),
             (Action::Delete, _) => format!("does not delete {what}"),
-            (Action::Send, _) if self.program.is_timer(clause.target) => {
-                format!("sets no timer {what}")
-            }
             (Action::Send, Some(to)) => {
                 format!("sends no {what} to {}", self.program.show_value(to))
             }
@@ -247,37 +305,66 @@ impl Clauses<'_> {
         }
     }
 
+    /// Returns `sends no put on remove: line 7 needs add`, for a step that lacks the `expected`
+    /// trigger.
+    pub fn describe_wrong_trigger(
+        &self,
+        step: &Step<'_>,
+        clause: &Clause,
+        effect: &Pattern,
+        expected: &Pattern,
+    ) -> String {
+        let omission = self.describe_missing_effect(clause, effect);
+        let on = self.on_triggers(&step.triggers);
+        format!("{omission}{on}: {} needs {}", self.show_line(clause), self.show_pattern(expected))
+    }
+
+    /// Says that a row stays because no rule for its table reads a message.
+    pub fn describe_missing_handler(&self, row: &Fact, message: &Fact) -> String {
+        let table = self.name(row.relation);
+        let message = self.name(message.relation);
+        format!("keeps {}: no rule for {table} reacts to {message}", self.show_fact(row))
+    }
+
+    /// Says that a step changes other relations, whose names are in `changed`, but not this row.
+    pub fn describe_spared_row(&self, step: &Step<'_>, changed: &str, row: &Fact) -> String {
+        format!(
+            "changes {changed}{}, but keeps {}",
+            self.on_triggers(&step.triggers),
+            self.show_fact(row)
+        )
+    }
+
     /// Returns `line 33 needs T > U, but has T = 1, U = 1`, for a refusal in a step or else in the
     /// final state.
-    pub fn unmet(&self, refusal: &Refusal<'_>, step: Option<&Step<'_>>) -> String {
-        let Refusal { clause, binding, blockers, .. } = refusal;
-        let guard = refusal.guard();
-        let place = self.quote(clause.span).place;
-        let has = match guard.pattern(binding) {
-            Some(missing) if guard.is_positive() && !self.is_generated(missing.relation) => {
-                let is_written = step.is_some_and(|step| {
-                    matching(&step.written, &missing).any(|row| step.after.contains(row))
-                });
-                let is_specific = !missing.values.contains(&None);
-                let too_late =
-                    if is_written && is_specific && refusal.effect.0.action != Action::Derive {
-                        ", but cannot see this step's own write"
-                    } else {
-                        ""
-                    };
-                return format!("{place} needs {}{too_late}", self.pattern(&missing));
+    pub fn describe_failed_guard(&self, refusal: &Refusal<'_>, step: Option<&Step<'_>>) -> String {
+        let line = self.show_line(refusal.clause);
+        if let Some(missing) = refusal.missing_fact()
+            && !self.is_generated(missing.relation)
+        {
+            let needs = format!("{line} needs {}", self.show_pattern(&missing));
+            let is_written = step.is_some_and(|step| {
+                matching(&step.written, &missing).any(|row| step.after.contains(row))
+            });
+            let is_ground = !missing.values.contains(&None);
+            if is_written && is_ground && refusal.effect_clause.action != Action::Derive {
+                return format!("{needs}, but cannot see this step's own write");
             }
-            Some(_) => self.facts(blockers.iter().take(2)),
-            None => self.operands(clause, guard, binding),
-        };
-        // The position of a negated atom leaves out its `notin`, whereas that of a generated one is
-        // a whole `forall`.
+            return needs;
+        }
+
+        // The span of a negated atom leaves out its `notin`, whereas that of a generated one is a
+        // whole `forall`.
+        let guard = refusal.guard();
         let is_negated = guard.relation().is_some_and(|read| !self.is_generated(read));
-        let needs = format!(
-            "{place} needs {}{}",
-            if is_negated { "notin " } else { "" },
-            self.quote(guard.span()).text
-        );
-        if has.is_empty() { needs } else { format!("{needs}, but has {has}") }
+        let negation = if is_negated { "notin " } else { "" };
+        let needs = format!("{line} needs {negation}{}", self.quote(guard.span()).text);
+
+        let actual = if guard.is_test() {
+            self.show_operands(refusal.clause, guard, &refusal.binding)
+        } else {
+            self.show_facts(refusal.blockers.iter().take(2))
+        };
+        if actual.is_empty() { needs } else { format!("{needs}, but has {actual}") }
     }
 }

@@ -1,13 +1,49 @@
 //! Rules that fire in vain: too early, without a retry, or with another value or addressee.
 
-use super::{Kind, LIKELY, POSSIBLE, Path, Question, Search, UNLIKELY, Window};
+use super::findings::FindingKind;
+use super::{LIKELY, POSSIBLE, Path, Question, Search, UNLIKELY, Window};
 use crate::provenance::Pattern;
-use crate::trace::clauses::{Action, Clause, matching};
+use crate::trace::clauses::{Action, Clause};
+use crate::trace::facts::{Located, has_match, matching};
 use crate::trace::steps::Step;
-use crate::trace::support::Support;
+use crate::trace::support::{Derivation, Support};
 use dedalus::program::Fact;
+use itertools::Itertools;
+
+/// A rule that fires in a step.
+struct Firing<'a> {
+    step: &'a Step<'a>,
+    clause: &'a Clause,
+    head: Pattern,
+    support: Support<'a>,
+}
+
+/// How the head of a firing differs from the wanted one.
+struct NearMiss<'w> {
+    wanted: &'w Pattern,
+    /// The columns with other values, in ascending order.
+    columns: Vec<usize>,
+    /// Whether the head of any rule fits the wanted effect.
+    is_derivable: bool,
+}
+
+/// The column that has the location of a fact, or the destination of a message.
+const LOCATION: usize = 0;
+
+impl NearMiss<'_> {
+    fn is_only_in_location(&self) -> bool {
+        self.columns == [LOCATION]
+    }
+
+    /// Whether two arguments seem to be exchanged, as in `ack(1, 2)` for `ack(2, 1)`.
+    fn is_swap(&self, head: &Pattern) -> bool {
+        let [first, second] = self.columns[..] else { return false };
+        first != LOCATION && head.values[first] == self.wanted.values[second]
+    }
+}
 
 impl<'a> Search<'a> {
+    /// Returns the support of the first match with which a clause produces such a head in a step.
     pub(super) fn support_of_firing(
         &self,
         step: &Step<'_>,
@@ -15,12 +51,14 @@ impl<'a> Search<'a> {
         head: &Pattern,
     ) -> Support<'a> {
         let scope = self.run.scope(step.index);
-        let matches = clause
-            .start(head, scope.node)
-            .and_then(|start| self.clauses.solve(clause, start, scope.facts).ok());
-        let binding =
-            matches.into_iter().flatten().find(|binding| clause.head(binding).overlaps(head));
-        self.clauses.support(scope, &(clause, Vec::from_iter(binding)))
+        let solutions = self.clauses.solutions(scope, clause, head);
+        let binding = solutions.into_iter().find(|binding| clause.head(binding).overlaps(head));
+        self.clauses.support(scope, &Derivation { clause, bindings: Vec::from_iter(binding) })
+    }
+
+    fn firing(&self, step: &'a Step<'a>, clause: &'a Clause, head: Pattern) -> Firing<'a> {
+        let support = self.support_of_firing(step, clause, &head);
+        Firing { step, clause, head, support }
     }
 
     /// Notes a rule that does fire, but in vain. Returns the path for asking why it does not fire
@@ -28,111 +66,112 @@ impl<'a> Search<'a> {
     pub(super) fn note_firing(
         &mut self,
         path: Path,
-        step: &Step<'_>,
+        step: &'a Step<'a>,
         clause: &'a Clause,
         wanted: &Pattern,
         window: Window,
     ) -> Path {
         let Search { clauses, run, .. } = *self;
-        let scope = run.scope(step.index);
-        let Some(head) =
-            clauses.heads(scope, clause).into_iter().find(|head| head.overlaps(wanted))
-        else {
+        let heads = clauses.heads(run.scope(step.index), clause);
+        let Some(head) = heads.into_iter().find(|head| head.overlaps(wanted)) else {
             return path.plus(UNLIKELY);
         };
-        let is_there = matching(&step.before, &head).next().is_some();
-        let what = clauses.pattern(&head);
-        let support = self.support_of_firing(step, clause, &head);
+
+        let what = clauses.show_pattern(&head);
+        let is_early = step.index < window.begin;
+        let existed = has_match(&step.before, &head);
+        let is_changed = step.changes().any(|row| head.matches(row));
+        let is_written = has_match(&step.written, &head);
+        let firing = self.firing(step, clause, head);
 
         match clause.action {
-            Action::Delete
-                if !is_there
-                    && step.index < window.begin
-                    && clauses.stored.contains(&clause.target) =>
-            {
+            Action::Delete if is_early && !existed && clauses.is_stored(clause.target) => {
                 let text = format!("has no {what} to delete yet");
-                self.note_effect(path, Kind::Obstacle, step, &text, support)
+                self.note_effect(path, FindingKind::Obstacle, step, &text, firing.support)
             }
-            Action::Write
-                if is_there
-                    && step.index >= window.begin
-                    && !step.changes().any(|row| head.matches(row)) =>
-            {
-                self.note_effect(
-                    path.plus(LIKELY),
-                    Kind::Obstacle,
-                    step,
-                    &format!("only rewrites {what}"),
-                    support,
-                )
-                .plus(POSSIBLE)
+            Action::Write if !is_early && existed && !is_changed => {
+                let text = format!("only rewrites {what}");
+                let path = path.plus(LIKELY);
+                let path =
+                    self.note_effect(path, FindingKind::Obstacle, step, &text, firing.support);
+                path.plus(POSSIBLE)
             }
-            Action::Write if matching(&step.written, &head).next().is_none() => {
-                // A `delete` takes precedence over a write in the same step.
-                for deletion in
-                    clauses.of(clause.target).filter(|rule| rule.action == Action::Delete)
-                {
-                    if clauses.heads(scope, deletion).iter().any(|row| row.overlaps(&head)) {
-                        let support = self.support_of_firing(step, deletion, &head);
-                        return self.note_effect(
-                            path.promoted(),
-                            Kind::Obstacle,
-                            step,
-                            &format!("both writes and deletes {what}"),
-                            support,
-                        );
-                    }
-                }
-                let has_row = matching(&step.before, &clauses.any(clause.target, None))
-                    .any(|row| clauses.slot(row).overlaps(&head));
-                if clauses.keys(clause.target).is_some() && !clause.gathers && !has_row {
-                    return self.note_effect(
-                        path,
-                        Kind::Obstacle,
-                        step,
-                        &format!("has no row for the update {what}"),
-                        support,
-                    );
-                }
-                path
-            }
-            Action::Send if step.lost().any(|message| wanted.matches(message)) => path,
-            Action::Send => {
-                let Some(message) = step.outgoing().find(|message| wanted.matches(message)) else {
-                    return path;
-                };
-                let is_repeated = run.steps[step.index + 1..]
-                    .iter()
-                    .any(|later| later.outgoing().any(|sent| sent == message));
-                if step.in_loop || is_repeated || step.index >= window.begin {
-                    return path.plus(POSSIBLE);
-                }
-                let text = format!(
-                    "{} for the last time{}",
-                    clauses.sending(message),
-                    clauses.on(&support.triggers)
-                );
-                // After a loss or a refusal, this is where a retry is missing, unless another rule
-                // sets the timer again.
-                let has_retry =
-                    clauses.is_tick(clause.target) && clauses.of(clause.target).count() > 1;
-                let kind = if self.follows_obstacle(path) && !has_retry {
-                    Kind::Effect
-                } else {
-                    Kind::Link
-                };
-                let parent =
-                    self.note(path.plus(POSSIBLE), kind, Some(step), text, vec![clause]).parent;
-                Path { parent, ..path.plus(LIKELY) }
-            }
-            Action::Derive => path,
+            Action::Write if !is_written => self.note_discarded_write(path, firing),
             Action::Write | Action::Delete => path.plus(UNLIKELY),
+            Action::Send => self.note_last_send(path, firing, wanted, window),
+            Action::Derive => path,
         }
     }
 
-    /// Notes the last step in which a rule has almost the wanted effect: with another addressee, or
-    /// another value. `is_derivable` says whether the head of any rule fits that effect.
-    pub(super) fn note_near_miss(
+    /// Notes why a write is not in the state after its step.
+    fn note_discarded_write(&mut self, path: Path, firing: Firing<'a>) -> Path {
+        let Search { clauses, run, .. } = *self;
+        let Firing { step, clause, head, support } = firing;
+        let what = clauses.show_pattern(&head);
+
+        // A `delete` takes precedence over a write in the same step.
+        for deletion in clauses.with_action(clause.target, Action::Delete) {
+            let deleted = clauses.heads(run.scope(step.index), deletion);
+            if deleted.iter().any(|row| row.overlaps(&head)) {
+                let support = self.support_of_firing(step, deletion, &head);
+                let text = format!("both writes and deletes {what}");
+                return self.note_effect(
+                    path.promoted(),
+                    FindingKind::Obstacle,
+                    step,
+                    &text,
+                    support,
+                );
+            }
+        }
+
+        let table = clauses.wildcard(clause.target, None);
+        let has_row = matching(&step.before, &table).any(|row| clauses.slot(row).overlaps(&head));
+        if clauses.is_table(clause.target) && !clause.gathers && !has_row {
+            let text = format!("has no row for the update {what}");
+            return self.note_effect(path, FindingKind::Obstacle, step, &text, support);
+        }
+        path
+    }
+
+    /// Notes a message that is sent before the window in which it is needed, and never again.
+    fn note_last_send(
+        &mut self,
+        path: Path,
+        firing: Firing<'a>,
+        wanted: &Pattern,
+        window: Window,
+    ) -> Path {
+        let Search { clauses, run, .. } = *self;
+        let Firing { step, clause, support, .. } = firing;
+        if step.lost().any(|message| wanted.matches(message)) {
+            return path;
+        }
+        let Some(message) = step.outgoing().find(|message| wanted.matches(message)) else {
+            return path;
+        };
+        let is_repeated =
+            run.steps[step.index + 1..].iter().any(|later| later.outgoing().contains(message));
+        if step.in_loop || is_repeated || step.index >= window.begin {
+            return path.plus(POSSIBLE);
+        }
+
+        // After a loss or a refusal, this is where a retry is missing, unless another rule sets the
+        // timer again.
+        let has_retry =
+            clauses.is_tick(clause.target) && clauses.with_head(clause.target).count() > 1;
+        let needs_retry = self.follows_obstacle(path) && !has_retry;
+        let kind = if needs_retry { FindingKind::Effect } else { FindingKind::Link };
+        let on = clauses.on_triggers(&support.triggers);
+        let text = format!("{} for the last time{on}", clauses.describe_send(message));
+        let parent = self.note(path.plus(POSSIBLE), kind, Some(step), text, vec![clause]).parent;
+        Path { parent, ..path.plus(LIKELY) }
+    }
+
+    /// Notes where a rule has almost the wanted effect, but with another destination or value: each
+    /// such message, or the last such fact. `is_derivable` says whether the head of any rule fits
+    /// that effect.
+    pub(super) fn note_near_misses(
         &mut self,
         path: Path,
         clause: &'a Clause,
@@ -141,115 +180,135 @@ impl<'a> Search<'a> {
         is_derivable: bool,
     ) {
         let Search { clauses, run, .. } = *self;
-        let is_view = clause.action == Action::Derive
-            && self.trigger(clause).is_none()
-            && !clauses.stored.contains(&clause.target);
-        if is_view
-            || clause.observes()
-            || clause.is_carrying()
-            || clauses.is_offer(clause)
-            || clauses.is_generated(clause.target)
-        {
+        let keeps_coming =
+            run.loop_steps().flat_map(Step::outgoing).any(|sent| Pattern::of(sent) == *wanted);
+        if keeps_coming || !self.can_nearly_miss(clause) {
             return;
         }
-        let keeps_coming = run
-            .steps
-            .iter()
-            .any(|step| step.in_loop && step.outgoing().any(|sent| Pattern::of(sent) == *wanted));
-        if keeps_coming {
-            return;
-        }
-        let was_right = run.steps.iter().any(|step| {
+        let has_occurred = run.steps.iter().any(|step| {
             step.results().chain(&step.timers).chain(&step.before).any(|fact| wanted.matches(fact))
         });
 
         for step in self.steps_back_from(window.end).filter(|step| !step.is_idle()) {
-            let scope = run.scope(step.index);
-            let event = clause
-                .start(wanted, scope.node)
-                .and_then(|start| self.trigger(clause)?.pattern(&start));
-            let has_trigger =
-                event.is_some_and(|event| matching(scope.facts, &event).next().is_some());
-            for head in clauses.heads(scope, clause) {
-                let differs = |&at: &usize| {
-                    head.values[at].zip(wanted.values[at]).is_some_and(|(own, its)| own != its)
-                };
-                let columns: Vec<usize> = (0..head.values.len()).filter(differs).collect();
-                let is_late_enough = !was_right || columns == [0] && step.index >= window.begin;
-                if columns.is_empty()
-                    || !is_late_enough
-                    || self.has_effect(clause, wanted, step.index)
+            for head in clauses.heads(run.scope(step.index), clause) {
+                let miss =
+                    NearMiss { wanted, columns: differing_columns(&head, wanted), is_derivable };
+                // If the run has had the right values, only a recent wrong destination is
+                // suspicious.
+                let is_suspicious =
+                    !has_occurred || (miss.is_only_in_location() && step.index >= window.begin);
+                if miss.columns.is_empty()
+                    || !is_suspicious
+                    || self.may_have_effect(clause, wanted, step.index)
                 {
                     continue;
                 }
 
-                let support = self.support_of_firing(step, clause, &head);
-                let is_swapped = matches!(columns[..], [one, other] if one > 0 && head.values[one] == wanted.values[other]);
-                let is_lost_update = self.is_convergence
-                    && step.record.input.is_some()
-                    && matching(&step.before, &head).next().is_some();
-                let is_due = has_trigger && (!step.received.is_empty() || is_lost_update);
-                let comma = if support.triggers.is_empty() { "" } else { "," };
+                let firing = self.firing(step, clause, head);
                 if clause.action == Action::Send {
-                    let Some(message) = step.outgoing().find(|message| head.matches(message))
-                    else {
-                        continue;
-                    };
-                    let instead = match (&columns[..], wanted.values[0]) {
-                        ([0], Some(to)) if !clauses.is_tick(clause.target) && to != step.node => {
-                            format!("to {}", clauses.program.show_value(to))
-                        }
-                        (&[column], _) if column > 0 => clauses.pattern(wanted),
-                        _ if is_swapped => clauses.pattern(wanted),
-                        _ => continue,
-                    };
-                    let garbles_update = columns != [0] && self.is_update(step);
-                    let kind = if !is_derivable || garbles_update || self.goes_astray(step, message)
-                    {
-                        Kind::Obstacle
-                    } else {
-                        Kind::Link
-                    };
-                    let text = format!("{}, but not {instead}{comma}", clauses.sending(message));
-                    let is_misaddressed =
-                        columns == [0] && !is_derivable && self.goes_astray(step, message);
-                    let path = if is_misaddressed || garbles_update {
-                        path.promoted()
-                    } else {
-                        path.plus(POSSIBLE)
-                    };
-                    if kind == Kind::Link {
-                        // The message is probably right, so its causes are beside the point.
-                        let text = format!("{text}{}", clauses.on(&support.triggers));
-                        self.note(path, kind, Some(step), text, self.rules_to_cite(support.chain));
-                        continue;
-                    }
-
-                    let source = support
-                        .facts
-                        .iter()
-                        .find(|fact| fact.values[1..].contains(&message.values[columns[0]]))
-                        .cloned();
-                    let path = self.note_effect(path, kind, step, &text, support);
-                    if let Some(fact) = source {
-                        self.ask(path, Question::Wrote { fact, moment: step.index });
-                    }
-                } else if columns[0] > 0
-                    && (!is_derivable || is_due || is_swapped && !step.received.is_empty())
-                {
-                    let is_write = clauses.stored.contains(&clause.target);
-                    let verb = if is_write { "writes" } else { "derives" };
-                    let kind = if is_write || !is_derivable { Kind::Obstacle } else { Kind::Link };
-                    let text = format!(
-                        "{verb} {}, but not {}{comma}",
-                        clauses.pattern(&head),
-                        clauses.pattern(wanted)
-                    );
-                    self.note_effect(path.plus(LIKELY), kind, step, &text, support);
+                    self.note_wrong_message(path, firing, &miss);
+                } else if self.is_wrong_fact(&firing, &miss) {
+                    self.note_wrong_fact(path, firing, &miss);
                     return;
                 }
             }
         }
+    }
+
+    /// Whether the user wrote a clause to act in a step, as opposed to describing or keeping the
+    /// state.
+    fn can_nearly_miss(&self, clause: &'a Clause) -> bool {
+        let clauses = self.clauses;
+        let is_view = clause.action == Action::Derive
+            && self.trigger(clause).is_none()
+            && !clauses.is_stored(clause.target);
+        !is_view
+            && !clause.observes()
+            && !clause.is_carrying()
+            && !clauses.is_offer(clause)
+            && !clauses.is_generated(clause.target)
+    }
+
+    fn note_wrong_message(&mut self, path: Path, firing: Firing<'a>, miss: &NearMiss<'_>) {
+        let clauses = self.clauses;
+        let Some(expected) = self.describe_expected_message(&firing, miss) else { return };
+        let Firing { step, head, support, .. } = firing;
+        let Some(message) = step.outgoing().find(|message| head.matches(message)) else { return };
+        let text = contrast(&clauses.describe_send(message), &expected, &support);
+
+        let garbles_update = !miss.is_only_in_location() && self.is_update(step);
+        let goes_astray = self.goes_astray(step, message);
+        if miss.is_derivable && !garbles_update && !goes_astray {
+            // The message is probably right, so there is no need to ask about its causes.
+            let text = text + &clauses.on_triggers(&support.triggers);
+            let rules = self.rules_to_cite(support.chain);
+            self.note(path.plus(POSSIBLE), FindingKind::Link, Some(step), text, rules);
+            return;
+        }
+
+        let is_misaddressed = miss.is_only_in_location() && !miss.is_derivable && goes_astray;
+        let path =
+            if is_misaddressed || garbles_update { path.promoted() } else { path.plus(POSSIBLE) };
+        let wrong_value = message.values[miss.columns[0]];
+        let source =
+            support.facts.iter().find(|fact| fact.arguments().contains(&wrong_value)).cloned();
+        let path = self.note_effect(path, FindingKind::Obstacle, step, &text, support);
+        if let Some(fact) = source {
+            self.ask(path, Question::Wrote { fact, moment: step.index });
+        }
+    }
+
+    /// Returns `to b` or `ack(2)`, or `None` if the difference does not look like a slip.
+    fn describe_expected_message(
+        &self,
+        firing: &Firing<'_>,
+        miss: &NearMiss<'_>,
+    ) -> Option<String> {
+        let clauses = self.clauses;
+        if miss.is_only_in_location() {
+            let destination = miss.wanted.location()?;
+            if clauses.is_tick(firing.clause.target) || destination == firing.step.node {
+                return None;
+            }
+            Some(format!("to {}", clauses.program.show_value(destination)))
+        } else if miss.columns.len() == 1 || miss.is_swap(&firing.head) {
+            Some(clauses.show_pattern(miss.wanted))
+        } else {
+            None
+        }
+    }
+
+    /// Whether a firing that writes or derives a fact was probably meant to produce the wanted one.
+    fn is_wrong_fact(&self, firing: &Firing<'a>, miss: &NearMiss<'_>) -> bool {
+        let Firing { step, clause, head, .. } = firing;
+        if miss.columns.contains(&LOCATION) {
+            return false;
+        }
+        if !miss.is_derivable {
+            return true;
+        }
+
+        let trigger = self.trigger_for(clause, miss.wanted, step.node);
+        let has_trigger = trigger.is_some_and(|event| has_match(self.run.facts_in(step), &event));
+        if step.received.is_empty() {
+            let is_lost_update =
+                self.is_convergence && step.takes_input() && has_match(&step.before, head);
+            has_trigger && is_lost_update
+        } else {
+            has_trigger || miss.is_swap(head)
+        }
+    }
+
+    fn note_wrong_fact(&mut self, path: Path, firing: Firing<'a>, miss: &NearMiss<'_>) {
+        let clauses = self.clauses;
+        let Firing { step, clause, head, support } = firing;
+        let is_write = clauses.is_stored(clause.target);
+        let verb = if is_write { "writes" } else { "derives" };
+        let kind =
+            if is_write || !miss.is_derivable { FindingKind::Obstacle } else { FindingKind::Link };
+        let actual = format!("{verb} {}", clauses.show_pattern(&head));
+        let text = contrast(&actual, &clauses.show_pattern(miss.wanted), &support);
+        self.note_effect(path.plus(LIKELY), kind, step, &text, support);
     }
 
     /// Whether a message returns to its sender, or has no effect wherever it arrives.
@@ -258,10 +317,22 @@ impl<'a> Search<'a> {
             self.run.steps.iter().filter(|step| step.triggers.contains(message)).peekable();
         let is_ignored = receivers.peek().is_some()
             && receivers.all(|step| !step.has_effect() && !step.sets_timer());
-        let is_only_to_itself = sender
-            .sent
-            .iter()
-            .all(|(sent, _)| sent.relation != message.relation || sent.values[0] == sender.node);
-        is_ignored || is_only_to_itself && !self.clauses.is_tick(message.relation)
+        let mut similar = sender.messages().filter(|sent| sent.relation == message.relation);
+        let is_only_to_itself = similar.all(|sent| sent.location() == sender.node);
+        is_ignored || (is_only_to_itself && !self.clauses.is_tick(message.relation))
     }
+}
+
+/// Returns the columns in which both patterns have a value, but not the same one.
+fn differing_columns(head: &Pattern, wanted: &Pattern) -> Vec<usize> {
+    let columns = head.values.iter().zip(&wanted.values);
+    columns
+        .positions(|(actual, wanted)| actual.is_some() && wanted.is_some() && actual != wanted)
+        .collect()
+}
+
+/// Returns `writes x, but not y`, with a closing comma if the triggers will follow.
+fn contrast(actual: &str, expected: &str, support: &Support<'_>) -> String {
+    let comma = if support.triggers.is_empty() { "" } else { "," };
+    format!("{actual}, but not {expected}{comma}")
 }

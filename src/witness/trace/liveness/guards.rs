@@ -1,26 +1,33 @@
 //! Which guard of a rule fails, and why. Most guards that fail only do their job, so this also
 //! judges how suspicious one is.
 
-use super::{Kind, LIKELY, MAX_DISTANCE, POSSIBLE, Path, Question, Search, UNLIKELY};
+use super::findings::FindingKind;
+use super::{LIKELY, MAX_DISTANCE, POSSIBLE, Path, Question, Search, UNLIKELY};
 use crate::provenance::Pattern;
-use crate::trace::clauses::{Action, Clause, Literal, matching};
+use crate::trace::clauses::{Action, BodyFailure, Clause, Literal};
+use crate::trace::facts::{Located, first_match, ground_fact, has_match, matching};
+use crate::trace::refusal::{MAX_BINDINGS, Refusal};
 use crate::trace::steps::Step;
-use crate::trace::support::{Refusal, Scope};
-use dedalus::program::{Fact, Value};
+use crate::trace::support::Scope;
+use dedalus::program::Value;
 use semantics::eval::naive::Binding;
 
-/// The number of bindings that are followed when a guard fails for several.
-const MAX_BINDINGS: usize = 3;
+/// An aggregate is considered too low if adding at most this much would satisfy the guard.
+const MAX_SHORTFALL: i64 = 9;
 
-/// Fills the open columns of a pattern with the values of another.
-fn narrowed(pattern: &Pattern, other: &Pattern) -> Pattern {
-    let values = pattern.values.iter().zip(&other.values).map(|(own, its)| own.or(*its)).collect();
+/// What it adds to [`Search::implausibility`] if a rule is evidently meant for other nodes.
+const WRONG_NODE_WEIGHT: usize = 3;
+
+/// Fills the wildcards of a pattern with the values of a head.
+fn narrowed(pattern: &Pattern, head: &Pattern) -> Pattern {
+    let columns = pattern.values.iter().zip(&head.values);
+    let values = columns.map(|(value, fallback)| value.or(*fallback)).collect();
     Pattern { values, ..pattern.clone() }
 }
 
 /// Whether not even the first atom of a rule holds, so that the cause lies further back.
-fn is_far(refusal: &Refusal<'_>) -> bool {
-    refusal.at == 0 && refusal.guard().is_positive()
+fn fails_at_first_atom(refusal: &Refusal<'_>) -> bool {
+    refusal.guard_index == 0 && refusal.guard().is_positive()
 }
 
 impl<'a> Search<'a> {
@@ -32,23 +39,35 @@ impl<'a> Search<'a> {
         start: Binding,
         moment: usize,
     ) -> Vec<Refusal<'a>> {
-        let scope = self.run.scope_at(moment);
-        let Err((at, bindings)) = self.clauses.solve(clause, start, scope.facts) else {
+        let clauses = self.clauses;
+        let facts = self.run.scope_at(moment).facts;
+        let Err(BodyFailure { guard_index, bindings }) = clauses.solve(clause, start, facts) else {
             return Vec::new();
         };
+
         let refusal = |binding: Binding| {
-            let denied = clause.body[at].pattern(&binding);
-            let blocker = denied.and_then(|denied| matching(scope.facts, &denied).next());
-            let blockers = Vec::from_iter(
-                blocker.filter(|fact| !self.clauses.is_generated(fact.relation)).cloned(),
-            );
-            let effect = (clause, narrowed(wanted, &clause.head(&binding)));
-            Refusal { effect, clause, at, binding, blockers, counts: Vec::new() }
+            let mut blockers = Vec::new();
+            if let Some(atom) = clause.body[guard_index].pattern(&binding)
+                && !clauses.is_generated(atom.relation)
+            {
+                blockers.extend(first_match(facts, &atom).cloned());
+            }
+            let effect = narrowed(wanted, &clause.head(&binding));
+            Refusal {
+                effect,
+                effect_clause: clause,
+                clause,
+                guard_index,
+                binding,
+                blockers,
+                aggregates: Vec::new(),
+            }
         };
         bindings.into_iter().take(MAX_BINDINGS).map(refusal).collect()
     }
 
-    /// Notes a guard that fails, and asks why it does.
+    /// Notes a guard that fails, and asks why it does. `node` is `None` for an observer. Returns
+    /// the path for further questions about the rule.
     pub(super) fn note_refusal(
         &mut self,
         mut path: Path,
@@ -57,9 +76,8 @@ impl<'a> Search<'a> {
         refusal: &Refusal<'a>,
     ) -> Path {
         let Search { clauses, run, .. } = *self;
-        let (clause, effect) = &refusal.effect;
-        let step = run.steps.get(moment);
-        if self.has_effect(clause, effect, moment) {
+        let Refusal { effect_clause: clause, effect, .. } = refusal;
+        if self.may_have_effect(clause, effect, moment) {
             return path.plus(POSSIBLE);
         }
 
@@ -69,112 +87,130 @@ impl<'a> Search<'a> {
             let Some(distance) = self.distance_to_refusal(refusal, node, moment) else {
                 return path.plus(MAX_DISTANCE);
             };
+            let step = run.steps.get(moment);
             let is_handler = self.trigger(clause).is_some();
-            let on = match step {
-                Some(step) if is_handler => clauses.on(&step.triggers),
-                _ => String::new(),
-            };
-            let text = format!(
-                "{}{on}: {}",
-                clauses.missing_effect(clause, effect),
-                clauses.unmet(refusal, step)
-            );
-            let is_view = clause.action == Action::Derive && !clauses.is_offer(clause);
-            let kind = if is_far(refusal) {
-                if is_view && self.follows_obstacle(path) { Kind::Effect } else { Kind::Link }
-            } else if refusal.guard().needs(&clauses.events) {
-                Kind::Effect
-            } else {
-                Kind::Obstacle
-            };
-            let index = self.findings.len();
+            let mut omission = clauses.describe_missing_effect(clause, effect);
+            if is_handler && let Some(step) = step {
+                omission += &clauses.on_triggers(&step.triggers);
+            }
+
+            let text = format!("{omission}: {}", clauses.describe_failed_guard(refusal, step));
+            let kind = self.kind_of_refusal(path, refusal);
             path = self.note_at(path.plus(distance), kind, moment, node, text, clause);
             if is_handler {
-                self.findings[index].refusal = Some(refusal.clone());
+                self.latest_finding().refusal = Some(refusal.clone());
             }
         }
+
         self.ask_about_guard(path, moment, refusal);
+        self.ask_about_operands(path, moment, refusal);
         path
     }
 
+    fn kind_of_refusal(&self, path: Path, refusal: &Refusal<'_>) -> FindingKind {
+        let clause = refusal.effect_clause;
+        if fails_at_first_atom(refusal) {
+            let is_view = clause.action == Action::Derive && !self.clauses.is_offer(clause);
+            if is_view && self.follows_obstacle(path) {
+                FindingKind::Effect
+            } else {
+                FindingKind::Link
+            }
+        } else if refusal.guard().needs(&self.clauses.events) {
+            FindingKind::Effect
+        } else {
+            FindingKind::Obstacle
+        }
+    }
+
+    /// If the guard is an atom, asks about the fact that it forbids or misses.
     fn ask_about_guard(&mut self, path: Path, moment: usize, refusal: &Refusal<'a>) {
         let Search { clauses, run, .. } = *self;
-        let scope = run.scope_at(moment);
-        let guard = refusal.guard();
-        if let Some(pattern) = guard.pattern(&refusal.binding) {
-            let last = self.last_moment(moment, &pattern);
-            // If the obstacle goes away later, it matters more why there is no second attempt.
-            let is_lasting = last == self.end
-                || clauses.events.contains(&pattern.relation)
-                || run.steps[moment].in_loop;
-            let path = path.plus(if is_far(refusal) {
-                0
-            } else if is_lasting {
-                LIKELY
-            } else {
-                UNLIKELY
-            });
-            if let Some(fact) = matching(scope.facts, &pattern).next() {
-                if clauses.slot(fact) != Pattern::of(fact) || moment == self.end {
-                    self.note_missing_delete(path, fact);
-                }
-                self.ask(path, Question::Has { fact: fact.clone(), moment: last });
-            } else {
-                self.ask(path, Question::Lacks { pattern, moment: last });
-            }
-        }
+        let Some(pattern) = refusal.guard().pattern(&refusal.binding) else { return };
+        let last = self.last_moment(moment, &pattern);
 
-        // The guard may be right, and the values that it tests wrong.
+        // If the obstacle goes away later, it matters more why there is no second attempt.
+        let is_lasting =
+            last == self.end || clauses.is_event(pattern.relation) || run.steps[moment].in_loop;
+        let path = if fails_at_first_atom(refusal) {
+            path
+        } else if is_lasting {
+            path.plus(LIKELY)
+        } else {
+            path.plus(UNLIKELY)
+        };
+
+        if let Some(blocker) = first_match(run.scope_at(moment).facts, &pattern) {
+            if clauses.is_replaceable(blocker) || moment == self.end {
+                self.note_missing_delete(path, blocker);
+            }
+            self.ask(path, Question::Has { fact: blocker.clone(), moment: last });
+        } else {
+            self.ask(path, Question::Lacks { pattern, moment: last });
+        }
+    }
+
+    /// Asks about the atoms before a guard, since the guard may be right and the values that it
+    /// tests wrong.
+    fn ask_about_operands(&mut self, path: Path, moment: usize, refusal: &Refusal<'a>) {
+        let Search { clauses, run, .. } = *self;
+        let guard = refusal.guard();
         let tested = guard.variables();
-        let from_guard = path;
-        let path = path.plus(if guard.relation().is_none() { LIKELY } else { POSSIBLE });
-        let mut operands = Vec::new();
-        for literal in &refusal.clause.body[..refusal.at] {
-            let Some(pattern) = literal.pattern(&refusal.binding) else { continue };
-            let Some(fact) = matching(scope.facts, &pattern).next() else { continue };
+        let to_operand = path.plus(if guard.is_test() { LIKELY } else { POSSIBLE });
+
+        let mut writes = Vec::new();
+        for atom in refusal.passed() {
+            let Some(pattern) = atom.pattern(&refusal.binding) else { continue };
+            let Some(fact) = first_match(run.scope_at(moment).facts, &pattern) else { continue };
             let moment = self.last_moment(moment, &pattern);
-            if !literal.variables().iter().any(|variable| tested.contains(variable)) {
-                if literal.needs(&clauses.events) {
-                    self.ask(path.plus(POSSIBLE), Question::Has { fact: fact.clone(), moment });
+            let why_present = Question::Has { fact: fact.clone(), moment };
+
+            if !atom.mentions_any(&tested) {
+                if atom.needs(&clauses.events) {
+                    self.ask(to_operand.plus(POSSIBLE), why_present);
                 }
-            } else if let Some(group) = clauses.group(fact)
-                && self.needs_more(refusal, literal)
+            } else if let Some(group) = clauses.aggregate_group(fact)
+                && self.is_too_low(refusal, atom)
             {
-                self.ask(path, Question::Lacks { pattern: group, moment });
+                self.ask(to_operand, Question::Lacks { pattern: group, moment });
             } else {
-                self.ask(path, Question::Has { fact: fact.clone(), moment });
-                if clauses.is_offer(refusal.clause)
-                    && clauses.keys(fact.relation).is_some_and(|keys| keys > 0)
-                {
+                self.ask(to_operand, why_present);
+                let has_key = clauses.key_count(fact.relation).is_some_and(|keys| keys > 0);
+                if has_key && clauses.is_offer(refusal.clause) {
                     // Another row might have passed the test.
-                    let pattern = clauses.any(fact.relation, Some(fact.values[0]));
-                    self.ask(path.plus(LIKELY), Question::Lacks { pattern, moment });
+                    let pattern = clauses.wildcard(fact.relation, Some(fact.location()));
+                    self.ask(to_operand.plus(LIKELY), Question::Lacks { pattern, moment });
                 }
-                operands.extend(run.writer(fact, moment).map(|writer| (writer.index, fact)));
+                if let Some(writer) = run.writer(fact, moment) {
+                    writes.push((writer.index, fact));
+                }
             }
         }
 
         // The latest write is the one that has decided a comparison.
-        if guard.relation().is_none()
-            && let Some((_, fact)) = operands.into_iter().max()
+        if guard.is_test()
+            && let Some((_, fact)) = writes.into_iter().max()
         {
-            self.ask(from_guard, Question::Wrote { fact: fact.clone(), moment });
+            self.ask(path, Question::Wrote { fact: fact.clone(), moment });
         }
     }
 
-    /// Whether a comparison would hold if a number that an atom supplies were somewhat greater.
-    fn needs_more(&self, refusal: &Refusal<'_>, atom: &Literal) -> bool {
-        atom.variables().into_iter().any(|variable| {
+    /// Whether the guard would hold if a number that an atom supplies were somewhat greater.
+    fn is_too_low(&self, refusal: &Refusal<'_>, atom: &Literal) -> bool {
+        for variable in atom.variables() {
             let mut binding = refusal.binding.clone();
-            let Some(Value::Int(number)) = binding[variable.0 as usize] else { return false };
-            (1..10).any(|more| {
-                binding[variable.0 as usize] = Some(Value::Int(number.saturating_add(more)));
-                !refusal.guard().extend(&binding, &self.run.last).is_empty()
-            })
-        })
+            let Some(Value::Int(number)) = binding[variable.0 as usize] else { continue };
+            for shortfall in 1..=MAX_SHORTFALL {
+                binding[variable.0 as usize] = Some(Value::Int(number.saturating_add(shortfall)));
+                if !refusal.guard().extend(&binding, &self.run.last).is_empty() {
+                    return true;
+                }
+            }
+        }
+        false
     }
 
-    /// Estimates how normal it is that a guard fails. Returns `None` if it is beside the point.
+    /// Estimates how normal it is that a guard fails. Returns `None` if the failure is irrelevant.
     fn distance_to_refusal(
         &self,
         refusal: &Refusal<'_>,
@@ -182,51 +218,27 @@ impl<'a> Search<'a> {
         moment: usize,
     ) -> Option<usize> {
         let Search { clauses, run, .. } = *self;
-        let (clause, effect) = &refusal.effect;
+        let Refusal { effect_clause: clause, effect, .. } = refusal;
         let scope = Scope { node: Some(node), ..run.scope_at(moment) };
-        let guard = refusal.guard();
-        let missing = if guard.is_positive() { guard.pattern(&refusal.binding) } else { None };
+        let missing = refusal.missing_fact();
 
         // A write would change nothing if the fact is already there, or if the rule itself needs
         // it.
-        let is_rewrite = clause.action == Action::Write
-            && !effect.values.contains(&None)
-            && (matching(scope.facts, effect).next().is_some() || missing.as_ref() == Some(effect));
-        if is_rewrite {
+        let is_ground_write = clause.action == Action::Write && !effect.values.contains(&None);
+        if is_ground_write && (has_match(scope.facts, effect) || missing.as_ref() == Some(effect)) {
             return None;
         }
         if self.ignores_state(refusal) {
-            let lacks_role = missing.is_some_and(|role| {
-                let is_computed = clauses.of(role.relation).any(Clause::has_test);
-                !is_computed && self.never_has(node, &clauses.any(role.relation, None))
-            });
-            let is_other_shape = !guard.is_positive() && !guard.binds().is_empty();
-            if self.is_to_itself(refusal, node) {
-                return None;
+            return self.distance_to_stateless_refusal(refusal, node);
+        }
+
+        if let Some(step) = run.steps.get(moment) {
+            let similar = clauses.wildcard(clause.target, effect.location());
+            let sends_other_values = step.messages().any(|message| similar.matches(message));
+            // It is normal not to apply a message twice, although it may need a second reply.
+            if sends_other_values || (self.is_duplicate(step) && !self.owes_reply(clause, step)) {
+                return Some(UNLIKELY);
             }
-            return Some(if lacks_role || is_other_shape {
-                2 * UNLIKELY
-            } else {
-                POSSIBLE + LIKELY
-            });
-        }
-
-        let same_kind = clauses.any(clause.target, effect.values[0]);
-        if run
-            .steps
-            .get(moment)
-            .is_some_and(|step| step.sent.iter().any(|(message, _)| same_kind.matches(message)))
-        {
-            // The step sends such a message, only with other values.
-            return Some(UNLIKELY);
-        }
-
-        // It is normal not to apply a message twice, although it may need a second reply.
-        if let Some(step) = run.steps.get(moment)
-            && self.is_duplicate(step)
-            && !self.owes_reply(clause, step)
-        {
-            return Some(UNLIKELY);
         }
 
         let Some(missing) = missing else { return Some(0) };
@@ -235,26 +247,51 @@ impl<'a> Search<'a> {
         let is_hypothetical = moment < self.end
             && self.never_has(node, &missing)
             && !clauses.heads(scope, clause).is_empty();
-        Some(if is_circular {
-            POSSIBLE
+        if is_circular {
+            Some(POSSIBLE)
         } else if is_hypothetical {
-            UNLIKELY
+            Some(UNLIKELY)
         } else {
-            0
-        })
+            Some(0)
+        }
+    }
+
+    /// A guard that reads no state usually just selects a role, or takes a message apart.
+    fn distance_to_stateless_refusal(&self, refusal: &Refusal<'_>, node: Value) -> Option<usize> {
+        if self.is_to_itself(refusal, node) {
+            return None;
+        }
+        let lacks_role = refusal.missing_fact().is_some_and(|role| {
+            let is_computed = self.clauses.with_head(role.relation).any(Clause::has_test);
+            !is_computed && self.never_has(node, &self.clauses.wildcard(role.relation, None))
+        });
+        if lacks_role || refusal.guard().is_binding_test() {
+            Some(2 * UNLIKELY)
+        } else {
+            Some(POSSIBLE + LIKELY)
+        }
     }
 
     /// Counts the signs that a node is not the one that should apply a rule: it never has what the
     /// rule reads, or it would send a message to itself.
     pub(super) fn implausibility(&self, refusal: &Refusal<'_>, node: Value) -> usize {
-        let needed = refusal.clause.body.iter().filter(|literal| literal.is_positive());
-        let patterns = needed.filter_map(|literal| literal.pattern(&refusal.binding));
-        let with_relations =
-            patterns.flat_map(|pattern| [self.clauses.any(pattern.relation, None), pattern]);
-        let signs = with_relations.filter(|pattern| self.never_has(node, pattern)).count();
-        let is_excluded = self.is_to_itself(refusal, node)
-            || self.trigger(refusal.clause).is_none() && self.ignores_state(refusal);
-        if is_excluded { signs + 3 } else { signs }
+        let mut signs = 0;
+        for atom in refusal.clause.positive_atoms() {
+            let Some(needed) = atom.pattern(&refusal.binding) else { continue };
+            if self.never_has(node, &self.clauses.wildcard(needed.relation, None)) {
+                signs += 1;
+            }
+            if self.never_has(node, &needed) {
+                signs += 1;
+            }
+        }
+
+        let fails_on_constants =
+            self.trigger(refusal.clause).is_none() && self.ignores_state(refusal);
+        if fails_on_constants || self.is_to_itself(refusal, node) {
+            signs += WRONG_NODE_WEIGHT;
+        }
+        signs
     }
 
     /// Whether a rule sends a message, or is a helper in a step whose trigger has had a reply that
@@ -272,11 +309,9 @@ impl<'a> Search<'a> {
 
     /// Whether a comparison keeps a message from setting a counter back.
     pub(super) fn is_stale(&self, refusal: &Refusal<'_>, step: &Step<'_>) -> bool {
-        let (clause, effect) = &refusal.effect;
-        let Some(values) = effect.values.iter().copied().collect() else { return false };
-        let refused = Fact { relation: effect.relation, values };
-        clause.action == Action::Write
-            && refusal.guard().relation().is_none()
+        let Some(refused) = ground_fact(&refusal.effect) else { return false };
+        refusal.effect_clause.action == Action::Write
+            && refusal.guard().is_test()
             && !step.received.is_empty()
             && self.is_counter(&refused)
             && matching(&step.before, &self.clauses.slot(&refused)).any(|row| *row > refused)
@@ -284,52 +319,49 @@ impl<'a> Search<'a> {
 
     /// Whether the state that makes a guard fail in a step stays as it is, so that a retry would
     /// fail too.
-    pub(super) fn is_final(&self, refusal: &Refusal<'_>, step: &Step<'_>) -> bool {
-        let guards = refusal.clause.body[..=refusal.at].iter().skip(1);
-        let mut read = guards.filter_map(Literal::relation);
-        read.all(|relation| {
-            self.last_moment(step.index, &self.clauses.any(relation, Some(step.node))) == self.end
+    pub(super) fn is_permanent(&self, refusal: &Refusal<'_>, step: &Step<'_>) -> bool {
+        let after_trigger = refusal.clause.body[..=refusal.guard_index].iter().skip(1);
+        after_trigger.filter_map(Literal::relation).all(|relation| {
+            let state = self.clauses.wildcard(relation, Some(step.node));
+            self.last_moment(step.index, &state) == self.end
         })
     }
 
     /// Whether a step gets a message that its node has already acted on.
     pub(super) fn is_duplicate(&self, step: &Step<'_>) -> bool {
         let has_message =
-            step.received.iter().any(|(message, _)| !self.clauses.is_tick(message.relation));
-        has_message
-            && self.steps_back_from(step.index).any(|earlier| {
-                earlier.triggers == step.triggers && earlier.before != earlier.written
-            })
+            step.received.iter().any(|received| !self.clauses.is_tick(received.message.relation));
+        let has_acted =
+            |earlier: &Step<'_>| earlier.triggers == step.triggers && earlier.changes_state();
+        has_message && self.steps_back_from(step.index).any(has_acted)
     }
 
     fn never_has(&self, node: Value, pattern: &Pattern) -> bool {
-        let mut own = self.steps_back_from(self.end).filter(|step| step.node == node);
-        own.all(|step| matching(self.run.scope(step.index).facts, pattern).next().is_none())
+        let mut steps = self.steps_back_from(self.end).filter(|step| step.node == node);
+        !steps.any(|step| has_match(self.run.facts_in(step), pattern))
     }
 
+    /// Whether the refused effect is a message from a node to itself, or an action in which it
+    /// picks itself as the peer.
     fn is_to_itself(&self, refusal: &Refusal<'_>, node: Value) -> bool {
-        let (clause, effect) = &refusal.effect;
-        let is_message = clause.action == Action::Send
-            && !self.clauses.is_tick(clause.target)
-            && !self.clauses.is_offer(clause);
-        let picks_itself = self.clauses.is_offer(clause)
-            && refusal.guard().relation().is_none()
-            && effect.values[1..].contains(&Some(node));
-        is_message && effect.values[0] == Some(node) || picks_itself
+        let Refusal { effect_clause: clause, effect, .. } = refusal;
+        if self.clauses.is_offer(clause) {
+            return refusal.guard().is_test() && effect.arguments().contains(&Some(node));
+        }
+        let is_message = clause.action == Action::Send && !self.clauses.is_tick(clause.target);
+        is_message && effect.location() == Some(node)
     }
 
     /// Whether a guard tests only constants and the trigger, as one does that selects a role or a
     /// handler.
     fn ignores_state(&self, refusal: &Refusal<'_>) -> bool {
         let guard = refusal.guard();
-        let mut state = refusal.clause.body[..refusal.at]
-            .iter()
-            .filter(|literal| literal.needs(&self.clauses.varying));
-        match guard.relation() {
-            Some(relation) => self.clauses.is_constant(relation),
-            None => !state.any(|atom| {
-                atom.variables().iter().any(|variable| guard.variables().contains(variable))
-            }),
+        if let Some(relation) = guard.relation() {
+            return self.clauses.is_constant(relation);
         }
+        let tested = guard.variables();
+        let supplies_state =
+            |atom: &Literal| atom.needs(&self.clauses.varying) && atom.mentions_any(&tested);
+        !refusal.passed().iter().any(supplies_state)
     }
 }

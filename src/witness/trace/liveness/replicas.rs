@@ -1,28 +1,34 @@
 //! Compares two replicas that disagree. A difference in a view, such as a sum, comes down to stored
 //! rows, and the history of a row usually tells which replica has missed an update.
 
-use super::{Kind, LIKELY, POSSIBLE, Path, Question, Search, UNLIKELY};
+use super::findings::FindingKind;
+use super::{LIKELY, POSSIBLE, Path, Question, Search, UNLIKELY};
 use crate::provenance::Pattern;
-use crate::trace::claim::Claim;
-use crate::trace::clauses::{Action, Clause, Facts, matching};
-use crate::trace::reasons::Explanation;
+use crate::trace::claim::{Claim, ONLY_RUN, UnwantedFact};
+use crate::trace::clauses::Action;
+use crate::trace::facts::{Facts, Located, first_match};
+use crate::trace::reasons::{Explanation, Presence};
 use crate::trace::steps::Step;
+use crate::trace::support::Derivation;
 use crate::trace::words::distinct;
-use dedalus::program::{Fact, Value};
+use dedalus::program::{Fact, RelationId, Value};
 
 /// The number of differing rows that are explained.
 const MAX_ROWS: usize = 2;
 
 /// The row of one replica, where another has a different one or none.
-pub struct DifferingRow {
+pub(super) struct DifferingRow {
     pub fact: Fact,
     pub path: Path,
-    /// The other replica, and the index of the topic about it.
+    /// The other replica.
     pub peer: Value,
+    /// The index of the topic about the other replica.
     pub peer_topic: usize,
+    /// Whether this row seems to be the newer one.
     is_ahead: bool,
 }
 
+/// Returns a pattern with another location.
 fn at_node(pattern: &Pattern, node: Value) -> Pattern {
     let mut moved = pattern.clone();
     moved.values[0] = Some(node);
@@ -31,102 +37,109 @@ fn at_node(pattern: &Pattern, node: Value) -> Pattern {
 
 /// Returns the columns of the row that a node has under some key.
 fn row<'f>(facts: &'f Facts, slot: &Pattern, node: Value) -> Option<&'f [Value]> {
-    matching(facts, &at_node(slot, node)).next().map(|fact| &fact.values[1..])
+    first_match(facts, &at_node(slot, node)).map(|fact| fact.arguments())
 }
 
 impl<'a> Search<'a> {
-    /// If the claim is that two nodes disagree, starts a topic for each side of the rows on which
-    /// they differ.
+    /// If the claim is that two nodes disagree, returns the rows on which they differ, and starts a
+    /// topic for each node and slot.
     pub(super) fn compare_replicas(
         &mut self,
         explanation: &mut Explanation<'_>,
         claim: &Claim,
     ) -> Vec<DifferingRow> {
-        let Some((fact, peer)) = self.disagreement(claim) else { return Vec::new() };
+        let disagreement = claim.unwanted.iter().find_map(|UnwantedFact { fact, .. }| {
+            Some((fact, self.disagreeing_peer(claim, fact)?))
+        });
+        let Some((fact, peer)) = disagreement else { return Vec::new() };
         self.is_convergence = true;
-        let node = fact.values[0];
+        let node = fact.location();
 
         let mut rows = Vec::new();
-        for (number, slot) in self.differing_slots(fact, peer).iter().take(MAX_ROWS).enumerate() {
+        for (rank, slot) in self.differing_slots(fact, peer).iter().take(MAX_ROWS).enumerate() {
+            // Start with the replica that is more likely to be wrong.
             let mut sides = [(peer, node), (node, peer)];
-            sides.sort_by_key(|&(own, other)| {
-                (self.is_ahead(slot, own, other), self.credibility(slot, own, other))
+            sides.sort_by_key(|&(node, peer)| {
+                (self.is_ahead(slot, node, peer), self.credibility(slot, node, peer))
             });
+
             let first_topic = explanation.topics.len();
-            for (side, (own, other)) in sides.into_iter().enumerate() {
-                let path = Path::root(explanation.topics.len()).plus(number * POSSIBLE);
-                self.ask_about_side(explanation, path, slot, own, other);
-                if self.is_origin(slot, own) {
-                    self.updates.extend(self.last_change(slot, own));
+            let peer_topics = [first_topic + 1, first_topic];
+            for ((node, peer), peer_topic) in sides.into_iter().zip(peer_topics) {
+                let path = Path::root(explanation.topics.len()).plus(rank * POSSIBLE);
+                let is_ahead = self.is_ahead(slot, node, peer);
+                if is_ahead {
+                    self.ask_about_leading(explanation, path, slot, node);
+                } else {
+                    self.ask_about_lagging(explanation, path, slot, node, peer);
                 }
-                if let Some(fact) = matching(&self.run.last, &at_node(slot, own)).next() {
-                    self.note_wrong_copy(path, fact);
-                    rows.push(DifferingRow {
-                        fact: fact.clone(),
-                        peer: other,
-                        peer_topic: first_topic + 1 - side,
-                        path,
-                        is_ahead: self.is_ahead(slot, own, other),
-                    });
+
+                if self.is_origin(slot, node) {
+                    self.updates.extend(self.last_change(slot, node));
+                }
+                if let Some(fact) = self.final_fact(slot, node).cloned() {
+                    self.note_wrong_copy(path, &fact);
+                    rows.push(DifferingRow { fact, path, peer, peer_topic, is_ahead });
                 }
             }
         }
         rows
     }
 
-    /// Returns a fact of one node, and another node that should have it too.
-    fn disagreement<'c>(&self, claim: &'c Claim) -> Option<(&'c Fact, Value)> {
-        claim.unwanted.iter().find_map(|(_, fact)| {
-            if self.is_convergence {
-                return Some((fact, *claim.nodes.iter().find(|&&node| node != fact.values[0])?));
+    fn final_fact(&self, slot: &Pattern, node: Value) -> Option<&'a Fact> {
+        first_match(&self.run.last, &at_node(slot, node))
+    }
+
+    /// Whether two nodes end with the same row in a slot, or both with none.
+    fn agree(&self, slot: &Pattern, node: Value, peer: Value) -> bool {
+        row(&self.run.last, slot, node) == row(&self.run.last, slot, peer)
+    }
+
+    /// Returns another node that should have a fact of the claim too.
+    fn disagreeing_peer(&self, claim: &Claim, fact: &Fact) -> Option<Value> {
+        let node = fact.location();
+        if self.is_convergence {
+            return claim.nodes.iter().copied().find(|&peer| peer != node);
+        }
+
+        // A handwritten property may say `value(#A, X), value(#B, Y), X != Y`.
+        for UnwantedFact { fact: rival, .. } in &claim.unwanted {
+            let mut columns = fact.arguments().iter().zip(rival.arguments());
+            let is_compared = columns
+                .any(|(x, y)| x != y && claim.compared.contains(x) && claim.compared.contains(y));
+            if rival.relation == fact.relation && rival.location() != node && is_compared {
+                return Some(rival.location());
             }
-            for (_, other) in
-                claim.unwanted.iter().filter(|(_, other)| other.relation == fact.relation)
-            {
-                let mut columns = fact.values.iter().zip(&other.values).skip(1);
-                let is_compared = columns.any(|(own, its)| {
-                    own != its && claim.compared.contains(own) && claim.compared.contains(its)
-                });
-                if is_compared && other.values[0] != fact.values[0] {
-                    return Some((fact, other.values[0]));
-                }
-            }
-            let (_, copy) = claim
-                .wanted
-                .iter()
-                .find(|(_, wanted)| at_node(wanted, fact.values[0]).matches(fact))?;
-            Some((fact, copy.values[0]?))
-        })
+        }
+
+        // Or it may say `value(#A, X), notin value(#B, X)`.
+        let copy =
+            claim.wanted.iter().find(|wanted| at_node(&wanted.pattern, node).matches(fact))?;
+        copy.pattern.location()
     }
 
     /// Returns the keys of the stored rows behind a fact on which its node and a peer differ.
     fn differing_slots(&self, fact: &Fact, peer: Value) -> Vec<Pattern> {
         let Search { clauses, run, .. } = *self;
-        let node = fact.values[0];
-        if clauses.stored.contains(&fact.relation) {
+        let node = fact.location();
+        if clauses.is_stored(fact.relation) {
             let slot = clauses.slot(fact);
-            return if row(&run.last, &slot, node) == row(&run.last, &slot, peer) {
-                Vec::new()
-            } else {
-                vec![slot]
-            };
+            return if self.agree(&slot, node, peer) { Vec::new() } else { vec![slot] };
         }
 
-        let read = clauses.reads(fact.relation);
-        let rows = run
-            .last
-            .iter()
-            .filter(|row| read.contains(&row.relation) && clauses.stored.contains(&row.relation));
+        let mut tables = clauses.dependencies(fact.relation);
+        tables.retain(|&relation| clauses.is_stored(relation));
+        let rows = run.last.iter().filter(|row| tables.contains(&row.relation));
         let mut slots = distinct(rows.map(|row| at_node(&clauses.slot(row), node)));
-        slots.retain(|slot| row(&run.last, slot, node) != row(&run.last, slot, peer));
+        slots.retain(|slot| !self.agree(slot, node, peer));
 
-        let support = clauses.behind(run.snapshot(), fact);
+        // Prefer the slots that the derivation of this very fact reads.
+        let support = clauses.support_of_fact(run.snapshot(), fact);
         let is_used = |slot: &Pattern| {
+            let negates_it =
+                |absent: &Pattern| absent.relation == slot.relation && absent.overlaps(slot);
             support.facts.iter().any(|used| slot.matches(used))
-                || support
-                    .absent
-                    .iter()
-                    .any(|absent| absent.relation == slot.relation && absent.overlaps(slot))
+                || support.absent.iter().any(negates_it)
         };
         if slots.iter().any(is_used) {
             slots.retain(is_used);
@@ -134,37 +147,44 @@ impl<'a> Search<'a> {
         slots
     }
 
-    /// Whether a node has moved on from the row with which another ends. If both have, the one that
-    /// did so without a message is the origin of the update. If both got their rows from one
-    /// sender, the later message is the newer one.
-    fn is_ahead(&self, slot: &Pattern, node: Value, other: Value) -> bool {
-        let run = self.run;
-        let program = self.clauses.program;
+    /// Guesses whether a node ends with a newer row than its peer.
+    fn is_ahead(&self, slot: &Pattern, node: Value, peer: Value) -> bool {
+        let Search { clauses, run, .. } = *self;
+        // A lattice value is ahead if it absorbs the other.
         let cell = |node| {
             Some(Fact { relation: slot.relation, values: row(&run.last, slot, node)?.into() })
         };
-        if program.relation(slot.relation).lattice.is_some()
-            && let (Some(own), Some(theirs)) = (cell(node), cell(other))
+        if clauses.is_lattice(slot.relation)
+            && let (Some(ours), Some(theirs)) = (cell(node), cell(peer))
         {
-            return program.joined([&own, &theirs]).contains(&own);
+            return clauses.program.joined([&ours, &theirs]).contains(&ours);
         }
 
-        let has_passed = |node: Value, other: Value| {
-            let theirs = row(&run.last, slot, other);
-            run.steps
-                .iter()
-                .any(|step| step.node == node && row(&step.before, slot, node) == theirs)
+        let has_overtaken = self.has_overtaken(slot, node, peer);
+        if has_overtaken != self.has_overtaken(slot, peer, node) {
+            return has_overtaken;
+        }
+
+        // If both got their rows from one node, the later message is the newer one.
+        let sender = |node| {
+            let received = self.last_change(slot, node)?.received.first()?;
+            Some(&run.steps[received.sender])
         };
-        let sender = |node| Some(&run.steps[self.last_change(slot, node)?.received.first()?.1]);
-        if has_passed(node, other) == has_passed(other, node)
-            && let (Some(own), Some(theirs)) = (sender(node), sender(other))
-            && own.node == theirs.node
+        if let (Some(ours), Some(theirs)) = (sender(node), sender(peer))
+            && ours.node == theirs.node
         {
-            return own.index > theirs.index;
+            return ours.index > theirs.index;
         }
 
-        let is_only_origin = self.is_origin(slot, node) && !self.is_origin(slot, other);
-        has_passed(node, other) && (!has_passed(other, node) || is_only_origin)
+        // If each has overtaken the other, trust the origin of the update.
+        has_overtaken && self.is_origin(slot, node) && !self.is_origin(slot, peer)
+    }
+
+    /// Whether a node once had the row with which its peer ends.
+    fn has_overtaken(&self, slot: &Pattern, node: Value, peer: Value) -> bool {
+        let peer_row = row(&self.run.last, slot, peer);
+        let mut steps = self.run.steps.iter().filter(|step| step.node == node);
+        steps.any(|step| row(&step.before, slot, node) == peer_row)
     }
 
     fn last_change(&self, slot: &Pattern, node: Value) -> Option<&'a Step<'a>> {
@@ -182,180 +202,165 @@ impl<'a> Search<'a> {
 
     /// Returns the distance at which to doubt the row of a node. If neither is ahead, the majority
     /// is probably right, or else the origin.
-    fn credibility(&self, slot: &Pattern, node: Value, other: Value) -> usize {
-        let last = &self.run.last;
-        let copies = |node| {
-            self.clauses
-                .program
-                .nodes
-                .iter()
-                .filter(|&&any| row(last, slot, any) == row(last, slot, node))
-                .count()
-        };
-        if self.is_ahead(slot, other, node) || copies(node) < copies(other) {
+    fn credibility(&self, slot: &Pattern, node: Value, peer: Value) -> usize {
+        let nodes = &self.clauses.program.nodes;
+        let copies =
+            |node| nodes.iter().filter(|&&replica| self.agree(slot, replica, node)).count();
+        if self.is_ahead(slot, peer, node) || copies(node) < copies(peer) {
             return 0;
         }
-        if copies(node) > copies(other) && row(last, slot, node).is_some() {
+        if copies(node) > copies(peer) && self.final_fact(slot, node).is_some() {
             return UNLIKELY;
         }
-        if self.is_origin(slot, node) && !self.is_origin(slot, other) { POSSIBLE } else { 0 }
+        if self.is_origin(slot, node) && !self.is_origin(slot, peer) { POSSIBLE } else { 0 }
     }
 
     /// Cites the views that a claim compares, in case they read rows on which replicas are meant to
     /// differ.
     pub(super) fn note_views(&mut self, claim: &Claim) {
         let Search { clauses, run, .. } = *self;
-        for (topic, fact) in
-            claim.unwanted.iter().filter(|(_, fact)| !clauses.stored.contains(&fact.relation))
-        {
-            if let Some((clause, _)) =
-                clauses.derivations(run.snapshot(), fact, &[Action::Derive]).next()
+        for UnwantedFact { topic, fact } in &claim.unwanted {
+            if !clauses.is_stored(fact.relation)
+                && let Some(Derivation { clause, .. }) = clauses.deduction(run.snapshot(), fact)
                 && !clause.observes()
             {
-                let text = format!("derives {}", clauses.fact(fact));
-                self.note_at(
-                    Path::root(*topic).plus(UNLIKELY),
-                    Kind::Effect,
-                    self.end,
-                    fact.values[0],
-                    text,
-                    clause,
-                );
+                let path = Path::root(*topic).plus(UNLIKELY);
+                let text = format!("derives {}", clauses.show_fact(fact));
+                self.note_at(path, FindingKind::Effect, self.end, fact.location(), text, clause);
             }
         }
     }
 
     /// Looks for a missing rule: a message changes the state on which a row depends, but leaves the
     /// row alone.
-    pub(super) fn note_spared(
-        &mut self,
-        DifferingRow { fact: row, path, is_ahead, .. }: &DifferingRow,
-    ) {
-        let path = path.plus(LIKELY);
+    pub(super) fn note_spared(&mut self, differing: &DifferingRow) {
         let Search { clauses, run, .. } = *self;
-        if clauses.keys(row.relation).is_none() {
+        let row = &differing.fact;
+        if !clauses.is_table(row.relation) {
             return;
         }
-        let begin = run.writer(row, self.end).map_or(0, |step| step.index + 1);
-        let related = &clauses.reads(row.relation)[1..];
+        let mut related = clauses.dependencies(row.relation);
+        related.retain(|&relation| relation != row.relation);
 
-        for step in run.steps[begin..]
-            .iter()
-            .filter(|step| step.written.contains(row) && !step.received.is_empty())
-        {
-            let Some(changed) = step
-                .changes()
-                .filter(|fact| related.contains(&fact.relation))
-                .max_by_key(|fact| step.written.contains(fact))
-            else {
+        for step in &run.steps[run.stored_since(row, self.end)..] {
+            if !step.written.contains(row) || step.received.is_empty() {
                 continue;
-            };
-            let affected =
-                clauses.with_views(step.triggers.iter().map(|one| one.relation).collect());
-            let has_handler = clauses
-                .of(row.relation)
-                .flat_map(Clause::reads)
-                .any(|read| affected.contains(&read));
-            let kept = format!(
-                "changes {}{}, but keeps {}",
-                clauses.name(changed.relation),
-                clauses.on(&step.triggers),
-                clauses.fact(row)
-            );
-            let cause = clauses.support_of_effect(
-                run,
-                step,
-                changed,
-                &[Action::Write, Action::Derive, Action::Delete],
-            );
-            let chain = self.rules_to_cite(cause.unwrap_or_default().chain);
-
-            if !has_handler {
-                let [table, message] =
-                    [row, &step.triggers[0]].map(|fact| clauses.name(fact.relation));
-                let text =
-                    format!("keeps {}: no rule for {table} reacts to {message}", clauses.fact(row));
-                let path = self.note(path, Kind::Obstacle, Some(step), text, chain);
-                return self.ask(
-                    path.plus(LIKELY),
-                    Question::Receives { message: step.triggers[0].clone(), step: step.index },
-                );
             }
-            let is_explained = self.findings.iter().any(|finding| {
-                finding.citation.step == Some(step.index)
-                    && finding.path.distance <= UNLIKELY
-                    && finding
-                        .refusal
-                        .as_ref()
-                        .is_some_and(|refusal| refusal.clause.target == row.relation)
-            });
-            if is_explained {
-                return;
-            }
-            if !is_ahead {
-                self.note(path, Kind::Obstacle, Some(step), kept, chain);
-                return;
-            }
-            let writes = clauses.of(row.relation).map(|clause| (clause, clauses.slot(row)));
-            if let Some(refusal) = clauses.refusal(run.scope(step.index), writes) {
-                let index = self.findings.len();
-                self.note(path, Kind::Effect, Some(step), kept, vec![refusal.clause]);
-                self.findings[index].refusal = Some(refusal);
-                return;
+            // Prefer a new fact to a removed one.
+            let changes = step.changes().filter(|fact| related.contains(&fact.relation));
+            if let Some(change) = changes.max_by_key(|fact| step.written.contains(fact)) {
+                let is_explained = self.note_spared_in(step, differing, change);
+                if is_explained {
+                    return;
+                }
             }
         }
     }
 
-    fn ask_about_side(
+    /// Notes a step that makes a related `change` but keeps a row. Returns whether there is now a
+    /// finding about that.
+    fn note_spared_in(&mut self, step: &Step<'_>, differing: &DifferingRow, change: &Fact) -> bool {
+        let Search { clauses, run, .. } = *self;
+        let row = &differing.fact;
+        let path = differing.path.plus(LIKELY);
+        let has_handler = clauses.reacts_to(row.relation, &step.triggers);
+        let cause = self.support(step, change, &[Action::Write, Action::Derive, Action::Delete]);
+        let rules = self.rules_to_cite(cause.unwrap_or_default().chain);
+
+        if !has_handler {
+            let message = step.triggers[0].clone();
+            let text = clauses.describe_missing_handler(row, &message);
+            let path = self.note(path, FindingKind::Obstacle, Some(step), text, rules);
+            self.ask(path.plus(LIKELY), Question::Receives { message, step: step.index });
+            return true;
+        }
+        if self.has_near_refusal(step, row.relation) {
+            return true;
+        }
+
+        let text = clauses.describe_spared_row(step, clauses.name(change.relation), row);
+        if differing.is_ahead {
+            // Keeping the newer row is only worth a mention if a guard has protected it.
+            let writes = clauses.with_head(row.relation).map(|clause| (clause, clauses.slot(row)));
+            let Some(refusal) = clauses.closest_refusal(run.scope(step.index), writes) else {
+                return false;
+            };
+            self.note(path, FindingKind::Effect, Some(step), text, vec![refusal.clause]);
+            self.latest_finding().refusal = Some(refusal);
+        } else {
+            self.note(path, FindingKind::Obstacle, Some(step), text, rules);
+        }
+        true
+    }
+
+    /// Whether a finding close to the property already says why a step does not change a table.
+    fn has_near_refusal(&self, step: &Step<'_>, table: RelationId) -> bool {
+        self.findings
+            .iter()
+            .filter(|finding| finding.citation.step == Some(step.index))
+            .filter(|finding| finding.path.distance <= UNLIKELY)
+            .filter_map(|finding| finding.refusal.as_ref())
+            .any(|refusal| refusal.clause.target == table)
+    }
+
+    /// Starts the topic for the replica that is ahead, and asks how it got its row or lost it.
+    fn ask_about_leading(
         &mut self,
         explanation: &mut Explanation<'_>,
         path: Path,
         slot: &Pattern,
         node: Value,
-        other: Value,
     ) {
-        let Search { clauses, run, end: moment, .. } = *self;
-        let [own, theirs] =
-            [node, other].map(|node| matching(&run.last, &at_node(slot, node)).next());
-        let [name, other_name] = [node, other].map(|node| clauses.program.show_value(node));
+        let clauses = self.clauses;
+        let name = clauses.program.show_value(node);
+        let distance = if self.is_origin(slot, node) { UNLIKELY + LIKELY } else { LIKELY };
+        let path = path.plus(distance);
+        self.stuck.push(at_node(slot, node));
 
-        let doubt = path.plus(self.credibility(slot, node, other));
-        if self.is_ahead(slot, node, other) {
-            self.stuck.push(at_node(slot, node));
-            let path =
-                path.plus(if self.is_origin(slot, node) { UNLIKELY + LIKELY } else { LIKELY });
-            if let Some(own) = own {
-                explanation.start_topic(0, &format!("{name} has {}", clauses.fact(own)), true);
-                self.ask(path, Question::Wrote { fact: own.clone(), moment });
-            } else {
-                explanation.start_topic(
-                    0,
-                    &format!("{name} has no {}", clauses.pattern(slot)),
-                    false,
-                );
-                self.note_removal(path, &at_node(slot, node), moment);
-            }
-        } else if let Some(theirs) = theirs {
-            explanation.start_topic(
-                0,
-                &format!("{name} lacks {}, which {other_name} has", clauses.fact(theirs)),
-                false,
-            );
+        if let Some(fact) = self.final_fact(slot, node) {
+            let condition = format!("{name} has {}", clauses.show_fact(fact));
+            explanation.start_topic(ONLY_RUN, &condition, Presence::Present);
+            self.ask(path, Question::Wrote { fact: fact.clone(), moment: self.end });
+        } else {
+            let condition = format!("{name} has no {}", clauses.show_pattern(slot));
+            explanation.start_topic(ONLY_RUN, &condition, Presence::Absent);
+            self.note_removal(path, &at_node(slot, node), self.end);
+        }
+    }
+
+    /// Starts the topic for a replica that is not ahead, and asks why it does not catch up with its
+    /// peer.
+    fn ask_about_lagging(
+        &mut self,
+        explanation: &mut Explanation<'_>,
+        path: Path,
+        slot: &Pattern,
+        node: Value,
+        peer: Value,
+    ) {
+        let Search { clauses, end: moment, .. } = *self;
+        let name = clauses.program.show_value(node);
+        let peer_name = clauses.program.show_value(peer);
+        let path = path.plus(self.credibility(slot, node, peer));
+        let ours = self.final_fact(slot, node);
+
+        if let Some(theirs) = self.final_fact(slot, peer) {
+            let condition =
+                format!("{name} lacks {}, which {peer_name} has", clauses.show_fact(theirs));
+            explanation.start_topic(ONLY_RUN, &condition, Presence::Absent);
             // A set or a map grows piece by piece, so no rule needs to write the whole value.
-            let is_collection = clauses.program.relation(slot.relation).lattice.is_some()
+            let is_collection = clauses.is_lattice(slot.relation)
                 && !matches!(theirs.values.last(), Some(Value::Int(_)));
-            let question = match own {
-                Some(own) if is_collection => Question::Has { fact: own.clone(), moment },
+            let question = match ours {
+                Some(ours) if is_collection => Question::Has { fact: ours.clone(), moment },
                 _ => Question::Lacks { pattern: at_node(&Pattern::of(theirs), node), moment },
             };
-            self.ask(doubt, question);
-        } else if let Some(own) = own {
-            explanation.start_topic(
-                0,
-                &format!("{name} has {}, which {other_name} lacks", clauses.fact(own)),
-                true,
-            );
-            self.ask(doubt, Question::Has { fact: own.clone(), moment });
+            self.ask(path, question);
+        } else if let Some(ours) = ours {
+            let condition =
+                format!("{name} has {}, which {peer_name} lacks", clauses.show_fact(ours));
+            explanation.start_topic(ONLY_RUN, &condition, Presence::Present);
+            self.ask(path, Question::Has { fact: ours.clone(), moment });
         }
     }
 }

@@ -1,20 +1,21 @@
-//! Why a rule does not have some effect: finds the steps that have its trigger, or asks why there
-//! are none.
+//! Why a rule does not have some effect. For a rule with a trigger, this looks at the *attempts*,
+//! which are the steps that have the trigger, or asks why there are none. For any other rule, it
+//! looks at the state.
 
-use super::{Kind, LIKELY, POSSIBLE, Path, Question, Search, UNLIKELY, Window};
+use super::findings::FindingKind;
+use super::{LIKELY, POSSIBLE, Path, Question, Search, UNLIKELY, Window};
 use crate::provenance::Pattern;
-use crate::trace::clauses::{Action, Clause, Literal, matching};
+use crate::trace::clauses::{Action, Clause, Literal};
+use crate::trace::facts::{Facts, Located, has_match, matching};
+use crate::trace::refusal::Refusal;
 use crate::trace::steps::Step;
-use crate::trace::support::Refusal;
 use dedalus::program::{Fact, RelationId, Value};
+use itertools::Itertools;
 use semantics::eval::naive::Binding;
 use std::collections::BTreeSet;
 
 /// The number of attempts of one rule that are followed.
 const MAX_ATTEMPTS: usize = 3;
-
-/// Only this many steps before the end of a window are searched for attempts.
-const MAX_STEPS: usize = 300;
 
 /// A step that has the trigger of a rule.
 struct Attempt<'a> {
@@ -24,66 +25,84 @@ struct Attempt<'a> {
     refusals: Vec<Refusal<'a>>,
 }
 
+impl Attempt<'_> {
+    /// Whether the rule fires on something received, and no fault interferes.
+    fn succeeds(&self) -> bool {
+        self.refusals.is_empty() && !self.step.has_fault() && !self.step.received.is_empty()
+    }
+}
+
+/// The ways in which a rule without a trigger fails at one node.
+struct FailureAtNode<'a> {
+    /// `None` for an observer.
+    node: Option<Value>,
+    implausibility: usize,
+    refusals: Vec<Refusal<'a>>,
+}
+
 impl<'a> Search<'a> {
-    pub(super) fn why_not(
+    /// Explains why a clause does not produce the wanted head within a window.
+    pub(super) fn explain_not_firing(
         &mut self,
         path: Path,
         clause: &'a Clause,
         wanted: &Pattern,
         window: Window,
     ) {
+        let clauses = self.clauses;
+        let Some(start) = clause.unify_head(wanted, None) else { return };
         // A rule that carries a fact cannot bring it about.
-        let Some(start) = clause.start(wanted, None) else { return };
-        if clause.is_carrying() && self.clauses.keys(clause.target).is_none() {
+        if clause.is_carrying() && !clauses.is_table(clause.target) {
             return;
         }
-        if let Some(missing) = self.undefined(clause) {
-            let place = self.clauses.quote(clause.span).place;
-            let text = format!(
-                "{place} needs {}, which no rule sends or derives",
-                self.clauses.name(missing)
-            );
-            self.note(path.plus(LIKELY), Kind::Obstacle, None, text, vec![clause]);
+
+        if let Some(missing) = self.undefined_relation(clause) {
+            let line = clauses.show_line(clause);
+            let missing = clauses.name(missing);
+            let text = format!("{line} needs {missing}, which no rule sends or derives");
+            self.note(path.plus(LIKELY), FindingKind::Obstacle, None, text, vec![clause]);
             return;
         }
+
         match self.trigger(clause).and_then(|trigger| trigger.pattern(&start)) {
-            Some(event) => self.why_not_handled(path, clause, wanted, &event, window),
-            None => self.why_not_enabled(path, clause, wanted, window.end),
+            Some(event) => self.explain_not_handled(path, clause, wanted, &event, window),
+            None => self.explain_not_enabled(path, clause, wanted, window.end),
         }
     }
 
     /// Returns a relation that a rule needs, although it has neither rules nor facts.
-    fn undefined(&self, clause: &Clause) -> Option<RelationId> {
-        let clauses = self.clauses;
-        let program = clauses.program;
-        let mut needed = clause
-            .body
-            .iter()
-            .filter(|literal| literal.is_positive())
-            .filter_map(Literal::relation);
-        needed.find(|&relation| {
+    fn undefined_relation(&self, clause: &Clause) -> Option<RelationId> {
+        let Search { clauses, run, .. } = *self;
+        if clause.observes() {
+            return None;
+        }
+        clause.positive_atoms().filter_map(Literal::relation).find(|&relation| {
             clauses.is_constant(relation)
                 && !clauses.is_generated(relation)
-                && !clause.observes()
-                && clauses.of(relation).next().is_none()
-                && program.facts.iter().all(|given| given.fact.relation != relation)
-                && self.run.last.iter().all(|fact| fact.relation != relation)
+                && clauses.with_head(relation).next().is_none()
+                && clauses.program.facts.iter().all(|given| given.fact.relation != relation)
+                && run.last.iter().all(|fact| fact.relation != relation)
         })
     }
 
+    /// Returns the atom of the event to which a clause reacts.
     pub(super) fn trigger(&self, clause: &'a Clause) -> Option<&'a Literal> {
         clause.body.first().filter(|first| first.needs(&self.clauses.events))
     }
 
-    pub(super) fn steps_back_from(
+    /// Returns the events on which a clause could produce the wanted head at a node.
+    pub(super) fn trigger_for(
         &self,
-        end: usize,
-    ) -> impl Iterator<Item = &'a Step<'a>> + use<'a> {
-        self.run.steps[..end].iter().rev().take(MAX_STEPS)
+        clause: &'a Clause,
+        wanted: &Pattern,
+        node: Value,
+    ) -> Option<Pattern> {
+        let start = clause.unify_head(wanted, Some(node))?;
+        self.trigger(clause)?.pattern(&start)
     }
 
     /// Explains a rule that needs an event, by the last time that each such event occurs.
-    fn why_not_handled(
+    fn explain_not_handled(
         &mut self,
         path: Path,
         clause: &'a Clause,
@@ -91,56 +110,23 @@ impl<'a> Search<'a> {
         event: &Pattern,
         window: Window,
     ) {
-        let attempts = self.attempts(clause, wanted, event, window);
-        let mut to_trigger = self.distance_to_trigger(clause, wanted, event, window);
-        let is_handled = |attempt: &Attempt<'_>| {
-            attempt.refusals.is_empty()
-                && !attempt.step.has_fault()
-                && !attempt.step.received.is_empty()
-        };
-        if !attempts.is_empty()
-            && attempts.iter().all(is_handled)
-            && !self.clauses.is_tick(event.relation)
-        {
-            // Each such message has done its job, so it is only a guess that there should be
-            // another.
-            to_trigger += POSSIBLE;
-        }
-        let is_futile = |attempt: &Attempt<'_>| {
-            attempt.refusals.first().is_some_and(|refusal| self.is_final(refusal, attempt.step))
-        };
-        if !attempts.is_empty()
-            && attempts.iter().all(is_futile)
-            && self.clauses.is_tick(event.relation)
-        {
-            // It would not help if the timer fired again.
-            to_trigger = to_trigger.max(UNLIKELY + POSSIBLE);
-        }
+        let attempts = self.best_attempts(clause, wanted, event, window);
+        let to_trigger = self.distance_to_trigger(clause, wanted, event, window);
+        let to_trigger = self.adjust_for_attempts(to_trigger, event, &attempts);
 
-        for (number, Attempt { step, trigger, refusals }) in attempts.iter().enumerate() {
-            let mut path = path.plus(number * LIKELY);
-            if refusals.is_empty() {
-                path = self.note_firing(path, step, clause, wanted, window);
-            } else if wanted.values.contains(&None) && self.is_stale(&refusals[0], step) {
-                path = path.plus(2 * UNLIKELY);
-            } else if step.index < window.begin {
-                path = path.plus(POSSIBLE);
-            }
-            let paths: Vec<Path> = refusals
-                .iter()
-                .map(|refusal| self.note_refusal(path, step.index, Some(step.node), refusal))
-                .collect();
-            let path = paths.first().copied().unwrap_or(path);
-            if !step.in_loop {
-                let window = Window { begin: step.index + 1, ..window };
-                self.ask(
-                    path.plus(to_trigger),
-                    Question::Misses { event: Pattern::of(trigger), window },
-                );
+        // Why is each attempt in vain, and why is it not repeated?
+        for (rank, attempt) in attempts.iter().enumerate() {
+            let path = self.note_attempt(path.plus(rank * LIKELY), attempt, clause, wanted, window);
+            if !attempt.step.in_loop {
+                let event = Pattern::of(attempt.trigger);
+                let window = Window { begin: attempt.step.index + 1, ..window };
+                self.ask(path.plus(to_trigger), Question::Misses { event, window });
             }
         }
 
-        let event = self.awaited(clause, wanted, window.end).unwrap_or_else(|| event.clone());
+        // Why is there no attempt with the trigger that the node is waiting for?
+        let event =
+            self.awaited_trigger(clause, wanted, window.end).unwrap_or_else(|| event.clone());
         let is_tried = attempts
             .iter()
             .any(|attempt| attempt.step.index >= window.begin && event.matches(attempt.trigger));
@@ -155,6 +141,59 @@ impl<'a> Search<'a> {
         }
     }
 
+    /// Notes why an attempt is in vain. Returns the path for asking why there is no further one.
+    fn note_attempt(
+        &mut self,
+        mut path: Path,
+        attempt: &Attempt<'a>,
+        clause: &'a Clause,
+        wanted: &Pattern,
+        window: Window,
+    ) -> Path {
+        let step = attempt.step;
+        let Some((first, rest)) = attempt.refusals.split_first() else {
+            return self.note_firing(path, step, clause, wanted, window);
+        };
+        if wanted.values.contains(&None) && self.is_stale(first, step) {
+            path = path.plus(2 * UNLIKELY);
+        } else if step.index < window.begin {
+            path = path.plus(POSSIBLE);
+        }
+
+        let after_first = self.note_refusal(path, step.index, Some(step.node), first);
+        for refusal in rest {
+            self.note_refusal(path, step.index, Some(step.node), refusal);
+        }
+        after_first
+    }
+
+    /// Increases the distance to a missing trigger if the attempts suggest that a further one is
+    /// not the remedy.
+    fn adjust_for_attempts(
+        &self,
+        distance: usize,
+        event: &Pattern,
+        attempts: &[Attempt<'_>],
+    ) -> usize {
+        if attempts.is_empty() {
+            return distance;
+        }
+        let is_timer = self.clauses.is_tick(event.relation);
+        let is_futile = |attempt: &Attempt<'_>| {
+            attempt.refusals.first().is_some_and(|refusal| self.is_permanent(refusal, attempt.step))
+        };
+        if is_timer && attempts.iter().all(is_futile) {
+            // It would not help if the timer fired again.
+            distance.max(UNLIKELY + POSSIBLE)
+        } else if !is_timer && attempts.iter().all(Attempt::succeeds) {
+            // Each such message has done its job, so it is only a guess that there should be
+            // another.
+            distance + POSSIBLE
+        } else {
+            distance
+        }
+    }
+
     /// Estimates whether a missing trigger is to blame. It is not if the state would stop the rule
     /// anyway, and in the middle of a run, a message may simply be late.
     fn distance_to_trigger(
@@ -165,18 +204,18 @@ impl<'a> Search<'a> {
         window: Window,
     ) -> usize {
         let Search { clauses, run, .. } = *self;
-        let is_arriving = clauses.arriving.contains(&event.relation);
+        let is_arriving = clauses.is_arriving(event.relation);
         if window.end < self.end {
             return if is_arriving { UNLIKELY } else { 0 };
         }
 
-        let Some(start) = clause.start(wanted, None) else { return UNLIKELY };
+        let Some(start) = clause.unify_head(wanted, None) else { return UNLIKELY };
         let would_fail = |guard: &Literal| {
             let Some(pattern) = guard.pattern(&start) else { return false };
-            if pattern.values[0].is_none() || clauses.events.contains(&pattern.relation) {
+            if pattern.location().is_none() || clauses.is_event(pattern.relation) {
                 return false;
             }
-            let is_there = matching(&run.last, &pattern).next().is_some();
+            let is_there = has_match(&run.last, &pattern);
             let is_bound =
                 guard.variables().iter().all(|variable| start[variable.0 as usize].is_some());
             if guard.is_positive() { !is_there } else { is_there && is_bound }
@@ -191,7 +230,7 @@ impl<'a> Search<'a> {
     }
 
     /// Notes a step whose event has the right relation, but not the constants that the only rule
-    /// for it expects.
+    /// for it expects, such as `reply(no)` for `reply(yes)`.
     fn note_other_trigger(
         &mut self,
         path: Path,
@@ -200,105 +239,56 @@ impl<'a> Search<'a> {
         window: Window,
     ) {
         let Search { clauses, run, .. } = *self;
-        let Some(expected) = clause.body[0].pattern(&vec![None; clause.variables.len()]) else {
-            return;
-        };
+        let unbound = vec![None; clause.variables.len()];
+        let Some(expected) = clause.body[0].pattern(&unbound) else { return };
         let handlers = clauses
-            .of(clause.target)
-            .filter(|rule| rule.reads().any(|read| read == expected.relation));
+            .with_head(clause.target)
+            .filter(|rule| rule.reads().contains(&expected.relation));
         if handlers.count() > 1 || clause.observes() || clauses.is_generated(clause.target) {
             return;
         }
 
-        for step in
-            self.steps_back_from(window.end).take_while(|step| step.index + 1 >= window.begin)
-        {
-            let Some(mut similar) = clause
-                .start(wanted, Some(step.node))
-                .and_then(|start| clause.body[0].pattern(&start))
-            else {
-                continue;
-            };
+        // The step just before the window counts too.
+        let steps = self.steps_back_from(window.end);
+        for step in steps.take_while(|step| step.index + 1 >= window.begin) {
+            let Some(mut similar) = self.trigger_for(clause, wanted, step.node) else { continue };
             for (value, constant) in similar.values.iter_mut().zip(&expected.values) {
                 if constant.is_some() {
                     *value = None;
                 }
             }
-            let occurs =
-                |event: &Pattern| matching(run.scope(step.index).facts, event).next().is_some();
-            if occurs(&similar)
-                && !occurs(&expected)
-                && !self.has_effect(clause, wanted, step.index)
-            {
-                let needs = format!(
-                    "{} needs {}",
-                    clauses.quote(clause.span).place,
-                    clauses.pattern(&expected)
-                );
-                let text = format!(
-                    "{}{}: {needs}",
-                    clauses.missing_effect(clause, wanted),
-                    clauses.on(&step.triggers)
-                );
-                self.note(path, Kind::Obstacle, Some(step), text, vec![clause]);
+
+            let facts = run.facts_in(step);
+            let has_other_constants = has_match(facts, &similar) && !has_match(facts, &expected);
+            if has_other_constants && !self.may_have_effect(clause, wanted, step.index) {
+                let text = clauses.describe_wrong_trigger(step, clause, wanted, &expected);
+                self.note(path, FindingKind::Obstacle, Some(step), text, vec![clause]);
                 return;
             }
         }
     }
 
     /// Returns the attempts that come closest to an effect, the best first.
-    fn attempts(
+    fn best_attempts(
         &self,
         clause: &'a Clause,
         wanted: &Pattern,
         event: &Pattern,
         window: Window,
     ) -> Vec<Attempt<'a>> {
-        let mut seen = BTreeSet::new();
-        let mut attempts = Vec::new();
-        for step in
-            self.steps_back_from(window.end).filter(|step| !step.is_idle() || step.record.step == 1)
-        {
-            // A message can come too early to delete a row, but an earlier input was never meant
-            // for that row.
-            if clause.action == Action::Delete
-                && step.index < window.begin
-                && step.record.input.is_some()
-            {
-                continue;
-            }
-            let Some(start) = clause.start(wanted, Some(step.node)) else { continue };
-            for trigger in matching(self.run.scope(step.index).facts, event) {
-                if !clause.observes()
-                    && seen.insert(trigger)
-                    && let Some(binding) =
-                        clause.body[0].extend(&start, &BTreeSet::from([trigger.clone()])).pop()
-                    && clause.head(&binding).overlaps(wanted)
-                {
-                    attempts.push(Attempt {
-                        step,
-                        trigger,
-                        refusals: self.refusals(clause, wanted, binding, step.index),
-                    });
-                }
-            }
-        }
-
-        let implausibility = |attempt: &Attempt<'_>| {
-            attempt
-                .refusals
-                .first()
-                .map_or(0, |refusal| self.implausibility(refusal, attempt.step.node))
+        let mut attempts = self.latest_attempts(clause, wanted, event, window);
+        let implausibility = |attempt: &Attempt<'_>| match attempt.refusals.first() {
+            Some(refusal) => self.implausibility(refusal, attempt.step.node),
+            None => 0,
         };
-        if event.values[0].is_none() {
-            let best = attempts.iter().map(implausibility).min();
-            let nodes: BTreeSet<Value> = attempts
-                .iter()
-                .filter(|one| Some(implausibility(one)) == best)
-                .map(|one| one.step.node)
-                .collect();
+
+        // If any node could have had the effect, keep the most plausible ones.
+        if event.location().is_none() {
+            let best = attempts.iter().min_set_by_key(|attempt| implausibility(attempt));
+            let nodes: BTreeSet<Value> = best.iter().map(|attempt| attempt.step.node).collect();
             attempts.retain(|attempt| nodes.contains(&attempt.step.node));
         }
+
         attempts.sort_by_cached_key(|attempt| {
             (attempt.refusals.is_empty(), implausibility(attempt), self.is_duplicate(attempt.step))
         });
@@ -306,12 +296,52 @@ impl<'a> Search<'a> {
         attempts
     }
 
+    /// Returns the last attempt with each distinct trigger before the end of a window.
+    fn latest_attempts(
+        &self,
+        clause: &'a Clause,
+        wanted: &Pattern,
+        event: &Pattern,
+        window: Window,
+    ) -> Vec<Attempt<'a>> {
+        if clause.observes() {
+            return Vec::new();
+        }
+        let mut seen = BTreeSet::new();
+        let mut attempts = Vec::new();
+        for step in self.steps_back_from(window.end) {
+            if step.is_idle() && !step.is_first_of_node() {
+                continue;
+            }
+            // A message can come too early to delete a row, but an earlier input was never meant
+            // for that row.
+            if clause.action == Action::Delete && step.index < window.begin && step.takes_input() {
+                continue;
+            }
+
+            let Some(start) = clause.unify_head(wanted, Some(step.node)) else { continue };
+            for trigger in matching(self.run.facts_in(step), event) {
+                if !seen.insert(trigger) {
+                    continue;
+                }
+                let only_trigger = Facts::from([trigger.clone()]);
+                if let Some(binding) = clause.body[0].extend(&start, &only_trigger).pop()
+                    && clause.head(&binding).overlaps(wanted)
+                {
+                    let refusals = self.refusals(clause, wanted, binding, step.index);
+                    attempts.push(Attempt { step, trigger, refusals });
+                }
+            }
+        }
+        attempts
+    }
+
     /// Returns the trigger that fits the state of a node, such as `release(a)` for
     /// `release(C), holder(C)`.
-    fn awaited(&self, clause: &Clause, wanted: &Pattern, moment: usize) -> Option<Pattern> {
-        let mut binding = clause.start(wanted, None)?;
+    fn awaited_trigger(&self, clause: &Clause, wanted: &Pattern, moment: usize) -> Option<Pattern> {
+        let mut binding = clause.unify_head(wanted, None)?;
         for literal in clause.body.iter().filter(|literal| literal.needs(&self.clauses.varying)) {
-            let is_located = literal.pattern(&binding)?.values[0].is_some();
+            let is_located = literal.pattern(&binding)?.location().is_some();
             if is_located
                 && let [only] = &literal.extend(&binding, self.run.scope_at(moment).facts)[..]
             {
@@ -330,103 +360,99 @@ impl<'a> Search<'a> {
         window: Window,
     ) -> Path {
         let Search { clauses, run, .. } = *self;
-        let Some(node) = event.values[0] else { return path };
-        let is_sent = clauses.of(event.relation).any(|source| source.action == Action::Send);
+        let Some(node) = event.location() else { return path };
+        let is_sent = clauses.with_head(event.relation).any(|source| source.action == Action::Send);
         if window.end < self.end || !is_sent || clauses.is_generated(event.relation) {
             return path;
         }
 
-        let verb = match run
-            .steps
-            .iter()
-            .rfind(|step| matching(run.scope(step.index).facts, event).next().is_some())
-        {
+        let last_arrival = run.steps.iter().rfind(|step| has_match(run.facts_in(step), event));
+        let verb = match last_arrival {
             None => "never gets",
             Some(last) if last.in_loop || last.index >= window.begin => return path,
             Some(_) => "gets no further",
         };
         let text =
-            format!("{} {verb} {}", clauses.program.show_value(node), clauses.pattern(event));
-        self.note(path, Kind::Link, None, text, vec![clause])
+            format!("{} {verb} {}", clauses.program.show_value(node), clauses.show_pattern(event));
+        self.note(path, FindingKind::Link, None, text, vec![clause])
     }
 
     /// Explains a view, an action or another rule without a trigger, by the state at some moment.
-    pub(super) fn why_not_enabled(
+    pub(super) fn explain_not_enabled(
         &mut self,
         path: Path,
         clause: &'a Clause,
         wanted: &Pattern,
         moment: usize,
     ) {
-        let Search { clauses, run, .. } = *self;
+        let clauses = self.clauses;
         let is_optional = clauses.is_optional(clause.target);
-        let reads_state = clause.body.iter().any(|literal| literal.needs(&clauses.varying));
-        // Replicas have to converge without further updates.
-        let could_help =
-            is_optional && if self.is_convergence { self.propagates(clause) } else { reads_state };
-        let nodes: Vec<Option<Value>> = match run.steps.get(moment) {
-            _ if is_optional && (moment < self.end || !could_help) => return,
-            Some(_) if clause.observes() => return,
-            Some(step) => vec![Some(step.node)],
-            None if clause.observes() => vec![None],
-            None => clauses
-                .program
-                .nodes
-                .iter()
-                .copied()
-                .filter(|&node| !run.has_crashed(node))
-                .map(Some)
-                .collect(),
-        };
+        if is_optional && (!self.could_offer_help(clause) || moment < self.end) {
+            return;
+        }
 
         let mut failures = Vec::new();
-        for node in nodes {
-            let Some(start) = clause.start(wanted, node) else { continue };
+        for node in self.evaluating_nodes(clause, moment) {
+            let Some(start) = clause.unify_head(wanted, node) else { continue };
             let refusals = self.refusals(clause, wanted, start.clone(), moment);
             if let Some(first) = refusals.first() {
-                failures.push((
-                    node.map_or(0, |node| self.implausibility(first, node)),
-                    node,
-                    refusals,
-                ));
-            } else if let Some(node) = node
-                && is_optional
-            {
-                let text = format!(
-                    "need not take {}, because it is a `may` step",
-                    clauses.pattern(wanted)
-                );
-                self.note_at(path.plus(POSSIBLE), Kind::Effect, moment, node, text, clause);
+                let implausibility = node.map_or(0, |node| self.implausibility(first, node));
+                failures.push(FailureAtNode { node, implausibility, refusals });
+            } else if is_optional && let Some(node) = node {
+                let input = clauses.show_pattern(wanted);
+                let text = format!("need not take {input}, because it is a `may` step");
+                self.note_at(path.plus(POSSIBLE), FindingKind::Effect, moment, node, text, clause);
             } else {
                 self.ask_for_other_values(path, clause, &start, moment);
             }
         }
+        // The guards of a `may` rule are not to blame, since a fair run need not take it anyway.
         if is_optional {
             return;
         }
 
-        let path = if self.is_other_case(clause, wanted) { path.plus(UNLIKELY) } else { path };
-        let best = failures.iter().map(|(implausibility, ..)| *implausibility).min();
-        for (_, node, refusals) in
-            failures.iter().filter(|(implausibility, ..)| Some(*implausibility) == best)
-        {
-            for refusal in refusals {
-                self.note_refusal(path, moment, *node, refusal);
+        let path = if self.has_closer_rule(clause, wanted) { path.plus(UNLIKELY) } else { path };
+        for failure in failures.iter().min_set_by_key(|failure| failure.implausibility) {
+            for refusal in &failure.refusals {
+                self.note_refusal(path, moment, failure.node, refusal);
+            }
+        }
+    }
+
+    /// Whether a `may` rule looks like a part of the protocol on which the user relies for
+    /// progress.
+    fn could_offer_help(&self, offer: &Clause) -> bool {
+        if self.is_convergence {
+            // Replicas have to converge without further updates.
+            self.propagates(offer)
+        } else {
+            offer.needs(&self.clauses.varying)
+        }
+    }
+
+    /// Returns who evaluates a clause at some moment. `None` stands for the observer of the final
+    /// state.
+    fn evaluating_nodes(&self, clause: &Clause, moment: usize) -> Vec<Option<Value>> {
+        match self.run.steps.get(moment) {
+            Some(_) if clause.observes() => Vec::new(),
+            Some(step) => vec![Some(step.node)],
+            None if clause.observes() => vec![None],
+            None => {
+                let nodes = self.clauses.program.nodes.iter().copied();
+                nodes.filter(|&node| !self.run.has_crashed(node)).map(Some).collect()
             }
         }
     }
 
     /// Whether a rule over the final state fails at its first literal, while another for the same
     /// fact gets further.
-    fn is_other_case(&self, clause: &Clause, wanted: &Pattern) -> bool {
-        let fails_at = |rule: &Clause| {
-            let (at, _) =
-                self.clauses.solve(rule, rule.start(wanted, None)?, &self.run.last).err()?;
-            Some(at)
-        };
+    fn has_closer_rule(&self, clause: &Clause, wanted: &Pattern) -> bool {
+        let Search { clauses, run, .. } = *self;
+        let fails_at =
+            |rule: &Clause| Some(clauses.failure(run.snapshot(), rule, wanted)?.guard_index);
         clause.observes()
             && fails_at(clause) == Some(0)
-            && self.clauses.of(clause.target).filter_map(fails_at).any(|at| at > 0)
+            && clauses.with_head(clause.target).filter_map(fails_at).any(|index| index > 0)
     }
 
     /// A body holds without giving the wanted head, as when a count is too low. This asks for more
@@ -440,18 +466,15 @@ impl<'a> Search<'a> {
     ) {
         let Search { clauses, run, .. } = *self;
         let atoms = clause.body.iter().filter(|literal| literal.needs(&clauses.varying));
-        for pattern in atoms
-            .filter_map(|literal| literal.pattern(start))
-            .filter(|pattern| pattern.values.contains(&None))
-        {
-            for fact in matching(run.scope_at(moment).facts, &pattern) {
-                self.ask(
-                    path.plus(UNLIKELY + POSSIBLE),
-                    Question::Has { fact: fact.clone(), moment },
-                );
+        let patterns = atoms.filter_map(|atom| atom.pattern(start));
+        for pattern in patterns.filter(|pattern| pattern.values.contains(&None)) {
+            for fact in matching(run.scope_at(moment).facts, &pattern).cloned() {
+                self.ask(path.plus(UNLIKELY + POSSIBLE), Question::Has { fact, moment });
             }
+
+            // With its whole key fixed, a table cannot contribute a further row to an aggregate.
             let is_single_row = clauses
-                .keys(pattern.relation)
+                .key_count(pattern.relation)
                 .is_some_and(|keys| !pattern.values[..=keys].contains(&None));
             if !is_single_row || !clause.gathers {
                 self.ask(path, Question::Lacks { pattern, moment });
@@ -463,7 +486,7 @@ impl<'a> Search<'a> {
     pub(super) fn note_at(
         &mut self,
         path: Path,
-        kind: Kind,
+        kind: FindingKind,
         moment: usize,
         node: Value,
         mut text: String,
@@ -481,36 +504,38 @@ impl<'a> Search<'a> {
         self.note(path, kind, step, text, vec![clause])
     }
 
-    /// Whether a step of the loop may show a rule other facts than those of the final state.
+    /// Whether a clause may read other facts in some step of the loop than in the final state.
     fn varies_in_loop(&self, clause: &Clause, node: Value) -> bool {
         let Search { clauses, run, .. } = *self;
         let sources = clauses.with_sources(clause.reads().collect());
         let is_source = |fact: &Fact| sources.contains(&fact.relation);
-        run.steps.iter().filter(|step| step.in_loop && step.node == node).any(|step| {
+        run.loop_steps().filter(|step| step.node == node).any(|step| {
             let may_differ = |relation: RelationId| {
-                let any = clauses.any(relation, Some(node));
-                clauses.events.contains(&relation)
-                    || matching(run.scope(step.index).facts, &any).ne(matching(&run.last, &any))
+                let pattern = clauses.wildcard(relation, Some(node));
+                let in_step = matching(run.facts_in(step), &pattern);
+                clauses.is_event(relation) || in_step.ne(matching(&run.last, &pattern))
             };
-            step.changes().any(is_source)
-                || step.triggers.iter().any(is_source) && clause.reads().any(may_differ)
+            let is_triggered = step.triggers.iter().any(is_source);
+            step.changes().any(is_source) || (is_triggered && clause.reads().any(may_differ))
         })
     }
 
-    /// Whether there may be such an effect at some moment, through any rule.
-    pub(super) fn has_effect(&self, clause: &Clause, effect: &Pattern, moment: usize) -> bool {
+    /// Whether this clause, or another with the same action, may have such an effect at some
+    /// moment.
+    pub(super) fn may_have_effect(&self, clause: &Clause, effect: &Pattern, moment: usize) -> bool {
         let Search { clauses, run, .. } = *self;
         let scope = run.scope_at(moment);
-        let is_offer = clauses.is_offer(clause);
-        if clause.action == Action::Derive && !is_offer {
-            return matching(scope.facts, effect).next().is_some();
+        if clause.action == Action::Derive && !clauses.is_offer(clause) {
+            return has_match(scope.facts, effect);
         }
-        let mut rules = clauses
-            .of(clause.target)
-            .chain(&clauses.offers)
-            .chain(&clauses.cancellations)
-            .filter(|rule| rule.target == clause.target && rule.action == clause.action);
-        rules.any(|rule| clauses.heads(scope, rule).iter().any(|head| head.overlaps(effect)))
-            || clauses.is_spent()
+
+        let rules =
+            clauses.with_head(clause.target).chain(&clauses.offers).chain(&clauses.cancellations);
+        let fires = rules
+            .filter(|rule| rule.target == clause.target && rule.action == clause.action)
+            .flat_map(|rule| clauses.heads(scope, rule))
+            .any(|head| head.overlaps(effect));
+        // Beyond the work limit, a firing may have been missed.
+        fires || clauses.is_over_work_limit()
     }
 }

@@ -1,12 +1,15 @@
 //! Compares what a replica writes with what it tells the others, and with what they make of that.
 
+use super::findings::FindingKind;
 use super::replicas::DifferingRow;
-use super::{Kind, LIKELY, Path, Question, Search};
+use super::{LIKELY, Path, Question, Search};
 use crate::provenance::Pattern;
-use crate::trace::clauses::{Action, Clause, matching};
-use crate::trace::steps::Step;
+use crate::trace::clauses::{Action, Clause};
+use crate::trace::facts::{Located, Relations, has_match};
+use crate::trace::steps::{Received, Step};
 use crate::trace::words::distinct;
 use dedalus::program::{Fact, RelationId};
+use itertools::Itertools;
 use std::collections::BTreeSet;
 
 impl<'a> Search<'a> {
@@ -19,36 +22,29 @@ impl<'a> Search<'a> {
     pub(super) fn was_shared(&self, row: &Fact) -> bool {
         let mut anywhere = Pattern::of(row);
         anywhere.values[0] = None;
-        let mut others = self.run.steps.iter().filter(|step| step.node != row.values[0]);
-        others.any(|step| matching(&step.written, &anywhere).next().is_some())
+        let mut others = self.run.steps.iter().filter(|step| step.node != row.location());
+        others.any(|step| has_match(&step.written, &anywhere))
     }
 
     /// Notes that a row is copied from a message whose sender wrote a different row for itself.
     pub(super) fn note_wrong_copy(&mut self, path: Path, row: &Fact) {
         let Search { clauses, run, .. } = *self;
         let Some(writer) = run.writer(row, self.end) else { return };
-        let [(message, sender)] = &writer.received[..] else { return };
+        let [Received { message, sender }] = &writer.received[..] else { return };
         let sender = &run.steps[*sender];
-        let is_copied = row.values[1..].iter().all(|value| message.values[1..].contains(value));
+        let is_copied = row.arguments().iter().all(|value| message.arguments().contains(value));
         if !is_copied || sender.node == writer.node || self.was_shared(row) {
             return;
         }
 
-        if let Some(own) =
-            sender.written.difference(&sender.before).find(|own| own.relation == row.relation)
-            && let Some(support) = clauses.support_of_effect(run, sender, message, &[Action::Send])
-        {
-            let text =
-                format!("{}, but itself sets {}", clauses.sending(message), clauses.fact(own));
-            let path = self.note(
-                path,
-                Kind::Obstacle,
-                Some(sender),
-                text,
-                self.rules_to_cite(support.chain),
-            );
-            self.ask(path, Question::Wrote { fact: own.clone(), moment: sender.index + 1 });
-        }
+        let mut new_rows = sender.written.difference(&sender.before);
+        let Some(original) = new_rows.find(|new| new.relation == row.relation) else { return };
+        let Some(support) = self.support_of_send(sender, message) else { return };
+        let sends = clauses.describe_send(message);
+        let text = format!("{sends}, but itself sets {}", clauses.show_fact(original));
+        let rules = self.rules_to_cite(support.chain);
+        let path = self.note(path, FindingKind::Obstacle, Some(sender), text, rules);
+        self.ask(path, Question::Wrote { fact: original.clone(), moment: sender.index + 1 });
     }
 
     /// Notes an update that sends nothing, because the rule for the wanted message reacts to
@@ -61,36 +57,30 @@ impl<'a> Search<'a> {
         event: &Pattern,
     ) {
         let Search { clauses, run, .. } = *self;
-        if clause.action != Action::Send
-            || !clauses.is_optional(event.relation)
-            || !self.writes_state(event.relation)
-        {
+        if clause.action != Action::Send || !self.is_write_request(event.relation) {
             return;
         }
+
         let is_silent = |step: &&Step<'_>| {
-            self.takes_write(step)
-                && wanted.values[0] != Some(step.node)
+            self.takes_write_request(step)
+                && wanted.location() != Some(step.node)
                 && step.outgoing().next().is_none()
-                && clause.start(wanted, Some(step.node)).is_some()
-                && matching(run.scope(step.index).facts, event).next().is_none()
+                && clause.unify_head(wanted, Some(step.node)).is_some()
+                && !has_match(run.facts_in(step), event)
         };
         if let Some(step) = self.updates.iter().copied().find(is_silent) {
-            let needs =
-                format!("{} needs {}", clauses.quote(clause.span).place, clauses.pattern(event));
-            let text = format!(
-                "{}{}: {needs}",
-                clauses.missing_effect(clause, wanted),
-                clauses.on(&step.triggers)
-            );
-            self.note(path, Kind::Obstacle, Some(step), text, vec![clause]);
+            let text = clauses.describe_wrong_trigger(step, clause, wanted, event);
+            self.note(path, FindingKind::Obstacle, Some(step), text, vec![clause]);
         }
     }
 
-    /// Whether a step takes a `may` input on which some rule changes stored facts.
-    fn takes_write(&self, step: &Step<'_>) -> bool {
-        step.triggers.iter().any(|input| {
-            self.clauses.is_optional(input.relation) && self.writes_state(input.relation)
-        })
+    /// Whether a relation is a `may` input on which some rule changes stored facts.
+    fn is_write_request(&self, input: RelationId) -> bool {
+        self.clauses.is_optional(input) && self.writes_state(input)
+    }
+
+    fn takes_write_request(&self, step: &Step<'_>) -> bool {
+        step.triggers.iter().any(|input| self.is_write_request(input.relation))
     }
 
     /// Notes two updates that a node sends with the same value of a counter, such as a clock that
@@ -99,25 +89,29 @@ impl<'a> Search<'a> {
         let Search { clauses, run, .. } = *self;
         let mut used = BTreeSet::new();
         for step in &run.steps {
-            let Some((message, _)) = step.sent.first() else { continue };
-            if !self.takes_write(step) {
+            let Some(message) = step.messages().next() else { continue };
+            if !self.takes_write_request(step) {
                 continue;
             }
-            let support =
-                clauses.support_of_effect(run, step, message, &[Action::Send]).unwrap_or_default();
-            for counter in distinct(support.facts) {
-                if self.is_counter(&counter)
-                    && step.written.contains(&counter)
-                    && !used.insert((message.relation, counter.clone()))
-                    && let Some(advance) =
-                        clauses.of(counter.relation).find(|rule| self.reacts_to_may(rule))
+
+            let support = self.support_of_send(step, message).unwrap_or_default();
+            let is_unchanged_counter =
+                |fact: &Fact| self.is_counter(fact) && step.written.contains(fact);
+            for counter in distinct(support.facts.into_iter().filter(is_unchanged_counter)) {
+                let is_first_use = used.insert((message.relation, counter.clone()));
+                let mut rules = clauses.with_head(counter.relation);
+                if !is_first_use && let Some(advance) = rules.find(|rule| self.reacts_to_may(rule))
                 {
-                    let text = format!(
-                        "uses {} for a second {}",
-                        clauses.fact(&counter),
-                        clauses.name(message.relation)
+                    let update = clauses.name(message.relation);
+                    let text =
+                        format!("uses {} for a second {update}", clauses.show_fact(&counter));
+                    self.note(
+                        path.plus(LIKELY),
+                        FindingKind::Effect,
+                        Some(step),
+                        text,
+                        vec![advance],
                     );
-                    self.note(path.plus(LIKELY), Kind::Effect, Some(step), text, vec![advance]);
                     return;
                 }
             }
@@ -127,59 +121,55 @@ impl<'a> Search<'a> {
     /// Notes a message that reports a row to the replica that lacks it, although no rule stores
     /// such rows from it.
     pub(super) fn note_unused_message(&mut self, rows: &[DifferingRow]) {
-        let Search { clauses, run, .. } = *self;
+        let clauses = self.clauses;
         for DifferingRow { fact: row, peer, peer_topic, .. } in rows {
-            let sources = clauses.reads(row.relation);
             for step in self.steps_back_from(self.end).filter(|step| step.node == *peer) {
-                let [(message, sender)] = &step.received[..] else { continue };
-                let sender = &run.steps[*sender];
-                let support = clauses
-                    .support_of_effect(run, sender, message, &[Action::Send])
-                    .unwrap_or_default();
-                let is_report =
-                    support.facts.contains(row) || sender.results().any(|written| written == row);
-                let handlers = self.readers(message.relation);
-                let is_passed_on = handlers
-                    .iter()
-                    .any(|rule| rule.action == Action::Send || sources.contains(&rule.target));
-                if is_report && !is_passed_on && !sources.contains(&message.relation) {
-                    let text = format!(
-                        "receives {}, but no rule for {} reacts to it",
-                        clauses.fact(message),
-                        clauses.name(row.relation)
-                    );
-                    let path = self.note(
-                        Path::root(*peer_topic),
-                        Kind::Obstacle,
-                        Some(step),
-                        text,
-                        handlers,
-                    );
-                    return self.ask(
-                        path,
-                        Question::Receives { message: message.clone(), step: step.index },
-                    );
+                let [received] = &step.received[..] else { continue };
+                let message = &received.message;
+                if !self.reports(received, row) || self.may_affect(message, row.relation) {
+                    continue;
                 }
+
+                let what = clauses.show_fact(message);
+                let table = clauses.name(row.relation);
+                let text = format!("receives {what}, but no rule for {table} reacts to it");
+                let handlers = self.readers(message.relation);
+                let path = Path::root(*peer_topic);
+                let path = self.note(path, FindingKind::Obstacle, Some(step), text, handlers);
+                self.ask(path, Question::Receives { message: message.clone(), step: step.index });
+                return;
             }
         }
     }
 
-    fn readers(&self, relation: RelationId) -> Vec<&'a Clause> {
-        self.clauses
-            .all
-            .iter()
-            .filter(|clause| clause.reads().any(|read| read == relation))
-            .collect()
+    /// Whether a message is derived from a row, or sent by the step that writes it.
+    fn reports(&self, received: &Received, row: &Fact) -> bool {
+        let sender = &self.run.steps[received.sender];
+        let support = self.support_of_send(sender, &received.message).unwrap_or_default();
+        support.facts.contains(row) || sender.results().contains(row)
     }
 
+    /// Whether a message feeds into the rules for a table, or causes a further message that might.
+    fn may_affect(&self, message: &Fact, table: RelationId) -> bool {
+        let sources = self.clauses.dependencies(table);
+        let passes_it_on =
+            |rule: &Clause| rule.action == Action::Send || sources.contains(&rule.target);
+        sources.contains(&message.relation)
+            || self.readers(message.relation).into_iter().any(passes_it_on)
+    }
+
+    fn readers(&self, relation: RelationId) -> Vec<&'a Clause> {
+        self.clauses.all.iter().filter(|clause| clause.reads().contains(&relation)).collect()
+    }
+
+    /// Whether the first event that a clause reads is a `may` input, or derived from one.
     fn reacts_to_may(&self, clause: &Clause) -> bool {
-        let Some(trigger) = clause.reads().find(|read| self.clauses.events.contains(read)) else {
+        let clauses = self.clauses;
+        let Some(trigger) = clause.reads().find(|&read| clauses.is_event(read)) else {
             return false;
         };
-        self.clauses
-            .with_sources([trigger].into())
-            .iter()
-            .any(|&source| self.clauses.is_optional(source))
+        let sources = clauses.with_sources(Relations::from([trigger]));
+        sources.iter().any(|&source| clauses.is_optional(source))
     }
 
     /// Whether a `may` rule passes updates on instead of making them: it starts gossip, or reads a
@@ -187,8 +177,8 @@ impl<'a> Search<'a> {
     pub(super) fn propagates(&self, offer: &Clause) -> bool {
         let clauses = self.clauses;
         let is_buffer = |read: RelationId| {
-            let mut writes = clauses.of(read).filter(|rule| rule.action != Action::Delete);
-            clauses.stored.contains(&read) && !writes.any(|rule| self.reacts_to_may(rule))
+            let mut writes = clauses.producers(read);
+            clauses.is_stored(read) && !writes.any(|rule| self.reacts_to_may(rule))
         };
         !self.writes_state(offer.target) || offer.reads().any(is_buffer)
     }
@@ -198,7 +188,7 @@ impl<'a> Search<'a> {
     fn writes_state(&self, input: RelationId) -> bool {
         let clauses = self.clauses;
         let affected = clauses.with_views([input].into());
-        let writes = clauses.all.iter().filter(|clause| clauses.stored.contains(&clause.target));
+        let writes = clauses.all.iter().filter(|clause| clauses.is_stored(clause.target));
         writes.flat_map(Clause::reads).any(|read| affected.contains(&read))
     }
 }

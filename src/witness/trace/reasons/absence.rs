@@ -1,277 +1,342 @@
 //! Why a fact is missing: it was lost, removed or refused, or what it needs is missing in turn.
 
-use super::{Explanation, Question, Search};
+use super::{Explanation, Question, SearchRange};
 use crate::provenance::Pattern;
-use crate::trace::clauses::{Action, Clause, matching};
+use crate::trace::clauses::{Action, Clause, Literal};
+use crate::trace::facts::{Located, first_match, has_match, matching};
+use crate::trace::refusal::Refusal;
 use crate::trace::steps::Step;
-use crate::trace::support::Refusal;
 use crate::trace::words::distinct;
-use dedalus::program::Fact;
+use dedalus::program::{Fact, LocatedFact};
+use semantics::eval::naive::Binding;
 use semantics::snapshot::located;
 
+/// The number of nodes that are cited for refusing the same fact.
+const MAX_REFUSING_NODES: usize = 2;
+
+/// The number of stored facts that are followed behind a negation that fails.
+const MAX_BLOCKERS: usize = 2;
+
 impl<'a> Explanation<'a> {
-    pub(super) fn lacks(&mut self, pattern: &Pattern, mut search: Search) {
+    pub(super) fn explain_absence(&mut self, pattern: &Pattern, range: SearchRange) {
         let clauses = self.clauses;
-        let (steps, later) = self.run().steps.split_at(search.end);
-        let is_storable = |one: &&Fact| {
-            clauses.stored.contains(&one.relation) && clauses.slot(one) == Pattern::of(one)
+        let what = clauses.show_pattern(pattern);
+        let (earlier, later) = self.run().steps.split_at(range.end);
+        let receives_it = |step: &&Step<'_>| {
+            step.received.iter().any(|received| pattern.matches(&received.message))
         };
-        for step in steps.iter().rev() {
-            let is_latest = |one: &&Fact| self.run().latest_with(one) == Some(step.index);
-            let arrived = step
-                .triggers
-                .iter()
-                .filter(|one| pattern.matches(one))
-                .filter(is_storable)
-                .find(is_latest);
-            let mut had = matching(&step.before, pattern).chain(step.forgotten()).chain(arrived);
-            if let Some(lost) = step.lost().find(|message| pattern.matches(message)) {
-                self.cite_loss(step, lost);
-            } else if matching(&step.after, pattern).next().is_some() {
-                break;
-            } else if let Some(gone) = had.find(|fact| pattern.matches(fact)) {
-                self.removed(step, gone);
-                search.is_deep = false;
-            } else {
-                continue;
-            }
-            search.begin = step.index + 1;
-            break;
+
+        let range = self.cite_disappearance(pattern, range);
+        if range.begin == 0
+            && let Some(step) = later.iter().skip(1).find(receives_it)
+        {
+            self.cite(step, format!("receives {what}, too late"), Vec::new());
         }
-        let brings =
-            |step: &&Step<'_>| step.received.iter().any(|(message, _)| pattern.matches(message));
-        if let Some(step) = later.iter().skip(1).find(brings).filter(|_| search.begin == 0) {
-            self.cite(step, format!("receives {}, too late", clauses.pattern(pattern)), Vec::new());
-        }
-        let sources: Vec<&Clause> =
-            clauses.of(pattern.relation).filter(|clause| clause.action != Action::Delete).collect();
-        self.refused(pattern, &sources, search);
-        let last = steps
-            .iter()
-            .rfind(brings)
-            .filter(|step| !step.in_loop && !step.has_effect() && search.is_deep);
-        if let Some(step) = last.filter(|_| self.citations.is_empty()) {
-            self.cite(
-                step,
-                format!(
-                    "receives {} for the last time, and stores nothing new",
-                    clauses.pattern(pattern)
-                ),
-                Vec::new(),
-            );
+
+        let producers = Vec::from_iter(clauses.producers(pattern.relation));
+        self.explain_not_firing(pattern, &producers, range);
+
+        // As a last resort, point out that the message came and went.
+        if range.is_deep
+            && self.citations.is_empty()
+            && let Some(step) = earlier.iter().rfind(receives_it)
+            && !step.in_loop
+            && !step.has_effect()
+        {
+            let text = format!("receives {what} for the last time, and stores nothing new");
+            self.cite(step, text, Vec::new());
         }
     }
 
-    pub(super) fn removed(&mut self, step: &Step<'_>, fact: &Fact) {
+    /// Cites the last step that lost or removed such a fact, if any, and narrows the search to the
+    /// steps after it.
+    fn cite_disappearance(&mut self, pattern: &Pattern, range: SearchRange) -> SearchRange {
+        let clauses = self.clauses;
+        let run = self.run();
+        for step in run.steps[..range.end].iter().rev() {
+            let afterwards = SearchRange { begin: step.index + 1, ..range };
+            if let Some(lost) = step.lost().find(|message| pattern.matches(message)) {
+                self.cite_loss(step, lost);
+                return afterwards;
+            }
+            if has_match(&step.after, pattern) {
+                break;
+            }
+
+            // A message of a stored relation can arrive and be dropped in the same step.
+            let is_dropped_on_arrival = |message: &&Fact| {
+                pattern.matches(message)
+                    && clauses.is_stored(message.relation)
+                    && !clauses.is_replaceable(message)
+                    && run.latest_with(message) == Some(step.index)
+            };
+            let removed = first_match(&step.before, pattern)
+                .or_else(|| step.forgotten().find(|fact| pattern.matches(fact)))
+                .or_else(|| step.triggers.iter().find(is_dropped_on_arrival));
+            if let Some(fact) = removed {
+                self.cite_removal(step, fact);
+                return SearchRange { is_deep: false, ..afterwards };
+            }
+        }
+        range
+    }
+
+    /// Cites each restart before `end` that erases such a fact.
+    pub(super) fn cite_erasing_restarts(&mut self, pattern: &Pattern, end: usize) {
+        for step in self.run().steps[..end].iter().filter(|step| step.has_fault()) {
+            if let Some(fact) = step.forgotten().find(|fact| pattern.matches(fact)) {
+                self.cite_loss(step, fact);
+            }
+        }
+    }
+
+    /// Cites the last change to such a fact before `end`, if it leaves the slot empty.
+    pub(super) fn cite_last_deletion(&mut self, pattern: &Pattern, end: usize) {
+        for step in self.run().steps[..end].iter().rev() {
+            if let Some(fact) = step.changes().find(|fact| pattern.matches(fact)) {
+                if !has_match(&step.written, &self.clauses.slot(fact)) {
+                    self.cite_removal(step, fact);
+                }
+                return;
+            }
+        }
+    }
+
+    /// Says how a step removes a fact: by a restart, a deletion or a replacement, or by not
+    /// carrying it.
+    fn cite_removal(&mut self, step: &Step<'_>, fact: &Fact) {
         let clauses = self.clauses;
         let slot = clauses.slot(fact);
-        let new = matching(&step.written, &slot).next();
         if step.written.contains(fact) {
-            self.forgot(&slot, step.index + 1);
+            self.cite_erasing_restarts(&slot, step.index + 1);
         } else if let Some(support) = self.support(step, fact, &[Action::Delete]) {
-            self.cite_effect(step, &format!("deletes {}", clauses.pattern(&slot)), &support);
-        } else if let Some(new) = new
+            self.cite_effect(step, &format!("deletes {}", clauses.show_pattern(&slot)), &support);
+        } else if let Some(new) = first_match(&step.written, &slot)
             && let Some(support) = self.support(step, new, &[Action::Write, Action::Derive])
         {
-            self.cite_effect(step, &clauses.replacement(fact, new), &support);
+            self.cite_effect(step, &clauses.describe_replacement(fact, new), &support);
         } else {
-            self.cite(
-                step,
-                format!("drops {}{}", clauses.fact(fact), clauses.on(&step.triggers)),
-                Vec::from_iter(clauses.carrying(fact)),
-            );
+            let text =
+                format!("drops {}{}", clauses.show_fact(fact), clauses.on_triggers(&step.triggers));
+            self.cite(step, text, Vec::from_iter(clauses.carrying_clause(fact)));
             self.ask_senders(step, &step.triggers);
         }
     }
 
-    /// Cites the first step of two nodes that came close to such a fact, preferably in the loop.
-    pub(super) fn refused(&mut self, pattern: &Pattern, sources: &[&'a Clause], search: Search) {
+    /// Explains why none of these rules fires with such a head: by the steps that came close, or
+    /// else by what the rules need.
+    pub(super) fn explain_not_firing(
+        &mut self,
+        wanted: &Pattern,
+        rules: &[&'a Clause],
+        range: SearchRange,
+    ) {
         let clauses = self.clauses;
         let run = self.run();
-        let mut steps: Vec<&Step<'_>> = run.steps[search.begin..search.end].iter().collect();
-        steps.retain(|step| {
-            !step.triggers.is_empty() && !step.results().any(|fact| pattern.matches(fact))
-        });
-        steps.retain(|step| {
-            !step
-                .record
-                .sent
-                .iter()
-                .any(|timer| pattern.matches(&located(clauses.program, timer.node, &timer.fact)))
-        });
-        // Two runs have parted before their loops.
-        steps.sort_by_key(|step| step.in_loop == (self.runs.len() == 2));
-        let mut nodes = Vec::new();
-        for step in steps.into_iter().filter(|_| !clauses.is_generated(pattern.relation)) {
-            let effects = sources.iter().map(|&clause| (clause, pattern.clone()));
-            if nodes.len() < 2
-                && !nodes.contains(&step.node)
-                && matching(run.scope(step.index).facts, pattern)
-                    .all(|fact| step.before.contains(fact))
-                && let Some(refusal) = clauses.refusal(run.scope(step.index), effects)
+        let mut cited_nodes = Vec::new();
+        for step in self.refusal_candidates(wanted, range) {
+            if cited_nodes.len() == MAX_REFUSING_NODES || cited_nodes.contains(&step.node) {
+                continue;
+            }
+            let derives_it =
+                matching(run.facts_in(step), wanted).any(|fact| !step.before.contains(fact));
+            let effects = rules.iter().map(|&clause| (clause, wanted.clone()));
+            if !derives_it
+                && let Some(refusal) = clauses.closest_refusal(run.scope(step.index), effects)
             {
-                nodes.push(step.node);
-                self.cite_refusal(step, refusal, search);
+                cited_nodes.push(step.node);
+                self.cite_refusal(step, refusal, range);
             }
         }
-        let is_view = !clauses.stored.contains(&pattern.relation)
-            && !clauses.events.contains(&pattern.relation);
-        if nodes.is_empty() && (search.is_deep || is_view) {
-            sources.iter().for_each(|clause| self.ask_what_is_missing(clause, pattern, search));
+
+        if cited_nodes.is_empty() && (range.is_deep || clauses.is_view(wanted.relation)) {
+            for clause in rules {
+                self.ask_what_is_missing(clause, wanted, range);
+            }
         }
     }
 
-    fn cite_refusal(&mut self, step: &Step<'_>, refusal: Refusal<'a>, search: Search) {
+    /// Returns the steps that have a trigger, but neither write nor send such a fact, the most
+    /// promising first.
+    fn refusal_candidates(&self, wanted: &Pattern, range: SearchRange) -> Vec<&'a Step<'a>> {
+        if self.clauses.is_generated(wanted.relation) {
+            return Vec::new();
+        }
+        let is_wanted = |sent: &LocatedFact| {
+            wanted.matches(&located(self.clauses.program, sent.node, &sent.fact))
+        };
+        let mut steps: Vec<_> = self.run().steps[range.begin..range.end]
+            .iter()
+            .filter(|step| !step.triggers.is_empty())
+            .filter(|step| !step.results().any(|fact| wanted.matches(fact)))
+            .filter(|step| !step.record.sent.iter().any(is_wanted))
+            .collect();
+
+        // A single run is stuck in its loop, whereas two runs have parted before theirs.
+        let prefers_loop = self.runs.len() != 2;
+        steps.sort_by_key(|step| step.in_loop != prefers_loop);
+        steps
+    }
+
+    fn cite_refusal(&mut self, step: &Step<'_>, refusal: Refusal<'a>, range: SearchRange) {
         let clauses = self.clauses;
-        let search = Search { begin: 0, ..search };
+        let range = SearchRange { begin: 0, ..range };
         // If a count is too low, what it counts says more.
-        if search.is_deep
-            && let Some(&count) = refusal.counts.first()
+        if range.is_deep
+            && let Some(&aggregate) = refusal.aggregates.first()
         {
-            return self.ask_first(Question::Lacks(clauses.any(count, Some(step.node)), search));
+            let pattern = clauses.wildcard(aggregate, Some(step.node));
+            self.ask_first(Question::Lacks { pattern, range });
+            return;
         }
-        let blocker = refusal.blockers.first();
-        let compared =
-            blocker.filter(|_| refusal.guard().relation().is_none() && refusal.counts.is_empty());
-        let having =
-            compared.map(|fact| format!(", having {}", clauses.fact(fact))).unwrap_or_default();
-        self.cite(
-            step,
-            format!("{}{}{having}", clauses.omission(step, &refusal), clauses.on(&step.triggers)),
-            vec![refusal.clause],
-        );
-        if let Some(fact) = blocker.filter(|_| !step.in_loop) {
-            self.ask(Question::Late(step.index, fact.clone()));
-            if fact.relation == refusal.effect.0.target {
-                self.ask(Question::Spared(fact.clone(), step.index));
-            }
-        }
-        if let Some(missing) =
-            refusal.guard().pattern(&refusal.binding).filter(|_| refusal.guard().is_positive())
+
+        let mut text =
+            clauses.describe_omission(step, &refusal) + &clauses.on_triggers(&step.triggers);
+        if refusal.guard().is_test()
+            && refusal.aggregates.is_empty()
+            && let Some(blocker) = refusal.blockers.first()
         {
-            self.ask(Question::Lacks(missing, search));
+            text += &format!(", having {}", clauses.show_fact(blocker));
         }
-        if let Some(fact) = blocker {
-            self.ask(Question::Has(
-                fact.clone(),
-                if step.in_loop { search.end } else { step.index + 1 },
-            ));
-        }
+        self.cite(step, text, vec![refusal.clause]);
+
+        self.ask_about_guard(step, &refusal, range);
         self.ask_senders(step, &step.triggers);
-        self.refusals.entry((self.topics[self.topic].run, step.index)).or_insert(refusal);
+        self.refusals.entry((self.run_index(), step.index)).or_insert(refusal);
     }
 
-    /// Returns a step in which a test of the destination stops such a message, as when a broadcast
+    /// Asks about the fact that a guard misses, and about its first blocker.
+    fn ask_about_guard(&mut self, step: &Step<'_>, refusal: &Refusal<'a>, range: SearchRange) {
+        let blocker = refusal.blockers.first();
+        if !step.in_loop
+            && let Some(blocker) = blocker
+        {
+            self.ask(Question::Late { step: step.index, blocker: blocker.clone() });
+            if blocker.relation == refusal.effect_clause.target {
+                self.ask(Question::Spared { row: blocker.clone(), end: step.index });
+            }
+        }
+        if let Some(pattern) = refusal.missing_fact() {
+            self.ask(Question::Lacks { pattern, range });
+        }
+        if let Some(blocker) = blocker {
+            let end = if step.in_loop { range.end } else { step.index + 1 };
+            self.ask(Question::Has { fact: blocker.clone(), end });
+        }
+    }
+
+    /// Cites a step in which a test of the destination stops such a message, as when a broadcast
     /// skips a peer.
-    fn skipping(&self, clause: &Clause, wanted: &Pattern) -> Option<&'a Step<'a>> {
-        let (clauses, run) = (self.clauses, self.run());
-        let to = wanted.values[0].filter(|_| clause.action == Action::Send)?;
-        let address = clause.start(&clauses.any(wanted.relation, Some(to)), None)?;
-        let sends = |step: &&Step<'_>| step.sent.iter().any(|(message, _)| wanted.matches(message));
-        let senders = distinct(run.steps.iter().filter(sends).map(|step| step.node));
-        run.steps.iter().filter(|step| step.node != to && !senders.contains(&step.node)).find(
-            |step| {
-                let facts = run.scope(step.index).facts;
-                let solve = |start| clauses.solve(clause, start, facts).err();
-                let Some((at, _)) = clause.start(wanted, Some(step.node)).and_then(solve) else {
-                    return false;
-                };
-                let guard = &clause.body[at];
-                let is_fixed = guard.relation().is_none_or(|read| {
-                    !clauses.varying.contains(&read) && !clauses.events.contains(&read)
-                });
-                let mut needed = clause
-                    .body
-                    .iter()
-                    .filter(|one| one.is_positive())
-                    .filter_map(|one| one.relation());
-                let is_sender =
-                    needed.all(|read| matching(facts, &clauses.any(read, None)).next().is_some());
-                // In a sparse topology, the nodes that do have a link are the ones to ask.
-                let has_link = guard
-                    .pattern(&address)
-                    .is_some_and(|link| matching(&run.last, &link).next().is_some());
-                is_sender
-                    && is_fixed
-                    && !has_link
-                    && guard
-                        .variables()
-                        .iter()
-                        .any(|variable| address[variable.0 as usize].is_some())
-            },
-        )
+    fn cite_skipped_destination(&mut self, clause: &'a Clause, wanted: &Pattern) {
+        let clauses = self.clauses;
+        let run = self.run();
+        let Some(destination) = wanted.location() else { return };
+        let any_message = clauses.wildcard(wanted.relation, Some(destination));
+        let Some(address) = clause.unify_head(&any_message, None) else { return };
+        let sends_it = |step: &&Step<'_>| step.messages().any(|message| wanted.matches(message));
+        let senders = distinct(run.steps.iter().filter(sends_it).map(|step| step.node));
+
+        for step in &run.steps {
+            if step.node == destination || senders.contains(&step.node) {
+                continue;
+            }
+            let scope = run.scope(step.index);
+            let Some(failure) = clauses.failure(scope, clause, wanted) else { continue };
+            let mut needed = clause.positive_atoms().filter_map(Literal::relation);
+            let could_send =
+                needed.all(|read| has_match(scope.facts, &clauses.wildcard(read, None)));
+            if could_send && self.excludes_destination(&clause.body[failure.guard_index], &address)
+            {
+                let to = clauses.program.show_value(destination);
+                let text = format!("sends no {} to {to}", clauses.show_pattern(wanted));
+                self.cite(step, text, vec![clause]);
+                return;
+            }
+        }
+    }
+
+    /// Whether a failed guard is a constant test of the destination, which is all that `address`
+    /// binds.
+    fn excludes_destination(&self, guard: &Literal, address: &Binding) -> bool {
+        let is_constant = guard.relation().is_none_or(|read| self.clauses.is_constant(read));
+        let tests_destination =
+            guard.variables().iter().any(|variable| address[variable.0 as usize].is_some());
+        // In a sparse topology, the nodes that do have a link are the ones to ask.
+        let has_link =
+            guard.pattern(address).is_some_and(|link| has_match(&self.run().last, &link));
+        is_constant && tests_destination && !has_link
     }
 
     /// No step came close to using a clause, so this asks about its triggers, or else about the
     /// literal that fails in the end.
-    fn ask_what_is_missing(&mut self, clause: &'a Clause, wanted: &Pattern, search: Search) {
+    fn ask_what_is_missing(&mut self, clause: &'a Clause, wanted: &Pattern, range: SearchRange) {
         let clauses = self.clauses;
-        let facts = &self.run().last;
-        let Some(start) = clause.start(wanted, None) else { return };
-        if let Some((step, to)) = self.skipping(clause, wanted).zip(wanted.values[0]) {
-            let text = format!(
-                "sends no {} to {}",
-                clauses.pattern(wanted),
-                clauses.program.show_value(to)
-            );
-            self.cite(step, text, vec![clause]);
+        let Some(start) = clause.unify_head(wanted, None) else { return };
+        if clause.action == Action::Send {
+            self.cite_skipped_destination(clause, wanted);
         }
-        let positive = clause.body.iter().filter(|literal| literal.is_positive());
+
         let triggers =
-            positive.clone().filter(|literal| clause.gathers || literal.needs(&clauses.events));
-        let mut missing: Vec<Pattern> =
-            triggers.filter_map(|literal| literal.pattern(&start)).collect();
+            clause.positive_atoms().filter(|atom| clause.gathers || atom.needs(&clauses.events));
+        let mut missing: Vec<Pattern> = triggers.filter_map(|atom| atom.pattern(&start)).collect();
         if missing.is_empty()
-            && let Err((at, bindings)) = clauses.solve(clause, start.clone(), facts)
+            && let Err(failure) = clauses.solve(clause, start.clone(), &self.run().last)
         {
-            match clause.body[at].pattern(&bindings[0]) {
-                Some(pattern) if clause.body[at].is_positive() => missing.push(pattern),
-                Some(event)
-                    if clauses.events.contains(&event.relation)
-                        && clause.action == Action::Derive
-                        && !clauses.is_generated(clause.target) =>
-                {
-                    if let Some(step) =
-                        matching(facts, &event).find_map(|fact| self.run().latest_with(fact))
-                    {
-                        let step = &self.run().steps[step];
-                        self.cite(
-                            step,
-                            format!(
-                                "blocks {}{}",
-                                clauses.name(clause.target),
-                                clauses.on(&step.triggers)
-                            ),
-                            vec![clause],
-                        );
-                    }
-                }
-                Some(pattern) => {
-                    let support = matching(facts, &pattern)
-                        .next()
-                        .map(|fact| clauses.behind(self.run().snapshot(), fact))
-                        .unwrap_or_default();
-                    support
-                        .facts
-                        .into_iter()
-                        .take(2)
-                        .for_each(|fact| self.ask(Question::Has(fact, search.end)));
-                    missing = support.absent;
-                }
-                None => {
-                    let patterns = positive.filter_map(|literal| literal.pattern(&start));
-                    let (rows, others): (Vec<_>, _) =
-                        patterns.partition(|pattern| clauses.keys(pattern.relation).is_some());
-                    for row in rows.iter().filter_map(|pattern| matching(facts, pattern).next()) {
-                        self.ask(Question::Has(row.clone(), search.end));
-                        self.ask(Question::Stays(row.clone(), row.relation));
-                    }
-                    missing = others;
-                }
+            let guard = &clause.body[failure.guard_index];
+            missing = match guard.pattern(&failure.bindings[0]) {
+                Some(pattern) if guard.is_positive() => vec![pattern],
+                Some(negated) => self.follow_failed_negation(clause, &negated, range.end),
+                None => self.follow_failed_test(clause, &start, range.end),
+            };
+        }
+
+        for pattern in missing {
+            self.ask_first(Question::Lacks { pattern, range });
+        }
+    }
+
+    /// Explains why a negated atom has a match in the end. Returns the facts on whose absence that
+    /// match rests.
+    fn follow_failed_negation(
+        &mut self,
+        clause: &'a Clause,
+        negated: &Pattern,
+        end: usize,
+    ) -> Vec<Pattern> {
+        let clauses = self.clauses;
+        let run = self.run();
+        let is_users_view = clause.action == Action::Derive && !clauses.is_generated(clause.target);
+        if is_users_view && clauses.is_event(negated.relation) {
+            if let Some(index) = matching(&run.last, negated).find_map(|fact| run.latest_with(fact))
+            {
+                let step = &run.steps[index];
+                let view = clauses.name(clause.target);
+                let text = format!("blocks {view}{}", clauses.on_triggers(&step.triggers));
+                self.cite(step, text, vec![clause]);
+            }
+            return Vec::new();
+        }
+
+        let Some(blocker) = first_match(&run.last, negated) else { return Vec::new() };
+        let support = clauses.support_of_fact(run.snapshot(), blocker);
+        for fact in support.facts.into_iter().take(MAX_BLOCKERS) {
+            self.ask(Question::Has { fact, end });
+        }
+        support.absent
+    }
+
+    /// Asks about the table rows that a clause with a failed test reads. Returns its other atoms,
+    /// of which further facts might pass the test.
+    fn follow_failed_test(&mut self, clause: &Clause, start: &Binding, end: usize) -> Vec<Pattern> {
+        let mut missing = Vec::new();
+        for pattern in clause.positive_atoms().filter_map(|atom| atom.pattern(start)) {
+            if !self.clauses.is_table(pattern.relation) {
+                missing.push(pattern);
+            } else if let Some(row) = first_match(&self.run().last, &pattern) {
+                self.ask(Question::Has { fact: row.clone(), end });
+                self.ask(Question::Stays { fact: row.clone(), view: row.relation });
             }
         }
-        for pattern in missing {
-            self.ask_first(Question::Lacks(pattern, search));
-        }
+        missing
     }
 }

@@ -1,0 +1,196 @@
+//! The literals of a rule's body. They are evaluated one at a time, so that a trace can say which
+//! of them fails.
+
+use crate::provenance::Pattern;
+use crate::provenance::rules::{equal, of_negated};
+use crate::trace::facts::{Facts, Relations, has_match};
+use dedalus::program::{
+    Atom, Condition, Expr, NegatedAtom, NegatedTerm, RelationId, Rule, Term, Value, VariableId,
+};
+use dedalus::source::Span;
+use semantics::eval::naive::{Binding, match_atom, of_relation, satisfying};
+use semantics::eval::scalar;
+
+pub(crate) enum Literal {
+    Positive(Atom),
+    Negative(NegatedAtom),
+    /// A comparison, an assignment or a membership test. The reference evaluator checks all
+    /// conditions of a rule at once, so this is a copy of the rule with only this condition, and
+    /// with its span.
+    Test(Box<Rule>),
+}
+
+impl Literal {
+    /// Wraps one of the conditions of a rule.
+    pub(super) fn test(rule: &Rule, condition: &Condition) -> Literal {
+        let (Condition::Compare { span, .. }
+        | Condition::Bind { span, .. }
+        | Condition::Member { span, .. }) = *condition;
+        // An expression inside an atom, as in `p(X + 1)`, has become a condition of its own. The
+        // user knows it as part of the atom.
+        let mut atom_spans = rule.positive.iter().map(|atom| atom.span);
+        let enclosing = atom_spans.find(|atom| atom.start <= span.start && span.end <= atom.end);
+        Literal::Test(Box::new(Rule {
+            conditions: vec![condition.clone()],
+            span: enclosing.unwrap_or(span),
+            ..rule.clone()
+        }))
+    }
+
+    /// Returns the relation of an atom, or `None` for a test.
+    pub fn relation(&self) -> Option<RelationId> {
+        match self {
+            Literal::Positive(atom) => Some(atom.relation),
+            Literal::Negative(atom) => Some(atom.relation),
+            Literal::Test(_) => None,
+        }
+    }
+
+    pub fn is_test(&self) -> bool {
+        matches!(self, Literal::Test(_))
+    }
+
+    /// Whether it is a test that binds variables, such as `Y = X + 1`.
+    pub fn is_binding_test(&self) -> bool {
+        self.is_test() && !self.binds().is_empty()
+    }
+
+    pub fn is_positive(&self) -> bool {
+        matches!(self, Literal::Positive(_))
+    }
+
+    /// Whether it is a positive atom of one of these relations.
+    pub fn needs(&self, relations: &Relations) -> bool {
+        matches!(self, Literal::Positive(atom) if relations.contains(&atom.relation))
+    }
+
+    pub fn span(&self) -> Span {
+        match self {
+            Literal::Positive(Atom { span, .. }) | Literal::Negative(NegatedAtom { span, .. }) => {
+                *span
+            }
+            Literal::Test(rule) => rule.span,
+        }
+    }
+
+    /// Returns the columns of an atom, or the operands of a test.
+    fn operands(&self) -> Vec<Option<Expr>> {
+        let negated = |term: &NegatedTerm| {
+            if let NegatedTerm::Expr(expr) = term { Some(expr.clone()) } else { None }
+        };
+        match self {
+            Literal::Positive(atom) => atom.terms.iter().copied().map(expression).collect(),
+            Literal::Negative(atom) => atom.terms.iter().map(negated).collect(),
+            Literal::Test(rule) => match &rule.conditions[0] {
+                Condition::Compare { left, right, .. } => {
+                    vec![Some(left.clone()), Some(right.clone())]
+                }
+                Condition::Bind { variable, value, .. } => {
+                    vec![Some(Expr::Variable(*variable)), Some(value.clone())]
+                }
+                Condition::Member { pattern, value, .. } => {
+                    pattern.exprs().into_iter().chain([value]).cloned().map(Some).collect()
+                }
+            },
+        }
+    }
+
+    /// Returns the variables that it mentions, apart from the location of an atom.
+    pub fn variables(&self) -> Vec<VariableId> {
+        let first = if self.is_test() { 0 } else { 1 };
+        self.operands().iter().skip(first).flatten().flat_map(Expr::variables).collect()
+    }
+
+    pub fn mentions_any(&self, variables: &[VariableId]) -> bool {
+        self.variables().iter().any(|variable| variables.contains(variable))
+    }
+
+    /// Whether it can be evaluated once these variables are bound.
+    pub(super) fn is_ready(&self, bound: &[VariableId]) -> bool {
+        let has_value = |variable| bound.contains(&variable) || self.binds().contains(&variable);
+        self.operands().iter().flatten().flat_map(Expr::variables).all(has_value)
+    }
+
+    /// Returns the variables to which it can give a value.
+    pub fn binds(&self) -> Vec<VariableId> {
+        match self {
+            Literal::Positive(_) => {
+                self.operands().iter().flatten().flat_map(Expr::variables).collect()
+            }
+            Literal::Negative(_) => Vec::new(),
+            Literal::Test(rule) => match &rule.conditions[0] {
+                Condition::Compare { .. } => Vec::new(),
+                Condition::Bind { variable, .. } => vec![*variable],
+                Condition::Member { pattern, .. } => pattern.binds(),
+            },
+        }
+    }
+
+    /// Substitutes a binding into an atom, leaving wildcards for unbound variables. Returns `None`
+    /// for a test.
+    pub fn pattern(&self, binding: &Binding) -> Option<Pattern> {
+        let values: Vec<_> =
+            self.operands().into_iter().map(|expr| evaluate(&expr?, binding)).collect();
+        let unbound_variable = |column: usize| match values[column] {
+            Some(_) => None,
+            None => self.variable_in_column(column),
+        };
+        let equal = equal(values.len(), &unbound_variable);
+        Some(Pattern { relation: self.relation()?, values, equal })
+    }
+
+    /// Returns the number of the variable that ranges over a column of an atom.
+    fn variable_in_column(&self, column: usize) -> Option<u32> {
+        match self {
+            Literal::Positive(atom) => match atom.terms[column] {
+                Term::Variable(variable) => Some(variable.0),
+                _ => None,
+            },
+            Literal::Negative(atom) => match atom.terms[column] {
+                NegatedTerm::Existential(variable) => Some(variable),
+                NegatedTerm::Expr(_) => None,
+            },
+            Literal::Test(_) => None,
+        }
+    }
+
+    /// Returns the extensions of a binding with which it holds.
+    pub fn extend(&self, binding: &Binding, facts: &Facts) -> Vec<Binding> {
+        match self {
+            Literal::Positive(atom) => of_relation(facts, atom.relation)
+                .filter_map(|fact| match_atom(atom, fact, binding))
+                .collect(),
+            Literal::Negative(atom) => match of_negated(atom, binding) {
+                Some(forbidden) if !has_match(facts, &forbidden) => vec![binding.clone()],
+                _ => Vec::new(),
+            },
+            Literal::Test(rule) => {
+                // The head may have fixed a variable that this condition binds.
+                let agrees = |new: &Binding| {
+                    binding.iter().zip(new).all(|(old, new)| old.is_none() || old == new)
+                };
+                satisfying(rule, vec![binding.clone()], &mut |_| {})
+                    .into_iter()
+                    .filter(agrees)
+                    .collect()
+            }
+        }
+    }
+}
+
+/// Converts a term, unless it is `_`.
+pub(super) fn expression(term: Term) -> Option<Expr> {
+    match term {
+        Term::Constant(value) => Some(Expr::Constant(value)),
+        Term::Variable(variable) => Some(Expr::Variable(variable)),
+        Term::Anonymous => None,
+    }
+}
+
+/// Returns the value of an expression, or `None` if a variable is unbound or the evaluation fails.
+pub(super) fn evaluate(expr: &Expr, binding: &Binding) -> Option<Value> {
+    if expr.variables().any(|variable| binding[variable.0 as usize].is_none()) {
+        return None;
+    }
+    scalar::evaluate(expr, &|variable| binding[variable.0 as usize].unwrap_or(Value::Int(0))).ok()
+}

@@ -1,0 +1,204 @@
+//! Records findings, and picks those to show. The choice is greedy: faults come first, and then the
+//! finding with the lowest penalty. Each choice changes the penalties of the rest.
+
+use super::{Path, Search, UNLIKELY};
+use crate::trace::clauses::Clause;
+use crate::trace::reasons::{Citation, MAX_REASONS};
+use crate::trace::refusal::Refusal;
+use crate::trace::steps::Step;
+use dedalus::program::Fact;
+use std::collections::BTreeMap;
+
+/// The penalty for each reason that already cites the same rule.
+const REPETITION: usize = 10;
+
+/// The bonus for the write or the message that directly explains a reason.
+const CONTINUATION: usize = 2;
+
+/// A finding whose penalty exceeds that of the nearest obstacle by more than this is left out,
+/// except with `--why`.
+const MAX_EXCESS: usize = 11;
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum FindingKind {
+    /// Something goes wrong: a guard fails, a needed row is deleted, or a message goes astray.
+    Obstacle,
+    /// A step writes or sends something.
+    Effect,
+    /// It only connects other findings.
+    Link,
+}
+
+impl FindingKind {
+    pub fn penalty(self) -> usize {
+        match self {
+            FindingKind::Obstacle => 0,
+            FindingKind::Effect => 4,
+            FindingKind::Link => 12,
+        }
+    }
+}
+
+/// A true statement about the run, which may become a reason.
+pub(super) struct Finding<'a> {
+    pub path: Path,
+    kind: FindingKind,
+    pub citation: Citation<'a>,
+    /// The failed guard to show in the row of the cited step.
+    pub refusal: Option<Refusal<'a>>,
+}
+
+impl Finding<'_> {
+    fn penalty(&self) -> usize {
+        // The step that wrote an offending fact is where a reader starts.
+        if self.path.distance == 0 && self.kind == FindingKind::Effect {
+            return 0;
+        }
+        self.path.distance + self.kind.penalty()
+    }
+
+    /// Returns what it costs in addition once another finding is chosen, or `None` if it would say
+    /// the same.
+    fn repetition_penalty(&self, chosen: &Finding<'_>) -> Option<usize> {
+        let rule = self.citation.rule();
+        let same_rule = rule.is_some() && rule == chosen.citation.rule();
+        let same_step = self.citation.step == chosen.citation.step;
+        let same_text = self.citation.text == chosen.citation.text;
+        if (same_text && (same_step || same_rule)) || (same_rule && same_step) {
+            return None;
+        }
+
+        let makes_same_point = self.refusal.is_some() == chosen.refusal.is_some()
+            && self.path.topic == chosen.path.topic;
+        if !same_rule || chosen.citation.is_fault {
+            Some(0)
+        } else if makes_same_point {
+            Some(REPETITION)
+        } else {
+            Some(REPETITION / 2)
+        }
+    }
+}
+
+impl<'a> Search<'a> {
+    /// Adds a finding, and returns the path for the questions that it raises.
+    pub(super) fn note(
+        &mut self,
+        path: Path,
+        kind: FindingKind,
+        step: Option<&Step<'_>>,
+        text: String,
+        clauses: Vec<&'a Clause>,
+    ) -> Path {
+        let step = step.map(|step| step.index);
+        let citation = Citation { topic: path.topic, step, text, clauses, is_fault: false };
+        self.findings.push(Finding { path, kind, citation, refusal: None });
+        Path { parent: Some(self.findings.len() - 1), ..path }
+    }
+
+    pub(super) fn latest_finding(&mut self) -> &mut Finding<'a> {
+        self.findings.last_mut().expect("a finding has just been noted")
+    }
+
+    pub(super) fn note_fault(
+        &mut self,
+        path: Path,
+        step: &Step<'_>,
+        text: String,
+        clauses: Vec<&'a Clause>,
+    ) -> Path {
+        let path = self.note(path, FindingKind::Obstacle, Some(step), text, clauses);
+        self.latest_finding().citation.is_fault = true;
+        path
+    }
+
+    pub(super) fn note_restart(&mut self, path: Path, step: &Step<'_>) -> Path {
+        self.note_fault(path, step, self.clauses.describe_restart(step), Vec::new())
+    }
+
+    pub(super) fn note_loss(&mut self, path: Path, step: &Step<'_>, message: &Fact) -> Path {
+        let support = self.support_of_send(step, message).unwrap_or_default();
+        let rules = self.rules_to_cite(support.chain);
+        self.note_fault(path, step, self.clauses.describe_loss(step, message), rules)
+    }
+
+    /// Puts the helpers that test something right after the rule with the effect, and leaves out
+    /// `may` rules.
+    pub(super) fn rules_to_cite(&self, mut chain: Vec<&'a Clause>) -> Vec<&'a Clause> {
+        if let Some(may) = chain.iter().position(|clause| self.clauses.is_optional(clause.target)) {
+            chain.truncate(may);
+        }
+        if let Some(helpers) = chain.get_mut(1..) {
+            helpers.sort_by_key(|clause| !clause.has_test());
+        }
+        chain
+    }
+
+    fn obstacles(&self) -> impl Iterator<Item = &Finding<'a>> {
+        self.findings.iter().filter(|finding| finding.kind == FindingKind::Obstacle)
+    }
+
+    pub(super) fn has_near_obstacle(&self) -> bool {
+        self.obstacles().any(|obstacle| obstacle.path.distance <= UNLIKELY)
+    }
+
+    /// Iterates over the index of a finding and those of its ancestors.
+    fn lineage(&self, finding: Option<usize>) -> impl Iterator<Item = usize> {
+        std::iter::successors(finding, |&index| self.findings[index].path.parent)
+    }
+
+    /// Whether an obstacle has raised a question, directly or through mere links.
+    pub(super) fn follows_obstacle(&self, path: Path) -> bool {
+        let mut kinds = self.lineage(path.parent).map(|index| self.findings[index].kind);
+        kinds.find(|&kind| kind != FindingKind::Link) == Some(FindingKind::Obstacle)
+    }
+
+    /// Returns the indices of the findings to show, each followed by those that explain it.
+    pub(super) fn select(&self, in_depth: bool) -> Vec<usize> {
+        let nearest_obstacle = self.obstacles().map(Finding::penalty).min();
+        let max_penalty = nearest_obstacle.unwrap_or(UNLIKELY) + MAX_EXCESS;
+        let is_fault = |index: usize| self.findings[index].citation.is_fault;
+
+        let mut chosen = Vec::new();
+        let mut penalties: BTreeMap<usize, usize> =
+            self.findings.iter().map(Finding::penalty).enumerate().collect();
+        while let Some((&best, &penalty)) =
+            penalties.iter().min_by_key(|&(&index, &penalty)| (!is_fault(index), penalty))
+        {
+            let is_worthwhile = is_fault(best) || penalty <= max_penalty;
+            if !in_depth && (chosen.len() == MAX_REASONS || !is_worthwhile) {
+                break;
+            }
+            chosen.push(best);
+            penalties = self.penalties_after(best, penalties);
+        }
+
+        // Sorting by the path from the root puts the tree in preorder.
+        chosen.sort_by_cached_key(|&index| {
+            let mut lineage = Vec::from_iter(self.lineage(Some(index)));
+            lineage.reverse();
+            lineage
+        });
+        chosen
+    }
+
+    /// Drops a chosen finding and its duplicates from the candidates, and adjusts the penalties of
+    /// the rest.
+    fn penalties_after(
+        &self,
+        chosen: usize,
+        penalties: BTreeMap<usize, usize>,
+    ) -> BTreeMap<usize, usize> {
+        let mut adjusted = BTreeMap::new();
+        for (index, mut penalty) in penalties {
+            let finding = &self.findings[index];
+            if finding.path.parent == Some(chosen) && finding.kind == FindingKind::Effect {
+                penalty = penalty.saturating_sub(CONTINUATION);
+            }
+            if let Some(extra) = finding.repetition_penalty(&self.findings[chosen]) {
+                adjusted.insert(index, penalty + extra);
+            }
+        }
+        adjusted
+    }
+}

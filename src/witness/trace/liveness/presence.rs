@@ -1,0 +1,266 @@
+//! Why a node has a fact or gets a message: what brought it about, and why nothing has removed it.
+
+use super::findings::FindingKind;
+use super::{LIKELY, POSSIBLE, Path, Question, Search, UNLIKELY, Window};
+use crate::provenance::Pattern;
+use crate::trace::clauses::Action;
+use crate::trace::facts::{Located, first_match, has_match};
+use crate::trace::steps::Step;
+use crate::trace::support::{Derivation, Support};
+use dedalus::program::Fact;
+use itertools::Itertools;
+
+impl<'a> Search<'a> {
+    /// Answers [`Question::Has`] for a stored fact, an event or a view.
+    pub(super) fn explain_presence(&mut self, path: Path, fact: &Fact, moment: usize) {
+        let Search { clauses, run, .. } = *self;
+        if clauses.is_stored(fact.relation) {
+            self.explain_write(path, fact, moment);
+            if moment < self.end || !self.is_stuck(&Pattern::of(fact)) {
+                self.explain_persistence(path, fact, moment);
+            }
+        } else if clauses.is_event(fact.relation) && !clauses.is_observer(fact.relation) {
+            let step = if moment < self.end { Some(moment) } else { run.latest_with(fact) };
+            match step {
+                Some(step) => self.note_origin(path, &run.steps[step], fact, "derives"),
+                None => self.explain_view(path, fact, moment),
+            }
+        } else if !clauses.is_constant(fact.relation) {
+            self.explain_view(path, fact, moment);
+        }
+    }
+
+    /// Notes the rule that derives a fact, and asks about each of its atoms.
+    fn explain_view(&mut self, mut path: Path, fact: &Fact, moment: usize) {
+        let Search { clauses, run, .. } = *self;
+        let scope = run.scope_at(moment);
+        let Some(Derivation { clause, bindings }) = clauses.deduction(scope, fact) else { return };
+        let is_forall = clauses.is_generated(fact.relation);
+        if !is_forall && !clause.observes() {
+            let kind = if clause.has_test() { FindingKind::Effect } else { FindingKind::Link };
+            let text = format!("derives {}", clauses.show_fact(fact));
+            path = self.note_at(path, kind, moment, fact.location(), text, clause);
+        }
+
+        for binding in &bindings {
+            for literal in &clause.body {
+                let Some(pattern) = literal.pattern(binding) else { continue };
+                if !literal.is_positive() {
+                    self.ask(path, Question::Lacks { pattern, moment });
+                } else if let Some(read) = first_match(scope.facts, &pattern) {
+                    // The positive atoms of a `forall` only give its range.
+                    let path = if is_forall { path.plus(UNLIKELY) } else { path };
+                    self.ask(path, Question::Has { fact: read.clone(), moment });
+                }
+            }
+        }
+    }
+
+    /// Returns the step that has stored a fact. A deductive rule can do so in the very step that
+    /// reads it.
+    fn writer(&self, fact: &Fact, moment: usize) -> Option<&'a Step<'a>> {
+        match self.run.steps.get(moment) {
+            Some(step) if step.node == fact.location() && !step.before.contains(fact) => Some(step),
+            _ => self.run.writer(fact, moment),
+        }
+    }
+
+    /// Answers [`Question::Wrote`].
+    pub(super) fn explain_write(&mut self, path: Path, fact: &Fact, moment: usize) {
+        let Some(step) = self.writer(fact, moment) else { return };
+        if step.written.contains(fact) {
+            self.note_origin(path, step, fact, "sets");
+        } else if step.restarts() {
+            self.note_restart(path, step);
+        }
+    }
+
+    /// Notes the message or the rule from which a step gets a fact. `verb` says what the rule does.
+    fn note_origin(&mut self, path: Path, step: &Step<'_>, fact: &Fact, verb: &str) {
+        let clauses = self.clauses;
+        let slot = clauses.slot(fact);
+        if let Some(message) = step.triggers.iter().find(|message| slot.matches(message)) {
+            self.explain_arrival(path, message, step);
+            return;
+        }
+
+        let Some(support) = self.support(step, fact, &[Action::Write, Action::Derive]) else {
+            return;
+        };
+        let only_forwards = support.chain.iter().all(|clause| clause.body.len() == 1);
+        if clauses.is_event(fact.relation) && only_forwards {
+            for message in &support.triggers {
+                self.explain_arrival(path, message, step);
+            }
+            return;
+        }
+
+        let is_guarded_by_row = support.absent.iter().any(|absent| {
+            absent.relation != fact.relation
+                && clauses.dependencies(absent.relation).contains(&fact.relation)
+        });
+        let text = format!("{verb} {}", clauses.show_fact(fact));
+        let path = self.note_effect(path, FindingKind::Effect, step, &text, support);
+
+        // A guard such as `notin stale(K)` no longer keeps older writes out once the row is
+        // deleted.
+        if is_guarded_by_row && !step.takes_input() && !has_match(&step.before, &slot) {
+            self.note_removal(path, &slot, step.index);
+        }
+    }
+
+    /// Asks why no rule has deleted or replaced a stored fact.
+    pub(super) fn explain_persistence(&mut self, path: Path, fact: &Fact, moment: usize) {
+        let Search { clauses, run, .. } = *self;
+        let begin = self.writer(fact, moment).map_or(0, |step| moment.min(step.index + 1));
+        let window = Window { begin, end: moment };
+        let slot = clauses.slot(fact);
+        if moment == self.end {
+            self.stuck.push(slot.clone());
+        }
+
+        for clause in clauses.with_head(fact.relation) {
+            let head = clause.unify_head(&slot, None).map(|start| clause.head(&start));
+            let can_replace =
+                clauses.is_replaceable(fact) && head.is_some_and(|head| head != Pattern::of(fact));
+            if clause.action == Action::Delete || can_replace {
+                self.explain_not_firing(path, clause, &slot, window);
+            }
+        }
+
+        if clauses.is_table(fact.relation) || clauses.program.is_history(fact.relation) {
+            return;
+        }
+        // A rule carries the fact until one of its negated atoms holds.
+        let carrying = clauses.derivations(run.scope_at(moment), fact, &[Action::Write]);
+        for Derivation { clause, bindings } in carrying {
+            for literal in clause.body.iter().filter(|literal| !literal.is_positive()) {
+                let Some(pattern) = literal.pattern(&bindings[0]) else { continue };
+                let text = format!("keeps {}", clauses.show_fact(fact));
+                let path =
+                    self.note_at(path, FindingKind::Effect, moment, fact.location(), text, clause);
+                if clauses.is_event(pattern.relation) {
+                    self.ask(path, Question::Misses { event: pattern, window });
+                } else {
+                    self.ask(path, Question::Lacks { pattern, moment });
+                }
+            }
+        }
+    }
+
+    /// Notes a rule that keeps a fact whatever happens.
+    pub(super) fn note_persistence(&mut self, path: Path, fact: &Fact) {
+        let clauses = self.clauses;
+        let mut rules =
+            clauses.program.rules.iter().filter(|rule| rule.head.relation == fact.relation);
+        if !clauses.is_table(fact.relation)
+            && let Some(rule) = rules.find(|rule| rule.is_exact_persistence())
+        {
+            let text = format!(
+                "{} keeps {} unconditionally",
+                clauses.quote(rule.span).place,
+                clauses.name(fact.relation)
+            );
+            self.note(path, FindingKind::Link, None, text, Vec::new());
+        }
+    }
+
+    /// Notes that the table of a row has no `delete` rule, if that is so.
+    pub(super) fn note_missing_delete(&mut self, path: Path, row: &Fact) {
+        let clauses = self.clauses;
+        if clauses.is_table(row.relation)
+            && clauses.with_head(row.relation).all(|clause| clause.action != Action::Delete)
+        {
+            let text = format!("no rule deletes from the table {}", clauses.name(row.relation));
+            self.note(path, FindingKind::Effect, None, text, Vec::new());
+        }
+    }
+
+    /// Answers [`Question::Receives`]: notes the sender, and for a timer, asks why nothing has
+    /// cancelled it.
+    pub(super) fn explain_arrival(&mut self, path: Path, message: &Fact, step: &Step<'_>) {
+        let Search { clauses, run, .. } = *self;
+        let Some(received) = step.received.iter().find(|received| received.message == *message)
+        else {
+            return;
+        };
+        let mut sender = &run.steps[received.sender];
+        if step.in_loop {
+            // The copy that the loop sends says why the message keeps coming.
+            sender =
+                run.loop_steps().find(|step| step.outgoing().contains(message)).unwrap_or(sender);
+        }
+        let Some(support) = self.support_of_send(sender, message) else { return };
+
+        let window = Window { begin: sender.index.min(step.index), end: step.index };
+        for clause in &clauses.cancellations {
+            if clause.target == message.relation {
+                self.explain_not_firing(path.plus(POSSIBLE), clause, &Pattern::of(message), window);
+            }
+        }
+
+        let text = clauses.describe_send(message);
+        let has_other_trigger = !support.triggers.is_empty() && !support.triggers.contains(message);
+        if !clauses.is_tick(message.relation) {
+            self.note_effect(path, FindingKind::Effect, sender, &text, support);
+        } else if has_other_trigger {
+            self.note_effect(path.plus(POSSIBLE), FindingKind::Link, sender, &text, support);
+        }
+    }
+
+    /// Notes what a step does, and asks about the messages and the state that made it do so.
+    pub(super) fn note_effect(
+        &mut self,
+        path: Path,
+        kind: FindingKind,
+        step: &Step<'_>,
+        text: &str,
+        support: Support<'a>,
+    ) -> Path {
+        let rules = self.rules_to_cite(support.chain);
+        // A value that makes a guard fail may already be wrong in the message that brings it.
+        let is_send = rules.first().is_some_and(|clause| clause.action == Action::Send);
+        let suspects_trigger =
+            kind == FindingKind::Obstacle || (!is_send && self.follows_obstacle(path));
+        let text = format!("{text}{}", self.clauses.on_triggers(&support.triggers));
+        let path = self.note(path, kind, Some(step), text, rules);
+
+        let to_sender = if suspects_trigger || step.in_loop { LIKELY } else { POSSIBLE };
+        for message in support.triggers {
+            self.ask(path.plus(to_sender), Question::Receives { message, step: step.index });
+        }
+        for fact in support.facts {
+            let path = path.plus(self.distance_to_read(step, &fact));
+            let moment = self.moment_of_read(step, &Pattern::of(&fact));
+            self.ask(path, Question::Wrote { fact: fact.clone(), moment });
+            self.ask(path.plus(POSSIBLE), Question::Has { fact, moment });
+        }
+        let to_absent = if step.in_loop { LIKELY + POSSIBLE } else { UNLIKELY + POSSIBLE };
+        for pattern in support.absent {
+            let moment = self.moment_of_read(step, &pattern);
+            self.ask(path.plus(to_absent), Question::Lacks { pattern, moment });
+        }
+        path
+    }
+
+    /// Estimates whether a stored fact that a step reads is to blame for its effect.
+    fn distance_to_read(&self, step: &Step<'_>, fact: &Fact) -> usize {
+        let is_overwritten = step.before.contains(fact) && !step.written.contains(fact);
+        if step.in_loop {
+            // A step that repeats forever does so because of the state that it reads.
+            LIKELY
+        } else if self.enables_input(step, fact) {
+            2 * UNLIKELY
+        } else if is_overwritten && self.is_counter(fact) {
+            // A counter owes its value to the earlier updates too.
+            POSSIBLE
+        } else {
+            UNLIKELY
+        }
+    }
+
+    /// Returns the moment at which to ask about state that a step reads.
+    fn moment_of_read(&self, step: &Step<'_>, pattern: &Pattern) -> usize {
+        if step.in_loop { self.last_moment(step.index, pattern) } else { step.index }
+    }
+}

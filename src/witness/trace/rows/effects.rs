@@ -1,0 +1,155 @@
+//! Describes what the step of a row does: its writes, messages, timers, refusal and faults, in that
+//! order.
+
+use super::{TraceWriter, grouped};
+use crate::provenance::Pattern;
+use crate::trace::Effect;
+use crate::trace::clauses::Action;
+use crate::trace::facts::{first_match, has_match};
+use crate::trace::steps::{Run, Sent, Step};
+use dedalus::program::Property;
+
+impl TraceWriter<'_> {
+    pub(super) fn effects(&self, run_index: usize, step: &Step<'_>) -> Vec<(Effect, String)> {
+        let clauses = self.clauses;
+        let run = &self.runs[run_index];
+        let mut effects = Vec::new();
+        for change in clauses.show_changes(&step.before, &step.written) {
+            effects.push((Effect::Plain, change));
+        }
+        effects.extend(self.describe_messages(step));
+        if step.sets_timer() {
+            let timers = clauses.show_facts(step.new_timers());
+            effects.push((Effect::Plain, format!("sets timer {timers}")));
+        }
+        if !step.cancelled.is_empty() {
+            let timers = clauses.show_facts(&step.cancelled);
+            effects.push((Effect::Plain, format!("cancels {timers}")));
+        }
+
+        if let Some(refusal) = self.explanation.refusals.get(&(run_index, step.index)) {
+            let lead = if !effects.is_empty() {
+                clauses.describe_omission(step, refusal)
+            } else if self.is_observed(run, step) {
+                "no change".to_string()
+            } else {
+                "ignored".to_string()
+            };
+            let guard = clauses.describe_failed_guard(refusal, Some(step));
+            effects.push((Effect::Refusal, format!("{lead}: {guard}")));
+        }
+
+        // Progress often depends on whether a timer keeps going.
+        if self.claim.is_liveness && !step.in_loop {
+            for timer in step.timers.iter().filter(|timer| step.triggers.contains(timer)) {
+                effects.push((Effect::Plain, format!("sets {} again", clauses.show_fact(timer))));
+            }
+        }
+
+        if step.restarts() {
+            effects.push((Effect::Fault, self.describe_restart(step)));
+        }
+        if step.record.crashes() {
+            effects.push((Effect::Fault, "CRASHES".to_string()));
+        }
+        if effects.is_empty() {
+            let remark = if step.triggers.is_empty() {
+                self.describe_idle_step(run, step)
+            } else {
+                self.describe_futile_deletion(run, step)
+            };
+            effects.push((Effect::Plain, remark.unwrap_or_else(|| "no change".to_string())));
+        }
+        effects
+    }
+
+    /// Combines messages with the same destinations and the same fate, as in
+    /// `sends ask, ping to a, b (lost)`.
+    fn describe_messages(&self, step: &Step<'_>) -> Vec<(Effect, String)> {
+        let clauses = self.clauses;
+        let mut by_message = Vec::new();
+        for Sent { message, copies } in &step.sent {
+            by_message
+                .push(((clauses.show_fact(message), *copies), clauses.show_location(message)));
+        }
+        let mut by_destinations = Vec::new();
+        for ((message, copies), destinations) in grouped(by_message) {
+            by_destinations.push(((destinations, copies), message));
+        }
+
+        let mut effects = Vec::new();
+        for ((destinations, copies), messages) in grouped(by_destinations) {
+            let text = format!("sends {} to {}", messages.join(", "), destinations.join(", "));
+            effects.push(match copies {
+                0 => (Effect::Fault, format!("{text} (lost)")),
+                1 => (Effect::Plain, text),
+                _ => (Effect::Fault, format!("{text} (duplicated)")),
+            });
+        }
+        effects
+    }
+
+    /// Whether the claim is about this step or one of its events, so that "ignored" would mislead.
+    fn is_observed(&self, run: &Run<'_>, step: &Step<'_>) -> bool {
+        let occurs = |pattern: &Pattern| {
+            self.clauses.is_event(pattern.relation) && has_match(run.facts_in(step), pattern)
+        };
+        property_decided_in(run, step).is_some() || self.claim.patterns.iter().any(occurs)
+    }
+
+    fn describe_restart(&self, step: &Step<'_>) -> String {
+        let clauses = self.clauses;
+        let without_history = &step.written - &step.record.recorded;
+        let mut erased = clauses.show_changes(&without_history, &step.after);
+        for timer in &step.erased {
+            erased.push(format!("−timer {}", clauses.show_fact(timer)));
+        }
+        if erased.is_empty() {
+            "RESTARTS".to_string()
+        } else {
+            format!("RESTARTS: {}", erased.join(", "))
+        }
+    }
+
+    /// Says why a step without a trigger or an effect is part of the run, if that is known.
+    fn describe_idle_step(&self, run: &Run<'_>, step: &Step<'_>) -> Option<String> {
+        let clauses = self.clauses;
+        // An invariant of one node sees a write only in the next step.
+        if let Some(property) = property_decided_in(run, step)
+            && property.promise.is_none()
+            && !clauses.is_generated(property.relation)
+        {
+            let violation = clauses.wildcard(property.relation, Some(step.node));
+            if let Some(fact) = first_match(run.facts_in(step), &violation) {
+                return Some(format!("has {}", clauses.show_fact(fact)));
+            }
+        }
+        if step.is_first_of_node() && !step.before.is_empty() {
+            return Some("has its initial state".to_string());
+        }
+        None
+    }
+
+    /// Names a `delete` rule that the step triggers for a row that is not there.
+    fn describe_futile_deletion(&self, run: &Run<'_>, step: &Step<'_>) -> Option<String> {
+        let clauses = self.clauses;
+        for clause in &clauses.all {
+            if clause.action == Action::Delete
+                && clause.needs(&clauses.events)
+                && let Some(row) = clauses.heads(run.scope(step.index), clause).first()
+                && !has_match(&step.before, row)
+            {
+                let line = clauses.show_line(clause);
+                let row = clauses.show_pattern(row);
+                return Some(format!("no change: {line} finds no {row} to delete"));
+            }
+        }
+        None
+    }
+}
+
+/// Returns the property that a run violates or reaches in this very step, outside the loop.
+fn property_decided_in(run: &Run<'_>, step: &Step<'_>) -> Option<Property> {
+    let (property, index) = run.recorded.property?;
+    if index == step.index && !step.in_loop { Some(property) } else { None }
+}

@@ -1,0 +1,85 @@
+//! Lists the reasons under their conditions, and decides which rules to quote in full.
+
+use super::TraceWriter;
+use crate::trace::reasons::Citation;
+use crate::trace::words::distinct;
+use crate::trace::{Reason, Topic};
+use dedalus::source::Span;
+use itertools::Itertools;
+use std::collections::BTreeSet;
+
+impl TraceWriter<'_> {
+    /// Returns the topics that have reasons. No reason appears twice, and no rule is quoted twice.
+    pub(super) fn topics(&self) -> Vec<Topic> {
+        let TraceWriter { explanation, claim, .. } = *self;
+        // If a run is stuck, the missing facts say more than those that make a node wait for them.
+        let is_missing = |index: usize| claim.wanted.iter().any(|wanted| wanted.topic == index);
+        let order = (0..explanation.topics.len()).sorted_by_key(|&index| !is_missing(index));
+
+        let mut topics = Vec::new();
+        let mut quoted_rules = BTreeSet::from_iter(claim.rule);
+        let mut listed = BTreeSet::new();
+        for index in order {
+            let mut topic = explanation.topics[index].clone();
+            for citation in explanation.citations.iter().filter(|cited| cited.topic == index) {
+                let mut reason = self.reason(topic.run, citation);
+                let is_new = listed.insert((reason.label.clone(), &citation.text));
+                if is_new {
+                    self.attach_rules(&mut reason, citation, &mut quoted_rules);
+                    topic.reasons.push(reason);
+                }
+            }
+            if !topic.reasons.is_empty() {
+                topics.push(topic);
+            }
+        }
+        topics
+    }
+
+    /// Adds the label and the node of its step to a citation, but no rules yet.
+    fn reason(&self, run_index: usize, citation: &Citation<'_>) -> Reason {
+        let mut label = "-".to_string();
+        let mut text = citation.text.clone();
+        if let Some(step) = citation.step {
+            let node = self.runs[run_index].steps[step].node;
+            label = self.selection.labels[run_index][&step].clone();
+            text = format!("{} {text}", self.clauses.program.show_value(node));
+        }
+        Reason { step: citation.step, label, text, quoted: Vec::new(), mentioned: Vec::new() }
+    }
+
+    /// Quotes the rules of a citation that deserve it and are not among `quoted_rules` yet, and
+    /// mentions the others.
+    fn attach_rules(
+        &self,
+        reason: &mut Reason,
+        citation: &Citation<'_>,
+        quoted_rules: &mut BTreeSet<Span>,
+    ) {
+        // The decision to fire may lie with the helper that follows the main rule.
+        let deciding_helper = citation
+            .clauses
+            .get(1)
+            .filter(|helper| helper.has_test() && !self.clauses.is_offer(helper));
+
+        for span in distinct(citation.clauses.iter().map(|clause| clause.span)) {
+            // If the main rule is quoted above, the next one takes its place, unless it only passes
+            // a fact on.
+            let has_conditions =
+                citation.clauses.iter().any(|clause| clause.span == span && clause.body.len() > 1);
+            let is_main =
+                reason.quoted.is_empty() && (reason.mentioned.is_empty() || has_conditions);
+            let decides =
+                self.claim.is_liveness && deciding_helper.is_some_and(|helper| helper.span == span);
+            let deserves_quote = is_main || decides || self.explanation.in_depth;
+
+            if deserves_quote && !quoted_rules.contains(&span) {
+                quoted_rules.insert(span);
+                reason.quoted.push(self.clauses.quote(span));
+            } else {
+                reason.mentioned.push(self.clauses.quote(span));
+            }
+        }
+        reason.mentioned.sort_by_key(|rule| rule.span);
+    }
+}
