@@ -1,7 +1,7 @@
 //! Reads and analyzes a program text, and measures each stage. It measures processor time, which
 //! does not depend on other programs of the machine.
 
-use analysis::{Analysis, analyse};
+use analysis::{Analysis, analyze};
 use cpu_time::ThreadTime;
 use dedalus::program::{Program, resolve};
 use dedalus::source::SourceMap;
@@ -32,10 +32,10 @@ pub fn classify(text: &str) -> (Program, Analysis, Stages) {
     let (tree, _) = parser::parse(&sources, file);
     let parsed = ThreadTime::now();
     let trees = [tree];
-    let (program, _) = resolve::resolve(&sources, &trees, &resolve::Options::default());
+    let (program, _) = resolve::resolve(&sources, &trees, &resolve::ResolveOptions::default());
     let program = program.expect("generated programs are valid");
     let resolved = ThreadTime::now();
-    let analysis = analyse(&program);
+    let analysis = analyze(&program);
     let end = ThreadTime::now();
     let stages = Stages {
         total: end.duration_since(start),

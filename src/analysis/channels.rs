@@ -1,7 +1,7 @@
 //! Finds the async rules that feed each relation.
 //!
 //! Complete sets would need quadratic space, and readers want only the first few rules. So each set
-//! has at most [`Channels::SHOWN`] rules, those with the smallest numbers. The union of two
+//! has at most [`FeedingRules::SHOWN`] rules, those with the smallest numbers. The union of two
 //! truncated sets is the same as the truncated union. So one pass over the components in order is
 //! sufficient.
 
@@ -10,15 +10,14 @@ use dedalus::program::{Program, RelationId, RuleId, RuleKind};
 
 /// The async rules whose messages influence a relation.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-// RENAME: FeedingRules
-pub struct Channels {
-    /// The first rules in source order, at most [`Channels::SHOWN`].
+pub struct FeedingRules {
+    /// The first rules in source order, at most [`FeedingRules::SHOWN`].
     pub rules: Vec<RuleId>,
     /// Whether there are more rules.
     pub more: bool,
 }
 
-impl Channels {
+impl FeedingRules {
     /// Maximum number of rules in a set.
     pub const SHOWN: usize = 8;
 
@@ -38,7 +37,7 @@ impl Channels {
     }
 
     /// Adds all rules of another set.
-    pub fn join(&mut self, other: &Channels) {
+    pub fn join(&mut self, other: &FeedingRules) {
         for &rule in &other.rules {
             self.add(rule);
         }
@@ -81,10 +80,10 @@ pub fn channels(
     program: &Program,
     dependencies: &Dependencies,
     carries: impl Fn(RelationId) -> bool,
-) -> Vec<Channels> {
+) -> Vec<FeedingRules> {
     let is_followed = |head: RelationId, kind: RuleKind| kind != RuleKind::Async && carries(head);
 
-    let mut by_relation = vec![Channels::default(); program.relations.len()];
+    let mut by_relation = vec![FeedingRules::default(); program.relations.len()];
     for (id, rule) in RuleId::enumerate(&program.rules) {
         if rule.kind == RuleKind::Async && carries(rule.head.relation) {
             by_relation[rule.head.relation].add(id);
@@ -95,7 +94,7 @@ pub fn channels(
     for members in
         dependencies.components_where(|head, dependency| is_followed(head, dependency.kind))
     {
-        let mut joined = Channels::default();
+        let mut joined = FeedingRules::default();
         for &member in &members {
             joined.join(&by_relation[member]);
             for (read, dependency) in dependencies.edges_into(member) {

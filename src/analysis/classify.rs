@@ -10,7 +10,7 @@
 use crate::dependency::{CycleFinder, Dependencies, Dependency, Sign};
 use crate::persistence;
 use dedalus::program::{
-    InitialFact, Kind, Program, RelationId, RuleId, RuleKind, Spelling, Value, When,
+    InitialFact, RelationKind, Program, RelationId, RuleId, RuleKind, Spelling, Value, When,
 };
 use dedalus::source::Span;
 use std::collections::BTreeMap;
@@ -47,8 +47,7 @@ impl fmt::Display for Class {
 
 /// The kinds of reasons why a program is not in a sublanguage.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
-// RENAME: ExclusionKind
-pub enum ReasonKind {
+pub enum ExclusionKind {
     /// A fact with `@k`.
     EventFact,
     /// An EDB relation that is declared with `event`. Some of its instances have facts with `@k`.
@@ -73,12 +72,11 @@ pub enum ReasonKind {
 
 /// One reason why a program is not in a sublanguage: a literal, a rule or a fact.
 #[derive(Debug, Clone, PartialEq, Eq)]
-// RENAME: Exclusion
-pub struct Reason {
+pub struct Exclusion {
     /// The largest sublanguage that this excludes. Smaller ones are excluded, too.
     pub keeps_out_of: Class,
     /// The kind of reason.
-    pub kind: ReasonKind,
+    pub kind: ExclusionKind,
     /// The relation that causes the problem.
     pub relation: RelationId,
     /// The rule, unless the reason is a fact or a declaration.
@@ -97,12 +95,12 @@ pub struct Classification {
     /// The smallest sublanguage that contains the program.
     pub class: Class,
     /// All reasons, in source order.
-    pub reasons: Vec<Reason>,
+    pub reasons: Vec<Exclusion>,
 }
 
 impl Classification {
     /// Returns the reasons why the program is not in `class`.
-    pub fn against(&self, class: Class) -> impl Iterator<Item = &Reason> {
+    pub fn against(&self, class: Class) -> impl Iterator<Item = &Exclusion> {
         self.reasons.iter().filter(move |reason| reason.keeps_out_of >= class)
     }
 }
@@ -126,16 +124,16 @@ pub fn classify(program: &Program, dependencies: &Dependencies) -> Classificatio
 }
 
 /// Finds the relations with a column that merges.
-fn lattice_reasons(program: &Program) -> Vec<Reason> {
+fn lattice_reasons(program: &Program) -> Vec<Exclusion> {
     let mut reasons = Vec::new();
     for (id, relation) in RelationId::enumerate(&program.relations) {
         if relation.lattice.is_none() {
             continue;
         }
         let name = &relation.name;
-        reasons.push(Reason {
+        reasons.push(Exclusion {
             keeps_out_of: Class::DedalusS,
-            kind: ReasonKind::Merges,
+            kind: ExclusionKind::Merges,
             relation: id,
             rule: None,
             span: relation.span,
@@ -151,7 +149,7 @@ fn lattice_reasons(program: &Program) -> Vec<Reason> {
     clippy::disallowed_fields,
     reason = "the instance only supplies examples: each relation gets a reason either way"
 )]
-fn event_reasons(program: &Program) -> Vec<Reason> {
+fn event_reasons(program: &Program) -> Vec<Exclusion> {
     // Facts that differ only in their node share one reason.
     let mut copies: BTreeMap<(RelationId, u64, &[Value]), Vec<&InitialFact>> = BTreeMap::new();
     for initial in &program.facts {
@@ -173,7 +171,7 @@ fn event_reasons(program: &Program) -> Vec<Reason> {
     let given_at_a_step =
         program.given_in_any_instance().filter(|(_, when)| *when != When::Always).map(|(id, _)| id);
     let declared_events = RelationId::range(program.relations.len())
-        .filter(|&id| program.relation(id).kind == Kind::Event);
+        .filter(|&id| program.relation(id).kind == RelationKind::Event);
     for relation in given_at_a_step.chain(declared_events) {
         if !has_reason[relation] {
             has_reason[relation] = true;
@@ -184,7 +182,7 @@ fn event_reasons(program: &Program) -> Vec<Reason> {
 }
 
 /// Returns the reason for a fact `@step`, given its copies at one or more nodes.
-fn event_fact_reason(program: &Program, step: u64, copies: &[&InitialFact]) -> Reason {
+fn event_fact_reason(program: &Program, step: u64, copies: &[&InitialFact]) -> Exclusion {
     let first = copies[0];
     let relation = first.fact.relation;
     let fact = program.show_fact(first.node, &first.fact);
@@ -204,9 +202,9 @@ fn event_fact_reason(program: &Program, step: u64, copies: &[&InitialFact]) -> R
         );
     }
 
-    Reason {
+    Exclusion {
         keeps_out_of: Class::DedalusS,
-        kind: ReasonKind::EventFact,
+        kind: ExclusionKind::EventFact,
         relation,
         rule: None,
         span: first.span,
@@ -217,9 +215,9 @@ fn event_fact_reason(program: &Program, step: u64, copies: &[&InitialFact]) -> R
 
 /// Returns the reason for a relation that can have facts with `@k`, although this instance has
 /// none.
-fn event_relation_reason(program: &Program, id: RelationId) -> Reason {
+fn event_relation_reason(program: &Program, id: RelationId) -> Exclusion {
     let relation = program.relation(id);
-    let reason = |kind, problem: &str, remedy: &str| Reason {
+    let reason = |kind, problem: &str, remedy: &str| Exclusion {
         keeps_out_of: Class::DedalusS,
         kind,
         relation: id,
@@ -231,13 +229,13 @@ fn event_relation_reason(program: &Program, id: RelationId) -> Reason {
 
     if relation.is_edb() {
         reason(
-            ReasonKind::EventRelation,
+            ExclusionKind::EventRelation,
             "is declared `event`: its facts are given at single steps",
             "drop the declaration if its facts hold at every step",
         )
     } else {
         reason(
-            ReasonKind::EventFact,
+            ExclusionKind::EventFact,
             "has a fact that is given at a single step",
             "give it without `@`, so that it holds at every step",
         )
@@ -245,7 +243,7 @@ fn event_relation_reason(program: &Program, id: RelationId) -> Reason {
 }
 
 /// Finds the async rules whose messages are not persisted.
-fn unguarded_async_reasons(program: &Program) -> Vec<Reason> {
+fn unguarded_async_reasons(program: &Program) -> Vec<Exclusion> {
     let guarded = persistence::guarded(program);
     let mut reasons = Vec::new();
     for (id, rule) in RuleId::enumerate(&program.rules) {
@@ -267,9 +265,9 @@ fn unguarded_async_reasons(program: &Program) -> Vec<Reason> {
             remedy = "use facts and messages instead".to_string();
         }
 
-        reasons.push(Reason {
+        reasons.push(Exclusion {
             keeps_out_of: Class::DedalusS,
-            kind: ReasonKind::UnguardedAsync,
+            kind: ExclusionKind::UnguardedAsync,
             relation,
             rule: Some(id),
             span: rule.head.span,
@@ -282,7 +280,7 @@ fn unguarded_async_reasons(program: &Program) -> Vec<Reason> {
 
 /// Finds the literals that read an IDB relation nonmonotonically. Each excludes Dedalus⁺, and if it
 /// is on a cycle, Dedalusˢ too.
-fn nonmonotonic_reasons(program: &Program, dependencies: &Dependencies) -> Vec<Reason> {
+fn nonmonotonic_reasons(program: &Program, dependencies: &Dependencies) -> Vec<Exclusion> {
     let mut cycles = CycleFinder::new(dependencies);
     let mut reasons = Vec::new();
     for (relation, head, &Dependency { sign, rule, span, .. }) in dependencies.edges() {
@@ -314,7 +312,7 @@ fn nonmonotonic_reasons(program: &Program, dependencies: &Dependencies) -> Vec<R
             remedy = format!("{imperative} inputs only");
         }
 
-        reasons.push(Reason {
+        reasons.push(Exclusion {
             keeps_out_of: if is_on_cycle { Class::DedalusS } else { Class::DedalusPlus },
             kind: nonmonotonic_kind(sign, is_on_cycle),
             relation,
@@ -327,14 +325,14 @@ fn nonmonotonic_reasons(program: &Program, dependencies: &Dependencies) -> Vec<R
     reasons
 }
 
-fn nonmonotonic_kind(sign: Sign, is_on_cycle: bool) -> ReasonKind {
+fn nonmonotonic_kind(sign: Sign, is_on_cycle: bool) -> ExclusionKind {
     match sign {
-        Sign::Negated if is_on_cycle => ReasonKind::NegatedCycle,
-        Sign::Negated => ReasonKind::NegatedIdb,
-        Sign::Exact if is_on_cycle => ReasonKind::ExactCycle,
-        Sign::Exact => ReasonKind::ExactIdb,
-        Sign::Positive | Sign::Aggregated if is_on_cycle => ReasonKind::AggregatedCycle,
-        Sign::Positive | Sign::Aggregated => ReasonKind::AggregatedIdb,
+        Sign::Negated if is_on_cycle => ExclusionKind::NegatedCycle,
+        Sign::Negated => ExclusionKind::NegatedIdb,
+        Sign::Exact if is_on_cycle => ExclusionKind::ExactCycle,
+        Sign::Exact => ExclusionKind::ExactIdb,
+        Sign::Positive | Sign::Aggregated if is_on_cycle => ExclusionKind::AggregatedCycle,
+        Sign::Positive | Sign::Aggregated => ExclusionKind::AggregatedIdb,
     }
 }
 

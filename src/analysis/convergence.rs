@@ -21,7 +21,7 @@ pub fn warnings(program: &Program, dependencies: &Dependencies) -> Vec<Diagnosti
         let Some(convergence) = program.convergence(property.relation) else { continue };
         let name = &convergence.relation;
         let Some(relation) = program.relation_named(name) else { continue };
-        if program.relation(relation).observer || while_idle.relation(relation) {
+        if program.relation(relation).observer || while_idle.is_recurrent(relation) {
             continue;
         }
 

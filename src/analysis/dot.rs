@@ -10,7 +10,7 @@ use crate::dependency::{Dependencies, Dependency, Sign};
 use crate::order::asynchronous;
 use crate::persistence;
 use dedalus::escape;
-use dedalus::program::{Kind, Program, RelationId, RuleKind};
+use dedalus::program::{RelationKind, Program, RelationId, RuleKind};
 use std::collections::BTreeSet;
 
 /// An edge of the drawing. It stands for all dependencies that look the same.
@@ -87,9 +87,9 @@ pub fn to_dot(program: &Program, dependencies: &Dependencies) -> String {
             continue;
         }
         let shape = match relation.kind {
-            Kind::Static => "shape=box",
-            Kind::Event => "shape=box, style=dashed",
-            Kind::Idb => "shape=ellipse",
+            RelationKind::Static => "shape=box",
+            RelationKind::Event => "shape=box, style=dashed",
+            RelationKind::Idb => "shape=ellipse",
         };
         let border = if persisted[id] || relation.normalised { ", peripheries=2" } else { "" };
         let output = if outputs.contains(&id) { ", penwidth=2" } else { "" };

@@ -12,7 +12,7 @@
 
 use dedalus::function::Function;
 use dedalus::lattice::Lattice;
-use dedalus::program::rule::{Behavior, BinaryOperator};
+use dedalus::program::rule::{AggregateBehavior, BinaryOperator};
 use dedalus::program::{
     Condition, Destination, Expr, HeadTerm, NegatedTerm, Pattern, Program, Rule, Term, Value,
     VariableId,
@@ -117,7 +117,7 @@ fn creates_values(lattice: &Lattice) -> bool {
     match lattice {
         Lattice::Max | Lattice::Min | Lattice::Bool(_) | Lattice::Set => false,
         Lattice::Map(values) => creates_values(values),
-        Lattice::Dom(_) | Lattice::Order(_) | Lattice::Record(_) | Lattice::Own(_) => true,
+        Lattice::Dom(_) | Lattice::Finite(_) | Lattice::Record(_) | Lattice::UserDefined(_) => true,
     }
 }
 
@@ -175,11 +175,11 @@ impl<'p> Columns<'p> {
         match term {
             HeadTerm::Expr(expr) => self.of_expr(rule, expr),
             HeadTerm::Aggregate(aggregate) => match aggregate.function.behavior() {
-                Behavior::Count => Integers { natural: true },
-                Behavior::Arithmetic => {
+                AggregateBehavior::Count => Integers { natural: true },
+                AggregateBehavior::Arithmetic => {
                     Integers { natural: self.of_variable(rule, aggregate.variable).is_natural() }
                 }
-                Behavior::Best(_) => self.of_variable(rule, aggregate.variable),
+                AggregateBehavior::Best(_) => self.of_variable(rule, aggregate.variable),
             },
         }
     }
@@ -216,7 +216,7 @@ impl<'p> Columns<'p> {
                 | Function::Entries
                 | Function::Versions(_)
                 | Function::Values
-                | Function::Own(_) => Anything,
+                | Function::UserDefined(_) => Anything,
             },
         }
     }
@@ -277,7 +277,7 @@ impl<'p> Columns<'p> {
                 parts.len() == fields.len()
                     && parts.iter().zip(fields).all(|(part, field)| self.fits(rule, part, field))
             }
-            (Expr::Constant(value), _) => lattice.admit(*value).is_ok(),
+            (Expr::Constant(value), _) => lattice.normalize(*value).is_ok(),
             (Expr::Apply(Function::Set, _), Lattice::Set) => true,
             (Expr::Apply(Function::Map, entry), Lattice::Map(values)) => {
                 entry.len() == 2 && self.fits(rule, &entry[1], values)
@@ -331,7 +331,7 @@ impl<'p> Columns<'p> {
         let are_terms_safe = rule.head.terms.iter().all(|term| match term {
             HeadTerm::Expr(expr) => self.is_safe(rule, expr),
             HeadTerm::Aggregate(aggregate) => {
-                aggregate.function.behavior() != Behavior::Arithmetic
+                aggregate.function.behavior() != AggregateBehavior::Arithmetic
                     || self.of_variable(rule, aggregate.variable).is_integer()
             }
         });
@@ -356,7 +356,7 @@ impl<'p> Columns<'p> {
 
     /// Whether the evaluation of the expression cannot fail.
     fn is_safe(&self, rule: &Rule, expr: &Expr) -> bool {
-        expr.parts().all(|part| match part {
+        expr.subexpressions().all(|part| match part {
             Expr::Constant(_) | Expr::Variable(_) => true,
             Expr::Negate(operand) => self.is_integer(rule, operand),
             Expr::Binary(operator, left, right) => {
@@ -381,7 +381,7 @@ impl<'p> Columns<'p> {
             Function::Tuple | Function::Set | Function::Min | Function::Max => true,
             // With more than one entry, two keys could be equal.
             Function::Map => arguments.len() <= 2,
-            Function::Merge | Function::Own(_) => false,
+            Function::Merge | Function::UserDefined(_) => false,
             Function::Versions(_) | Function::Values => matches!(lattice, Some(Lattice::Dom(_))),
             Function::Size => is_collection,
             Function::Sum => {

@@ -46,8 +46,7 @@ use std::collections::BTreeSet;
 
 /// The effect of a counter.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
-// RENAME: CounterExtent
-pub enum Extent {
+pub enum CounterExtent {
     /// The cycle has only deductive rules, so one local step may derive infinitely many facts.
     OneStep,
     /// The cycle includes an inductive or async rule, so the number of states may be infinite.
@@ -60,7 +59,7 @@ pub struct Counter {
     /// The rule that contains the arithmetic.
     pub rule: RuleId,
     /// The effect of the counter.
-    pub extent: Extent,
+    pub extent: CounterExtent,
     /// A relation on the cycle, and the index of its column that grows.
     pub column: (RelationId, usize),
     /// A column on the cycle that carries the values from step to step, so that they show in the
@@ -98,10 +97,10 @@ pub fn unlimited(
     };
     let recurrence = Recurrence::assuming(program, dependencies, is_limited);
     let mut unlimited =
-        counters_among(program, dependencies, &recurrence, |rule| recurrence.rule(rule));
+        counters_among(program, dependencies, &recurrence, |rule| recurrence.is_recurrent_rule(rule));
     // A single input is enough to start an endless step.
-    unlimited.retain(|counter| counter.extent == Extent::OverTime);
-    unlimited.extend(counters.iter().filter(|counter| counter.extent == Extent::OneStep).cloned());
+    unlimited.retain(|counter| counter.extent == CounterExtent::OverTime);
+    unlimited.extend(counters.iter().filter(|counter| counter.extent == CounterExtent::OneStep).cloned());
     unlimited.sort_unstable();
     unlimited
 }
@@ -136,11 +135,11 @@ fn counters_among(
     let mut counters = Vec::new();
     for (component, edge) in all_cycles.edges() {
         let rule = edge.weight().rule;
-        let can_go_on = is_temporal[component] && recurrence.rule(rule);
+        let can_go_on = is_temporal[component] && recurrence.is_recurrent_rule(rule);
         let extent = if grows_in_step.contains(&edge.id()) {
-            Extent::OneStep
+            CounterExtent::OneStep
         } else if grows_over_time.contains(&edge.id()) && can_go_on {
-            Extent::OverTime
+            CounterExtent::OverTime
         } else {
             continue;
         };
@@ -198,7 +197,7 @@ pub fn limits<'p>(program: &'p Program, dependencies: &Dependencies) -> Vec<(&'p
 
     let mut limits = BTreeSet::new();
     for counting in one_way_counting_rules(&without_comparisons, &cycles) {
-        if !recurrence.rule(counting.rule) {
+        if !recurrence.is_recurrent_rule(counting.rule) {
             continue;
         }
         let body = &program.rules[counting.rule].positive;
@@ -241,7 +240,7 @@ fn one_way_counting_rules(rules: &[Rule], cycles: &FlowCycles<'_>) -> BTreeSet<C
     for (component, edge) in cycles.edges() {
         let &Flow { rule, over_time, .. } = edge.weight();
         if over_time == Growth::Always && is_temporal[component] {
-            let counts_up = !rules[rule].exprs().flat_map(Expr::parts).any(subtracts);
+            let counts_up = !rules[rule].exprs().flat_map(Expr::subexpressions).any(subtracts);
             counting_rules.insert(CountingRule { rule, component, counts_up });
             directions.insert((rules[rule].head.relation, component, counts_up));
         }
@@ -311,12 +310,12 @@ pub fn warning(program: &Program, counter: &Counter) -> Diagnostic {
     };
 
     match counter.extent {
-        Extent::OneStep => warning(
+        CounterExtent::OneStep => warning(
             codes::INFINITE_STEP,
             "one local step may derive infinitely many facts",
             "the step ends at `--max-facts`",
         ),
-        Extent::OverTime => warning(
+        CounterExtent::OverTime => warning(
             codes::INFINITE_STATES,
             "there may be infinitely many states",
             "limit the search with `--max-states`",

@@ -39,10 +39,10 @@ pub mod safety;
 pub mod strata;
 pub mod theorem;
 
-pub use classify::{Class, Classification, Reason, ReasonKind, classify};
+pub use classify::{Class, Classification, Exclusion, ExclusionKind, classify};
 pub use dependency::{Dependencies, Dependency, Sign};
 pub use order::{Meeting, MeetingKind, PointOfOrder};
-pub use polarity::{Flags, Polarity};
+pub use polarity::{PolarityFlags, Polarity};
 pub use theorem::Theorem;
 
 use dedalus::diagnostic::Diagnostic;
@@ -82,8 +82,7 @@ pub struct Analysis {
 /// assert_eq!(analysis.classification.class, Class::DedalusPlus);
 /// assert!(analysis.theorem.is_some());
 /// ```
-// RENAME: analyze
-pub fn analyse(program: &Program) -> Analysis {
+pub fn analyze(program: &Program) -> Analysis {
     let dependencies = Dependencies::of(program);
     let classification = classify(program, &dependencies);
     let recurrence = recurrence::Recurrence::of(program, &dependencies);
@@ -104,8 +103,7 @@ pub fn analyse(program: &Program) -> Analysis {
 impl Analysis {
     /// Returns whether every node stabilizes in every fair run of every instance: its facts
     /// eventually stop changing. The analysis is conservative, so `false` means "unknown".
-    // RENAME: always_stabilizes
-    pub fn falls_quiet(&self) -> bool {
+    pub fn always_stabilizes(&self) -> bool {
         self.instabilities.is_empty() && self.counters.is_empty()
     }
 

@@ -13,7 +13,7 @@
 //! One meeting is reported for each rule and kind, so the size of the report is linear in the size
 //! of the program.
 
-use crate::channels::{Channels, channels, join_with_and};
+use crate::channels::{FeedingRules, channels, join_with_and};
 use crate::dependency::{Dependencies, Sign};
 use crate::persistence;
 use dedalus::program::{Program, RelationId, Rule, RuleId, RuleKind, Term};
@@ -31,7 +31,7 @@ pub struct PointOfOrder {
     /// How the literal reads the relation: not [`Sign::Positive`].
     pub sign: Sign,
     /// The async rules whose messages influence the relation.
-    pub channels: Channels,
+    pub channels: FeedingRules,
     /// The reason why the order matters, as one sentence without a full stop.
     pub message: String,
 }
@@ -57,7 +57,7 @@ pub struct Meeting {
     /// The positions of the literals, positive ones first.
     pub literals: Vec<Span>,
     /// The async rules whose messages meet.
-    pub channels: Channels,
+    pub channels: FeedingRules,
     /// Whether the derived fact lasts longer than the step: it is persisted, or the rule is
     /// inductive or async.
     pub remembered: bool,
@@ -130,9 +130,9 @@ struct MeetingFinder<'a> {
     persisted: Vec<bool>,
     asynchronous: Vec<bool>,
     /// The async rules that feed it without a persisted relation in between.
-    transient_feeds: Vec<Channels>,
+    transient_feeds: Vec<FeedingRules>,
     /// All async rules that feed it.
-    all_feeds: Vec<Channels>,
+    all_feeds: Vec<FeedingRules>,
 }
 
 /// A literal that depends on messages.
@@ -208,7 +208,7 @@ impl<'a> MeetingFinder<'a> {
         transient: &[Literal],
         growing: &[Literal],
     ) -> Meeting {
-        let mut channels = Channels::default();
+        let mut channels = FeedingRules::default();
         for literal in transient {
             channels.join(&self.transient_feeds[literal.relation]);
         }
@@ -267,7 +267,7 @@ impl<'a> MeetingFinder<'a> {
         let unkept: Vec<String> = distinct(transient)
             .filter(|&relation| !program.is_table(relation))
             .map(|relation| format!("`{};`", crate::classify::persistence_rule(program, relation)))
-            .take(Channels::SHOWN)
+            .take(FeedingRules::SHOWN)
             .collect();
 
         let mut changes = Vec::new();

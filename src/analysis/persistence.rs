@@ -8,7 +8,7 @@
 //! the rest of the body, and never creates a new one. Mutable relations in Dedalus use such a rule
 //! with `notin p_del(X̄)`.
 
-use dedalus::program::{Atom, Kind, Program, Rule};
+use dedalus::program::{Atom, RelationKind, Program, Rule};
 
 /// Returns for each relation whether it has its exact persistence rule. Indexed by
 /// [`dedalus::program::RelationId`].
@@ -24,7 +24,7 @@ pub fn guarded(program: &Program) -> Vec<bool> {
 pub fn persisted(program: &Program) -> Vec<bool> {
     heads(program, |rule| {
         let Some(copied) = rule.repeated_atom() else { return false };
-        let is_static = |atom: &Atom| program.relation(atom.relation).kind == Kind::Static;
+        let is_static = |atom: &Atom| program.relation(atom.relation).kind == RelationKind::Static;
         rule.positive.iter().enumerate().all(|(index, atom)| index == copied || is_static(atom))
     })
 }

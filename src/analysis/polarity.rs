@@ -211,10 +211,10 @@ mod thresholds;
 mod wording;
 
 pub use granted::Granted;
-pub use settled::{Cause, Spoiler, Standing};
+pub use settled::{ObstacleCause, SettlingObstacle, Settling};
 
 use crate::dependency::Dependencies;
-use crate::infinite::{Counter, Extent};
+use crate::infinite::{Counter, CounterExtent};
 use crate::recurrence::Recurrence;
 use dedalus::function::Function;
 use dedalus::lattice::Lattice;
@@ -222,8 +222,7 @@ use dedalus::program::{Expr, Program, RelationId, RuleId};
 
 /// The flags of a relation, a literal or a rule. The module documentation defines them.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Hash)]
-// RENAME: PolarityFlags
-pub struct Flags {
+pub struct PolarityFlags {
     /// Grow-only: a fact that holds once holds at all later steps.
     pub up: bool,
     /// Shrink-only: a fact that is absent once is absent at all later steps.
@@ -234,13 +233,13 @@ pub struct Flags {
     pub occurs: bool,
 }
 
-impl Flags {
+impl PolarityFlags {
     /// All flags.
-    pub const ALL: Flags = Flags { up: true, down: true, timed: true, occurs: true };
+    pub const ALL: PolarityFlags = PolarityFlags { up: true, down: true, timed: true, occurs: true };
 
     /// Returns the flags that both have.
-    pub fn and(self, other: Flags) -> Flags {
-        Flags {
+    pub fn and(self, other: PolarityFlags) -> PolarityFlags {
+        PolarityFlags {
             up: self.up && other.up,
             down: self.down && other.down,
             timed: self.timed && other.timed,
@@ -249,8 +248,8 @@ impl Flags {
     }
 
     /// Returns the flags that at least one has.
-    pub fn or(self, other: Flags) -> Flags {
-        Flags {
+    pub fn or(self, other: PolarityFlags) -> PolarityFlags {
+        PolarityFlags {
             up: self.up || other.up,
             down: self.down || other.down,
             timed: self.timed || other.timed,
@@ -273,8 +272,7 @@ impl Flags {
 
 /// A deliberate bug in the type system, which tests must detect. No command uses it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-// RENAME: PolarityBug
-pub enum Mutation {
+pub enum PolarityBug {
     /// Latches are ignored.
     Latches,
     /// A message relation is timed if the bodies of its rules are.
@@ -309,25 +307,25 @@ pub enum Mutation {
     Distribution,
 }
 
-impl Mutation {
+impl PolarityBug {
     /// All deliberate bugs.
-    pub const ALL: [Mutation; 16] = [
-        Mutation::Latches,
-        Mutation::Arrivals,
-        Mutation::Unkept,
-        Mutation::Negation,
-        Mutation::Meetings,
-        Mutation::Events,
-        Mutation::Delays,
-        Mutation::Thresholds,
-        Mutation::Aggregates,
-        Mutation::Cycles,
-        Mutation::Counters,
-        Mutation::Endless,
-        Mutation::Narrowing,
-        Mutation::Late,
-        Mutation::Exactness,
-        Mutation::Distribution,
+    pub const ALL: [PolarityBug; 16] = [
+        PolarityBug::Latches,
+        PolarityBug::Arrivals,
+        PolarityBug::Unkept,
+        PolarityBug::Negation,
+        PolarityBug::Meetings,
+        PolarityBug::Events,
+        PolarityBug::Delays,
+        PolarityBug::Thresholds,
+        PolarityBug::Aggregates,
+        PolarityBug::Cycles,
+        PolarityBug::Counters,
+        PolarityBug::Endless,
+        PolarityBug::Narrowing,
+        PolarityBug::Late,
+        PolarityBug::Exactness,
+        PolarityBug::Distribution,
     ];
 }
 
@@ -335,12 +333,12 @@ impl Mutation {
 /// program declares a join or a function whose laws are not proved.
 fn is_unsupported(program: &Program, counters: &[Counter]) -> bool {
     let is_unproved_function = |part: &Expr| match part {
-        Expr::Apply(Function::Own(declared), _) => {
-            declared.meaning.role.is_some() && declared.meaning.proved.get().is_none()
+        Expr::Apply(Function::UserDefined(declared), _) => {
+            declared.definition.monotonicity.is_some() && declared.definition.proved.get().is_none()
         }
         _ => false,
     };
-    let mut expressions = program.rules.iter().flat_map(|rule| rule.exprs()).flat_map(Expr::parts);
+    let mut expressions = program.rules.iter().flat_map(|rule| rule.exprs()).flat_map(Expr::subexpressions);
     let lattices: Vec<&Lattice> =
         program.relations.iter().filter_map(|relation| relation.lattice.as_ref()).collect();
 
@@ -352,9 +350,9 @@ fn is_unsupported(program: &Program, counters: &[Counter]) -> bool {
 /// The flags of every relation, and which relations settle.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Polarity {
-    flags: Vec<Flags>,
-    derived: Vec<Flags>,
-    standing: Vec<Standing>,
+    flags: Vec<PolarityFlags>,
+    derived: Vec<PolarityFlags>,
+    standing: Vec<Settling>,
     has_infinite_step: bool,
     /// Whether the program has columns that merge for which the theorem is not known
     /// ([`is_unsupported`]).
@@ -390,7 +388,7 @@ impl Polarity {
         dependencies: &Dependencies,
         recurrence: &Recurrence,
         counters: &[Counter],
-        mutation: Option<Mutation>,
+        mutation: Option<PolarityBug>,
     ) -> Self {
         Self::infer(
             program,
@@ -408,12 +406,12 @@ impl Polarity {
         recurrence: &Recurrence,
         counters: &[Counter],
         granted: &Granted,
-        mutation: Option<Mutation>,
+        mutation: Option<PolarityBug>,
     ) -> Self {
         let inferred = fixpoint::infer_flags(program, dependencies, granted, mutation);
         let standing =
             settled::standings(program, dependencies, recurrence, counters, &inferred, mutation);
-        let has_infinite_step = counters.iter().any(|counter| counter.extent == Extent::OneStep);
+        let has_infinite_step = counters.iter().any(|counter| counter.extent == CounterExtent::OneStep);
         Polarity {
             flags: inferred.relations,
             derived: inferred.derived,
@@ -424,17 +422,17 @@ impl Polarity {
     }
 
     /// Returns the flags of a relation.
-    pub fn flags(&self, relation: RelationId) -> Flags {
+    pub fn flags(&self, relation: RelationId) -> PolarityFlags {
         self.flags[relation]
     }
 
     /// Returns the flags of the facts that a rule derives.
-    pub fn derived(&self, rule: RuleId) -> Flags {
+    pub fn derived(&self, rule: RuleId) -> PolarityFlags {
         self.derived[rule]
     }
 
     /// Returns whether a relation settles, and the reason if it does not.
-    pub fn standing(&self, relation: RelationId) -> &Standing {
+    pub fn standing(&self, relation: RelationId) -> &Settling {
         &self.standing[relation]
     }
 

@@ -51,7 +51,7 @@ impl Ranges {
 
         // Arithmetic fails on all other values. A pattern may reject a value before it evaluates
         // its expressions, but then the rule derives nothing.
-        for operand in rule.exprs().flat_map(Expr::parts).flat_map(operands) {
+        for operand in rule.exprs().flat_map(Expr::subexpressions).flat_map(operands) {
             if let Expr::Variable(variable) = operand {
                 ranges.integer[*variable] = true;
             }

@@ -15,7 +15,7 @@
 //! positive atom is considered twice.
 
 use crate::dependency::Dependencies;
-use dedalus::program::{Kind, Program, RelationId, Rule, RuleId, When};
+use dedalus::program::{RelationKind, Program, RelationId, Rule, RuleId, When};
 
 /// For each relation and rule, whether it may hold at infinitely many steps.
 #[derive(Debug, Clone)]
@@ -26,14 +26,12 @@ pub struct Recurrence {
 
 impl Recurrence {
     /// Returns whether the relation may hold at infinitely many steps of a node.
-    // RENAME: is_recurrent
-    pub fn relation(&self, relation: RelationId) -> bool {
+    pub fn is_recurrent(&self, relation: RelationId) -> bool {
         self.relations[relation]
     }
 
     /// Returns whether the rule may fire at infinitely many steps of a node.
-    // RENAME: is_recurrent_rule
-    pub fn rule(&self, rule: RuleId) -> bool {
+    pub fn is_recurrent_rule(&self, rule: RuleId) -> bool {
         self.rules[rule]
     }
 
@@ -103,7 +101,7 @@ impl<'a> RecurrenceSearch<'a> {
         ends: impl Fn(&Rule) -> bool,
     ) -> Self {
         let mut is_given: Vec<bool> =
-            program.relations.iter().map(|relation| relation.kind == Kind::Static).collect();
+            program.relations.iter().map(|relation| relation.kind == RelationKind::Static).collect();
         for (relation, when) in program.given_in_any_instance() {
             if when == When::Always {
                 is_given[relation] = true;

@@ -41,7 +41,7 @@
 
 use crate::Analysis;
 use crate::dependency::{CycleFinder, Dependencies};
-use crate::infinite::Extent;
+use crate::infinite::CounterExtent;
 use crate::persistence::guarded;
 use crate::ranges::Ranges;
 use crate::recurrence::{Recurrence, temporal_components};
@@ -87,7 +87,7 @@ pub fn instabilities(
         }
         let mut unkept_reads = BTreeSet::new();
         for &member in &dependencies.components()[component] {
-            if recurrence.relation(member) && !guarded[member] {
+            if recurrence.is_recurrent(member) && !guarded[member] {
                 unkept_reads.extend(unkept(program, dependencies, recurrence, member));
             }
         }
@@ -102,7 +102,7 @@ pub fn instabilities(
     let mut resent: BTreeMap<RelationId, Vec<RuleId>> = BTreeMap::new();
     for (id, rule) in RuleId::enumerate(&program.rules) {
         let head = rule.head.relation;
-        let is_sent_forever = rule.kind == RuleKind::Async && recurrence.rule(id);
+        let is_sent_forever = rule.kind == RuleKind::Async && recurrence.is_recurrent_rule(id);
         let is_reported = has_unstable_cycle[dependencies.component(head)];
         if is_sent_forever && !guarded[head] && !is_reported {
             resent.entry(head).or_default().push(id);
@@ -144,7 +144,7 @@ fn unkept(
 ) -> Vec<(RuleId, RelationId)> {
     let mut reads_by_rule: BTreeMap<RuleId, Vec<RelationId>> = BTreeMap::new();
     for (read, edge) in dependencies.edges_into(relation) {
-        if dependencies.on_cycle(read, relation) && recurrence.rule(edge.rule) {
+        if dependencies.on_cycle(read, relation) && recurrence.is_recurrent_rule(edge.rule) {
             reads_by_rule.entry(edge.rule).or_default().push(read);
         }
     }
@@ -223,7 +223,7 @@ fn bounded_moves(program: &Program, rule: &Rule) -> BTreeSet<BoundedMove> {
 pub fn unintended(program: &Program, analysis: &Analysis) -> Vec<Instability> {
     let Analysis { dependencies, counters, instabilities, .. } = analysis;
     let head = |rule: RuleId| program.rules[rule].head.relation;
-    let over_time = counters.iter().filter(|counter| counter.extent == Extent::OverTime);
+    let over_time = counters.iter().filter(|counter| counter.extent == CounterExtent::OverTime);
     let counting: BTreeSet<usize> =
         over_time.map(|counter| dependencies.component(head(counter.rule))).collect();
     // What goes on forever even if no more timers fire and no more inputs come.
@@ -238,14 +238,14 @@ pub fn unintended(program: &Program, analysis: &Analysis) -> Vec<Instability> {
     for instability in instabilities {
         match instability {
             Instability::Cycle { rules, .. } => {
-                let is_unprompted = rules.iter().any(|&rule| unprompted.rule(rule));
+                let is_unprompted = rules.iter().any(|&rule| unprompted.is_recurrent_rule(rule));
                 if is_unprompted && !rules.iter().any(is_explained) {
                     unintended.push(instability.clone());
                 }
             }
             Instability::Resent { relation, rules } => {
                 let mut rules = rules.clone();
-                rules.retain(|&rule| unprompted.rule(rule));
+                rules.retain(|&rule| unprompted.is_recurrent_rule(rule));
                 if !rules.is_empty() {
                     unintended.push(Instability::Resent { relation: *relation, rules });
                 }
@@ -271,7 +271,7 @@ pub fn warning(program: &Program, instability: &Instability) -> Diagnostic {
                 "its facts may change forever",
             );
             for &other in rules[1..].iter().take(MAX_FURTHER_RULES) {
-                warning = warning.with(span(other), "part of the same recursion");
+                warning = warning.with_label(span(other), "part of the same recursion");
             }
             warning.help(
                 "this is not an error, but a search may take longer; it is certain to end if the \
@@ -288,7 +288,7 @@ pub fn warning(program: &Program, instability: &Instability) -> Diagnostic {
             let label = "sent in each step in which the body is true";
             let mut warning = Diagnostic::at(codes::SENT_FOR_EVER, span(rules[0]), message, label);
             for &other in rules[1..].iter().take(MAX_FURTHER_RULES) {
-                warning = warning.with(span(other), "and here");
+                warning = warning.with_label(span(other), "and here");
             }
             let rule = crate::classify::persistence_rule(program, *relation);
             warning

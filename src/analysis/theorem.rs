@@ -37,7 +37,7 @@
 //! instances in which a rule fails with a runtime error.
 
 use crate::classify::{Class, Classification};
-use crate::infinite::{Counter, Extent};
+use crate::infinite::{Counter, CounterExtent};
 use crate::polarity::Polarity;
 use dedalus::program::{Feature, Program};
 
@@ -60,14 +60,11 @@ pub fn supports(feature: Feature) -> bool {
 
 /// How it is known that a theorem applies.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-// RENAME: TheoremGround
-pub enum Known {
+pub enum TheoremGround {
     /// The syntax of the rules is sufficient.
-    // RENAME: Syntax
-    Form,
+    Syntax,
     /// A solver proved conditions on the meaning of the rules.
-    // RENAME: Solver
-    Meaning,
+    Solver,
 }
 
 /// A theorem that makes every instance of a program confluent.
@@ -76,8 +73,7 @@ pub struct Theorem {
     /// The name that reports use.
     pub name: &'static str,
     /// How it is known that it applies.
-    // RENAME: ground
-    pub known: Known,
+    pub ground: TheoremGround,
     /// The publication or file that states the theorem.
     pub source: &'static str,
     /// An explanation for readers of a report.
@@ -87,9 +83,9 @@ pub struct Theorem {
 impl Theorem {
     /// Returns the value of `basis` in reports: `theorem:<name>` or `proof:<name>`.
     pub fn basis(&self) -> String {
-        match self.known {
-            Known::Form => format!("theorem:{}", self.name),
-            Known::Meaning => format!("proof:{}", self.name),
+        match self.ground {
+            TheoremGround::Syntax => format!("theorem:{}", self.name),
+            TheoremGround::Solver => format!("proof:{}", self.name),
         }
     }
 }
@@ -102,7 +98,7 @@ impl Theorem {
 /// plain deduction (Lemma 4), which does not depend on the order of messages.
 pub const DEDALUS_PLUS: Theorem = Theorem {
     name: "dedalus+",
-    known: Known::Form,
+    ground: TheoremGround::Syntax,
     source: "Marczak et al., Confluence analysis for distributed programs (2012), Theorem 1",
     argument: "The program is monotonic, so a late message can never retract a conclusion.",
 };
@@ -110,7 +106,7 @@ pub const DEDALUS_PLUS: Theorem = Theorem {
 /// The theorem of [`crate::polarity`].
 pub const TEMPORAL_POLARITY: Theorem = Theorem {
     name: "temporal-polarity",
-    known: Known::Form,
+    ground: TheoremGround::Syntax,
     source: "see the book's chapter on methods",
     argument: "Message timing can delay what is persisted or sent, but cannot change the outcome.",
 };
@@ -129,7 +125,7 @@ pub fn applies(
     // of derived relations. Neither knows timers or inputs.
     let has_environment =
         !program.environment.timers.is_empty() || !program.environment.inputs.is_empty();
-    let has_endless_step = counters.iter().any(|counter| counter.extent == Extent::OneStep);
+    let has_endless_step = counters.iter().any(|counter| counter.extent == CounterExtent::OneStep);
 
     if has_environment || program.computed_facts.is_some() || has_endless_step {
         None

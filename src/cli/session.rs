@@ -26,11 +26,11 @@ use crate::session::watchdog::{OutputState, Watchdog};
 use dedalus::diagnostic::render::render;
 use dedalus::diagnostic::{Code, Diagnostic, codes};
 use dedalus::program::resolve;
-use dedalus::program::unsupported::Gap;
+use dedalus::program::unsupported::Unsupported;
 use dedalus::source::SourceMap;
 use dedalus::{escape, files};
 use report::style::Style;
-use search::explore::Progress;
+use search::explore::SearchProgress;
 use serde::Serialize;
 use std::io::Write as _;
 use std::path::Path;
@@ -40,7 +40,7 @@ use std::time::Instant;
 use verify::read::Model;
 use verify::statistics::SearchStatistics;
 use watershed::json::{DiagnosticObject, Statistics};
-use watershed::load::Subject;
+use watershed::load::LoadedProgram;
 use watershed::{Checker, Error, machine};
 
 /// The state of one invocation.
@@ -57,7 +57,7 @@ pub struct Session {
     /// How to print the answer.
     pub request: OutputRequest,
     /// The language features that this command rejects.
-    pub unsupported: Option<&'static Gap>,
+    pub unsupported: Option<&'static Unsupported>,
     /// The output files that options name.
     pub outputs: Vec<OutputFile>,
     /// When the command started.
@@ -165,7 +165,7 @@ impl Session {
 
     /// `--quiet` prints only errors, warnings that cast doubt on the answer, and denied warnings.
     fn should_print(&self, code: Code) -> bool {
-        self.verbosity > Verbosity::Quiet || code.questions_answer() || self.request.denies(code)
+        self.verbosity > Verbosity::Quiet || code.is_essential() || self.request.denies(code)
     }
 
     /// Reports diagnostics without a place in a file.
@@ -175,7 +175,7 @@ impl Session {
 
     /// Returns a function that shows the progress of a search in one line. Dropping it removes the
     /// line.
-    pub fn progress(&self) -> Box<dyn FnMut(Progress)> {
+    pub fn progress(&self) -> Box<dyn FnMut(SearchProgress)> {
         // Redrawing the line would garble the log, which is on standard error too.
         let is_visible = self.verbosity > Verbosity::Quiet && !logging::is_enabled();
         let mut line = progress::ProgressLine::new(is_visible);
@@ -183,8 +183,8 @@ impl Session {
     }
 
     /// Returns the options for the resolver, which rejects the [`Self::unsupported`] features.
-    pub fn resolve_options(&self, options: &ProgramOptions) -> resolve::Options {
-        resolve::Options { gap: self.unsupported, ..options.resolve_options() }
+    pub fn resolve_options(&self, options: &ProgramOptions) -> resolve::ResolveOptions {
+        resolve::ResolveOptions { gap: self.unsupported, ..options.resolve_options() }
     }
 
     /// Returns the checker for the program that these options name.
@@ -197,7 +197,7 @@ impl Session {
 
     /// Reports the warnings about a program that was loaded. It is an error if an output would
     /// replace one of its files.
-    pub fn accept(&mut self, subject: Subject) -> Result<Subject, Error> {
+    pub fn accept(&mut self, subject: LoadedProgram) -> Result<LoadedProgram, Error> {
         self.report(&subject.model.sources, &subject.warnings);
         self.check_outputs_are_not_inputs(&subject.model.sources)?;
         Ok(subject)
@@ -205,8 +205,8 @@ impl Session {
 
     /// Loads a program that is to run. Unknown inputs and a network without nodes are errors.
     pub fn load_instance(&mut self, options: &ProgramOptions) -> Result<Model, Error> {
-        let subject = Subject::closed(self.checker(options).read()?)?;
-        self.accept(subject)?.runnable()
+        let subject = LoadedProgram::closed(self.checker(options).read()?)?;
+        self.accept(subject)?.into_runnable_model()
     }
 
     /// Reports the diagnostics of an error.

@@ -81,8 +81,7 @@ impl std::fmt::Debug for Cluster {
 
 /// Why a process other than process 0 ended without an exit code.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-// RENAME: EarlyExit
-pub enum Left {
+pub enum EarlyExit {
     /// The connection to another process was lost.
     Lost,
     /// The process received a signal.
@@ -247,13 +246,13 @@ impl Cluster {
     ///
     /// # Errors
     /// Returns an error if a connection is lost or if this process is interrupted.
-    pub fn work(self, budget: &Budget) -> Result<u8, Left> {
+    pub fn work(self, budget: &Budget) -> Result<u8, EarlyExit> {
         let exit_code = self.wait_for_exit_code(budget);
         join_workers(self.guards, exit_code.is_ok());
         exit_code
     }
 
-    fn wait_for_exit_code(&self, budget: &Budget) -> Result<u8, Left> {
+    fn wait_for_exit_code(&self, budget: &Budget) -> Result<u8, EarlyExit> {
         let mut exit_code = 0;
         let mut running = self.local_workers;
         while running > 0 {
@@ -264,12 +263,12 @@ impl Cluster {
                 }
                 Err(RecvTimeoutError::Timeout) => {
                     if budget.interrupted.load(Ordering::Relaxed) {
-                        return Err(Left::Interrupted);
+                        return Err(EarlyExit::Interrupted);
                     }
                 }
                 Err(RecvTimeoutError::Disconnected) => {
                     self.outlive_process_zero();
-                    return Err(Left::Lost);
+                    return Err(EarlyExit::Lost);
                 }
             }
         }

@@ -40,8 +40,7 @@ pub struct Greeting {
 
 /// Why the processes could not connect.
 #[derive(Debug, thiserror::Error)]
-// RENAME: ConnectError
-pub enum Unconnected {
+pub enum ConnectError {
     /// This process cannot listen at its address.
     #[error("cannot listen at `{address}`, the address of this process: {error}")]
     Listen {
@@ -99,25 +98,25 @@ pub enum Unconnected {
     Bound(#[from] Bound),
 }
 
-impl Unconnected {
+impl ConnectError {
     /// Returns what the user can do about it.
     pub fn help(&self) -> &'static str {
         match self {
-            Unconnected::Listen { .. } => {
+            ConnectError::Listen { .. } => {
                 "in `--hostfile`, give this process an address of this machine with a free port"
             }
-            Unconnected::Resolve { .. } => {
+            ConnectError::Resolve { .. } => {
                 "write one address on each line of `--hostfile`, such as `machine:2101`"
             }
-            Unconnected::Shape { .. } | Unconnected::Question { .. } => {
+            ConnectError::Shape { .. } | ConnectError::Question { .. } => {
                 "start all processes with the same program and options, except `--rank`"
             }
-            Unconnected::Twice { .. } => "give each process its own number with `--rank`",
-            Unconnected::Secret { .. } => "copy the same secret to all machines",
-            Unconnected::Random(_) => {
+            ConnectError::Twice { .. } => "give each process its own number with `--rank`",
+            ConnectError::Secret { .. } => "copy the same secret to all machines",
+            ConnectError::Random(_) => {
                 "allow this process to read random numbers, or search without `--processes`"
             }
-            Unconnected::Bound(_) => {
+            ConnectError::Bound(_) => {
                 "start all processes within `--timeout`, and check that they can reach each other"
             }
         }
@@ -155,7 +154,7 @@ type Hello = [u8; HELLO_LEN];
 
 impl Greeting {
     /// Returns the bytes of the greeting, with a new nonce.
-    fn hello(self) -> Result<Hello, Unconnected> {
+    fn hello(self) -> Result<Hello, ConnectError> {
         let mut bytes = [0; HELLO_LEN];
         bytes[..8].copy_from_slice(&MAGIC);
         bytes[8..12].copy_from_slice(&self.process.to_be_bytes());
@@ -163,7 +162,7 @@ impl Greeting {
         bytes[16..20].copy_from_slice(&self.workers.to_be_bytes());
         bytes[20..GREETING_LEN].copy_from_slice(&self.question.to_be_bytes());
         getrandom::fill(&mut bytes[GREETING_LEN..])
-            .map_err(|error| Unconnected::Random(error.to_string()))?;
+            .map_err(|error| ConnectError::Random(error.to_string()))?;
         Ok(bytes)
     }
 
@@ -182,13 +181,13 @@ impl Greeting {
     }
 
     /// Checks that both processes belong to the same search.
-    fn agree(&self, other: &Greeting) -> Result<(), Unconnected> {
+    fn agree(&self, other: &Greeting) -> Result<(), ConnectError> {
         let process = other.process;
         if (self.processes, self.workers) != (other.processes, other.workers) {
-            return Err(Unconnected::Shape { process, theirs: other.shape(), ours: self.shape() });
+            return Err(ConnectError::Shape { process, theirs: other.shape(), ours: self.shape() });
         }
         if self.question != other.question {
-            return Err(Unconnected::Question { process });
+            return Err(ConnectError::Question { process });
         }
         Ok(())
     }
@@ -215,7 +214,7 @@ pub fn connect(
     secret: &[u8],
     budget: &Budget,
     tell: &mut dyn FnMut(&str),
-) -> Result<Vec<Option<TcpStream>>, Unconnected> {
+) -> Result<Vec<Option<TcpStream>>, ConnectError> {
     let own = me.process as usize;
     let mut connections: Vec<Option<TcpStream>> = addresses.iter().map(|_| None).collect();
     let mut waiter = Waiter { budget, last_message: Instant::now(), tell };
@@ -236,7 +235,7 @@ pub fn connect(
             // A wrong greeting explains more than the fact that a process is missing.
             return Err(match ignored {
                 Some(why) if bound == Bound::Time => why,
-                _ => Unconnected::Bound(bound),
+                _ => ConnectError::Bound(bound),
             });
         }
 
@@ -256,7 +255,7 @@ pub fn connect(
                 waiter.pause(missing, &addresses[missing])
             }
             Err(error) => {
-                return Err(Unconnected::Listen { address: addresses[own].clone(), error });
+                return Err(ConnectError::Listen { address: addresses[own].clone(), error });
             }
         }
 
@@ -292,18 +291,18 @@ impl Waiter<'_> {
         std::thread::sleep(PAUSE);
     }
 
-    fn ignore(&mut self, why: Unconnected) -> Unconnected {
+    fn ignore(&mut self, why: ConnectError) -> ConnectError {
         (self.tell)(&format!("ignored a connection: {why}"));
         why
     }
 }
 
-fn listen(address: &str) -> Result<TcpListener, Unconnected> {
+fn listen(address: &str) -> Result<TcpListener, ConnectError> {
     let listening = TcpListener::bind(address).and_then(|listener| {
         listener.set_nonblocking(true)?;
         Ok(listener)
     });
-    listening.map_err(|error| Unconnected::Listen { address: address.to_string(), error })
+    listening.map_err(|error| ConnectError::Listen { address: address.to_string(), error })
 }
 
 /// A connection from a process with a higher number, whose greeting is not complete.
@@ -320,7 +319,7 @@ enum GreetingError {
     /// The other side is not a process of a search, or it closed the connection.
     Stranger,
     /// The other side is a process that does not belong to this search.
-    Wrong(Unconnected),
+    Wrong(ConnectError),
 }
 
 impl From<io::Error> for GreetingError {
@@ -331,7 +330,7 @@ impl From<io::Error> for GreetingError {
 
 impl Guest {
     /// Returns `None` if the connection is already lost.
-    fn new(stream: TcpStream, me: Greeting) -> Result<Option<Guest>, Unconnected> {
+    fn new(stream: TcpStream, me: Greeting) -> Result<Option<Guest>, ConnectError> {
         let guest = Guest {
             stream,
             deadline: Instant::now() + GREETING_TIMEOUT,
@@ -384,7 +383,7 @@ impl Guest {
             .verify_slice(&self.received[HELLO_LEN..])
         {
             Ok(()) => Ok(Some(theirs)),
-            Err(_) => Err(GreetingError::Wrong(Unconnected::Secret { process: theirs.process })),
+            Err(_) => Err(GreetingError::Wrong(ConnectError::Secret { process: theirs.process })),
         }
     }
 
@@ -395,14 +394,14 @@ impl Guest {
         me: Greeting,
         theirs: Greeting,
         connections: &mut [Option<TcpStream>],
-    ) -> Result<(), Unconnected> {
+    ) -> Result<(), ConnectError> {
         let process = theirs.process as usize;
         let is_awaited =
             theirs.process > me.process && matches!(connections.get(process), Some(None));
         let admission = if is_awaited {
             me.agree(&theirs)
         } else {
-            Err(Unconnected::Twice { process: theirs.process })
+            Err(ConnectError::Twice { process: theirs.process })
         };
 
         if admission.is_ok() {
@@ -429,8 +428,8 @@ fn reach(
     me: Greeting,
     secret: &[u8],
     waiter: &mut Waiter<'_>,
-) -> Result<TcpStream, Unconnected> {
-    let resolve = |error| Unconnected::Resolve { process, address: address.to_string(), error };
+) -> Result<TcpStream, ConnectError> {
+    let resolve = |error| ConnectError::Resolve { process, address: address.to_string(), error };
     loop {
         waiter.budget.check()?;
         let resolved: Vec<_> = address.to_socket_addrs().map_err(resolve)?.collect();
@@ -478,10 +477,10 @@ impl Host<'_> {
         if proof(secret, b"listens", ours, &listens).verify_slice(&answer[HELLO_LEN..]).is_err() {
             // This tells the other process why the greeting failed.
             let _ = self.stream.write_all(&[0; PROOF_LEN]);
-            return Err(GreetingError::Wrong(Unconnected::Secret { process: theirs.process }));
+            return Err(GreetingError::Wrong(ConnectError::Secret { process: theirs.process }));
         }
         if theirs.process as usize != self.process {
-            return Err(GreetingError::Wrong(Unconnected::Shape {
+            return Err(GreetingError::Wrong(ConnectError::Shape {
                 process: theirs.process,
                 theirs: format!("the address of process {}", self.process),
                 ours: format!("{} for that one", self.address),
@@ -495,7 +494,7 @@ impl Host<'_> {
         let mut last = [0];
         self.read(&mut last, waiter)?;
         if last != [WELCOME] {
-            return Err(GreetingError::Wrong(Unconnected::Twice { process: me.process }));
+            return Err(GreetingError::Wrong(ConnectError::Twice { process: me.process }));
         }
 
         self.stream.set_read_timeout(None)?;
@@ -527,7 +526,7 @@ impl Host<'_> {
 mod tests {
     use super::*;
 
-    type Connected = Result<Vec<Option<TcpStream>>, Unconnected>;
+    type Connected = Result<Vec<Option<TcpStream>>, ConnectError>;
 
     fn greeting(process: u32) -> Greeting {
         Greeting { process, processes: 3, workers: 1, question: 0x1234_5678_9abc_def0 }
@@ -597,7 +596,7 @@ mod tests {
     /// little time first, and more only if the two did not meet.
     fn pair(questions: [u64; 2], secrets: [&[u8]; 2]) -> [Connected; 2] {
         let found = pair_within(250, questions, secrets);
-        let is_late = found.iter().any(|one| matches!(one, Err(Unconnected::Bound(_))));
+        let is_late = found.iter().any(|one| matches!(one, Err(ConnectError::Bound(_))));
         if is_late { pair_within(3000, questions, secrets) } else { found }
     }
 
@@ -620,12 +619,12 @@ mod tests {
     #[test]
     fn who_was_asked_something_else_or_knows_no_secret_is_refused_on_both_sides() {
         let asked = pair([1, 2], [b"", b""]);
-        assert!(matches!(asked[0], Err(Unconnected::Question { process: 1 })), "{asked:?}");
-        assert!(matches!(asked[1], Err(Unconnected::Question { process: 0 })), "{asked:?}");
+        assert!(matches!(asked[0], Err(ConnectError::Question { process: 1 })), "{asked:?}");
+        assert!(matches!(asked[1], Err(ConnectError::Question { process: 0 })), "{asked:?}");
         for secrets in [[&b"ours"[..], b"theirs"], [b"ours", b""], [b"", b"theirs"]] {
             let found = pair([1, 1], secrets);
-            assert!(matches!(found[0], Err(Unconnected::Secret { process: 1 })), "{found:?}");
-            assert!(matches!(found[1], Err(Unconnected::Secret { process: 0 })), "{found:?}");
+            assert!(matches!(found[0], Err(ConnectError::Secret { process: 1 })), "{found:?}");
+            assert!(matches!(found[1], Err(ConnectError::Secret { process: 0 })), "{found:?}");
         }
         assert!(pair([1, 1], [b"ours", b"ours"]).iter().all(Result::is_ok));
     }
@@ -636,7 +635,7 @@ mod tests {
         for process in [0, 1] {
             let me = Greeting { processes: 2, ..greeting(process) };
             let found = connect(&addresses, me, b"", &budget(100), &mut |_| ());
-            assert!(matches!(found, Err(Unconnected::Bound(Bound::Time))), "{found:?}");
+            assert!(matches!(found, Err(ConnectError::Bound(Bound::Time))), "{found:?}");
         }
     }
 }

@@ -9,7 +9,7 @@ use crate::cluster::Command;
 use crate::dataflow::{Letter, Mailbox};
 use crate::{Cluster, Layout};
 use explorer::driver::SharedStore;
-use search::cover::{Added, Address, Fetched, Offer, Order, Shards, Store, Word};
+use search::cover::{AcceptedState, StateAddress, FetchedBatch, OfferedBatch, CoverOrder, ShardedStore, StateStore, WordOrder};
 use semantics::budget::{Bound, Budget};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -19,16 +19,16 @@ use serde::{Deserialize, Serialize};
 pub enum StoreRequest {
     /// Start with an empty store, for states with these kinds of words. The workers before
     /// `first_storing` store nothing.
-    Open { kinds: Vec<Word>, first_storing: usize },
-    /// Add new definitions to the covering order, and then see [`Store::offer`].
-    Offer { definitions: Vec<u32>, offer: Offer<'static> },
-    /// See [`Store::fetch`].
-    Fetch(Vec<Address>),
+    Open { kinds: Vec<WordOrder>, first_storing: usize },
+    /// Add new definitions to the covering order, and then see [`StateStore::offer`].
+    Offer { definitions: Vec<u32>, offer: OfferedBatch<'static> },
+    /// See [`StateStore::fetch`].
+    Fetch(Vec<StateAddress>),
 }
 
 /// The store of one worker, with its copy of the covering order. `None` if it stores nothing.
 #[derive(Default)]
-pub struct WorkerStore(Option<(Shards, Order)>);
+pub struct WorkerStore(Option<(ShardedStore, CoverOrder)>);
 
 impl WorkerStore {
     /// Carries out a request, and returns the reply.
@@ -43,8 +43,8 @@ impl WorkerStore {
                 *store = None;
                 if mailbox.me() >= first_storing {
                     let shards =
-                        Shards::of(mailbox.me() - first_storing, mailbox.workers() - first_storing);
-                    *store = Some((shards, Order::new(kinds)));
+                        ShardedStore::for_worker(mailbox.me() - first_storing, mailbox.workers() - first_storing);
+                    *store = Some((shards, CoverOrder::new(kinds)));
                 }
                 Letter::new(&Ok::<(), Bound>(()))
             }
@@ -108,11 +108,11 @@ impl Workers {
     }
 }
 
-impl Store for Workers {
-    fn offer(&mut self, order: &Order, offer: &Offer<'_>, _: &Budget) -> Result<Vec<Added>, Bound> {
+impl StateStore for Workers {
+    fn offer(&mut self, order: &CoverOrder, offer: &OfferedBatch<'_>, _: &Budget) -> Result<Vec<AcceptedState>, Bound> {
         if self.definitions_sent.is_none() {
             self.ask::<()>(StoreRequest::Open {
-                kinds: order.kinds().to_vec(),
+                kinds: order.word_orders().to_vec(),
                 first_storing: self.first_storing,
             })?;
         }
@@ -120,26 +120,26 @@ impl Store for Workers {
         let definitions = order.definitions()[self.definitions_sent.unwrap_or(0)..].to_vec();
         self.definitions_sent = Some(order.definitions().len());
 
-        let offer = Offer {
+        let offer = OfferedBatch {
             words: offer.words.to_vec().into(),
             digests: offer.digests.to_vec().into(),
             ..*offer
         };
         let mut added =
-            self.ask::<Vec<Added>>(StoreRequest::Offer { definitions, offer })?.concat();
+            self.ask::<Vec<AcceptedState>>(StoreRequest::Offer { definitions, offer })?.concat();
         added.sort_unstable_by_key(|added| added.index);
         Ok(added)
     }
 
-    fn fetch(&mut self, order: &Order, addresses: &[Address]) -> Result<Fetched, Bound> {
-        let replies: Vec<Fetched> = self.ask(StoreRequest::Fetch(addresses.to_vec()))?;
+    fn fetch(&mut self, order: &CoverOrder, addresses: &[StateAddress]) -> Result<FetchedBatch, Bound> {
+        let replies: Vec<FetchedBatch> = self.ask(StoreRequest::Fetch(addresses.to_vec()))?;
         let mut states: Vec<_> = replies
             .iter()
             .map(|reply| reply.words.chunks_exact(order.width()).zip(&reply.is_covered))
             .collect();
 
         // Each worker has returned its own states, in the order of the addresses.
-        let mut all = Fetched::default();
+        let mut all = FetchedBatch::default();
         for address in addresses {
             let next = states[address.worker(replies.len())].next();
             let (words, &is_covered) = next.expect("internal error: workers are out of step");

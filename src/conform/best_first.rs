@@ -7,7 +7,7 @@
 
 use indexmap::IndexSet;
 use rustc_hash::FxBuildHasher;
-use search::explore::Progress;
+use search::explore::SearchProgress;
 use semantics::budget::{Bound, Budget};
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
@@ -125,7 +125,7 @@ impl<G: Guide> Frontier<G> {
         &mut self,
         guide: &mut G,
         budget: &Budget,
-        report_progress: &mut dyn FnMut(Progress),
+        report_progress: &mut dyn FnMut(SearchProgress),
     ) -> Result<Option<StateNumber>, Bound> {
         let mut expansions = 0usize;
         while let Some(Queued { cost: Reverse(cost), state, stage }) = self.queue.pop() {
@@ -141,7 +141,7 @@ impl<G: Guide> Frontier<G> {
             if expansions.is_multiple_of(CHECK_INTERVAL) {
                 budget.check_growth(self.imminent_growth())?;
                 let expanded = states - self.queue.len();
-                report_progress(Progress { states, expanded, ..Progress::default() });
+                report_progress(SearchProgress { states, expanded, ..SearchProgress::default() });
             }
 
             let has_more_stages = guide.expand(self, state, stage)?;

@@ -27,14 +27,14 @@ mod groups;
 use crate::maps::{MapId, MapTable};
 use dedalus::program::binding::Binding;
 use dedalus::program::{Fact, NodeId, Program, RelationId, Rule, RuleId, RuleKind, Value};
-use explorer::eval::seminaive::components;
+use explorer::eval::seminaive::deductive_components;
 use explorer::eval::store::{FactId, FactTable};
 use facts::{BodyMatch, IndexedFacts};
 use groups::AggregateGroup;
 use rustc_hash::FxHashMap;
 use search::sorting::InsertAll;
 use semantics::budget::Budget;
-use semantics::eval::naive::{self, Addressee, Key, Members};
+use semantics::eval::naive::{self, Addressee, GroupKey, GroupMembers};
 use semantics::eval::{EvalError, RuntimeError};
 use semantics::snapshot::located;
 use std::collections::{BTreeMap, BTreeSet};
@@ -44,15 +44,14 @@ const AFTER_DEDUCTION: usize = usize::MAX;
 
 /// Interns facts and sets of facts for several evaluators.
 #[derive(Debug, Default)]
-// RENAME: FactSetStore
-pub struct Store {
+pub struct FactSetStore {
     /// All facts seen so far.
     pub facts: FactTable,
     /// Sets and multisets whose keys are identifiers from `facts`.
     pub maps: MapTable,
 }
 
-impl Store {
+impl FactSetStore {
     /// Interns these facts, and returns their set.
     pub fn set_of<'f>(&mut self, facts: impl IntoIterator<Item = &'f Fact>) -> MapId {
         self.maps.set_of(facts.into_iter().map(|fact| self.facts.intern(fact).0))
@@ -70,8 +69,7 @@ impl Store {
 
 /// The rules that an evaluator applies.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-// RENAME: EvaluatedRules
-pub enum Rules {
+pub enum EvaluatedRules {
     /// The operational rules, at this node.
     Operational(NodeId),
     /// The history rules, after a step of this node. Their results are in [`DerivedSets::kept`].
@@ -80,19 +78,19 @@ pub enum Rules {
     Observers,
 }
 
-impl Rules {
+impl EvaluatedRules {
     fn node(self) -> Option<NodeId> {
         match self {
-            Rules::Operational(node) | Rules::History(node) => Some(node),
-            Rules::Observers => None,
+            EvaluatedRules::Operational(node) | EvaluatedRules::History(node) => Some(node),
+            EvaluatedRules::Observers => None,
         }
     }
 
     fn select(self, rules: &[Rule]) -> impl Iterator<Item = (RuleId, &Rule)> {
         (0..).map(RuleId).zip(rules).filter(move |(_, rule)| match self {
-            Rules::Operational(_) => true,
-            Rules::History(_) => rule.kind == RuleKind::Inductive,
-            Rules::Observers => rule.kind == RuleKind::Deductive,
+            EvaluatedRules::Operational(_) => true,
+            EvaluatedRules::History(_) => rule.kind == RuleKind::Inductive,
+            EvaluatedRules::Observers => rule.kind == RuleKind::Deductive,
         })
     }
 }
@@ -113,12 +111,11 @@ impl StoredFacts {
     }
 }
 
-/// The result of an evaluation, apart from the messages ([`Incremental::sent`]).
+/// The result of an evaluation, apart from the messages ([`IncrementalEvaluator::sent`]).
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct DerivedSets {
     /// The facts that inductive rules derive.
-    // RENAME: stored
-    pub kept: StoredFacts,
+    pub stored: StoredFacts,
     /// The facts of watched relations. Those of an operational step have its node as first value.
     pub watched: MapId,
 }
@@ -187,15 +184,14 @@ struct Component {
 }
 
 /// What one binding contributes to the head of its rule.
-type Derivation = Result<(Key, Members), RuntimeError>;
+type Derivation = Result<(GroupKey, GroupMembers), RuntimeError>;
 
 /// An evaluator that remembers its last evaluation, and computes only what differs from it.
 #[derive(Debug)]
-// RENAME: IncrementalEvaluator
-pub struct Incremental<'p> {
+pub struct IncrementalEvaluator<'p> {
     program: &'p Program,
     budget: Budget,
-    selection: Rules,
+    selection: EvaluatedRules,
     /// The operational rules or the observer rules, from which `selection` selects.
     rules: &'p [Rule],
     /// For each relation, whether its facts go into [`DerivedSets::watched`].
@@ -217,7 +213,7 @@ struct Materialization {
     support: BTreeMap<(FactId, FactId), u32>,
     /// The fact that holds in each cell.
     cells: FxHashMap<FactId, FactId>,
-    groups: BTreeMap<(RuleId, Key), AggregateGroup>,
+    groups: BTreeMap<(RuleId, GroupKey), AggregateGroup>,
     /// How often each runtime error occurs.
     errors: BTreeMap<RuleError, u32>,
     pending: BTreeSet<PendingCell>,
@@ -227,16 +223,16 @@ struct Materialization {
     sent: BTreeSet<(NodeId, FactId)>,
 }
 
-impl<'p> Incremental<'p> {
+impl<'p> IncrementalEvaluator<'p> {
     /// Creates an evaluator. `watched` says for each relation whether [`DerivedSets::watched`] has
     /// its facts.
-    pub fn new(program: &'p Program, selection: Rules, watched: Vec<bool>, budget: Budget) -> Self {
+    pub fn new(program: &'p Program, selection: EvaluatedRules, watched: Vec<bool>, budget: Budget) -> Self {
         let rules = match selection {
-            Rules::Operational(_) => &program.rules,
-            Rules::History(_) | Rules::Observers => &program.observers,
+            EvaluatedRules::Operational(_) => &program.rules,
+            EvaluatedRules::History(_) | EvaluatedRules::Observers => &program.observers,
         };
 
-        let mut components: Vec<Component> = components(program, rules)
+        let mut components: Vec<Component> = deductive_components(program, rules)
             .into_iter()
             .map(|number| Component { number, is_recursive: false })
             .collect();
@@ -254,7 +250,7 @@ impl<'p> Incremental<'p> {
         }
 
         let state = Materialization::default();
-        Incremental { program, budget, selection, rules, watched, readers, components, state }
+        IncrementalEvaluator { program, budget, selection, rules, watched, readers, components, state }
     }
 
     /// Applies the rules to the union of the `given` sets, which must include the facts of built-in
@@ -265,7 +261,7 @@ impl<'p> Incremental<'p> {
     /// Returns the same runtime error as the reference evaluator, or the limit that was reached.
     pub fn evaluate(
         &mut self,
-        store: &mut Store,
+        store: &mut FactSetStore,
         given: &[MapId],
     ) -> Result<DerivedSets, EvalError> {
         if self.state.given.is_empty() {
@@ -295,7 +291,7 @@ impl<'p> Incremental<'p> {
     }
 
     /// Returns whether a fact holds in the last evaluation.
-    pub fn holds(&self, store: &Store, fact: FactId) -> bool {
+    pub fn holds(&self, store: &FactSetStore, fact: FactId) -> bool {
         self.state.facts.contains(store.relation_of(fact), fact)
     }
 
@@ -310,7 +306,7 @@ impl<'p> Incremental<'p> {
     }
 
     /// Such rules can fire on an empty database, where no change would trigger them.
-    fn apply_rules_without_positive_atoms(&mut self, store: &mut Store) {
+    fn apply_rules_without_positive_atoms(&mut self, store: &mut FactSetStore) {
         for (id, rule) in self.selection.select(self.rules) {
             if rule.positive.is_empty()
                 && let Some(binding) = self.bind_location(rule)
@@ -364,7 +360,7 @@ impl<'p> Incremental<'p> {
 
     /// Returns the cell of a fact, which for a lattice is interned as a row without the last
     /// column.
-    fn cell_of(&self, store: &mut Store, id: FactId) -> FactId {
+    fn cell_of(&self, store: &mut FactSetStore, id: FactId) -> FactId {
         let Fact { relation: encoded, ref values } = *store.facts.get(id);
         let (relation, _) = self.decode_relation(encoded);
         if self.program.relation(relation).lattice.is_some()
@@ -377,7 +373,7 @@ impl<'p> Incremental<'p> {
     }
 
     /// Counts that a fact is given or derived once more or once less, and schedules its cell.
-    fn count_support(&mut self, store: &mut Store, fact: FactId, change: Change) {
+    fn count_support(&mut self, store: &mut FactSetStore, fact: FactId, change: Change) {
         let cell = self.cell_of(store, fact);
         change.apply(&mut self.state.support, (cell, fact));
 
@@ -395,7 +391,7 @@ impl<'p> Incremental<'p> {
     }
 
     /// Updates cells until the facts agree with the counts.
-    fn update_pending_cells(&mut self, store: &mut Store) -> Result<(), EvalError> {
+    fn update_pending_cells(&mut self, store: &mut FactSetStore) -> Result<(), EvalError> {
         let limit = self.budget.max_facts;
         // A lattice value can grow forever while the number of facts stays the same, so the limit
         // applies to additions too.
@@ -436,7 +432,7 @@ impl<'p> Incremental<'p> {
     }
 
     /// Returns the join of everything that is given or derived for a cell, if there is anything.
-    fn supported_fact(&self, store: &mut Store, cell: FactId) -> Result<Option<FactId>, EvalError> {
+    fn supported_fact(&self, store: &mut FactSetStore, cell: FactId) -> Result<Option<FactId>, EvalError> {
         let whole_cell = (cell, FactId(0))..=(cell, FactId(u32::MAX));
         let mut parts = self.state.support.range(whole_cell).map(|(&(_, fact), _)| fact);
         let Some(first) = parts.next() else { return Ok(None) };
@@ -459,7 +455,7 @@ impl<'p> Incremental<'p> {
     /// Adds or removes a fact, and updates the counts of everything that rules derive from it.
     fn change_fact(
         &mut self,
-        store: &mut Store,
+        store: &mut FactSetStore,
         id: FactId,
         change: Change,
     ) -> Result<(), EvalError> {
@@ -486,7 +482,7 @@ impl<'p> Incremental<'p> {
     /// Counts the derivations that one rule gains and loses when a fact is added or removed.
     fn propagate(
         &mut self,
-        store: &mut Store,
+        store: &mut FactSetStore,
         reader: RuleId,
         fact: FactId,
         change: Change,
@@ -517,10 +513,10 @@ impl<'p> Incremental<'p> {
     }
 
     /// Applies a change to the watched, stored or sent facts, if it concerns one of them.
-    fn update_results(&mut self, store: &mut Store, fact: &Fact, change: Change) {
+    fn update_results(&mut self, store: &mut FactSetStore, fact: &Fact, change: Change) {
         let program = self.program;
         let (relation, kind) = self.decode_relation(fact.relation);
-        let DerivedSets { kept: stored, watched } = &mut self.state.derived;
+        let DerivedSets { stored: stored, watched } = &mut self.state.derived;
         let mut update_set = |set: &mut MapId, id: FactId| {
             *set = match change {
                 Change::Add => store.maps.with_member(*set, id.0),
@@ -531,8 +527,8 @@ impl<'p> Incremental<'p> {
         match kind {
             RuleKind::Deductive if self.watched[relation.0 as usize] => {
                 let id = match self.selection {
-                    Rules::Operational(node) => store.facts.intern(&located(program, node, fact)),
-                    Rules::History(_) | Rules::Observers => store.facts.intern(fact),
+                    EvaluatedRules::Operational(node) => store.facts.intern(&located(program, node, fact)),
+                    EvaluatedRules::History(_) | EvaluatedRules::Observers => store.facts.intern(fact),
                 };
                 update_set(watched, id);
             }
@@ -560,7 +556,7 @@ impl<'p> Incremental<'p> {
     /// the fact `hidden`.
     fn derivations(
         &mut self,
-        store: &Store,
+        store: &FactSetStore,
         rule: &Rule,
         binding: Binding,
         hidden: Option<FactId>,
@@ -572,9 +568,9 @@ impl<'p> Incremental<'p> {
             match self.state.facts.is_blocked_by_negation(&store.facts, rule, &binding, hidden) {
                 Ok(true) => {}
                 Ok(false) => {
-                    let mut members = Members::new();
+                    let mut members = GroupMembers::new();
                     naive::add_member(rule, &binding, &mut members);
-                    derivations.push(naive::key(rule, &binding).map(|key| (key, members)));
+                    derivations.push(naive::group_key(rule, &binding).map(|key| (key, members)));
                 }
                 Err(error) => derivations.push(Err(error)),
             }
@@ -585,7 +581,7 @@ impl<'p> Incremental<'p> {
     /// Counts a derivation once more, or once less.
     fn count_derivation(
         &mut self,
-        store: &mut Store,
+        store: &mut FactSetStore,
         id: RuleId,
         derivation: Derivation,
         change: Change,
@@ -619,7 +615,7 @@ impl<'p> Incremental<'p> {
     /// Counts the head of a rule with the values in `row`, or the error in computing them.
     fn count_head(
         &mut self,
-        store: &mut Store,
+        store: &mut FactSetStore,
         id: RuleId,
         to: Addressee,
         row: Result<Vec<Value>, RuntimeError>,
@@ -655,8 +651,8 @@ impl<'p> Incremental<'p> {
     fn count_error(&mut self, id: RuleId, error: RuntimeError, change: Change) {
         let rule = &self.rules[id.0 as usize];
         let strata = match self.selection {
-            Rules::Observers => &self.program.observer_strata,
-            Rules::Operational(_) | Rules::History(_) => &self.program.strata,
+            EvaluatedRules::Observers => &self.program.observer_strata,
+            EvaluatedRules::Operational(_) | EvaluatedRules::History(_) => &self.program.strata,
         };
         let stratum = match rule.kind {
             RuleKind::Deductive => strata[rule.head.relation.0 as usize],

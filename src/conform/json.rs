@@ -1,7 +1,7 @@
 //! The answer of `conform` as JSON. The doc comments of these types are published in the schema.
 
 use crate::keywords::ConformVerdict;
-use crate::question::{Conformance, Explanation, NearMiss};
+use crate::question::{Conformance, ExplainingRun, NearMiss};
 use crate::view::ConformCase;
 use dedalus::program::{Fact, LocatedFact};
 use schemars::JsonSchema;
@@ -157,7 +157,7 @@ impl RefusedObject {
         let step = &case.steps[logged];
         let last_line = case.lines(logged).last().map_or("", |(_, text)| text);
         RefusedObject {
-            line: step.line(),
+            line: step.last_line(),
             text: last_line.to_string(),
             attempts: attempts
                 .iter()
@@ -170,7 +170,7 @@ impl RefusedObject {
 }
 
 impl ExplainingRunObject {
-    fn new(case: &ConformCase<'_>, run: &Explanation) -> Self {
+    fn new(case: &ConformCase<'_>, run: &ExplainingRun) -> Self {
         ExplainingRunObject {
             schedule: run.schedule.show(case.program),
             instance: run.instance.clone(),

@@ -1,8 +1,8 @@
 //! Reads a log with one JSON object per line, as docs/interface.md specifies under `conform`.
 //!
 //! This takes two passes, because the program must know all symbols of the log before facts can be
-//! resolved against it. [`Log::read`] parses the JSON ([`parse`]), and once the program is loaded
-//! with [`Log::symbols`], [`Log::steps`] turns the strings into nodes and facts ([`resolve`]).
+//! resolved against it. [`ParsedLog::read`] parses the JSON ([`parse`]), and once the program is loaded
+//! with [`ParsedLog::symbols`], [`ParsedLog::steps`] turns the strings into nodes and facts ([`resolve`]).
 
 mod parse;
 mod resolve;
@@ -23,8 +23,7 @@ const BYTE_ORDER_MARK: char = '\u{feff}';
 
 /// A parsed log, whose nodes and facts are still strings.
 #[derive(Debug)]
-// RENAME: ParsedLog
-pub struct Log {
+pub struct ParsedLog {
     /// The text of the log.
     pub sources: SourceMap,
     /// A warning for each unknown field that looks like a known one.
@@ -32,12 +31,12 @@ pub struct Log {
     lines: Vec<ParsedLine>,
 }
 
-impl Log {
+impl ParsedLog {
     /// Reads a log. `name` is the name of the file in diagnostics. Empty lines are skipped.
     ///
     /// # Errors
     /// Returns the first errors of the text, with the source map for their spans.
-    pub fn read(name: &str, text: &str) -> Result<Log, (SourceMap, Vec<Diagnostic>)> {
+    pub fn read(name: &str, text: &str) -> Result<ParsedLog, (SourceMap, Vec<Diagnostic>)> {
         let mut sources = SourceMap::new();
         let file = sources.add(name, text);
         let body = text.strip_prefix(BYTE_ORDER_MARK).unwrap_or(text);
@@ -65,13 +64,13 @@ impl Log {
         }
 
         if errors.is_empty() {
-            Ok(Log { sources, warnings, lines })
+            Ok(ParsedLog { sources, warnings, lines })
         } else {
             Err((sources, [warnings, errors].concat()))
         }
     }
 
-    /// Returns all symbols in the facts of the log, sorted. The program for [`Log::steps`] must be
+    /// Returns all symbols in the facts of the log, sorted. The program for [`ParsedLog::steps`] must be
     /// loaded with them.
     pub fn symbols(&self) -> Vec<String> {
         let facts = self.lines.iter().flat_map(ParsedLine::fact_lists).flatten();
@@ -84,8 +83,7 @@ impl Log {
     }
 
     /// Returns a warning if the log says nothing that a program could contradict.
-    // RENAME: warning_if_empty
-    pub fn emptiness(&self) -> Option<Diagnostic> {
+    pub fn warning_if_empty(&self) -> Option<Diagnostic> {
         let has_content =
             |line: &ParsedLine| line.fact_lists().next().is_some() || line.ending.is_some();
         if self.lines.iter().any(has_content) {
@@ -111,13 +109,13 @@ impl Log {
     /// Returns the steps that the log describes, in the order of their last lines.
     ///
     /// # Errors
-    /// Returns the first errors, with spans in [`Log::sources`].
+    /// Returns the first errors, with spans in [`ParsedLog::sources`].
     pub fn steps(&self, program: &Program) -> Result<Vec<LoggedStep>, Vec<Diagnostic>> {
         resolve::steps(program, &self.lines)
     }
 }
 
-/// Adds the symbols in the text of a fact. Syntax errors are left for [`Log::steps`] to report.
+/// Adds the symbols in the text of a fact. Syntax errors are left for [`ParsedLog::steps`] to report.
 fn collect_symbols(fact: &str, symbols: &mut BTreeSet<String>) {
     let mut sources = SourceMap::new();
     let file = sources.add("", fact);

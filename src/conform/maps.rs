@@ -5,7 +5,7 @@
 //! keys, lowest first. Because the form depends only on the entries, and each list and trie is
 //! interned, equal maps have equal identifiers.
 
-use search::words::Slices;
+use search::words::SliceInterner;
 
 /// A map with more entries is a trie.
 const MAX_LIST_LEN: usize = 16;
@@ -45,7 +45,7 @@ pub struct ChangedEntry {
 pub struct MapTable {
     /// A list is stored as alternating keys and values, and a trie as its number of entries
     /// followed by its branches. The two cannot be confused, because only a trie has an odd length.
-    parts: Slices,
+    parts: SliceInterner,
 }
 
 /// `[key, value]`. It is an array so that a stored list can be read in place.
@@ -59,7 +59,7 @@ struct Trie {
 
 impl Default for MapTable {
     fn default() -> Self {
-        let mut parts = Slices::default();
+        let mut parts = SliceInterner::default();
         // The empty list comes first, which makes it `MapId::default()`.
         parts.intern(&[]);
         MapTable { parts }

@@ -25,9 +25,9 @@ use crate::best_first::{Frontier, StateNumber};
 use dedalus::program::{Fact, InitialFact, LocatedFact, Program};
 use dedalus::schedule::ScheduledStep;
 use guide::LogGuide;
-use search::explore::Progress;
+use search::explore::SearchProgress;
 use semantics::budget::{Bound, Budget};
-use semantics::log::{LoggedStep, Options};
+use semantics::log::{LoggedStep, LogGuarantees};
 use std::collections::BTreeSet;
 use system::{LogSystem, RunEnd, Step};
 use verify::statistics::SearchStatistics;
@@ -93,7 +93,7 @@ impl<'a> LogSearch<'a> {
         program: &'a Program,
         log: &[LoggedStep],
         initial_events: &[InitialFact],
-        options: Options,
+        options: LogGuarantees,
         settings: MatchSettings,
         budget: &'a Budget,
     ) -> Self {
@@ -112,7 +112,7 @@ impl<'a> LogSearch<'a> {
     /// Returns the limit that was reached.
     pub fn run(
         &mut self,
-        report_progress: &mut dyn FnMut(Progress),
+        report_progress: &mut dyn FnMut(SearchProgress),
     ) -> Result<Option<MatchedRun>, Bound> {
         let goal = self.frontier.search(&mut self.guide, self.budget, report_progress)?;
         goal.map(|goal| self.run_to(goal, RunEnd::Goal)).transpose()
@@ -181,5 +181,5 @@ impl<'a> LogSearch<'a> {
 
 /// Returns whether a `never` property is about global snapshots, rather than the steps of one node.
 pub fn has_global_invariants(program: &Program) -> bool {
-    program.nevers().any(|relation| program.relation(relation).observer)
+    program.never_relations().any(|relation| program.relation(relation).observer)
 }

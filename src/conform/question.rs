@@ -11,17 +11,17 @@
 mod answer;
 mod replay;
 
-pub use answer::{ConformAnswer, Conformance, Explanation, Failure, LogViolation, NearMiss};
+pub use answer::{ConformAnswer, Conformance, ExplainingRun, ConformFailure, LogViolation, NearMiss};
 
 use crate::matching::{
     DeliveryStrategy, LogSearch, MatchSettings, MatchedRun, has_global_invariants,
 };
 use dedalus::program::{Program, Property};
 use replay::LogProblem;
-use search::explore::Progress;
-use semantics::Impossible;
+use search::explore::SearchProgress;
+use semantics::StepError;
 use semantics::budget::{Bound, Budget};
-use semantics::log::{LoggedStep, Options};
+use semantics::log::{LoggedStep, LogGuarantees};
 use verify::statistics::SearchStatistics;
 
 /// The caps, in the order in which they are tried.
@@ -78,7 +78,7 @@ impl StateLimit {
 /// let steps = log.steps(&model.program).unwrap();
 ///
 /// let budget = Budget::default();
-/// let answer = conform(&model.program, &steps, Options::default(), &budget, &mut |_| ()).unwrap();
+/// let answer = conform(&model.program, &steps, LogGuarantees::default(), &budget, &mut |_| ()).unwrap();
 /// assert!(matches!(answer.result, Conformance::Refused { logged: 1, .. }));
 /// ```
 ///
@@ -92,10 +92,10 @@ impl StateLimit {
 pub fn conform(
     program: &Program,
     log: &[LoggedStep],
-    options: Options,
+    options: LogGuarantees,
     budget: &Budget,
-    report_progress: &mut dyn FnMut(Progress),
-) -> Result<ConformAnswer, Box<Failure>> {
+    report_progress: &mut dyn FnMut(SearchProgress),
+) -> Result<ConformAnswer, Box<ConformFailure>> {
     let problem = LogProblem::new(program, log, options, budget);
     let mut searches = Searches {
         problem: &problem,
@@ -122,14 +122,14 @@ pub fn conform(
 /// Checks whether a log was only accepted because its lines could be reordered, given the
 /// `accepted` run.
 ///
-/// If a short search shows that the log violates an invariant with [`Options::ordered`], returns
+/// If a short search shows that the log violates an invariant with [`LogGuarantees::ordered`], returns
 /// the index of the logged step at which it does, and the invariant. Only programs with an
 /// invariant across nodes are searched.
 pub fn violation_in_order(
     program: &Program,
     log: &[LoggedStep],
-    options: Options,
-    accepted: &Explanation,
+    options: LogGuarantees,
+    accepted: &ExplainingRun,
     budget: &Budget,
 ) -> Option<(usize, Property)> {
     const STATE_LIMIT: StateLimit = StateLimit { base: 20_000, per_logged_step: 16 };
@@ -143,8 +143,8 @@ pub fn violation_in_order(
     tracing::info!("the accepted run reorders the log: checking invariants in the logged order");
     let max_states = budget.max_states.min(STATE_LIMIT.for_log(log));
     let max_transitions = budget.max_transitions.min(TRANSITIONS_PER_STATE * max_states);
-    let budget = Budget { max_states, max_transitions, ..budget.half() };
-    let options = Options { ordered: true, ..options };
+    let budget = Budget { max_states, max_transitions, ..budget.with_half_the_time() };
+    let options = LogGuarantees { ordered: true, ..options };
     let answer = conform(program, log, options, &budget, &mut |_| ()).ok()?;
     match answer.result {
         Conformance::Violated { logged, violation } => Some((logged, violation.property)),
@@ -155,7 +155,7 @@ pub fn violation_in_order(
 /// What the searches for one log share.
 struct Searches<'a> {
     problem: &'a LogProblem<'a>,
-    report_progress: &'a mut dyn FnMut(Progress),
+    report_progress: &'a mut dyn FnMut(SearchProgress),
     statistics: SearchStatistics,
     /// Whether a run was found that explains the log but violates a property. Later searches leave
     /// out such runs.
@@ -169,7 +169,7 @@ enum SearchOutcome {
 }
 
 impl Searches<'_> {
-    fn search_with_rising_caps(&mut self) -> Result<Conformance, Box<Failure>> {
+    fn search_with_rising_caps(&mut self) -> Result<Conformance, Box<ConformFailure>> {
         let mut result = self.inconclusive(Bound::Copies);
         for cap in CAPS {
             let SearchOutcome::Answered(answer) = self.search_with_cap(cap)? else {
@@ -197,7 +197,7 @@ impl Searches<'_> {
         Ok(result)
     }
 
-    fn search_with_cap(&mut self, cap: u32) -> Result<SearchOutcome, Box<Failure>> {
+    fn search_with_cap(&mut self, cap: u32) -> Result<SearchOutcome, Box<ConformFailure>> {
         // Strategies are about messages that arrive without a line, which a complete log rules out.
         if !self.problem.options.complete {
             for ShortSearch { strategy, limit } in SHORT_SEARCHES {
@@ -218,7 +218,7 @@ impl Searches<'_> {
         cap: u32,
         strategy: DeliveryStrategy,
         max_states: usize,
-    ) -> Result<Option<SearchOutcome>, Box<Failure>> {
+    ) -> Result<Option<SearchOutcome>, Box<ConformFailure>> {
         let LogProblem { program, initial_events, log, options, budget } = self.problem;
         let spent = self.statistics;
         let remaining = budget.search_share().after(spent.states, spent.transitions);
@@ -262,7 +262,7 @@ impl Searches<'_> {
         Ok(Some(SearchOutcome::Answered(answer)))
     }
 
-    fn confirm_acceptance(&mut self, run: &MatchedRun) -> Result<SearchOutcome, Box<Failure>> {
+    fn confirm_acceptance(&mut self, run: &MatchedRun) -> Result<SearchOutcome, Box<ConformFailure>> {
         let replayed = self.problem.replay(run);
         if run.violates && replayed.is_ok() {
             self.has_violating_run = true;
@@ -274,7 +274,7 @@ impl Searches<'_> {
         &self,
         logged: usize,
         run: &MatchedRun,
-    ) -> Result<SearchOutcome, Box<Failure>> {
+    ) -> Result<SearchOutcome, Box<ConformFailure>> {
         let replayed = self.problem.replay_violation(logged, run).transpose();
         self.judge_replay(run, replayed.expect("internal error: no violation replays"))
     }
@@ -284,11 +284,11 @@ impl Searches<'_> {
     fn judge_replay(
         &self,
         run: &MatchedRun,
-        replayed: Result<Conformance, Impossible>,
-    ) -> Result<SearchOutcome, Box<Failure>> {
+        replayed: Result<Conformance, StepError>,
+    ) -> Result<SearchOutcome, Box<ConformFailure>> {
         let why = match replayed {
             Ok(answer) => return Ok(SearchOutcome::Answered(answer)),
-            Err(Impossible::NotInFlight { .. }) => return Ok(SearchOutcome::Spurious),
+            Err(StepError::NotInFlight { .. }) => return Ok(SearchOutcome::Spurious),
             Err(why) => why,
         };
         if let Some(bound) = why.bound() {
@@ -328,7 +328,7 @@ impl Searches<'_> {
 
         let mut suspects = search.first_unexplained_of_each_node();
         suspects.retain(|&suspect| {
-            let can_precede = !options.ordered || log[suspect].first_line() < log[refused].line();
+            let can_precede = !options.ordered || log[suspect].first_line() < log[refused].last_line();
             log[suspect].node != log[refused].node && can_precede
         });
         suspects

@@ -4,15 +4,15 @@
 mod near_miss;
 
 use crate::keywords::ConformVerdict;
-use crate::question::{ConformAnswer, Conformance, Explanation, LogViolation};
+use crate::question::{ConformAnswer, Conformance, ExplainingRun, LogViolation};
 use dedalus::program::{Program, PropertyKind};
 use dedalus::source::SourceMap;
 use itertools::Itertools;
-use report::document::{Document, Headline, Part, Row, Text};
+use report::document::{Document, Headline, DocumentPart, LabeledRow, Text};
 use report::style::Tone;
 use report::words::counted;
-use semantics::Impossible;
-use semantics::log::{LoggedStep, Options};
+use semantics::StepError;
+use semantics::log::{LoggedStep, LogGuarantees};
 use std::collections::BTreeMap;
 use watershed::json::Statistics;
 use watershed::view;
@@ -36,7 +36,7 @@ pub struct ConformCase<'a> {
     /// The program as the user wrote it.
     pub program: &'a Program,
     /// Which runs can explain the log.
-    pub options: Options,
+    pub options: LogGuarantees,
     /// The steps that the log describes.
     pub steps: &'a [LoggedStep],
     /// What [`crate::question::conform`] returned.
@@ -52,11 +52,11 @@ impl ConformCase<'_> {
 
     /// Returns the number of the last line of a logged step, or 0 if the log is empty.
     pub fn line(&self, logged: usize) -> usize {
-        self.steps.get(logged).map_or(0, |step| step.line())
+        self.steps.get(logged).map_or(0, |step| step.last_line())
     }
 
-    fn quote_lines(&self, logged: usize) -> impl Iterator<Item = Row> {
-        self.lines(logged).map(|(number, text)| Row::new(format!("line {number}"), text))
+    fn quote_lines(&self, logged: usize) -> impl Iterator<Item = LabeledRow> {
+        self.lines(logged).map(|(number, text)| LabeledRow::new(format!("line {number}"), text))
     }
 }
 
@@ -76,7 +76,7 @@ pub fn headline(case: &ConformCase<'_>) -> Headline {
                 format!(" up to line {}", case.line(*logged))
             };
             // With several invariants, different runs may violate different ones.
-            let invariant = match case.program.nevers().count() {
+            let invariant = match case.program.never_relations().count() {
                 1 => format!("`{}`", case.program.show_property(&violation.property)),
                 _ => "an invariant".to_string(),
             };
@@ -84,7 +84,7 @@ pub fn headline(case: &ConformCase<'_>) -> Headline {
             Headline::new(ConformVerdict::Violated, Tone::Bad, text)
         }
         Conformance::Refused { logged, limit, .. } => {
-            let line = case.steps[*logged].line();
+            let line = case.steps[*logged].last_line();
             let extent = if limit.is_some() { "lines 1 to" } else { "line" };
             let text = format!("no run of the program explains {extent} {line} of {log}");
             Headline::new(ConformVerdict::Refused, Tone::Bad, text)
@@ -109,7 +109,7 @@ pub fn document<'a>(case: &'a ConformCase<'a>, statistics: &Statistics) -> Docum
     }
 }
 
-fn evidence_rows(case: &ConformCase<'_>) -> Vec<Row> {
+fn evidence_rows(case: &ConformCase<'_>) -> Vec<LabeledRow> {
     let mut rows = Vec::new();
     match &case.answer.result {
         Conformance::Accepted(run) => {
@@ -134,25 +134,25 @@ fn evidence_rows(case: &ConformCase<'_>) -> Vec<Row> {
     rows
 }
 
-fn run_row(run: &Explanation) -> Row {
+fn run_row(run: &ExplainingRun) -> LabeledRow {
     let steps = counted(run.logged.len() as u64, "step");
     let text = match run.logged.iter().filter(|logged| logged.is_none()).count() {
         0 => format!("{steps}, all of them in the log"),
         unlogged => format!("{steps}, {unlogged} of them not in the log"),
     };
-    Row::new("run", text)
+    LabeledRow::new("run", text)
 }
 
-fn invariants_row(program: &Program) -> Option<Row> {
+fn invariants_row(program: &Program) -> Option<LabeledRow> {
     let nevers = program.properties.iter().filter(|property| property.kind == PropertyKind::Never);
     let names: Vec<String> = nevers.map(|property| program.show_property(property)).collect();
     if names.is_empty() {
         return None;
     }
-    Some(Row::new("satisfies", names.join(", ")))
+    Some(LabeledRow::new("satisfies", names.join(", ")))
 }
 
-fn faults_row(run: &Explanation) -> Option<Row> {
+fn faults_row(run: &ExplainingRun) -> Option<LabeledRow> {
     let mut counts: BTreeMap<&str, u64> = BTreeMap::new();
     for fault in run.schedule.stem.iter().flat_map(|step| &step.faults) {
         *counts.entry(fault.kind().name()).or_default() += 1;
@@ -161,10 +161,10 @@ fn faults_row(run: &Explanation) -> Option<Row> {
         return None;
     }
     let text = counts.into_iter().map(|(name, count)| counted(count, name)).join(", ");
-    Some(Row::new("faults", text))
+    Some(LabeledRow::new("faults", text))
 }
 
-fn violation_row(case: &ConformCase<'_>, violation: &LogViolation) -> Row {
+fn violation_row(case: &ConformCase<'_>, violation: &LogViolation) -> LabeledRow {
     let LogViolation { property, facts, run } = violation;
     // The facts of a generated helper relation would mean nothing to the user.
     let what = if case.program.helpers.contains(&property.relation) {
@@ -173,35 +173,35 @@ fn violation_row(case: &ConformCase<'_>, violation: &LogViolation) -> Row {
         facts_or_nothing(facts.clone()).and(" holds")
     };
     let when = match run.logged.iter().flatten().next_back() {
-        Some(&last) => format!(" after line {}", case.steps[last].line()),
+        Some(&last) => format!(" after line {}", case.steps[last].last_line()),
         None => " before any line".to_string(),
     };
     let name = case.program.show_property(property);
-    Row::new("violated", Text::from(format!("{name}: in one such run, ")).and(what).and(when))
+    LabeledRow::new("violated", Text::from(format!("{name}: in one such run, ")).and(what).and(when))
 }
 
 /// Returns the rows about what the answer leaves open, such as which line is really to blame.
-fn caveat_rows(case: &ConformCase<'_>) -> Vec<Row> {
+fn caveat_rows(case: &ConformCase<'_>) -> Vec<LabeledRow> {
     let mut rows = Vec::new();
     if let Conformance::Open { is_explained: true, .. } = case.answer.result {
         let text =
             "a run explains the log but violates an invariant; it is not known whether all do";
-        rows.push(Row::new("run", text));
+        rows.push(LabeledRow::new("run", text));
     }
     if let Some(bound) = case.answer.limit() {
         let reason = advice::meaning(bound);
-        rows.push(Row::new("", format!("the first wrong line may be an earlier one: {reason}")));
+        rows.push(LabeledRow::new("", format!("the first wrong line may be an earlier one: {reason}")));
     }
     for &suspect in case.answer.suspects() {
         rows.extend(case.quote_lines(suspect));
         let text = "no run explains this line either, which may be why the message is missing";
-        rows.push(Row::new("", text));
+        rows.push(LabeledRow::new("", text));
     }
     rows
 }
 
 /// Returns the command that replays the run, and what to try next.
-fn next_steps<'a>(case: &ConformCase<'_>) -> Part<'a> {
+fn next_steps<'a>(case: &ConformCase<'_>) -> DocumentPart<'a> {
     let mut hints = Vec::new();
     hints.extend(fault_hint(case));
     hints.extend(log_option_hints(case));
@@ -215,7 +215,7 @@ fn next_steps<'a>(case: &ConformCase<'_>) -> Part<'a> {
         if bytes <= MAX_COMMAND_BYTES
             && let Some(words) = case.shell_words
         {
-            commands = view::replays(words, None, &[schedule]);
+            commands = view::replay_commands(words, None, &[schedule]);
         } else {
             hints.push("`--format json` prints the run".to_string());
         }
@@ -234,7 +234,7 @@ fn next_steps<'a>(case: &ConformCase<'_>) -> Part<'a> {
 fn fault_hint(case: &ConformCase<'_>) -> Option<String> {
     let Conformance::Refused { attempts, .. } = &case.answer.result else { return None };
     let attempt = attempts.first()?;
-    if let Err(Impossible::OutOfOrder { .. }) = attempt.step {
+    if let Err(StepError::OutOfOrder { .. }) = attempt.step {
         let omissions = case.program.faults.omissions + 1;
         return Some(format!(
             "add `--omissions {omissions}` or more if messages can be lost, \
@@ -273,7 +273,7 @@ fn log_option_hints(case: &ConformCase<'_>) -> Vec<String> {
 
 /// Names the `may` rules whose limits a run exceeds. A log with inputs may do so, but `replay`
 /// enforces the limits.
-fn input_limit_hints(program: &Program, run: &Explanation) -> Vec<String> {
+fn input_limit_hints(program: &Program, run: &ExplainingRun) -> Vec<String> {
     let mut hints = Vec::new();
     for rule in &program.environment.inputs {
         let offers = run.schedule.steps().flat_map(|step| &step.input);

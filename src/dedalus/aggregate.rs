@@ -1,6 +1,6 @@
 //! The aggregate functions (semantics §1, *Aggregates*).
 //!
-//! To add one, define it here: its name, its [`Behavior`] and, if it is arithmetic, its fold. The
+//! To add one, define it here: its name, its [`AggregateBehavior`] and, if it is arithmetic, its fold. The
 //! parser, all evaluators, the analyses and the searches follow from that. The exception is
 //! the search with unknown inputs, which rejects arithmetic functions other than `sum`.
 
@@ -22,8 +22,7 @@ pub enum AggregateFunction {
 
 /// How the result of an aggregate function depends on the tuples of a group.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-// RENAME: AggregateBehavior
-pub enum Behavior {
+pub enum AggregateBehavior {
     /// The number of tuples. It grows with the group.
     Count,
     /// The minimum for `Less`, and the maximum for `Greater`.
@@ -35,8 +34,7 @@ pub enum Behavior {
 
 /// The accumulator of an arithmetic function, which alone determines the result.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
-// RENAME: AggregateTotals
-pub struct Totals {
+pub struct AggregateTotals {
     /// The sum, which is exact because a group has fewer than 2⁶⁴ tuples.
     sum: i128,
 }
@@ -61,28 +59,28 @@ impl AggregateFunction {
     }
 
     /// How the result depends on the group.
-    pub fn behavior(self) -> Behavior {
+    pub fn behavior(self) -> AggregateBehavior {
         match self {
-            AggregateFunction::Count => Behavior::Count,
-            AggregateFunction::Sum => Behavior::Arithmetic,
-            AggregateFunction::Min => Behavior::Best(Ordering::Less),
-            AggregateFunction::Max => Behavior::Best(Ordering::Greater),
+            AggregateFunction::Count => AggregateBehavior::Count,
+            AggregateFunction::Sum => AggregateBehavior::Arithmetic,
+            AggregateFunction::Min => AggregateBehavior::Best(Ordering::Less),
+            AggregateFunction::Max => AggregateBehavior::Best(Ordering::Greater),
         }
     }
 
     /// Adds a value to the totals of an arithmetic function.
-    pub fn add(self, totals: Totals, value: i64) -> Totals {
-        Totals { sum: totals.sum + i128::from(value) }
+    pub fn add(self, totals: AggregateTotals, value: i64) -> AggregateTotals {
+        AggregateTotals { sum: totals.sum + i128::from(value) }
     }
 
     /// Takes a value out of the totals of an arithmetic function. It must have been added.
-    pub fn remove(self, totals: Totals, value: i64) -> Totals {
-        Totals { sum: totals.sum - i128::from(value) }
+    pub fn remove(self, totals: AggregateTotals, value: i64) -> AggregateTotals {
+        AggregateTotals { sum: totals.sum - i128::from(value) }
     }
 
     /// Returns the result of an arithmetic function for a group with at least one tuple, or `None`
     /// if it exceeds 64 bits.
-    pub fn result(self, totals: Totals) -> Option<i64> {
+    pub fn result(self, totals: AggregateTotals) -> Option<i64> {
         i64::try_from(totals.sum).ok()
     }
 }

@@ -32,8 +32,7 @@ impl Severity {
 
 /// A position in the source, with a short text about it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-// RENAME: SpanLabel
-pub struct Label {
+pub struct SpanLabel {
     /// The position.
     pub span: Span,
     /// The text, a few words long. It may be empty.
@@ -48,9 +47,9 @@ pub struct Diagnostic {
     /// The message: one sentence with a lower-case first letter and without a full stop.
     pub message: String,
     /// The position of the problem. Usage errors have none.
-    pub primary: Option<Label>,
+    pub primary: Option<SpanLabel>,
     /// Other positions that help to explain the problem.
-    pub secondary: Vec<Label>,
+    pub secondary: Vec<SpanLabel>,
     /// Suggestions that solve the problem.
     pub help: Vec<String>,
 }
@@ -74,22 +73,20 @@ impl Diagnostic {
         message: impl Into<String>,
         label: impl Into<String>,
     ) -> Self {
-        Diagnostic { primary: Some(Label { span, text: label.into() }), ..Self::new(code, message) }
+        Diagnostic { primary: Some(SpanLabel { span, text: label.into() }), ..Self::new(code, message) }
     }
 
     /// Adds a secondary label, such as "first declared here".
     #[must_use]
-    // RENAME: with_label
-    pub fn with(mut self, span: Span, text: impl Into<String>) -> Self {
-        self.secondary.push(Label { span, text: text.into() });
+    pub fn with_label(mut self, span: Span, text: impl Into<String>) -> Self {
+        self.secondary.push(SpanLabel { span, text: text.into() });
         self
     }
 
     /// Sets the primary position, unless the diagnostic has one already.
     #[must_use]
-    // RENAME: or_at
-    pub fn about(mut self, span: Span, label: impl Into<String>) -> Self {
-        self.primary.get_or_insert(Label { span, text: label.into() });
+    pub fn or_at(mut self, span: Span, label: impl Into<String>) -> Self {
+        self.primary.get_or_insert(SpanLabel { span, text: label.into() });
         self
     }
 

@@ -6,7 +6,7 @@
 //! parser, all evaluators and the checks follow from that.
 
 use crate::lattice::{Lattice, bottom};
-use crate::value::{Shape, TooLarge, Value};
+use crate::value::{CompoundShape, ValueTooLarge, Value};
 use itertools::Itertools;
 use serde::{Deserialize, Serialize};
 use std::any::Any;
@@ -68,15 +68,14 @@ pub enum RuntimeError {
     ValueTooLarge,
 }
 
-impl From<TooLarge> for RuntimeError {
-    fn from(_: TooLarge) -> Self {
+impl From<ValueTooLarge> for RuntimeError {
+    fn from(_: ValueTooLarge) -> Self {
         RuntimeError::ValueTooLarge
     }
 }
 
 /// The executable body of a join or a function that a program declares.
-// RENAME: Callable
-pub trait Call: Any + std::fmt::Debug + Send + Sync + UnwindSafe + RefUnwindSafe {
+pub trait Callable: Any + std::fmt::Debug + Send + Sync + UnwindSafe + RefUnwindSafe {
     /// Computes the function.
     ///
     /// # Errors
@@ -90,8 +89,7 @@ pub struct Declared<T> {
     /// The name in the program.
     pub name: Arc<str>,
     /// What the name stands for.
-    // RENAME: definition
-    pub meaning: Arc<T>,
+    pub definition: Arc<T>,
 }
 
 /// Always fails: the meaning of a declaration is code, which cannot be sent to another process.
@@ -109,7 +107,7 @@ impl<'de, T> Deserialize<'de> for Declared<T> {
 
 impl<T> Clone for Declared<T> {
     fn clone(&self) -> Self {
-        Declared { name: self.name.clone(), meaning: self.meaning.clone() }
+        Declared { name: self.name.clone(), definition: self.definition.clone() }
     }
 }
 
@@ -141,33 +139,30 @@ impl<T> Hash for Declared<T> {
 
 /// A function that a program declares.
 #[derive(Debug)]
-// RENAME: UserFunction
-pub struct OwnFunction {
+pub struct UserFunction {
     /// The types of the parameters, where declared.
     pub parameters: Vec<Option<Lattice>>,
     /// The type of the result, where declared.
     pub result: Option<Lattice>,
     /// The law that the program promises with `monotone` or `morphism`, if any.
-    // RENAME: monotonicity
-    pub role: Option<Role>,
+    pub monotonicity: Option<Monotonicity>,
     /// The function itself.
-    pub body: Arc<dyn Call>,
+    pub body: Arc<dyn Callable>,
     /// Set if the promise is proved for all values.
     pub proved: OnceLock<()>,
     /// Without a proof, a sample of the arguments of the calls so far, on which
     /// `Program::broken_law` tests the promise.
-    // RENAME: samples
-    pub met: Mutex<BTreeSet<Vec<Value>>>,
+    pub samples: Mutex<BTreeSet<Vec<Value>>>,
 }
 
-impl OwnFunction {
+impl UserFunction {
     fn has_unproved_law(&self) -> bool {
-        self.role.is_some() && self.proved.get().is_none()
+        self.monotonicity.is_some() && self.proved.get().is_none()
     }
 
     fn call(&self, arguments: &[Value]) -> Result<Value, RuntimeError> {
         if self.has_unproved_law() {
-            record_samples(&self.met, [arguments.to_vec()]);
+            record_samples(&self.samples, [arguments.to_vec()]);
         }
         self.body.call(arguments)
     }
@@ -221,14 +216,12 @@ pub enum Function {
     /// `values(V)`: the elements of the values of all versions, as a set.
     Values,
     /// A function that the program declares.
-    // RENAME: UserDefined
-    Own(Declared<OwnFunction>),
+    UserDefined(Declared<UserFunction>),
 }
 
 /// How the result of a function depends on an argument that grows in a lattice.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-// RENAME: Monotonicity
-pub enum Role {
+pub enum Monotonicity {
     /// The function preserves joins: f(a ⊔ b) = f(a) ⊔ f(b). This implies that it is monotone.
     Morphism,
     /// The function preserves the order: a ⊑ b implies f(a) ⊑ f(b). An example is `size`.
@@ -240,7 +233,7 @@ impl Function {
     /// has no proof (W1703).
     pub fn has_unproved_law(&self) -> bool {
         match self {
-            Function::Own(declared) => declared.meaning.has_unproved_law(),
+            Function::UserDefined(declared) => declared.definition.has_unproved_law(),
             Function::Above(lattice) | Function::Join(lattice) => !lattice.is_proved(),
             Function::Versions(Some(lattice)) => !lattice.is_proved(),
             _ => false,
@@ -277,8 +270,7 @@ impl Function {
 
     /// Specializes `|` or `versions` to an argument of type `lattice`. Returns `None` for functions
     /// that need no type, or do not accept this one.
-    // RENAME: specialize
-    pub fn for_type(&self, lattice: &Lattice) -> Option<Function> {
+    pub fn specialize(&self, lattice: &Lattice) -> Option<Function> {
         match (self, lattice) {
             (Function::Merge, _) => Some(Function::Join(lattice.clone())),
             (Function::Versions(None), Lattice::Dom(types)) => {
@@ -292,36 +284,35 @@ impl Function {
     /// Returns the lattice in which the result grows, and how, if the argument with index
     /// `argument` grows in `lattice` while the others stay fixed. For example, `size` is monotone
     /// from `set` to `max`. Returns `None` if the result is not known to grow.
-    // RENAME: monotonicity_in
-    pub fn of_lattice(&self, argument: usize, lattice: &Lattice) -> Option<(Lattice, Role)> {
+    pub fn monotonicity_in(&self, argument: usize, lattice: &Lattice) -> Option<(Lattice, Monotonicity)> {
         match (self, lattice) {
             (Function::Size, Lattice::Set | Lattice::Map(_)) | (Function::Sum, Lattice::Set) => {
-                Some((Lattice::Max, Role::Monotone))
+                Some((Lattice::Max, Monotonicity::Monotone))
             }
             (Function::Sum, Lattice::Map(values)) if **values == Lattice::Max => {
-                Some((Lattice::Max, Role::Monotone))
+                Some((Lattice::Max, Monotonicity::Monotone))
             }
             (Function::Min | Function::Max, Lattice::Max | Lattice::Min) => {
-                Some((lattice.clone(), Role::Morphism))
+                Some((lattice.clone(), Monotonicity::Morphism))
             }
             // Keys and values alternate, so this argument is a value.
             (Function::Map, _) if argument % 2 == 1 => {
-                Some((Lattice::Map(lattice.clone().into()), Role::Morphism))
+                Some((Lattice::Map(lattice.clone().into()), Monotonicity::Morphism))
             }
             (Function::Join(joined), _) if joined == lattice => {
-                Some((lattice.clone(), Role::Morphism))
+                Some((lattice.clone(), Monotonicity::Morphism))
             }
-            (Function::Merge, _) => Some((lattice.clone(), Role::Morphism)),
+            (Function::Merge, _) => Some((lattice.clone(), Monotonicity::Morphism)),
             (Function::Versions(_), Lattice::Dom(types)) => {
                 let (versions, _) = &**types;
-                Some((versions.clone(), Role::Morphism))
+                Some((versions.clone(), Monotonicity::Morphism))
             }
-            (Function::Own(declared), _) => {
-                let parameter_type = declared.meaning.parameters.get(argument)?.as_ref()?;
+            (Function::UserDefined(declared), _) => {
+                let parameter_type = declared.definition.parameters.get(argument)?.as_ref()?;
                 if parameter_type != lattice {
                     return None;
                 }
-                Some((declared.meaning.result.clone()?, declared.meaning.role?))
+                Some((declared.definition.result.clone()?, declared.definition.monotonicity?))
             }
             _ => None,
         }
@@ -355,7 +346,7 @@ impl Function {
                 join_all(lattice, entries(map)?.map(|(version, _)| version))
             }
             (Function::Values, &[map]) => union_of_values(map),
-            (Function::Own(declared), _) => declared.meaning.call(arguments),
+            (Function::UserDefined(declared), _) => declared.definition.call(arguments),
             _ => unreachable!("internal error: a function with a wrong number of arguments"),
         }
     }
@@ -398,7 +389,7 @@ fn set_of_entries(map: Value) -> Result<Value, RuntimeError> {
 
 /// Returns whether `b` ⊑ `a`, where either may be ⊥.
 fn is_above(lattice: &Lattice, a: Value, b: Value) -> Result<bool, RuntimeError> {
-    match (lattice.admit(a)?, lattice.admit(b)?) {
+    match (lattice.normalize(a)?, lattice.normalize(b)?) {
         (_, None) => Ok(true),
         (None, Some(_)) => Ok(false),
         (Some(a), Some(b)) => Ok(lattice.join(a, b)? == a),
@@ -408,7 +399,7 @@ fn is_above(lattice: &Lattice, a: Value, b: Value) -> Result<bool, RuntimeError>
 fn join_all(lattice: &Lattice, values: impl Iterator<Item = Value>) -> Result<Value, RuntimeError> {
     let mut joined = None;
     for value in values {
-        joined = lattice.join_optional(joined, lattice.admit(value)?)?;
+        joined = lattice.join_optional(joined, lattice.normalize(value)?)?;
     }
     Ok(joined.unwrap_or_else(bottom))
 }
@@ -439,9 +430,9 @@ pub fn members(
 ) -> Result<impl ExactSizeIterator<Item = Value> + Clone, RuntimeError> {
     let compound = collection.compound().ok_or(RuntimeError::NotASet)?;
     let parts_per_member = match compound.shape() {
-        Shape::Set => 1,
-        Shape::Map => 2,
-        Shape::Tuple => return Err(RuntimeError::NotASet),
+        CompoundShape::Set => 1,
+        CompoundShape::Map => 2,
+        CompoundShape::Tuple => return Err(RuntimeError::NotASet),
     };
     Ok(compound.parts().iter().copied().step_by(parts_per_member))
 }

@@ -10,9 +10,9 @@
 
 mod finite;
 
-use crate::function::{Call, Declared, RuntimeError, record_samples};
+use crate::function::{Callable, Declared, RuntimeError, record_samples};
 use crate::value::Value;
-pub use finite::{NoOrder, Order};
+pub use finite::{NotALattice, FiniteLattice};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, OnceLock};
@@ -49,40 +49,36 @@ pub enum Lattice {
     /// replaces all smaller ones. The pair has the lattice of the versions, and that of the values.
     Dom(Box<(Lattice, Lattice)>),
     /// A finite set of values with a declared order.
-    // RENAME: Finite
-    Order(Declared<Order>),
+    Finite(Declared<FiniteLattice>),
     /// Tuples whose fields merge. `{}` stands for a field that is ⊥.
     Record(Vec<Lattice>),
     /// Tuples with a declared join.
-    // RENAME: UserDefined
-    Own(Declared<OwnLattice>),
+    UserDefined(Declared<UserLattice>),
 }
 
 /// A type that a program declares by its join.
 #[derive(Debug)]
-// RENAME: UserLattice
-pub struct OwnLattice {
+pub struct UserLattice {
     /// The type of each field, where declared.
     pub fields: Vec<Option<Lattice>>,
     /// The join.
-    pub join: Arc<dyn Call>,
+    pub join: Arc<dyn Callable>,
     /// Set if the laws of the join are proved for all values.
     pub proved: OnceLock<()>,
     /// Without a proof, a sample of the values joined so far, on which [`Program::broken_law`]
     /// tests the laws.
     ///
     /// [`Program::broken_law`]: crate::program::Program::broken_law
-    // RENAME: samples
-    pub met: Mutex<BTreeSet<Value>>,
+    pub samples: Mutex<BTreeSet<Value>>,
 }
 
-impl OwnLattice {
+impl UserLattice {
     /// Checks that a value is a tuple whose fields have the declared types.
     fn check_fields(&self, value: Value) -> Result<(), RuntimeError> {
         let fields = tuple_fields(value, self.fields.len())?;
         for (lattice, &field) in self.fields.iter().zip(fields) {
             if let Some(lattice) = lattice {
-                lattice.admit(field)?;
+                lattice.normalize(field)?;
             }
         }
         Ok(())
@@ -90,7 +86,7 @@ impl OwnLattice {
 
     fn join(&self, a: Value, b: Value) -> Result<Value, RuntimeError> {
         if self.proved.get().is_none() {
-            record_samples(&self.met, [a, b]);
+            record_samples(&self.samples, [a, b]);
         }
         self.join.call(&[a, b])
     }
@@ -105,20 +101,19 @@ impl Lattice {
     ///
     /// # Errors
     /// Fails if the value does not belong to this type.
-    // RENAME: normalize
-    pub fn admit(&self, value: Value) -> Result<Option<Value>, RuntimeError> {
+    pub fn normalize(&self, value: Value) -> Result<Option<Value>, RuntimeError> {
         if value.elements() == Some(&[]) {
             return Ok(None);
         }
         match self {
             Lattice::Max | Lattice::Min => Ok(Some(value)),
             Lattice::Bool(true_symbol) if *true_symbol == value => Ok(Some(value)),
-            Lattice::Order(order) if order.meaning.contains(value) => Ok(Some(value)),
+            Lattice::Finite(order) if order.definition.contains(value) => Ok(Some(value)),
             Lattice::Set if value.elements().is_some() => Ok(Some(value)),
-            Lattice::Bool(_) | Lattice::Order(_) | Lattice::Set => Err(RuntimeError::OtherType),
+            Lattice::Bool(_) | Lattice::Finite(_) | Lattice::Set => Err(RuntimeError::OtherType),
             Lattice::Record(types) => normalize_record(types, value),
-            Lattice::Own(declared) => {
-                declared.meaning.check_fields(value)?;
+            Lattice::UserDefined(declared) => {
+                declared.definition.check_fields(value)?;
                 Ok(Some(value))
             }
             Lattice::Map(values) => normalize_map(values, value),
@@ -139,8 +134,8 @@ impl Lattice {
             Lattice::Set => "expected a set, such as `{X}`",
             Lattice::Map(_) => "expected a map whose values have the right type, such as `{K: V}`",
             Lattice::Dom(_) => "expected a map from a version to a value, such as `{{a: 1}: {V}}`",
-            Lattice::Order(_) => "expected one of the values that the type orders",
-            Lattice::Record(_) | Lattice::Own(_) => {
+            Lattice::Finite(_) => "expected one of the values that the type orders",
+            Lattice::Record(_) | Lattice::UserDefined(_) => {
                 "expected a tuple with the fields of the type, such as `(T, V)`"
             }
         }
@@ -156,11 +151,11 @@ impl Lattice {
             Lattice::Min => Ok(a.min(b)),
             Lattice::Bool(true_symbol) => Ok(*true_symbol),
             _ if a == b => Ok(a),
-            Lattice::Order(order) => order.meaning.join(a, b).ok_or(RuntimeError::OtherType),
+            Lattice::Finite(order) => order.definition.join(a, b).ok_or(RuntimeError::OtherType),
             Lattice::Record(types) => {
                 build_record(combine_fields(types, a, b, Lattice::join_optional)?)
             }
-            Lattice::Own(declared) => declared.meaning.join(a, b),
+            Lattice::UserDefined(declared) => declared.definition.join(a, b),
             Lattice::Set => {
                 let a = a.elements().unwrap_or_default();
                 let b = b.elements().unwrap_or_default();
@@ -196,11 +191,11 @@ impl Lattice {
             Lattice::Min => Some(a.max(b)),
             _ if a == b => Some(a),
             Lattice::Bool(true_symbol) => Some(*true_symbol),
-            Lattice::Order(order) => order.meaning.meet(a, b),
+            Lattice::Finite(order) => order.definition.meet(a, b),
             Lattice::Record(types) => meet_records(types, a, b),
             Lattice::Set => meet_sets(a.elements()?, b.elements()?),
             Lattice::Map(values) => meet_maps(values, a, b),
-            Lattice::Own(_) | Lattice::Dom(_) => {
+            Lattice::UserDefined(_) | Lattice::Dom(_) => {
                 if self.join(a, b) == Ok(b) {
                     Some(a)
                 } else if self.join(b, a) == Ok(a) {
@@ -215,14 +210,13 @@ impl Lattice {
     /// Returns a join decomposition of `value`: parts such that `value` ⊑ u if and only if all
     /// parts are ⊑ u. For example, the set `{a, b}` has the parts `{a}` and `{b}`. A value that
     /// cannot be split, such as one with a declared join, is returned whole.
-    // RENAME: decompose
-    pub fn parts(&self, value: Value) -> Vec<Value> {
+    pub fn decompose(&self, value: Value) -> Vec<Value> {
         match self {
-            Lattice::Max | Lattice::Min | Lattice::Bool(_) | Lattice::Own(_) | Lattice::Dom(_) => {
+            Lattice::Max | Lattice::Min | Lattice::Bool(_) | Lattice::UserDefined(_) | Lattice::Dom(_) => {
                 vec![value]
             }
-            Lattice::Order(order) => {
-                let elements = order.meaning.elements().iter().copied();
+            Lattice::Finite(order) => {
+                let elements = order.definition.elements().iter().copied();
                 elements.filter(|&element| self.is_below(element, value)).collect()
             }
             Lattice::Set => {
@@ -235,9 +229,9 @@ impl Lattice {
     }
 
     /// Returns the declared types whose joins merge values of this type.
-    pub fn declared_joins(&self) -> Vec<&Declared<OwnLattice>> {
+    pub fn declared_joins(&self) -> Vec<&Declared<UserLattice>> {
         match self {
-            Lattice::Own(declared) => vec![declared],
+            Lattice::UserDefined(declared) => vec![declared],
             Lattice::Map(values) => values.declared_joins(),
             Lattice::Dom(types) => {
                 let (versions, values) = &**types;
@@ -252,7 +246,7 @@ impl Lattice {
     /// a declared join are checked on small values only.
     pub fn is_proved(&self) -> bool {
         match self {
-            Lattice::Own(declared) => declared.meaning.proved.get().is_some(),
+            Lattice::UserDefined(declared) => declared.definition.proved.get().is_some(),
             Lattice::Map(values) => values.is_proved(),
             Lattice::Dom(types) => {
                 let (versions, values) = &**types;
@@ -269,7 +263,7 @@ impl Lattice {
     /// `{v1: a}` and `{v2: b}` for every X, so no lower bound need be the greatest.
     pub fn has_meets(&self) -> bool {
         match self {
-            Lattice::Own(_) | Lattice::Dom(_) => false,
+            Lattice::UserDefined(_) | Lattice::Dom(_) => false,
             Lattice::Map(values) => values.has_meets(),
             Lattice::Record(fields) => fields.iter().all(Lattice::has_meets),
             _ => true,
@@ -324,7 +318,7 @@ fn record_or_bottom(fields: Vec<Option<Value>>) -> Result<Option<Value>, Runtime
 fn normalize_record(types: &[Lattice], record: Value) -> Result<Option<Value>, RuntimeError> {
     let mut normalized = Vec::new();
     for (lattice, &field) in types.iter().zip(tuple_fields(record, types.len())?) {
-        normalized.push(lattice.admit(field)?);
+        normalized.push(lattice.normalize(field)?);
     }
     record_or_bottom(normalized)
 }
@@ -340,7 +334,7 @@ fn combine_fields(
     let b_fields = b.fields().unwrap_or_default();
     let mut combined = Vec::new();
     for (lattice, &a, &b) in itertools::izip!(types, a_fields, b_fields) {
-        combined.push(combine(lattice, lattice.admit(a)?, lattice.admit(b)?)?);
+        combined.push(combine(lattice, lattice.normalize(a)?, lattice.normalize(b)?)?);
     }
     Ok(combined)
 }
@@ -358,8 +352,8 @@ fn decompose_record(types: &[Lattice], record: Value) -> Vec<Value> {
     let fields = record.fields().unwrap_or_default();
     let mut parts = Vec::new();
     for (index, (lattice, &field)) in types.iter().zip(fields).enumerate() {
-        let Ok(Some(field)) = lattice.admit(field) else { continue };
-        for field_part in lattice.parts(field) {
+        let Ok(Some(field)) = lattice.normalize(field) else { continue };
+        for field_part in lattice.decompose(field) {
             let mut part = vec![None; types.len()];
             part[index] = Some(field_part);
             parts.push(build_record(part).expect(PART_TOO_LARGE));
@@ -384,7 +378,7 @@ fn normalize_map(values: &Lattice, map: Value) -> Result<Option<Value>, RuntimeE
     let entries = map.entries().ok_or(RuntimeError::OtherType)?;
     let mut normalized = Vec::with_capacity(entries.len());
     for (key, value) in entries {
-        if let Some(value) = values.admit(value)? {
+        if let Some(value) = values.normalize(value)? {
             normalized.push((key, value));
         }
     }
@@ -432,7 +426,7 @@ fn meet_maps(values: &Lattice, a: Value, b: Value) -> Option<Value> {
 fn decompose_map(values: &Lattice, map: Value) -> Vec<Value> {
     let mut parts = Vec::new();
     for (key, value) in map.entries().into_iter().flatten() {
-        for value_part in values.parts(value) {
+        for value_part in values.decompose(value) {
             parts.push(Value::map([(key, value_part)]).expect(PART_TOO_LARGE));
         }
     }
@@ -448,8 +442,8 @@ fn normalize_dom(
     let entries = map.entries().ok_or(RuntimeError::OtherType)?;
     let mut normalized = Vec::with_capacity(entries.len());
     for (version, value) in entries {
-        let version = versions.admit(version)?.unwrap_or_else(bottom);
-        if let Some(value) = values.admit(value)? {
+        let version = versions.normalize(version)?.unwrap_or_else(bottom);
+        if let Some(value) = values.normalize(value)? {
             normalized.push((version, value));
         }
     }
@@ -479,7 +473,7 @@ fn is_dominated(
         if rival == version {
             continue;
         }
-        let is_below = match (versions.admit(version)?, versions.admit(rival)?) {
+        let is_below = match (versions.normalize(version)?, versions.normalize(rival)?) {
             (None, _) => true,
             (Some(_), None) => false,
             (Some(version), Some(rival)) => versions.join(version, rival)? == rival,
@@ -534,10 +528,10 @@ mod tests {
         let is_below = |a, b| lattice.is_below(a, b);
 
         for &a in values {
-            assert_eq!(lattice.admit(a), Ok(Some(a)));
+            assert_eq!(lattice.normalize(a), Ok(Some(a)));
             assert_eq!(join(a, a), a);
             assert_eq!(lattice.meet(a, a), Some(a));
-            assert!(lattice.parts(a).iter().all(|&part| is_below(part, a)));
+            assert!(lattice.decompose(a).iter().all(|&part| is_below(part, a)));
         }
 
         for (&a, &b) in iproduct!(values, values) {
@@ -546,7 +540,7 @@ mod tests {
             assert_eq!(joined, join(b, a));
             assert_eq!(meet, lattice.meet(b, a));
             assert!(is_below(a, joined));
-            assert_eq!(is_below(a, b), lattice.parts(a).iter().all(|&part| is_below(part, b)));
+            assert_eq!(is_below(a, b), lattice.decompose(a).iter().all(|&part| is_below(part, b)));
             assert_eq!(is_below(a, b), joined == b, "{lattice:?} {a:?} {b:?}");
 
             for &c in values {

@@ -41,12 +41,12 @@ pub use crate::value::{Constant, SymbolId, Symbols, Value};
 pub use delivery::Delivery;
 pub use environment::Environment;
 pub use fact::{Fact, InitialFact, LocatedFact, NodeId, When};
-pub use faults::{Affected, Fault, FaultKind, FaultLimits};
+pub use faults::{AffectedMessages, Fault, FaultKind, FaultLimits};
 pub use feature::Feature;
-pub use order::Order;
+pub use order::DeliveryOrder;
 pub use premises::{Premise, Premises, WrittenFact};
-pub use property::{Difference, Key, Promise, Property, PropertyKind};
-pub use relation::{Kind, Relation, RelationId};
+pub use property::{ReplicaDifference, Key, Promise, Property, PropertyKind};
+pub use relation::{RelationKind, Relation, RelationId};
 pub use rule::{
     Aggregate, Atom, Comparator, Condition, Destination, Expr, Head, HeadTerm, NegatedAtom,
     NegatedTerm, Pattern, Rule, RuleId, RuleKind, Term, VariableId,
@@ -101,7 +101,7 @@ pub struct Program {
     /// command line declares it.
     pub nodes_inferred: bool,
     /// The order in which the network may deliver messages.
-    pub order: Order,
+    pub order: DeliveryOrder,
     /// Further restrictions on deliveries and steps.
     pub delivery: Delivery,
     /// The relations declared with `durable`: their facts survive a restart of their node.
@@ -140,7 +140,7 @@ pub struct Program {
     /// The names of the columns of tables and declared messages.
     pub columns: BTreeMap<RelationId, columns::Columns>,
     /// For each generated relation that records writes to a table: that table, and what is written.
-    pub table_writes: BTreeMap<RelationId, (RelationId, columns::Change)>,
+    pub table_writes: BTreeMap<RelationId, (RelationId, columns::TableUpdate)>,
     /// The declared keys.
     pub keys: Vec<Key>,
     /// The `converge` declarations. Each is among the properties, as `finally never` of a generated
@@ -182,8 +182,7 @@ impl Program {
 
     /// Returns the error with which `command`, which asks about all instances, rejects a program
     /// that has [`Program::computed_facts`].
-    // RENAME: computed_facts_error
-    pub fn refuses_all_instances(&self, command: &str) -> Option<Diagnostic> {
+    pub fn computed_facts_error(&self, command: &str) -> Option<Diagnostic> {
         let span = self.computed_facts?;
         let message =
             format!("{command} does not support a fact with a body for a derived relation");
@@ -194,8 +193,7 @@ impl Program {
     }
 
     /// Returns whether a column of some relation merges.
-    // RENAME: has_lattice_columns
-    pub fn merges(&self) -> bool {
+    pub fn has_lattice_columns(&self) -> bool {
         self.relations.iter().any(|relation| relation.lattice.is_some())
     }
 
@@ -238,8 +236,7 @@ impl Program {
 
     /// Sorts facts and joins the values of each cell, as a step does with its inputs. Values whose
     /// join fails stay apart, so that the step can report the error.
-    // RENAME: join_cells
-    pub fn joined<'f>(&self, facts: impl IntoIterator<Item = &'f Fact>) -> Vec<Fact> {
+    pub fn join_cells<'f>(&self, facts: impl IntoIterator<Item = &'f Fact>) -> Vec<Fact> {
         // Sorting makes the facts of a cell adjacent.
         let sorted: BTreeSet<&Fact> = facts.into_iter().collect();
         let mut joined: Vec<Fact> = Vec::new();

@@ -54,8 +54,7 @@ pub struct Delivered {
 
 impl ScheduledStep {
     /// Creates a step from deliveries in any order. Equal messages are combined.
-    // RENAME: new
-    pub fn of(node: NodeId, deliveries: impl IntoIterator<Item = Delivered>) -> Self {
+    pub fn new(node: NodeId, deliveries: impl IntoIterator<Item = Delivered>) -> Self {
         let mut totals: BTreeMap<(Fact, Option<NodeId>), u64> = BTreeMap::new();
         for Delivered { fact, from, copies } in deliveries {
             let total = totals.entry((fact, from)).or_insert(0);
@@ -141,7 +140,7 @@ fn show_step(program: &Program, step: &ScheduledStep) -> String {
         let mut copies = Vec::new();
         for delivered in &step.deliver {
             for _ in 0..delivered.copies {
-                copies.push(show_copy(program, step.node, delivered));
+                copies.push(show_message(program, step.node, delivered));
             }
         }
         text.push_str(&format!("{{{}}}", copies.join(", ")));
@@ -173,8 +172,7 @@ pub fn show_input(program: &Program, node: NodeId, offer: &Fact) -> String {
 }
 
 /// Formats one copy of a message to `node`, with its sender if `delivered` has one.
-// RENAME: show_message
-pub fn show_copy(program: &Program, node: NodeId, delivered: &Delivered) -> String {
+pub fn show_message(program: &Program, node: NodeId, delivered: &Delivered) -> String {
     let fact = program.show_fact(node, &delivered.fact);
     match delivered.from {
         Some(from) => format!("{fact} from {}", program.show_node(from)),
@@ -183,7 +181,6 @@ pub fn show_copy(program: &Program, node: NodeId, delivered: &Delivered) -> Stri
 }
 
 /// Returns the number of leading steps in which two schedules agree.
-// RENAME: common_prefix_length
-pub fn critical(a: &Schedule, b: &Schedule) -> usize {
+pub fn common_prefix_length(a: &Schedule, b: &Schedule) -> usize {
     a.steps().zip(b.steps()).take_while(|(x, y)| x == y).count()
 }

@@ -174,8 +174,7 @@ impl SourceMap {
     }
 
     /// Returns the position of a span as `file:line`.
-    // RENAME: file_and_line
-    pub fn place(&self, span: Span) -> String {
+    pub fn file_and_line(&self, span: Span) -> String {
         let file = escape::line(&self.file(span.file).name);
         let (line, _) = self.line_column(span);
         format!("{file}:{line}")

@@ -49,8 +49,7 @@ impl<'de> Deserialize<'de> for Value {
 /// The kind of a compound value, which determines the layout of its parts. The derived order is the
 /// order of the language.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
-// RENAME: CompoundShape
-pub enum Shape {
+pub enum CompoundShape {
     /// `(a, b)`: two or more values.
     Tuple,
     /// `{a, b}`: distinct values, sorted. The empty set is also the empty map.
@@ -68,7 +67,7 @@ pub enum Shape {
 pub struct Compound(&'static Content);
 
 struct Content {
-    shape: Shape,
+    shape: CompoundShape,
     parts: Box<[Value]>,
     /// The cached hash of `shape` and `parts`.
     hash: u64,
@@ -84,15 +83,14 @@ const MAX_HEIGHT: u32 = 100;
 
 /// The error for a compound value that has too many parts, or is nested too deeply.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-// RENAME: ValueTooLarge
-pub struct TooLarge;
+pub struct ValueTooLarge;
 
 static INTERNED: LazyLock<Mutex<HashSet<&'static Content, FxBuildHasher>>> =
     LazyLock::new(Mutex::default);
 
 impl Compound {
-    /// Interns a value. Its parts must have the layout that [`Shape`] describes.
-    fn new(shape: Shape, parts: Vec<Value>) -> Result<Compound, TooLarge> {
+    /// Interns a value. Its parts must have the layout that [`CompoundShape`] describes.
+    fn new(shape: CompoundShape, parts: Vec<Value>) -> Result<Compound, ValueTooLarge> {
         let mut size = parts.len() as u32 + 1;
         let mut height = 1;
         for Compound(nested) in parts.iter().filter_map(|part| part.compound()) {
@@ -100,7 +98,7 @@ impl Compound {
             height = height.max(nested.height + 1);
         }
         if size > MAX_SIZE || height > MAX_HEIGHT || parts.len() > MAX_SIZE as usize {
-            return Err(TooLarge);
+            return Err(ValueTooLarge);
         }
 
         let mut hasher = FxHasher::default();
@@ -117,11 +115,11 @@ impl Compound {
     }
 
     /// Returns whether this is a tuple, a set or a map.
-    pub fn shape(self) -> Shape {
+    pub fn shape(self) -> CompoundShape {
         self.0.shape
     }
 
-    /// Returns the values that it consists of, in the layout that [`Shape`] describes.
+    /// Returns the values that it consists of, in the layout that [`CompoundShape`] describes.
     pub fn parts(self) -> &'static [Value] {
         &self.0.parts
     }
@@ -203,44 +201,44 @@ impl Value {
     ///
     /// # Errors
     /// Fails if the value is too large.
-    pub fn tuple(parts: Vec<Value>) -> Result<Value, TooLarge> {
-        Compound::new(Shape::Tuple, parts).map(Value::Compound)
+    pub fn tuple(parts: Vec<Value>) -> Result<Value, ValueTooLarge> {
+        Compound::new(CompoundShape::Tuple, parts).map(Value::Compound)
     }
 
     /// Returns a set. The elements may have any order, and may occur several times.
     ///
     /// # Errors
     /// Fails if the value is too large.
-    pub fn set(mut elements: Vec<Value>) -> Result<Value, TooLarge> {
+    pub fn set(mut elements: Vec<Value>) -> Result<Value, ValueTooLarge> {
         elements.sort_unstable();
         elements.dedup();
-        Compound::new(Shape::Set, elements).map(Value::Compound)
+        Compound::new(CompoundShape::Set, elements).map(Value::Compound)
     }
 
     /// Returns a map. The entries must be sorted by key, and no key may occur twice.
     ///
     /// # Errors
     /// Fails if the value is too large.
-    pub fn map(entries: impl IntoIterator<Item = (Value, Value)>) -> Result<Value, TooLarge> {
+    pub fn map(entries: impl IntoIterator<Item = (Value, Value)>) -> Result<Value, ValueTooLarge> {
         let parts: Vec<Value> = entries.into_iter().flat_map(|(key, value)| [key, value]).collect();
-        let shape = if parts.is_empty() { Shape::Set } else { Shape::Map };
+        let shape = if parts.is_empty() { CompoundShape::Set } else { CompoundShape::Map };
         Compound::new(shape, parts).map(Value::Compound)
     }
 
     /// Returns the fields of a tuple.
     pub fn fields(self) -> Option<&'static [Value]> {
-        self.compound().filter(|compound| compound.shape() == Shape::Tuple).map(Compound::parts)
+        self.compound().filter(|compound| compound.shape() == CompoundShape::Tuple).map(Compound::parts)
     }
 
     /// Returns the elements of a set, sorted.
     pub fn elements(self) -> Option<&'static [Value]> {
-        self.compound().filter(|compound| compound.shape() == Shape::Set).map(Compound::parts)
+        self.compound().filter(|compound| compound.shape() == CompoundShape::Set).map(Compound::parts)
     }
 
     /// Returns the entries of a map, sorted by key.
     pub fn entries(self) -> Option<impl ExactSizeIterator<Item = (Value, Value)> + Clone> {
         let compound = self.compound()?;
-        let is_map = compound.shape() == Shape::Map || compound.parts().is_empty();
+        let is_map = compound.shape() == CompoundShape::Map || compound.parts().is_empty();
         if !is_map {
             return None;
         }
@@ -270,9 +268,9 @@ impl Value {
             Value::Symbol(symbol) => words.extend([SYMBOL_TAG, u64::from(symbol.0)]),
             Value::Compound(compound) => {
                 let tag = match compound.shape() {
-                    Shape::Tuple => TUPLE_TAG,
-                    Shape::Set => SET_TAG,
-                    Shape::Map => MAP_TAG,
+                    CompoundShape::Tuple => TUPLE_TAG,
+                    CompoundShape::Set => SET_TAG,
+                    CompoundShape::Map => MAP_TAG,
                 };
                 words.extend([tag, compound.parts().len() as u64]);
                 for part in compound.parts() {
@@ -294,9 +292,9 @@ impl Value {
         let shape = match tag {
             INTEGER_TAG => return Some(Value::Int(payload as i64)),
             SYMBOL_TAG => return Some(Value::Symbol(SymbolId(u32::try_from(payload).ok()?))),
-            TUPLE_TAG => Shape::Tuple,
-            SET_TAG => Shape::Set,
-            MAP_TAG => Shape::Map,
+            TUPLE_TAG => CompoundShape::Tuple,
+            SET_TAG => CompoundShape::Set,
+            MAP_TAG => CompoundShape::Map,
             _ => return None,
         };
 
@@ -318,7 +316,7 @@ pub enum Constant {
     /// A symbol.
     Symbol(String),
     /// A tuple, a set or a map, with its parts.
-    Compound(Shape, Vec<Constant>),
+    Compound(CompoundShape, Vec<Constant>),
 }
 
 impl Constant {
@@ -365,10 +363,10 @@ impl Display for Constant {
             Constant::Int(integer) => integer.fmt(f),
             Constant::Symbol(symbol) => f.write_str(&quote(symbol)),
             Constant::Compound(shape, parts) => {
-                let (open, close) = if *shape == Shape::Tuple { ('(', ')') } else { ('{', '}') };
+                let (open, close) = if *shape == CompoundShape::Tuple { ('(', ')') } else { ('{', '}') };
                 f.write_char(open)?;
                 for (index, part) in parts.iter().enumerate() {
-                    let follows_key = *shape == Shape::Map && index % 2 == 1;
+                    let follows_key = *shape == CompoundShape::Map && index % 2 == 1;
                     if follows_key {
                         f.write_str(": ")?;
                     } else if index > 0 {

@@ -1,19 +1,18 @@
 //! Runs an exhaustive search in slices, so that the scheduler can let other jobs work in between.
 //!
-//! The safety search and the liveness search both implement [`Search`]. A [`Driver`] advances one
+//! The safety search and the liveness search both implement [`ResumableSearch`]. A [`Driver`] advances one
 //! of them, gives it a store for its states on this or other machines, and writes its checkpoints.
 
-use search::checkpoint::{Checkpoints, Reader, Writer};
-use search::cover::{Shards, Store};
-use search::explore::{Progress, Slot};
+use search::checkpoint::{Checkpoints, CheckpointReader, CheckpointWriter};
+use search::cover::{ShardedStore, StateStore};
+use search::explore::{SearchProgress, CheckpointSlot};
 use semantics::budget::Bound;
 use std::fmt::Debug;
 use std::io;
 
 /// Why a search has ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-// RENAME: SearchEnd
-pub enum End {
+pub enum SearchEnd {
     /// It has covered all runs, or all properties are violated.
     Complete,
     /// The caller has stopped it, for example because another job has decided its goals.
@@ -26,12 +25,11 @@ pub enum End {
     Bound(Bound),
 }
 
-/// A search that can pause and resume, and that keeps its states in a [`Store`].
-// RENAME: ResumableSearch
-pub trait Search {
+/// A search that can pause and resume, and that keeps its states in a [`StateStore`].
+pub trait ResumableSearch {
     /// Returns the size of the search. Its count of transitions measures all work so far, so it
     /// includes the local steps in the tables and the work before the search last started over.
-    fn progress(&self) -> Progress;
+    fn progress(&self) -> SearchProgress;
 
     /// Whether its states usually need more memory than its tables, which decides how two processes
     /// divide the states between them.
@@ -44,29 +42,29 @@ pub trait Search {
     ///
     /// # Errors
     /// Returns a limit that was reached. The search can be resumed with a higher limit.
-    fn advance(&mut self, store: &mut dyn Store) -> Result<Option<End>, Bound>;
+    fn advance(&mut self, store: &mut dyn StateStore) -> Result<Option<SearchEnd>, Bound>;
 
     /// Copies the states that are still needed, such as those of counterexamples, before the store
     /// is cleared. Returns `end`, or the limit that was reached while copying.
-    fn finish(&mut self, store: &mut dyn Store, end: End) -> End;
+    fn finish(&mut self, store: &mut dyn StateStore, end: SearchEnd) -> SearchEnd;
 
     /// Saves everything but the store.
     ///
     /// # Errors
     /// Returns an error if writing fails.
-    fn save(&self, to: &mut Writer) -> io::Result<()>;
+    fn save(&self, to: &mut CheckpointWriter) -> io::Result<()>;
 
     /// Restores what [`Self::save`] wrote. This search must have just been created, with the same
     /// arguments as the saved one.
     ///
     /// # Errors
     /// Returns an error if reading fails.
-    fn restore(&mut self, from: &mut Reader) -> io::Result<()>;
+    fn restore(&mut self, from: &mut CheckpointReader) -> io::Result<()>;
 }
 
 /// A store that several workers share. It serves one search at a time.
-pub trait SharedStore: Store + Debug {
-    /// Empties the store for the next search. See [`Search::has_wide_states`].
+pub trait SharedStore: StateStore + Debug {
+    /// Empties the store for the next search. See [`ResumableSearch::has_wide_states`].
     fn open(&mut self, has_wide_states: bool);
 
     /// Records that a search could not use the store, because the reference search is not
@@ -89,9 +87,9 @@ pub enum Storage<'c> {
 impl Storage<'_> {
     /// Returns the slot for the next search in the checkpoint file, if there is one. `identity`
     /// describes the search, as in [`Driver::new`].
-    pub fn slot(&self, identity: &dyn Debug) -> Option<Slot> {
+    pub fn slot(&self, identity: &dyn Debug) -> Option<CheckpointSlot> {
         if let Storage::File(checkpoints) = self {
-            Some(Slot::next(checkpoints, identity))
+            Some(CheckpointSlot::next(checkpoints, identity))
         } else {
             None
         }
@@ -105,16 +103,16 @@ pub struct Driver<S> {
     pub search: S,
     /// The size of the search at its latest pause, or at its end. Checkpoints include it, so that a
     /// resumed search reports the same sizes as an uninterrupted one.
-    pub progress: Progress,
+    pub progress: SearchProgress,
     /// The states, unless they are in a cluster.
-    shards: Shards,
+    shards: ShardedStore,
     /// Where checkpoints are written.
-    slot: Option<Slot>,
+    slot: Option<CheckpointSlot>,
     /// Whether reading the checkpoint has failed, which leaves the search half restored.
     is_damaged: bool,
 }
 
-impl<S: Search> Driver<S> {
+impl<S: ResumableSearch> Driver<S> {
     /// Prepares a new search, or resumes it from a checkpoint.
     ///
     /// `identity` describes the search, usually by its program and options. A checkpoint that was
@@ -125,8 +123,8 @@ impl<S: Search> Driver<S> {
         }
 
         let slot = storage.slot(identity);
-        let mut shards = Shards::default();
-        let mut progress = Progress::default();
+        let mut shards = ShardedStore::default();
+        let mut progress = SearchProgress::default();
         let mut is_damaged = false;
         if let Some(slot) = &slot {
             let is_intact = slot.resume(|from| {
@@ -149,19 +147,19 @@ impl<S: Search> Driver<S> {
 
     /// Works until the search can pause, and returns why it has ended, if it has. With `dismiss`,
     /// it ends at once. The storage must be the one that was passed to [`Self::new`].
-    pub fn step(&mut self, storage: &mut Storage<'_>, dismiss: bool) -> Option<End> {
+    pub fn step(&mut self, storage: &mut Storage<'_>, dismiss: bool) -> Option<SearchEnd> {
         if self.is_damaged {
-            return Some(End::Bound(Bound::Interrupt));
+            return Some(SearchEnd::Bound(Bound::Interrupt));
         }
-        let end = if dismiss { End::Dismissed } else { self.advance_to_pause(storage)? };
+        let end = if dismiss { SearchEnd::Dismissed } else { self.advance_to_pause(storage)? };
         Some(self.finish(storage, end))
     }
 
     /// Returns `None` at the next pause, unless the search ends before it.
-    fn advance_to_pause(&mut self, storage: &mut Storage<'_>) -> Option<End> {
+    fn advance_to_pause(&mut self, storage: &mut Storage<'_>) -> Option<SearchEnd> {
         loop {
             match self.search.advance(select_store(&mut self.shards, storage)) {
-                Err(bound) => return Some(End::Bound(bound)),
+                Err(bound) => return Some(SearchEnd::Bound(bound)),
                 Ok(Some(end)) => return Some(end),
                 Ok(None) => {}
             }
@@ -182,13 +180,13 @@ impl<S: Search> Driver<S> {
     }
 
     /// Writes a last checkpoint if that is worthwhile, and frees the states.
-    fn finish(&mut self, storage: &mut Storage<'_>, end: End) -> End {
+    fn finish(&mut self, storage: &mut Storage<'_>, end: SearchEnd) -> SearchEnd {
         let raisable_limit = match end {
-            End::Bound(bound) if bound != Bound::Copies => Some(bound),
+            SearchEnd::Bound(bound) if bound != Bound::Copies => Some(bound),
             _ => None,
         };
         if let Some(slot) = &self.slot
-            && slot.keeps_ended(raisable_limit)
+            && slot.should_save_at_end(raisable_limit)
         {
             self.save(slot);
         }
@@ -198,12 +196,12 @@ impl<S: Search> Driver<S> {
         store.clear();
 
         self.progress = self.search.progress();
-        let Progress { states, transitions, .. } = self.progress;
+        let SearchProgress { states, transitions, .. } = self.progress;
         tracing::debug!(?end, states, transitions, "the search has ended");
         end
     }
 
-    fn save(&self, slot: &Slot) {
+    fn save(&self, slot: &CheckpointSlot) {
         slot.save(|to| {
             self.search.save(to)?;
             to.put(&self.shards)?;
@@ -212,7 +210,7 @@ impl<S: Search> Driver<S> {
     }
 }
 
-fn select_store<'s>(shards: &'s mut Shards, storage: &'s mut Storage<'_>) -> &'s mut dyn Store {
+fn select_store<'s>(shards: &'s mut ShardedStore, storage: &'s mut Storage<'_>) -> &'s mut dyn StateStore {
     match storage {
         Storage::Cluster(shared) => *shared,
         Storage::Memory | Storage::File(_) => shards,

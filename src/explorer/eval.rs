@@ -17,8 +17,7 @@ use semantics::simulate::{Simulation, Simulator};
 use seminaive::SemiNaive;
 
 /// The simulator with the semi-naive evaluator, for single runs on large inputs.
-// RENAME: FAST_SIMULATOR
-pub const FAST: Simulator = |program, budget| {
+pub const FAST_SIMULATOR: Simulator = |program, budget| {
     let evaluator = SemiNaive::new(program, budget.clone());
     Simulation::with_evaluator(program, budget, Box::new(evaluator))
 };

@@ -95,23 +95,23 @@ mod walks;
 mod warm_up;
 mod witness;
 
-pub use comparison::Comparison;
-pub use judge::Findings;
-pub use outcomes::Ending;
+pub use comparison::ComparedOutcomes;
+pub use judge::FairFindings;
+pub use outcomes::RunEnding;
 pub use steps::FAILURE;
 
-use crate::driver::{End, Search};
+use crate::driver::{SearchEnd, ResumableSearch};
 use crate::reduction::{Reductions, Savings};
-use crate::system::asynchronous::profile::{self, Sample, StateProfile};
+use crate::system::asynchronous::profile::{self, SampledState, StateProfile};
 use dedalus::program::{Feature, Program, RelationId, RuleKind};
 use expansion::ExpansionNote;
 use ids::{List, StemStateId, relation_index};
 use judge::{JudgingResult, StemCoverage};
 use restart::FIRST_REVIEW_STATES;
-use search::checkpoint::{Reader, Writer};
-use search::cover::{Cover, Store};
-use search::explore::Progress;
-use search::system::{Stop, Stored as _};
+use search::checkpoint::{CheckpointReader, CheckpointWriter};
+use search::cover::{CoverSearch, StateStore};
+use search::explore::SearchProgress;
+use search::system::{TransitionError, SystemTables as _};
 use search::words::number;
 use semantics::budget::{Bound, Budget};
 use serde::{Deserialize, Serialize};
@@ -148,7 +148,7 @@ pub fn reduces_batches(program: &Program, reductions: Reductions) -> bool {
         && !program.has(Feature::Serial)
         && !program.has(Feature::Fifo)
         && !program.has(Feature::Crashes)
-        && program.is_within(partial_order::supports)
+        && program.is_supported_by(partial_order::supports)
 }
 
 /// Logs why the search cannot handle a program, and returns the limit that asks the caller to fall
@@ -169,8 +169,7 @@ const STATES_PER_SHARE: usize = 1 << 6;
 
 /// How much a caller wants to know about outcomes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-// RENAME: OutcomeDetail
-pub enum Detail {
+pub enum OutcomeDetail {
     /// Whether they differ.
     Verdict,
     /// All facts in which they differ.
@@ -181,14 +180,13 @@ pub enum Detail {
 
 /// What a [`FairSearch`] should find out, and what it may assume.
 #[derive(Debug, Clone)]
-// RENAME: FairSearchOptions
-pub struct Options {
+pub struct FairSearchOptions {
     /// The reductions that the search may use.
     pub reductions: Reductions,
     /// Whether a rule of a node may have a runtime error. `true` is always safe.
     pub can_fail: bool,
     /// How much the search should find out about outcomes.
-    pub detail: Detail,
+    pub detail: OutcomeDetail,
     /// The maximum number of outcomes to list.
     pub max_models: usize,
     /// The `choice` relations. With `Some`, two outcomes are compared only if they have the same
@@ -196,7 +194,7 @@ pub struct Options {
     pub choices: Option<Vec<RelationId>>,
     /// Asks for a run with this ending, instead of a comparison of outcomes. If the flag is set,
     /// the crashes and inputs of the run must match too, and otherwise only its ultimate model.
-    pub wanted: Option<(Ending, bool)>,
+    pub wanted: Option<(RunEnding, bool)>,
     /// Whether to use the warm-up, symmetry and orbits from the start. They only pay off in large
     /// searches, so tests set this to exercise them on small programs.
     pub is_large: bool,
@@ -251,7 +249,7 @@ struct Control {
 /// let options = Options {
 ///     reductions: Reductions::ALL,
 ///     can_fail: true,
-///     detail: Detail::Verdict,
+///     detail: OutcomeDetail::Verdict,
 ///     max_models: 1,
 ///     choices: None,
 ///     wanted: None,
@@ -268,19 +266,19 @@ struct Control {
 #[derive(Debug)]
 pub struct FairSearch<'p> {
     stems: StemSystem<'p>,
-    cover: Cover,
-    options: Options,
+    cover: CoverSearch,
+    options: FairSearchOptions,
     control: Control,
     /// What the search has found so far.
-    pub findings: Findings,
+    pub findings: FairFindings,
     /// What varies most in its states, if it has reached a limit.
     pub profile: Option<StateProfile>,
 }
 
 impl<'p> FairSearch<'p> {
     /// Prepares a search, or returns `None` if it does not support the program.
-    pub fn new(program: &'p Program, budget: &Budget, options: Options) -> Option<Self> {
-        if program.nodes.is_empty() || !program.is_within(supports) {
+    pub fn new(program: &'p Program, budget: &Budget, options: FairSearchOptions) -> Option<Self> {
+        if program.nodes.is_empty() || !program.is_supported_by(supports) {
             tracing::info!("no search for fair runs: an unsupported feature, or no nodes");
             return None;
         }
@@ -300,10 +298,10 @@ impl<'p> FairSearch<'p> {
         };
         Some(FairSearch {
             stems: StemSystem::new(tables),
-            cover: Cover::default(),
+            cover: CoverSearch::default(),
             options,
             control,
-            findings: Findings::default(),
+            findings: FairFindings::default(),
             profile: None,
         })
     }
@@ -347,7 +345,7 @@ impl<'p> FairSearch<'p> {
 
     /// Expands one round of states. A single state can take very long, so this also returns, with
     /// the round unfinished, once the work on the tables has grown by half.
-    fn expand(&mut self, store: &mut dyn Store) -> Result<(), Bound> {
+    fn expand(&mut self, store: &mut dyn StateStore) -> Result<(), Bound> {
         let tables = &mut self.stems.tables;
         tables.learn_images()?;
 
@@ -359,16 +357,16 @@ impl<'p> FairSearch<'p> {
         let is_pause = self.stems.tables.learned.work > pause_at;
         match result {
             Ok(()) => Ok(()),
-            Err(Stop::Bound(Bound::Transitions)) if is_pause => Ok(()),
-            Err(Stop::Bound(bound)) => Err(bound),
-            Err(Stop::RuntimeError { .. }) => {
+            Err(TransitionError::Bound(Bound::Transitions)) if is_pause => Ok(()),
+            Err(TransitionError::Bound(bound)) => Err(bound),
+            Err(TransitionError::RuntimeError { .. }) => {
                 unreachable!("internal error: a runtime error without its step")
             }
         }
     }
 
     /// Handles the notes that the latest round has left about its states.
-    fn process_notes(&mut self, store: &mut dyn Store) -> Result<(), Bound> {
+    fn process_notes(&mut self, store: &mut dyn StateStore) -> Result<(), Bound> {
         for (state, words) in std::mem::take(&mut self.cover.notes) {
             match ExpansionNote::decode(&words) {
                 ExpansionNote::Eager(_) | ExpansionNote::Persistent(_) => {
@@ -383,7 +381,7 @@ impl<'p> FairSearch<'p> {
 
     /// Looks for [`pumping`] on the path to a state with two due copies of a message. Reading a
     /// whole path is costly, so we back off, and only look at the 1st, 4th, 9th, … such state.
-    fn look_for_pumping(&mut self, store: &mut dyn Store, state: StemStateId) -> Result<(), Bound> {
+    fn look_for_pumping(&mut self, store: &mut dyn StateStore, state: StemStateId) -> Result<(), Bound> {
         self.control.states_with_duplicates += 1;
         let count = self.control.states_with_duplicates;
         let is_square = count.isqrt().pow(2) == count;
@@ -401,7 +399,7 @@ impl<'p> FairSearch<'p> {
 
     /// Builds a run of the program for each goal that a state has violated. Returns `false` as soon
     /// as one of them does not replay.
-    fn replay_violations(&mut self, store: &mut dyn Store) -> Result<bool, Bound> {
+    fn replay_violations(&mut self, store: &mut dyn StateStore) -> Result<bool, Bound> {
         let mut stems = StoredStems::new(&self.cover, store);
         for (&goal, &state) in &self.cover.violations {
             if self.findings.violations.contains_key(&goal) {
@@ -422,13 +420,13 @@ impl<'p> FairSearch<'p> {
         let program = self.program();
         let violations = self.findings.violations.len();
         let are_all_violated = violations > 0 && violations == program.properties.len();
-        let has_wanted_ending = self.findings.comparison.run.is_some();
+        let has_wanted_ending = self.findings.comparison.wanted_run.is_some();
         (are_all_violated && program.outputs.is_empty()) || has_wanted_ending
     }
 
     /// Tests the reduced states against all known steps, and queues those again whose partial-order
     /// reduction is no longer justified. They only lack successors, so no restart is needed.
-    fn confirm_reductions(&mut self, store: &mut dyn Store) -> Result<(), Bound> {
+    fn confirm_reductions(&mut self, store: &mut dyn StateStore) -> Result<(), Bound> {
         let mut stems = StoredStems::new(&self.cover, store);
         let mut unjustified = Vec::new();
         for chunk in self.control.reduced_states.chunks(FETCHED_AT_ONCE) {
@@ -451,7 +449,7 @@ impl<'p> FairSearch<'p> {
 
     fn judge(
         &mut self,
-        store: &mut dyn Store,
+        store: &mut dyn StateStore,
         coverage: StemCoverage,
     ) -> Result<JudgingResult, Bound> {
         let stems = StoredStems::new(&self.cover, store);
@@ -460,7 +458,7 @@ impl<'p> FairSearch<'p> {
 
     /// Looks for counterexamples in the loops of the states so far, with about a quarter of the
     /// work that these states took.
-    fn judge_partial_search(&mut self, store: &mut dyn Store) -> Result<(), Bound> {
+    fn judge_partial_search(&mut self, store: &mut dyn StateStore) -> Result<(), Bound> {
         let allowance = self.progress().transitions / 4 + MIN_WORK_BEFORE_PAUSE;
         let tables = &mut self.stems.tables;
         tables.max_work = tables.learned.work + allowance;
@@ -477,7 +475,7 @@ impl<'p> FairSearch<'p> {
 
     /// Confirms the guesses of a search whose queue is empty, and judges its loops if they were
     /// right. Returns `None` if the search has to go on.
-    fn conclude(&mut self, store: &mut dyn Store) -> Result<Option<End>, Bound> {
+    fn conclude(&mut self, store: &mut dyn StateStore) -> Result<Option<SearchEnd>, Bound> {
         if !self.confirm_guesses()? {
             return Ok(None);
         }
@@ -494,7 +492,7 @@ impl<'p> FairSearch<'p> {
         tables.max_work = tables.max_work.min(pause_at);
 
         match self.judge(store, StemCoverage::Complete) {
-            Ok(JudgingResult::Judged) if self.is_decided() => Ok(Some(End::Complete)),
+            Ok(JudgingResult::Judged) if self.is_decided() => Ok(Some(SearchEnd::Complete)),
             Ok(JudgingResult::Judged) => Ok(self.refine_or_give_up()),
             Ok(JudgingResult::FoundNewSteps) => Ok(None),
             Err(Bound::Transitions) if self.stems.tables.learned.work > pause_at => {
@@ -508,21 +506,21 @@ impl<'p> FairSearch<'p> {
 
     /// Returns whether each property is proved or violated, and enough is known about outcomes.
     fn is_decided(&self) -> bool {
-        let Findings { violations, proved, comparison, .. } = &self.findings;
+        let FairFindings { violations, proved, comparison, .. } = &self.findings;
         let mut goals = 0..number(self.program().properties.len());
         comparison.is_sufficient
             && goals.all(|goal| violations.contains_key(&goal) || proved.contains(&goal))
     }
 
     /// Samples the stored states to find out what varies most in them.
-    fn profile_states(&mut self, store: &mut dyn Store) {
-        let states: Vec<StemStateId> = profile::samples(self.cover.states()).map(number).collect();
+    fn profile_states(&mut self, store: &mut dyn StateStore) {
+        let states: Vec<StemStateId> = profile::sample_indices(self.cover.states()).map(number).collect();
         let Ok(fetched) = self.cover.fetch(store, &states) else { return };
 
         let rows = fetched.words.chunks_exact(fetched.words.len() / states.len());
-        let samples: Vec<Sample> =
+        let samples: Vec<SampledState> =
             rows.map(|words| self.stems.tables.sample(&unpack_state(words))).collect();
-        self.profile = Some(self.stems.tables.steps.system.profile_of(&samples));
+        self.profile = Some(self.stems.tables.steps.system.profile_samples(&samples));
     }
 }
 
@@ -558,11 +556,11 @@ fn unjustified_states(
     Ok(unjustified)
 }
 
-impl Search for FairSearch<'_> {
-    fn progress(&self) -> Progress {
+impl ResumableSearch for FairSearch<'_> {
+    fn progress(&self) -> SearchProgress {
         let is_refuted =
-            self.findings.comparison.divergence.is_some() && self.options.detail == Detail::Verdict;
-        Progress {
+            self.findings.comparison.divergence.is_some() && self.options.detail == OutcomeDetail::Verdict;
+        SearchProgress {
             states: self.cover.states(),
             expanded: self.cover.states() - self.cover.frontier(),
             transitions: self.cover.transitions + self.stems.tables.learned.work,
@@ -579,7 +577,7 @@ impl Search for FairSearch<'_> {
         has_work && self.cover.is_between_rounds()
     }
 
-    fn advance(&mut self, store: &mut dyn Store) -> Result<Option<End>, Bound> {
+    fn advance(&mut self, store: &mut dyn StateStore) -> Result<Option<SearchEnd>, Bound> {
         self.consider_orbits();
 
         // Moves and work on the tables share the limit on transitions.
@@ -605,10 +603,10 @@ impl Search for FairSearch<'_> {
             return Ok(self.refine_or_give_up());
         }
         if self.findings.violations.contains_key(&FAILURE) {
-            return Ok(Some(End::Failure));
+            return Ok(Some(SearchEnd::Failure));
         }
         if self.has_all_wanted_runs() {
-            return Ok(Some(End::Complete));
+            return Ok(Some(SearchEnd::Complete));
         }
         if self.cover.is_complete() {
             return self.conclude(store);
@@ -622,9 +620,9 @@ impl Search for FairSearch<'_> {
         Ok(None)
     }
 
-    fn finish(&mut self, store: &mut dyn Store, end: End) -> End {
-        let is_too_large = matches!(end, End::Bound(Bound::States | Bound::Transitions));
-        let is_out_of_resources = matches!(end, End::Bound(Bound::Time | Bound::Memory));
+    fn finish(&mut self, store: &mut dyn StateStore, end: SearchEnd) -> SearchEnd {
+        let is_too_large = matches!(end, SearchEnd::Bound(Bound::States | Bound::Transitions));
+        let is_out_of_resources = matches!(end, SearchEnd::Bound(Bound::Time | Bound::Memory));
         // If the search was about to start over, its states no longer fit its tables.
         let has_valid_states = self.control.is_started && self.cover.states() > 0;
 
@@ -643,7 +641,7 @@ impl Search for FairSearch<'_> {
         end
     }
 
-    fn save(&self, to: &mut Writer) -> io::Result<()> {
+    fn save(&self, to: &mut CheckpointWriter) -> io::Result<()> {
         let FairTables { steps, cache, learned, .. } = &self.stems.tables;
         steps.system.save(to)?;
         to.put(&steps.table)?;
@@ -654,7 +652,7 @@ impl Search for FairSearch<'_> {
         to.put(&self.control)
     }
 
-    fn restore(&mut self, from: &mut Reader) -> io::Result<()> {
+    fn restore(&mut self, from: &mut CheckpointReader) -> io::Result<()> {
         let FairTables { steps, cache, learned, .. } = &mut self.stems.tables;
         steps.system.restore(from)?;
         steps.table = from.get()?;

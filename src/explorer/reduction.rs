@@ -46,9 +46,9 @@ pub(crate) mod observed;
 pub(crate) mod renaming;
 pub mod symmetry;
 
-pub use mutation::Mutation;
+pub use mutation::ReductionBug;
 
-use dedalus::program::feature::Supports;
+use dedalus::program::feature::SupportsFeature;
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
@@ -99,11 +99,11 @@ pub struct Reductions {
     pub tables: bool,
     /// A deliberate bug in one of the reductions, for tests.
     #[serde(skip)]
-    pub mutation: Option<Mutation>,
+    pub mutation: Option<ReductionBug>,
 }
 
 /// The searches on tables and their reductions, each with the features that it supports.
-pub const SUPPORT: [(&str, Supports); 7] = [
+pub const SUPPORT: [(&str, SupportsFeature); 7] = [
     ("safety on tables", crate::safety::supports),
     ("fair runs on tables", crate::liveness::supports),
     ("partial order", crate::liveness::partial_order::supports),
@@ -159,8 +159,7 @@ impl Reductions {
     }
 
     /// Returns the reductions that are switched on in `self` or in `other`.
-    // RENAME: union
-    pub fn and(mut self, mut other: Reductions) -> Reductions {
+    pub fn union(mut self, mut other: Reductions) -> Reductions {
         for (_, switch) in Reductions::SWITCHES {
             if *switch(&mut other) {
                 *switch(&mut self) = true;

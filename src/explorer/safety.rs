@@ -34,20 +34,20 @@ mod moves;
 mod node_states;
 mod system;
 
-use crate::driver::{End, Search};
+use crate::driver::{SearchEnd, ResumableSearch};
 use crate::reduction::dead::{DeadMessages, PendingMessage};
 use crate::reduction::renaming::Renaming;
 use crate::reduction::{Reductions, Savings, symmetry};
 use crate::system::asynchronous::profile::{self, StateProfile};
-use crate::system::asynchronous::{Asynchronous, Counting};
+use crate::system::asynchronous::{AsynchronousSystem, CopyCounting};
 use dedalus::program::{Feature, Program};
 use dedalus::schedule::Schedule;
 use node_states::{NodeStates, RUNTIME_ERROR};
-use search::checkpoint::{Reader, Writer};
-use search::cover::{Cover, Store};
-use search::explore::Progress;
+use search::checkpoint::{CheckpointReader, CheckpointWriter};
+use search::cover::{CoverSearch, StateStore};
+use search::explore::SearchProgress;
 use search::sorting::InsertAll;
-use search::system::{Stop, System as _};
+use search::system::{TransitionError, System as _};
 use semantics::budget::{Bound, Budget};
 use std::collections::BTreeMap;
 use std::io;
@@ -87,10 +87,9 @@ enum RestartReason {
 ///
 /// A [`Driver`](crate::driver::Driver) runs it, as in the example of the [crate].
 #[derive(Debug)]
-// RENAME: SafetySearch
-pub struct TableSearch<'p> {
+pub struct SafetySearch<'p> {
     move_system: MoveSystem<'p>,
-    cover: Cover,
+    cover: CoverSearch,
     /// The states that outlive the store: those on the paths to violations, and the samples for
     /// [`Self::profile`]. This is empty until the search ends.
     fetched_states: FetchedStates,
@@ -102,11 +101,11 @@ pub struct TableSearch<'p> {
     pub searches: usize,
 }
 
-impl<'p> TableSearch<'p> {
+impl<'p> SafetySearch<'p> {
     /// Prepares a search. The program must have a node, and only features that [`supports`] allows.
     pub fn new(program: &'p Program, budget: &Budget, reductions: Reductions) -> Self {
-        let counting = Counting { cap: 1, ..Counting::default() };
-        let system = Asynchronous::new(program, budget, &counting);
+        let counting = CopyCounting { cap: 1, ..CopyCounting::default() };
+        let system = AsynchronousSystem::new(program, budget, &counting);
         let mut node_states = NodeStates::new(system, budget, reductions.mutation);
         if reductions.eager {
             node_states.dead = DeadMessages::new(program, budget, reductions.mutation);
@@ -118,7 +117,7 @@ impl<'p> TableSearch<'p> {
 
         let mut move_system = MoveSystem::new(node_states);
         let cover = move_system.start_search();
-        TableSearch {
+        SafetySearch {
             move_system,
             cover,
             fetched_states: FetchedStates::new(),
@@ -129,7 +128,7 @@ impl<'p> TableSearch<'p> {
     }
 
     /// The unreduced transition system, whose local steps the search takes.
-    pub fn system(&self) -> &Asynchronous<'p> {
+    pub fn system(&self) -> &AsynchronousSystem<'p> {
         &self.move_system.node_states.system
     }
 
@@ -155,7 +154,7 @@ impl<'p> TableSearch<'p> {
     pub fn profile(&mut self) -> Option<StateProfile> {
         let count = self.cover.states();
         let fetched = &self.fetched_states;
-        if !profile::samples(count).all(|state| fetched.contains_key(&(state as u32))) {
+        if !profile::sample_indices(count).all(|state| fetched.contains_key(&(state as u32))) {
             return None;
         }
         Some(self.move_system.node_states.system.profile(count, &|state| &fetched[&(state as u32)]))
@@ -169,12 +168,11 @@ impl<'p> TableSearch<'p> {
     ///
     /// # Errors
     /// Returns an error if a limit is reached, or if the run needs too many copies of a message.
-    // RENAME: counterexample
-    pub fn run_to(
+    pub fn counterexample(
         &mut self,
         property: Option<usize>,
         budget: &Budget,
-    ) -> Result<Option<Schedule>, Stop> {
+    ) -> Result<Option<Schedule>, TransitionError> {
         self.move_system.node_states.set_budget(budget);
         let goal = property.map_or(RUNTIME_ERROR, |index| index as u32);
         let Some(&state) = self.cover.violations.get(&goal) else { return Ok(None) };
@@ -183,12 +181,12 @@ impl<'p> TableSearch<'p> {
     }
 
     /// Returns how the search ends if the violations so far make the remaining states irrelevant.
-    fn early_end(&self) -> Option<End> {
+    fn early_end(&self) -> Option<SearchEnd> {
         let violations = &self.cover.violations;
         if violations.contains_key(&RUNTIME_ERROR) {
-            Some(End::Failure)
+            Some(SearchEnd::Failure)
         } else if violations.len() == self.system().program.properties.len() {
-            Some(End::Complete)
+            Some(SearchEnd::Complete)
         } else {
             None
         }
@@ -223,7 +221,7 @@ impl<'p> TableSearch<'p> {
         Ok(Some(RestartReason::MessageRevived(revived)))
     }
 
-    fn start_over(&mut self, store: &mut dyn Store, reason: RestartReason) {
+    fn start_over(&mut self, store: &mut dyn StateStore, reason: RestartReason) {
         self.log_restart(reason);
         self.discarded_work = self.progress().transitions;
         self.searches += 1;
@@ -250,7 +248,7 @@ impl<'p> TableSearch<'p> {
         }
     }
 
-    fn fetch_states(&self, store: &mut dyn Store, states: &[u32]) -> Result<FetchedStates, Bound> {
+    fn fetch_states(&self, store: &mut dyn StateStore, states: &[u32]) -> Result<FetchedStates, Bound> {
         if states.is_empty() {
             return Ok(FetchedStates::new());
         }
@@ -260,10 +258,10 @@ impl<'p> TableSearch<'p> {
     }
 }
 
-impl Search for TableSearch<'_> {
-    fn progress(&self) -> Progress {
+impl ResumableSearch for SafetySearch<'_> {
+    fn progress(&self) -> SearchProgress {
         let table_work = self.move_system.node_states.work;
-        Progress {
+        SearchProgress {
             states: self.cover.states(),
             expanded: self.cover.states() - self.cover.frontier(),
             transitions: self.discarded_work + self.cover.transitions + table_work,
@@ -279,7 +277,7 @@ impl Search for TableSearch<'_> {
         self.cover.is_between_rounds() && self.cover.frontier() > 0 && self.early_end().is_none()
     }
 
-    fn advance(&mut self, store: &mut dyn Store) -> Result<Option<End>, Bound> {
+    fn advance(&mut self, store: &mut dyn StateStore) -> Result<Option<SearchEnd>, Bound> {
         if let Some(end) = self.early_end() {
             return Ok(Some(end));
         }
@@ -291,28 +289,28 @@ impl Search for TableSearch<'_> {
             if let Some(reason) = restart {
                 self.start_over(store, reason);
             } else if is_complete {
-                return Ok(Some(End::Complete));
+                return Ok(Some(SearchEnd::Complete));
             }
         }
 
         let budget = self.move_system.node_states.budget.clone();
         match self.cover.advance(&mut self.move_system, store, &budget) {
             Ok(()) => Ok(None),
-            Err(Stop::Bound(bound)) => Err(bound),
+            Err(TransitionError::Bound(bound)) => Err(bound),
             // The tables turn each runtime error into a violation of `RUNTIME_ERROR`.
-            Err(Stop::RuntimeError { .. }) => {
+            Err(TransitionError::RuntimeError { .. }) => {
                 unreachable!("internal error: a runtime error without its step")
             }
         }
     }
 
-    fn finish(&mut self, store: &mut dyn Store, end: End) -> End {
+    fn finish(&mut self, store: &mut dyn StateStore, end: SearchEnd) -> SearchEnd {
         let mut needed_states = Vec::new();
         for &state in self.cover.violations.values() {
             needed_states.extend(self.cover.path(state));
         }
-        if matches!(end, End::Bound(_)) {
-            needed_states.extend(profile::samples(self.cover.states()).map(|state| state as u32));
+        if matches!(end, SearchEnd::Bound(_)) {
+            needed_states.extend(profile::sample_indices(self.cover.states()).map(|state| state as u32));
         }
 
         match self.fetch_states(store, &needed_states) {
@@ -323,12 +321,12 @@ impl Search for TableSearch<'_> {
             Err(bound) => {
                 // Without their paths, the violations cannot become counterexamples.
                 self.cover.violations.clear();
-                End::Bound(bound)
+                SearchEnd::Bound(bound)
             }
         }
     }
 
-    fn save(&self, to: &mut Writer) -> io::Result<()> {
+    fn save(&self, to: &mut CheckpointWriter) -> io::Result<()> {
         self.move_system.save(to)?;
         to.put(&self.cover)?;
         to.put(&self.next_confirmation)?;
@@ -336,7 +334,7 @@ impl Search for TableSearch<'_> {
         to.put(&self.searches)
     }
 
-    fn restore(&mut self, from: &mut Reader) -> io::Result<()> {
+    fn restore(&mut self, from: &mut CheckpointReader) -> io::Result<()> {
         self.move_system.restore(from)?;
         self.cover = from.get()?;
         self.next_confirmation = from.get()?;

@@ -27,18 +27,18 @@ mod run;
 mod shorten;
 mod walk;
 
-pub use outcomes::Outcome;
+pub use outcomes::SampledOutcome;
 
 use bias::{Bias, Focus};
 use corpus::PrefixCorpus;
-use dedalus::program::{Feature, Order, Program};
+use dedalus::program::{Feature, DeliveryOrder, Program};
 use dedalus::schedule::Schedule;
 use log::Event;
 use outcomes::SampledOutcomes;
 use random::SplitMix64;
 use rounds::{FairLoop, RoundDelivery};
 use run::RandomRun;
-use search::system::Stop;
+use search::system::TransitionError;
 use semantics::budget::{Bound, Budget};
 
 /// Returns whether the runs are real for programs with a feature. The caller must turn `reachable`
@@ -104,13 +104,11 @@ enum Purpose {
 #[derive(Debug)]
 pub struct Sampler<'p> {
     /// For each property, whether the caller wants a run that violates it.
-    // RENAME: seeks_violation
-    pub seeks: Vec<bool>,
+    pub seeks_violation: Vec<bool>,
     /// Whether the caller wants [`Self::outcomes`].
-    // RENAME: collects_outcomes
-    pub compares: bool,
+    pub collects_outcomes: bool,
     /// The latest runtime error or limit that has ended a run, other than the limits on its length.
-    pub error: Option<Stop>,
+    pub error: Option<TransitionError>,
 
     run: RandomRun<'p>,
     random: SplitMix64,
@@ -134,8 +132,8 @@ impl<'p> Sampler<'p> {
     pub fn new(program: &'p Program, budget: &Budget) -> Self {
         let budget = Budget { max_facts: budget.max_facts.min(MAX_FACTS), ..budget.clone() };
         Sampler {
-            seeks: vec![false; program.properties.len()],
-            compares: false,
+            seeks_violation: vec![false; program.properties.len()],
+            collects_outcomes: false,
             error: None,
             run: RandomRun::new(program, &budget),
             random: SplitMix64::new(0),
@@ -171,12 +169,12 @@ impl<'p> Sampler<'p> {
     }
 
     /// The distinct outcomes of the runs so far.
-    pub fn outcomes(&self) -> &[Outcome] {
+    pub fn outcomes(&self) -> &[SampledOutcome] {
         self.outcomes.as_slice()
     }
 
     /// Returns a run with one of [`Self::outcomes`], without shortening it.
-    pub fn schedule(&self, outcome: &Outcome) -> Schedule {
+    pub fn schedule(&self, outcome: &SampledOutcome) -> Schedule {
         outcome.schedule(&self.run)
     }
 
@@ -189,7 +187,7 @@ impl<'p> Sampler<'p> {
     /// other runs would reach such a step too.
     pub fn can_go_on(&self) -> bool {
         self.steps_left() > 0
-            && self.error != Some(Stop::Bound(Bound::Facts))
+            && self.error != Some(TransitionError::Bound(Bound::Facts))
             && self.run.budget.check().is_ok()
     }
 
@@ -222,7 +220,7 @@ impl<'p> Sampler<'p> {
         let fair_loop = match self.simulate(purpose) {
             Ok(fair_loop) => fair_loop,
             // The run has grown too large, or has found no loop. Its steps so far still count.
-            Err(Stop::Bound(Bound::Transitions | Bound::Timely)) => None,
+            Err(TransitionError::Bound(Bound::Transitions | Bound::Timely)) => None,
             Err(stop) => {
                 self.error = Some(stop);
                 None
@@ -261,8 +259,8 @@ impl<'p> Sampler<'p> {
     /// Decides what the next run is for. If both purposes are wanted, each gets half of the work.
     fn next_purpose(&self) -> Purpose {
         let mut wants_safety = false;
-        let mut wants_liveness = self.compares;
-        for (property, &is_sought) in self.run.system.program.properties.iter().zip(&self.seeks) {
+        let mut wants_liveness = self.collects_outcomes;
+        for (property, &is_sought) in self.run.system.program.properties.iter().zip(&self.seeks_violation) {
             if !is_sought {
                 continue;
             }
@@ -281,7 +279,7 @@ impl<'p> Sampler<'p> {
     ///
     /// The first run consists only of rounds, whatever its purpose. It shows which messages an
     /// undisturbed execution has, so that later runs can focus on them.
-    fn simulate(&mut self, purpose: Purpose) -> Result<Option<FairLoop>, Stop> {
+    fn simulate(&mut self, purpose: Purpose) -> Result<Option<FairLoop>, TransitionError> {
         let bias = if self.is_first_run() { Bias::default() } else { self.draw_bias(purpose) };
         let delivery = self.draw_round_delivery();
         self.walk(bias)?;
@@ -295,7 +293,7 @@ impl<'p> Sampler<'p> {
         }
 
         let fair_loop = self.run.close_loop(delivery)?;
-        if self.compares {
+        if self.collects_outcomes {
             self.outcomes.record(&mut self.run, &fair_loop)?;
         }
         Ok(Some(fair_loop))
@@ -331,7 +329,7 @@ impl<'p> Sampler<'p> {
 
     /// Returns a focus for one run in eight, or in two if outcomes are wanted, while any are left.
     fn next_focus(&mut self) -> Option<Focus> {
-        let period = if self.compares { 2 } else { 8 };
+        let period = if self.collects_outcomes { 2 } else { 8 };
         if self.run_count % period != 1 {
             return None;
         }
@@ -340,7 +338,7 @@ impl<'p> Sampler<'p> {
 
     fn draw_round_delivery(&mut self) -> RoundDelivery {
         let prefers_single_messages = self.random.one_in(2);
-        let is_unordered = self.run.system.program.order == Order::Any;
+        let is_unordered = self.run.system.program.order == DeliveryOrder::Any;
         if prefers_single_messages && is_unordered && !self.is_first_run() {
             RoundDelivery::OneByOne
         } else {
@@ -349,7 +347,7 @@ impl<'p> Sampler<'p> {
     }
 
     /// Starts a run, perhaps with a prefix of an earlier one, and takes its random steps.
-    fn walk(&mut self, mut bias: Bias) -> Result<(), Stop> {
+    fn walk(&mut self, mut bias: Bias) -> Result<(), TransitionError> {
         let steps_left = self.steps_left();
         let starts_fresh = bias.focus.is_some() || self.random.one_in(FRESH_START_ODDS);
         let prefix = if starts_fresh { &[] } else { self.corpus.pick(&mut self.random) };
@@ -369,8 +367,8 @@ impl<'p> Sampler<'p> {
     fn extract_counterexamples(&mut self, fair_loop: Option<&FairLoop>) -> Vec<(usize, Schedule)> {
         let violating_loop =
             |property: usize| fair_loop.filter(|fair_loop| fair_loop.contradicted[property]);
-        let violated: Vec<usize> = (0..self.seeks.len())
-            .filter(|&property| self.seeks[property])
+        let violated: Vec<usize> = (0..self.seeks_violation.len())
+            .filter(|&property| self.seeks_violation[property])
             .filter(|&property| self.run.violated[property] || violating_loop(property).is_some())
             .collect();
         if violated.is_empty() {
@@ -386,7 +384,7 @@ impl<'p> Sampler<'p> {
                 None => self.shorten_finite_run(&log, property),
             };
             if let Some(schedule) = schedule {
-                self.seeks[property] = false;
+                self.seeks_violation[property] = false;
                 counterexamples.push((property, schedule));
             }
         }

@@ -9,7 +9,7 @@ use dedalus::aggregate::AggregateFunction;
 use dedalus::function::Function;
 use dedalus::source::FileId;
 use dedalus::syntax::lexer::lex;
-use dedalus::syntax::parser::DECLARATIONS;
+use dedalus::syntax::parser::ITEM_KEYWORDS;
 use dedalus::syntax::token::TokenKind;
 use dedalus::value::quote;
 use lsp_types::{CompletionItem, CompletionItemKind};
@@ -52,7 +52,7 @@ pub fn items(
     match context_after(&text[start..offset]) {
         CursorContext::Nowhere => Vec::new(),
         CursorContext::Suffix => keywords(&["next", "async"]),
-        CursorContext::Item => [keywords(&DECLARATIONS), relations(files)].concat(),
+        CursorContext::Item => [keywords(&ITEM_KEYWORDS), relations(files)].concat(),
         CursorContext::Literal => {
             let functions = suggest(CompletionItemKind::Function, Function::names());
             [relations(files), keywords(&["notin", "exact", "forall"]), functions, variables]

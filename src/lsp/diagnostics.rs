@@ -3,7 +3,7 @@
 use crate::document::TextDocument;
 use crate::program::AnalyzedProgram;
 use crate::text::{PositionEncoding, byte_range};
-use dedalus::diagnostic::{Diagnostic, Label, Severity, codes};
+use dedalus::diagnostic::{Diagnostic, SpanLabel, Severity, codes};
 use dedalus::escape;
 use dedalus::syntax::ready_made::is_ready_made;
 use itertools::Itertools as _;
@@ -38,7 +38,7 @@ fn to_protocol(
     encoding: PositionEncoding,
     diagnostic: &Diagnostic,
 ) -> Option<(String, lsp_types::Diagnostic)> {
-    let location = |label: &Label| {
+    let location = |label: &SpanLabel| {
         let file = program.file(label.span.file);
         if is_ready_made(&file.file().name) {
             return None;
@@ -105,7 +105,7 @@ pub fn actions(
 ) -> Vec<Value> {
     let mut actions = Vec::new();
     for diagnostic in &program.diagnostics {
-        let is_here = |label: &&Label| program.file(label.span.file).uri == document.uri;
+        let is_here = |label: &&SpanLabel| program.file(label.span.file).uri == document.uri;
         let Some(label) = diagnostic.primary.as_ref().filter(is_here) else { continue };
         let Some((_, converted)) = to_protocol(program, encoding, diagnostic) else { continue };
         if converted.range.end < range.start || range.end < converted.range.start {

@@ -6,7 +6,7 @@ use crate::names::{NameKind, NameRole};
 use crate::navigation::{Reference, SelectedName};
 use crate::program::AnalyzedProgram;
 use analysis::{Analysis, Class};
-use dedalus::program::{Kind, Program, RelationId};
+use dedalus::program::{RelationKind, Program, RelationId};
 use dedalus::source::SourceMap;
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -167,9 +167,9 @@ fn describe_kind(program: &Program, id: RelationId) -> &'static str {
         "an observer relation, which reads all nodes"
     } else {
         match relation.kind {
-            Kind::Static => "an input whose facts hold at every step",
-            Kind::Event => "an input whose facts hold at single steps (event)",
-            Kind::Idb => "derived by rules",
+            RelationKind::Static => "an input whose facts hold at every step",
+            RelationKind::Event => "an input whose facts hold at single steps (event)",
+            RelationKind::Idb => "derived by rules",
         }
     }
 }

@@ -7,7 +7,7 @@ use crate::text::byte_range;
 use dedalus::source::Span;
 use dedalus::syntax::ast::{
     Aggregate, Argument, Ast, Atom, Clause, ClauseKind, Declaration, Expr, ExprKind, Function,
-    Item, ItemKind, Literal, LiteralKind, Member, MergeType, Name, Premise, Rule, Shorthand, Term,
+    Item, ItemKind, Literal, LiteralKind, NetworkMember, MergeType, Name, Premise, Rule, Shorthand, Term,
     TermKind, Time,
 };
 use dedalus::syntax::lexer::unescape;
@@ -152,10 +152,10 @@ impl NameCollector<'_> {
         }
     }
 
-    fn visit_member(&mut self, member: &Member) {
+    fn visit_member(&mut self, member: &NetworkMember) {
         match member {
-            Member::Node(node) => self.visit_term(node, NameRole::Declared),
-            Member::Role(name, size) => {
+            NetworkMember::Node(node) => self.visit_term(node, NameRole::Declared),
+            NetworkMember::Role(name, size) => {
                 self.add(NameKind::Relation, NameRole::Declared, name.span);
                 self.visit_term(size, NameRole::Used);
             }

@@ -6,10 +6,10 @@
 //! in a directory, open files come first, and then the alphabet decides.
 
 use crate::document::{MAX_PARSED_BYTES, TextDocument};
-use crate::worker::{AnalysisRequest, AnalysisSummary, Worker};
+use crate::worker::{AnalysisRequest, AnalysisSummary, AnalysisWorker};
 use dedalus::diagnostic::Diagnostic;
 use dedalus::source::FileId;
-use dedalus::syntax::load::{Input, read_text};
+use dedalus::syntax::load::{SourceInput, read_text};
 use dedalus::{escape, files};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Component, Path, PathBuf};
@@ -37,7 +37,7 @@ impl AnalyzedProgram {
         root: &'a str,
         members: impl Iterator<Item = &'a str>,
         documents: &Documents,
-        worker: &Worker,
+        worker: &AnalysisWorker,
     ) -> AnalyzedProgram {
         let texts = documents
             .iter()
@@ -99,7 +99,7 @@ pub struct WorkspaceAnalysis {
 
 impl WorkspaceAnalysis {
     /// Catches up with the texts of a job. Programs that have not changed keep their analysis.
-    fn update(&mut self, job: &AnalysisJob, folders: &[String], worker: &Worker) {
+    fn update(&mut self, job: &AnalysisJob, folders: &[String], worker: &AnalysisWorker) {
         let documents = &job.documents;
         let has_same_files = self.roots.keys().eq(documents.keys());
         if job.disk_changed || !has_same_files {
@@ -150,7 +150,7 @@ pub struct AnalysisJob {
 pub fn analyze(
     jobs: &Receiver<AnalysisJob>,
     folders: &[String],
-    worker: &Worker,
+    worker: &AnalysisWorker,
     finish: impl Fn(WorkspaceAnalysis),
 ) {
     let mut analyzed = WorkspaceAnalysis::default();
@@ -250,7 +250,7 @@ fn read_includer(path: &Path, documents: &Documents) -> Option<Includer> {
         if !metadata.is_file() || metadata.len() > MAX_PARSED_BYTES as u64 {
             return None;
         }
-        let (_, text) = read_text(&Input::Path(path.to_path_buf())).ok()?;
+        let (_, text) = read_text(&SourceInput::Path(path.to_path_buf())).ok()?;
         // Most files include nothing, so they need not be parsed.
         if !text.contains("include") {
             return None;

@@ -7,7 +7,7 @@ use crate::navigation::SelectedName;
 use crate::program::AnalyzedProgram;
 use crate::text::PositionEncoding;
 use crate::{completion, diagnostics, hover};
-use dedalus::syntax::load::{Input, load_alone};
+use dedalus::syntax::load::{SourceInput, load_alone};
 use lsp_server::ErrorCode;
 use lsp_types::{
     CodeActionParams, Location, Position, Range, RenameParams, SymbolKind,
@@ -189,7 +189,7 @@ fn formatting_edits(document: &TextDocument, encoding: PositionEncoding) -> Vec<
         return Vec::new();
     }
     let file = document.file();
-    let input = Input::Text { name: file.name.clone(), text: file.text.clone() };
+    let input = SourceInput::Text { name: file.name.clone(), text: file.text.clone() };
     let Some(new) = load_alone(&input).formatted().filter(|new| *new != file.text) else {
         return Vec::new();
     };

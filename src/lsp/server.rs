@@ -8,7 +8,7 @@ use crate::document::TextDocument;
 use crate::program::{AnalysisJob, Documents, WorkspaceAnalysis, analyze};
 use crate::requests::{CHECK, RequestContext, RequestResult, to_json, unsupported};
 use crate::text::{PositionEncoding, file_name};
-use crate::worker::Worker;
+use crate::worker::AnalysisWorker;
 use crate::{diagnostics, framing};
 use dedalus::escape;
 use dedalus::syntax::ready_made::is_ready_made;
@@ -86,7 +86,7 @@ struct Server<W> {
 pub fn serve(
     input: Box<dyn BufRead + Send>,
     mut output: &mut dyn Write,
-    worker: Worker,
+    worker: AnalysisWorker,
 ) -> std::io::Result<bool> {
     let (events, received) = channel();
     let sender = events.clone();

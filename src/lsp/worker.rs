@@ -6,7 +6,7 @@
 
 use crate::hover;
 use dedalus::diagnostic::{Diagnostic, codes};
-use dedalus::syntax::load::Input;
+use dedalus::syntax::load::SourceInput;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::io::{self, Write as _};
@@ -22,8 +22,7 @@ const INCONCLUSIVE: i32 = 3;
 
 /// How to start the process that analyzes a program.
 #[derive(Debug, Clone)]
-// RENAME: AnalysisWorker
-pub struct Worker {
+pub struct AnalysisWorker {
     /// The `watershed` command.
     pub executable: PathBuf,
     /// The maximum time, as written after `--timeout`.
@@ -52,13 +51,13 @@ pub struct AnalysisSummary {
     pub diagnostics: Vec<Diagnostic>,
 }
 
-impl Worker {
+impl AnalysisWorker {
     /// Analyzes a program within the limits.
     ///
     /// # Errors
     /// Returns a diagnostic if the process ends without a result.
     pub fn analyze(&self, request: &AnalysisRequest) -> Result<AnalysisSummary, Box<Diagnostic>> {
-        let Worker { timeout, max_memory, .. } = self;
+        let AnalysisWorker { timeout, max_memory, .. } = self;
         let (why, help) = match self.run(request) {
             Ok(output) if output.status.code() == Some(INCONCLUSIVE) => (
                 format!("it needs more than {timeout} s of time or {max_memory} of memory"),
@@ -103,7 +102,7 @@ impl Worker {
 }
 
 /// Answers the [`AnalysisRequest`] in `input` with the text of a [`AnalysisSummary`]. The process
-/// that [`Worker`] starts does this.
+/// that [`AnalysisWorker`] starts does this.
 ///
 /// # Errors
 /// Returns an error if `input` is not a request.
@@ -114,12 +113,12 @@ pub fn answer(input: &mut dyn io::Read) -> io::Result<String> {
 
 fn summarize(AnalysisRequest { root, texts }: &AnalysisRequest) -> AnalysisSummary {
     let first = match texts.get(root) {
-        Some(text) => Input::Text { name: root.clone(), text: text.clone() },
-        None => Input::Path(root.into()),
+        Some(text) => SourceInput::Text { name: root.clone(), text: text.clone() },
+        None => SourceInput::Path(root.into()),
     };
     let edited = texts.iter().filter(|(name, _)| *name != root);
-    let edited = edited.map(|(name, text)| Input::Edited { path: name.into(), text: text.clone() });
-    let inputs: Vec<Input> = std::iter::once(first).chain(edited).collect();
+    let edited = edited.map(|(name, text)| SourceInput::Edited { path: name.into(), text: text.clone() });
+    let inputs: Vec<SourceInput> = std::iter::once(first).chain(edited).collect();
     let read = read(&inputs, &Default::default());
 
     let files = read.sources.files().map(|(_, file)| {

@@ -4,7 +4,7 @@
 //! of a rule is wrong, then so is the proof, and no second solver will notice. But both are
 //! statements about all runs, so a single run can refute them. The runs come from the reference
 //! evaluator, and the instances include odd ones that nobody would write, because that is where
-//! such mistakes hide ([`Generator::varied`]).
+//! such mistakes hide ([`InstanceGenerator::varied`]).
 //!
 //! | Module | What it checks |
 //! |---|---|
@@ -17,7 +17,7 @@
 //!
 //! Some mistakes show only over several steps, behind a comparison such as `2 * W > 101` that no
 //! random input passes. So the values with which the solver has passed such comparisons become the
-//! inputs of a few more instances ([`Generator::directed`]).
+//! inputs of a few more instances ([`InstanceGenerator::directed`]).
 //!
 //! Passing the audit proves nothing, whereas failing it means that Watershed has a bug.
 #![expect(
@@ -42,14 +42,14 @@ mod transitions;
 pub use schemas::check_run;
 
 use crate::claims::Prover;
-use crate::instances::trace::Trace;
-use crate::instances::{Generator, Instance};
-use crate::smt::ground::afresh;
+use crate::instances::trace::RandomRun;
+use crate::instances::{InstanceGenerator, GeneratedInstance};
+use crate::smt::ground::with_fresh_context;
 use crate::smt::terms::Theory;
-use crate::{Limits, Task};
+use crate::{ProofLimits, ProofTask};
 use dedalus::program::rule::BinaryOperator;
 use dedalus::program::{
-    Expr, Fact, InitialFact, Order, Program, Property, RelationId, Value, When,
+    Expr, Fact, InitialFact, DeliveryOrder, Program, Property, RelationId, Value, When,
 };
 use dedalus::source::Span;
 use evaluate::ClauseEvaluator;
@@ -99,28 +99,27 @@ pub struct Audit {
 ///
 /// # Errors
 /// Returns a sentence about the first contradiction, which includes the instance or the state.
-// RENAME: audit_proof
-pub fn cross_examine(task: Task<'_>, uses_axioms: bool, budget: &Budget) -> Result<Audit, String> {
+pub fn audit_proof(task: ProofTask<'_>, uses_axioms: bool, budget: &Budget) -> Result<Audit, String> {
     if !uses_axioms {
         return examine(task, None, budget);
     }
-    afresh(|| {
+    with_fresh_context(|| {
         let theory = Theory::read(task.theory);
-        let prover = Prover::new(task, &theory, Limits::FIRST, budget);
+        let prover = Prover::new(task, &theory, ProofLimits::FIRST, budget);
         examine(task, Some(&prover), budget)
     })
 }
 
 /// Like [`cross_examine`], with the prover whose translation the proof uses.
-fn examine(task: Task<'_>, prover: Option<&Prover<'_>>, budget: &Budget) -> Result<Audit, String> {
+fn examine(task: ProofTask<'_>, prover: Option<&Prover<'_>>, budget: &Budget) -> Result<Audit, String> {
     let conditions = side_conditions::assumed_by(task, prover);
     let translation = prover.map(|prover| Translation {
         prover,
         transitions: TransitionChecker::new(task.program, &prover.rules),
     });
     let generator = match prover {
-        Some(prover) => Generator::with_rules(task.program, &prover.rules),
-        None => Generator::new(task.program),
+        Some(prover) => InstanceGenerator::with_rules(task.program, &prover.rules),
+        None => InstanceGenerator::new(task.program),
     };
     let mut auditor = Auditor {
         task,
@@ -153,16 +152,16 @@ struct Translation<'t> {
 /// An instance with two of its runs.
 struct SimulatedInstance {
     program: Program,
-    traces: [Trace; 2],
+    traces: [RandomRun; 2],
 }
 
 /// An audit in progress. Its `check_` methods fail with a sentence about the contradiction.
 struct Auditor<'a> {
-    task: Task<'a>,
+    task: ProofTask<'a>,
     conditions: BTreeSet<(RelationId, SideCondition)>,
     /// The translation of the program, if the proof uses it.
     translation: Option<&'a Translation<'a>>,
-    generator: &'a Generator,
+    generator: &'a InstanceGenerator,
     budget: &'a Budget,
     /// The number of rules and facts that the runs so far have evaluated.
     work: usize,
@@ -178,7 +177,7 @@ impl Auditor<'_> {
             }
             // Only the axioms use `fifo` and `serial`, so any other proof must hold without them.
             if self.translation.is_none() {
-                instance.program.order = Order::Any;
+                instance.program.order = DeliveryOrder::Any;
                 instance.program.delivery.serial.fill(false);
             }
             if let Some(traces) = self.check_instance(&instance, seed)? {
@@ -222,9 +221,9 @@ impl Auditor<'_> {
     /// Checks two runs of an instance and returns them, or `None` if it cannot be simulated.
     fn check_instance(
         &mut self,
-        instance: &Instance,
+        instance: &GeneratedInstance,
         seed: u64,
-    ) -> Result<Option<[Trace; 2]>, String> {
+    ) -> Result<Option<[RandomRun; 2]>, String> {
         let Some(traces) = self.simulate(&instance.program, seed) else { return Ok(None) };
         if let Some(claim) = self.contradicted_claim(&instance.program, &traces) {
             let text = self.generator.text(instance);
@@ -235,7 +234,7 @@ impl Auditor<'_> {
 
     /// Returns a run in which messages are fast and one in which they are slow, unless a rule
     /// fails or a limit is reached.
-    fn simulate(&mut self, instance: &Program, seed: u64) -> Option<[Trace; 2]> {
+    fn simulate(&mut self, instance: &Program, seed: u64) -> Option<[RandomRun; 2]> {
         // A run tests that a relation is finite by waiting until it stops growing. With large
         // integers, even a bounded counter may need more rounds than we wait.
         let may_wait = self.work < MAX_TOTAL_WORK && has_small_integers(instance);
@@ -244,7 +243,7 @@ impl Auditor<'_> {
 
         let random = &mut ChaCha8Rng::seed_from_u64(seed);
         let mut run = |delivery| {
-            Trace::simulate(instance, delivery, MAX_RUN_WORK, &is_watched, random, self.budget)
+            RandomRun::simulate(instance, delivery, MAX_RUN_WORK, &is_watched, random, self.budget)
         };
         let fast = run(FAST_DELIVERY)?;
         let slow = run(SLOW_DELIVERY)?;
@@ -253,7 +252,7 @@ impl Auditor<'_> {
     }
 
     /// Describes the first assumption or conclusion of the proof that these runs contradict.
-    fn contradicted_claim(&self, instance: &Program, traces: &[Trace; 2]) -> Option<String> {
+    fn contradicted_claim(&self, instance: &Program, traces: &[RandomRun; 2]) -> Option<String> {
         for &(relation, condition) in &self.conditions {
             if !condition.is_consistent_with(instance, relation, traces) {
                 let name = &instance.relation(relation).name;
@@ -292,12 +291,12 @@ fn smallest_network(simulated: &[SimulatedInstance]) -> Option<&Program> {
     distributed.min_by_key(|instance| instance.nodes.len()).or(instances().next())
 }
 
-fn violates(trace: &Trace, property: &Property) -> bool {
+fn violates(trace: &RandomRun, property: &Property) -> bool {
     let is_violation = |facts: &BTreeSet<Fact>| contradicts(facts, property);
     let mut snapshots = trace.snapshots.iter().flatten();
     if property.kind.is_eventual() {
         // Only the last snapshot counts, because earlier ones may show steps from before the cycle.
-        trace.cycle.is_some() && snapshots.next_back().is_some_and(is_violation)
+        trace.cycle_start.is_some() && snapshots.next_back().is_some_and(is_violation)
     } else {
         snapshots.any(is_violation)
             || trace.steps.iter().any(|record| is_violation(&record.derived))
@@ -307,7 +306,7 @@ fn violates(trace: &Trace, property: &Property) -> bool {
 /// Whether all integers in the rules and the facts are small, including the step numbers of facts.
 fn has_small_integers(instance: &Program) -> bool {
     let mut subexpressions =
-        instance.rules.iter().flat_map(|rule| rule.exprs()).flat_map(Expr::parts);
+        instance.rules.iter().flat_map(|rule| rule.exprs()).flat_map(Expr::subexpressions);
     subexpressions.all(is_small_expression) && instance.facts.iter().all(is_small_fact)
 }
 

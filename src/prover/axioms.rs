@@ -21,7 +21,7 @@
 //! [`snapshots`] and [`values`] cover observers and data. The proof strategies that use the axioms
 //! are in [`safety`], [`guess`] and [`confluence`].
 //!
-//! **Instantiation.** Triggers, costs and [`Term::asked`] only guide quantifier instantiation
+//! **Instantiation.** Triggers, costs and [`SmtTerm::asked`] only guide quantifier instantiation
 //! (`theories/README.md`). They can be ignored when checking that an axiom is true.
 //!
 //! **Names.** The solver identifies functions by their names, so two that share a name would be a
@@ -41,9 +41,9 @@ mod scope;
 pub(crate) mod snapshots;
 mod values;
 
-use crate::smt::terms::{Axiom, Head, Sort, Term, Theory, Trigger};
-use crate::translate::rules::{Atom, Literal, PredicateIndex, Role, Rules, Structure, Time};
-use snapshots::ReadAt;
+use crate::smt::terms::{Axiom, TermHead, Sort, SmtTerm, Theory, Trigger};
+use crate::translate::rules::{ClauseAtom, ClauseLiteral, PredicateIndex, PredicateKind, ClausalProgram, PredicateStructure, TimeDomain};
+use snapshots::SnapshotStep;
 use std::cell::RefCell;
 use std::collections::BTreeSet;
 
@@ -52,10 +52,9 @@ pub const NEGATION_COST: u8 = 4;
 
 /// What all runs of a query have in common.
 #[derive(Debug, Clone, Copy)]
-// RENAME: RunSetting
-pub struct Setting<'s> {
-    pub rules: &'s Rules,
-    pub structure: &'s Structure,
+pub struct RunSetting<'s> {
+    pub rules: &'s ClausalProgram,
+    pub structure: &'s PredicateStructure,
     pub theory: &'s Theory,
     /// Whether the runs are fair, and have no faults.
     pub is_fair: bool,
@@ -66,9 +65,8 @@ pub struct Setting<'s> {
 }
 
 /// Builds formulas about an unknown run, and then the [axioms](Self::axioms) that these need.
-// RENAME: SymbolicRun
-pub struct Run<'s> {
-    pub setting: Setting<'s>,
+pub struct SymbolicRun<'s> {
+    pub setting: RunSetting<'s>,
     /// What is appended to symbols: nothing for the first run, and `@2` for the second.
     suffix: &'static str,
     /// The predicates that were passed to [`Self::ever`], and so need the axioms about it.
@@ -78,20 +76,19 @@ pub struct Run<'s> {
 }
 
 /// Returns a variable of the sort `Int`.
-// RENAME: integer_variable
-pub fn integer(name: &str) -> Term {
-    Term::variable(name, Sort::Int)
+pub fn integer_variable(name: &str) -> SmtTerm {
+    SmtTerm::variable(name, Sort::Int)
 }
 
 /// Returns the constant for a *late* step. The axioms about fair runs are true if it is any large
 /// enough number, so what follows for this step is true from some step on.
-pub fn late() -> Term {
-    Term::apply("late", Vec::new(), Sort::Int)
+pub fn late() -> SmtTerm {
+    SmtTerm::apply("late", Vec::new(), Sort::Int)
 }
 
 /// Returns the constant for the position of the counterexample. In an induction, it is the first.
-pub fn now() -> Term {
-    Term::apply("now", Vec::new(), Sort::Int)
+pub fn now() -> SmtTerm {
+    SmtTerm::apply("now", Vec::new(), Sort::Int)
 }
 
 /// When the atoms of a body must hold.
@@ -100,62 +97,61 @@ pub enum BodyTime<'t> {
     /// Each at some time of its own.
     Ever,
     /// In a step of their node. Global atoms, such as history, hold at the position just before it.
-    Step { step: &'t Term, position_before: &'t Term },
+    Step { step: &'t SmtTerm, position_before: &'t SmtTerm },
     /// In the snapshot at this position.
-    Snapshot(&'t Term),
+    Snapshot(&'t SmtTerm),
 }
 
 /// A body as a conjunction, with the triggers that bind its variables.
 #[derive(Default)]
 pub struct BodyFormula {
-    pub conjuncts: Vec<Term>,
+    pub conjuncts: Vec<SmtTerm>,
     pub triggers: Vec<Trigger>,
 }
 
 impl BodyFormula {
     /// Adds an atom that must be true, and makes it a trigger.
-    pub fn require(&mut self, atom: Term) {
+    pub fn require(&mut self, atom: SmtTerm) {
         self.triggers.push(Trigger::Present(atom.clone()));
         self.conjuncts.push(atom);
     }
 
     /// Returns the axiom that the body implies a conclusion. Returns `None` if it could not be
     /// instantiated, because one of its variables is in no trigger.
-    pub fn implying(mut self, name: String, conclusion: Term) -> Option<Axiom> {
+    pub fn implying(mut self, name: String, conclusion: SmtTerm) -> Option<Axiom> {
         // Matching cannot invert an operator, as a trigger such as `r(X + 1)` would require.
         self.triggers.retain(|trigger| !contains_operator(trigger.term()));
         let mut bound = Vec::new();
         for trigger in &self.triggers {
-            trigger.term().add_variables(&mut bound);
+            trigger.term().collect_free_variables(&mut bound);
         }
 
-        let axiom = Axiom::new(name, self.triggers, Term::all(self.conjuncts), conclusion);
+        let axiom = Axiom::new(name, self.triggers, SmtTerm::all(self.conjuncts), conclusion);
         let binds_all = axiom.variables().iter().all(|variable| bound.contains(variable));
         if binds_all { Some(axiom) } else { None }
     }
 
     /// Returns the formula that the body has a match.
-    // RENAME: into_existential
-    pub fn matched(self) -> Term {
-        existential_closure(Term::all(self.conjuncts))
+    pub fn into_existential(self) -> SmtTerm {
+        existential_closure(SmtTerm::all(self.conjuncts))
     }
 }
 
 /// Returns the formula that `formula` is true for some values of its free variables.
-pub fn existential_closure(formula: Term) -> Term {
+pub fn existential_closure(formula: SmtTerm) -> SmtTerm {
     let mut variables = Vec::new();
-    formula.add_variables(&mut variables);
+    formula.collect_free_variables(&mut variables);
     formula.for_some(variables)
 }
 
-fn contains_operator(term: &Term) -> bool {
-    matches!(term.head(), Head::Operator(_)) || term.parts().iter().any(contains_operator)
+fn contains_operator(term: &SmtTerm) -> bool {
+    matches!(term.head(), TermHead::Operator(_)) || term.parts().iter().any(contains_operator)
 }
 
-impl<'s> Run<'s> {
+impl<'s> SymbolicRun<'s> {
     /// Creates the first run of a query if `suffix` is empty, and otherwise the second.
-    pub fn new(setting: Setting<'s>, suffix: &'static str) -> Self {
-        Run {
+    pub fn new(setting: RunSetting<'s>, suffix: &'static str) -> Self {
+        SymbolicRun {
             setting,
             suffix,
             used_in_ever: RefCell::default(),
@@ -170,7 +166,7 @@ impl<'s> Run<'s> {
     /// Whether this is the second run, and a predicate is the same as in the first, whose axioms
     /// already define it.
     fn inherits(&self, predicate: PredicateIndex) -> bool {
-        !self.is_first_run() && self.setting.structure.is_common[predicate]
+        !self.is_first_run() && self.setting.structure.is_deterministic[predicate]
     }
 
     /// Applies a function that exists for each predicate, such as `received` or `first`.
@@ -178,43 +174,43 @@ impl<'s> Run<'s> {
         &self,
         symbol: &str,
         predicate: PredicateIndex,
-        arguments: Vec<Term>,
+        arguments: Vec<SmtTerm>,
         result: Sort,
-    ) -> Term {
+    ) -> SmtTerm {
         let suffix = if self.inherits(predicate) { "" } else { self.suffix };
         let name = &self.setting.rules.predicates[predicate].name;
-        Term::apply(format!("{symbol}{suffix}.{name}"), arguments, result)
+        SmtTerm::apply(format!("{symbol}{suffix}.{name}"), arguments, result)
     }
 
     /// Applies `step`, `clock`, `cut` or another function that belongs to no predicate.
     /// `theories/runs.smt2` says what they mean.
-    pub fn global(&self, symbol: &str, arguments: impl Into<Vec<Term>>) -> Term {
+    pub fn global(&self, symbol: &str, arguments: impl Into<Vec<SmtTerm>>) -> SmtTerm {
         let result = match symbol {
             "clock" | "cut" | "next" | "during" | "only-relation" => Sort::Int,
             _ => Sort::Bool,
         };
         let is_same_in_all_runs = matches!(symbol, "node" | "moment" | "between");
         let suffix = if is_same_in_all_runs { "" } else { self.suffix };
-        Term::apply(format!("{symbol}{suffix}"), arguments.into(), result)
+        SmtTerm::apply(format!("{symbol}{suffix}"), arguments.into(), result)
     }
 
     /// Returns the formula that a fact holds at a time, which is a step for a local fact and a
     /// position for a global one. Static facts ignore the time.
-    pub fn holds(&self, atom: &Atom, time: &Term) -> Term {
+    pub fn holds(&self, atom: &ClauseAtom, time: &SmtTerm) -> SmtTerm {
         let predicate = &self.setting.rules.predicates[atom.predicate];
-        let arguments: Vec<Term> = match predicate.time {
-            Time::Static => atom.arguments.clone(),
-            Time::Local | Time::Global => atom.arguments.iter().chain([time]).cloned().collect(),
+        let arguments: Vec<SmtTerm> = match predicate.time {
+            TimeDomain::Static => atom.arguments.clone(),
+            TimeDomain::Local | TimeDomain::Global => atom.arguments.iter().chain([time]).cloned().collect(),
         };
-        match predicate.role {
-            Role::BuiltIn(symbol) => self.global(symbol, arguments),
+        match predicate.kind {
+            PredicateKind::BuiltIn(symbol) => self.global(symbol, arguments),
             _ => self.predicate_function("r", atom.predicate, arguments, Sort::Bool),
         }
     }
 
     /// Returns the formula that a fact holds at some time.
-    pub fn ever(&self, atom: &Atom) -> Term {
-        if self.setting.rules.predicates[atom.predicate].time == Time::Static {
+    pub fn ever(&self, atom: &ClauseAtom) -> SmtTerm {
+        if self.setting.rules.predicates[atom.predicate].time == TimeDomain::Static {
             let any_time = late();
             return self.holds(atom, &any_time);
         }
@@ -223,29 +219,28 @@ impl<'s> Run<'s> {
     }
 
     /// Returns the first time at which a fact holds, if it ever does.
-    pub fn first_time(&self, atom: &Atom) -> Term {
+    pub fn first_time(&self, atom: &ClauseAtom) -> SmtTerm {
         self.predicate_function("first", atom.predicate, atom.arguments.clone(), Sort::Int)
     }
 
     /// Converts the time of a fact to a position in the run.
-    pub fn position(&self, atom: &Atom, time: &Term) -> Term {
+    pub fn position(&self, atom: &ClauseAtom, time: &SmtTerm) -> SmtTerm {
         match self.setting.rules.predicates[atom.predicate].time {
-            Time::Local => self.global("clock", [atom.location().clone(), time.clone()]),
-            Time::Static | Time::Global => time.clone(),
+            TimeDomain::Local => self.global("clock", [atom.location().clone(), time.clone()]),
+            TimeDomain::Static | TimeDomain::Global => time.clone(),
         }
     }
 
     /// Returns the formula that the snapshot at a position shows a local fact.
-    // RENAME: snapshot_shows
-    pub fn shows(&self, atom: &Atom, position: &Term) -> Term {
-        let Setting { rules, structure, is_fair, .. } = self.setting;
+    pub fn snapshot_shows(&self, atom: &ClauseAtom, position: &SmtTerm) -> SmtTerm {
+        let RunSetting { rules, structure, is_fair, .. } = self.setting;
         self.used_in_snapshot.borrow_mut().insert(atom.predicate);
 
         let step = |symbol| self.global(symbol, [atom.location().clone(), position.clone()]);
-        match structure.read_at(rules, atom.predicate, is_fair) {
-            ReadAt::During => self.holds(atom, &step("during")),
-            ReadAt::Next => self.holds(atom, &step("next")),
-            ReadAt::Either => {
+        match structure.snapshot_step(rules, atom.predicate, is_fair) {
+            SnapshotStep::During => self.holds(atom, &step("during")),
+            SnapshotStep::Next => self.holds(atom, &step("next")),
+            SnapshotStep::Either => {
                 let arguments = atom.arguments.iter().chain([position]).cloned().collect();
                 self.predicate_function("shown", atom.predicate, arguments, Sort::Bool)
             }
@@ -253,11 +248,11 @@ impl<'s> Run<'s> {
     }
 
     /// Returns the formula that a node exists, and takes a step with this number.
-    pub fn is_step(&self, node: &Term, step: &Term) -> Term {
-        Term::all([
+    pub fn is_step(&self, node: &SmtTerm, step: &SmtTerm) -> SmtTerm {
+        SmtTerm::all([
             self.global("step", [node.clone(), step.clone()]),
             self.global("node", [node.clone()]),
-            Term::integer(1).at_most(step.clone()),
+            SmtTerm::integer(1).at_most(step.clone()),
         ])
     }
 
@@ -265,23 +260,23 @@ impl<'s> Run<'s> {
     pub fn add_literals(
         &self,
         body: &mut BodyFormula,
-        literals: &[Literal],
+        literals: &[ClauseLiteral],
         time: BodyTime<'_>,
         cause_cost: impl Fn(PredicateIndex) -> u8,
     ) {
         for literal in literals {
             match literal {
-                Literal::Positive(atom) => {
+                ClauseLiteral::Positive(atom) => {
                     let holds = self.holds_in_body(atom, time);
                     body.conjuncts.push(holds.clone().asked(cause_cost(atom.predicate)));
                     body.triggers.push(Trigger::Present(holds));
                 }
-                Literal::Negative(atom) => {
+                ClauseLiteral::Negative(atom) => {
                     let cost = cause_cost(atom.predicate) + NEGATION_COST;
                     body.conjuncts.push(self.holds_in_body(atom, time).asked(cost).negated());
                 }
-                Literal::Test(formula) => body.conjuncts.push(formula.clone()),
-                Literal::Match(formula, pattern) => {
+                ClauseLiteral::Test(formula) => body.conjuncts.push(formula.clone()),
+                ClauseLiteral::Match(formula, pattern) => {
                     body.conjuncts.push(formula.clone());
                     body.triggers.push(Trigger::Present(pattern.clone()));
                 }
@@ -289,12 +284,12 @@ impl<'s> Run<'s> {
         }
     }
 
-    fn holds_in_body(&self, atom: &Atom, time: BodyTime<'_>) -> Term {
+    fn holds_in_body(&self, atom: &ClauseAtom, time: BodyTime<'_>) -> SmtTerm {
         match (time, self.setting.rules.predicates[atom.predicate].time) {
             (BodyTime::Ever, _) => self.ever(atom),
-            (BodyTime::Snapshot(position), Time::Local) => self.shows(atom, position),
+            (BodyTime::Snapshot(position), TimeDomain::Local) => self.snapshot_shows(atom, position),
             (BodyTime::Snapshot(position), _) => self.holds(atom, position),
-            (BodyTime::Step { position_before, .. }, Time::Global) => {
+            (BodyTime::Step { position_before, .. }, TimeDomain::Global) => {
                 self.holds(atom, position_before)
             }
             (BodyTime::Step { step, .. }, _) => self.holds(atom, step),
@@ -302,8 +297,7 @@ impl<'s> Run<'s> {
     }
 
     /// Returns a body whose atoms mean "at some time".
-    // RENAME: untimed_body
-    pub fn read_ever(&self, literals: &[Literal]) -> BodyFormula {
+    pub fn untimed_body(&self, literals: &[ClauseLiteral]) -> BodyFormula {
         let mut body = BodyFormula::default();
         self.add_literals(&mut body, literals, BodyTime::Ever, |_| 0);
         body

@@ -18,9 +18,9 @@ mod parse;
 pub use check::read;
 
 use crate::claims::strengthen::{StrengthenedFrom, Strengthening};
-use crate::claims::{Claim, ClaimIndex, Entry, Evidence, Lemma, Prover};
+use crate::claims::{ProofClaim, ClaimIndex, ClaimEntry, ClaimEvidence, Lemma, Prover};
 use crate::induction::Outline;
-use crate::translate::rules::{Assumption, PredicateIndex};
+use crate::translate::rules::{ProofAssumption, PredicateIndex};
 use dedalus::program::cube::Cube;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
@@ -31,26 +31,23 @@ const HEADER_PREFIX: &str = ";; ";
 
 /// A reason to refuse a certificate.
 #[derive(Debug, Clone, PartialEq, Eq)]
-// RENAME: CertificateFlaw
-pub struct Flaw {
+pub struct CertificateFlaw {
     /// The line of the certificate, counted from 1. `None` if something is missing.
     pub line: Option<usize>,
     /// What is wrong, as a sentence without a period.
     pub message: String,
 }
 
-impl Flaw {
+impl CertificateFlaw {
     /// Creates a flaw in a line.
-    // RENAME: in_line
-    pub fn at(line: usize, message: impl Into<String>) -> Flaw {
-        Flaw { line: Some(line), message: message.into() }
+    pub fn in_line(line: usize, message: impl Into<String>) -> CertificateFlaw {
+        CertificateFlaw { line: Some(line), message: message.into() }
     }
 }
 
 /// A query that asserts only what follows from the program.
 #[derive(Debug, Clone, PartialEq, Eq)]
-// RENAME: CertificateQuery
-pub struct Query {
+pub struct CertificateQuery {
     /// Its first line in the certificate, counted from 1.
     pub line: usize,
     /// Its declarations, definitions and assertions in SMT-LIB, without any other commands or
@@ -62,19 +59,18 @@ pub struct Query {
 
 /// What a certificate proves, provided that none of its queries has a model.
 #[derive(Debug, Clone, Default)]
-// RENAME: CertificateContents
-pub struct Contents {
+pub struct CertificateContents {
     /// The indices of the proved properties.
     pub properties: BTreeSet<usize>,
     /// Whether confluence is proved.
     pub outcome: bool,
     /// The queries, which a solver still has to refute.
-    pub queries: Vec<Query>,
+    pub queries: Vec<CertificateQuery>,
     /// The claims that have no query, so that no solver checks them. Each comes with its argument,
     /// which was derived again.
     pub unchecked: Vec<String>,
     /// The assumptions that the queries were allowed to use.
-    pub assumptions: BTreeSet<Assumption>,
+    pub assumptions: BTreeSet<ProofAssumption>,
 }
 
 /// A line of JSON that says what the following queries are for, such as
@@ -96,7 +92,7 @@ impl Header {
     }
 }
 
-/// How a claim is derived from the program. The last four variants are those of [`Claim`].
+/// How a claim is derived from the program. The last four variants are those of [`ProofClaim`].
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 enum Origin {
@@ -115,7 +111,7 @@ enum Origin {
 }
 
 impl Origin {
-    fn new(entry: &Entry) -> Origin {
+    fn new(entry: &ClaimEntry) -> Origin {
         if let Some(guess) = &entry.guess {
             return Origin::Guess(guess.clone());
         }
@@ -123,14 +119,14 @@ impl Origin {
             return Origin::Stronger(goal, mode == Strengthening::Exact, index);
         }
         match entry.claim {
-            Claim::Never(Lemma { spreading: Some(spreading), .. }) => {
+            ProofClaim::Never(Lemma { spreading: Some(spreading), .. }) => {
                 Origin::Spreads(spreading.predicate, spreading.among)
             }
-            Claim::Never(_) | Claim::Snapshots(..) => Origin::Property,
-            Claim::Ever(predicate) => Origin::Ever(predicate),
-            Claim::Late(predicate) => Origin::Late(predicate),
-            Claim::Stays(predicate) => Origin::Stays(predicate),
-            Claim::Complete(predicate) => Origin::Complete(predicate),
+            ProofClaim::Never(_) | ProofClaim::Snapshots(..) => Origin::Property,
+            ProofClaim::Ever(predicate) => Origin::Ever(predicate),
+            ProofClaim::Late(predicate) => Origin::Late(predicate),
+            ProofClaim::Stays(predicate) => Origin::Stays(predicate),
+            ProofClaim::Complete(predicate) => Origin::Complete(predicate),
         }
     }
 }
@@ -148,11 +144,11 @@ enum Method {
 }
 
 impl Method {
-    fn new(evidence: &Evidence) -> Method {
+    fn new(evidence: &ClaimEvidence) -> Method {
         match evidence {
-            Evidence::Query(_) => Method::Query,
-            Evidence::Argument { premises, .. } => Method::Argument(premises.clone()),
-            Evidence::Steps(outline, _) => Method::Steps(outline.clone()),
+            ClaimEvidence::Query(_) => Method::Query,
+            ClaimEvidence::Argument { premises, .. } => Method::Argument(premises.clone()),
+            ClaimEvidence::Steps(outline, _) => Method::Steps(outline.clone()),
         }
     }
 }
@@ -177,15 +173,15 @@ impl Prover<'_> {
     }
 }
 
-fn write_queries(text: &mut String, evidence: &Evidence) {
+fn write_queries(text: &mut String, evidence: &ClaimEvidence) {
     match evidence {
-        Evidence::Query(refutation) => {
+        ClaimEvidence::Query(refutation) => {
             let _ = writeln!(text, "{}(reset)", refutation.script());
         }
-        Evidence::Argument { reason, .. } => {
+        ClaimEvidence::Argument { reason, .. } => {
             let _ = writeln!(text, "; No query: {reason}.");
         }
-        Evidence::Steps(_, queries) => {
+        ClaimEvidence::Steps(_, queries) => {
             for (title, refutation) in queries {
                 let _ = writeln!(text, "; ---- {}", one_line(title));
                 let _ = writeln!(text, "{}(reset)", refutation.script());

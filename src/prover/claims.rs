@@ -11,19 +11,19 @@ mod portfolio;
 mod query;
 pub(crate) mod strengthen;
 
-pub use query::{QueryExtent, assumed, complete};
+pub use query::{QueryExtent, predicates_in_assumptions, with_background_axioms};
 
-use crate::axioms::Setting;
-use crate::induction::cubes::Facts;
+use crate::axioms::RunSetting;
+use crate::induction::cubes::NumericFacts;
 use crate::induction::{Outline, cubes};
-use crate::instances::samples::{self, Batch, Doubts};
-use crate::smt::instantiation::{Effort, Picture, Refutation, Refuted, refute};
-use crate::smt::terms::{Axiom, Source, Term, Theory};
+use crate::instances::samples::{self, SampleSet, RefutedClaims};
+use crate::smt::instantiation::{QueryLimits, PartialModel, Refutation, QueryResult, refute};
+use crate::smt::terms::{Axiom, AxiomSource, SmtTerm, Theory};
 use crate::translate::rules::{
-    Atom, Literal, PredicateIndex, Rules, Structure, Time, predicate_of,
+    ClauseAtom, ClauseLiteral, PredicateIndex, ClausalProgram, PredicateStructure, TimeDomain, predicate_of,
 };
 use crate::translate::translate;
-use crate::{Limits, Story, Task};
+use crate::{ProofLimits, CandidateCounterexample, ProofTask};
 use dedalus::program::cube::Cube;
 use dedalus::program::{Feature, Promise, Property, PropertyKind};
 use semantics::budget::Budget;
@@ -40,11 +40,11 @@ pub type ClaimIndex = usize;
 #[derive(Debug, Clone)]
 pub struct Lemma {
     /// The atom whose position in the run orders the violations, for an induction.
-    pub subject: Option<Atom>,
+    pub subject: Option<ClauseAtom>,
     /// Atoms at the node of the subject that hold in its step or before.
-    pub earlier: Vec<Atom>,
+    pub earlier: Vec<ClauseAtom>,
     /// The other literals. Their atoms mean "at some time".
-    pub body: Vec<Literal>,
+    pub body: Vec<ClauseLiteral>,
     /// Whether negated local atoms mean "not up to the subject" instead of "at no time". The body
     /// then has more matches, so the lemma says more.
     pub looks_back: bool,
@@ -64,9 +64,9 @@ pub struct Spreading {
 impl Lemma {
     /// Returns the lemma that forbids a body. The subject is its first positive atom that can
     /// change.
-    pub fn new(rules: &Rules, mut body: Vec<Literal>) -> Lemma {
+    pub fn new(rules: &ClausalProgram, mut body: Vec<ClauseLiteral>) -> Lemma {
         let subject_index = body.iter().position(|literal| {
-            matches!(literal, Literal::Positive(_)) && rules.time_of(literal) != Time::Static
+            matches!(literal, ClauseLiteral::Positive(_)) && rules.time_of(literal) != TimeDomain::Static
         });
         let subject = match subject_index {
             Some(index) => body.remove(index).atom().cloned(),
@@ -77,26 +77,25 @@ impl Lemma {
 
     /// Returns `never replica(N), replica(M), r(#N, X), notin r(#M, X)`. Queries rely on the
     /// negation being last.
-    pub fn from_spreading(rules: &Rules, spreading: Spreading) -> Lemma {
-        let here = rules.general(spreading.predicate, "X_");
+    pub fn from_spreading(rules: &ClausalProgram, spreading: Spreading) -> Lemma {
+        let here = rules.generic_atom(spreading.predicate, "X_");
         let mut elsewhere = here.clone();
-        elsewhere.arguments[0] = Term::variable("Other_", rules.node_sort());
+        elsewhere.arguments[0] = SmtTerm::variable("Other_", rules.node_sort());
 
         let mut body = Vec::new();
         for predicate in spreading.among.into_iter().chain([rules.node]) {
             for node in [here.location(), elsewhere.location()] {
-                body.push(Literal::Positive(Atom { predicate, arguments: vec![node.clone()] }));
+                body.push(ClauseLiteral::Positive(ClauseAtom { predicate, arguments: vec![node.clone()] }));
             }
         }
-        body.extend([Literal::Positive(here), Literal::Negative(elsewhere)]);
+        body.extend([ClauseLiteral::Positive(here), ClauseLiteral::Negative(elsewhere)]);
         Lemma { spreading: Some(spreading), ..Lemma::new(rules, body) }
     }
 }
 
 /// A statement about all runs of all instances.
 #[derive(Debug, Clone)]
-// RENAME: ProofClaim
-pub enum Claim {
+pub enum ProofClaim {
     /// A body has no match.
     Never(Lemma),
     /// A property that reads this predicate in global snapshots holds.
@@ -112,60 +111,59 @@ pub enum Claim {
     Complete(PredicateIndex),
 }
 
-impl Claim {
+impl ProofClaim {
     /// Returns the claim that a property holds, or `None` for `reachable`, which a run must show.
-    fn from_property(property: &Property, rules: &Rules) -> Option<Claim> {
+    fn from_property(property: &Property, rules: &ClausalProgram) -> Option<ProofClaim> {
         if let Some((_, body)) = rules.lemmas.iter().find(|(lemma, _)| *lemma == property.relation)
         {
-            return Some(Claim::Never(Lemma::new(rules, body.clone())));
+            return Some(ProofClaim::Never(Lemma::new(rules, body.clone())));
         }
         let predicate = predicate_of(property.relation);
         match property.kind {
             PropertyKind::Reachable => None,
             PropertyKind::Never if rules.predicates[predicate].has_first_step() => {
-                let any_fact = Literal::Positive(rules.general(predicate, "X_"));
-                Some(Claim::Never(Lemma::new(rules, vec![any_fact])))
+                let any_fact = ClauseLiteral::Positive(rules.generic_atom(predicate, "X_"));
+                Some(ProofClaim::Never(Lemma::new(rules, vec![any_fact])))
             }
-            kind => Some(Claim::Snapshots(kind, predicate)),
+            kind => Some(ProofClaim::Snapshots(kind, predicate)),
         }
     }
 
     /// Returns the predicates that the claim mentions. The subject of a lemma comes first.
     pub fn predicates(&self) -> Vec<PredicateIndex> {
         match self {
-            Claim::Never(Lemma { subject, earlier, body, .. }) => subject
+            ProofClaim::Never(Lemma { subject, earlier, body, .. }) => subject
                 .iter()
                 .chain(earlier)
-                .chain(body.iter().filter_map(Literal::atom))
+                .chain(body.iter().filter_map(ClauseLiteral::atom))
                 .map(|atom| atom.predicate)
                 .collect(),
-            Claim::Snapshots(_, predicate)
-            | Claim::Ever(predicate)
-            | Claim::Late(predicate)
-            | Claim::Stays(predicate)
-            | Claim::Complete(predicate) => vec![*predicate],
+            ProofClaim::Snapshots(_, predicate)
+            | ProofClaim::Ever(predicate)
+            | ProofClaim::Late(predicate)
+            | ProofClaim::Stays(predicate)
+            | ProofClaim::Complete(predicate) => vec![*predicate],
         }
     }
 
     /// If this is a lemma of [`Lemma::from_spreading`], returns what it says.
     pub fn spreading(&self) -> Option<Spreading> {
-        if let Claim::Never(lemma) = self { lemma.spreading } else { None }
+        if let ProofClaim::Never(lemma) = self { lemma.spreading } else { None }
     }
 
     /// Whether the claim is only about fair runs. All others are *safety claims*.
     pub fn is_about_fair_runs(&self) -> bool {
         match self {
-            Claim::Never(lemma) => lemma.spreading.is_some(),
-            Claim::Snapshots(kind, _) => *kind != PropertyKind::Never,
-            Claim::Ever(_) | Claim::Late(_) | Claim::Stays(_) | Claim::Complete(_) => true,
+            ProofClaim::Never(lemma) => lemma.spreading.is_some(),
+            ProofClaim::Snapshots(kind, _) => *kind != PropertyKind::Never,
+            ProofClaim::Ever(_) | ProofClaim::Late(_) | ProofClaim::Stays(_) | ProofClaim::Complete(_) => true,
         }
     }
 }
 
 /// Why a claim is true.
 #[derive(Debug)]
-// RENAME: ClaimEvidence
-pub enum Evidence {
+pub enum ClaimEvidence {
     /// The axioms about runs contradict a violation of it.
     Query(Box<Refutation>),
     /// It follows from other claims without a query.
@@ -178,22 +176,21 @@ pub enum Evidence {
 /// Iterates over the claims that a refutation uses, in full or as induction hypotheses.
 pub fn used_claims(refutation: &Refutation) -> impl Iterator<Item = ClaimIndex> + use<> {
     refutation.sources().into_iter().filter_map(|source| match source {
-        Source::Claim(claim) => Some(claim),
+        AxiomSource::Claim(claim) => Some(claim),
         _ => None,
     })
 }
 
 /// A claim, where it comes from, and how far its proof has got.
 #[derive(Debug)]
-// RENAME: ClaimEntry
-pub struct Entry {
-    pub claim: Claim,
+pub struct ClaimEntry {
+    pub claim: ProofClaim,
     /// `None` while the claim is open.
-    pub evidence: Option<Evidence>,
+    pub evidence: Option<ClaimEvidence>,
 
     /// If the claim is a property of the program, its index.
     pub property: Option<usize>,
-    /// If the claim is a hint, its index in [`Rules::hints`].
+    /// If the claim is a hint, its index in [`ClausalProgram::hints`].
     pub hint: Option<usize>,
     /// If the claim is a guess, the body that it forbids.
     pub guess: Option<Cube>,
@@ -208,8 +205,7 @@ pub struct Entry {
     /// If a proof from updates that commute has succeeded, its summary for the user.
     pub reason: Option<String>,
     /// The counterexample to an obligation about steps, if a proof has ended with one.
-    // RENAME: counterexample
-    pub story: Option<Story>,
+    pub counterexample: Option<CandidateCounterexample>,
 }
 
 /// The latest query that tried to prove a claim from the axioms about runs.
@@ -220,32 +216,32 @@ pub struct LastQuery {
     /// The number of claims that were proved at that time.
     pub proved_claims: usize,
     /// The solver's last model in the latest query that failed. It is not kept for guesses.
-    pub model: Option<Picture>,
+    pub model: Option<PartialModel>,
 }
 
 /// One attempt at a task. Each proof method adds its own `impl` block.
 pub struct Prover<'p> {
-    pub task: Task<'p>,
+    pub task: ProofTask<'p>,
     pub theory: &'p Theory,
-    pub limits: Limits,
+    pub limits: ProofLimits,
     pub budget: &'p Budget,
-    pub rules: Rules,
-    pub structure: Structure,
+    pub rules: ClausalProgram,
+    pub structure: PredicateStructure,
     /// All claims so far, beginning with the properties and the hints of the program.
-    pub entries: Vec<Entry>,
-    /// The cache of [`Self::sampled_states`], indexed by [`Batch`].
-    states_by_batch: [Option<Rc<[Facts]>>; 2],
+    pub entries: Vec<ClaimEntry>,
+    /// The cache of [`Self::sampled_states`], indexed by [`SampleSet`].
+    states_by_batch: [Option<Rc<[NumericFacts]>>; 2],
     /// The claims that simulated fair runs speak against. `None` until they are needed.
-    pub doubts: Option<Doubts>,
+    pub doubts: Option<RefutedClaims>,
     /// The number of queries so far.
     pub queries: u64,
-    /// The work so far, in the units of [`Limits`].
+    /// The work so far, in the units of [`ProofLimits`].
     pub work: u64,
 }
 
 impl<'p> Prover<'p> {
     /// Translates the program, and adds open claims for its properties and its hints about runs.
-    pub fn new(task: Task<'p>, theory: &'p Theory, limits: Limits, budget: &'p Budget) -> Self {
+    pub fn new(task: ProofTask<'p>, theory: &'p Theory, limits: ProofLimits, budget: &'p Budget) -> Self {
         let mut rules = translate(task.program);
         mark_counters(&mut rules, task);
         rules.add_histories();
@@ -265,7 +261,7 @@ impl<'p> Prover<'p> {
             theory,
             limits,
             budget,
-            structure: Structure::of(&rules),
+            structure: PredicateStructure::new(&rules),
             rules,
             entries: Vec::new(),
             states_by_batch: [None, None],
@@ -279,20 +275,20 @@ impl<'p> Prover<'p> {
 
     fn add_stated_claims(&mut self) {
         for (index, property) in self.task.program.properties.iter().enumerate() {
-            let Some(claim) = Claim::from_property(property, &self.rules) else { continue };
+            let Some(claim) = ProofClaim::from_property(property, &self.rules) else { continue };
             let claim = self.add_claim(claim);
             self.entries[claim].property = Some(index);
         }
         for index in 0..self.rules.hints.len() {
             let Some(lemma) = cubes::lemma(&self.rules.hints[index], &self.rules) else { continue };
-            let claim = self.add_claim(Claim::Never(lemma));
+            let claim = self.add_claim(ProofClaim::Never(lemma));
             self.entries[claim].hint = Some(index);
         }
     }
 
     /// Adds a claim that is not proved yet.
-    pub fn add_claim(&mut self, claim: Claim) -> ClaimIndex {
-        self.entries.push(Entry {
+    pub fn add_claim(&mut self, claim: ProofClaim) -> ClaimIndex {
+        self.entries.push(ClaimEntry {
             claim,
             evidence: None,
             property: None,
@@ -303,7 +299,7 @@ impl<'p> Prover<'p> {
             last_query: LastQuery::default(),
             may_commute: true,
             reason: None,
-            story: None,
+            counterexample: None,
         });
         self.entries.len() - 1
     }
@@ -361,11 +357,11 @@ impl<'p> Prover<'p> {
     }
 
     /// Returns states of simulated runs. The first call for each batch simulates them.
-    pub fn sampled_states(&mut self, batch: Batch) -> Rc<[Facts]> {
+    pub fn sampled_states(&mut self, batch: SampleSet) -> Rc<[NumericFacts]> {
         let states = self.states_by_batch[batch as usize].get_or_insert_with(|| {
             let max_work = self.limits.work / 8;
             let (states, work) =
-                samples::states(self.task.program, &self.rules, batch, max_work, self.budget);
+                samples::sample_states(self.task.program, &self.rules, batch, max_work, self.budget);
             self.work += work;
             states.into()
         });
@@ -373,28 +369,27 @@ impl<'p> Prover<'p> {
     }
 
     /// Whether the attempt must stop, because its work or the caller's budget is used up.
-    // RENAME: is_out_of_budget
-    pub fn is_spent(&self) -> bool {
+    pub fn is_out_of_budget(&self) -> bool {
         self.work >= self.limits.work || self.budget.check().is_err()
     }
 
     /// Returns the most that one query about a goal may spend.
-    pub fn full_effort(&self) -> Effort {
-        Effort { work: self.limits.query, depth: GOAL_DEPTH }
+    pub fn full_effort(&self) -> QueryLimits {
+        QueryLimits { work: self.limits.query, max_cost: GOAL_DEPTH }
     }
 
     /// Returns [`Self::full_effort`] with only a fraction of its work.
-    pub fn effort_divided_by(&self, divisor: u64) -> Effort {
-        Effort { work: self.limits.query / divisor, ..self.full_effort() }
+    pub fn effort_divided_by(&self, divisor: u64) -> QueryLimits {
+        QueryLimits { work: self.limits.query / divisor, ..self.full_effort() }
     }
 
     /// Returns the setting for runs of some clauses, which need not be those of the program.
     pub fn setting<'s>(
         &'s self,
-        (rules, structure): (&'s Rules, &'s Structure),
+        (rules, structure): (&'s ClausalProgram, &'s PredicateStructure),
         is_fair: bool,
-    ) -> Setting<'s> {
-        Setting {
+    ) -> RunSetting<'s> {
+        RunSetting {
             rules,
             structure,
             theory: self.theory,
@@ -406,9 +401,9 @@ impl<'p> Prover<'p> {
 
     /// Tries to refute one of several lists of axioms, each of which comes with its share of the
     /// work. `effort` is cut down to the work that is left.
-    pub fn refute(&mut self, portfolio: Vec<(Vec<Axiom>, u64)>, effort: Effort) -> Refuted {
+    pub fn refute(&mut self, portfolio: Vec<(Vec<Axiom>, u64)>, effort: QueryLimits) -> QueryResult {
         let work_left = self.limits.work.saturating_sub(self.work);
-        let effort = Effort { work: effort.work.min(work_left), ..effort };
+        let effort = QueryLimits { work: effort.work.min(work_left), ..effort };
         let (result, work) = refute(portfolio, effort, self.budget);
         self.queries += 1;
         self.work += work;
@@ -421,9 +416,9 @@ impl<'p> Prover<'p> {
         &mut self,
         claim: ClaimIndex,
         hypotheses: &[ClaimIndex],
-        effort: Effort,
+        effort: QueryLimits,
     ) -> Option<Refutation> {
-        if self.is_spent() {
+        if self.is_out_of_budget() {
             return None;
         }
         let portfolio = self.portfolio(claim, &self.query(claim, hypotheses, QueryExtent::Cone));
@@ -435,9 +430,9 @@ impl<'p> Prover<'p> {
         entry.last_query.proved_claims = proved_claims;
 
         let model = match result {
-            Refuted::Unsatisfiable(refutation) => return Some(refutation),
-            Refuted::Saturated(model) => Some(model),
-            Refuted::Exhausted(model) => model,
+            QueryResult::Unsatisfiable(refutation) => return Some(refutation),
+            QueryResult::Saturated(model) => Some(model),
+            QueryResult::Exhausted(model) => model,
         };
         if entry.guess.is_none() {
             entry.last_query.model = model;
@@ -446,7 +441,7 @@ impl<'p> Prover<'p> {
     }
 
     /// Whether a claim is open, and a query would have more work or more lemmas than its last one.
-    pub fn is_worth_trying(&self, claim: ClaimIndex, effort: Effort) -> bool {
+    pub fn is_worth_trying(&self, claim: ClaimIndex, effort: QueryLimits) -> bool {
         let last = &self.entries[claim].last_query;
         !self.is_proved(claim)
             && (last.work_limit < effort.work || last.proved_claims < self.proved_claims().count())
@@ -455,15 +450,15 @@ impl<'p> Prover<'p> {
 
 /// Marks the heads of the rules that may count forever, such as `n(X + 1)@next :- n(X)`, as
 /// endless.
-fn mark_counters(rules: &mut Rules, task: Task<'_>) {
-    let eventually_empty = crate::commutativity::brief(rules);
+fn mark_counters(rules: &mut ClausalProgram, task: ProofTask<'_>) {
+    let eventually_empty = crate::commutativity::brief_predicates(rules);
     for counter in &task.analysis.counters {
         let rule = &task.program.rules[counter.rule.0 as usize];
         let mut needed = rule.positive.iter().map(|atom| predicate_of(atom.relation));
         let fires_finitely_often = needed.any(|predicate| eventually_empty.contains(&predicate));
         if !fires_finitely_often {
             let head = predicate_of(rule.head.relation);
-            let parts = rules.written(head);
+            let parts = rules.head_predicate(head);
             rules.predicates[head].is_endless = true;
             rules.predicates[parts].is_endless = true;
         }

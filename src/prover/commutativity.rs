@@ -60,15 +60,15 @@ mod queries;
 mod runs;
 mod slices;
 
-pub use slices::{basis, brief, is_role};
+pub use slices::{basis, brief_predicates, is_role};
 
 use crate::claims::Prover;
-use crate::counterexample::{self, Story};
-use crate::induction::encoding::{State, anywhere};
-use crate::induction::system::System;
+use crate::counterexample::{self, CandidateCounterexample};
+use crate::induction::encoding::{EncodedFacts, anywhere};
+use crate::induction::system::SymbolicSystem;
 use crate::induction::{Induction, Obligation};
-use crate::smt::terms::{Source, Term};
-use crate::translate::rules::{Atom, Rules};
+use crate::smt::terms::{AxiomSource, SmtTerm};
+use crate::translate::rules::{ClauseAtom, ClausalProgram};
 use dedalus::plant_bug;
 use dedalus::program::Program;
 use dedalus::program::cube::Aspect;
@@ -80,7 +80,7 @@ impl Prover<'_> {
     /// Tries to prove `finally`, `finally never` or the claim `Late` from commuting updates. Each
     /// obligation may spend `allowance` units of work on guessing invariants.
     pub fn prove_commuting(&mut self, claim: usize, allowance: u64) {
-        if !self.entries[claim].may_commute || self.is_proved(claim) || self.is_spent() {
+        if !self.entries[claim].may_commute || self.is_proved(claim) || self.is_out_of_budget() {
             return;
         }
         let work_limit = self.limits.work;
@@ -121,7 +121,7 @@ impl Prover<'_> {
 
         // Only *agree* can profit from what the axioms about runs prove later.
         self.entries[claim].may_commute = induction.lacks_agreement;
-        self.entries[claim].story = best_story;
+        self.entries[claim].counterexample = best_story;
     }
 }
 
@@ -143,9 +143,9 @@ impl Induction<'_, '_> {
             rules: &system.encoding.program,
             system: &system,
             plan: &plan,
-            at_actor: system.encoding.at(&system.actor),
-            peer: Term::apply("peer", Vec::new(), system.actor.sort()),
-            omitted: self.prover.limits.without,
+            at_actor: system.encoding.guard_at(&system.actor),
+            peer: SmtTerm::apply("peer", Vec::new(), system.actor.sort()),
+            omitted: self.prover.limits.skipped_obligation,
             induction: self,
         };
         attempt.induction.after_updates =
@@ -177,7 +177,7 @@ enum LocalEcho {
 struct Side {
     /// How a counterexample labels a fact that only this state has.
     label: &'static str,
-    state: State,
+    state: EncodedFacts,
 }
 
 /// An attempt with one plan.
@@ -187,12 +187,12 @@ struct Side {
 struct Attempt<'a, 'i, 'p> {
     induction: &'a mut Induction<'i, 'p>,
     program: &'p Program,
-    rules: &'a Rules,
-    system: &'a System,
+    rules: &'a ClausalProgram,
+    system: &'a SymbolicSystem,
     plan: &'a UpdatePlan,
     /// The guard for a step of the actor.
-    at_actor: Atom,
-    peer: Term,
+    at_actor: ClauseAtom,
+    peer: SmtTerm,
     /// The name of the obligation that a test leaves out.
     omitted: Option<&'static str>,
 }
@@ -219,7 +219,7 @@ impl Attempt<'_, '_, '_> {
     fn require_true(&mut self, name: &str, title: &str, holds: bool) -> Result<(), Unproved> {
         plant_bug!(self.omitted, name, return Ok(()));
         if !holds {
-            self.induction.story = Some(Story::failed(title));
+            self.induction.story = Some(CandidateCounterexample::without_facts(title));
             return Err(Unproved);
         }
         Ok(())
@@ -277,8 +277,8 @@ impl Attempt<'_, '_, '_> {
         name: &str,
         title: &str,
         mut query: Obligation,
-        actor_state: &State,
-        peer_state: &State,
+        actor_state: &EncodedFacts,
+        peer_state: &EncodedFacts,
         predicates: &BTreeSet<usize>,
     ) -> Result<(), Unproved> {
         let moved = query.encoding.relocate(peer_state, &self.peer, &self.system.actor, predicates);
@@ -304,7 +304,7 @@ impl Attempt<'_, '_, '_> {
         name: &str,
         title: &str,
         mut query: Obligation,
-        snapshot: &State,
+        snapshot: &EncodedFacts,
         agreed: &BTreeSet<usize>,
     ) -> Result<(), Unproved> {
         query.labels.clear();
@@ -318,14 +318,14 @@ impl Attempt<'_, '_, '_> {
             let mut disagree = vec![encoding.has(copy, &row), !encoding.has(copy, &row_elsewhere)];
             disagree.extend(self.is_replica(&row[0]));
             disagree.extend(self.is_replica(&elsewhere));
-            encoding.forbid(Source::Goal, disagree);
+            encoding.forbid(AxiomSource::Goal, disagree);
         }
 
         // The query describes a violation, so it assumes the opposite of the goal.
         let observed = encoding.idle_step(&self.at_actor, snapshot, &self.system.observers).facts;
         let has_fact = encoding.holds_in(&observed, self.plan.goal, &encoding.row(self.plan.goal));
         if self.plan.goal_needs_fact {
-            encoding.forbid(Source::Goal, vec![has_fact]);
+            encoding.forbid(AxiomSource::Goal, vec![has_fact]);
         } else {
             encoding.given.push(has_fact);
         }
@@ -336,7 +336,7 @@ impl Attempt<'_, '_, '_> {
     fn names(&self, predicates: impl IntoIterator<Item = usize>) -> String {
         let relations: BTreeSet<_> = predicates
             .into_iter()
-            .filter_map(|predicate| counterexample::relation(self.program, self.rules, predicate))
+            .filter_map(|predicate| counterexample::user_relation(self.program, self.rules, predicate))
             .collect();
         if relations.is_empty() {
             return "the state".to_string();

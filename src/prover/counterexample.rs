@@ -11,10 +11,10 @@ mod printer;
 mod step;
 
 pub(crate) use causes::from_run;
-pub(crate) use step::{STORES, of_step};
+pub(crate) use step::{STORES, from_obligation};
 
-use crate::smt::instantiation::Shown;
-use crate::translate::rules::{PredicateIndex, Rules, predicate_of};
+use crate::smt::instantiation::ModelFact;
+use crate::translate::rules::{PredicateIndex, ClausalProgram, predicate_of};
 use dedalus::program::{Program, RelationId};
 
 /// The number of lines beyond which a candidate counterexample becomes hard to read.
@@ -22,8 +22,7 @@ const MAX_LINES: usize = 16;
 
 /// A line of a candidate counterexample: a fact with a chain of causes, or some facts of a state.
 #[derive(Debug, Clone, PartialEq, Eq)]
-// RENAME: CounterexampleLine
-pub struct Line {
+pub struct CounterexampleLine {
     /// The level of indentation. A line is a cause of the nearest less indented line above it.
     pub depth: usize,
     /// The text, without indentation.
@@ -32,45 +31,40 @@ pub struct Line {
 
 /// A way in which a goal might fail, as far as the solver can tell. It may be spurious.
 #[derive(Debug, Clone, PartialEq, Eq)]
-// RENAME: CandidateCounterexample
-pub struct Story {
+pub struct CandidateCounterexample {
     /// The causes of the violation, or a state and a step after which the goal fails. Empty if
     /// there is no model, or it is too large to show.
-    pub lines: Vec<Line>,
+    pub lines: Vec<CounterexampleLine>,
     /// What the prover could not show, if the lines are a counterexample to one obligation.
     pub obligation: Option<String>,
     /// The body of a lemma that would exclude this counterexample, and that no simulated state
     /// matches.
-    // RENAME: suggested_lemma
-    pub candidate: Option<String>,
+    pub suggested_lemma: Option<String>,
     /// Whether a simulated run reaches such a state, with these updates in flight. `None` if that
     /// was not checked.
     pub is_reached: Option<bool>,
 }
 
-impl Story {
+impl CandidateCounterexample {
     /// Names an obligation that has failed, without any facts.
-    // RENAME: without_facts
-    pub(crate) fn failed(obligation: &str) -> Story {
-        Story {
+    pub(crate) fn without_facts(obligation: &str) -> CandidateCounterexample {
+        CandidateCounterexample {
             lines: Vec::new(),
             obligation: Some(obligation.to_string()),
-            candidate: None,
+            suggested_lemma: None,
             is_reached: None,
         }
     }
 
     /// Iterates over the lines, with two spaces for each level of indentation.
-    // RENAME: indented_lines
-    pub fn texts(&self) -> impl Iterator<Item = String> {
+    pub fn indented_lines(&self) -> impl Iterator<Item = String> {
         self.lines.iter().map(|line| format!("{}{}", "  ".repeat(line.depth), line.text))
     }
 }
 
 /// Returns the relation by which users know a predicate. For an offer, that is the input, and for
 /// parts, it is the lattice relation that merges them.
-// RENAME: user_relation
-pub fn relation(program: &Program, rules: &Rules, predicate: PredicateIndex) -> Option<RelationId> {
+pub fn user_relation(program: &Program, rules: &ClausalProgram, predicate: PredicateIndex) -> Option<RelationId> {
     let mut inputs = program.environment.inputs.iter();
     if let Some(input) = inputs.find(|input| predicate_of(input.offer) == predicate) {
         return Some(input.relation);
@@ -83,7 +77,7 @@ pub fn relation(program: &Program, rules: &Rules, predicate: PredicateIndex) -> 
 
 /// If the function of a fact belongs to a predicate, splits its name. For example, `ever@2.vote`
 /// gives `ever@2` and the predicate `vote`.
-fn symbol_and_predicate<'f>(rules: &Rules, fact: &'f Shown) -> Option<(&'f str, PredicateIndex)> {
+fn symbol_and_predicate<'f>(rules: &ClausalProgram, fact: &'f ModelFact) -> Option<(&'f str, PredicateIndex)> {
     let (symbol, name) = fact.function.name.split_once('.')?;
     let predicate = rules.predicates.iter().position(|predicate| predicate.name == name)?;
     Some((symbol, predicate))

@@ -51,21 +51,21 @@ mod queries;
 mod search;
 pub(crate) mod system;
 
-use crate::Finding;
-use crate::claims::{Claim, Evidence, Prover};
-use crate::counterexample::Story;
+use crate::ProofStatus;
+use crate::claims::{ProofClaim, ClaimEvidence, Prover};
+use crate::counterexample::CandidateCounterexample;
 use crate::smt::instantiation::Refutation;
 use crate::smt::terms::Axiom;
-use crate::translate::rules::{Rules, Time};
-use cubes::Facts;
+use crate::translate::rules::{ClausalProgram, TimeDomain};
+use cubes::NumericFacts;
 use dedalus::program::PropertyKind;
-use dedalus::program::cube::{Aspect, Cube, Table};
-use encoding::{Encoding, State, simplified};
+use dedalus::program::cube::{Aspect, Cube, RelationAspect};
+use encoding::{StepEncoding, EncodedFacts, simplified};
 use search::MAX_WORK;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::rc::Rc;
-use system::System;
+use system::SymbolicSystem;
 
 /// The number of the cube that the claim forbids, if the claim is an invariant.
 const GOAL_CUBE: usize = 0;
@@ -134,14 +134,14 @@ pub struct Obligation {
     /// What it shows, as a sentence without a period.
     pub title: String,
     /// The description of a counterexample.
-    pub encoding: Encoding,
+    pub encoding: StepEncoding,
     /// A state of the actor that is only known to be [reordered](ProofPart::Reordered).
-    pub reordered: Option<State>,
+    pub reordered: Option<EncodedFacts>,
     /// The aspects of the reachable state about which cubes are guessed. An obligation about the
     /// first state has none.
     pub aspects: &'static [Aspect],
     /// What to show of a counterexample beside the state, each with a label such as "it sends".
-    pub labels: Vec<(&'static str, State)>,
+    pub labels: Vec<(&'static str, EncodedFacts)>,
 }
 
 impl Obligation {
@@ -159,7 +159,7 @@ impl Obligation {
 #[derive(Clone)]
 pub struct AfterUpdate {
     pub query: Obligation,
-    pub state: State,
+    pub state: EncodedFacts,
 }
 
 /// The proof of a [`ProofPart`].
@@ -174,7 +174,7 @@ struct PartProof {
 /// A proof in progress, with the invariant so far.
 pub struct Induction<'i, 'p> {
     pub prover: &'i mut Prover<'p>,
-    pub system: Rc<System>,
+    pub system: Rc<SymbolicSystem>,
     /// The cubes so far, and the parts that queries may assume.
     pub outline: Outline,
     /// The aspects about which cubes are guessed after a counterexample to consecution.
@@ -184,7 +184,7 @@ pub struct Induction<'i, 'p> {
     /// The transitions between reordered states, one for each kind of update.
     pub after_updates: Vec<AfterUpdate>,
     /// The counterexample to the latest obligation that failed.
-    pub story: Option<Story>,
+    pub story: Option<CandidateCounterexample>,
     /// For the rule of commuting updates, how far the current plan has come.
     pub passed_stages: usize,
     /// Whether a plan has failed only because runs are not known to agree on the updates.
@@ -197,7 +197,7 @@ pub struct Induction<'i, 'p> {
     required: Vec<Obligation>,
     proofs: BTreeMap<ProofPart, PartProof>,
     /// States from the solver that guesses treat like simulated ones.
-    presumed_reachable: Vec<Facts>,
+    presumed_reachable: Vec<NumericFacts>,
 }
 
 impl<'p> Prover<'p> {
@@ -205,16 +205,16 @@ impl<'p> Prover<'p> {
     pub fn forbidden_cube(&self, claim: usize) -> Option<Cube> {
         let entry = &self.entries[claim];
         let table = match &entry.claim {
-            Claim::Snapshots(PropertyKind::Never, predicate) => (Aspect::Plain, *predicate),
-            Claim::Never(lemma) => {
+            ProofClaim::Snapshots(PropertyKind::Never, predicate) => (Aspect::Plain, *predicate),
+            ProofClaim::Never(lemma) => {
                 let predicate = lemma.subject.as_ref()?.predicate;
                 let property = &self.task.program.properties[entry.property?];
                 if predicate != property.relation.0 as usize {
                     return None;
                 }
                 match self.rules.predicates[predicate].time {
-                    Time::Local => (Aspect::Latest, predicate),
-                    Time::Static | Time::Global => (Aspect::Plain, predicate),
+                    TimeDomain::Local => (Aspect::Latest, predicate),
+                    TimeDomain::Static | TimeDomain::Global => (Aspect::Plain, predicate),
                 }
             }
             _ => return None,
@@ -227,7 +227,7 @@ impl<'p> Prover<'p> {
     /// program, the keys of its tables, and the guess that what observers see outlasts its step.
     pub fn start_induction(&mut self, claim: Option<usize>) -> Option<Induction<'_, 'p>> {
         let mut seeds = Vec::new();
-        let mut tables: Vec<Table> = Vec::new();
+        let mut tables: Vec<RelationAspect> = Vec::new();
         if let Some(claim) = claim {
             seeds.extend(self.forbidden_cube(claim));
             for predicate in self.entries[claim].claim.predicates() {
@@ -239,9 +239,9 @@ impl<'p> Prover<'p> {
         seeds.extend(self.rules.hints.iter().filter(|cube| cube.is_about_states()).cloned());
 
         tables.extend(seeds.iter().flat_map(cubes::tables));
-        let system = System::new(self.task.program, &self.rules, &tables)?;
+        let system = SymbolicSystem::new(self.task.program, &self.rules, &tables)?;
 
-        seeds.extend(cubes::keys(self.task.program, &self.rules));
+        seeds.extend(cubes::key_violations(self.task.program, &self.rules));
         seeds.extend(transient_observations(&system, &self.rules));
         Some(Induction::new(self, system, seeds))
     }
@@ -249,7 +249,7 @@ impl<'p> Prover<'p> {
     /// Looks for an inductive invariant that includes a claim, unless the claim is already proved.
     /// It stops guessing after `allowance` units of work.
     pub fn find_invariant(&mut self, claim: usize, allowance: u64) {
-        if self.is_proved(claim) || self.is_spent() || self.forbidden_cube(claim).is_none() {
+        if self.is_proved(claim) || self.is_out_of_budget() || self.forbidden_cube(claim).is_none() {
             return;
         }
         let Some(mut induction) = self.start_induction(Some(claim)) else { return };
@@ -263,23 +263,23 @@ impl<'p> Prover<'p> {
         if is_proved {
             self.entries[claim].evidence = Some(induction.into_evidence(vec![goal]));
         } else {
-            self.entries[claim].story = induction.story;
+            self.entries[claim].counterexample = induction.story;
         }
     }
 
     /// Returns the result for each hint of the program. Those that no proof has needed get an
     /// attempt of their own, with some further work.
-    pub fn judge_hints(&mut self) -> Vec<Finding> {
+    pub fn judge_hints(&mut self) -> Vec<ProofStatus> {
         let hints = self.rules.hints.clone();
-        let mut findings = vec![Finding::Open(None); hints.len()];
+        let mut findings = vec![ProofStatus::Open(None); hints.len()];
         for (hint, finding) in findings.iter_mut().enumerate() {
             if self.is_hint_proved(hint) {
-                *finding = Finding::Proved(Default::default());
+                *finding = ProofStatus::Proved(Default::default());
             }
         }
 
         self.limits.work = self.work + MAX_WORK;
-        if findings.contains(&Finding::Open(None))
+        if findings.contains(&ProofStatus::Open(None))
             && let Some(mut induction) = self.start_induction(None)
         {
             induction.allowance = MAX_WORK / 2;
@@ -295,7 +295,7 @@ impl<'p> Prover<'p> {
     /// Whether the hint with this index is proved, as a part of an invariant or as a claim.
     fn is_hint_proved(&self, hint: usize) -> bool {
         self.entries.iter().any(|entry| match &entry.evidence {
-            Some(Evidence::Steps(outline, _)) => {
+            Some(ClaimEvidence::Steps(outline, _)) => {
                 outline.cubes.values().any(|cube| *cube == self.rules.hints[hint])
             }
             Some(_) => entry.hint == Some(hint),
@@ -338,7 +338,7 @@ impl<'p> Prover<'p> {
 
 /// Returns the cube `latest r(X), notin kept r(X)` for each relation r that a snapshot may read in
 /// the latest step, apart from events.
-fn transient_observations(system: &System, rules: &Rules) -> Vec<Cube> {
+fn transient_observations(system: &SymbolicSystem, rules: &ClausalProgram) -> Vec<Cube> {
     let mut guesses = Vec::new();
     for &predicate in system.snapshot.keys() {
         if system.shows_latest(predicate)
@@ -355,7 +355,7 @@ fn transient_observations(system: &System, rules: &Rules) -> Vec<Cube> {
 
 impl<'i, 'p> Induction<'i, 'p> {
     /// Starts with an invariant that has those `seeds` which the system can express.
-    fn new(prover: &'i mut Prover<'p>, system: System, seeds: Vec<Cube>) -> Self {
+    fn new(prover: &'i mut Prover<'p>, system: SymbolicSystem, seeds: Vec<Cube>) -> Self {
         let mut outline = Outline::default();
         for (number, cube) in seeds.into_iter().enumerate() {
             if system.can_express(&cube) {
@@ -392,16 +392,16 @@ impl<'i, 'p> Induction<'i, 'p> {
         self.expected_queries.get_or_insert_default().push(axioms);
     }
 
-    fn judge_hint(&mut self, hint: &Cube) -> Finding {
-        let Some(number) = self.number_of(hint) else { return Finding::Open(None) };
+    fn judge_hint(&mut self, hint: &Cube) -> ProofStatus {
+        let Some(number) = self.number_of(hint) else { return ProofStatus::Open(None) };
         let is_proved = self.establish(ProofPart::Reached(number));
         let story = self.story.take();
         if is_proved {
-            Finding::Proved(Default::default())
+            ProofStatus::Proved(Default::default())
         } else if self.is_sampled(hint) {
-            Finding::Open(Some(Story { is_reached: Some(true), ..Story::failed("") }))
+            ProofStatus::Open(Some(CandidateCounterexample { is_reached: Some(true), ..CandidateCounterexample::without_facts("") }))
         } else {
-            Finding::Open(story)
+            ProofStatus::Open(story)
         }
     }
 
@@ -465,7 +465,7 @@ impl<'i, 'p> Induction<'i, 'p> {
 
     /// Ends a successful proof of `roots` and of the required obligations. The evidence has only
     /// the cubes that these need.
-    pub fn into_evidence(mut self, mut roots: Vec<ProofPart>) -> Evidence {
+    pub fn into_evidence(mut self, mut roots: Vec<ProofPart>) -> ClaimEvidence {
         roots.extend(self.outline.parts.iter().filter(|part| part.is_required()));
         let parts = BTreeSet::from_iter(self.with_dependencies(roots));
         self.outline.cubes.retain(|&number, _| parts.contains(&ProofPart::Reached(number)));
@@ -475,7 +475,7 @@ impl<'i, 'p> Induction<'i, 'p> {
             let proof = self.proofs.remove(part).expect("internal error: a part without a proof");
             queries.extend(proof.queries);
         }
-        Evidence::Steps(Outline { parts, ..self.outline }, queries)
+        ClaimEvidence::Steps(Outline { parts, ..self.outline }, queries)
     }
 
     fn cube_of(&self, part: ProofPart) -> Option<&Cube> {

@@ -31,7 +31,7 @@ mod repair;
 pub(crate) mod samples;
 pub(crate) mod trace;
 
-use crate::translate::rules::Rules;
+use crate::translate::rules::ClausalProgram;
 use crate::translate::{roles, translate};
 use dedalus::program::{
     Destination, Expr, Fact, NodeId, Premise, Program, RelationId, Spelling, SymbolId, Symbols,
@@ -72,15 +72,14 @@ impl InputFact {
 
 /// An instance of a program that satisfies its assumptions.
 #[derive(Debug, Clone)]
-// RENAME: GeneratedInstance
-pub struct Instance {
+pub struct GeneratedInstance {
     inputs: BTreeSet<InputFact>,
     /// The program with this instance. It has further symbols whose names are not meant for users,
-    /// so print it with [`Generator::text`].
+    /// so print it with [`InstanceGenerator::text`].
     pub program: Program,
 }
 
-impl Instance {
+impl GeneratedInstance {
     fn nodes(&self) -> BTreeSet<Value> {
         self.program.nodes.iter().copied().collect()
     }
@@ -116,18 +115,17 @@ fn roles_of(program: &Program) -> Vec<NodeRole> {
 /// let text = "nodes a, b; output heavy; weight(#a, 7); heavy() :- weight(W), W > 5;";
 /// let loaded = load(&[Input::Text { name: "heavy.ded".into(), text: text.into() }]);
 /// let (program, _) = resolve(&loaded.sources, &loaded.trees, &Options::default());
-/// let generator = Generator::new(&program.unwrap());
+/// let generator = InstanceGenerator::new(&program.unwrap());
 ///
 /// // Seed 0 gives the program's own instance.
 /// let instance = generator.instance(0).unwrap();
 /// assert_eq!(generator.text(&instance), "nodes a, b; weight(#a, 7);");
 /// ```
 #[derive(Debug)]
-// RENAME: InstanceGenerator
-pub struct Generator {
+pub struct InstanceGenerator {
     /// The program, with further symbols for `new_nodes` and `new_values`.
     program: Program,
-    rules: Rules,
+    rules: ClausalProgram,
     /// Whether the program had more than [`MAX_FACTS`] facts. Then `program` has none of them.
     is_large: bool,
     new_nodes: Vec<Value>,
@@ -139,14 +137,14 @@ pub struct Generator {
     fixed_nodes: BTreeSet<Value>,
 }
 
-impl Generator {
+impl InstanceGenerator {
     /// Prepares the instances of a program.
     pub fn new(program: &Program) -> Self {
-        Generator::with_rules(program, &translate(program))
+        InstanceGenerator::with_rules(program, &translate(program))
     }
 
     /// Like [`Self::new`], if the program is already translated.
-    pub(crate) fn with_rules(program: &Program, rules: &Rules) -> Self {
+    pub(crate) fn with_rules(program: &Program, rules: &ClausalProgram) -> Self {
         let (symbols, new_symbols) = with_new_symbols(&program.symbols, MAX_NODES + NEW_VALUES);
         let (new_nodes, new_values) = new_symbols.split_at(MAX_NODES);
 
@@ -159,7 +157,7 @@ impl Generator {
 
         let is_large = program.facts.len() > MAX_FACTS;
         let facts = if is_large { Vec::new() } else { program.facts.clone() };
-        Generator {
+        InstanceGenerator {
             program: Program { symbols, facts, ..program.clone() },
             rules: rules.clone(),
             is_large,
@@ -182,8 +180,8 @@ impl Generator {
 
     /// Iterates over the valid instances that have one node or one fact less, or an event moved to
     /// the first step. These are the candidates for shrinking a counterexample.
-    pub fn smaller<'g>(&'g self, instance: &'g Instance) -> impl Iterator<Item = Instance> + 'g {
-        let Instance { inputs, program } = instance;
+    pub fn smaller<'g>(&'g self, instance: &'g GeneratedInstance) -> impl Iterator<Item = GeneratedInstance> + 'g {
+        let GeneratedInstance { inputs, program } = instance;
         let fewer_nodes =
             program.nodes.iter().filter_map(|&node| self.without_node(instance, node));
         let fewer_facts = inputs.iter().filter_map(|input| self.without_input(instance, input));
@@ -192,7 +190,7 @@ impl Generator {
         fewer_nodes.chain(fewer_facts).chain(earlier)
     }
 
-    fn without_node(&self, instance: &Instance, node: Value) -> Option<Instance> {
+    fn without_node(&self, instance: &GeneratedInstance, node: Value) -> Option<GeneratedInstance> {
         let mut nodes = instance.nodes();
         nodes.remove(&node);
         let mut inputs = instance.inputs.clone();
@@ -200,7 +198,7 @@ impl Generator {
         self.build(&nodes, inputs)
     }
 
-    fn without_input(&self, instance: &Instance, removed: &InputFact) -> Option<Instance> {
+    fn without_input(&self, instance: &GeneratedInstance, removed: &InputFact) -> Option<GeneratedInstance> {
         let nodes = instance.nodes();
         let mut inputs = instance.inputs.clone();
         inputs.remove(removed);
@@ -213,7 +211,7 @@ impl Generator {
         self.build(&nodes, inputs)
     }
 
-    fn with_event_first(&self, instance: &Instance, event: &InputFact) -> Option<Instance> {
+    fn with_event_first(&self, instance: &GeneratedInstance, event: &InputFact) -> Option<GeneratedInstance> {
         let mut inputs = instance.inputs.clone();
         inputs.remove(event);
         inputs.insert(InputFact { when: When::Step(1), ..event.clone() });
@@ -221,8 +219,8 @@ impl Generator {
     }
 
     /// Returns an instance as `--instance` reads it, such as `nodes a, n1; put(#a, v1)@2;`.
-    pub fn text(&self, instance: &Instance) -> String {
-        let Instance { inputs, program } = instance;
+    pub fn text(&self, instance: &GeneratedInstance) -> String {
+        let GeneratedInstance { inputs, program } = instance;
         let mut new_names = BTreeMap::new();
         new_names.extend(self.new_nodes.iter().zip(unused_names(program, 'n')));
         new_names.extend(self.new_values.iter().zip(unused_names(program, 'v')));

@@ -32,11 +32,11 @@
 //! there one if a clause puts a field into a set, because theorems assume that a join creates no
 //! values that could nest forever. The functions below return `None` for all that is not supported.
 
-use crate::smt::script::{Answer, WORK, satisfiable};
+use crate::smt::script::{ScriptAnswer, DEFAULT_WORK_LIMIT, satisfiable};
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::function::Function;
-use dedalus::lattice::{Lattice, OwnLattice};
-use dedalus::program::clauses::Clauses;
+use dedalus::lattice::{Lattice, UserLattice};
+use dedalus::program::clauses::FunctionClauses;
 use dedalus::program::rule::Comparator;
 use dedalus::program::{
     Condition, Expr, HeadTerm, Pattern, Program, Rule, Term, Value, VariableId,
@@ -52,11 +52,11 @@ const SET_SORT: &str = "(Array Real Bool)";
 const EMPTY_SET: &str = "((as const (Array Real Bool)) false)";
 
 /// Tries to prove the laws of all declared joins that a program uses. For each that is proved, it
-/// sets [`OwnLattice::proved`], and removes the warning that only small values were checked.
+/// sets [`UserLattice::proved`], and removes the warning that only small values were checked.
 pub fn prove(program: &Program, diagnostics: &mut Vec<Diagnostic>) {
     let column_types = program.relations.iter().filter_map(|relation| relation.lattice.as_ref());
     for declared in column_types.flat_map(Lattice::declared_joins) {
-        let lattice = &declared.meaning;
+        let lattice = &declared.definition;
         let Some(clauses) = join_clauses(lattice) else { continue };
         let is_proved = lattice.proved.get().is_some()
             || violation_script(lattice, clauses).is_some_and(|script| script.is_unsatisfiable());
@@ -67,9 +67,9 @@ pub fn prove(program: &Program, diagnostics: &mut Vec<Diagnostic>) {
     }
 }
 
-fn join_clauses(lattice: &OwnLattice) -> Option<&[Rule]> {
+fn join_clauses(lattice: &UserLattice) -> Option<&[Rule]> {
     let join: &dyn Any = &*lattice.join;
-    let Clauses(clauses) = join.downcast_ref()?;
+    let FunctionClauses(clauses) = join.downcast_ref()?;
     clauses.get().map(Vec::as_slice)
 }
 
@@ -81,7 +81,7 @@ fn warns_of_small_values(diagnostic: &Diagnostic, clauses: &[Rule]) -> bool {
 }
 
 /// Returns a script that has a model if the join with these clauses violates a law.
-fn violation_script(lattice: &OwnLattice, clauses: &[Rule]) -> Option<Script> {
+fn violation_script(lattice: &UserLattice, clauses: &[Rule]) -> Option<Script> {
     let mut script = Script::default();
     script.text.push_str("(declare-const bottom Real)\n");
     let mut encoder = JoinEncoder { lattice, clauses, ranks: rank_constants(clauses)?, script };
@@ -109,7 +109,7 @@ fn violation_script(lattice: &OwnLattice, clauses: &[Rule]) -> Option<Script> {
 fn rank_constants(clauses: &[Rule]) -> Option<BTreeMap<Value, usize>> {
     let mut constants = BTreeSet::new();
     for clause in clauses {
-        for part in clause.exprs().flat_map(Expr::parts) {
+        for part in clause.exprs().flat_map(Expr::subexpressions) {
             match part {
                 Expr::Constant(value) => {
                     constants.insert(*value);
@@ -158,8 +158,8 @@ impl Script {
             return cached;
         }
 
-        let answer = satisfiable(&self.text, self.assertion_count, WORK / 10, &Budget::default());
-        let is_unsatisfiable = answer == Answer::Unsatisfiable;
+        let answer = satisfiable(&self.text, self.assertion_count, DEFAULT_WORK_LIMIT / 10, &Budget::default());
+        let is_unsatisfiable = answer == ScriptAnswer::Unsatisfiable;
         cache().insert(self.text.clone(), is_unsatisfiable);
         is_unsatisfiable
     }
@@ -182,7 +182,7 @@ struct Partial {
 
 /// Writes the script for one declared join.
 struct JoinEncoder<'e> {
-    lattice: &'e OwnLattice,
+    lattice: &'e UserLattice,
     clauses: &'e [Rule],
     /// The number that stands for each constant.
     ranks: BTreeMap<Value, usize>,

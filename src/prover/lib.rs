@@ -75,8 +75,8 @@
 //!     outcome: false,
 //!     theory: prover::theory::RUNS,
 //! };
-//! let report = prove(task, Limits::FIRST, &Budget::default());
-//! let is_proved = matches!(report.properties[..], [(0, Finding::Proved(_))]);
+//! let report = prove(task, ProofLimits::FIRST, &Budget::default());
+//! let is_proved = matches!(report.properties[..], [(0, ProofStatus::Proved(_))]);
 //!
 //! // Without the feature `z3`, nothing is proved.
 //! let has_solver = obstacle(task, Some(0)) != Some(Obstacle::NoSolver);
@@ -99,13 +99,13 @@ pub mod smt;
 pub mod theory;
 mod translate;
 
-pub use counterexample::{Line, Story};
-pub use report::{Coverage, Finding, Findings, Proof};
-pub use translate::rules::Assumption;
+pub use counterexample::{CounterexampleLine, CandidateCounterexample};
+pub use report::{FaultCoverage, ProofStatus, ProverReport, ProofBasis};
+pub use translate::rules::ProofAssumption;
 
-use crate::smt::ground::{IS_AVAILABLE, afresh};
+use crate::smt::ground::{IS_AVAILABLE, with_fresh_context};
 use crate::smt::terms::Theory;
-use analysis::theorem::Known;
+use analysis::theorem::TheoremGround;
 use analysis::{Analysis, Theorem};
 use axioms::confluence::Agreement;
 use claims::{ClaimIndex, Prover};
@@ -118,7 +118,7 @@ const EXPLANATION_WORK: u64 = 3_000_000;
 /// The theorem that an answer cites for the goals that [`prove`] has proved.
 pub const THEOREM: Theorem = Theorem {
     name: "run-axioms",
-    known: Known::Meaning,
+    ground: TheoremGround::Solver,
     source: "`prove --certificate` writes its queries",
     argument: "Z3 derived the result from the rules and from axioms that hold in every run.",
 };
@@ -147,8 +147,7 @@ pub fn covers_fair_runs(program: &Program) -> bool {
 /// Work is counted instead of timed, so that results are deterministic. About two million units
 /// take a second.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-// RENAME: ProofLimits
-pub struct Limits {
+pub struct ProofLimits {
     /// The maximum total work, not counting proofs from updates that commute.
     pub work: u64,
     /// The maximum work for proofs from updates that commute.
@@ -164,38 +163,36 @@ pub struct Limits {
     pub certifies: bool,
     /// An obligation of commuting updates that a test leaves out, to show that it is needed.
     /// Release builds ignore this.
-    // RENAME: skipped_obligation
-    pub without: Option<&'static str>,
+    pub skipped_obligation: Option<&'static str>,
 }
 
-impl Limits {
+impl ProofLimits {
     /// The limits for a first attempt of `prove`.
-    pub const FIRST: Limits = Limits {
+    pub const FIRST: ProofLimits = ProofLimits {
         work: 5_000_000,
         commuting: 5_000_000,
         query: 2_000_000,
         guesses: false,
         simulates: true,
         certifies: true,
-        without: None,
+        skipped_obligation: None,
     };
 
     /// The limits for the last attempt of `prove`.
-    pub const LAST: Limits = Limits {
+    pub const LAST: ProofLimits = ProofLimits {
         work: 100_000_000,
         commuting: 60_000_000,
         query: 24_000_000,
         guesses: true,
         simulates: true,
         certifies: true,
-        without: None,
+        skipped_obligation: None,
     };
 }
 
 /// What to prove.
 #[derive(Debug, Clone, Copy)]
-// RENAME: ProofTask
-pub struct Task<'t> {
+pub struct ProofTask<'t> {
     /// The program. Its instance must satisfy its assumptions.
     pub program: &'t Program,
     /// The analysis of its rules.
@@ -211,7 +208,7 @@ pub struct Task<'t> {
 
 /// Returns whether the axioms describe the runs of a program, and its assumptions are known to have
 /// a model.
-fn is_provable(task: Task<'_>) -> bool {
+fn is_provable(task: ProofTask<'_>) -> bool {
     obstacle::program_obstacle(task).is_none()
 }
 
@@ -220,11 +217,11 @@ fn is_provable(task: Task<'_>) -> bool {
 ///
 /// The result is empty if this build has no solver, or if the program as a whole has an
 /// [obstacle](obstacle::Obstacle).
-pub fn prove(task: Task<'_>, limits: Limits, budget: &Budget) -> Findings {
+pub fn prove(task: ProofTask<'_>, limits: ProofLimits, budget: &Budget) -> ProverReport {
     if !IS_AVAILABLE || !is_provable(task) {
-        return Findings::default();
+        return ProverReport::default();
     }
-    afresh(|| {
+    with_fresh_context(|| {
         let theory = Theory::read(task.theory);
         let mut prover = Prover::new(task, &theory, limits, budget);
         let goals: Vec<ClaimIndex> = prover.property_claims().chain(prover.hint_claims()).collect();
@@ -252,14 +249,14 @@ pub fn prove(task: Task<'_>, limits: Limits, budget: &Budget) -> Findings {
 ///
 /// Returns `None` unless a simulated run reaches this state, because the first proof obligation to
 /// fail need not be the real reason.
-pub fn explain(task: Task<'_>, budget: &Budget) -> Option<Story> {
+pub fn explain(task: ProofTask<'_>, budget: &Budget) -> Option<CandidateCounterexample> {
     let has_goals = task.outcome || !task.properties.is_empty();
     if !IS_AVAILABLE || !has_goals || !is_provable(task) {
         return None;
     }
-    afresh(|| {
+    with_fresh_context(|| {
         let theory = Theory::read(task.theory);
-        let limits = Limits { work: EXPLANATION_WORK, ..Limits::FIRST };
+        let limits = ProofLimits { work: EXPLANATION_WORK, ..ProofLimits::FIRST };
         let mut prover = Prover::new(task, &theory, limits, budget);
 
         let mut claims: Vec<ClaimIndex> = prover.property_claims().collect();
@@ -270,7 +267,7 @@ pub fn explain(task: Task<'_>, budget: &Budget) -> Option<Story> {
             prover.is_about_fair_runs(claim) && prover.depends_on_mutable_state(claim)
         })?;
 
-        prover.prove_commuting(claim, Limits::FIRST.query);
-        prover.entries[claim].story.take().filter(|candidate| candidate.is_reached == Some(true))
+        prover.prove_commuting(claim, ProofLimits::FIRST.query);
+        prover.entries[claim].counterexample.take().filter(|candidate| candidate.is_reached == Some(true))
     })
 }

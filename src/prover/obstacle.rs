@@ -2,17 +2,17 @@
 //! starts.
 
 use crate::smt::ground::IS_AVAILABLE;
-use crate::translate::rules::{Literal, Structure, predicate_of};
+use crate::translate::rules::{ClauseLiteral, PredicateStructure, predicate_of};
 use crate::translate::translate;
-use crate::{Task, covers_fair_runs};
-use analysis::infinite::Extent;
+use crate::{ProofTask, covers_fair_runs};
+use analysis::infinite::CounterExtent;
 use dedalus::program::{
     Condition, Feature, HeadTerm, Program, Promise, RelationId, Rule, RuleKind,
 };
 use dedalus::source::Span;
 use petgraph::algo::has_path_connecting;
 use petgraph::graphmap::DiGraphMap;
-use semantics::assumptions::broken;
+use semantics::assumptions::breach_diagnostic;
 
 /// The size of the largest program that the prover accepts, in rules plus facts of derived
 /// relations.
@@ -20,8 +20,7 @@ pub const MAX_CLAUSES: usize = 600;
 
 /// Why no attempt can prove a goal.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-// RENAME: ProofObstacle
-pub enum Obstacle {
+pub enum ProofObstacle {
     /// This build does not include Z3.
     NoSolver,
     /// The program has more than [`MAX_CLAUSES`] rules and facts of derived relations.
@@ -46,8 +45,7 @@ pub enum Obstacle {
 /// Why a rule, a fact or an assumption has no translation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, thiserror::Error)]
 #[expect(missing_docs, reason = "the message of each variant describes it")]
-// RENAME: TranslationError
-pub enum Unsupported {
+pub enum TranslationError {
     #[error("it relies on a law of a declared join or function that was only tested")]
     UnprovedLaw,
     #[error("it joins more than two values at once")]
@@ -69,26 +67,25 @@ pub enum Unsupported {
 /// This is sound, because the axioms then allow more runs: the head of a rule or a fact may have
 /// any facts at any time, and an assumption excludes nothing.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-// RENAME: UntranslatedItem
-pub struct Untranslated {
+pub struct UntranslatedItem {
     /// The position of the item.
     pub span: Span,
     /// Why it is left out.
-    pub reason: Unsupported,
+    pub reason: TranslationError,
     /// The relation that it defines, or `None` if it is an assumption.
     pub relation: Option<RelationId>,
 }
 
 /// Returns what rules out a proof of the property with this index. `None` stands for confluence.
-pub fn obstacle(task: Task<'_>, property: Option<usize>) -> Option<Obstacle> {
+pub fn obstacle(task: ProofTask<'_>, property: Option<usize>) -> Option<ProofObstacle> {
     if !IS_AVAILABLE {
-        return Some(Obstacle::NoSolver);
+        return Some(ProofObstacle::NoSolver);
     }
     program_obstacle(task).or_else(|| goal_obstacle(task.program, property))
 }
 
 /// Returns why the axioms say nothing reliable about a program, whatever the goal is.
-pub(crate) fn program_obstacle(task: Task<'_>) -> Option<Obstacle> {
+pub(crate) fn program_obstacle(task: ProofTask<'_>) -> Option<ProofObstacle> {
     let program = task.program;
     #[expect(
         clippy::disallowed_fields,
@@ -98,21 +95,21 @@ pub(crate) fn program_obstacle(task: Task<'_>) -> Option<Obstacle> {
     let clause_count = program.rules.len() + program.observers.len() + program.premises.facts.len();
 
     if clause_count > MAX_CLAUSES {
-        Some(Obstacle::TooLarge)
-    } else if lacks_instance || broken(program).is_some() {
-        Some(Obstacle::NoInstance)
+        Some(ProofObstacle::TooLarge)
+    } else if lacks_instance || breach_diagnostic(program).is_some() {
+        Some(ProofObstacle::NoInstance)
     } else if let Some(rule) = program.synchronous.first() {
-        Some(Obstacle::Synchronous(rule.span))
+        Some(ProofObstacle::Synchronous(rule.span))
     } else {
-        endless_rule(task).map(Obstacle::EndlessRecursion)
+        endless_rule(task).map(ProofObstacle::EndlessRecursion)
     }
 }
 
-fn goal_obstacle(program: &Program, property: Option<usize>) -> Option<Obstacle> {
+fn goal_obstacle(program: &Program, property: Option<usize>) -> Option<ProofObstacle> {
     if covers_fair_runs(program) {
         return None;
     }
-    let Some(index) = property else { return Some(Obstacle::ConfluenceWithoutFairness) };
+    let Some(index) = property else { return Some(ProofObstacle::ConfluenceWithoutFairness) };
 
     // A lemma with `notin` is searched like a liveness property, but proved like an invariant.
     let property = &program.properties[index];
@@ -124,18 +121,18 @@ fn goal_obstacle(program: &Program, property: Option<usize>) -> Option<Obstacle>
     let reads_history =
         program.environment.history.iter().any(|&history| is_needed[predicate_of(history)]);
     if program.has(Feature::Crashes) {
-        Some(Obstacle::LivenessWithCrashes)
+        Some(ProofObstacle::LivenessWithCrashes)
     } else if reads_history {
-        Some(Obstacle::HistoryWithoutFairness)
+        Some(ProofObstacle::HistoryWithoutFairness)
     } else {
         None
     }
 }
 
 /// Finds a rule that may derive infinitely many facts at once, such as `n(X + 1) :- n(X)`.
-fn endless_rule(Task { program, analysis, .. }: Task<'_>) -> Option<Span> {
+fn endless_rule(ProofTask { program, analysis, .. }: ProofTask<'_>) -> Option<Span> {
     if let Some(counter) =
-        analysis.counters.iter().find(|counter| counter.extent == Extent::OneStep)
+        analysis.counters.iter().find(|counter| counter.extent == CounterExtent::OneStep)
     {
         return Some(program.rules[counter.rule.0 as usize].span);
     }
@@ -166,7 +163,7 @@ fn computes_values(rule: &Rule) -> bool {
 
 /// Returns the items that the translation leaves out although the goals of a task may depend on
 /// them, in source order.
-pub fn untranslated(task: Task<'_>) -> Vec<Untranslated> {
+pub fn untranslated(task: ProofTask<'_>) -> Vec<UntranslatedItem> {
     let program = task.program;
     let rules = translate(program);
 
@@ -178,14 +175,14 @@ pub fn untranslated(task: Task<'_>) -> Vec<Untranslated> {
     let mut roots: Vec<_> = goals.iter().copied().map(predicate_of).collect();
     for (lemma, body) in &rules.lemmas {
         if goals.contains(lemma) {
-            roots.extend(body.iter().filter_map(Literal::predicate));
+            roots.extend(body.iter().filter_map(ClauseLiteral::predicate));
         }
     }
-    let cone = Structure::of(&rules).cone(roots);
+    let cone = PredicateStructure::new(&rules).cone(roots);
 
     let mut items = rules.untranslated.clone();
     items.retain(|item| {
-        item.relation.is_none_or(|relation| cone.contains(&rules.written(predicate_of(relation))))
+        item.relation.is_none_or(|relation| cone.contains(&rules.head_predicate(predicate_of(relation))))
     });
     items.sort();
     items.dedup_by_key(|item| item.span);

@@ -4,27 +4,26 @@
 //! follow from the *support* of the proof: the claims and axioms that it uses, directly or not.
 
 use crate::axioms::confluence::Agreement;
-use crate::claims::{Claim, ClaimIndex, Evidence, Lemma, Prover, used_claims};
-use crate::counterexample::{self, Story};
+use crate::claims::{ProofClaim, ClaimIndex, ClaimEvidence, Lemma, Prover, used_claims};
+use crate::counterexample::{self, CandidateCounterexample};
 use crate::induction::{Outline, cubes};
-use crate::smt::terms::Source;
-use crate::translate::rules::{Assumption, Literal, PredicateIndex, Statement, predicate_of};
+use crate::smt::terms::AxiomSource;
+use crate::translate::rules::{ProofAssumption, ClauseLiteral, PredicateIndex, Statement, predicate_of};
 use dedalus::program::cube::Cube;
 use dedalus::program::{Feature, RelationId};
 use std::collections::BTreeSet;
 
 /// The result of an attempt.
 #[derive(Debug, Clone, Default)]
-// RENAME: ProverReport
-pub struct Findings {
+pub struct ProverReport {
     /// The result for each property of the task, with its index. `reachable` properties have none,
     /// and after a timeout or an interrupt, others may be missing too.
-    pub properties: Vec<(usize, Finding)>,
+    pub properties: Vec<(usize, ProofStatus)>,
     /// The result for each of [`dedalus::program::Premises::hints`], if the attempt has judged
-    /// them. A false hint is open, with a counterexample that [is reached](Story::is_reached).
-    pub hints: Vec<Finding>,
+    /// them. A false hint is open, with a counterexample that [is reached](CandidateCounterexample::is_reached).
+    pub hints: Vec<ProofStatus>,
     /// The result for confluence, if the task asks for it.
-    pub outcome: Option<Finding>,
+    pub outcome: Option<ProofStatus>,
     /// Without a proof of confluence: the first relation on which runs may differ.
     pub differing: Option<RelationId>,
     /// With [`crate::Limits::certifies`], the SMT-LIB scripts for all proved goals. In their
@@ -36,15 +35,14 @@ pub struct Findings {
     pub work: u64,
 }
 
-impl Findings {
+impl ProverReport {
     /// Returns the result for the property with this index. `None` stands for confluence.
-    // RENAME: status_of
-    pub fn of(&self, property: Option<usize>) -> Option<&Finding> {
+    pub fn status_of(&self, property: Option<usize>) -> Option<&ProofStatus> {
         let Some(property) = property else { return self.outcome.as_ref() };
         self.properties.iter().find(|(index, _)| *index == property).map(|(_, status)| status)
     }
 
-    fn confluence_proof(&self) -> Option<&Proof> {
+    fn confluence_proof(&self) -> Option<&ProofBasis> {
         self.outcome.as_ref()?.proof()
     }
 
@@ -61,7 +59,7 @@ impl Findings {
         self.certificate.clear();
     }
 
-    fn retain_goals(&mut self, keep: impl Fn(&Finding) -> bool) {
+    fn retain_goals(&mut self, keep: impl Fn(&ProofStatus) -> bool) {
         self.properties.retain(|(_, status)| keep(status));
         self.outcome.take_if(|status| !keep(status));
     }
@@ -74,37 +72,35 @@ impl Findings {
 
 /// The result for one goal.
 #[derive(Debug, Clone, PartialEq, Eq)]
-// RENAME: ProofStatus
-pub enum Finding {
+pub enum ProofStatus {
     /// The goal holds.
-    Proved(Proof),
+    Proved(ProofBasis),
     /// There is no proof. The candidate counterexample, if any, says how the goal might fail.
-    Open(Option<Story>),
+    Open(Option<CandidateCounterexample>),
 }
 
-impl Finding {
+impl ProofStatus {
     /// Returns the proof, if there is one.
-    pub fn proof(&self) -> Option<&Proof> {
-        if let Finding::Proved(proof) = self { Some(proof) } else { None }
+    pub fn proof(&self) -> Option<&ProofBasis> {
+        if let ProofStatus::Proved(proof) = self { Some(proof) } else { None }
     }
 
     /// Whether this is worth showing although the attempt was cut short. The model that the solver
     /// happened to have at that time is not, unless it is a counterexample to an obligation.
     fn survives_interruption(&self) -> bool {
         match self {
-            Finding::Proved(_) => true,
-            Finding::Open(Some(candidate)) => {
+            ProofStatus::Proved(_) => true,
+            ProofStatus::Open(Some(candidate)) => {
                 candidate.obligation.is_some() && !candidate.lines.is_empty()
             }
-            Finding::Open(None) => false,
+            ProofStatus::Open(None) => false,
         }
     }
 }
 
 /// The faults under which a proved property also holds, in any number.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-// RENAME: FaultCoverage
-pub struct Coverage {
+pub struct FaultCoverage {
     /// Messages are lost.
     pub omissions: bool,
     /// Nodes stop.
@@ -117,10 +113,9 @@ pub struct Coverage {
 
 /// What a proof rests on.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-// RENAME: ProofBasis
-pub struct Proof {
+pub struct ProofBasis {
     /// The assumptions that it uses.
-    pub assumptions: BTreeSet<Assumption>,
+    pub assumptions: BTreeSet<ProofAssumption>,
     /// The indices of the other properties and the lemmas of the program that it uses.
     pub properties: Vec<usize>,
     /// The lemmas that were guessed for it, each as `never` and a body.
@@ -132,10 +127,10 @@ pub struct Proof {
     /// The relations on which it shows that all runs agree.
     pub agreed: Vec<RelationId>,
     /// The faults that it covers.
-    pub coverage: Coverage,
+    pub coverage: FaultCoverage,
 }
 
-/// What a [`Proof`] is for.
+/// What a [`ProofBasis`] is for.
 #[derive(Clone, Copy)]
 enum ProvedGoal<'c> {
     Property(ClaimIndex),
@@ -148,22 +143,22 @@ struct Support {
     /// This includes the claims of the goal itself.
     claims: BTreeSet<ClaimIndex>,
     /// The sources of the axioms in the refutations for these claims.
-    sources: BTreeSet<Source>,
+    sources: BTreeSet<AxiomSource>,
     /// The predicates on which the goal and these claims depend.
     cone: BTreeSet<PredicateIndex>,
 }
 
 impl Prover<'_> {
     /// Ends the attempt. `agreement` is its result for confluence, if it has tried that.
-    pub fn into_report(mut self, agreement: Option<Agreement>) -> Findings {
-        let mut report = Findings::default();
+    pub fn into_report(mut self, agreement: Option<Agreement>) -> ProverReport {
+        let mut report = ProverReport::default();
         let mut used = BTreeSet::new();
         for &property in self.task.properties {
             let Some(claim) = self.claim_of(property) else { continue };
             let status = if self.is_proved(claim) {
-                Finding::Proved(self.summarize_proof(ProvedGoal::Property(claim), &mut used))
+                ProofStatus::Proved(self.summarize_proof(ProvedGoal::Property(claim), &mut used))
             } else {
-                Finding::Open(self.candidate_counterexample(claim))
+                ProofStatus::Open(self.candidate_counterexample(claim))
             };
             report.properties.push((property, status));
         }
@@ -171,12 +166,12 @@ impl Prover<'_> {
         match agreement {
             Some(Agreement::Proved(claims)) => {
                 let proof = self.summarize_proof(ProvedGoal::Confluence(&claims), &mut used);
-                report.outcome = Some(Finding::Proved(proof));
+                report.outcome = Some(ProofStatus::Proved(proof));
             }
             Some(Agreement::Open(predicate)) => {
                 let claim = self.claim_explaining_difference(predicate);
                 let candidate = claim.and_then(|claim| self.candidate_counterexample(claim));
-                report.outcome = Some(Finding::Open(candidate));
+                report.outcome = Some(ProofStatus::Open(candidate));
                 report.differing = self.rules.predicates[predicate].relation;
             }
             None => {}
@@ -188,7 +183,7 @@ impl Prover<'_> {
             report.hints = self.judge_hints();
         }
         if self.budget.check().is_err() {
-            report.retain_goals(Finding::survives_interruption);
+            report.retain_goals(ProofStatus::survives_interruption);
         }
 
         // Confluence needs no claim at all if the outputs are deterministic.
@@ -203,13 +198,13 @@ impl Prover<'_> {
             work = self.work,
             "finished a proof attempt"
         );
-        Findings { queries: self.queries, work: self.work, ..report }
+        ProverReport { queries: self.queries, work: self.work, ..report }
     }
 
     /// Returns how an open claim might fail, as far as the solver could tell.
-    fn candidate_counterexample(&self, claim: ClaimIndex) -> Option<Story> {
+    fn candidate_counterexample(&self, claim: ClaimIndex) -> Option<CandidateCounterexample> {
         let entry = &self.entries[claim];
-        if let Some(candidate) = &entry.story {
+        if let Some(candidate) = &entry.counterexample {
             return Some(candidate.clone());
         }
         // While a prerequisite is open, it is tried in place of the claim.
@@ -220,12 +215,12 @@ impl Prover<'_> {
     }
 
     /// Returns what the proof of a goal rests on, and adds the claims of its support to `used`.
-    fn summarize_proof(&mut self, goal: ProvedGoal<'_>, used: &mut BTreeSet<ClaimIndex>) -> Proof {
+    fn summarize_proof(&mut self, goal: ProvedGoal<'_>, used: &mut BTreeSet<ClaimIndex>) -> ProofBasis {
         let support = self.collect_support(goal);
         used.extend(&support.claims);
         let assumptions = self.used_assumptions(goal, &support);
         let coverage = self.covered_faults(goal, &support, &assumptions);
-        let mut proof = Proof { assumptions, coverage, ..Proof::default() };
+        let mut proof = ProofBasis { assumptions, coverage, ..ProofBasis::default() };
 
         for &claim in &support.claims {
             let entry = &self.entries[claim];
@@ -237,10 +232,10 @@ impl Prover<'_> {
                 proof.lemmas.push(self.describe(claim));
             }
             proof.reasons.extend(entry.reason.clone());
-            if let Some(Evidence::Steps(outline, _)) = &entry.evidence {
+            if let Some(ClaimEvidence::Steps(outline, _)) = &entry.evidence {
                 proof.invariants.extend(self.describe_guessed_invariants(claim, outline));
             }
-            if let Claim::Ever(predicate) | Claim::Late(predicate) = entry.claim {
+            if let ProofClaim::Ever(predicate) | ProofClaim::Late(predicate) = entry.claim {
                 proof.agreed.extend(self.rules.predicates[predicate].relation);
             }
         }
@@ -265,15 +260,15 @@ impl Prover<'_> {
                 continue;
             }
             match &mut self.entries[claim].evidence {
-                Some(Evidence::Query(refutation)) => {
+                Some(ClaimEvidence::Query(refutation)) => {
                     if self.limits.certifies {
                         self.work += refutation.trim(self.limits.query, self.budget);
                     }
                     worklist.extend(used_claims(refutation));
                     sources.extend(refutation.sources());
                 }
-                Some(Evidence::Argument { premises, .. }) => worklist.extend(premises.iter()),
-                Some(Evidence::Steps(outline, queries)) => {
+                Some(ClaimEvidence::Argument { premises, .. }) => worklist.extend(premises.iter()),
+                Some(ClaimEvidence::Steps(outline, queries)) => {
                     worklist.extend(&outline.needs);
                     sources.extend(queries.iter().flat_map(|(_, refutation)| refutation.sources()));
                 }
@@ -296,23 +291,23 @@ impl Prover<'_> {
         }
     }
 
-    fn used_assumptions(&self, goal: ProvedGoal<'_>, support: &Support) -> BTreeSet<Assumption> {
+    fn used_assumptions(&self, goal: ProvedGoal<'_>, support: &Support) -> BTreeSet<ProofAssumption> {
         let read = self.predicates_read_by(support);
         let mut assumptions = BTreeSet::new();
         for (index, (assumption, statement)) in self.rules.assumptions.iter().enumerate() {
             // That a predicate is shared is built into its translation, so no axiom shows its use.
             let is_built_in =
                 matches!(statement, Statement::Shared(shared) if read.contains(shared));
-            if is_built_in || support.sources.contains(&Source::Assumption(index)) {
+            if is_built_in || support.sources.contains(&AxiomSource::Assumption(index)) {
                 assumptions.insert(assumption.clone());
             }
         }
 
         for &claim in &support.claims {
-            if let Some(Evidence::Steps(outline, _)) = &self.entries[claim].evidence
+            if let Some(ClaimEvidence::Steps(outline, _)) = &self.entries[claim].evidence
                 && outline.is_ordered
             {
-                assumptions.insert(Assumption::Fifo);
+                assumptions.insert(ProofAssumption::Fifo);
             }
         }
         if self.needs_fairness(goal) {
@@ -326,48 +321,48 @@ impl Prover<'_> {
         let mut read = support.cone.clone();
         for (index, (_, statement)) in self.rules.assumptions.iter().enumerate() {
             if let Statement::Never(body) = statement
-                && support.sources.contains(&Source::Assumption(index))
+                && support.sources.contains(&AxiomSource::Assumption(index))
             {
-                read.extend(self.structure.cone(body.iter().filter_map(Literal::predicate)));
+                read.extend(self.structure.cone(body.iter().filter_map(ClauseLiteral::predicate)));
             }
         }
 
         for entry in support.claims.iter().map(|&claim| &self.entries[claim]) {
-            let Some(Evidence::Steps(outline, _)) = &entry.evidence else { continue };
+            let Some(ClaimEvidence::Steps(outline, _)) = &entry.evidence else { continue };
             let mut roots = entry.claim.predicates();
             for ((_, predicate), _) in outline.cubes.values().flat_map(Cube::atoms) {
                 roots.push(*predicate);
             }
             let follows_arrivals = true;
-            read.extend(self.rules.needed(roots, &BTreeSet::new(), follows_arrivals));
+            read.extend(self.rules.dependencies(roots, &BTreeSet::new(), follows_arrivals));
         }
         read
     }
 
     /// Returns what each claim about fair runs takes for granted: that the `may` rules with a limit
     /// stop at some time.
-    pub fn finite_inputs(&self) -> impl Iterator<Item = Assumption> {
+    pub fn finite_inputs(&self) -> impl Iterator<Item = ProofAssumption> {
         let inputs = self.task.program.environment.inputs.iter().enumerate();
         inputs
             .filter(|(_, rule)| rule.limit.is_some())
-            .map(|(index, _)| Assumption::FiniteInputs(index))
+            .map(|(index, _)| ProofAssumption::FiniteInputs(index))
     }
 
     fn covered_faults(
         &self,
         goal: ProvedGoal<'_>,
         support: &Support,
-        assumptions: &BTreeSet<Assumption>,
-    ) -> Coverage {
+        assumptions: &BTreeSet<ProofAssumption>,
+    ) -> FaultCoverage {
         let program = self.task.program;
-        let declared = Coverage {
+        let declared = FaultCoverage {
             omissions: program.has(Feature::Omissions),
             crashes: program.has(Feature::Crashes),
             duplications: program.has(Feature::Duplications),
             restarts: program.has(Feature::Restarts),
         };
         if self.needs_fairness(goal) {
-            return Coverage { crashes: false, ..declared };
+            return FaultCoverage { crashes: false, ..declared };
         }
 
         // An eventual property that needs no fairness is a lemma with `notin`. It is about whole
@@ -375,23 +370,23 @@ impl Prover<'_> {
         if let ProvedGoal::Property(claim) = goal
             && self.property_of(claim).is_some_and(|property| property.kind.is_eventual())
         {
-            return Coverage::default();
+            return FaultCoverage::default();
         }
 
         // An invariant also holds under undeclared faults, unless its proof uses their absence.
         let crashed = program.environment.crashed.map(predicate_of);
         let reads_crashes = crashed.is_some_and(|crashed| support.cone.contains(&crashed));
-        Coverage {
-            omissions: declared.omissions || !assumptions.contains(&Assumption::Fifo),
+        FaultCoverage {
+            omissions: declared.omissions || !assumptions.contains(&ProofAssumption::Fifo),
             crashes: declared.crashes || !reads_crashes,
-            duplications: declared.duplications || !support.sources.contains(&Source::NoDuplicates),
+            duplications: declared.duplications || !support.sources.contains(&AxiomSource::NoDuplicates),
             restarts: declared.restarts,
         }
     }
 
     /// Returns the conjuncts of an inductive invariant that the user has not written, but could.
     fn describe_guessed_invariants(&self, claim: ClaimIndex, outline: &Outline) -> Vec<String> {
-        let mut stated = cubes::keys(self.task.program, &self.rules);
+        let mut stated = cubes::key_violations(self.task.program, &self.rules);
         stated.extend(self.forbidden_cube(claim));
         stated.extend_from_slice(&self.rules.hints);
         outline
@@ -421,23 +416,23 @@ impl Prover<'_> {
 
         let name = |predicate: PredicateIndex| &self.rules.predicates[predicate].name;
         match entry.claim {
-            Claim::Ever(predicate) => {
+            ProofClaim::Ever(predicate) => {
                 format!("all runs have the same facts of `{}` at some time", name(predicate))
             }
-            Claim::Late(predicate) => {
+            ProofClaim::Late(predicate) => {
                 format!("all runs have the same facts of `{}` in late steps", name(predicate))
             }
-            Claim::Stays(predicate) => {
+            ProofClaim::Stays(predicate) => {
                 format!("each fact of `{}` holds in late steps", name(predicate))
             }
-            Claim::Complete(predicate) => {
+            ProofClaim::Complete(predicate) => {
                 format!("a group of `{}` is complete once it has a member", name(predicate))
             }
-            Claim::Never(Lemma { spreading: Some(spreading), .. }) => {
+            ProofClaim::Never(Lemma { spreading: Some(spreading), .. }) => {
                 format!("each fact of `{}` reaches all replicas", name(spreading.predicate))
             }
             // Only strengthened properties are left.
-            Claim::Never(_) | Claim::Snapshots(..) => {
+            ProofClaim::Never(_) | ProofClaim::Snapshots(..) => {
                 "the body of a property has no match, even at different times".to_string()
             }
         }

@@ -1,4 +1,4 @@
-//! Turns a program into predicates and clauses ([`Rules`]), so that each run of the program is a
+//! Turns a program into predicates and clauses ([`ClausalProgram`]), so that each run of the program is a
 //! run of the clauses.
 //!
 //! - An aggregate gets a predicate for the members of its groups, and one for the result.
@@ -42,7 +42,7 @@ mod structure;
 pub use operations::{arithmetic, compare, precedes};
 pub use premises::roles;
 
-use crate::obstacle::{Unsupported, Untranslated};
+use crate::obstacle::{TranslationError, UntranslatedItem};
 use body::{ClauseBuilder, ProjectionKey, Viewpoint};
 use dedalus::function::Function;
 use dedalus::program::{
@@ -50,16 +50,16 @@ use dedalus::program::{
     Term, Visibility, When, WrittenFact,
 };
 use dedalus::source::Span;
-use rules::{Arrival, Atom, Literal, PredicateIndex, Role, Rules, Time, predicate_of};
+use rules::{ArrivalKind, ClauseAtom, ClauseLiteral, PredicateIndex, PredicateKind, ClausalProgram, TimeDomain, predicate_of};
 use sorts::{ClassIndex, Classes};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Translates a program. What has no translation is listed in [`Rules::untranslated`].
-pub fn translate(program: &Program) -> Rules {
+/// Translates a program. What has no translation is listed in [`ClausalProgram::untranslated`].
+pub fn translate(program: &Program) -> ClausalProgram {
     let mut translator = Translator {
         program,
         visibility: program.visibility(),
-        rules: Rules::default(),
+        rules: ClausalProgram::default(),
         classes: Classes::new(),
         projections: BTreeMap::new(),
         functions: Vec::new(),
@@ -160,7 +160,7 @@ struct Translator<'p> {
     /// For each relation, how snapshots read it.
     visibility: Vec<Visibility>,
     /// The result so far.
-    rules: Rules,
+    rules: ClausalProgram,
     classes: Classes,
     /// The helpers that leave out columns, so that similar atoms can share one.
     projections: BTreeMap<ProjectionKey, PredicateIndex>,
@@ -172,18 +172,18 @@ impl Translator<'_> {
     fn add_predicate(
         &mut self,
         name: &str,
-        time: Time,
+        time: TimeDomain,
         is_located: bool,
-        kind: Role,
+        kind: PredicateKind,
         classes: Vec<ClassIndex>,
     ) -> PredicateIndex {
         let sorts = classes.iter().copied().map(Classes::placeholder).collect();
-        self.rules.add(name, time, is_located, kind, (classes, sorts))
+        self.rules.add_predicate(name, time, is_located, kind, (classes, sorts))
     }
 
     /// Returns the predicate that the rules and facts of a relation derive.
     fn head_predicate(&self, relation: RelationId) -> PredicateIndex {
-        self.rules.written(predicate_of(relation))
+        self.rules.head_predicate(predicate_of(relation))
     }
 
     /// Translates a rule or a fact, or leaves it out.
@@ -199,7 +199,7 @@ impl Translator<'_> {
             // Such a fact belongs to a step of a node, whereas the predicate of an observer is
             // about snapshots.
             Item::Fact(_) | Item::FactWithBody if self.program.relation(relation).observer => {
-                Err(Unsupported::FactOfObserver)
+                Err(TranslationError::FactOfObserver)
             }
             Item::Fact(when) => self.add_fact(rule, when),
             Item::FactWithBody => self.add_fact_with_body(rule),
@@ -214,16 +214,16 @@ impl Translator<'_> {
     }
 
     /// Lets a relation have any facts, because the item at `span` has no translation.
-    fn leave_out(&mut self, relation: RelationId, span: Span, reason: Unsupported) {
+    fn leave_out(&mut self, relation: RelationId, span: Span, reason: TranslationError) {
         let head = self.head_predicate(relation);
         let predicate = &mut self.rules.predicates[head];
-        predicate.role = Role::Arbitrary;
+        predicate.kind = PredicateKind::Arbitrary;
         // The relation may copy a counter, and no clause shows that.
-        predicate.is_endless = predicate.time != Time::Static;
-        self.rules.untranslated.push(Untranslated { span, reason, relation: Some(relation) });
+        predicate.is_endless = predicate.time != TimeDomain::Static;
+        self.rules.untranslated.push(UntranslatedItem { span, reason, relation: Some(relation) });
     }
 
-    fn add_rule(&mut self, rule: &Rule, viewpoint: Viewpoint) -> Result<Treatment, Unsupported> {
+    fn add_rule(&mut self, rule: &Rule, viewpoint: Viewpoint) -> Result<Treatment, TranslationError> {
         let program = self.program;
         let relation = rule.head.relation;
         let is_observer = viewpoint == Viewpoint::Observer;
@@ -247,7 +247,7 @@ impl Translator<'_> {
         let ignored = if offers_input { self.changed_by_inputs() } else { BTreeSet::new() };
         let is_history_rule = is_observer && rule.kind == RuleKind::Inductive;
         let head_time = self.rules.predicates[self.head_predicate(relation)].time;
-        let body_time = if is_history_rule { Time::Local } else { head_time };
+        let body_time = if is_history_rule { TimeDomain::Local } else { head_time };
 
         let mut builder = ClauseBuilder::new(self, rule, body_time, viewpoint);
         builder.read_body_without(&ignored)?;
@@ -259,20 +259,20 @@ impl Translator<'_> {
     }
 
     /// Records what the `@async` rules of a relation do.
-    fn declare_arrival(&mut self, relation: RelationId) -> Result<(), Unsupported> {
+    fn declare_arrival(&mut self, relation: RelationId) -> Result<(), TranslationError> {
         let program = self.program;
         let input_rule =
             program.input_rule(relation).map(|index| &program.environment.inputs[index]);
         let arrival = match input_rule {
-            Some(_) => Arrival::Offer,
-            None if program.is_timer(relation) => Arrival::Timer,
-            None => Arrival::Message,
+            Some(_) => ArrivalKind::Offer,
+            None if program.is_timer(relation) => ArrivalKind::Timer,
+            None => ArrivalKind::Message,
         };
 
         let head = self.head_predicate(relation);
         let predicate = &mut self.rules.predicates[head];
-        if predicate.is_part && arrival != Arrival::Message {
-            return Err(Unsupported::MergingTimerOrInput);
+        if predicate.is_part && arrival != ArrivalKind::Message {
+            return Err(TranslationError::MergingTimerOrInput);
         }
         predicate.arrival = Some(arrival);
         predicate.ends = input_rule.is_some_and(|rule| rule.limit.is_some());
@@ -298,19 +298,19 @@ impl Translator<'_> {
     /// its whole body. If that body has no translation, the input may come at any time.
     fn add_input_guard(&mut self, rule: &Rule) {
         let offer = predicate_of(rule.head.relation);
-        if self.rules.predicates[offer].arrival != Some(Arrival::Offer) {
+        if self.rules.predicates[offer].arrival != Some(ArrivalKind::Offer) {
             return;
         }
 
         // Translate the rule again, and then give the new clauses another head.
         let first_clause = self.rules.clauses.len();
-        let mut builder = ClauseBuilder::new(self, rule, Time::Local, Viewpoint::Node);
+        let mut builder = ClauseBuilder::new(self, rule, TimeDomain::Local, Viewpoint::Node);
         let Ok(()) = builder.read_body() else { return };
         let Ok(()) = builder.add_clauses(RuleKind::Deductive, None) else { return };
 
         let name = format!("{}.enabled", self.rules.predicates[offer].name);
         let classes = self.rules.predicates[offer].classes.clone();
-        let enabled = self.add_predicate(&name, Time::Local, true, Role::Derived, classes);
+        let enabled = self.add_predicate(&name, TimeDomain::Local, true, PredicateKind::Derived, classes);
         for clause in &mut self.rules.clauses[first_clause..] {
             if clause.head.predicate == offer {
                 clause.head.predicate = enabled;
@@ -336,7 +336,7 @@ impl Translator<'_> {
         }
     }
 
-    fn add_fact(&mut self, rule: &Rule, when: When) -> Result<Treatment, Unsupported> {
+    fn add_fact(&mut self, rule: &Rule, when: When) -> Result<Treatment, TranslationError> {
         let first_clause = self.rules.clauses.len();
         let time = self.rules.predicates[predicate_of(rule.head.relation)].time;
         let step = match when {
@@ -349,9 +349,9 @@ impl Translator<'_> {
         Ok(Treatment::Clauses)
     }
 
-    fn add_fact_with_body(&mut self, rule: &Rule) -> Result<Treatment, Unsupported> {
+    fn add_fact_with_body(&mut self, rule: &Rule) -> Result<Treatment, TranslationError> {
         let first_clause = self.rules.clauses.len();
-        let mut builder = ClauseBuilder::new(self, rule, Time::Static, Viewpoint::Observer);
+        let mut builder = ClauseBuilder::new(self, rule, TimeDomain::Static, Viewpoint::Observer);
         builder.read_body()?;
         builder.add_clauses(RuleKind::Deductive, Some(1))?;
         self.repeat_after_restart(first_clause, rule.head.relation);
@@ -362,14 +362,14 @@ impl Translator<'_> {
     /// clause such as `r(0)@1`, from the index `first_clause` on.
     fn repeat_after_restart(&mut self, first_clause: usize, relation: RelationId) {
         let Some(restarted) = self.rules.restarted else { return };
-        if !self.program.boots(relation) {
+        if !self.program.reinitializes_on_restart(relation) {
             return;
         }
         for index in first_clause..self.rules.clauses.len() {
             if self.rules.clauses[index].step == Some(1) {
                 let mut clause = self.rules.clauses[index].clone();
-                let arguments = clause.place.iter().cloned().collect();
-                clause.body.push(Literal::Positive(Atom { predicate: restarted, arguments }));
+                let arguments = clause.location.iter().cloned().collect();
+                clause.body.push(ClauseLiteral::Positive(ClauseAtom { predicate: restarted, arguments }));
                 clause.step = None;
                 self.rules.clauses.push(clause);
             }

@@ -4,7 +4,7 @@
 //! [`crate::page`] writes it as a web page. All text may contain names from the user's program: the
 //! writers escape it.
 
-use crate::reasons::Reasons;
+use crate::reasons::ExplanationGraph;
 use crate::rounds::RecordedRounds;
 use crate::style::Tone;
 use dedalus::source::{FileId, SourceMap, Span};
@@ -30,7 +30,7 @@ pub struct Document<'a> {
     /// Sentences that explain the verdict, one for each line.
     pub summary: Vec<Text>,
     /// The body, such as a counterexample and the commands to run next.
-    pub parts: Vec<Part<'a>>,
+    pub parts: Vec<DocumentPart<'a>>,
     /// The last line, with measurements such as the number of states and the time.
     pub statistics: String,
 }
@@ -61,8 +61,7 @@ impl Headline {
 
 /// Where a part of a document is shown.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-// RENAME: PartVisibility
-pub enum Shown {
+pub enum PartVisibility {
     /// In the terminal and on a page.
     #[default]
     Always,
@@ -76,36 +75,34 @@ pub enum Shown {
 
 /// A titled group of blocks.
 #[derive(Debug, Default)]
-// RENAME: DocumentPart
-pub struct Part<'a> {
+pub struct DocumentPart<'a> {
     /// The name of the part on a page, and the target of links to it. A page puts parts with the
     /// same name together.
     pub name: &'static str,
     /// The heading. If it is empty, a page shows the name instead, and a terminal shows nothing.
     pub heading: String,
     /// Where the part is shown.
-    pub shown: Shown,
+    pub shown: PartVisibility,
     /// The content.
     pub blocks: Vec<Block<'a>>,
 }
 
-impl<'a> Part<'a> {
+impl<'a> DocumentPart<'a> {
     /// Creates a part without a heading that is always shown.
     pub fn new(name: &'static str, blocks: Vec<Block<'a>>) -> Self {
-        Part { name, blocks, ..Part::default() }
+        DocumentPart { name, blocks, ..DocumentPart::default() }
     }
 
     /// Adds a heading.
     #[must_use]
     pub fn heading(self, heading: impl Into<String>) -> Self {
-        Part { heading: heading.into(), ..self }
+        DocumentPart { heading: heading.into(), ..self }
     }
 
     /// Sets where the part is shown.
     #[must_use]
-    // RENAME: with_visibility
-    pub fn shown(self, shown: Shown) -> Self {
-        Part { shown, ..self }
+    pub fn with_visibility(self, shown: PartVisibility) -> Self {
+        DocumentPart { shown, ..self }
     }
 }
 
@@ -115,7 +112,7 @@ pub enum Block<'a> {
     /// A paragraph.
     Text(Text),
     /// Names with their values. A row without a name continues the row before it.
-    Rows(Vec<Row>),
+    Rows(Vec<LabeledRow>),
     /// Items, each on its own line.
     List(Vec<Text>),
     /// Lines that a reader may copy, such as facts.
@@ -123,11 +120,11 @@ pub enum Block<'a> {
     /// Pairs of a label and a shell command that the reader may want to run.
     Commands(Vec<(String, String)>),
     /// One asynchronous run or two, with their explanation.
-    Trace(witness::trace::Subject<'a>),
+    Trace(witness::trace::TraceSubject<'a>),
     /// Synchronous runs that are compared with each other, side by side if there is room.
     Rounds(&'a dedalus::program::Program, Vec<RecordedRounds<'a>>),
     /// An explanation as a tree.
-    Tree(Reasons),
+    Tree(ExplanationGraph),
     /// A table: its header and its rows, each with its tone.
     Table(Vec<String>, Vec<(Tone, Vec<String>)>),
     /// The text of a program, with the positions of its points of order. A terminal does not show
@@ -140,41 +137,38 @@ pub enum Block<'a> {
 
 /// A name with its value.
 #[derive(Debug, Clone, PartialEq, Eq)]
-// RENAME: LabeledRow
-pub struct Row {
+pub struct LabeledRow {
     /// The name. It is empty if the row continues the one before it.
     pub name: String,
     /// The value.
     pub value: Text,
 }
 
-impl Row {
+impl LabeledRow {
     /// Creates a row.
     pub fn new(name: impl Into<String>, value: impl Into<Text>) -> Self {
-        Row { name: name.into(), value: value.into() }
+        LabeledRow { name: name.into(), value: value.into() }
     }
 }
 
 /// Text with links and lists of facts.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Text(pub Vec<Piece>);
+pub struct Text(pub Vec<TextPiece>);
 
 /// A piece of a text.
 #[derive(Debug, Clone, PartialEq, Eq)]
-// RENAME: TextPiece
-pub enum Piece {
+pub enum TextPiece {
     /// Words.
     Plain(String),
     /// Words that lead to another place on the page.
-    Link(String, Target),
+    Link(String, LinkTarget),
     /// Facts. The writers cut a long list and say how many facts are left out.
     Facts(Vec<String>),
 }
 
 /// Where a link on a page leads.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-// RENAME: LinkTarget
-pub enum Target {
+pub enum LinkTarget {
     /// A line of a file, counted from 1.
     Line(FileId, usize),
     /// The index of a synchronous run on the page, and the index of one of its rounds.
@@ -191,25 +185,25 @@ impl Text {
 
     /// Returns a link to a position in a program, labeled as in `file.ded:7`.
     pub fn place(sources: &SourceMap, span: Span) -> Text {
-        Text::linked(sources.place(span), sources, span)
+        Text::linked(sources.file_and_line(span), sources, span)
     }
 
     /// Returns a link to a position in a program, labeled with `words`.
     pub fn linked(words: String, sources: &SourceMap, span: Span) -> Text {
         let (line, _) = sources.line_column(span);
-        Text(vec![Piece::Link(words, Target::Line(span.file, line))])
+        Text(vec![TextPiece::Link(words, LinkTarget::Line(span.file, line))])
     }
 
     /// Returns a list of facts.
     pub fn facts(facts: Vec<String>) -> Text {
-        Text(vec![Piece::Facts(facts)])
+        Text(vec![TextPiece::Facts(facts)])
     }
 
     /// Returns the words without links, with at most `max_facts` facts of each list.
     pub fn plain(&self, max_facts: usize) -> String {
-        let piece = |piece: &Piece| match piece {
-            Piece::Plain(text) | Piece::Link(text, _) => text.clone(),
-            Piece::Facts(facts) => crate::words::listed(facts, max_facts),
+        let piece = |piece: &TextPiece| match piece {
+            TextPiece::Plain(text) | TextPiece::Link(text, _) => text.clone(),
+            TextPiece::Facts(facts) => crate::words::listed(facts, max_facts),
         };
         self.0.iter().map(piece).collect()
     }
@@ -217,7 +211,7 @@ impl Text {
 
 impl From<String> for Text {
     fn from(text: String) -> Self {
-        Text(vec![Piece::Plain(text)])
+        Text(vec![TextPiece::Plain(text)])
     }
 }
 

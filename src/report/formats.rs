@@ -5,47 +5,46 @@
 use crate::rounds::RecordedRounds;
 use crate::{itf, trace};
 use dedalus::program::Program;
-use witness::trace::Subject;
+use witness::trace::TraceSubject;
 
 /// The runs of an answer.
 #[derive(Debug)]
-// RENAME: DrawableRuns
-pub enum Drawable<'a> {
+pub enum DrawableRuns<'a> {
     /// Runs of the asynchronous network (semantics §2).
-    Runs(Vec<Subject<'a>>),
+    Runs(Vec<TraceSubject<'a>>),
     /// Runs in synchronous rounds, with faults.
     Rounds(&'a Program, Vec<RecordedRounds<'a>>),
 }
 
-impl Drawable<'_> {
+impl DrawableRuns<'_> {
     /// Returns the number of runs.
     pub fn count(&self) -> usize {
         match self {
-            Drawable::Runs(subjects) => subjects.iter().map(|subject| subject.runs.len()).sum(),
-            Drawable::Rounds(_, runs) => runs.len(),
+            DrawableRuns::Runs(subjects) => subjects.iter().map(|subject| subject.runs.len()).sum(),
+            DrawableRuns::Rounds(_, runs) => runs.len(),
         }
     }
 }
 
-fn as_svg(runs: &Drawable<'_>, all_steps: bool) -> String {
+fn as_svg(runs: &DrawableRuns<'_>, all_steps: bool) -> String {
     let traces: Vec<_> = match runs {
-        Drawable::Runs(subjects) => {
+        DrawableRuns::Runs(subjects) => {
             subjects.iter().map(|subject| subject.trace(all_steps)).collect()
         }
-        Drawable::Rounds(program, runs) => {
+        DrawableRuns::Rounds(program, runs) => {
             runs.iter().map(|run| run.trace(program, None)).collect()
         }
     };
     trace::svg::file(&traces)
 }
 
-fn as_itf(runs: &Drawable<'_>, index: usize) -> String {
+fn as_itf(runs: &DrawableRuns<'_>, index: usize) -> String {
     match runs {
-        Drawable::Runs(subjects) => {
+        DrawableRuns::Runs(subjects) => {
             let runs: Vec<_> = subjects.iter().flat_map(|subject| &subject.runs).collect();
             itf::asynchronous_trace(subjects[0].program, runs[index])
         }
-        Drawable::Rounds(program, runs) => itf::synchronous_trace(program, &runs[index]),
+        DrawableRuns::Rounds(program, runs) => itf::synchronous_trace(program, &runs[index]),
     }
 }
 
@@ -57,25 +56,24 @@ pub struct RunFormat {
     /// The description for `--help`.
     pub about: &'static str,
     /// Writes the runs.
-    pub write: Write,
+    pub write: RunWriter,
 }
 
 /// How a format writes runs.
 #[derive(Debug, Clone, Copy)]
-// RENAME: RunWriter
-pub enum Write {
+pub enum RunWriter {
     /// All runs of the answer in one text. The flag asks for all their steps (`-v`).
-    All(fn(&Drawable<'_>, bool) -> String),
+    All(fn(&DrawableRuns<'_>, bool) -> String),
     /// One run, which the user selects with `--run`. The function gets its index, counted from 0.
-    One(fn(&Drawable<'_>, usize) -> String),
+    One(fn(&DrawableRuns<'_>, usize) -> String),
 }
 
 /// All formats that show runs, in the order of `--help`.
 pub const FORMATS: [RunFormat; 2] = [
-    RunFormat { name: "svg", about: "A diagram of the runs", write: Write::All(as_svg) },
+    RunFormat { name: "svg", about: "A diagram of the runs", write: RunWriter::All(as_svg) },
     RunFormat {
         name: "itf",
         about: "One run in the Informal Trace Format, for the trace viewers of TLA+ and Quint",
-        write: Write::One(as_itf),
+        write: RunWriter::One(as_itf),
     },
 ];

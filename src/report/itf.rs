@@ -23,11 +23,11 @@ use dedalus::program::{Fact, LocatedFact, NodeId, Program, RelationId, Value};
 use dedalus::schedule::Delivered;
 use semantics::StepRecord;
 use semantics::budget::Budget;
-use semantics::rounds::Sent;
+use semantics::rounds::RoundMessage;
 use semantics::simulate::Simulation;
 use serde_json::{Map, Value as Json, json};
 use std::collections::{BTreeMap, BTreeSet};
-use witness::trace::Recorded;
+use witness::trace::RecordedRun;
 
 /// The values of the variables, by name. All states of a trace have the same variables.
 type Variables = Map<String, Json>;
@@ -39,7 +39,7 @@ struct State {
 }
 
 /// Returns the ITF file for an asynchronous run (semantics §2).
-pub fn asynchronous_trace(program: &Program, run: &Recorded<'_>) -> String {
+pub fn asynchronous_trace(program: &Program, run: &RecordedRun<'_>) -> String {
     let mut replay = Replay::new(program, run);
     let mut states = vec![State { step: None, variables: replay.variables(None) }];
     for record in run.records {
@@ -87,7 +87,7 @@ struct Replay<'a> {
 }
 
 impl<'a> Replay<'a> {
-    fn new(program: &'a Program, run: &Recorded<'_>) -> Self {
+    fn new(program: &'a Program, run: &RecordedRun<'_>) -> Self {
         let is_divergence = run.fact.is_some();
         let shows_snapshots =
             !is_divergence && program.properties.iter().any(|property| program.is_global(property));
@@ -321,7 +321,7 @@ fn message_object(program: &Program, message: &LocatedFact, copies: u64) -> Json
     object
 }
 
-fn round_message_object(program: &Program, message: &Sent) -> Json {
+fn round_message_object(program: &Program, message: &RoundMessage) -> Json {
     let mut object = fact_object(program, &message.fact);
     object["from"] = json!(program.show_node(message.from));
     object["to"] = json!(program.show_node(message.to));

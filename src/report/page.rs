@@ -5,8 +5,8 @@
 
 mod listing;
 
-use crate::document::{Block, Document, Part, Piece, Shown, Target, Text};
-use crate::reasons::{Branch, Reasons, tree};
+use crate::document::{Block, Document, DocumentPart, TextPiece, PartVisibility, LinkTarget, Text};
+use crate::reasons::{TreeLine, ExplanationGraph, tree};
 use crate::rounds::RecordedRounds;
 use crate::style::Tone;
 use crate::trace::page as trace;
@@ -16,7 +16,7 @@ use dedalus::escape;
 use dedalus::program::Program;
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 use sha2::{Digest as _, Sha256};
-use witness::trace::Subject;
+use witness::trace::TraceSubject;
 
 /// The style of all pages.
 pub const STYLE: &str = concat!(
@@ -57,7 +57,7 @@ pub fn hash(text: &str) -> String {
 /// The visible parts that have the same name. There is at least one.
 struct Section<'d> {
     name: &'static str,
-    parts: Vec<&'d Part<'d>>,
+    parts: Vec<&'d DocumentPart<'d>>,
 }
 
 impl Section<'_> {
@@ -66,13 +66,13 @@ impl Section<'_> {
     }
 }
 
-fn group_into_sections<'d>(parts: &'d [Part<'d>], verbose: bool) -> Vec<Section<'d>> {
+fn group_into_sections<'d>(parts: &'d [DocumentPart<'d>], verbose: bool) -> Vec<Section<'d>> {
     let mut sections: Vec<Section<'_>> = Vec::new();
     for part in parts {
         let is_enabled = match part.shown {
-            Shown::Always | Shown::OnPage => true,
-            Shown::Verbose => verbose,
-            Shown::InTerminal => false,
+            PartVisibility::Always | PartVisibility::OnPage => true,
+            PartVisibility::Verbose => verbose,
+            PartVisibility::InTerminal => false,
         };
         if !is_enabled || part.blocks.is_empty() {
             continue;
@@ -194,7 +194,7 @@ impl Writer {
         }
     }
 
-    fn trace(&mut self, subject: &Subject<'_>) -> Markup {
+    fn trace(&mut self, subject: &TraceSubject<'_>) -> Markup {
         let trace = subject.trace(self.verbose);
         let markup = html! {
             (self.markers_if_first())
@@ -245,7 +245,7 @@ fn table(header: &[String], rows: &[(Tone, Vec<String>)]) -> Markup {
     }
 }
 
-fn explanation(reasons: &Reasons) -> Markup {
+fn explanation(reasons: &ExplanationGraph) -> Markup {
     let in_full = false;
     let (lines, is_truncated) = tree(reasons, in_full);
     html! {
@@ -258,7 +258,7 @@ fn explanation(reasons: &Reasons) -> Markup {
 
 /// Renders the lines of a tree, given in preorder, with the children of an item in a list inside
 /// it.
-fn nested_lists(lines: &[Branch]) -> Markup {
+fn nested_lists(lines: &[TreeLine]) -> Markup {
     let mut open_lists = 0;
     let mut markup = String::new();
     for line in lines {
@@ -283,11 +283,11 @@ pub(crate) fn text(text: &Text) -> Markup {
     html! {
         @for piece in &text.0 {
             @match piece {
-                Piece::Plain(words) => (prose(words)),
-                Piece::Link(words, target) => {
+                TextPiece::Plain(words) => (prose(words)),
+                TextPiece::Link(words, target) => {
                     a href={ "#" (anchor(*target)) } { (escape::lines(words)) }
                 },
-                Piece::Facts(facts) => (fact_list(facts)),
+                TextPiece::Facts(facts) => (fact_list(facts)),
             }
         }
     }
@@ -324,10 +324,10 @@ pub(crate) fn prose(words: &str) -> Markup {
     }
 }
 
-fn anchor(target: Target) -> String {
+fn anchor(target: LinkTarget) -> String {
     match target {
-        Target::Line(file, line) => listing::anchor(file, line),
-        Target::Round(run, round) => trace::anchor(run, &crate::rounds::label(round, 0)),
+        LinkTarget::Line(file, line) => listing::anchor(file, line),
+        LinkTarget::Round(run, round) => trace::anchor(run, &crate::rounds::label(round, 0)),
     }
 }
 

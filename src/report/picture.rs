@@ -13,7 +13,7 @@ use crate::rounds::RecordedRounds;
 use crate::wrap::{pad, shorten, width_of, wrap};
 use dedalus::program::{NodeId, Program};
 use itertools::Itertools;
-use semantics::rounds::Sent;
+use semantics::rounds::RoundMessage;
 
 /// The maximum number of messages that are drawn for one round.
 const MAX_MESSAGES: usize = 24;
@@ -110,7 +110,7 @@ fn node_mark(recorded: &RecordedRounds<'_>, node: NodeId, round: usize) -> &'sta
 }
 
 /// Draws all lanes, with an arrow across them for a message between two different nodes.
-fn draw_arrow(message: &Sent, node_count: usize, lane_width: usize) -> String {
+fn draw_arrow(message: &RoundMessage, node_count: usize, lane_width: usize) -> String {
     let mut cells = vec![' '; lane_width * node_count];
     for node in 0..node_count {
         cells[node * lane_width] = '│';

@@ -11,7 +11,7 @@ pub use asynchronous::brief;
 use crate::document::Text;
 use dedalus::program::{Program, RuleKind, Spelling};
 use std::collections::BTreeMap;
-use witness::provenance::Pattern;
+use witness::provenance::FactPattern;
 
 /// The index of the claim to explain.
 const ROOT: usize = 0;
@@ -24,13 +24,11 @@ const MAX_LINES: usize = 400;
 
 /// Claims, each with the indices of its premises. The first claim is the one to
 /// explain.
-// RENAME: ExplanationGraph
-pub type Reasons = Vec<(Text, Vec<usize>)>;
+pub type ExplanationGraph = Vec<(Text, Vec<usize>)>;
 
 /// A line of a tree.
 #[derive(Debug, Clone, PartialEq, Eq)]
-// RENAME: TreeLine
-pub struct Branch {
+pub struct TreeLine {
     /// The distance from the root.
     pub depth: usize,
     /// The text of the line.
@@ -39,7 +37,7 @@ pub struct Branch {
 
 /// Returns the lines of the tree below the first claim in preorder, and whether it was truncated.
 /// With `in_full`, it never is.
-pub fn tree(reasons: &Reasons, in_full: bool) -> (Vec<Branch>, bool) {
+pub fn tree(reasons: &ExplanationGraph, in_full: bool) -> (Vec<TreeLine>, bool) {
     let mut occurrences = vec![0usize; reasons.len()];
     occurrences[ROOT] = 1;
     for &premise in reasons.iter().flat_map(|(_, premises)| premises) {
@@ -59,7 +57,7 @@ pub fn tree(reasons: &Reasons, in_full: bool) -> (Vec<Branch>, bool) {
         let (text, premises) = &reasons[claim];
         let mut text = text.clone();
         if let Some(label) = labels.get(&claim) {
-            lines.push(Branch { depth, text: text.and(format!(" (see {label})")) });
+            lines.push(TreeLine { depth, text: text.and(format!(" (see {label})")) });
             continue;
         }
 
@@ -68,7 +66,7 @@ pub fn tree(reasons: &Reasons, in_full: bool) -> (Vec<Branch>, bool) {
             labels.insert(claim, label);
             text = text.and(format!(" ({label})"));
         }
-        lines.push(Branch { depth, text });
+        lines.push(TreeLine { depth, text });
         stack.extend(premises.iter().rev().map(|&premise| (premise, depth + 1)));
     }
     (lines, is_truncated)
@@ -76,7 +74,7 @@ pub fn tree(reasons: &Reasons, in_full: bool) -> (Vec<Branch>, bool) {
 
 /// Explains the absence of a fact for which there is no failing rule to blame. The result starts
 /// with a colon, so that it can follow the claim.
-pub fn nothing_derives(program: &Program, pattern: &Pattern) -> &'static str {
+pub fn nothing_derives(program: &Program, pattern: &FactPattern) -> &'static str {
     if program.is_history(pattern.relation) {
         return ": no step has recorded it so far";
     }
@@ -96,7 +94,7 @@ pub fn nothing_derives(program: &Program, pattern: &Pattern) -> &'static str {
 
 /// Formats a pattern, as in `link(#a, _, X2, X2)`: `_` matches anything, and a variable marks
 /// columns that must be equal. Returns `None` for a relation that no program can write.
-pub fn show_pattern(program: &Program, pattern: &Pattern) -> Option<String> {
+pub fn show_pattern(program: &Program, pattern: &FactPattern) -> Option<String> {
     // The offer of a `may` rule is internal, so it goes by the name of the input that it offers.
     let relation = match program.input_rule(pattern.relation) {
         Some(rule) => program.environment.inputs[rule].relation,

@@ -4,13 +4,13 @@
 //! Here, a `round` is an index from 0, whereas the output and the times of faults count from 1.
 
 use crate::words::listed;
-use dedalus::program::{Fact, Kind, NodeId, Program, RuleKind};
+use dedalus::program::{Fact, RelationKind, NodeId, Program, RuleKind};
 use itertools::Itertools;
 use semantics::rounds::specification::{CrashMode, FaultSet};
-use semantics::rounds::{Run, Sent};
+use semantics::rounds::{SynchronousRun, RoundMessage};
 use std::borrow::Cow;
 use std::collections::BTreeMap;
-use witness::trace::{Effect, Row, Section, Trace};
+use witness::trace::{StepEffectKind, TraceRow, TraceSection, Trace};
 
 /// The number of facts that one list in a row shows. The others are counted.
 const MAX_FACTS: usize = 24;
@@ -21,7 +21,7 @@ pub struct RecordedRounds<'a> {
     /// What the run shows.
     pub title: String,
     /// The run.
-    pub run: &'a Run,
+    pub run: &'a SynchronousRun,
     /// The faults in it.
     pub faults: Cow<'a, FaultSet>,
     /// The effect of a crash.
@@ -58,7 +58,7 @@ impl RecordedRounds<'_> {
                 if row.effects.is_empty() {
                     let text =
                         if self.has_stopped(node, round) { "has stopped" } else { "no change" };
-                    row.effects.push((Effect::Plain, text.to_string()));
+                    row.effects.push((StepEffectKind::Plain, text.to_string()));
                 }
                 row.label = label(round, labels.len());
                 labels.insert(node, row.label.clone());
@@ -68,7 +68,7 @@ impl RecordedRounds<'_> {
         }
 
         let nodes = program.node_ids().map(|node| program.show_node(node)).collect();
-        let section = Section { title: self.title.clone(), rows, ..Section::default() };
+        let section = TraceSection { title: self.title.clone(), rows, ..TraceSection::default() };
         Trace { nodes, sections: vec![section], ..Trace::default() }
     }
 
@@ -80,7 +80,7 @@ impl RecordedRounds<'_> {
         node: NodeId,
         round: usize,
         previous_labels: &BTreeMap<NodeId, String>,
-    ) -> Row {
+    ) -> TraceRow {
         let received = self.received(node, round);
         let mut trigger = format!("in round {}", round + 1);
         if !received.is_empty() {
@@ -91,25 +91,25 @@ impl RecordedRounds<'_> {
 
         let senders = received.iter().map(|message| message.from).dedup();
         let lost = self.messages(round).filter(|message| message.from == node && message.lost);
-        Row {
+        TraceRow {
             node: node.index(),
             trigger,
             senders: senders.map(|sender| previous_labels[&sender].clone()).collect(),
             lost_to: lost.map(|message| message.to.index()).collect(),
             effects: self.effects(program, node, round),
-            ..Row::default()
+            ..TraceRow::default()
         }
     }
 
     /// Iterates over the messages that nodes send to other nodes in a round. Those of the last
     /// round are omitted, because nobody receives them.
-    pub(crate) fn messages(&self, round: usize) -> impl Iterator<Item = &Sent> {
+    pub(crate) fn messages(&self, round: usize) -> impl Iterator<Item = &RoundMessage> {
         let is_last_round = round + 1 == self.run.rounds.len();
         let sent = self.run.rounds[round].sent.iter();
         sent.filter(move |message| message.from != message.to && !is_last_round)
     }
 
-    fn received(&self, node: NodeId, round: usize) -> Vec<&Sent> {
+    fn received(&self, node: NodeId, round: usize) -> Vec<&RoundMessage> {
         if round == 0 || self.has_stopped(node, round) {
             return Vec::new();
         }
@@ -131,10 +131,10 @@ impl RecordedRounds<'_> {
 
     /// Describes what a node does in a round: whether it crashes, how its facts change, and what it
     /// sends.
-    fn effects(&self, program: &Program, node: NodeId, round: usize) -> Vec<(Effect, String)> {
+    fn effects(&self, program: &Program, node: NodeId, round: usize) -> Vec<(StepEffectKind, String)> {
         let mut effects = Vec::new();
         if self.crashes_in(node, round) {
-            effects.push((Effect::Fault, "CRASHES".to_string()));
+            effects.push((StepEffectKind::Fault, "CRASHES".to_string()));
         }
         let mut add_list = |effect, verb: &str, facts: Vec<String>| {
             if !facts.is_empty() {
@@ -145,10 +145,10 @@ impl RecordedRounds<'_> {
         if !self.has_stopped(node, round) {
             let previous = round.checked_sub(1);
             let gained = self.difference(program, node, round, previous);
-            add_list(Effect::Plain, "gains", gained);
+            add_list(StepEffectKind::Plain, "gains", gained);
             if let Some(previous) = previous {
                 let dropped = self.difference(program, node, previous, Some(round));
-                add_list(Effect::Plain, "drops", dropped);
+                add_list(StepEffectKind::Plain, "drops", dropped);
             }
         }
 
@@ -162,8 +162,8 @@ impl RecordedRounds<'_> {
                 sent.push(text);
             }
         }
-        add_list(Effect::Plain, "sends", sent);
-        add_list(Effect::Fault, "LOST:", lost);
+        add_list(StepEffectKind::Plain, "sends", sent);
+        add_list(StepEffectKind::Fault, "LOST:", lost);
         effects
     }
 
@@ -180,7 +180,7 @@ impl RecordedRounds<'_> {
 
         let mut texts = Vec::new();
         for fact in rounds[round].derived.iter().filter(|fact| fact.values[0] == location) {
-            let is_hidden = program.relation(fact.relation).kind == Kind::Static
+            let is_hidden = program.relation(fact.relation).kind == RelationKind::Static
                 || program.helpers.contains(&fact.relation);
             let is_shared =
                 baseline.is_some_and(|baseline| rounds[baseline].derived.contains(fact));
@@ -200,7 +200,7 @@ impl RecordedRounds<'_> {
             .all(|rule| rule.kind == RuleKind::Async);
 
         // Unlike a message, `fact` starts with its location.
-        let carries_fact = |message: &Sent| {
+        let carries_fact = |message: &RoundMessage| {
             message.fact.relation == fact.relation && *message.fact.values == fact.values[1..]
         };
         is_only_sent && self.received(node, round).into_iter().any(carries_fact)

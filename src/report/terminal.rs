@@ -1,12 +1,12 @@
 //! Renders documents as text for a terminal.
 
-use crate::document::{Block, Document, Headline, Part, Row, Shown, Text};
+use crate::document::{Block, Document, Headline, DocumentPart, LabeledRow, PartVisibility, Text};
 use crate::picture;
-use crate::reasons::{Reasons, tree};
+use crate::reasons::{ExplanationGraph, tree};
 use crate::style::{Style, Tone};
 use crate::wrap::{pad, width_of, wrap_preserving_spaces};
 use itertools::Itertools;
-use witness::trace::Subject;
+use witness::trace::TraceSubject;
 
 /// The name of the last part, with the commands to run next. The statistics follow it without an
 /// empty line.
@@ -29,7 +29,7 @@ pub fn headline(headline: &Headline, style: Style) -> String {
     format!("{}: {meaning}\n", style.paint(*tone, verdict))
 }
 
-/// Returns the answer as text. `verbose` adds the parts marked [`Shown::Verbose`], and shows lists
+/// Returns the answer as text. `verbose` adds the parts marked [`PartVisibility::Verbose`], and shows lists
 /// in full.
 pub fn print(document: &Document<'_>, style: Style, verbose: bool) -> String {
     let mut writer = Writer { style, verbose, output: headline(&document.headline, style) };
@@ -58,14 +58,14 @@ pub fn print(document: &Document<'_>, style: Style, verbose: bool) -> String {
 }
 
 /// Returns some parts as text, for commands that print their answer incrementally.
-pub fn parts(parts: &[Part<'_>], style: Style, verbose: bool) -> String {
+pub fn parts(parts: &[DocumentPart<'_>], style: Style, verbose: bool) -> String {
     let mut writer = Writer { style, verbose, output: String::new() };
     writer.write_parts(parts);
     writer.output
 }
 
 /// Returns the trace that makes up the first part, unless it is a single run with its own title.
-fn leading_trace<'d>(document: &'d Document<'_>) -> Option<&'d Subject<'d>> {
+fn leading_trace<'d>(document: &'d Document<'_>) -> Option<&'d TraceSubject<'d>> {
     match &document.parts.first()?.blocks[..] {
         [Block::Trace(subject)] if subject.runs.len() == 2 || subject.runs[0].title.is_empty() => {
             Some(subject)
@@ -81,11 +81,11 @@ struct Writer {
 }
 
 impl Writer {
-    fn is_visible(&self, part: &Part<'_>) -> bool {
+    fn is_visible(&self, part: &DocumentPart<'_>) -> bool {
         let is_enabled = match part.shown {
-            Shown::Always | Shown::InTerminal => true,
-            Shown::Verbose => self.verbose,
-            Shown::OnPage => false,
+            PartVisibility::Always | PartVisibility::InTerminal => true,
+            PartVisibility::Verbose => self.verbose,
+            PartVisibility::OnPage => false,
         };
         is_enabled && !part.blocks.is_empty()
     }
@@ -95,7 +95,7 @@ impl Writer {
         self.output.push('\n');
     }
 
-    fn write_parts(&mut self, parts: &[Part<'_>]) {
+    fn write_parts(&mut self, parts: &[DocumentPart<'_>]) {
         for part in parts {
             if !self.is_visible(part) {
                 continue;
@@ -139,7 +139,7 @@ impl Writer {
     }
 
     /// Returns the claim of a trace and the rest of it.
-    fn render_trace(&self, subject: &Subject<'_>) -> [String; 2] {
+    fn render_trace(&self, subject: &TraceSubject<'_>) -> [String; 2] {
         let width = self.style.width.clamp(MIN_WIDTH, MAX_WIDTH);
         crate::trace::text(&subject.trace(self.verbose), Style { width, ..self.style })
     }
@@ -150,7 +150,7 @@ impl Writer {
         }
     }
 
-    fn write_rows(&mut self, rows: &[Row]) {
+    fn write_rows(&mut self, rows: &[LabeledRow]) {
         let indent = "  ".len() + NAME_WIDTH + " ".len();
         for row in rows {
             let name = self.style.paint(Tone::Strong, &format!("{:<NAME_WIDTH$}", row.name));
@@ -169,7 +169,7 @@ impl Writer {
         self.write_line(&format!("{prefix}{}", lines.join(&line_break)));
     }
 
-    fn write_tree(&mut self, reasons: &Reasons) {
+    fn write_tree(&mut self, reasons: &ExplanationGraph) {
         let (lines, is_truncated) = tree(reasons, self.verbose);
         for line in lines {
             let indent = "  ".repeat(line.depth.min(MAX_INDENTED_DEPTH));

@@ -14,7 +14,7 @@ use crate::style::{Style, Tone};
 use crate::wrap::{pad, width_of};
 use lists::{wrap_item, wrap_list};
 use std::collections::BTreeSet;
-use witness::trace::{Effect, Quote, Reason, Row, Trace};
+use witness::trace::{StepEffectKind, RuleQuote, TraceReason, TraceRow, Trace};
 
 /// The number of steps of a run that a page or a picture shows at most.
 pub const MAX_STEPS: usize = 800;
@@ -64,7 +64,7 @@ fn step_lines(trace: &Trace, layout: Layout, style: Style) -> Vec<String> {
             if row.starts_loop {
                 lines.push("  Then forever:".to_string());
             }
-            let has_fault = row.effects.iter().any(|(effect, _)| *effect == Effect::Fault);
+            let has_fault = row.effects.iter().any(|(effect, _)| *effect == StepEffectKind::Fault);
             for line in layout.row_lines(trace, row) {
                 lines.push(if has_fault { style.paint(Tone::Bad, &line) } else { line });
             }
@@ -108,16 +108,16 @@ fn reason_lines(trace: &Trace, layout: Layout, style: Style) -> Vec<String> {
     lines
 }
 
-fn quote_lines(indent: &str, rule: &Quote, width: usize) -> Vec<String> {
-    wrap_item(indent, &format!("{}: {}", rule.place, rule.text), width)
+fn quote_lines(indent: &str, rule: &RuleQuote, width: usize) -> Vec<String> {
+    wrap_item(indent, &format!("{}: {}", rule.line, rule.text), width)
 }
 
 /// Returns the text of a reason, followed by references to the rules that it does not quote, as in
 /// `(also line 7, line 9)`.
-fn sentence(reason: &Reason) -> String {
+fn sentence(reason: &TraceReason) -> String {
     let mut references = Vec::new();
     for rule in &reason.mentioned {
-        let place = &rule.place;
+        let place = &rule.line;
         let is_already_named = reason.text.contains(&format!("{place} needs"));
         if is_already_named {
             continue;
@@ -165,7 +165,7 @@ impl Layout {
         candidates.rev().min_by_key(line_count).unwrap_or(narrowest)
     }
 
-    fn row_lines(self, trace: &Trace, row: &Row) -> Vec<String> {
+    fn row_lines(self, trace: &Trace, row: &TraceRow) -> Vec<String> {
         let Layout { label_width, node_width, trigger_width, line_width } = self;
         let mark = if row.is_cited { '*' } else { ' ' };
         let node = pad(&trace.nodes[row.node], node_width);
@@ -174,7 +174,7 @@ impl Layout {
     }
 }
 
-fn effect_texts(row: &Row) -> Vec<String> {
+fn effect_texts(row: &TraceRow) -> Vec<String> {
     row.effects.iter().map(|(_, text)| text.clone()).collect()
 }
 

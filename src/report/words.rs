@@ -36,8 +36,7 @@ pub fn conjoined(items: &[impl ToString], max: usize) -> String {
 }
 
 /// Returns facts as the program spells them, sorted.
-// RENAME: show_facts
-pub fn shown<'a>(
+pub fn show_facts<'a>(
     program: &Program,
     facts: impl IntoIterator<Item = &'a LocatedFact>,
 ) -> Vec<String> {
@@ -48,8 +47,7 @@ pub fn shown<'a>(
 }
 
 /// Formats each set of facts with [`shown`], and sorts the results.
-// RENAME: show_models
-pub fn shown_models<'a, M>(
+pub fn show_models<'a, M>(
     program: &Program,
     models: impl IntoIterator<Item = M>,
 ) -> Vec<Vec<String>>
@@ -57,14 +55,13 @@ where
     M: IntoIterator<Item = &'a LocatedFact>,
 {
     let mut texts: Vec<Vec<String>> =
-        models.into_iter().map(|model| shown(program, model)).collect();
+        models.into_iter().map(|model| show_facts(program, model)).collect();
     texts.sort_unstable();
     texts
 }
 
 /// Returns a number of bytes with its unit, such as `1.5 MiB`.
-// RENAME: show_bytes
-pub fn size(bytes: usize) -> String {
+pub fn show_bytes(bytes: usize) -> String {
     const MEBIBYTE: f64 = 1024.0 * 1024.0;
     let mebibytes = bytes as f64 / MEBIBYTE;
     if mebibytes < 1024.0 {

@@ -15,7 +15,7 @@
 
 mod format;
 
-pub use format::{Reader, Writer};
+pub use format::{CheckpointReader, CheckpointWriter};
 
 use dedalus::files::{self, File};
 use format::{FileBuilder, SealKey, Segment, read_segments};
@@ -32,8 +32,7 @@ const MIN_TIME_WORTH_SAVING: Duration = Duration::from_millis(100);
 
 /// Why a search cannot resume from a file.
 #[derive(Debug, thiserror::Error)]
-// RENAME: CheckpointError
-pub enum Refused {
+pub enum CheckpointError {
     /// The file cannot be read.
     #[error("{0}")]
     Unreadable(io::Error),
@@ -80,17 +79,17 @@ impl Checkpoints {
     ///
     /// # Errors
     /// Returns an error if the file exists but searches cannot resume from it.
-    pub fn open(path: &Path, question: &[&str], interval: Duration) -> Result<Self, Refused> {
-        let key = SealKey::new(question).map_err(Refused::Unreadable)?;
+    pub fn open(path: &Path, question: &[&str], interval: Duration) -> Result<Self, CheckpointError> {
+        let key = SealKey::new(question).map_err(CheckpointError::Unreadable)?;
         let segments = match files::metadata(path) {
             Ok(metadata) if metadata.is_file() => {
-                let file = File::open(path).map_err(Refused::Unreadable)?;
+                let file = File::open(path).map_err(CheckpointError::Unreadable)?;
                 read_segments(file, metadata.len(), &key)?
             }
             // A pipe or a device cannot be read twice.
-            Ok(_) => return Err(Refused::Damaged),
+            Ok(_) => return Err(CheckpointError::Damaged),
             Err(error) if error.kind() == ErrorKind::NotFound => Vec::new(),
-            Err(error) => return Err(Refused::Unreadable(error)),
+            Err(error) => return Err(CheckpointError::Unreadable(error)),
         };
 
         let now = Instant::now();
@@ -115,8 +114,7 @@ impl Checkpoints {
     }
 
     /// Starts the next search, and returns its number.
-    // RENAME: begin_search
-    pub fn begin(&self) -> u64 {
+    pub fn begin_search(&self) -> u64 {
         let mut state = self.state();
         let search = state.next_search;
         state.next_search += 1;
@@ -128,12 +126,12 @@ impl Checkpoints {
     ///
     /// # Errors
     /// Returns an error if the file can no longer be read.
-    pub fn load(&self, search: u64) -> io::Result<Option<Reader>> {
+    pub fn load(&self, search: u64) -> io::Result<Option<CheckpointReader>> {
         let state = self.state();
         let Some(segment) = state.segments.iter().find(|segment| segment.search == search) else {
             return Ok(None);
         };
-        Reader::open(&state.path, *segment).map(Some)
+        CheckpointReader::open(&state.path, *segment).map(Some)
     }
 
     /// Whether it is time for the next regular checkpoint.
@@ -149,16 +147,14 @@ impl Checkpoints {
     }
 
     /// Whether the latest search took long enough to be worth saving when it ends.
-    // RENAME: is_worth_saving
-    pub fn is_worth_keeping(&self) -> bool {
+    pub fn is_worth_saving(&self) -> bool {
         self.state().search_began.elapsed() >= MIN_TIME_WORTH_SAVING
     }
 
     /// Saves a search: `contents` writes its segment. Those of all other searches stay in the file,
     /// because a resumed command can be stopped before it gets to them. If writing fails,
     /// [`Self::unwritten`] returns the reason.
-    // RENAME: save
-    pub fn keep(&self, search: u64, contents: impl FnOnce(&mut Writer<'_>) -> io::Result<()>) {
+    pub fn save(&self, search: u64, contents: impl FnOnce(&mut CheckpointWriter<'_>) -> io::Result<()>) {
         let mut state = self.state();
         let start = Instant::now();
         let result = files::replace(&state.path, |file| {
@@ -193,27 +189,23 @@ impl Checkpoints {
     }
 
     /// Records that a search could not be resumed, so that there is no answer.
-    // RENAME: set_resume_error
-    pub fn give_up(&self, error: io::Error) {
+    pub fn set_resume_error(&self, error: io::Error) {
         self.state().resume_error = Some(error);
     }
 
     /// Returns why a search could not be resumed, or `None` if that did not happen.
-    // RENAME: resume_error
-    pub fn gave_up(&self) -> Option<String> {
+    pub fn resume_error(&self) -> Option<String> {
         self.state().resume_error.as_ref().map(ToString::to_string)
     }
 
     /// Returns why writing or deleting the file failed the last time, or `None` if it succeeded.
-    // RENAME: write_error
-    pub fn unwritten(&self) -> Option<String> {
+    pub fn write_error(&self) -> Option<String> {
         self.state().write_error.as_ref().map(ToString::to_string)
     }
 
     /// Records that a limit ended some part of the answer. Then [`Self::finish`] does not delete
     /// the file, because the same command may get further next time.
-    // RENAME: mark_incomplete
-    pub fn note_cut(&self) {
+    pub fn mark_incomplete(&self) {
         self.state().is_incomplete = true;
     }
 
@@ -244,11 +236,11 @@ mod tests {
 
         let first = open("a").expect("no file");
         assert!(first.load(0).expect("no file").is_none() && first.is_due());
-        first.keep(0, |to| to.put(&(1u32, vec![7u32; 1000])));
-        first.keep(2, |to| to.put("two"));
-        first.keep(2, |to| to.put("two again"));
-        first.keep(0, |to| to.put(&(1u32, vec![7u32; 1000])));
-        assert_eq!(first.unwritten(), None);
+        first.save(0, |to| to.put(&(1u32, vec![7u32; 1000])));
+        first.save(2, |to| to.put("two"));
+        first.save(2, |to| to.put("two again"));
+        first.save(0, |to| to.put(&(1u32, vec![7u32; 1000])));
+        assert_eq!(first.write_error(), None);
 
         let again = open("a").expect("whole");
         let read = |number| again.load(number).expect("readable");
@@ -258,7 +250,7 @@ mod tests {
         );
         assert_eq!(read(2).expect("kept").get::<String>().expect("whole"), "two again");
         assert!(read(1).is_none());
-        assert!(matches!(open("b"), Err(Refused::Foreign)));
+        assert!(matches!(open("b"), Err(CheckpointError::Foreign)));
 
         let whole = std::fs::read(&path).expect("readable");
         for offset in 0..whole.len() {

@@ -32,7 +32,7 @@
 //! can receive only `ping` and only `pong` become one in which it can receive both.
 //!
 //! **Rounds.** A round expands the next states, and then offers all their successors, the
-//! *candidates*, to a [`Store`]. States of different classes do not affect each other, so threads
+//! *candidates*, to a [`StateStore`]. States of different classes do not affect each other, so threads
 //! or processes can each store some classes. All that changes the system happens on one thread, in
 //! the order of the states. So the result is the same for any number of threads and processes.
 
@@ -40,10 +40,10 @@ mod index;
 mod order;
 mod store;
 
-pub use order::{Digest, Order, Word};
-pub use store::{Added, Address, Fetched, Offer, Shards, Store};
+pub use order::{StateDigest, CoverOrder, WordOrder};
+pub use store::{AcceptedState, StateAddress, FetchedBatch, OfferedBatch, ShardedStore, StateStore};
 
-use crate::system::Stop;
+use crate::system::TransitionError;
 use crate::words::{growth_of, number};
 use itertools::izip;
 use rustc_hash::FxHashMap;
@@ -54,24 +54,23 @@ use std::collections::{BTreeMap, VecDeque};
 /// A transition system with an order of its states. A state is a slice of words, and all have the
 /// same length.
 ///
-/// A state covers another if each of its [`Word`]s does.
-// RENAME: MonotoneSystem
-pub trait Monotone: Sync {
+/// A state covers another if each of its [`WordOrder`]s does.
+pub trait MonotoneSystem: Sync {
     /// Writes the successors of a state and the goals that it violates into `expansion`. It must be
     /// empty, or be what [`Self::try_expand`] has left.
     ///
     /// # Errors
     /// Returns an error if a limit is reached.
-    fn expand(&mut self, state: &[u32], expansion: &mut Expansion) -> Result<(), Stop>;
+    fn expand(&mut self, state: &[u32], expansion: &mut Expansion) -> Result<(), TransitionError>;
 
     /// Does as much of [`Self::expand`] as is possible without changing the system, so that threads
     /// can call it in parallel. Returns whether the expansion is complete.
     fn try_expand(&self, state: &[u32], expansion: &mut Expansion) -> bool;
 
     /// Returns how each word of a state is compared.
-    fn words(&self) -> Vec<Word>;
+    fn words(&self) -> Vec<WordOrder>;
 
-    /// Returns the multiset of this kind ([`Word`]) that `word` stands for, as pairs
+    /// Returns the multiset of this kind ([`WordOrder`]) that `word` stands for, as pairs
     /// `[member, count]` in ascending order.
     fn multiset(&self, kind: u32, word: u32) -> Vec<[u32; 2]>;
 
@@ -81,7 +80,7 @@ pub trait Monotone: Sync {
         false
     }
 
-    /// Makes `new` cover `stored` too. The two differ only in words that are [`Word::Joined`] or
+    /// Makes `new` cover `stored` too. The two differ only in words that are [`WordOrder::Joined`] or
     /// ignored.
     fn join(&mut self, _stored: &[u32], _new: &mut [u32]) {}
 
@@ -102,7 +101,7 @@ pub struct Expansion {
     pub successors: Vec<u32>,
     /// The goals that the state violates.
     pub violated: Vec<u32>,
-    /// Annotations of the state, which the search passes on to [`Cover::notes`] without reading
+    /// Annotations of the state, which the search passes on to [`CoverSearch::notes`] without reading
     /// them.
     pub notes: Vec<Vec<u32>>,
 }
@@ -118,8 +117,7 @@ impl Expansion {
 
 /// How the search has reached a state.
 #[derive(Debug, Clone, Copy, Default, Serialize, Deserialize)]
-// RENAME: ParentLink
-pub struct Arrival {
+pub struct ParentLink {
     /// The state from which it was discovered.
     pub parent: u32,
     /// Its index among the successors of that state.
@@ -177,16 +175,16 @@ impl Block {
 /// The expansion of one state, which any thread can begin, and the calling thread completes.
 #[derive(Debug, Default)]
 struct ExpansionBuffer {
-    /// The result of [`Monotone::try_expand`].
+    /// The result of [`MonotoneSystem::try_expand`].
     is_complete: bool,
     expansion: Expansion,
     /// The digests of the successors, up to the first one with an unknown multiset.
-    digests: Vec<Digest>,
+    digests: Vec<StateDigest>,
 }
 
 impl ExpansionBuffer {
     /// Does the part of the work that only reads the system and the order.
-    fn begin(&mut self, system: &dyn Monotone, order: &Order, state: &[u32]) {
+    fn begin(&mut self, system: &dyn MonotoneSystem, order: &CoverOrder, state: &[u32]) {
         self.expansion.clear();
         self.is_complete = system.try_expand(state, &mut self.expansion);
 
@@ -198,10 +196,10 @@ impl ExpansionBuffer {
     /// Adds the successors and digests that [`Self::begin`] could not compute.
     fn complete(
         &mut self,
-        system: &mut dyn Monotone,
-        order: &mut Order,
+        system: &mut dyn MonotoneSystem,
+        order: &mut CoverOrder,
         state: &[u32],
-    ) -> Result<(), Stop> {
+    ) -> Result<(), TransitionError> {
         if !self.is_complete {
             system.expand(state, &mut self.expansion)?;
         }
@@ -218,8 +216,8 @@ impl ExpansionBuffer {
 #[derive(Debug, Default, Serialize, Deserialize)]
 struct Candidates {
     words: Vec<u32>,
-    digests: Vec<Digest>,
-    arrivals: Vec<Arrival>,
+    digests: Vec<StateDigest>,
+    arrivals: Vec<ParentLink>,
     /// For the index of each accelerated candidate, the ancestors at which its loops start.
     loops: BTreeMap<usize, Vec<u32>>,
     /// How many candidates were offered already.
@@ -235,7 +233,7 @@ impl Candidates {
         self.words.extend_from_slice(&buffer.expansion.successors);
         self.digests.extend_from_slice(&buffer.digests);
         let successors = 0..number(buffer.digests.len());
-        self.arrivals.extend(successors.map(|successor| Arrival { parent, successor }));
+        self.arrivals.extend(successors.map(|successor| ParentLink { parent, successor }));
     }
 
     fn clear(&mut self) {
@@ -257,16 +255,15 @@ struct PossibleLoop {
 
 #[derive(Debug, Serialize, Deserialize)]
 struct StoredState {
-    arrival: Arrival,
-    address: Address,
+    arrival: ParentLink,
+    address: StateAddress,
 }
 
 /// A coverability search. It numbers its states in the order in which they are stored, and leaves
-/// their words to a [`Store`]. After a pause or a limit, it goes on as if it had never stopped.
+/// their words to a [`StateStore`]. After a pause or a limit, it goes on as if it had never stopped.
 #[derive(Debug, Default, Serialize, Deserialize)]
-// RENAME: CoverSearch
-pub struct Cover {
-    order: Order,
+pub struct CoverSearch {
+    order: CoverOrder,
     states: Vec<StoredState>,
     /// For each accelerated state, the ancestors at which its loops start, in the order of the
     /// accelerations.
@@ -293,16 +290,16 @@ pub struct Cover {
     buffers: Vec<ExpansionBuffer>,
 }
 
-impl Cover {
+impl CoverSearch {
     /// Starts a search of `system` from the state with these words. Its store must be empty.
-    pub fn new(system: &dyn Monotone, initial: Vec<u32>) -> Self {
+    pub fn new(system: &dyn MonotoneSystem, initial: Vec<u32>) -> Self {
         let block = Block { stride: STRIDE, ..Block::default() };
-        let mut cover = Cover { order: Order::new(system.words()), block, ..Cover::default() };
-        cover.add_candidate(system, &initial, Arrival::default());
+        let mut cover = CoverSearch { order: CoverOrder::new(system.words()), block, ..CoverSearch::default() };
+        cover.add_candidate(system, &initial, ParentLink::default());
         cover
     }
 
-    fn add_candidate(&mut self, system: &dyn Monotone, state: &[u32], arrival: Arrival) {
+    fn add_candidate(&mut self, system: &dyn MonotoneSystem, state: &[u32], arrival: ParentLink) {
         self.candidates.words.extend_from_slice(state);
         self.candidates.digests.push(self.order.learn(system, state));
         self.candidates.arrivals.push(arrival);
@@ -312,7 +309,7 @@ impl Cover {
         nth_state(&self.candidates.words, self.order.width(), index)
     }
 
-    fn address(&self, state: u32) -> Address {
+    fn address(&self, state: u32) -> StateAddress {
         self.states[state as usize].address
     }
 
@@ -351,7 +348,7 @@ impl Cover {
     }
 
     /// How the search has reached a state other than the initial state 0.
-    pub fn arrival(&self, state: u32) -> Arrival {
+    pub fn arrival(&self, state: u32) -> ParentLink {
         self.states[state as usize].arrival
     }
 
@@ -372,8 +369,8 @@ impl Cover {
     ///
     /// # Errors
     /// Returns an error if the store cannot be reached.
-    pub fn fetch(&self, store: &mut dyn Store, states: &[u32]) -> Result<Fetched, Bound> {
-        let addresses: Vec<Address> = states.iter().map(|&state| self.address(state)).collect();
+    pub fn fetch(&self, store: &mut dyn StateStore, states: &[u32]) -> Result<FetchedBatch, Bound> {
+        let addresses: Vec<StateAddress> = states.iter().map(|&state| self.address(state)).collect();
         store.fetch(&self.order, &addresses)
     }
 
@@ -384,10 +381,10 @@ impl Cover {
     /// Returns an error if a limit is reached.
     pub fn advance(
         &mut self,
-        system: &mut dyn Monotone,
-        store: &mut dyn Store,
+        system: &mut dyn MonotoneSystem,
+        store: &mut dyn StateStore,
         budget: &Budget,
-    ) -> Result<(), Stop> {
+    ) -> Result<(), TransitionError> {
         budget.check_growth(system.growth() + growth_of(&self.states) + self.order.growth())?;
 
         if self.is_between_rounds() {
@@ -415,10 +412,10 @@ impl Cover {
 
     fn expand_urgent(
         &mut self,
-        system: &mut dyn Monotone,
-        store: &mut dyn Store,
+        system: &mut dyn MonotoneSystem,
+        store: &mut dyn StateStore,
         budget: &Budget,
-    ) -> Result<(), Stop> {
+    ) -> Result<(), TransitionError> {
         let count = self.round_size().min(self.urgent.len());
         let states = self.urgent[..count].to_vec();
         self.expand(system, store, &states, budget)?;
@@ -429,10 +426,10 @@ impl Cover {
 
     fn expand_queued(
         &mut self,
-        system: &mut dyn Monotone,
-        store: &mut dyn Store,
+        system: &mut dyn MonotoneSystem,
+        store: &mut dyn StateStore,
         budget: &Budget,
-    ) -> Result<(), Stop> {
+    ) -> Result<(), TransitionError> {
         if self.block.states.is_empty() {
             self.refill_block();
         }
@@ -469,11 +466,11 @@ impl Cover {
     /// After an error, there are no candidates.
     fn expand(
         &mut self,
-        system: &mut dyn Monotone,
-        store: &mut dyn Store,
+        system: &mut dyn MonotoneSystem,
+        store: &mut dyn StateStore,
         states: &[u32],
         budget: &Budget,
-    ) -> Result<(), Stop> {
+    ) -> Result<(), TransitionError> {
         let fetched = self.fetch(store, states)?;
         let state_words = fetched.words.chunks_exact(self.order.width());
         let mut uncovered = Vec::new();
@@ -523,8 +520,8 @@ impl Cover {
     /// accelerations become further candidates.
     fn offer(
         &mut self,
-        system: &mut dyn Monotone,
-        store: &mut dyn Store,
+        system: &mut dyn MonotoneSystem,
+        store: &mut dyn StateStore,
         budget: &Budget,
     ) -> Result<(), Bound> {
         let offer_start = self.candidates.offered;
@@ -534,7 +531,7 @@ impl Cover {
 
         let mut joinable = Vec::new();
         let mut possible_loops = Vec::new();
-        for Added { index, is_joinable, address, class_start } in uncovered {
+        for AcceptedState { index, is_joinable, address, class_start } in uncovered {
             let candidate = offer_start + index as usize;
             if is_joinable {
                 joinable.push((candidate, address));
@@ -567,7 +564,7 @@ impl Cover {
 
     /// Returns as many of the pending candidates as the limit on states has room for. If there is
     /// no room, it returns all of them, because the search can go on as long as they are covered.
-    fn next_offer(&self, budget: &Budget) -> Offer<'_> {
+    fn next_offer(&self, budget: &Budget) -> OfferedBatch<'_> {
         let room = budget.max_states.saturating_sub(self.states());
         let may_add = room > 0;
         let start = self.candidates.offered;
@@ -576,10 +573,10 @@ impl Cover {
         let end = start + count;
 
         let width = self.order.width();
-        Offer {
+        OfferedBatch {
             words: self.candidates.words[start * width..end * width].into(),
             digests: self.candidates.digests[start..end].into(),
-            known: number(self.states()),
+            stored_before: number(self.states()),
             may_add,
         }
     }
@@ -597,11 +594,11 @@ impl Cover {
     /// For each pair of a candidate and a stored state, adds their join as a further candidate.
     fn join(
         &mut self,
-        system: &mut dyn Monotone,
-        store: &mut dyn Store,
-        pairs: &[(usize, Address)],
+        system: &mut dyn MonotoneSystem,
+        store: &mut dyn StateStore,
+        pairs: &[(usize, StateAddress)],
     ) -> Result<(), Bound> {
-        let addresses: Vec<Address> = pairs.iter().map(|&(_, address)| address).collect();
+        let addresses: Vec<StateAddress> = pairs.iter().map(|&(_, address)| address).collect();
         let fetched = store.fetch(&self.order, &addresses)?;
         let partners = fetched.words.chunks_exact(self.order.width());
 
@@ -617,8 +614,8 @@ impl Cover {
     /// loops as a further candidate.
     fn accelerate(
         &mut self,
-        system: &mut dyn Monotone,
-        store: &mut dyn Store,
+        system: &mut dyn MonotoneSystem,
+        store: &mut dyn StateStore,
         possible_loops: &[PossibleLoop],
     ) -> Result<(), Bound> {
         // The store may be remote, so fetch all ancestors at once, in the order of their use below.

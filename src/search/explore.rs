@@ -10,27 +10,26 @@ pub mod label;
 mod reference;
 mod saving;
 
-use crate::system::{MessageKey, Stop};
-pub use graph::Graph;
+use crate::system::{MessageKey, TransitionError};
+pub use graph::StateGraph;
 pub use reference::{ReferenceSearch, explore};
-pub use saving::Slot;
+pub use saving::CheckpointSlot;
 use serde::{Deserialize, Serialize};
 
 /// The result of a search.
 #[derive(Debug)]
 pub struct Exploration {
     /// The states and transitions found.
-    pub graph: Graph,
+    pub graph: StateGraph,
     /// Why the search ended early. `None` if it explored all states.
-    pub stopped: Option<Stopped>,
+    pub stopped: Option<ExplorationStop>,
     /// The statistics of the whole search.
-    pub statistics: Statistics,
+    pub statistics: ExplorationStatistics,
 }
 
 /// The size of a reference search, and whether it has seen an invariant fail.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
-// RENAME: ExplorationStatistics
-pub struct Statistics {
+pub struct ExplorationStatistics {
     /// The number of states discovered.
     pub states: usize,
     /// The number of expanded states.
@@ -40,18 +39,16 @@ pub struct Statistics {
     /// Whether a `never` relation holds in some transition.
     pub violates_invariant: bool,
     /// Whether this happens in a state whose message counts are all exact.
-    // RENAME: violates_with_exact_counts
-    pub violates_exactly: bool,
+    pub violates_with_exact_counts: bool,
 }
 
 /// Why a search ended early.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-// RENAME: ExplorationStop
-pub enum Stopped {
+pub enum ExplorationStop {
     /// A limit was reached, a rule failed, or a state has too many choices.
     At {
         /// The limit or the error.
-        stop: Stop,
+        stop: TransitionError,
         /// The state that was being expanded.
         state: u32,
     },
@@ -64,8 +61,7 @@ pub enum Stopped {
 
 /// The progress of a search, for display.
 #[derive(Debug, Clone, Copy, Default, Serialize, Deserialize)]
-// RENAME: SearchProgress
-pub struct Progress {
+pub struct SearchProgress {
     /// The number of states discovered.
     pub states: usize,
     /// The number of states expanded.
@@ -77,11 +73,11 @@ pub struct Progress {
     pub violates_invariant: bool,
 }
 
-impl Progress {
+impl SearchProgress {
     /// Adds the states and transitions of earlier searches. All their states count as expanded.
     #[must_use]
-    pub fn after(self, states: usize, transitions: usize) -> Progress {
-        Progress {
+    pub fn after(self, states: usize, transitions: usize) -> SearchProgress {
+        SearchProgress {
             states: states + self.states,
             expanded: states + self.expanded,
             transitions: transitions + self.transitions,

@@ -1,13 +1,13 @@
 //! The transition system of a program (semantics §2), as a trait.
 //!
 //! [`System`] separates what a program does from how its runs are searched. Three further traits
-//! add fairness and outputs ([`Outcomes`]), message counts ([`Counted`]) and saving ([`Stored`]).
+//! add fairness and outputs ([`SystemOutcomes`]), message counts ([`CountsMessages`]) and saving ([`SystemTables`]).
 //!
 //! A search sees states as words and choices as numbers. It learns just enough about a transition
 //! to decide which runs are fair and which facts become permanently true. Searches know nothing
 //! about Datalog, and the implementation in `explorer::system` knows nothing about searches.
 
-use crate::checkpoint::{Reader, Writer};
+use crate::checkpoint::{CheckpointReader, CheckpointWriter};
 pub use dedalus::program::NodeId;
 use dedalus::program::RuleId;
 use semantics::budget::Bound;
@@ -23,17 +23,15 @@ dedalus::define_id! {
 }
 
 /// How many copies of one message are in flight, or [`OMEGA`].
-// RENAME: CopyCount
-pub type Copies = u32;
+pub type CopyCount = u32;
 
 /// The count ω, which stands for any number of copies above the cap up to which the system counts
 /// exactly. See `explorer::system::network`.
-pub const OMEGA: Copies = u32::MAX;
+pub const OMEGA: CopyCount = u32::MAX;
 
 /// Identifies a message, which is an addressee and a fact. The system numbers messages in the order
 /// in which the analysis of a graph meets them.
-// RENAME: MessageNumber
-pub type Message = u32;
+pub type MessageNumber = u32;
 
 /// A message as its link and its fact. Unlike its number, this is the same in all copies of a
 /// system.
@@ -41,8 +39,7 @@ pub type MessageKey = (u32, FactId);
 
 /// Identifies an output fact at a node. The system numbers output facts in order of first
 /// appearance.
-// RENAME: OutputNumber
-pub type Output = u32;
+pub type OutputNumber = u32;
 
 /// Identifies a set of output facts that hold in a step of a node. Equal sets of one node have
 /// equal numbers. Each node has its own numbering.
@@ -54,8 +51,7 @@ pub const NO_OUTPUTS: OutputSet = OutputSet::MAX;
 /// The choice that determines a transition: which node takes a step, what is delivered, and what
 /// stays in flight to that node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-// RENAME: TransitionChoice
-pub struct Choice {
+pub struct TransitionChoice {
     /// The node that takes the step.
     pub node: NodeId,
     /// Identifies the set of delivered facts. 0 is the empty set.
@@ -71,8 +67,7 @@ pub struct Choice {
 #[derive(
     Debug, Clone, Copy, PartialEq, Eq, serde::Serialize, serde::Deserialize, thiserror::Error,
 )]
-// RENAME: TransitionError
-pub enum Stop {
+pub enum TransitionError {
     /// A limit was reached.
     #[error("bound: {0}")]
     Bound(#[from] Bound),
@@ -86,15 +81,15 @@ pub enum Stop {
     },
 }
 
-impl From<EvalError> for Stop {
+impl From<EvalError> for TransitionError {
     fn from(error: EvalError) -> Self {
         if let Some(bound) = error.bound() {
-            return Stop::Bound(bound);
+            return TransitionError::Bound(bound);
         }
         let EvalError::RuntimeError { rule, error } = error else {
             panic!("internal error: an error of the evaluation without a reason");
         };
-        Stop::RuntimeError { rule, error }
+        TransitionError::RuntimeError { rule, error }
     }
 }
 
@@ -117,7 +112,7 @@ pub trait System: Send + Sync {
     ///
     /// # Errors
     /// Returns an error if there are too many choices to list.
-    fn enabled(&mut self, state: &[u32], choices: &mut Vec<Choice>) -> Result<(), Stop>;
+    fn enabled(&mut self, state: &[u32], choices: &mut Vec<TransitionChoice>) -> Result<(), TransitionError>;
 
     /// Writes the state after `choice` into `next`, which is cleared first.
     ///
@@ -126,7 +121,7 @@ pub trait System: Send + Sync {
     ///
     /// # Errors
     /// Returns an error if the local step fails.
-    fn step(&mut self, state: &[u32], choice: Choice, next: &mut Vec<u32>) -> Result<bool, Stop>;
+    fn step(&mut self, state: &[u32], choice: TransitionChoice, next: &mut Vec<u32>) -> Result<bool, TransitionError>;
 
     /// Lets [`System::enabled`] fail instead of listing more than about `max` choices of a node,
     /// until a call with `None`. This limits the cost of work that the search may never need.
@@ -137,12 +132,11 @@ pub trait System: Send + Sync {
     ///
     /// # Errors
     /// Returns an error if the local step fails.
-    fn violated_invariants(&mut self, state: &[u32], choice: Choice) -> Result<Vec<u32>, Stop>;
+    fn violated_invariants(&mut self, state: &[u32], choice: TransitionChoice) -> Result<Vec<u32>, TransitionError>;
 }
 
 /// What a search needs to judge fairness and ultimate facts.
-// RENAME: SystemOutcomes
-pub trait Outcomes: System {
+pub trait SystemOutcomes: System {
     /// Whether a node has stopped forever. Then a fair run needs no step of it.
     fn has_stopped(&self, _state: &[u32], _node: NodeId) -> bool {
         false
@@ -154,7 +148,7 @@ pub trait Outcomes: System {
     ///
     /// # Errors
     /// Returns an error if a local step fails.
-    fn obligations(&mut self, _state: &[u32]) -> Result<Vec<Message>, Stop> {
+    fn obligations(&mut self, _state: &[u32]) -> Result<Vec<MessageNumber>, TransitionError> {
         Ok(Vec::new())
     }
 
@@ -164,12 +158,12 @@ pub trait Outcomes: System {
     ///
     /// # Errors
     /// Returns an error if a local step fails.
-    fn is_early(&mut self, _state: &[u32], _choice: Choice) -> Result<bool, Stop> {
+    fn is_early(&mut self, _state: &[u32], _choice: TransitionChoice) -> Result<bool, TransitionError> {
         Ok(false)
     }
 
     /// Whether a message is a timer.
-    fn is_timeout(&self, _message: Message) -> bool {
+    fn is_timeout(&self, _message: MessageNumber) -> bool {
         false
     }
 
@@ -197,7 +191,7 @@ pub trait Outcomes: System {
     ///
     /// # Errors
     /// Returns an error if an observer rule fails.
-    fn contradicted(&mut self, _state: &[u32]) -> Result<Vec<u32>, Stop> {
+    fn contradicted(&mut self, _state: &[u32]) -> Result<Vec<u32>, TransitionError> {
         Ok(Vec::new())
     }
 
@@ -206,16 +200,16 @@ pub trait Outcomes: System {
     ///
     /// # Errors
     /// Returns an error if the local step fails.
-    fn effect(&mut self, state: &[u32], choice: Choice, effect: &mut Effect) -> Result<(), Stop>;
+    fn effect(&mut self, state: &[u32], choice: TransitionChoice, effect: &mut TransitionEffect) -> Result<(), TransitionError>;
 
     /// Returns the set of output facts that hold in the step of `choice`.
     ///
     /// # Errors
     /// Returns an error if the local step fails.
-    fn outputs(&mut self, state: &[u32], choice: Choice) -> Result<OutputSet, Stop>;
+    fn outputs(&mut self, state: &[u32], choice: TransitionChoice) -> Result<OutputSet, TransitionError>;
 
     /// Appends the members of a set of output facts at `node` to `outputs`.
-    fn members(&mut self, node: NodeId, set: OutputSet, outputs: &mut Vec<Output>);
+    fn members(&mut self, node: NodeId, set: OutputSet, outputs: &mut Vec<OutputNumber>);
 
     /// Returns the intersection and the union of `sets`, which are sets of output facts at `node`.
     /// There must be at least one set.
@@ -235,20 +229,19 @@ pub trait Outcomes: System {
 
     /// Whether `lesser` holds wherever `greater` does: they are equal, or they are values of the
     /// same cell, and `lesser` is below `greater` in its lattice.
-    fn is_below(&self, lesser: Output, greater: Output) -> bool {
+    fn is_below(&self, lesser: OutputNumber, greater: OutputNumber) -> bool {
         lesser == greater
     }
 
     /// The node at which an output fact holds.
-    fn output_node(&self, output: Output) -> NodeId;
+    fn output_node(&self, output: OutputNumber) -> NodeId;
 }
 
 /// The counts of the messages in flight.
-// RENAME: CountsMessages
-pub trait Counted: System {
+pub trait CountsMessages: System {
     /// Writes the messages in flight in `state` into `messages`, sorted. `messages` is cleared
     /// first.
-    fn in_flight(&mut self, state: &[u32], messages: &mut Vec<(Message, Copies)>);
+    fn in_flight(&mut self, state: &[u32], messages: &mut Vec<(MessageNumber, CopyCount)>);
 
     /// Whether no message is in flight in `state`.
     fn at_rest(&self, state: &[u32]) -> bool;
@@ -268,8 +261,7 @@ pub trait Counted: System {
 }
 
 /// The tables of a system, which a search can measure and save.
-// RENAME: SystemTables
-pub trait Stored {
+pub trait SystemTables {
     /// Frees the memory that only a search needs.
     fn release_caches(&mut self);
 
@@ -281,32 +273,31 @@ pub trait Stored {
     ///
     /// # Errors
     /// Returns an error if writing fails or if this system does not support checkpoints.
-    fn save(&self, _writer: &mut Writer) -> io::Result<()> {
+    fn save(&self, _writer: &mut CheckpointWriter) -> io::Result<()> {
         Err(io::ErrorKind::Unsupported.into())
     }
 
-    /// Restores the tables that [`Stored::save`] wrote. This system must be new, and must be
+    /// Restores the tables that [`SystemTables::save`] wrote. This system must be new, and must be
     /// created with the same arguments as the system that wrote them.
     ///
     /// # Errors
     /// Returns an error if reading fails or if this system does not support checkpoints. After an
     /// error, the system must not be used.
-    fn restore(&mut self, _reader: &mut Reader) -> io::Result<()> {
+    fn restore(&mut self, _reader: &mut CheckpointReader) -> io::Result<()> {
         Err(io::ErrorKind::Unsupported.into())
     }
 }
 
 /// All that the reference search needs.
-pub trait Explorable: Outcomes + Counted + Stored {}
+pub trait Explorable: SystemOutcomes + CountsMessages + SystemTables {}
 
 /// The parts of a transition that fairness and ultimate models depend on.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-// RENAME: TransitionEffect
-pub struct Effect {
+pub struct TransitionEffect {
     /// The messages delivered, sorted. A message appears once, however many copies are delivered.
-    pub delivered: Vec<Message>,
+    pub delivered: Vec<MessageNumber>,
     /// The messages sent, sorted. Each is sent as one copy.
-    pub sent: Vec<Message>,
+    pub sent: Vec<MessageNumber>,
     /// The output facts that hold in the step.
     pub outputs: OutputSet,
 }

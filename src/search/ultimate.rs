@@ -38,24 +38,23 @@ pub mod lasso;
 mod rates;
 pub mod timely;
 
-use crate::system::{BufferId, Choice, Explorable, NO_OUTPUTS, NodeId, Output, OutputSet, Stop};
-use crate::words::Slices;
-use fairness::{Component, Region};
+use crate::system::{BufferId, TransitionChoice, Explorable, NO_OUTPUTS, NodeId, OutputNumber, OutputSet, TransitionError};
+use crate::words::SliceInterner;
+use fairness::{GraphComponent, GraphRegion};
 use itertools::Itertools;
 use rustc_hash::{FxHashMap, FxHashSet};
 use std::collections::BTreeMap;
 
 /// The facts that become permanently true in the fair runs of a region, and the ultimate models.
 #[derive(Debug)]
-// RENAME: FairRunAnalysis
-pub struct Analysis {
+pub struct FairRunAnalysis {
     /// The facts that become permanently true in every fair run, sorted.
-    pub certain: Vec<Output>,
+    pub certain: Vec<OutputNumber>,
     /// The facts that become permanently true in some fair run, sorted. If a column merges and not
     /// all models were found, some of its values can be missing.
-    pub possible: Vec<Output>,
+    pub possible: Vec<OutputNumber>,
     /// The distinct ultimate models found.
-    pub models: Models,
+    pub models: UltimateModels,
     /// The number of maximal fair components. It is 0 only if a limit ended the exploration of the
     /// region.
     pub components: usize,
@@ -65,9 +64,9 @@ pub struct Analysis {
     pub contradicted: BTreeMap<u32, u32>,
 }
 
-impl Analysis {
+impl FairRunAnalysis {
     /// Returns the facts that become permanently true in some fair runs but not in others, sorted.
-    pub fn contested(&self) -> Vec<Output> {
+    pub fn contested(&self) -> Vec<OutputNumber> {
         self.possible
             .iter()
             .filter(|output| self.certain.binary_search(output).is_err())
@@ -78,11 +77,10 @@ impl Analysis {
 
 /// Distinct ultimate models, in the order of their components.
 #[derive(Debug)]
-// RENAME: UltimateModels
-pub struct Models {
+pub struct UltimateModels {
     /// A row for each model: the [`OutputSet`] of each node, followed by [`Self::inputs`] if models
     /// are grouped by inputs.
-    rows: Slices,
+    rows: SliceInterner,
     nodes: usize,
     /// For each model, the smallest state of a component that has this model.
     first_states: Vec<u32>,
@@ -90,10 +88,10 @@ pub struct Models {
     pub complete: bool,
 }
 
-impl Models {
-    fn new(region: &Region<'_>) -> Self {
-        Models {
-            rows: Slices::default(),
+impl UltimateModels {
+    fn new(region: &GraphRegion<'_>) -> Self {
+        UltimateModels {
+            rows: SliceInterner::default(),
             nodes: region.system.nodes(),
             first_states: Vec::new(),
             complete: true,
@@ -101,7 +99,7 @@ impl Models {
     }
 
     /// Records the model of a component whose smallest state is `state`.
-    fn add(&mut self, region: &mut Region<'_>, model: &[OutputSet], state: u32) {
+    fn add(&mut self, region: &mut GraphRegion<'_>, model: &[OutputSet], state: u32) {
         let inputs = region.system.inputs(region.graph.states.get(state));
         let row = [model, inputs.as_slice()].concat();
         let id = self.rows.intern(&row) as usize;
@@ -116,11 +114,11 @@ impl Models {
     /// only give further models, so they end once `max_models` are known.
     fn add_component(
         &mut self,
-        region: &mut Region<'_>,
-        component: Component,
+        region: &mut GraphRegion<'_>,
+        component: GraphComponent,
         max_models: usize,
-    ) -> Result<(), Stop> {
-        let outputs = common(region, &component);
+    ) -> Result<(), TransitionError> {
+        let outputs = component_outputs(region, &component);
         self.add(region, &outputs.model, component.states[0]);
         if outputs.sometimes.is_empty() {
             return Ok(());
@@ -136,11 +134,11 @@ impl Models {
                     return Ok(());
                 }
 
-                for part in keeping(region, &component, fact)? {
+                for part in fair_parts_keeping(region, &component, fact)? {
                     if !seen.insert(edge_keys(&part)) {
                         continue;
                     }
-                    let part_outputs = common(region, &part);
+                    let part_outputs = component_outputs(region, &part);
                     self.add(region, &part_outputs.model, part.states[0]);
                     if !part_outputs.sometimes.is_empty() {
                         worklist.push((part, part_outputs));
@@ -168,7 +166,7 @@ impl Models {
     }
 
     /// Returns the facts of a model, sorted. `system` must be the system that was analyzed.
-    pub fn facts(&self, system: &mut dyn Explorable, model: usize) -> Vec<Output> {
+    pub fn facts(&self, system: &mut dyn Explorable, model: usize) -> Vec<OutputNumber> {
         let mut facts = model_facts(system, self.output_sets(model));
         facts.sort_unstable();
         facts
@@ -188,7 +186,7 @@ impl Models {
 
     /// Returns the facts that are in all models, and those that are in some model. Both are sorted.
     /// Models of runs in which a node has stopped say nothing about its facts.
-    fn certain_and_possible(&self, system: &mut dyn Explorable) -> (Vec<Output>, Vec<Output>) {
+    fn certain_and_possible(&self, system: &mut dyn Explorable) -> (Vec<OutputNumber>, Vec<OutputNumber>) {
         let mut certain = Vec::new();
         let mut possible = Vec::new();
         for node in NodeId::range(self.nodes) {
@@ -232,13 +230,12 @@ pub struct ComponentOutputs {
     /// run that uses the whole component.
     pub model: Vec<OutputSet>,
     /// The output facts that hold in some steps of their node but not in all, sorted.
-    pub sometimes: Vec<Output>,
+    pub sometimes: Vec<OutputNumber>,
 }
 
 impl ComponentOutputs {
     /// Whether a fact holds in all steps of its node.
-    // RENAME: always_holds
-    pub fn keeps(&self, system: &mut dyn Explorable, fact: Output) -> bool {
+    pub fn always_holds(&self, system: &mut dyn Explorable, fact: OutputNumber) -> bool {
         let node = system.output_node(fact);
         let set = self.model[node];
         set != NO_OUTPUTS && set_contains(system, node, set, fact)
@@ -253,21 +250,20 @@ impl ComponentOutputs {
 ///
 /// # Errors
 /// Returns an error if a limit is reached or a local step fails.
-// RENAME: find_part_with_model
-pub fn with_model(
-    region: &mut Region<'_>,
-    component: Component,
-    model: &[Output],
-) -> Result<Option<Component>, Stop> {
+pub fn find_part_with_model(
+    region: &mut GraphRegion<'_>,
+    component: GraphComponent,
+    model: &[OutputNumber],
+) -> Result<Option<GraphComponent>, TransitionError> {
     let mut worklist = vec![component];
     let mut seen = FxHashSet::default();
     while let Some(part) = worklist.pop() {
-        let outputs = common(region, &part);
+        let outputs = component_outputs(region, &part);
         let permanent = model_facts(region.system, &outputs.model);
 
         // Restricting a part only adds permanent facts, so an unwanted one never goes away.
         let is_wanted =
-            |&fact: &Output| model.iter().any(|&wanted| region.system.is_below(fact, wanted));
+            |&fact: &OutputNumber| model.iter().any(|&wanted| region.system.is_below(fact, wanted));
         if !permanent.iter().all(is_wanted) {
             continue;
         }
@@ -275,7 +271,7 @@ pub fn with_model(
         let Some(&missing) = model.iter().find(|fact| !permanent.contains(fact)) else {
             return Ok(Some(part));
         };
-        for restricted in keeping(region, &part, missing)? {
+        for restricted in fair_parts_keeping(region, &part, missing)? {
             if seen.insert(edge_keys(&restricted)) {
                 worklist.push(restricted);
             }
@@ -285,7 +281,7 @@ pub fn with_model(
 }
 
 /// Returns the facts of a model that is given as one set for each node. They are not sorted.
-fn model_facts(system: &mut dyn Explorable, model: &[OutputSet]) -> Vec<Output> {
+fn model_facts(system: &mut dyn Explorable, model: &[OutputSet]) -> Vec<OutputNumber> {
     let mut facts = Vec::new();
     for (node, &set) in NodeId::enumerate(model) {
         if set != NO_OUTPUTS {
@@ -301,9 +297,8 @@ fn model_facts(system: &mut dyn Explorable, model: &[OutputSet]) -> Vec<Output> 
 ///
 /// # Errors
 /// Returns an error if a limit is reached or a local step fails.
-// RENAME: analyze_fair_runs
-pub fn analyse(region: &mut Region<'_>, max_models: usize) -> Result<Analysis, Stop> {
-    let mut models = Models::new(region);
+pub fn analyze_fair_runs(region: &mut GraphRegion<'_>, max_models: usize) -> Result<FairRunAnalysis, TransitionError> {
+    let mut models = UltimateModels::new(region);
     let mut contradicted = BTreeMap::new();
     let mut components = 0;
     for states in region.strongly_connected() {
@@ -320,17 +315,17 @@ pub fn analyse(region: &mut Region<'_>, max_models: usize) -> Result<Analysis, S
     // all smallest models are in all models. The restrictions of each component by one fact decide
     // which facts are possible, and all of them are among the models.
     let (certain, possible) = models.certain_and_possible(region.system);
-    Ok(Analysis { certain, possible, models, components, contradicted })
+    Ok(FairRunAnalysis { certain, possible, models, components, contradicted })
 }
 
 /// Adds the `finally` properties that a run in a maximal fair component can violate. One state that
 /// contradicts a property is enough, because some fair run visits all states of the component
 /// infinitely often.
 fn add_contradicted(
-    region: &mut Region<'_>,
-    part: &Component,
+    region: &mut GraphRegion<'_>,
+    part: &GraphComponent,
     first_states: &mut BTreeMap<u32, u32>,
-) -> Result<(), Stop> {
+) -> Result<(), TransitionError> {
     for &state in &part.states {
         for property in region.system.contradicted(region.graph.states.get(state))? {
             let first = first_states.entry(property).or_insert(state);
@@ -346,12 +341,11 @@ fn add_contradicted(
 ///
 /// # Errors
 /// Returns an error if a limit is reached or a local step fails.
-// RENAME: fair_parts_keeping
-pub fn keeping(
-    region: &mut Region<'_>,
-    component: &Component,
-    fact: Output,
-) -> Result<Vec<Component>, Stop> {
+pub fn fair_parts_keeping(
+    region: &mut GraphRegion<'_>,
+    component: &GraphComponent,
+    fact: OutputNumber,
+) -> Result<Vec<GraphComponent>, TransitionError> {
     let node = region.system.output_node(fact);
     let mut cache: FxHashMap<OutputSet, bool> = FxHashMap::default();
     let mut holds_in =
@@ -363,7 +357,7 @@ pub fn keeping(
             edges.push(*edge);
         }
     }
-    region.fair_parts(Component { states: component.states.clone(), edges })
+    region.fair_parts(GraphComponent { states: component.states.clone(), edges })
 }
 
 /// Identifies a transition independently of the part that contains it.
@@ -376,10 +370,10 @@ struct EdgeKey {
 }
 
 /// Identifies a part, which restrictions in different orders can reach more than once.
-fn edge_keys(part: &Component) -> Vec<EdgeKey> {
+fn edge_keys(part: &GraphComponent) -> Vec<EdgeKey> {
     let mut keys = Vec::with_capacity(part.edges.len());
     for edge in &part.edges {
-        let Choice { node, inbox, rest, .. } = edge.choice;
+        let TransitionChoice { node, inbox, rest, .. } = edge.choice;
         keys.push(EdgeKey { source: part.source(edge), node, inbox, rest });
     }
     keys
@@ -387,8 +381,7 @@ fn edge_keys(part: &Component) -> Vec<EdgeKey> {
 
 /// Finds the facts that hold in all steps of their node in `component`, and those that hold in some
 /// but not in all. Every node that has not stopped must take a step in `component`.
-// RENAME: component_outputs
-pub fn common(region: &mut Region<'_>, component: &Component) -> ComponentOutputs {
+pub fn component_outputs(region: &mut GraphRegion<'_>, component: &GraphComponent) -> ComponentOutputs {
     let mut steps: Vec<(NodeId, OutputSet)> =
         component.edges.iter().map(|edge| (edge.choice.node, edge.outputs)).collect();
     steps.sort_unstable();
@@ -417,14 +410,14 @@ pub fn common(region: &mut Region<'_>, component: &Component) -> ComponentOutput
 }
 
 /// Whether a set of output facts at `node` contains `fact`, or a greater value of the same cell.
-fn set_implies(system: &mut dyn Explorable, node: NodeId, set: OutputSet, fact: Output) -> bool {
+fn set_implies(system: &mut dyn Explorable, node: NodeId, set: OutputSet, fact: OutputNumber) -> bool {
     let mut facts = Vec::new();
     system.members(node, set, &mut facts);
     facts.into_iter().any(|held| system.is_below(fact, held))
 }
 
 /// Whether a set of output facts at `node` contains a fact.
-fn set_contains(system: &mut dyn Explorable, node: NodeId, set: OutputSet, fact: Output) -> bool {
+fn set_contains(system: &mut dyn Explorable, node: NodeId, set: OutputSet, fact: OutputNumber) -> bool {
     let mut facts = Vec::new();
     system.members(node, set, &mut facts);
     facts.contains(&fact)

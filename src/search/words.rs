@@ -8,7 +8,7 @@ mod index;
 mod lists;
 
 pub use index::{HashIndex, equal, hash};
-pub use lists::Lists;
+pub use lists::ListInterner;
 use serde::{Deserialize, Serialize};
 
 /// Whether a table has filled 7/8 of its capacity, so that it will probably grow soon.
@@ -39,7 +39,7 @@ pub fn map_growth<K, V, H>(map: &std::collections::HashMap<K, V, H>) -> usize {
 /// ```
 /// use search::words::Slices;
 ///
-/// let mut states = Slices::default();
+/// let mut states = SliceInterner::default();
 /// assert_eq!(states.intern(&[7, 8]), 0);
 /// assert_eq!(states.intern(&[9]), 1);
 /// assert_eq!(states.intern(&[7, 8]), 0);
@@ -47,8 +47,7 @@ pub fn map_growth<K, V, H>(map: &std::collections::HashMap<K, V, H>) -> usize {
 /// ```
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 #[serde(from = "StoredSlices")]
-// RENAME: SliceInterner
-pub struct Slices {
+pub struct SliceInterner {
     /// All slices, concatenated.
     words: Vec<u32>,
     /// For each slice, where it ends in `words`.
@@ -57,25 +56,25 @@ pub struct Slices {
     index: HashIndex,
 }
 
-/// The stored form of [`Slices`]. The index is rebuilt from it.
+/// The stored form of [`SliceInterner`]. The index is rebuilt from it.
 #[derive(Deserialize)]
 struct StoredSlices {
     words: Vec<u32>,
     ends: Vec<usize>,
 }
 
-impl From<StoredSlices> for Slices {
+impl From<StoredSlices> for SliceInterner {
     fn from(StoredSlices { words, ends }: StoredSlices) -> Self {
         let mut index = HashIndex::default();
         for id in 0..ends.len() as u32 {
             // The slices are distinct, so there is no need to compare them.
             index.intern(hash(slice_of(&words, &ends, id)), |_| false, || id);
         }
-        Slices { words, ends, index }
+        SliceInterner { words, ends, index }
     }
 }
 
-impl Slices {
+impl SliceInterner {
     /// Removes all slices, but keeps their memory.
     pub fn clear(&mut self) {
         self.words.clear();
@@ -85,7 +84,7 @@ impl Slices {
 
     /// Creates a table in which `first` has number 0.
     pub fn starting_with(first: &[u32]) -> Self {
-        let mut slices = Slices::default();
+        let mut slices = SliceInterner::default();
         slices.intern(first);
         slices
     }
@@ -153,9 +152,8 @@ pub fn number(len: usize) -> u32 {
 ///
 /// A set is stored as a header word followed by a bitmap or a sorted list, whichever is shorter.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
-// RENAME: SetInterner
-pub struct Sets {
-    slices: Slices,
+pub struct SetInterner {
+    slices: SliceInterner,
     #[serde(skip)]
     scratch: Vec<u32>,
 }
@@ -166,7 +164,7 @@ const BITMAP_FORMAT: u32 = 0;
 const LIST_FORMAT: u32 = 1;
 const MARK_SHIFT: u32 = 1;
 
-impl Sets {
+impl SetInterner {
     /// Returns the number of a set with mark 0. `sorted` contains its members, sorted and without
     /// duplicates.
     pub fn intern(&mut self, sorted: &[u32]) -> u32 {
@@ -201,8 +199,7 @@ impl Sets {
     }
 
     /// Appends the members of a set to `members`, sorted.
-    // RENAME: append_members
-    pub fn read(&self, id: u32, members: &mut Vec<u32>) {
+    pub fn append_members(&self, id: u32, members: &mut Vec<u32>) {
         let Some((header, body)) = self.slices.get(id).split_first() else { return };
         if header & FORMAT_MASK == LIST_FORMAT {
             members.extend_from_slice(body);
@@ -227,7 +224,7 @@ impl Sets {
     /// Returns the members of a set, sorted.
     pub fn members(&self, id: u32) -> Vec<u32> {
         let mut members = Vec::new();
-        self.read(id, &mut members);
+        self.append_members(id, &mut members);
         members
     }
 
@@ -253,7 +250,7 @@ mod tests {
         fn a_set_is_read_back_and_equal_sets_have_one_number(
             sets in prop::collection::vec(prop::collection::btree_set(0u32..200, 0..40), 1..40)
         ) {
-            let mut table = Sets::default();
+            let mut table = SetInterner::default();
             let ids: Vec<u32> =
                 sets.iter().map(|s| table.intern(&s.iter().copied().collect::<Vec<_>>())).collect();
             for (set, &id) in sets.iter().zip(&ids) {

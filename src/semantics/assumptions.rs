@@ -13,7 +13,7 @@ use std::collections::BTreeSet;
 /// Returns whether the answers about all instances leave this one out, because it breaks an
 /// assumption or the key of an input.
 pub fn is_excluded(program: &Program) -> bool {
-    program.breaks_key() || broken(program).is_some()
+    program.breaks_key() || breach_diagnostic(program).is_some()
 }
 
 /// Why an instance does not satisfy an assumption.
@@ -49,8 +49,8 @@ fn why_false(program: &Program, premise: &Premise) -> Result<Option<String>, Eva
         Premise::Never(rule) => apply_to_inputs(program, rule)?
             .first()
             .map(|fact| show_match(program, rule, &fact.values)),
-        Premise::Shared(relation) => unshared(program, *relation),
-        Premise::Once(relation) => repeated(program, *relation),
+        Premise::Shared(relation) => why_not_shared(program, *relation),
+        Premise::Once(relation) => why_not_once(program, *relation),
         Premise::Ring(relation) => why_not_a_ring(program, *relation),
         Premise::Node(node) if program.node_of(*node).is_some() => None,
         Premise::Node(node) => Some(format!("it has no node {}", program.show_value(*node))),
@@ -58,8 +58,7 @@ fn why_false(program: &Program, premise: &Premise) -> Result<Option<String>, Eva
 }
 
 /// Returns an error that names the first broken assumption, and the facts that break it.
-// RENAME: breach_diagnostic
-pub fn broken(program: &Program) -> Option<Diagnostic> {
+pub fn breach_diagnostic(program: &Program) -> Option<Diagnostic> {
     let (span, breach) = first_breach(program)?;
     let why = match &breach {
         Breach::False(why) => why,
@@ -163,8 +162,7 @@ fn facts_at(
 }
 
 /// Says why the nodes have different facts of a relation, if they do.
-// RENAME: why_not_shared
-pub fn unshared(program: &Program, relation: RelationId) -> Option<String> {
+pub fn why_not_shared(program: &Program, relation: RelationId) -> Option<String> {
     let facts_by_node: Vec<BTreeSet<&Fact>> = program
         .node_ids()
         .map(|node| facts_at(program, relation, node).map(|(fact, _)| fact).collect())
@@ -185,8 +183,7 @@ pub fn unshared(program: &Program, relation: RelationId) -> Option<String> {
 }
 
 /// Names a fact of a relation that holds in several steps, if there is one.
-// RENAME: why_not_once
-pub fn repeated(program: &Program, relation: RelationId) -> Option<String> {
+pub fn why_not_once(program: &Program, relation: RelationId) -> Option<String> {
     for node in program.node_ids() {
         let mut seen = BTreeSet::new();
         for (fact, when) in facts_at(program, relation, node) {

@@ -152,8 +152,7 @@ impl Budget {
 
     /// Returns the same budget with half of the remaining time.
     #[must_use]
-    // RENAME: with_half_the_time
-    pub fn half(&self) -> Budget {
+    pub fn with_half_the_time(&self) -> Budget {
         let now = Instant::now();
         let deadline =
             self.deadline.map(|deadline| now + deadline.saturating_duration_since(now) / 2);

@@ -4,7 +4,7 @@
 //! copy from the same sender to the same addressee stays in flight. This simple definition serves
 //! as the reference for the search.
 
-use crate::simulate::Impossible;
+use crate::simulate::StepError;
 use dedalus::program::{Fact, LocatedFact, NodeId};
 use dedalus::schedule::{Delivered, ScheduledStep};
 use std::collections::{BTreeMap, BTreeSet};
@@ -49,8 +49,7 @@ pub struct Channels {
 
 /// The messages in flight by channel: one set for each step that sent something, the oldest first.
 /// There are no empty channels.
-// RENAME: ChannelContents
-pub type Contents = BTreeMap<Channel, Vec<BTreeSet<Fact>>>;
+pub type ChannelContents = BTreeMap<Channel, Vec<BTreeSet<Fact>>>;
 
 impl Channels {
     /// Adds copies of a message that `from` sends in a local step.
@@ -81,7 +80,7 @@ impl Channels {
     /// Returns all messages in flight to a node, by fact and sender.
     pub fn in_flight_to(&self, node: NodeId) -> Vec<Delivered> {
         let copies = self.copies.iter().filter(|copy| copy.to == node);
-        ScheduledStep::of(node, copies.map(MessageCopy::delivery)).deliver
+        ScheduledStep::new(node, copies.map(MessageCopy::delivery)).deliver
     }
 
     /// Returns the messages that stay in flight after `step`, and its deliveries with all senders
@@ -94,7 +93,7 @@ impl Channels {
     /// # Errors
     /// Fails if a copy is not in flight, if its sender is ambiguous, or if it would overtake an
     /// older copy.
-    pub fn take(&self, step: &ScheduledStep) -> Result<(Channels, Vec<Delivered>), Impossible> {
+    pub fn take(&self, step: &ScheduledStep) -> Result<(Channels, Vec<Delivered>), StepError> {
         let with_sender = step.deliver.iter().filter(|delivery| delivery.from.is_some());
         let without_sender = step.deliver.iter().filter(|delivery| delivery.from.is_none());
         let mut is_taken = vec![false; self.copies.len()];
@@ -116,7 +115,7 @@ impl Channels {
 
         for copy in &taken {
             if let Some(overtaken) = remaining.iter().find(|other| other.is_ahead_of(copy)) {
-                return Err(Impossible::OutOfOrder {
+                return Err(StepError::OutOfOrder {
                     fact: copy.fact.clone(),
                     earlier: overtaken.fact.clone(),
                     from: copy.from,
@@ -125,7 +124,7 @@ impl Channels {
         }
 
         let deliveries = taken.into_iter().map(MessageCopy::delivery);
-        Ok((Channels { copies: remaining }, ScheduledStep::of(step.node, deliveries).deliver))
+        Ok((Channels { copies: remaining }, ScheduledStep::new(step.node, deliveries).deliver))
     }
 
     /// Returns the indices of the copies that a delivery to `node` takes, among those that are
@@ -135,7 +134,7 @@ impl Channels {
         node: NodeId,
         delivery: &Delivered,
         is_taken: &[bool],
-    ) -> Result<Vec<usize>, Impossible> {
+    ) -> Result<Vec<usize>, StepError> {
         let mut indices = Vec::new();
         let mut senders = BTreeSet::new();
         for (index, copy) in self.copies.iter().enumerate() {
@@ -149,10 +148,10 @@ impl Channels {
         let wanted = delivery.copies;
         let in_flight = indices.len() as u64;
         if in_flight < wanted {
-            return Err(Impossible::NotInFlight { fact: delivery.fact.clone(), wanted, in_flight });
+            return Err(StepError::NotInFlight { fact: delivery.fact.clone(), wanted, in_flight });
         }
         if wanted < in_flight && senders.len() > 1 {
-            return Err(Impossible::SeveralSenders { fact: delivery.fact.clone() });
+            return Err(StepError::SeveralSenders { fact: delivery.fact.clone() });
         }
 
         indices.truncate(wanted as usize);
@@ -160,7 +159,7 @@ impl Channels {
     }
 
     /// Returns the messages in flight by channel.
-    pub fn contents(&self) -> Contents {
+    pub fn contents(&self) -> ChannelContents {
         let mut by_step: BTreeMap<Channel, BTreeMap<u64, BTreeSet<Fact>>> = BTreeMap::new();
         for copy in &self.copies {
             let channel = by_step.entry(copy.channel()).or_default();

@@ -23,7 +23,7 @@ pub fn check_faults(program: &Program, schedule: &Schedule) -> Result<(), ClaimE
                 Fault::Restart => &mut left.restarts,
                 Fault::Crash(_) => &mut left.crashes,
             };
-            if *limit == 0 || !program.faults.allow(step.node) {
+            if *limit == 0 || !program.faults.allow_at(step.node) {
                 return Err(ClaimError::FaultNotAllowed(step.node, fault.clone()));
             }
             *limit -= 1;
@@ -50,10 +50,10 @@ pub fn check_divergence(
 ) -> Result<(), ClaimError> {
     let [holding, lacking] = runs;
     if !holding.holds(fact) {
-        return Err(ClaimError::Otherwise { fact: fact.clone(), claimed: true });
+        return Err(ClaimError::WrongOutcome { fact: fact.clone(), claimed: true });
     }
     if lacking.holds(fact) {
-        return Err(ClaimError::Otherwise { fact: fact.clone(), claimed: false });
+        return Err(ClaimError::WrongOutcome { fact: fact.clone(), claimed: false });
     }
 
     // The program must promise that these two runs agree on this fact.
@@ -61,7 +61,7 @@ pub fn check_divergence(
     let relation = &fact.fact.relation;
     let is_compared = program.outputs.contains(relation)
         || (only_one_has_faults && program.choices.contains(relation));
-    if !program.asks_for_outcome() || !is_compared {
+    if !program.asks_for_confluence() || !is_compared {
         return Err(ClaimError::NotCompared(*relation));
     }
     if holding.inputs(program) != lacking.inputs(program) {

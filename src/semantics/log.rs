@@ -7,11 +7,11 @@
 //! them. It need not be complete: messages may still be in flight at its end. No run has a step in
 //! which a rule fails.
 //!
-//! Steps of different nodes have no order, unless a message orders them. With [`Options::ordered`],
+//! Steps of different nodes have no order, unless a message orders them. With [`LogGuarantees::ordered`],
 //! a described step comes before another one if its last line comes before the first line of the
-//! other. With [`Options::complete`], no message arrives that the log does not have. Timers may
-//! fire in any step, whether the log has them or not, unless [`Options::has_timers`] is set. With
-//! [`Options::has_sends`], a described step sends no other messages than the logged ones.
+//! other. With [`LogGuarantees::complete`], no message arrives that the log does not have. Timers may
+//! fire in any step, whether the log has them or not, unless [`LogGuarantees::has_timers`] is set. With
+//! [`LogGuarantees::has_sends`], a described step sends no other messages than the logged ones.
 //!
 //! A restart or a crash is the end of a step. If a line says nothing else, this may be the step of
 //! the node's line before it, or any later one. The faults of the log do not count for the limits
@@ -24,8 +24,7 @@ use std::collections::BTreeSet;
 
 /// What is known about how a log was written, which limits the runs that can explain it.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-// RENAME: LogGuarantees
-pub struct Options {
+pub struct LogGuarantees {
     /// Whether the lines of all nodes together are in the order in which the steps were taken.
     pub ordered: bool,
     /// Whether the log has every message that arrived, apart from timers.
@@ -42,8 +41,7 @@ pub struct Options {
 
 /// A fault that ends a step.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-// RENAME: LoggedFault
-pub enum Ending {
+pub enum LoggedFault {
     /// The node starts again.
     Restart,
     /// The node stops.
@@ -68,7 +66,7 @@ pub struct LoggedStep {
     /// Facts that hold in the step. More facts may hold.
     pub holds: BTreeSet<Fact>,
     /// The fault with which the step ends.
-    pub ending: Option<Ending>,
+    pub ending: Option<LoggedFault>,
 }
 
 impl LoggedStep {
@@ -78,8 +76,7 @@ impl LoggedStep {
     }
 
     /// Returns the number of the last line about the step. Answers name the step by this line.
-    // RENAME: last_line
-    pub fn line(&self) -> usize {
+    pub fn last_line(&self) -> usize {
         self.lines[self.lines.len() - 1].0
     }
 
@@ -105,7 +102,7 @@ impl LoggedStep {
         &self,
         record: &StepRecord,
         program: &Program,
-        options: Options,
+        options: LogGuarantees,
     ) -> BTreeSet<LocatedFact> {
         if !options.has_sends || self.is_only_ending() {
             return BTreeSet::new();
@@ -115,7 +112,7 @@ impl LoggedStep {
     }
 
     /// Returns whether a step is as the log says. The run must have the inputs.
-    pub fn is_shown_by(&self, record: &StepRecord, program: &Program, options: Options) -> bool {
+    pub fn is_shown_by(&self, record: &StepRecord, program: &Program, options: LogGuarantees) -> bool {
         if self.node != record.node || !self.matches_deliveries(record, program, options) {
             return false;
         }
@@ -124,8 +121,8 @@ impl LoggedStep {
         let merges = |fact: &Fact| program.relation(fact.relation).lattice.is_some();
         let has_inputs = self.input.difference(&record.derived).all(merges);
         let has_ending = match self.ending {
-            Some(Ending::Restart) => record.faults.contains(&Fault::Restart),
-            Some(Ending::Crash) => record.crashes(),
+            Some(LoggedFault::Restart) => record.faults.contains(&Fault::Restart),
+            Some(LoggedFault::Crash) => record.crashes(),
             None => true,
         };
 
@@ -138,7 +135,7 @@ impl LoggedStep {
 
     /// Whether the step receives the logged messages, and besides them only timers that the log may
     /// leave out.
-    fn matches_deliveries(&self, record: &StepRecord, program: &Program, options: Options) -> bool {
+    fn matches_deliveries(&self, record: &StepRecord, program: &Program, options: LogGuarantees) -> bool {
         let logged = self.received.as_deref().unwrap_or_default();
         let is_unlogged_timer =
             |fact: &Fact| program.is_timer(fact.relation) && !logged.contains(fact);

@@ -82,8 +82,8 @@
 mod errors;
 
 use crate::budget::Budget;
-use crate::channels::{Channel, Contents};
-use crate::simulate::{Buffer, Impossible, Simulation, StepRecord};
+use crate::channels::{Channel, ChannelContents};
+use crate::simulate::{Buffer, StepError, Simulation, StepRecord};
 use dedalus::program::{Fact, LocatedFact, NodeId, Program};
 use dedalus::schedule::{Delivered, Schedule, ScheduledStep};
 pub use errors::{ClaimError, ImpossibleStep, LassoError};
@@ -157,7 +157,7 @@ fn impossible_step(
     simulation: &Simulation<'_>,
     node: NodeId,
     index: usize,
-    why: Impossible,
+    why: StepError,
 ) -> ImpossibleStep {
     ImpossibleStep { index, node, step: simulation.steps_taken(node) + 1, why }
 }
@@ -171,17 +171,16 @@ pub fn check_lasso(
     schedule: &Schedule,
     budget: &Budget,
 ) -> Result<LassoRun, LassoError> {
-    lasso(&mut Simulation::new(program, budget), schedule)
+    check_lasso_in(&mut Simulation::new(program, budget), schedule)
 }
 
 /// Like [`check_lasso`], with an existing simulation that is reset first.
-// RENAME: check_lasso_in
-pub fn lasso(simulation: &mut Simulation<'_>, schedule: &Schedule) -> Result<LassoRun, LassoError> {
+pub fn check_lasso_in(simulation: &mut Simulation<'_>, schedule: &Schedule) -> Result<LassoRun, LassoError> {
     if schedule.cycle.is_empty() {
         return Err(LassoError::NoLoop);
     }
 
-    simulation.restart();
+    simulation.reset();
     let program = simulation.program();
     let mut records =
         take_steps(simulation, schedule.stem.iter(), 0).map_err(LassoError::Impossible)?;
@@ -234,7 +233,7 @@ fn fair_cycle(
     let mut passed_over: BTreeMap<NodeId, Vec<Fact>> = BTreeMap::new();
     for (index, step) in (first..).zip(steps) {
         let offered = simulation.obligations(step.node).map_err(|error| {
-            let why = Impossible::Eval(error);
+            let why = StepError::Eval(error);
             LassoError::Impossible(impossible_step(simulation, step.node, index, why))
         })?;
         let offers = passed_over.entry(step.node).or_insert_with(|| offered.clone());
@@ -305,7 +304,7 @@ fn check_timely(
     let mut unjustified: Vec<&Fact> =
         delivered.filter(|fact| program.is_timer(fact.relation)).collect();
     for steps in &step.waiting_loops {
-        let before = simulation.moment();
+        let before = simulation.save();
         let waiting_loop = fair_cycle(simulation, steps, 0, LoopKind::Waiting);
         simulation.rewind(before);
         let records = waiting_loop.map_err(LassoError::in_waiting_loop)?.repeated;
@@ -331,7 +330,7 @@ struct Boundary {
     carried: Vec<BTreeSet<Fact>>,
     timers: Vec<BTreeSet<Fact>>,
     buffer: Buffer,
-    channels: Contents,
+    channels: ChannelContents,
     inputs: Vec<u32>,
 }
 
@@ -444,8 +443,8 @@ fn check_fair_to_messages(
 /// has the proof.
 fn check_channels_repeat(
     program: &Program,
-    before: &Contents,
-    after: &Contents,
+    before: &ChannelContents,
+    after: &ChannelContents,
     repeated: &[StepRecord],
 ) -> Result<(), LassoError> {
     let channels: BTreeSet<Channel> = before.keys().chain(after.keys()).copied().collect();
@@ -519,21 +518,20 @@ pub fn check_claim(
     holds: bool,
     budget: &Budget,
 ) -> Result<LassoRun, ClaimError> {
-    claim(&mut Simulation::new(program, budget), schedule, fact, holds)
+    check_claim_in(&mut Simulation::new(program, budget), schedule, fact, holds)
 }
 
 /// Like [`check_claim`], with an existing simulation that is reset first.
-// RENAME: check_claim_in
-pub fn claim(
+pub fn check_claim_in(
     simulation: &mut Simulation<'_>,
     schedule: &Schedule,
     fact: &LocatedFact,
     holds: bool,
 ) -> Result<LassoRun, ClaimError> {
-    let run = lasso(simulation, schedule).map_err(ClaimError::Lasso)?;
+    let run = check_lasso_in(simulation, schedule).map_err(ClaimError::Lasso)?;
     if run.holds(fact) == holds {
         Ok(run)
     } else {
-        Err(ClaimError::Otherwise { fact: fact.clone(), claimed: holds })
+        Err(ClaimError::WrongOutcome { fact: fact.clone(), claimed: holds })
     }
 }

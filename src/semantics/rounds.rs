@@ -15,7 +15,7 @@ pub mod specification;
 use crate::budget::{Bound, Budget};
 use crate::eval::naive::Naive;
 use crate::eval::{EvalError, LocalStep, StepResult};
-use crate::rounds::global::{BIG_NODE, Global};
+use crate::rounds::global::{SINGLE_NODE, RoundProgram};
 use crate::rounds::specification::{CrashMode, FaultSet, Specification};
 pub use crate::snapshot::located;
 use dedalus::program::{Fact, NodeId, Program, RelationId, RuleId, Value, When};
@@ -24,8 +24,7 @@ use std::collections::BTreeSet;
 
 /// A message that a node sends in a round.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
-// RENAME: RoundMessage
-pub struct Sent {
+pub struct RoundMessage {
     /// The sender.
     pub from: NodeId,
     /// The addressee.
@@ -42,13 +41,12 @@ pub struct Round {
     /// The facts that hold. The first value of each is its location.
     pub derived: BTreeSet<Fact>,
     /// The messages that are sent.
-    pub sent: BTreeSet<Sent>,
+    pub sent: BTreeSet<RoundMessage>,
 }
 
 /// A complete run and its outcome.
 #[derive(Debug, Clone, PartialEq, Eq)]
-// RENAME: SynchronousRun
-pub struct Run {
+pub struct SynchronousRun {
     /// All rounds, from 1 to the last one that the specification has.
     pub rounds: Vec<Round>,
     /// The facts of each node's last step, and what the observer rules derive from them. The first
@@ -58,8 +56,7 @@ pub struct Run {
 
 /// An error in a round.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-// RENAME: RoundError
-pub struct RunError {
+pub struct RoundError {
     /// The round.
     pub round: u64,
     /// The position of the rule that failed, if a rule did.
@@ -68,14 +65,14 @@ pub struct RunError {
     pub error: EvalError,
 }
 
-impl RunError {
+impl RoundError {
     /// Returns the limit that was reached, if that is the reason and not a mistake in the program.
     pub fn bound(&self) -> Option<Bound> {
         self.error.bound()
     }
 }
 
-impl Run {
+impl SynchronousRun {
     /// Returns the tuples of a relation in the outcome, including their locations. The result is
     /// empty if `relation` is `None`.
     pub fn tuples(&self, relation: Option<RelationId>) -> BTreeSet<Box<[Value]>> {
@@ -90,11 +87,11 @@ impl Run {
 /// Fails if a rule fails with a runtime error or if the budget is exhausted.
 pub fn run(
     program: &Program,
-    global: &Global,
+    global: &RoundProgram,
     specification: &Specification,
     faults: &FaultSet,
     budget: &Budget,
-) -> Result<Run, RunError> {
+) -> Result<SynchronousRun, RoundError> {
     let mut simulation = RoundSimulation {
         program,
         global,
@@ -112,13 +109,13 @@ pub fn run(
         let observed = if is_observed { simulation.observe(time)? } else { BTreeSet::new() };
         simulation.observed.push(observed);
     }
-    Ok(Run { rounds: simulation.rounds, outcome: simulation.observed.pop().unwrap_or_default() })
+    Ok(SynchronousRun { rounds: simulation.rounds, outcome: simulation.observed.pop().unwrap_or_default() })
 }
 
 /// A synchronous run in progress. Rounds count from 1.
 struct RoundSimulation<'a> {
     program: &'a Program,
-    global: &'a Global,
+    global: &'a RoundProgram,
     faults: &'a FaultSet,
     crash_mode: CrashMode,
     budget: &'a Budget,
@@ -130,12 +127,12 @@ struct RoundSimulation<'a> {
 }
 
 impl RoundSimulation<'_> {
-    fn take_round(&mut self, time: u64) -> Result<(), RunError> {
+    fn take_round(&mut self, time: u64) -> Result<(), RoundError> {
         let stopped =
-            |bound| RunError { round: time, rule: None, error: EvalError::Stopped(bound) };
+            |bound| RoundError { round: time, rule: None, error: EvalError::Stopped(bound) };
         self.budget.check().map_err(stopped)?;
         let input = self.take_input(time);
-        let result = self.evaluate(self.global.round(time), &input, time, Global::span)?;
+        let result = self.evaluate(self.global.round(time), &input, time, RoundProgram::span)?;
 
         // The translation carries a message as a fact that starts with its sender and addressee.
         let mut sent = BTreeSet::new();
@@ -147,7 +144,7 @@ impl RoundSimulation<'_> {
             let Some(from) = self.program.node_of(fact.values[0]) else { continue };
             let Some(to) = self.program.node_of(fact.values[1]) else { continue };
             let fact = Fact { relation, values: fact.values[2..].into() };
-            sent.insert(Sent { from, to, fact, lost: self.faults.loses(from, to, time) });
+            sent.insert(RoundMessage { from, to, fact, lost: self.faults.loses(from, to, time) });
         }
 
         self.rounds.push(Round { derived: result.derived, sent });
@@ -157,7 +154,7 @@ impl RoundSimulation<'_> {
     /// Returns the facts with which a round starts, and empties `carried`.
     fn take_input(&mut self, time: u64) -> BTreeSet<Fact> {
         let Self { program, global, .. } = *self;
-        let mut input = given(program, time);
+        let mut input = given_facts(program, time);
         input.append(&mut self.carried);
         if let Some(previous) = self.rounds.last() {
             let arriving = previous.sent.iter().filter(|message| !message.lost);
@@ -167,15 +164,15 @@ impl RoundSimulation<'_> {
 
         for node in program.node_ids() {
             let status = if self.takes_step(node, time) { global.stepping } else { global.stopped };
-            input.insert(alone(status, program.node_value(node)));
-            input.insert(alone(global.network, program.node_value(node)));
+            input.insert(unary_fact(status, program.node_value(node)));
+            input.insert(unary_fact(global.network, program.node_value(node)));
         }
-        input.extend(named(program, global, time, &self.rounds, &self.observed));
+        input.extend(earlier_round_facts(program, global, time, &self.rounds, &self.observed));
         input
     }
 
     /// Returns what the observer rules see after the current round, and what they derive from it.
-    fn observe(&self, now: u64) -> Result<BTreeSet<Fact>, RunError> {
+    fn observe(&self, now: u64) -> Result<BTreeSet<Fact>, RoundError> {
         let Self { program, global, .. } = *self;
 
         // They see the latest step of each node, which for a stopped node is in an earlier round.
@@ -200,12 +197,12 @@ impl RoundSimulation<'_> {
             }
         }
 
-        input.extend(named(program, global, now, &self.rounds, &self.observed));
+        input.extend(earlier_round_facts(program, global, now, &self.rounds, &self.observed));
         for &node in &program.nodes {
-            input.insert(alone(global.stepping, node));
-            input.insert(alone(global.network, node));
+            input.insert(unary_fact(global.stepping, node));
+            input.insert(unary_fact(global.network, node));
         }
-        Ok(self.evaluate(global.observing(now), &input, now, Global::observer_span)?.derived)
+        Ok(self.evaluate(global.observing(now), &input, now, RoundProgram::observer_span)?.derived)
     }
 
     /// Takes a step of translated rules, and drops the derived facts of the translation's own
@@ -215,15 +212,15 @@ impl RoundSimulation<'_> {
         rules: &Program,
         input: &BTreeSet<Fact>,
         round: u64,
-        span_of: fn(&Global, RuleId) -> Span,
-    ) -> Result<StepResult, RunError> {
+        span_of: fn(&RoundProgram, RuleId) -> Span,
+    ) -> Result<StepResult, RoundError> {
         let mut evaluator = Naive::within(rules, self.budget.clone());
-        let mut result = evaluator.step(BIG_NODE, input).map_err(|error| {
+        let mut result = evaluator.step(SINGLE_NODE, input).map_err(|error| {
             let rule = match error {
                 EvalError::RuntimeError { rule, .. } => Some(span_of(self.global, rule)),
                 _ => None,
             };
-            RunError { round, rule, error }
+            RoundError { round, rule, error }
         })?;
         result.derived.retain(|fact| fact.relation.index() < self.program.relations.len());
         Ok(result)
@@ -240,8 +237,7 @@ impl RoundSimulation<'_> {
 }
 
 /// Returns the static facts and the events of a round. Facts of the built-in relation are static.
-// RENAME: given_facts
-pub fn given(program: &Program, time: u64) -> BTreeSet<Fact> {
+pub fn given_facts(program: &Program, time: u64) -> BTreeSet<Fact> {
     let due = program
         .facts
         .iter()
@@ -266,17 +262,15 @@ pub fn given(program: &Program, time: u64) -> BTreeSet<Fact> {
 }
 
 /// Returns a fact with one column.
-// RENAME: unary_fact
-pub fn alone(relation: RelationId, value: Value) -> Fact {
+pub fn unary_fact(relation: RelationId, value: Value) -> Fact {
     Fact { relation, values: [value].into() }
 }
 
 /// Returns the facts of earlier rounds that rules read by round number. For observer relations,
 /// these are the facts observed in that round.
-// RENAME: earlier_round_facts
-pub fn named(
+pub fn earlier_round_facts(
     program: &Program,
-    global: &Global,
+    global: &RoundProgram,
     now: u64,
     rounds: &[Round],
     observed: &[BTreeSet<Fact>],

@@ -15,10 +15,10 @@
 mod environment;
 
 use crate::budget::{Bound, Budget};
-use crate::channels::{Channels, Contents};
+use crate::channels::{Channels, ChannelContents};
 use crate::eval::naive::Naive;
 use crate::eval::{EvalError, LocalStep, StepResult};
-use dedalus::program::{Fact, Fault, LocatedFact, NodeId, Order, Program, When};
+use dedalus::program::{Fact, Fault, LocatedFact, NodeId, DeliveryOrder, Program, When};
 use dedalus::schedule::{Delivered, ScheduledStep};
 use environment::AsyncEffects;
 use std::collections::{BTreeMap, BTreeSet};
@@ -83,7 +83,7 @@ impl StepRecord {
         if self.faults.iter().any(|fault| fault.loses(message)) {
             return 0;
         }
-        if self.faults.iter().any(|fault| fault.doubles(message)) { 2 } else { 1 }
+        if self.faults.iter().any(|fault| fault.duplicates(message)) { 2 } else { 1 }
     }
 
     /// Returns whether the node crashes in the step.
@@ -94,8 +94,7 @@ impl StepRecord {
 
 /// The reason why a step cannot be taken. The simulation then stays as it was.
 #[derive(Debug, Clone, PartialEq, Eq)]
-// RENAME: StepError
-pub enum Impossible {
+pub enum StepError {
     /// The step delivers more copies of a message than are in flight.
     NotInFlight {
         /// The message.
@@ -144,12 +143,12 @@ pub enum Impossible {
     Observe(EvalError),
 }
 
-impl Impossible {
+impl StepError {
     /// Returns the limit that was reached, if that is the reason and not a mistake in the program
     /// or the schedule.
     pub fn bound(&self) -> Option<Bound> {
         match self {
-            Impossible::Eval(error) | Impossible::Observe(error) => error.bound(),
+            StepError::Eval(error) | StepError::Observe(error) => error.bound(),
             _ => None,
         }
     }
@@ -198,7 +197,7 @@ impl Past {
 pub struct SettledState {
     carried: Vec<BTreeSet<Fact>>,
     buffer: Buffer,
-    channels: Contents,
+    channels: ChannelContents,
     past: Past,
 }
 
@@ -228,8 +227,7 @@ pub const REFERENCE: Simulator = |program, budget| Simulation::new(program, budg
 
 /// A saved state of a [`Simulation`].
 #[derive(Debug, Clone)]
-// RENAME: SavedState
-pub struct Moment {
+pub struct SavedState {
     nodes: Vec<NodeState>,
     buffer: Buffer,
     channels: Channels,
@@ -276,8 +274,7 @@ impl<'p> Simulation<'p> {
 
     /// Like [`Simulation::new`], but saves the outcome of each local step. This is useful for a
     /// program that runs many times.
-    // RENAME: memoizing
-    pub fn remembering(program: &'p Program, budget: &Budget) -> Self {
+    pub fn memoizing(program: &'p Program, budget: &Budget) -> Self {
         Simulation { memo: Some(BTreeMap::new()), ..Self::new(program, budget) }
     }
 
@@ -292,8 +289,7 @@ impl<'p> Simulation<'p> {
     }
 
     /// Returns to the initial state.
-    // RENAME: reset
-    pub fn restart(&mut self) {
+    pub fn reset(&mut self) {
         self.nodes.fill(NodeState::default());
         self.buffer.clear();
         self.channels = Channels::default();
@@ -326,7 +322,7 @@ impl<'p> Simulation<'p> {
     ///
     /// # Panics
     /// Panics if the node is not in the network of the program.
-    pub fn deliver(&mut self, step: &ScheduledStep) -> Result<StepRecord, Impossible> {
+    pub fn deliver(&mut self, step: &ScheduledStep) -> Result<StepRecord, StepError> {
         self.check_can_step(step)?;
         self.check_input(step)?;
         let arrivals = self.arrivals(step)?;
@@ -335,9 +331,9 @@ impl<'p> Simulation<'p> {
         input.extend(arrivals.delivered.iter().map(|delivery| delivery.fact.clone()));
         input.extend(step.input.clone());
         let StepResult { derived, next, sent } =
-            self.evaluate_step(step.node, input).map_err(Impossible::Eval)?;
-        let sent = AsyncEffects::new(self.program, step.node, sent).map_err(Impossible::Eval)?;
-        let history = self.history_after(step, &derived).map_err(Impossible::Observe)?;
+            self.evaluate_step(step.node, input).map_err(StepError::Eval)?;
+        let sent = AsyncEffects::new(self.program, step.node, sent).map_err(StepError::Eval)?;
+        let history = self.history_after(step, &derived).map_err(StepError::Observe)?;
 
         // Nothing can fail any more, so the state may now change.
         let mut record = self.commit(step, arrivals, derived, next, sent);
@@ -357,17 +353,17 @@ impl<'p> Simulation<'p> {
         &mut self,
         step: &ScheduledStep,
         outcome: StepResult,
-    ) -> Result<StepRecord, Impossible> {
+    ) -> Result<StepRecord, StepError> {
         self.check_can_step(step)?;
         let arrivals = self.arrivals(step)?;
         let sent =
-            AsyncEffects::new(self.program, step.node, outcome.sent).map_err(Impossible::Eval)?;
+            AsyncEffects::new(self.program, step.node, outcome.sent).map_err(StepError::Eval)?;
         Ok(self.commit(step, arrivals, outcome.derived, outcome.next, sent))
     }
 
     /// Checks that the network can deliver the messages of a step.
-    fn arrivals(&self, step: &ScheduledStep) -> Result<Arrivals, Impossible> {
-        if self.program.order == Order::Any {
+    fn arrivals(&self, step: &ScheduledStep) -> Result<Arrivals, StepError> {
+        if self.program.order == DeliveryOrder::Any {
             let delivered = self.unordered_deliveries(step)?;
             return Ok(Arrivals { delivered, channels_after: Channels::default() });
         }
@@ -376,8 +372,8 @@ impl<'p> Simulation<'p> {
         let (ordered, unordered): (Vec<_>, Vec<_>) =
             step.deliver.iter().cloned().partition(|delivery| self.is_ordered(&delivery.fact));
         let (channels_after, mut delivered) =
-            self.channels.take(&ScheduledStep::of(step.node, ordered))?;
-        delivered.extend(self.unordered_deliveries(&ScheduledStep::of(step.node, unordered))?);
+            self.channels.take(&ScheduledStep::new(step.node, ordered))?;
+        delivered.extend(self.unordered_deliveries(&ScheduledStep::new(step.node, unordered))?);
         delivered.sort();
         Ok(Arrivals { delivered, channels_after })
     }
@@ -512,13 +508,13 @@ impl<'p> Simulation<'p> {
     }
 
     /// Checks whether a node can take a step, apart from the messages that the step delivers.
-    fn check_can_step(&self, step: &ScheduledStep) -> Result<(), Impossible> {
-        self.budget.check().map_err(|bound| Impossible::Eval(EvalError::Stopped(bound)))?;
+    fn check_can_step(&self, step: &ScheduledStep) -> Result<(), StepError> {
+        self.budget.check().map_err(|bound| StepError::Eval(EvalError::Stopped(bound)))?;
         if self.nodes[step.node].crashed {
-            return Err(Impossible::Crashed);
+            return Err(StepError::Crashed);
         }
         if step.faults.len() > 1 && step.faults.iter().any(Fault::is_crash) {
-            return Err(Impossible::FaultBesideCrash);
+            return Err(StepError::FaultBesideCrash);
         }
 
         let copies = step
@@ -526,14 +522,14 @@ impl<'p> Simulation<'p> {
             .iter()
             .fold(0u64, |copies, delivered| copies.saturating_add(delivered.copies));
         if copies > 1 && self.program.is_serial(step.node) {
-            return Err(Impossible::SeveralMessages);
+            return Err(StepError::SeveralMessages);
         }
 
         let live = self.nodes.iter().filter(|state| !state.crashed);
         let slowest = live.map(|state| state.steps).min().unwrap_or(0);
         match self.program.delivery.drift {
             Some(drift) if self.steps_taken(step.node) >= slowest + u64::from(drift) => {
-                Err(Impossible::TooFarAhead { drift })
+                Err(StepError::TooFarAhead { drift })
             }
             _ => Ok(()),
         }
@@ -557,14 +553,14 @@ impl<'p> Simulation<'p> {
     }
 
     /// Returns the deliveries of a step, sorted and combined, if all copies are in flight.
-    fn unordered_deliveries(&self, step: &ScheduledStep) -> Result<Vec<Delivered>, Impossible> {
+    fn unordered_deliveries(&self, step: &ScheduledStep) -> Result<Vec<Delivered>, StepError> {
         let without_senders =
             step.deliver.iter().map(|delivered| Delivered { from: None, ..delivered.clone() });
-        let wanted = ScheduledStep::of(step.node, without_senders).deliver;
+        let wanted = ScheduledStep::new(step.node, without_senders).deliver;
         for &Delivered { ref fact, copies, .. } in &wanted {
             let in_flight = self.in_flight(&LocatedFact { node: step.node, fact: fact.clone() });
             if copies > in_flight {
-                return Err(Impossible::NotInFlight {
+                return Err(StepError::NotInFlight {
                     fact: fact.clone(),
                     wanted: copies,
                     in_flight,
@@ -616,7 +612,7 @@ impl<'p> Simulation<'p> {
     }
 
     /// Returns the messages in flight by channel. Empty unless channels are ordered.
-    pub fn channels(&self) -> Contents {
+    pub fn channels(&self) -> ChannelContents {
         self.channels.contents()
     }
 
@@ -655,9 +651,8 @@ impl<'p> Simulation<'p> {
     }
 
     /// Saves the current state.
-    // RENAME: save
-    pub fn moment(&self) -> Moment {
-        Moment {
+    pub fn save(&self) -> SavedState {
+        SavedState {
             nodes: self.nodes.clone(),
             buffer: self.buffer.clone(),
             channels: self.channels.clone(),
@@ -666,7 +661,7 @@ impl<'p> Simulation<'p> {
     }
 
     /// Returns to a saved state of this simulation.
-    pub fn rewind(&mut self, moment: Moment) {
+    pub fn rewind(&mut self, moment: SavedState) {
         self.nodes = moment.nodes;
         self.buffer = moment.buffer;
         self.channels = moment.channels;

@@ -33,7 +33,7 @@ pub fn shown(program: &Program, [before, during, after]: [&BTreeSet<Fact>; 3]) -
             program.is_event(fact.relation) || before.contains(fact) != during.contains(fact);
         if has_happened { during.contains(fact) } else { after.contains(fact) }
     };
-    program.joined(during.union(after).filter(is_shown)).into_iter().collect()
+    program.join_cells(during.union(after).filter(is_shown)).into_iter().collect()
 }
 
 /// Returns the result of an idle step that a snapshot needs, or `None` if the step fails. The error

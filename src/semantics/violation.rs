@@ -1,9 +1,9 @@
 //! Checks that a run violates a property of the program.
 
 use crate::budget::Budget;
-use crate::replay::{ClaimError, ImpossibleStep, LassoRun, lasso, take_step, take_steps};
-use crate::simulate::{Impossible, Simulation, StepRecord};
-use dedalus::program::{Difference, Program, Property, PropertyKind};
+use crate::replay::{ClaimError, ImpossibleStep, LassoRun, check_lasso_in, take_step, take_steps};
+use crate::simulate::{StepError, Simulation, StepRecord};
+use dedalus::program::{ReplicaDifference, Program, Property, PropertyKind};
 use dedalus::schedule::Schedule;
 
 /// A run that violates a property.
@@ -22,7 +22,7 @@ pub struct Violation {
     /// spells them. Empty for `finally r`, because there `r` has no fact.
     pub facts: Vec<String>,
     /// For `converge`, two replicas that disagree in that snapshot.
-    pub difference: Option<Difference>,
+    pub difference: Option<ReplicaDifference>,
 }
 
 /// Checks that a schedule violates a property.
@@ -41,7 +41,7 @@ pub fn check_violation(
     property: &Property,
     budget: &Budget,
 ) -> Result<Violation, ClaimError> {
-    violation(&mut Simulation::new(program, budget), schedule, property)
+    check_violation_in(&mut Simulation::new(program, budget), schedule, property)
 }
 
 /// Returns the step of a finite schedule in which a rule fails with a runtime error. After the last
@@ -57,7 +57,7 @@ pub fn failing_step_in(
 ) -> Option<ImpossibleStep> {
     let program = simulation.program();
     match take_steps(simulation, schedule.steps(), 0) {
-        Err(step) if matches!(step.why, Impossible::Eval(_) | Impossible::Observe(_)) => Some(step),
+        Err(step) if matches!(step.why, StepError::Eval(_) | StepError::Observe(_)) => Some(step),
         Err(_) => None,
         Ok(records) => {
             program.properties.iter().filter(|property| program.is_global(property)).find_map(
@@ -137,8 +137,7 @@ fn is_violated_now(
 }
 
 /// Like [`check_violation`], with an existing simulation that is reset first.
-// RENAME: check_violation_in
-pub fn violation(
+pub fn check_violation_in(
     simulation: &mut Simulation<'_>,
     schedule: &Schedule,
     property: &Property,
@@ -150,7 +149,7 @@ pub fn violation(
         return Err(ClaimError::NotFinite);
     }
 
-    simulation.restart();
+    simulation.reset();
     let program = simulation.program();
     let records = take_steps(simulation, schedule.stem.iter(), 0)?;
     let facts: Vec<String> = if program.relation(property.relation).observer {
@@ -181,7 +180,7 @@ fn eventual_violation(
     property: &Property,
 ) -> Result<Violation, ClaimError> {
     let LassoRun { mut records, mut stem, .. } =
-        lasso(simulation, schedule).map_err(ClaimError::Lasso)?;
+        check_lasso_in(simulation, schedule).map_err(ClaimError::Lasso)?;
     let second_iteration = records.len();
 
     // Take the loop a second time, and note its first snapshot that contradicts the property.
@@ -197,14 +196,14 @@ fn eventual_violation(
         };
         if is_contradicted && contradiction.is_none() {
             let snapshot = simulation.snapshot(property.relation, true).ok().flatten();
-            let difference = snapshot.and_then(|facts| simulation.program().difference(&facts));
+            let difference = snapshot.and_then(|facts| simulation.program().replica_difference(&facts));
             contradiction = Some((offset, facts, difference));
         }
     }
     let (offset, facts, difference) = contradiction.ok_or(ClaimError::NotViolated(*property))?;
 
     // If the first iteration already shows the same, the second one is not needed.
-    simulation.restart();
+    simulation.reset();
     let prefix = take_steps(simulation, schedule.steps().take(stem + offset + 1), 0)?;
     let in_first_iteration = observed(simulation, property, prefix.last(), prefix.len())?;
     if in_first_iteration.as_ref() == Some(&facts) {
@@ -227,7 +226,7 @@ fn observed(
     let (node, step) = last.map(|last| (last.node, last.step)).unwrap_or_default();
     let snapshot =
         simulation.snapshot(property.relation, property.kind.is_eventual()).map_err(|error| {
-            let why = Impossible::Observe(error);
+            let why = StepError::Observe(error);
             ImpossibleStep { index: steps.saturating_sub(1), node, step, why }
         })?;
     Ok(snapshot.map(|facts| facts.iter().map(|fact| program.show_global_fact(fact)).collect()))

@@ -6,12 +6,12 @@
 //! examples and theorems have answered all goals, a task without goals may still have to rule out
 //! runtime errors, because a program that has one has no answer.
 
-use crate::knowledge::{ErrorFree, Evidence, Knowledge, Status, StopReason};
-use crate::plan::{Clock, Plan, Until};
+use crate::knowledge::{ErrorFree, Evidence, Knowledge, KnownStatus, StopReason};
+use crate::plan::{WorkClock, Plan, StopCondition};
 use crate::problem::{Goal, Goals, InputDomain, Problem};
 use crate::simplify::choice::ChoiceComparison;
 use crate::simplify::{invariants, simplified};
-use crate::task::{Detail, ProgramArena, Task, TaskEnd};
+use crate::task::{OutcomeDetail, ProgramArena, Task, TaskEnd};
 use dedalus::program::{Feature, Program};
 use semantics::budget::{Bound, Budget};
 use std::borrow::Cow;
@@ -102,7 +102,7 @@ impl<'d> Agenda<'d> {
             return Some("a rule fails with a runtime error");
         }
 
-        let ends_at_violation = self.plan.until <= Until::Violated;
+        let ends_at_violation = self.plan.until <= StopCondition::Violated;
         if ends_at_violation && known.has_violation() {
             return Some("a property is violated");
         }
@@ -123,25 +123,25 @@ impl<'d> Agenda<'d> {
     /// Returns whether a divergence is a reason to give up on the properties that are still open.
     fn ends_at_divergence(&self, known: &Knowledge) -> bool {
         match self.plan.until {
-            Until::Refuted => true,
-            Until::Violated => {
+            StopCondition::Refuted => true,
+            StopCondition::Violated => {
                 let program = &self.problem.program;
                 let open = known.open_among(&self.problem.goals).properties;
                 let is_key = |&index: &usize| program.is_implicit_key(&program.properties[index]);
                 !open.is_empty() && open.iter().all(is_key)
             }
-            Until::AllDecided | Until::AllContested => false,
+            StopCondition::AllDecided | StopCondition::AllContested => false,
         }
     }
 
     /// Returns the goals for a search that starts now, or `None` if no search is needed. They are
     /// empty if the search only has to rule out runtime errors.
-    fn wanted_goals(&self, known: &Knowledge, clock: Clock) -> Option<Goals> {
+    fn wanted_goals(&self, known: &Knowledge, clock: WorkClock) -> Option<Goals> {
         let goals = &self.problem.goals;
         let mut wanted = known.open_among(goals);
 
         // A list of all models or contested facts needs a search even after a divergence is known.
-        let lists_contested = goals.outcome && self.plan.until == Until::AllContested;
+        let lists_contested = goals.outcome && self.plan.until == StopCondition::AllContested;
         if (lists_contested || self.plan.search.lists_all_models()) && !known.outcome.holds() {
             wanted.outcome = true;
         }
@@ -154,7 +154,7 @@ impl<'d> Agenda<'d> {
     }
 
     /// Returns whether a search must still rule out runtime errors.
-    fn must_rule_out_errors(&self, known: &Knowledge, clock: Clock) -> bool {
+    fn must_rule_out_errors(&self, known: &Knowledge, clock: WorkClock) -> bool {
         let is_refuted = self.problem.goals.iter().any(|goal| known.status(goal).fails());
         if is_refuted || known.bound().is_some() {
             return false;
@@ -169,7 +169,7 @@ impl<'d> Agenda<'d> {
     }
 
     /// Returns why the current task no longer fits what is wanted, or `None` if it still does.
-    pub fn why_outdated(&self, known: &Knowledge, clock: Clock) -> Option<&'static str> {
+    pub fn why_outdated(&self, known: &Knowledge, clock: WorkClock) -> Option<&'static str> {
         let purpose = self.purpose.as_ref()?;
         match self.wanted_goals(known, clock) {
             Some(wanted) if wanted == purpose.wanted => None,
@@ -179,7 +179,7 @@ impl<'d> Agenda<'d> {
     }
 
     /// Sets the current task, unless no further search is needed or none would help.
-    pub fn start_next_task(&mut self, known: &Knowledge, clock: Clock) {
+    pub fn start_next_task(&mut self, known: &Knowledge, clock: WorkClock) {
         if self.is_closed {
             return;
         }
@@ -214,8 +214,8 @@ impl<'d> Agenda<'d> {
             Cow::Owned(derived) => self.programs.alloc(derived),
         };
         let mut options = self.plan.search;
-        if self.plan.until == Until::AllContested {
-            options.detail = options.detail.max(Detail::Facts);
+        if self.plan.until == StopCondition::AllContested {
+            options.detail = options.detail.max(OutcomeDetail::Facts);
         }
         let budget = self.budget.after(known.statistics.states, known.statistics.transitions);
 
@@ -233,7 +233,7 @@ impl<'d> Agenda<'d> {
         &self,
         wanted: Goals,
         known: &Knowledge,
-        clock: Clock,
+        clock: WorkClock,
     ) -> (Purpose, Cow<'d, Program>) {
         let program = &*self.problem.program;
         let narrowed = wanted.narrow(program);
@@ -295,14 +295,14 @@ impl<'d> Agenda<'d> {
 
 /// Returns whether the search for `goals` that found this evidence has covered all runs.
 fn covers_all_runs(evidence: &Evidence, goals: &Goals) -> bool {
-    if evidence.cut.is_some() {
+    if evidence.stop_reason.is_some() {
         return false;
     }
 
     // A search that has refuted all its goals may end early without saying so. After a
     // counterexample, we therefore need some result that only a search of all runs can give.
     let has_counterexample = evidence.has_violation() || evidence.outcome.fails();
-    let has_result_about_all_runs = evidence.properties.iter().any(Status::holds)
+    let has_result_about_all_runs = evidence.properties.iter().any(KnownStatus::holds)
         || (goals.outcome && evidence.certain.is_some());
     !has_counterexample || has_result_about_all_runs
 }

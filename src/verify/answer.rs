@@ -6,15 +6,15 @@
 mod replay;
 mod verdict;
 
-use crate::knowledge::{Evidence, Knowledge, Reason, Status, StopReason};
+use crate::knowledge::{Evidence, Knowledge, HoldsBy, KnownStatus, StopReason};
 use crate::problem::{Goal, Goals, InputDomain, Problem};
 use crate::restriction::{self, Restriction};
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::schedule::Schedule;
 use replay::replay_divergence;
 pub(crate) use replay::replay_violation;
-pub use replay::{ReplayedViolation, Witness};
-use search::system::Stop;
+pub use replay::{ReplayedViolation, ReplayedDivergence};
+use search::system::TransitionError;
 use semantics::budget::{Bound, Budget};
 use std::collections::BTreeSet;
 use tracing::info;
@@ -25,15 +25,14 @@ use verdict::{Judgment, judge};
 #[derive(Debug, Clone)]
 pub struct RuntimeFailure {
     /// The rule and the error.
-    pub error: Stop,
+    pub error: TransitionError,
     /// A shortest run to the error that the search found. Its last step is the one that fails.
     pub schedule: Schedule,
 }
 
 /// A verdict with everything that supports it.
 #[derive(Debug, Clone)]
-// RENAME: ProblemAnswer
-pub struct Answer {
+pub struct ProblemAnswer {
     /// The verdict on all goals together.
     pub verdict: Verdict,
     /// The instances to which the verdict applies.
@@ -48,7 +47,7 @@ pub struct Answer {
     /// be computed.
     pub known: Knowledge,
     /// Two runs with different outcomes.
-    pub witness: Option<Witness>,
+    pub witness: Option<ReplayedDivergence>,
     /// The violations found, in the order in which the properties are declared.
     pub violations: Vec<ReplayedViolation>,
     /// A run for each `reachable` property that holds, in the same order. It ends with a fact of
@@ -57,8 +56,7 @@ pub struct Answer {
     pub examples: Vec<ReplayedViolation>,
     /// For an answer about [many cases](crate::family): the goals that fail in any of them, each
     /// with the text of the first such case. It need not be the case whose runs this answer shows.
-    // RENAME: failing_cases
-    pub elsewhere: Vec<(Goal, String)>,
+    pub failing_cases: Vec<(Goal, String)>,
     /// What each job did, in the order in which they began. It is empty for an answer that sums up
     /// many instances.
     pub jobs: Vec<JobSummary>,
@@ -85,7 +83,7 @@ pub enum GoalStatus<'a> {
     /// The question was not decided.
     Open,
     /// The goal holds.
-    Holds(Reason),
+    Holds(HoldsBy),
     /// The runs of the answer refute the goal.
     Fails,
     /// The goal fails for this other instance or valuation.
@@ -103,7 +101,7 @@ impl GoalStatus<'_> {
     }
 }
 
-impl Answer {
+impl ProblemAnswer {
     /// Replays the divergence of `known`, if it has one, and derives the verdict. `violations` has
     /// the violations of `known`, which must have been replayed already.
     pub(crate) fn new(
@@ -111,7 +109,7 @@ impl Answer {
         mut known: Evidence,
         mut violations: Vec<ReplayedViolation>,
         budget: &Budget,
-    ) -> Answer {
+    ) -> ProblemAnswer {
         let program = &*problem.program;
         let mut witness = None;
         if problem.goals.outcome
@@ -121,8 +119,8 @@ impl Answer {
                 Ok(replayed) => witness = Some(replayed),
                 Err(reason) => {
                     info!(%reason, "discarding a divergence whose replay did not finish");
-                    known.outcome = Status::Open;
-                    known.cut = Some(reason);
+                    known.outcome = KnownStatus::Open;
+                    known.stop_reason = Some(reason);
                 }
             }
         }
@@ -130,7 +128,7 @@ impl Answer {
         if program.broken_law().is_some() {
             info!("discarding all evidence: a program that breaks a lattice law has no meaning");
             known = Evidence {
-                cut: Some(StopReason::Bound(Bound::Law)),
+                stop_reason: Some(StopReason::Bound(Bound::Law)),
                 statistics: known.statistics,
                 ..Evidence::open(program)
             };
@@ -142,7 +140,7 @@ impl Answer {
             program.properties.iter().position(|property| *property == violation.property)
         });
         let Judgment { verdict, scope, basis } = judge(problem, &known, budget);
-        Answer {
+        ProblemAnswer {
             verdict,
             scope,
             basis,
@@ -152,7 +150,7 @@ impl Answer {
             witness,
             violations,
             examples: Vec::new(),
-            elsewhere: Vec::new(),
+            failing_cases: Vec::new(),
             jobs: Vec::new(),
         }
     }
@@ -163,12 +161,12 @@ impl Answer {
             return GoalStatus::NotAsked;
         }
 
-        let failure_elsewhere = self.elsewhere.iter().find(|(failing, _)| *failing == goal);
+        let failure_elsewhere = self.failing_cases.iter().find(|(failing, _)| *failing == goal);
         match (self.known.status(goal), failure_elsewhere) {
-            (Status::Fails(()), _) => GoalStatus::Fails,
+            (KnownStatus::Fails(()), _) => GoalStatus::Fails,
             (_, Some((_, case))) => GoalStatus::FailsFor(case),
-            (Status::Holds(reason), None) => GoalStatus::Holds(reason),
-            (Status::Open, None) => GoalStatus::Open,
+            (KnownStatus::Holds(reason), None) => GoalStatus::Holds(reason),
+            (KnownStatus::Open, None) => GoalStatus::Open,
         }
     }
 

@@ -4,10 +4,10 @@
 //! A divergence is replayed later, when the answer is created, because only the shortest is shown.
 
 use crate::answer::{ReplayedViolation, replay_violation};
-use crate::knowledge::{Evidence, Status, StopReason};
+use crate::knowledge::{Evidence, KnownStatus, StopReason};
 use crate::problem::{Goals, Problem};
 use dedalus::program::{Program, PropertyKind};
-use prover::audit::cross_examine;
+use prover::audit::audit_proof;
 use semantics::budget::Budget;
 use tracing::{debug, info};
 
@@ -50,7 +50,7 @@ impl Replays {
 
         match replay_violation(program, index, run, budget) {
             Ok(violation) => {
-                evidence.properties[index] = Status::Fails(violation.schedule.clone());
+                evidence.properties[index] = KnownStatus::Fails(violation.schedule.clone());
                 self.violations.push(violation);
             }
             Err(reason) => discard_unconfirmed_run(evidence, index, reason),
@@ -86,7 +86,7 @@ impl Replays {
 }
 
 fn discard_run(evidence: &mut Evidence, property: usize) {
-    evidence.properties[property] = Status::Open;
+    evidence.properties[property] = KnownStatus::Open;
     evidence.examples.remove(&property);
 }
 
@@ -112,11 +112,11 @@ pub(crate) fn audit_proofs(evidence: Evidence, problem: &Problem<'_>, budget: &B
     // Only the prover can prove a property, since the other theorems are about confluence.
     let uses_prover = !proved.properties.is_empty() || outcome_theorem == Some(prover::THEOREM);
     let budget = budget.with_grace_period();
-    let audit = cross_examine(problem.proof_task(&proved), uses_prover, &budget);
+    let audit = audit_proof(problem.proof_task(&proved), uses_prover, &budget);
     match (audit, budget.check()) {
         (Ok(audit), Ok(())) => {
             debug!(goals = ?proved, "the proofs have passed the audit");
-            Evidence { unexamined: audit.unexamined, ..evidence }
+            Evidence { unaudited_rules: audit.unexamined, ..evidence }
         }
         (Ok(_), Err(limit)) => {
             info!(goals = ?proved, %limit, "withdrawing proofs, because their audit hit a limit");

@@ -22,7 +22,7 @@
 //! copy(X)@next :- copy(X);               (dropped, since it derives only what it reads)
 //! ```
 
-use analysis::{Class, Dependencies, ReasonKind, classify, strata};
+use analysis::{Class, Dependencies, ExclusionKind, classify, strata};
 use dedalus::program::{
     Atom, Destination, Expr, Fact, Head, HeadTerm, LocatedFact, NegatedTerm, NodeId, Program,
     Relation, RelationId, Rule, RuleId, RuleKind, Term, Value, VariableId,
@@ -66,7 +66,7 @@ pub fn stratified_model(
 ) -> Option<Result<BTreeSet<LocatedFact>, EvalError>> {
     let dependencies = Dependencies::of(program);
     let classification = classify(program, &dependencies);
-    if classification.against(Class::DedalusS).any(|reason| reason.kind != ReasonKind::Merges) {
+    if classification.against(Class::DedalusS).any(|reason| reason.kind != ExclusionKind::Merges) {
         return None;
     }
 
@@ -92,7 +92,7 @@ fn compute_model(
     let mut evaluator = SemiNaive::new(&global.program, Budget { max_facts, ..budget.clone() });
     let input = intern_input(program, evaluator.facts_mut());
     let step = evaluator
-        .step_ids(NodeId(0), &input)
+        .step_interned(NodeId(0), &input)
         .map_err(|error| global.original_error(error, budget))?;
 
     let outputs: BTreeSet<RelationId> = program.outputs.iter().copied().collect();

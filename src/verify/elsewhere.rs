@@ -3,25 +3,23 @@
 //! `prove` asks about all instances, so any of them can refute a goal. It tries random ones, and
 //! enumerates the [small ones](crate::instances).
 
-use crate::answer::Answer;
-use crate::read::Read;
+use crate::answer::ProblemAnswer;
+use crate::read::ReadResult;
 use semantics::budget::Bound;
 use std::fmt;
 
 /// An instance or a valuation that refutes a goal, and whose runs an answer shows.
 #[derive(Debug)]
-// RENAME: RefutingCase
-pub struct Found {
+pub struct RefutingCase {
     /// The text of its instance or of its valuation.
     pub text: String,
     /// The program of the case.
-    pub read: Read,
+    pub read: ReadResult,
 }
 
 /// The maximum size of instances.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-// RENAME: InstanceBounds
-pub struct Bounds {
+pub struct InstanceBounds {
     /// The maximum number of nodes.
     pub nodes: usize,
     /// The maximum number of values in a column, in addition to the constants that rules name
@@ -33,25 +31,23 @@ pub struct Bounds {
     pub steps: usize,
 }
 
-impl fmt::Display for Bounds {
+impl fmt::Display for InstanceBounds {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Bounds { nodes, values, facts, steps } = self;
+        let InstanceBounds { nodes, values, facts, steps } = self;
         write!(f, "nodes<={nodes}, values<={values}, facts<={facts}, steps<={steps}")
     }
 }
 
 /// The instances that were searched.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-// RENAME: SearchedInstances
-pub struct Searched {
+pub struct SearchedInstances {
     /// The bounds on their size.
-    pub bounds: Bounds,
+    pub bounds: InstanceBounds,
     /// The number of checked instances. Instances that differ only in names count once.
     pub instances: usize,
     /// The number of these instances in which a rule fails with a runtime error before a violation
     /// is found. They have no verdict.
-    // RENAME: with_runtime_error
-    pub erring: usize,
+    pub with_runtime_error: usize,
     /// The number of instances that were not checked, because they break an assumption, or the
     /// `key` of an input.
     pub excluded: usize,
@@ -59,15 +55,13 @@ pub struct Searched {
 
 /// The result of a search of small instances.
 #[derive(Debug)]
-// RENAME: SmallInstancesAnswer
-pub struct FamilyAnswer {
+pub struct SmallInstancesAnswer {
     /// The answer for the instance that was found, or for all instances if there is none.
-    pub answer: Answer,
+    pub answer: ProblemAnswer,
     /// The instance that refutes a goal, if there is one. The answer is about this instance.
-    // RENAME: refuting
-    pub found: Option<Found>,
+    pub refuting: Option<RefutingCase>,
     /// The instances that were searched. `None` if a theorem answered for all instances.
-    pub searched: Option<Searched>,
+    pub searched: Option<SearchedInstances>,
     /// The first limit that left a goal open in some instance, or that ended the enumeration.
     pub bound: Option<Bound>,
 }
@@ -76,10 +70,9 @@ pub struct FamilyAnswer {
 #[derive(Debug)]
 pub struct RandomCounterexample {
     /// The answer for it.
-    pub answer: Answer,
+    pub answer: ProblemAnswer,
     /// The instance.
-    // RENAME: instance
-    pub found: Found,
+    pub instance: RefutingCase,
     /// An assumption to suggest to the user: it excludes this instance, but not the program's own.
     pub assumption: Option<String>,
 }
@@ -88,29 +81,28 @@ pub struct RandomCounterexample {
 #[derive(Debug, Default)]
 pub struct OtherInstances {
     /// The small instances that were searched for a counterexample.
-    pub small: Option<Box<FamilyAnswer>>,
+    pub small: Option<Box<SmallInstancesAnswer>>,
     /// The number of random instances that were searched.
-    // RENAME: random_count
-    pub random: usize,
+    pub random_count: usize,
     /// The random instance that refutes a goal.
     pub counterexample: Option<Box<RandomCounterexample>>,
 }
 
 impl OtherInstances {
     /// Returns the instance that refutes a goal, with its answer.
-    pub fn refuting(&self) -> Option<(&Found, &Answer)> {
+    pub fn refuting(&self) -> Option<(&RefutingCase, &ProblemAnswer)> {
         if let Some(small) = &self.small
-            && let Some(instance) = &small.found
+            && let Some(instance) = &small.refuting
         {
             return Some((instance, &small.answer));
         }
         let random = self.counterexample.as_ref()?;
-        Some((&random.found, &random.answer))
+        Some((&random.instance, &random.answer))
     }
 
     pub(crate) fn merge(&mut self, later: OtherInstances) {
         self.small = later.small.or(self.small.take());
-        self.random += later.random;
+        self.random_count += later.random_count;
         self.counterexample = later.counterexample.or(self.counterexample.take());
     }
 }

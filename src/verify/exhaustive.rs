@@ -19,11 +19,11 @@ use crate::simplify::relaxation;
 use crate::statistics::SearchStatistics;
 use crate::task::{Algorithm, ProgramArena, Task};
 use dedalus::program::Feature;
-use explorer::driver::{Driver, End, Storage};
+use explorer::driver::{Driver, SearchEnd, Storage};
 use explorer::liveness::FairSearch;
-use explorer::safety::TableSearch;
+use explorer::safety::SafetySearch;
 use reference::ReferenceSearches;
-use search::explore::Progress;
+use search::explore::SearchProgress;
 use semantics::budget::Bound;
 use shorten::shorten_violations;
 use tracing::{debug, info};
@@ -38,7 +38,7 @@ pub(crate) struct ExhaustiveSearch<'d> {
     /// The algorithms that have been started, in order.
     pub algorithms: Vec<Algorithm>,
     /// The size of the current algorithm's search after the latest step.
-    pub progress: Progress,
+    pub progress: SearchProgress,
     /// The transitions of all algorithms together.
     pub work: usize,
     /// The part of `work` that came from a checkpoint.
@@ -48,7 +48,7 @@ pub(crate) struct ExhaustiveSearch<'d> {
 enum Stage<'d> {
     /// The next step starts this algorithm.
     Start(Algorithm),
-    Safety(Box<Driver<TableSearch<'d>>>),
+    Safety(Box<Driver<SafetySearch<'d>>>),
     Liveness(Box<Driver<FairSearch<'d>>>),
     Reference(Box<ReferenceSearches<'d>>),
     /// The reference search has left facts undecided. Before it counts more copies, it waits for a
@@ -70,15 +70,15 @@ impl Stage<'_> {
         }
     }
 
-    fn progress(&self) -> Progress {
+    fn progress(&self) -> SearchProgress {
         match self {
-            Stage::Start(_) | Stage::Ended(_) => Progress::default(),
+            Stage::Start(_) | Stage::Ended(_) => SearchProgress::default(),
             Stage::Safety(driver) => driver.progress,
             Stage::Liveness(driver) => driver.progress,
             Stage::Reference(reference) => reference.progress(),
             // A violation in the relaxed program says nothing about the original.
             Stage::Relaxed { relaxed, .. } => {
-                Progress { violates_invariant: false, ..relaxed.progress }
+                SearchProgress { violates_invariant: false, ..relaxed.progress }
             }
         }
     }
@@ -92,7 +92,7 @@ impl<'d> ExhaustiveSearch<'d> {
             programs,
             liveness_evidence: None,
             algorithms: Vec::new(),
-            progress: Progress::default(),
+            progress: SearchProgress::default(),
             work: 0,
             restored_work: 0,
         }
@@ -141,7 +141,7 @@ impl<'d> ExhaustiveSearch<'d> {
         }
     }
 
-    fn record_progress(&mut self, progress: Progress) {
+    fn record_progress(&mut self, progress: SearchProgress) {
         // The count drops to 0 between two searches.
         self.work += progress.transitions.saturating_sub(self.progress.transitions);
         self.progress = progress;
@@ -168,7 +168,7 @@ impl<'d> ExhaustiveSearch<'d> {
 
     fn step_safety(
         &mut self,
-        mut driver: Box<Driver<TableSearch<'d>>>,
+        mut driver: Box<Driver<SafetySearch<'d>>>,
         storage: &mut Storage<'_>,
         dismiss: bool,
     ) -> Stage<'d> {
@@ -177,7 +177,7 @@ impl<'d> ExhaustiveSearch<'d> {
 
         // The safety search lets each node run far ahead through steps that no other node notices,
         // so it meets these limits early. Another search may find a violation before them.
-        if let End::Bound(limit) = end
+        if let SearchEnd::Bound(limit) = end
             && matches!(limit, Bound::Copies | Bound::Facts | Bound::Integer | Bound::Value)
         {
             info!(%limit, "falling back on the liveness search: the safety search hit a limit");
@@ -226,7 +226,7 @@ impl<'d> ExhaustiveSearch<'d> {
         // The answer will report the size of the reference search, so only the totals are kept.
         let SearchStatistics { searches, local_steps, .. } = evidence.statistics;
         let statistics = SearchStatistics { searches, local_steps, ..SearchStatistics::default() };
-        self.liveness_evidence = Some(Evidence { cut: None, statistics, ..evidence });
+        self.liveness_evidence = Some(Evidence { stop_reason: None, statistics, ..evidence });
         Stage::Start(Algorithm::Reference)
     }
 

@@ -6,18 +6,18 @@
 //! answer can show the runs of one case only. This is the first case with a violation, or else the
 //! first one with a divergence.
 
-use crate::answer::{Answer, Basis, GoalStatus, RuntimeFailure, Verdict};
-pub use crate::elsewhere::Found;
-use crate::knowledge::{ErrorFree, Evidence, Knowledge, Status, StopReason};
-use crate::plan::{Plan, Until};
+use crate::answer::{ProblemAnswer, Basis, GoalStatus, RuntimeFailure, Verdict};
+pub use crate::elsewhere::RefutingCase;
+use crate::knowledge::{ErrorFree, Evidence, Knowledge, KnownStatus, StopReason};
+use crate::plan::{Plan, StopCondition};
 use crate::problem::{Goal, Problem};
-use crate::read::Read;
-use crate::scheduler::{Context, Storage, decide_in};
+use crate::read::ReadResult;
+use crate::scheduler::{SchedulerContext, Storage, decide_in};
 use crate::statistics::SearchStatistics;
 use analysis::Analysis;
 use dedalus::program::Program;
 use itertools::Itertools;
-use search::explore::Progress;
+use search::explore::SearchProgress;
 use semantics::budget::{Bound, Budget};
 use std::cell::RefCell;
 use tracing::{info, info_span};
@@ -30,18 +30,17 @@ pub(crate) const SIMULATION_WORK: usize = 1 << 16;
 
 /// Callbacks for what happens while the cases of a family are decided. A closure can serve as a
 /// watcher that only receives the progress.
-// RENAME: CaseWatcher
-pub trait Watcher {
+pub trait CaseWatcher {
     /// Gets the progress of a search.
-    fn progress(&mut self, progress: Progress);
+    fn progress(&mut self, progress: SearchProgress);
 
     /// Gets the answer so far whenever a counterexample is found, with the text and the program of
     /// its case.
-    fn counterexample(&mut self, _answer: &Answer, _text: &str, _read: &Read) {}
+    fn counterexample(&mut self, _answer: &ProblemAnswer, _text: &str, _read: &ReadResult) {}
 }
 
-impl<F: FnMut(Progress)> Watcher for F {
-    fn progress(&mut self, progress: Progress) {
+impl<F: FnMut(SearchProgress)> CaseWatcher for F {
+    fn progress(&mut self, progress: SearchProgress) {
         self(progress);
     }
 }
@@ -50,7 +49,7 @@ impl<F: FnMut(Progress)> Watcher for F {
 pub(crate) struct FailedCase {
     pub failure: Box<RuntimeFailure>,
     /// The latest answer with a violation, if one was confirmed before the error.
-    pub earlier_violation: Option<Box<Answer>>,
+    pub earlier_violation: Option<Box<ProblemAnswer>>,
 }
 
 /// What is known about the cases so far.
@@ -63,7 +62,7 @@ pub(crate) struct Family<'f> {
     /// The goals that fail in some case, each with the text of the first one.
     failing: Vec<(Goal, String)>,
     /// The refuting case whose runs the final answer will show, with its own answer.
-    refutation: Option<(Answer, Found)>,
+    refutation: Option<(ProblemAnswer, RefutingCase)>,
     /// The first limit that left a goal open in some case.
     bound: Option<Bound>,
     statistics: SearchStatistics,
@@ -95,18 +94,18 @@ impl<'f> Family<'f> {
     pub fn decide_case(
         &self,
         text: &str,
-        read: &Read,
+        read: &ReadResult,
         budget: &Budget,
-        watcher: &mut dyn Watcher,
-    ) -> Result<Answer, FailedCase> {
+        watcher: &mut dyn CaseWatcher,
+    ) -> Result<ProblemAnswer, FailedCase> {
         let _span = info_span!("case", text).entered();
-        let (program, analysis) = readable(read, text);
-        let problem = self.problem.instance(program, analysis);
+        let (program, analysis) = expect_program(read, text);
+        let problem = self.problem.for_instance(program, analysis);
 
         // Both callbacks need the watcher.
         let watcher = RefCell::new(watcher);
         let mut earlier_violation = None;
-        let context = Context {
+        let context = SchedulerContext {
             budget,
             storage: Storage::Memory,
             watch: &mut |progress| watcher.borrow_mut().progress(progress),
@@ -129,10 +128,10 @@ impl<'f> Family<'f> {
 
     /// Returns what the counterexamples of one case say about the family. No goal holds yet, since
     /// later cases may refute it.
-    fn interim_answer(&self, case_answer: &Answer) -> Answer {
+    fn interim_answer(&self, case_answer: &ProblemAnswer) -> ProblemAnswer {
         let mut interim = reopen_goals(case_answer.clone(), self.problem.goals.iter());
         interim.restrictions.clear();
-        interim.elsewhere.clone_from(&self.failing);
+        interim.failing_cases.clone_from(&self.failing);
         interim
     }
 
@@ -143,8 +142,8 @@ impl<'f> Family<'f> {
     pub fn add_case(
         &mut self,
         text: &str,
-        read: Read,
-        answer: Answer,
+        read: ReadResult,
+        answer: ProblemAnswer,
         unsettled: Option<Bound>,
     ) -> Verdict {
         let verdict = answer.verdict;
@@ -163,14 +162,14 @@ impl<'f> Family<'f> {
             Some((best, _)) => best.verdict == Verdict::Diffluent && verdict == Verdict::Violated,
         };
         if is_best_refutation {
-            self.refutation = Some((answer, Found { text: text.to_string(), read }));
+            self.refutation = Some((answer, RefutingCase { text: text.to_string(), read }));
         }
 
         if verdict.is_positive() && unsettled.is_some() { Verdict::Inconclusive } else { verdict }
     }
 
     /// Keeps only the goals that also hold in a new case, and records the limit that it reached.
-    fn update_holding(&mut self, answer: &Answer, unsettled: Option<Bound>) {
+    fn update_holding(&mut self, answer: &ProblemAnswer, unsettled: Option<Bound>) {
         self.holding.retain(|&goal| matches!(answer.goal_status(goal), GoalStatus::Holds(_)));
 
         if let Basis::Bound(bound) = answer.basis {
@@ -187,7 +186,7 @@ impl<'f> Family<'f> {
         }
     }
 
-    fn update_failing(&mut self, answer: &Answer, text: &str) {
+    fn update_failing(&mut self, answer: &ProblemAnswer, text: &str) {
         for goal in answer.goals.iter() {
             let has_failed_before = self.failing.iter().any(|(failing, _)| *failing == goal);
             if answer.goal_status(goal) == GoalStatus::Fails && !has_failed_before {
@@ -197,15 +196,15 @@ impl<'f> Family<'f> {
     }
 
     /// Returns whether the plan needs no further case after the one with this answer.
-    fn can_stop_after(&self, answer: &Answer) -> bool {
+    fn can_stop_after(&self, answer: &ProblemAnswer) -> bool {
         if self.plan.search.lists_all_models() {
             return false;
         }
         let all_goals_fail = self.failing.len() == answer.goals.count();
         match self.plan.until {
-            Until::Refuted => !self.failing.is_empty(),
-            Until::Violated => answer.verdict == Verdict::Violated || all_goals_fail,
-            Until::AllDecided | Until::AllContested => all_goals_fail,
+            StopCondition::Refuted => !self.failing.is_empty(),
+            StopCondition::Violated => answer.verdict == Verdict::Violated || all_goals_fail,
+            StopCondition::AllDecided | StopCondition::AllContested => all_goals_fail,
         }
     }
 
@@ -235,7 +234,7 @@ impl<'f> Family<'f> {
 
     /// Returns the answer for the family, and the case whose runs it shows. `enumeration_limit` is
     /// the limit that kept the caller from adding all cases, if any.
-    pub fn finish(mut self, enumeration_limit: Option<Bound>) -> (Answer, Option<Found>) {
+    pub fn finish(mut self, enumeration_limit: Option<Bound>) -> (ProblemAnswer, Option<RefutingCase>) {
         let may_lack_cases = enumeration_limit.is_some() || self.is_over;
         if may_lack_cases {
             self.holding.clear();
@@ -249,11 +248,11 @@ impl<'f> Family<'f> {
         let answer = reopen_goals(case_answer, unproved);
         let mut known = answer.known.into_evidence();
         known.statistics = self.statistics;
-        (Answer { known: Knowledge::new(known), elsewhere: self.failing, ..answer }, Some(case))
+        (ProblemAnswer { known: Knowledge::new(known), failing_cases: self.failing, ..answer }, Some(case))
     }
 
     /// Returns the answer for a family in which no case has a counterexample.
-    fn unrefuted_answer(&self, enumeration_limit: Option<Bound>) -> Answer {
+    fn unrefuted_answer(&self, enumeration_limit: Option<Bound>) -> ProblemAnswer {
         let mut known = Evidence::open(&self.problem.program);
         known.statistics = self.statistics;
         match self.bound.or(enumeration_limit) {
@@ -264,16 +263,16 @@ impl<'f> Family<'f> {
 
         for &goal in &self.holding {
             match goal {
-                Goal::Outcome => known.outcome = Status::EXPLORED,
-                Goal::Property(index) => known.properties[index] = Status::EXPLORED,
+                Goal::Outcome => known.outcome = KnownStatus::EXPLORED,
+                Goal::Property(index) => known.properties[index] = KnownStatus::EXPLORED,
             }
         }
-        Answer::new(self.problem, known, Vec::new(), self.budget)
+        ProblemAnswer::new(self.problem, known, Vec::new(), self.budget)
     }
 }
 
 /// Forgets that these goals hold. Those that fail keep their counterexamples.
-fn reopen_goals(answer: Answer, goals: impl Iterator<Item = Goal>) -> Answer {
+fn reopen_goals(answer: ProblemAnswer, goals: impl Iterator<Item = Goal>) -> ProblemAnswer {
     let mut known = answer.known.into_evidence();
     for goal in goals {
         match goal {
@@ -281,12 +280,12 @@ fn reopen_goals(answer: Answer, goals: impl Iterator<Item = Goal>) -> Answer {
             Goal::Property(index) => reopen_if_holds(&mut known.properties[index]),
         }
     }
-    Answer { known: Knowledge::new(known), ..answer }
+    ProblemAnswer { known: Knowledge::new(known), ..answer }
 }
 
-fn reopen_if_holds<C>(status: &mut Status<C>) {
+fn reopen_if_holds<C>(status: &mut KnownStatus<C>) {
     if status.holds() {
-        *status = Status::Open;
+        *status = KnownStatus::Open;
     }
 }
 
@@ -294,8 +293,7 @@ fn reopen_if_holds<C>(status: &mut Status<C>) {
 ///
 /// # Panics
 /// Panics if it has errors. That is an internal error.
-// RENAME: expect_program
-pub fn readable<'a>(read: &'a Read, text: &str) -> &'a (Program, Analysis) {
+pub fn expect_program<'a>(read: &'a ReadResult, text: &str) -> &'a (Program, Analysis) {
     let Some(program) = &read.program else {
         let messages = read.diagnostics.iter().map(|diagnostic| &diagnostic.message).join("; ");
         panic!("internal error: a case that cannot be read: {text}: {messages}")

@@ -1,15 +1,15 @@
 //! Searches the runs of one instance, for questions that need its ultimate models and not a
 //! verdict.
 
-use crate::knowledge::{Ending, Evidence, UltimateModel};
+use crate::knowledge::{RunEnding, Evidence, UltimateModel};
 use crate::plan::Plan;
 use crate::problem::Problem;
-use crate::scheduler::{Context, search_without_replay};
-pub use crate::task::{Detail, Options};
+use crate::scheduler::{SchedulerContext, search_without_replay};
+pub use crate::task::{OutcomeDetail, ExhaustiveOptions};
 use crate::task::{Task, WantedRun};
 use dedalus::program::Program;
 use dedalus::schedule::Schedule;
-use search::explore::Progress;
+use search::explore::SearchProgress;
 use semantics::budget::Budget;
 
 /// Searches all runs of `program` for its ultimate models and its violations. It ignores `choice`,
@@ -17,14 +17,14 @@ use semantics::budget::Budget;
 pub fn explore_instance(
     program: &Program,
     budget: &Budget,
-    options: Options,
-    watch: &mut dyn FnMut(Progress),
+    options: ExhaustiveOptions,
+    watch: &mut dyn FnMut(SearchProgress),
 ) -> Evidence {
-    explore_instance_in(program, options, Context::new(budget, watch))
+    explore_instance_in(program, options, SchedulerContext::new(budget, watch))
 }
 
 /// Like [`explore_instance`], in a given context.
-pub fn explore_instance_in(program: &Program, options: Options, context: Context<'_>) -> Evidence {
+pub fn explore_instance_in(program: &Program, options: ExhaustiveOptions, context: SchedulerContext<'_>) -> Evidence {
     search_task(Task::new(program, options, context.budget.clone()), context)
 }
 
@@ -34,18 +34,18 @@ pub fn run_with_model(
     program: &Program,
     model: &UltimateModel,
     budget: &Budget,
-    options: Options,
-    watch: &mut dyn FnMut(Progress),
+    options: ExhaustiveOptions,
+    watch: &mut dyn FnMut(SearchProgress),
 ) -> Option<Schedule> {
-    let ending = Ending { model: model.clone(), ..Ending::default() };
+    let ending = RunEnding { model: model.clone(), ..RunEnding::default() };
     let mut task = Task::new(program, options, budget.clone());
     task.wanted_run = Some(WantedRun { ending, is_exact: false });
-    search_task(task, Context::new(budget, watch)).run
+    search_task(task, SchedulerContext::new(budget, watch)).run
 }
 
-fn search_task(task: Task<'_>, context: Context<'_>) -> Evidence {
-    let analysis = analysis::analyse(task.program);
+fn search_task(task: Task<'_>, context: SchedulerContext<'_>) -> Evidence {
+    let analysis = analysis::analyze(task.program);
     let problem = Problem::new(task.program, &analysis);
-    let plan = Plan::CHECK.searching(task.options);
+    let plan = Plan::CHECK.with_search_options(task.options);
     search_without_replay(&problem, plan, Some(task), context)
 }

@@ -11,11 +11,11 @@ mod enumerate;
 mod universe;
 
 use crate::answer::Scope;
-pub use crate::elsewhere::{Bounds, FamilyAnswer, Searched};
-use crate::family::{FailedCase, Family, Watcher, readable};
+pub use crate::elsewhere::{InstanceBounds, SmallInstancesAnswer, SearchedInstances};
+use crate::family::{FailedCase, Family, CaseWatcher, expect_program};
 use crate::plan::Plan;
 use crate::problem::{InputDomain, Problem};
-use crate::read::bare::Bare;
+use crate::read::bare::BareProgram;
 use enumerate::{FactSet, next_level};
 use semantics::assumptions::is_excluded;
 use semantics::budget::{Bound, Budget};
@@ -23,25 +23,20 @@ use universe::{Universe, universes};
 
 /// Why small instances cannot be searched.
 #[derive(Debug, Clone, PartialEq, Eq)]
-// RENAME: SmallInstancesError
-pub enum NotSearched {
+pub enum SmallInstancesError {
     /// The program names more nodes than the bound allows.
-    // RENAME: TooManyNodes
-    Nodes,
+    TooManyNodes,
     /// The program has observer rules, which read facts of several nodes.
     Observers,
     /// A relation of the instance has a column with tuples, sets or maps, or merges values of a
     /// declared type.
     Compound,
     /// There are too many possible facts.
-    // RENAME: TooManyFacts
-    Facts,
+    TooManyFacts,
     /// In every instance, a rule fails with a runtime error.
-    // RENAME: AllFailing
-    Failing,
+    AllFailing,
     /// The assumptions exclude every instance.
-    // RENAME: AllExcluded
-    Excluded,
+    AllExcluded,
 }
 
 /// Decides a problem for the instances of its program within bounds, until it has done about as
@@ -53,20 +48,19 @@ pub enum NotSearched {
 /// # Panics
 /// Panics if the reference evaluator cannot replay a run of the answer. That is an internal error,
 /// and better than a wrong verdict.
-// RENAME: search_small_instances
-pub fn search_briefly(
+pub fn search_small_instances(
     problem: &Problem<'_>,
-    bare: &Bare,
-    (bounds, max_work): (Bounds, usize),
+    bare: &BareProgram,
+    (bounds, max_work): (InstanceBounds, usize),
     plan: Plan,
     budget: &Budget,
-    watcher: &mut dyn Watcher,
-) -> Result<FamilyAnswer, NotSearched> {
-    let universes = universes(&problem.program, &bare.named, bounds)?;
+    watcher: &mut dyn CaseWatcher,
+) -> Result<SmallInstancesAnswer, SmallInstancesError> {
+    let universes = universes(&problem.program, &bare.required_nodes, bounds)?;
     let per_instance = Problem { inputs: InputDomain::Given, ..problem.clone() };
     let mut search = InstanceSearch {
         family: Family::new(&per_instance, plan.without_proofs(), budget),
-        searched: Searched { bounds, instances: 0, erring: 0, excluded: 0 },
+        searched: SearchedInstances { bounds, instances: 0, with_runtime_error: 0, excluded: 0 },
         bare,
         budget,
         max_work,
@@ -77,10 +71,10 @@ pub fn search_briefly(
 
     if enumeration_limit.is_none() {
         if searched.instances == 0 {
-            return Err(NotSearched::Excluded);
+            return Err(SmallInstancesError::AllExcluded);
         }
-        if searched.erring == searched.instances {
-            return Err(NotSearched::Failing);
+        if searched.with_runtime_error == searched.instances {
+            return Err(SmallInstancesError::AllFailing);
         }
     }
 
@@ -89,16 +83,16 @@ pub fn search_briefly(
     if case.is_none() {
         answer.scope = Scope::Bounded;
     }
-    Ok(FamilyAnswer { answer, found: case, searched: Some(searched), bound })
+    Ok(SmallInstancesAnswer { answer, refuting: case, searched: Some(searched), bound })
 }
 
 struct InstanceSearch<'s> {
     family: Family<'s>,
-    searched: Searched,
-    bare: &'s Bare,
+    searched: SearchedInstances,
+    bare: &'s BareProgram,
     budget: &'s Budget,
     max_work: usize,
-    watcher: &'s mut dyn Watcher,
+    watcher: &'s mut dyn CaseWatcher,
 }
 
 impl InstanceSearch<'_> {
@@ -135,8 +129,8 @@ impl InstanceSearch<'_> {
     }
 
     fn check_instance(&mut self, text: &str) {
-        let read = self.bare.with(text);
-        let (program, _) = readable(&read, text);
+        let read = self.bare.with_instance(text);
+        let (program, _) = expect_program(&read, text);
         if is_excluded(program) {
             self.searched.excluded += 1;
             return;
@@ -147,7 +141,7 @@ impl InstanceSearch<'_> {
             Ok(answer) => answer,
             Err(FailedCase { earlier_violation: Some(answer), .. }) => *answer,
             Err(FailedCase { earlier_violation: None, .. }) => {
-                self.searched.erring += 1;
+                self.searched.with_runtime_error += 1;
                 return;
             }
         };

@@ -12,8 +12,8 @@ mod simulation;
 mod theorem;
 
 use crate::plan::WorkShare::{Last, Lead, Once, Retried, Steady};
-use crate::plan::{JobKind, Method, Plan, Until, WorkShare};
-use crate::task::{Detail, Options};
+use crate::plan::{JobKind, JobMethod, Plan, StopCondition, WorkShare};
+use crate::task::{OutcomeDetail, ExhaustiveOptions};
 use lead_search::LEAD_SEARCH;
 use other_instances::{RANDOM_INSTANCES, SMALL_INSTANCES, TINY_INSTANCES};
 use proofs::{CONFLUENCE_PROOF, PROOF_WITH_GUESSES, SHORT_PROOF};
@@ -81,23 +81,23 @@ impl Plan {
     /// The plan of `check` and `test`.
     pub const CHECK: Plan = Plan {
         shares: CHECK,
-        max_method: Method::Proof,
-        until: Until::Violated,
+        max_method: JobMethod::Proof,
+        until: StopCondition::Violated,
         generalizes: true,
-        cross_examines: true,
-        search: Options::DEFAULT,
+        audits_proofs: true,
+        search: ExhaustiveOptions::DEFAULT,
     };
 
     /// The plan of `explore`, which lists all ultimate models.
     pub const EXPLORE: Plan = Plan {
         shares: EXPLORE,
-        until: Until::AllContested,
-        search: Options { detail: Detail::Models, ..Options::DEFAULT },
+        until: StopCondition::AllContested,
+        search: ExhaustiveOptions { detail: OutcomeDetail::Models, ..ExhaustiveOptions::DEFAULT },
         ..Plan::CHECK
     };
 
     /// The plan of `prove`.
-    pub const PROVE: Plan = Plan { shares: PROVE, until: Until::Refuted, ..Plan::CHECK };
+    pub const PROVE: Plan = Plan { shares: PROVE, until: StopCondition::Refuted, ..Plan::CHECK };
 
     /// The plan of `prove --recheck`, for the claims of a certificate that need no query.
     pub const RECHECK: Plan = Plan {

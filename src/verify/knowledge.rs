@@ -18,10 +18,10 @@ use dedalus::schedule::Schedule;
 use dedalus::source::Span;
 pub use error_free::ErrorFree;
 pub(crate) use error_free::evaluated_observers;
-pub use explorer::liveness::Ending;
+pub use explorer::liveness::RunEnding;
 pub use explorer::system::asynchronous::profile::StateProfile;
 use semantics::budget::Bound;
-pub use status::{Divergence, Reason, RefutingRuns, Status};
+pub use status::{DivergentRuns, HoldsBy, RefutingRuns, KnownStatus};
 use std::collections::{BTreeMap, BTreeSet};
 pub use stop_reason::StopReason;
 
@@ -52,8 +52,8 @@ impl Knowledge {
 
     /// Records that another search takes over from one that was dismissed.
     pub(crate) fn forget_dismissal(&mut self) {
-        if self.0.cut == Some(StopReason::Dismissed) {
-            self.0.cut = None;
+        if self.0.stop_reason == Some(StopReason::Dismissed) {
+            self.0.stop_reason = None;
         }
     }
 
@@ -73,9 +73,9 @@ impl Knowledge {
 #[derive(Debug, Clone, Default)]
 pub struct Evidence {
     /// Whether the instance is confluent.
-    pub outcome: Status<Divergence>,
+    pub outcome: KnownStatus<DivergentRuns>,
     /// The status of each property, in the order of [`Program::properties`].
-    pub properties: Vec<Status<Schedule>>,
+    pub properties: Vec<KnownStatus<Schedule>>,
     /// The rules for which runtime errors are ruled out.
     pub error_free: ErrorFree,
     /// The facts that become permanently true in every fair run, sorted. `None` if not all runs are
@@ -100,24 +100,21 @@ pub struct Evidence {
     pub models_complete: bool,
     /// Each of `models` with each combination of crashed nodes and inputs with which it occurs.
     /// It is empty unless nodes can crash or runs are compared by their inputs.
-    pub endings: BTreeSet<Ending>,
+    pub endings: BTreeSet<RunEnding>,
     /// The runs that show `reachable` properties, by the index of their property.
     pub examples: BTreeMap<usize, Schedule>,
     /// The relations whose messages pile up, if the search stopped with [`Bound::Timely`].
-    // RENAME: piling_relations
-    pub busy: BTreeSet<RelationId>,
+    pub piling_relations: BTreeSet<RelationId>,
     /// A run with the requested ultimate model ([`crate::instance::run_with_model`]).
     pub run: Option<Schedule>,
     /// The results of the prover, one for each attempt, oldest first.
-    pub findings: Vec<prover::Findings>,
+    pub findings: Vec<prover::ProverReport>,
     /// What contradicts the first proof that was withdrawn. That is a bug in Watershed.
     pub withdrawn: Option<String>,
     /// The rules whose translation the audit of a proof could not test.
-    // RENAME: unaudited_rules
-    pub unexamined: BTreeSet<Span>,
+    pub unaudited_rules: BTreeSet<Span>,
     /// Why the latest search or replay is not complete. `None` if it is.
-    // RENAME: stop_reason
-    pub cut: Option<StopReason>,
+    pub stop_reason: Option<StopReason>,
     /// What varies most in the states of the latest search that was too large for a limit.
     pub profile: Option<Box<StateProfile>>,
     /// How much work the searches and the solver took.
@@ -127,30 +124,30 @@ pub struct Evidence {
 impl Evidence {
     /// Creates the evidence in which all goals of a program are open.
     pub fn open(program: &Program) -> Self {
-        Evidence { properties: vec![Status::Open; program.properties.len()], ..Evidence::default() }
+        Evidence { properties: vec![KnownStatus::Open; program.properties.len()], ..Evidence::default() }
     }
 
     /// Returns the status of a goal.
-    pub fn status(&self, goal: Goal) -> Status<()> {
+    pub fn status(&self, goal: Goal) -> KnownStatus<()> {
         match goal {
-            Goal::Outcome => self.outcome.summary(),
-            Goal::Property(index) => self.properties[index].summary(),
+            Goal::Outcome => self.outcome.without_runs(),
+            Goal::Property(index) => self.properties[index].without_runs(),
         }
     }
 
     /// Returns what the latest attempt of the prover has found for a goal.
-    pub fn finding(&self, goal: Goal) -> Option<&prover::Finding> {
-        self.findings.iter().rev().find_map(|findings| findings.of(goal.property()))
+    pub fn finding(&self, goal: Goal) -> Option<&prover::ProofStatus> {
+        self.findings.iter().rev().find_map(|findings| findings.status_of(goal.property()))
     }
 
     /// Returns whether some property is violated.
     pub fn has_violation(&self) -> bool {
-        self.properties.iter().any(Status::fails)
+        self.properties.iter().any(KnownStatus::fails)
     }
 
     /// Returns whether some property is open.
     pub fn has_open_property(&self) -> bool {
-        self.properties.iter().any(Status::is_open)
+        self.properties.iter().any(KnownStatus::is_open)
     }
 
     /// Returns the open ones among `goals`.
@@ -176,7 +173,7 @@ impl Evidence {
 
     /// Returns the limit that ended the latest search or replay.
     pub fn bound(&self) -> Option<Bound> {
-        if let Some(StopReason::Bound(bound)) = self.cut { Some(bound) } else { None }
+        if let Some(StopReason::Bound(bound)) = self.stop_reason { Some(bound) } else { None }
     }
 
     /// Returns whether the latest search was too large for a limit.
@@ -188,26 +185,26 @@ impl Evidence {
     }
 
     pub(crate) fn has_runtime_error(&self) -> bool {
-        matches!(self.cut, Some(StopReason::RuntimeError { .. }))
+        matches!(self.stop_reason, Some(StopReason::RuntimeError { .. }))
     }
 
     /// Records why a search or a replay has stopped, unless an equally bad or
     /// [worse](StopReason::worse) reason is recorded.
     pub(crate) fn record_stop(&mut self, reason: StopReason) {
-        self.cut = StopReason::worse(self.cut.take(), Some(reason));
+        self.stop_reason = StopReason::worse(self.stop_reason.take(), Some(reason));
     }
 
     /// Turns evidence about [`goals.narrow(program)`](Goals::narrow) into evidence about `program`.
     pub(crate) fn widen(mut self, goals: &Goals, program: &Program) -> Evidence {
-        let mut properties = vec![Status::Open; program.properties.len()];
+        let mut properties = vec![KnownStatus::Open; program.properties.len()];
         for (&index, status) in goals.properties.iter().zip(self.properties.drain(..)) {
             properties[index] = match (program.properties[index].kind, status) {
                 // `reachable r` was searched as `never r`, so its result is the opposite. If it
                 // fails, there is no run to show.
-                (PropertyKind::Reachable, Status::Holds(_)) => Status::Fails(Schedule::default()),
-                (PropertyKind::Reachable, Status::Fails(example)) => {
+                (PropertyKind::Reachable, KnownStatus::Holds(_)) => KnownStatus::Fails(Schedule::default()),
+                (PropertyKind::Reachable, KnownStatus::Fails(example)) => {
                     self.examples.insert(index, example);
-                    Status::EXPLORED
+                    KnownStatus::EXPLORED
                 }
                 (_, status) => status,
             };
@@ -224,8 +221,8 @@ impl Evidence {
             properties: self.properties,
             error_free: self.error_free,
             examples: self.examples,
-            busy: self.busy,
-            cut: self.cut,
+            piling_relations: self.piling_relations,
+            stop_reason: self.stop_reason,
             profile: self.profile,
             statistics: self.statistics,
             ..Evidence::default()
@@ -254,10 +251,10 @@ impl Evidence {
 
         self.findings.append(&mut later.findings);
         self.withdrawn = self.withdrawn.take().or(later.withdrawn);
-        self.unexamined.append(&mut later.unexamined);
+        self.unaudited_rules.append(&mut later.unaudited_rules);
 
-        self.cut = StopReason::worse(self.cut.take(), later.cut);
-        self.busy.append(&mut later.busy);
+        self.stop_reason = StopReason::worse(self.stop_reason.take(), later.stop_reason);
+        self.piling_relations.append(&mut later.piling_relations);
         self.profile = later.profile.or(self.profile.take());
         self.statistics = self.statistics.followed_by(later.statistics);
 

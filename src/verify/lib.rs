@@ -2,7 +2,7 @@
 //!
 //! A [`Problem`] is a program with its goals, and a [`Plan`] says which [`jobs`] work on it, how
 //! much, and when to stop. The [`scheduler`] interleaves the jobs in one loop. It confirms the
-//! [`Evidence`] that they return and merges it into [`Knowledge`], from which the [`Answer`]
+//! [`Evidence`] that they return and merges it into [`Knowledge`], from which the [`ProblemAnswer`]
 //! follows.
 //!
 //! | To | See |
@@ -50,7 +50,7 @@ pub mod statistics;
 mod task;
 pub mod valuations;
 
-pub use answer::{Answer, Basis, GoalStatus, RuntimeFailure, Scope, Verdict};
+pub use answer::{ProblemAnswer, Basis, GoalStatus, RuntimeFailure, Scope, Verdict};
 pub use knowledge::{Evidence, Knowledge};
 pub use plan::Plan;
 pub use problem::{Goal, Problem};

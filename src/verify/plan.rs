@@ -6,18 +6,17 @@
 //! *racing searches*, which try to finish the same search sooner in another way.
 //!
 //! Work is counted instead of timed, so that the same problem always gets the same answer. Its unit
-//! is one transition of the lead search, whose work so far serves as the [`Clock`]. A job's
+//! is one transition of the lead search, whose work so far serves as the [`WorkClock`]. A job's
 //! [`WorkShare`] says when it is due by this clock, and how much it may do.
 
 pub(crate) mod job;
 
-use crate::task::{Detail, Options};
+use crate::task::{OutcomeDetail, ExhaustiveOptions};
 pub use job::JobKind;
 
 /// When to stop, unless a limit is reached first. A greater value stops later.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-// RENAME: StopCondition
-pub enum Until {
+pub enum StopCondition {
     /// Some goal fails, or all goals are decided.
     Refuted,
     /// Some property is violated, or all goals are decided. After a divergence, the work also
@@ -31,8 +30,7 @@ pub enum Until {
 
 /// How a job gets its results. A plan that allows one method also allows those before it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-// RENAME: JobMethod
-pub enum Method {
+pub enum JobMethod {
     /// It searches all runs for the current [task](crate::task::Task). Such a job is created anew
     /// for each task, and its clock starts with the task.
     Search,
@@ -58,17 +56,16 @@ pub struct Plan {
     /// The jobs with their shares, in the order in which they work. A job can have several rows.
     pub shares: &'static [(JobKind, WorkShare)],
     /// Jobs with a later method than this one are left out.
-    pub max_method: Method,
+    pub max_method: JobMethod,
     /// When to stop.
-    pub until: Until,
+    pub until: StopCondition,
     /// Whether to look for a proof for all instances even after a search has shown that this
     /// instance is confluent.
     pub generalizes: bool,
     /// Whether a proof must pass [`prover::audit`] before it counts.
-    // RENAME: audits_proofs
-    pub cross_examines: bool,
+    pub audits_proofs: bool,
     /// The options of the exhaustive search.
-    pub search: Options,
+    pub search: ExhaustiveOptions,
 }
 
 impl Plan {
@@ -76,49 +73,47 @@ impl Plan {
     /// that check many programs.
     #[must_use]
     pub fn without_proofs(self) -> Plan {
-        Plan { max_method: self.max_method.min(Method::Theorem), cross_examines: false, ..self }
+        Plan { max_method: self.max_method.min(JobMethod::Theorem), audits_proofs: false, ..self }
     }
 
     /// Uses neither theorems nor proofs (`--no-theorems`).
     #[must_use]
     pub fn without_theorems(self) -> Plan {
-        Plan { max_method: self.max_method.min(Method::Testing), ..self }
+        Plan { max_method: self.max_method.min(JobMethod::Testing), ..self }
     }
 
     /// Uses nothing but exhaustive searches.
     #[must_use]
     pub const fn searches_only(self) -> Plan {
-        Plan { max_method: Method::Search, ..self }
+        Plan { max_method: JobMethod::Search, ..self }
     }
 
     /// Replaces the condition for stopping.
     #[must_use]
-    pub const fn until(self, until: Until) -> Plan {
+    pub const fn until(self, until: StopCondition) -> Plan {
         Plan { until, ..self }
     }
 
     /// Replaces the options of the search, except that a plan which lists all ultimate models keeps
     /// doing so.
     #[must_use]
-    // RENAME: with_search_options
-    pub const fn searching(self, options: Options) -> Plan {
-        let detail = if self.search.lists_all_models() { Detail::Models } else { options.detail };
-        Plan { search: Options { detail, ..options }, ..self }
+    pub const fn with_search_options(self, options: ExhaustiveOptions) -> Plan {
+        let detail = if self.search.lists_all_models() { OutcomeDetail::Models } else { options.detail };
+        Plan { search: ExhaustiveOptions { detail, ..options }, ..self }
     }
 }
 
 /// The scheduler's measure of time: how many transitions the lead search has taken. It advances in
 /// *ticks*, at which that search pauses.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-// RENAME: WorkClock
-pub struct Clock {
+pub struct WorkClock {
     /// The work of the lead search at the latest tick, or at its end.
     pub work: usize,
     /// Whether the lead search has ended, so that this is the last round.
     pub has_ended: bool,
 }
 
-impl Clock {
+impl WorkClock {
     /// The work at the first tick. A smaller search takes only a moment and finds shortest runs, so
     /// nothing interrupts it.
     pub const FIRST_TICK: usize = 1 << 13;
@@ -129,14 +124,14 @@ impl Clock {
     /// are fixed, a search that resumes from a checkpoint has the ticks of an uninterrupted one.
     pub(crate) fn next_tick(self) -> usize {
         if self.work == 0 {
-            return Clock::FIRST_TICK;
+            return WorkClock::FIRST_TICK;
         }
         let last_power_of_two = 1 << self.work.ilog2();
-        self.work + last_power_of_two / Clock::TICKS_PER_DOUBLING
+        self.work + last_power_of_two / WorkClock::TICKS_PER_DOUBLING
     }
 }
 
-/// When a job works, and how much. All times are readings of [`Clock::work`].
+/// When a job works, and how much. All times are readings of [`WorkClock::work`].
 #[derive(Debug, Clone, Copy)]
 #[expect(missing_docs, reason = "each variant describes its fields")]
 pub enum WorkShare {
@@ -157,7 +152,7 @@ pub enum WorkShare {
 impl WorkShare {
     /// Returns the work that is due `now`, if any. For the lead search, this includes the work that
     /// it has already done. `last_used` is the time at which this share was last used.
-    pub(crate) fn due_work(self, now: Clock, last_used: Option<usize>) -> Option<usize> {
+    pub(crate) fn due_work(self, now: WorkClock, last_used: Option<usize>) -> Option<usize> {
         let since = last_used.unwrap_or(0);
         match self {
             WorkShare::Lead => Some(now.next_tick()),

@@ -12,11 +12,11 @@
 //!
 //! Work is counted instead of timed, and its limits depend on the size of the main search.
 
-use crate::knowledge::{Evidence, Status};
-use crate::plan::{Plan, Until};
+use crate::knowledge::{Evidence, KnownStatus};
+use crate::plan::{Plan, StopCondition};
 use crate::problem::Problem;
-use crate::scheduler::{Context, search_without_replay};
-use crate::task::Options;
+use crate::scheduler::{SchedulerContext, search_without_replay};
+use crate::task::ExhaustiveOptions;
 use dedalus::program::environment::NOWHERE;
 use dedalus::program::{
     Comparator, Condition, Destination, Expr, Head, HeadTerm, Program, Property, PropertyKind,
@@ -29,7 +29,7 @@ use itertools::Itertools;
 use semantics::budget::Budget;
 use semantics::replay::replay;
 use semantics::simulate::Simulation;
-use semantics::violation::violation;
+use semantics::violation::check_violation_in;
 use std::collections::{BTreeMap, BTreeSet};
 use tracing::debug;
 
@@ -51,21 +51,18 @@ const MAX_ROUNDS: usize = 32;
 const MAX_FACTS: usize = 1 << 16;
 
 /// A search with this many transitions takes only a moment.
-// RENAME: SMALL_SEARCH
-pub const SMALL: usize = 1 << 15;
+pub const SMALL_SEARCH: usize = 1 << 15;
 
 /// The searches for probes may together be this many times as large as the main search, since
 /// probes weaken reductions.
 const SEARCH_FACTOR: usize = 4;
 
 /// The values that variables take.
-// RENAME: VariableValues
-pub type Values = BTreeMap<VariableId, BTreeSet<Value>>;
+pub type VariableValues = BTreeMap<VariableId, BTreeSet<Value>>;
 
 /// Whether a body is true in some reachable step.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-// RENAME: BodyTruth
-pub enum Truth {
+pub enum BodyTruth {
     /// It is true in this many distinct local steps of the random runs. With 0, only the search has
     /// found such a step.
     Sometimes(usize),
@@ -77,10 +74,9 @@ pub enum Truth {
 
 /// The result of [`Prober::sample`].
 #[derive(Debug, Clone, Default)]
-// RENAME: SampledProbes
-pub struct Probed {
-    /// The result for each body, which is never [`Truth::Never`].
-    pub truths: Vec<Truth>,
+pub struct SampledProbes {
+    /// The result for each body, which is never [`BodyTruth::Never`].
+    pub truths: Vec<BodyTruth>,
     /// The number of distinct local steps of the random runs in which some body is true.
     pub steps: usize,
 }
@@ -101,10 +97,10 @@ pub struct Prober<'a> {
 impl Prober<'_> {
     /// Finds out whether the bodies of `rules` are ever true. Their heads are ignored, except to
     /// tell which of them are observer rules.
-    pub fn probe(&self, rules: &[Rule]) -> Vec<Truth> {
+    pub fn probe(&self, rules: &[Rule]) -> Vec<BodyTruth> {
         let mut truths = self.sample(rules, false).truths;
         let unknown: Vec<usize> =
-            truths.iter().positions(|truth| *truth == Truth::Unknown).collect();
+            truths.iter().positions(|truth| *truth == BodyTruth::Unknown).collect();
         if unknown.is_empty() {
             return truths;
         }
@@ -112,12 +108,12 @@ impl Prober<'_> {
         debug!(probes = unknown.len(), "searching for the bodies that no random run made true");
         let remaining: Vec<Rule> = unknown.iter().map(|&index| rules[index].clone()).collect();
         let program = with_probes(self.program, &remaining, &[]);
-        let evidence = self.search(&program, Until::AllDecided, &mut self.limits());
+        let evidence = self.search(&program, StopCondition::AllDecided, &mut self.limits());
         for (index, status) in unknown.into_iter().zip(&evidence.properties) {
             truths[index] = match status {
-                Status::Fails(_) => Truth::Sometimes(0),
-                Status::Holds(_) if evidence.cut.is_none() => Truth::Never,
-                Status::Holds(_) | Status::Open => Truth::Unknown,
+                KnownStatus::Fails(_) => BodyTruth::Sometimes(0),
+                KnownStatus::Holds(_) if evidence.stop_reason.is_none() => BodyTruth::Never,
+                KnownStatus::Holds(_) | KnownStatus::Open => BodyTruth::Unknown,
             };
         }
         truths
@@ -125,9 +121,9 @@ impl Prober<'_> {
 
     /// Like [`Self::probe`], but with random runs only. They end as soon as each body has been
     /// true, unless the caller `wants_counts` that say how often.
-    pub fn sample(&self, rules: &[Rule], wants_counts: bool) -> Probed {
+    pub fn sample(&self, rules: &[Rule], wants_counts: bool) -> SampledProbes {
         if rules.is_empty() {
-            return Probed::default();
+            return SampledProbes::default();
         }
 
         let program = with_probes(self.program, rules, &[]);
@@ -140,8 +136,8 @@ impl Prober<'_> {
         }
 
         let truths =
-            sampler.hits().iter().map(|hits| hits.map_or(Truth::Unknown, Truth::Sometimes));
-        Probed { truths: truths.collect(), steps: sampler.violating_steps() }
+            sampler.hits().iter().map(|hits| hits.map_or(BodyTruth::Unknown, BodyTruth::Sometimes));
+        SampledProbes { truths: truths.collect(), steps: sampler.violating_steps() }
     }
 
     /// For each body and variable in `columns`, collects the values with which the variable matches
@@ -154,10 +150,10 @@ impl Prober<'_> {
     pub fn values(
         &self,
         columns: &[(Rule, VariableId)],
-        is_enough: impl Fn(&Values) -> bool,
-    ) -> Option<Values> {
+        is_enough: impl Fn(&VariableValues) -> bool,
+    ) -> Option<VariableValues> {
         let variables: Vec<VariableId> = columns.iter().map(|(_, variable)| *variable).collect();
-        let mut values: Values =
+        let mut values: VariableValues =
             variables.iter().map(|&variable| (variable, BTreeSet::new())).collect();
         let mut budget = self.limits();
 
@@ -193,16 +189,16 @@ impl Prober<'_> {
         budget: &mut Budget,
     ) -> Option<Vec<(usize, Schedule)>> {
         let mut sampler = self.sampler(program);
-        sampler.seeks.fill(true);
+        sampler.seeks_violation.fill(true);
         let mut runs = sampler.sample(usize::MAX);
         if !runs.is_empty() {
             return Some(runs);
         }
 
-        let evidence = self.search(program, Until::Refuted, budget);
-        let is_complete = evidence.cut.is_none() && !evidence.has_open_property();
+        let evidence = self.search(program, StopCondition::Refuted, budget);
+        let is_complete = evidence.stop_reason.is_none() && !evidence.has_open_property();
         for (index, status) in evidence.properties.into_iter().enumerate() {
-            if let Status::Fails(run) = status {
+            if let KnownStatus::Fails(run) = status {
                 runs.push((index, run));
             }
         }
@@ -211,11 +207,11 @@ impl Prober<'_> {
 
     /// Returns the limits that all searches for one call share.
     fn limits(&self) -> Budget {
-        let transitions = self.transitions.saturating_mul(SEARCH_FACTOR).max(SMALL);
+        let transitions = self.transitions.saturating_mul(SEARCH_FACTOR).max(SMALL_SEARCH);
         Budget {
             max_transitions: transitions.min(self.budget.max_transitions),
             max_facts: MAX_FACTS.min(self.budget.max_facts),
-            ..self.budget.half()
+            ..self.budget.with_half_the_time()
         }
     }
 
@@ -228,15 +224,15 @@ impl Prober<'_> {
     }
 
     /// Searches a program with probes, and deducts the work from `budget`.
-    fn search(&self, program: &Program, until: Until, budget: &mut Budget) -> Evidence {
+    fn search(&self, program: &Program, until: StopCondition, budget: &mut Budget) -> Evidence {
         let plan = Plan::CHECK
             .until(until)
-            .searching(Options { reductions: self.reductions, ..Options::DEFAULT });
-        let analysis = analysis::analyse(program);
+            .with_search_options(ExhaustiveOptions { reductions: self.reductions, ..ExhaustiveOptions::DEFAULT });
+        let analysis = analysis::analyze(program);
         let problem = Problem::new(program, &analysis).without_outcome();
 
         let evidence =
-            search_without_replay(&problem, plan, None, Context::new(budget, &mut |_| ()));
+            search_without_replay(&problem, plan, None, SchedulerContext::new(budget, &mut |_| ()));
         *budget = budget.after(evidence.statistics.states, evidence.statistics.transitions);
         evidence
     }
@@ -259,7 +255,7 @@ fn probed_values(
     budget: &Budget,
 ) -> Option<Vec<Value>> {
     let mut simulation = Simulation::new(program, budget);
-    let steps = violation(&mut simulation, run, probe).ok()?.records;
+    let steps = check_violation_in(&mut simulation, run, probe).ok()?.records;
 
     // The probe of an ordinary rule has its facts in the steps, and that of an observer rule in the
     // last snapshot.

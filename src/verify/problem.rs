@@ -3,10 +3,10 @@
 //! A *goal* is either one declared property or confluence, which we also call the goal of the
 //! *outcome*. An *instance* is one network with its input facts.
 
-use crate::read::bare::Bare;
+use crate::read::bare::BareProgram;
 use analysis::Analysis;
 use dedalus::program::{Feature, Program, Promise, Property, PropertyKind};
-use prover::obstacle::{Obstacle, obstacle};
+use prover::obstacle::{ProofObstacle, obstacle};
 use semantics::assumptions::is_excluded;
 use std::borrow::Cow;
 
@@ -135,7 +135,7 @@ pub struct Problem<'p> {
     /// The networks and inputs that the questions are about.
     pub inputs: InputDomain,
     /// The program without its instance, if jobs may look for counterexamples in other instances.
-    pub bare: Option<&'p Bare>,
+    pub bare: Option<&'p BareProgram>,
 }
 
 impl<'p> Problem<'p> {
@@ -143,7 +143,7 @@ impl<'p> Problem<'p> {
     /// it.
     pub fn new(program: &'p Program, analysis: &'p Analysis) -> Self {
         let goals = Goals {
-            outcome: program.asks_for_outcome(),
+            outcome: program.asks_for_confluence(),
             properties: (0..program.properties.len()).collect(),
         };
         Problem {
@@ -156,12 +156,11 @@ impl<'p> Problem<'p> {
     }
 
     /// Returns the same goals for another instance of the program.
-    // RENAME: for_instance
-    pub fn instance<'i>(&self, program: &'i Program, analysis: &'i Analysis) -> Problem<'i> {
+    pub fn for_instance<'i>(&self, program: &'i Program, analysis: &'i Analysis) -> Problem<'i> {
         let problem = Problem { goals: self.goals.clone(), ..Problem::new(program, analysis) };
 
         // If `with_single_outcome` has changed our program, the new one needs the same change.
-        let adds_outcome = self.goals.outcome && !program.asks_for_outcome();
+        let adds_outcome = self.goals.outcome && !program.asks_for_confluence();
         let ignores_choices = self.program.choices.len() < program.choices.len();
         if adds_outcome || ignores_choices { problem.with_single_outcome() } else { problem }
     }
@@ -176,8 +175,8 @@ impl<'p> Problem<'p> {
     }
 
     /// Returns the task of proving some goals for all instances.
-    pub fn proof_task<'t>(&'t self, goals: &'t Goals) -> prover::Task<'t> {
-        prover::Task {
+    pub fn proof_task<'t>(&'t self, goals: &'t Goals) -> prover::ProofTask<'t> {
+        prover::ProofTask {
             program: &self.program,
             analysis: self.analysis,
             properties: &goals.properties,
@@ -187,7 +186,7 @@ impl<'p> Problem<'p> {
     }
 
     /// Returns what keeps the prover from attempting a goal, if anything does.
-    pub fn obstacle(&self, goal: Goal) -> Option<Obstacle> {
+    pub fn obstacle(&self, goal: Goal) -> Option<ProofObstacle> {
         obstacle(self.proof_task(&self.goals), goal.property())
     }
 

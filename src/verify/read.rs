@@ -9,14 +9,14 @@ pub mod bare;
 mod computed_facts;
 pub mod open;
 
-use crate::read::bare::Bare;
-use crate::read::open::Open;
-use analysis::{Analysis, analyse, convergence};
+use crate::read::bare::BareProgram;
+use crate::read::open::OpenProgram;
+use analysis::{Analysis, analyze, convergence};
 use dedalus::diagnostic::{Diagnostic, any_error, codes};
 use dedalus::program::{Program, resolve};
 use dedalus::source::SourceMap;
 use dedalus::syntax::ast::{Ast, Declaration, Item, ItemKind};
-use dedalus::syntax::load::{Input, Loaded, load};
+use dedalus::syntax::load::{SourceInput, LoadedSources, load};
 use dedalus::syntax::unknowns::{Unknowns, Valuation};
 use prover::lattice_laws;
 use rustc_hash::FxHashMap;
@@ -41,8 +41,7 @@ pub struct Model {
 
 /// The result of reading a program.
 #[derive(Debug)]
-// RENAME: ReadResult
-pub struct Read {
+pub struct ReadResult {
     /// The texts of the program.
     pub sources: SourceMap,
     /// The program and its analysis. `None` if there are errors or unknown inputs.
@@ -51,12 +50,12 @@ pub struct Read {
     pub diagnostics: Vec<Diagnostic>,
     /// The program if it has unknown inputs. Then `program` is `None`, and a diagnostic says that
     /// values are needed.
-    pub open: Option<Box<Open>>,
+    pub open: Option<Box<OpenProgram>>,
 }
 
-impl Read {
+impl ReadResult {
     fn failed(sources: SourceMap, diagnostics: Vec<Diagnostic>) -> Self {
-        Read { sources, program: None, diagnostics, open: None }
+        ReadResult { sources, program: None, diagnostics, open: None }
     }
 
     /// Returns the model, or `None` if there are errors or unknown inputs.
@@ -67,56 +66,54 @@ impl Read {
 }
 
 /// Loads `inputs` as one program, checks it and analyzes it.
-pub fn read(inputs: &[Input], options: &resolve::Options) -> Read {
-    read_loaded(with_facts(load(inputs), options), options)
+pub fn read(inputs: &[SourceInput], options: &resolve::ResolveOptions) -> ReadResult {
+    read_loaded(expand_facts_and_foralls(load(inputs), options), options)
 }
 
 /// Like [`read()`], but also returns the syntax trees of the program.
-pub fn read_trees(inputs: &[Input], options: &resolve::Options) -> (Read, Vec<Ast>) {
-    let loaded = with_facts(load(inputs), options);
+pub fn read_trees(inputs: &[SourceInput], options: &resolve::ResolveOptions) -> (ReadResult, Vec<Ast>) {
+    let loaded = expand_facts_and_foralls(load(inputs), options);
     let trees = loaded.trees.clone();
     (read_loaded(loaded, options), trees)
 }
 
 /// Like [`read()`], but also returns the program without its instance.
-pub fn read_bare(inputs: &[Input], options: &resolve::Options) -> (Read, Option<Bare>) {
+pub fn read_bare(inputs: &[SourceInput], options: &resolve::ResolveOptions) -> (ReadResult, Option<BareProgram>) {
     let loaded = load(inputs);
-    let read = read_loaded(with_facts(loaded.clone(), options), options);
-    let bare = read.program.as_ref().map(|(program, _)| Bare::new(&loaded, program, options));
+    let read = read_loaded(expand_facts_and_foralls(loaded.clone(), options), options);
+    let bare = read.program.as_ref().map(|(program, _)| BareProgram::new(&loaded, program, options));
     (read, bare)
 }
 
 /// Like [`read()`], but replaces the network and the input facts by an instance that a user wrote.
-// RENAME: read_with_instance
-pub fn read_given(inputs: &[Input], options: &resolve::Options, instance: &str) -> Read {
+pub fn read_with_instance(inputs: &[SourceInput], options: &resolve::ResolveOptions, instance: &str) -> ReadResult {
     let loaded = load(inputs);
 
     // First read the program with its own instance. `--faulty` must wait, because it names nodes of
     // the new one.
     let mut original_options = options.clone();
     original_options.faults.nodes = None;
-    let original = read_loaded(with_facts(loaded.clone(), &original_options), &original_options);
+    let original = read_loaded(expand_facts_and_foralls(loaded.clone(), &original_options), &original_options);
     let Some((program, _)) = &original.program else { return original };
 
-    let replaced = Bare::new(&loaded, program, options).with_user_instance(instance);
+    let replaced = BareProgram::new(&loaded, program, options).with_user_instance(instance);
     let mut diagnostics = original.diagnostics;
     diagnostics.extend(replaced.diagnostics);
-    Read { diagnostics, ..replaced }
+    ReadResult { diagnostics, ..replaced }
 }
 
 /// Replaces the facts that have a body by plain facts, and each `forall` by plain rules. The
 /// resolver accepts only these.
-// RENAME: expand_facts_and_foralls
-pub fn with_facts(mut loaded: Loaded, options: &resolve::Options) -> Loaded {
-    let Loaded { sources, trees, diagnostics } = &mut loaded;
+pub fn expand_facts_and_foralls(mut loaded: LoadedSources, options: &resolve::ResolveOptions) -> LoadedSources {
+    let LoadedSources { sources, trees, diagnostics } = &mut loaded;
     computed_facts::expand(sources, trees, options, diagnostics);
     resolve::forall::write_out(sources, trees, options, diagnostics);
     loaded
 }
 
-fn read_loaded(mut loaded: Loaded, options: &resolve::Options) -> Read {
+fn read_loaded(mut loaded: LoadedSources, options: &resolve::ResolveOptions) -> ReadResult {
     let (unknowns, misplaced_unknowns) = Unknowns::collect(&loaded.trees);
-    if !loaded.lacks_file() {
+    if !loaded.has_unreadable_file() {
         loaded.diagnostics.extend(misplaced_unknowns);
     }
 
@@ -131,9 +128,9 @@ fn read_loaded(mut loaded: Loaded, options: &resolve::Options) -> Read {
 
 /// Reads a program with unknown inputs. It is checked with *stand-ins*: a fresh symbol for each
 /// unknown constant, and all `maybe` facts present.
-fn read_open(mut loaded: Loaded, unknowns: Unknowns, options: &resolve::Options) -> Read {
-    let stand_ins = unknowns.stand_ins(&loaded.trees);
-    let with_stand_ins = Loaded {
+fn read_open(mut loaded: LoadedSources, unknowns: Unknowns, options: &resolve::ResolveOptions) -> ReadResult {
+    let stand_ins = unknowns.placeholder_valuation(&loaded.trees);
+    let with_stand_ins = LoadedSources {
         sources: loaded.sources.clone(),
         trees: stand_ins.apply(&loaded.trees),
         diagnostics: std::mem::take(&mut loaded.diagnostics),
@@ -144,7 +141,7 @@ fn read_open(mut loaded: Loaded, unknowns: Unknowns, options: &resolve::Options)
     let Some((program, analysis)) = read.program.take() else { return read };
     read.diagnostics.push(values_needed_error(&unknowns));
     let options = options.clone();
-    read.open = Some(Box::new(Open { loaded, options, unknowns, stand_ins, program, analysis }));
+    read.open = Some(Box::new(OpenProgram { loaded, options, unknowns, stand_ins, program, analysis }));
     read
 }
 
@@ -155,27 +152,27 @@ fn is_about_stand_in(diagnostic: &Diagnostic, sources: &SourceMap) -> bool {
 }
 
 /// Checks and analyzes a program in which the `unknowns`, if any, were replaced by stand-ins.
-fn check_and_analyze(mut loaded: Loaded, unknowns: &Unknowns, options: &resolve::Options) -> Read {
+fn check_and_analyze(mut loaded: LoadedSources, unknowns: &Unknowns, options: &resolve::ResolveOptions) -> ReadResult {
     let program = resolve_and_check(&mut loaded, unknowns, options);
-    let Loaded { sources, mut diagnostics, .. } = loaded;
+    let LoadedSources { sources, mut diagnostics, .. } = loaded;
     let Some(program) = program else {
         // An error often makes a name look unused, and one mistake should be reported once.
         let about_unused_names = [codes::SINGLETON_VARIABLE, codes::UNREAD_HEAD];
         diagnostics.retain(|diagnostic| !about_unused_names.contains(&diagnostic.code));
-        return Read::failed(sources, diagnostics);
+        return ReadResult::failed(sources, diagnostics);
     };
 
     lattice_laws::prove(&program, &mut diagnostics);
-    let analysis = analyse(&program);
+    let analysis = analyze(&program);
     diagnostics.extend(convergence::warnings(&program, &analysis.dependencies));
-    Read { sources, program: Some((program, analysis)), diagnostics, open: None }
+    ReadResult { sources, program: Some((program, analysis)), diagnostics, open: None }
 }
 
 /// Returns the program unless it has errors, and adds all problems to the diagnostics of `loaded`.
 fn resolve_and_check(
-    loaded: &mut Loaded,
+    loaded: &mut LoadedSources,
     unknowns: &Unknowns,
-    options: &resolve::Options,
+    options: &resolve::ResolveOptions,
 ) -> Option<Program> {
     loaded.diagnostics.extend(several_networks_warning(&loaded.trees));
     let has_earlier_error = any_error(&loaded.diagnostics);
@@ -187,11 +184,11 @@ fn resolve_and_check(
     // do not.
     let located_unknowns = unknowns.facts.iter().filter(|fact| fact.location.is_some());
     let may_differ: Vec<&str> = located_unknowns.map(|fact| fact.name.text.as_str()).collect();
-    let mut errors = resolve::ambiguous(&program, &may_differ);
+    let mut errors = resolve::ambiguous_locations(&program, &may_differ);
 
     // Stand-ins need not satisfy the assumptions.
     if !has_earlier_error && unknowns.is_empty() {
-        errors.extend(assumptions::broken(&program));
+        errors.extend(assumptions::breach_diagnostic(&program));
     }
 
     let is_valid = !has_earlier_error && errors.is_empty();
@@ -200,9 +197,9 @@ fn resolve_and_check(
 }
 
 /// Adds the resolver's diagnostics, except those that may be consequences of an earlier error.
-fn add_resolver_diagnostics(loaded: &mut Loaded, mut diagnostics: Vec<Diagnostic>) {
+fn add_resolver_diagnostics(loaded: &mut LoadedSources, mut diagnostics: Vec<Diagnostic>) {
     // If a file cannot be read, everything that it declares seems to be missing.
-    if loaded.lacks_file() {
+    if loaded.has_unreadable_file() {
         return;
     }
 
@@ -233,7 +230,7 @@ fn several_networks_warning(trees: &[Ast]) -> Option<Diagnostic> {
     let message = "several files declare a network, but all files are read as one program";
     let help = "to check several programs, run the command once for each, or use `watershed test`";
     let warning = Diagnostic::at(codes::SEVERAL_NETWORKS, second.span, message, "declared here");
-    Some(warning.with(first.span, "and here").help(help))
+    Some(warning.with_label(first.span, "and here").help(help))
 }
 
 /// Returns the error for the commands that cannot handle unknown inputs.

@@ -7,7 +7,7 @@ use crate::knowledge::Evidence;
 use crate::problem::{Goal, Goals};
 use dedalus::program::{Expr, Feature, Program, RelationId, Rule};
 use itertools::Itertools;
-use prover::Assumption;
+use prover::ProofAssumption;
 use std::collections::BTreeSet;
 
 /// A condition on instances or runs, beyond which an answer claims nothing.
@@ -15,7 +15,7 @@ use std::collections::BTreeSet;
 pub enum Restriction {
     /// Something that the program declares, such as `assume never`, `serial`, or the limit of a
     /// `may` rule.
-    Assumed(Assumption),
+    Assumed(ProofAssumption),
     /// No node gets more than this many steps ahead of another.
     Drift(u32),
     /// Timeouts are eventually long enough.
@@ -73,15 +73,15 @@ fn of_feature(program: &Program, feature: Feature) -> Vec<Restriction> {
             let serial_nodes = program.node_ids().filter(|&node| program.is_serial(node));
             let nodes = serial_nodes.map(|node| program.node_value(node)).collect();
             let roles = Vec::new();
-            vec![Restriction::Assumed(Assumption::Serial(roles, nodes))]
+            vec![Restriction::Assumed(ProofAssumption::Serial(roles, nodes))]
         }
-        Fifo => vec![Restriction::Assumed(Assumption::Fifo)],
+        Fifo => vec![Restriction::Assumed(ProofAssumption::Fifo)],
         Drift => Vec::from_iter(program.delivery.drift.map(Restriction::Drift)),
         Timely => vec![Restriction::Timely],
         Inputs => {
             let rules = program.environment.inputs.iter();
             let limited = rules.positions(|rule| rule.limit.is_some());
-            limited.map(|index| Restriction::Assumed(Assumption::InputLimit(index))).collect()
+            limited.map(|index| Restriction::Assumed(ProofAssumption::InputLimit(index))).collect()
         }
         // Faults add runs, and every answer states their limits.
         Omissions | Crashes | SeenCrashes | Restarts | Duplications => Vec::new(),
@@ -111,7 +111,7 @@ pub(crate) fn of_proved_goals(
 /// Returns the restrictions of a theorem or a proof for all instances that uses these assumptions.
 pub fn of_proof(
     program: &Program,
-    assumptions: impl IntoIterator<Item = Assumption>,
+    assumptions: impl IntoIterator<Item = ProofAssumption>,
 ) -> BTreeSet<Restriction> {
     let mut restrictions: BTreeSet<Restriction> =
         assumptions.into_iter().map(Restriction::Assumed).collect();
@@ -165,6 +165,6 @@ fn has_unproved_law(program: &Program) -> bool {
         return true;
     }
 
-    let mut exprs = all_rules(program).flat_map(|rule| rule.exprs()).flat_map(Expr::parts);
+    let mut exprs = all_rules(program).flat_map(|rule| rule.exprs()).flat_map(Expr::subexpressions);
     exprs.any(|expr| matches!(expr, Expr::Apply(function, _) if function.has_unproved_law()))
 }

@@ -7,43 +7,42 @@
 //! `WATERSHED_LOG=info` shows each job's work, and why a search was dismissed or restarted.
 
 use crate::agenda::Agenda;
-use crate::answer::{Answer, JobSummary, RuntimeFailure};
+use crate::answer::{ProblemAnswer, JobSummary, RuntimeFailure};
 use crate::confirm::{Replays, audit_proofs};
 use crate::elsewhere::OtherInstances;
-use crate::knowledge::{Evidence, Knowledge, Status, StopReason};
+use crate::knowledge::{Evidence, Knowledge, KnownStatus, StopReason};
 use crate::plan::job::{Job, JobReport, JobRequest, JobResult, LeadStatus, Resources};
-use crate::plan::{Clock, JobKind, Method, Plan, WorkShare};
+use crate::plan::{WorkClock, JobKind, JobMethod, Plan, WorkShare};
 use crate::problem::{Goal, Problem};
 use crate::task::{ProgramArena, Task, TaskEnd};
 pub use explorer::driver::Storage;
-use search::explore::Progress;
+use search::explore::SearchProgress;
 use semantics::budget::{Bound, Budget};
 use std::collections::BTreeMap;
 use tracing::{debug, info, info_span};
 
 /// The limits that can end the process in the middle of a job, so that only an [interim
-/// answer](Context::on_interim) is left.
+/// answer](SchedulerContext::on_interim) is left.
 pub const SUDDEN_LIMITS: [Bound; 3] = [Bound::Time, Bound::Memory, Bound::Interrupt];
 
 /// What the caller provides for deciding a problem: limits, storage and callbacks.
-// RENAME: SchedulerContext
-pub struct Context<'c> {
+pub struct SchedulerContext<'c> {
     /// The limits that the user has set.
     pub budget: &'c Budget,
     /// Where the lead search keeps its states.
     pub storage: Storage<'c>,
-    /// Receives the progress of searches. Here, [`Progress::violates_invariant`] means that a
+    /// Receives the progress of searches. Here, [`SearchProgress::violates_invariant`] means that a
     /// violation was found and replayed.
-    pub watch: &'c mut dyn FnMut(Progress),
+    pub watch: &'c mut dyn FnMut(SearchProgress),
     /// Receives the answer so far whenever more is known and the work goes on, so that the caller
     /// has something to print if one of the [`SUDDEN_LIMITS`] ends the process.
-    pub on_interim: Option<&'c mut dyn FnMut(&Answer)>,
+    pub on_interim: Option<&'c mut dyn FnMut(&ProblemAnswer)>,
 }
 
-impl<'c> Context<'c> {
+impl<'c> SchedulerContext<'c> {
     /// Creates the context for a search in the memory of this process.
-    pub fn new(budget: &'c Budget, watch: &'c mut dyn FnMut(Progress)) -> Self {
-        Context { budget, storage: Storage::Memory, watch, on_interim: None }
+    pub fn new(budget: &'c Budget, watch: &'c mut dyn FnMut(SearchProgress)) -> Self {
+        SchedulerContext { budget, storage: Storage::Memory, watch, on_interim: None }
     }
 }
 
@@ -59,9 +58,9 @@ pub fn decide(
     problem: &Problem<'_>,
     plan: Plan,
     budget: &Budget,
-    watch: &mut dyn FnMut(Progress),
-) -> Result<Answer, Box<RuntimeFailure>> {
-    decide_in(problem, plan, Context::new(budget, watch)).map(|(answer, _)| answer)
+    watch: &mut dyn FnMut(SearchProgress),
+) -> Result<ProblemAnswer, Box<RuntimeFailure>> {
+    decide_in(problem, plan, SchedulerContext::new(budget, watch)).map(|(answer, _)| answer)
 }
 
 /// Like [`decide`], in a given context. Also returns what jobs have found in other instances, which
@@ -75,8 +74,8 @@ pub fn decide(
 pub fn decide_in(
     problem: &Problem<'_>,
     plan: Plan,
-    context: Context<'_>,
-) -> Result<(Answer, OtherInstances), Box<RuntimeFailure>> {
+    context: SchedulerContext<'_>,
+) -> Result<(ProblemAnswer, OtherInstances), Box<RuntimeFailure>> {
     let programs = ProgramArena::new();
     let mut scheduler = Scheduler::new(problem, plan, &programs, context);
     scheduler.run();
@@ -88,13 +87,13 @@ pub fn decide_in(
 pub fn decide_by_rules(
     problem: &Problem<'_>,
     plan: Plan,
-    clock: Clock,
+    clock: WorkClock,
     budget: &Budget,
-) -> Option<Answer> {
+) -> Option<ProblemAnswer> {
     let programs = ProgramArena::new();
     let watch = &mut |_| ();
-    let mut scheduler = Scheduler::new(problem, plan, &programs, Context::new(budget, watch));
-    scheduler.rows.retain(|row| row.kind.method >= Method::Theorem);
+    let mut scheduler = Scheduler::new(problem, plan, &programs, SchedulerContext::new(budget, watch));
+    scheduler.rows.retain(|row| row.kind.method >= JobMethod::Theorem);
     scheduler.clock = clock;
     scheduler.run_round();
 
@@ -108,7 +107,7 @@ pub(crate) fn search_without_replay(
     problem: &Problem<'_>,
     plan: Plan,
     task: Option<Task<'_>>,
-    context: Context<'_>,
+    context: SchedulerContext<'_>,
 ) -> Evidence {
     let programs = ProgramArena::new();
     let mut scheduler = Scheduler::new(problem, plan.searches_only(), &programs, context);
@@ -135,7 +134,7 @@ impl Row {
     }
 
     fn is_search(&self) -> bool {
-        self.kind.method == Method::Search
+        self.kind.method == JobMethod::Search
     }
 }
 
@@ -146,7 +145,7 @@ fn enabled_rows(problem: &Problem<'_>, plan: Plan) -> Vec<Row> {
         if kind.method > plan.max_method {
             continue;
         }
-        if problem.program.is_within(kind.supports) {
+        if problem.program.is_supported_by(kind.supports) {
             rows.push(Row { kind, share, last_used: None });
         } else {
             debug!(job = kind.name, "skipping a job that does not support the program's features");
@@ -161,7 +160,7 @@ struct Scheduler<'d, 'c> {
     programs: &'d ProgramArena,
     budget: &'d Budget,
     resources: Resources<'c>,
-    on_interim: Option<&'c mut dyn FnMut(&Answer)>,
+    on_interim: Option<&'c mut dyn FnMut(&ProblemAnswer)>,
 
     rows: Vec<Row>,
     /// The jobs that have been due so far, by name.
@@ -169,7 +168,7 @@ struct Scheduler<'d, 'c> {
     summaries: Vec<JobSummary>,
 
     agenda: Agenda<'d>,
-    clock: Clock,
+    clock: WorkClock,
     lead: LeadStatus,
     /// The work of the lead search on all tasks, which can be ahead of the clock.
     lead_work: usize,
@@ -189,9 +188,9 @@ impl<'d, 'c: 'd> Scheduler<'d, 'c> {
         problem: &'d Problem<'d>,
         plan: Plan,
         programs: &'d ProgramArena,
-        context: Context<'c>,
+        context: SchedulerContext<'c>,
     ) -> Self {
-        let Context { budget, storage, watch, on_interim } = context;
+        let SchedulerContext { budget, storage, watch, on_interim } = context;
         Scheduler {
             problem,
             plan,
@@ -203,7 +202,7 @@ impl<'d, 'c: 'd> Scheduler<'d, 'c> {
             jobs: BTreeMap::new(),
             summaries: Vec::new(),
             agenda: Agenda::new(problem, plan, programs, budget),
-            clock: Clock::default(),
+            clock: WorkClock::default(),
             lead: LeadStatus::default(),
             lead_work: 0,
             lead_work_before_task: 0,
@@ -228,7 +227,7 @@ impl<'d, 'c: 'd> Scheduler<'d, 'c> {
         }
 
         debug!(work = self.lead_work, "nothing is left to search, so the last round begins");
-        self.clock = Clock { work: self.lead_work, has_ended: true };
+        self.clock = WorkClock { work: self.lead_work, has_ended: true };
         self.run_round();
     }
 
@@ -299,14 +298,14 @@ impl<'d, 'c: 'd> Scheduler<'d, 'c> {
     /// For a racing search, time starts with the current task, and work that was restored from a
     /// checkpoint does not count. Racing searches are not saved, so each command that resumes would
     /// otherwise spend all its time letting them catch up.
-    fn clock_for(&self, row: Row) -> Clock {
+    fn clock_for(&self, row: Row) -> WorkClock {
         let is_racing = row.is_search() && !row.is_lead();
         if !is_racing {
             return self.clock;
         }
         let start = self.lead_work_before_task + self.lead.restored_work;
         let work = self.clock.work.saturating_sub(start) + self.plan.search.head_start;
-        Clock { work, ..self.clock }
+        WorkClock { work, ..self.clock }
     }
 
     /// Returns why no job should work any more, in words for the log, or `None` to go on.
@@ -377,7 +376,7 @@ impl<'d, 'c: 'd> Scheduler<'d, 'c> {
             JobResult::Nothing => {}
             JobResult::Paused(lead) => self.lead = lead,
             JobResult::Evidence(mut evidence) => {
-                if self.plan.cross_examines {
+                if self.plan.audits_proofs {
                     evidence = audit_proofs(evidence, self.problem, self.budget);
                 }
                 self.replay_and_merge(evidence);
@@ -402,11 +401,11 @@ impl<'d, 'c: 'd> Scheduler<'d, 'c> {
     }
 
     /// Returns the status of a goal, counting a counterexample in another instance as a failure.
-    fn status(&self, goal: Goal) -> Status<()> {
+    fn status(&self, goal: Goal) -> KnownStatus<()> {
         if let Some((_, answer)) = self.elsewhere.refuting()
             && answer.known.status(goal).fails()
         {
-            return Status::Fails(());
+            return KnownStatus::Fails(());
         }
         self.known.status(goal)
     }
@@ -450,7 +449,7 @@ impl<'d, 'c: 'd> Scheduler<'d, 'c> {
         }
     }
 
-    fn finish(self) -> Result<(Answer, OtherInstances), Box<RuntimeFailure>> {
+    fn finish(self) -> Result<(ProblemAnswer, OtherInstances), Box<RuntimeFailure>> {
         let mut known = self.known.into_evidence();
         ensure_no_runtime_error(&known)?;
         known.limit_models(self.plan.search.max_models);
@@ -459,10 +458,10 @@ impl<'d, 'c: 'd> Scheduler<'d, 'c> {
         examples.sort_by_key(|example| example.property.span);
 
         // Creating the answer replays the divergence, if there is one, which can reveal an error.
-        let answer = Answer::new(self.problem, known, violations, self.budget);
+        let answer = ProblemAnswer::new(self.problem, known, violations, self.budget);
         ensure_no_runtime_error(&answer.known)?;
         debug!(verdict = answer.verdict.name(), basis = %answer.basis, "all jobs have ended");
-        Ok((Answer { examples, jobs: self.summaries, ..answer }, self.elsewhere))
+        Ok((ProblemAnswer { examples, jobs: self.summaries, ..answer }, self.elsewhere))
     }
 }
 
@@ -472,15 +471,15 @@ fn interim_answer(
     known: &Evidence,
     replays: &Replays,
     budget: &Budget,
-) -> Answer {
+) -> ProblemAnswer {
     let mut known = known.clone();
     known.record_stop(StopReason::Dismissed);
-    let answer = Answer::new(problem, known, replays.violations.clone(), budget);
-    Answer { examples: replays.examples.clone(), ..answer }
+    let answer = ProblemAnswer::new(problem, known, replays.violations.clone(), budget);
+    ProblemAnswer { examples: replays.examples.clone(), ..answer }
 }
 
 fn ensure_no_runtime_error(known: &Evidence) -> Result<(), Box<RuntimeFailure>> {
-    match known.cut.clone() {
+    match known.stop_reason.clone() {
         Some(StopReason::RuntimeError { error, schedule }) => {
             Err(Box::new(RuntimeFailure { error, schedule }))
         }

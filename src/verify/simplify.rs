@@ -19,11 +19,11 @@ pub(crate) mod relaxation;
 pub mod relevant;
 
 use crate::task::{Algorithm, ProgramArena, Task};
-use dedalus::program::feature::Supports;
+use dedalus::program::feature::SupportsFeature;
 
 /// All simplifications, each with the features that it supports. A simplification is off for a
 /// program with any other feature.
-pub const SUPPORT: [(&str, Supports); 5] = [
+pub const SUPPORT: [(&str, SupportsFeature); 5] = [
     (invariants::NAME, invariants::supports),
     (needed_faults::NAME, needed_faults::supports),
     (relevant::NAME, relevant::supports),

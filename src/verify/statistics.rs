@@ -5,7 +5,7 @@
 
 use dedalus::program::NodeId;
 use explorer::reduction::Savings;
-use search::explore::{Exploration, Progress};
+use search::explore::{Exploration, SearchProgress};
 
 /// The statistics of one or several searches.
 #[derive(Debug, Clone, Copy, Default, PartialEq)]
@@ -46,7 +46,7 @@ impl SearchStatistics {
     /// Returns the statistics of a search on tables that has started `starts` times, and has taken
     /// `moves` transitions since the last start.
     pub(crate) fn of_tables(
-        progress: Progress,
+        progress: SearchProgress,
         moves: usize,
         starts: usize,
         savings: Savings,

@@ -5,21 +5,20 @@
 //! the rest of it is no longer needed.
 
 use dedalus::program::{Program, RelationId};
-pub use explorer::liveness::Detail;
-use explorer::liveness::Ending;
+pub use explorer::liveness::OutcomeDetail;
+use explorer::liveness::RunEnding;
 use explorer::reduction::Reductions;
 use semantics::budget::Budget;
 
 /// What an exhaustive search should find out, and with which reductions.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-// RENAME: ExhaustiveOptions
-pub struct Options {
+pub struct ExhaustiveOptions {
     /// The maximum number of ultimate models to list (`--max-models`).
     pub max_models: usize,
     /// Which reductions to use (`--reduce`, `--no-reduction`).
     pub reductions: Reductions,
     /// How much to find out about outcomes. For a verdict, two different ones are enough.
-    pub detail: Detail,
+    pub detail: OutcomeDetail,
     /// For tests: a number of transitions that the lead search pretends to have taken already. This
     /// makes the racing searches due on small programs, where they would otherwise never run.
     pub head_start: usize,
@@ -28,25 +27,25 @@ pub struct Options {
     pub is_large: bool,
 }
 
-impl Options {
+impl ExhaustiveOptions {
     /// Returns whether all ultimate models are wanted, even after the verdict is clear.
     pub const fn lists_all_models(&self) -> bool {
-        matches!(self.detail, Detail::Models)
+        matches!(self.detail, OutcomeDetail::Models)
     }
 
     /// The defaults of the command line.
-    pub const DEFAULT: Options = Options {
+    pub const DEFAULT: ExhaustiveOptions = ExhaustiveOptions {
         max_models: 1000,
         reductions: Reductions::ALL,
-        detail: Detail::Verdict,
+        detail: OutcomeDetail::Verdict,
         head_start: 0,
         is_large: false,
     };
 }
 
-impl Default for Options {
+impl Default for ExhaustiveOptions {
     fn default() -> Self {
-        Options::DEFAULT
+        ExhaustiveOptions::DEFAULT
     }
 }
 
@@ -91,13 +90,13 @@ pub(crate) enum TaskEnd {
 /// Describes a fair run that a search should return in [`crate::Evidence::run`].
 #[derive(Debug, Clone)]
 pub(crate) struct WantedRun {
-    pub ending: Ending,
+    pub ending: RunEnding,
     /// Whether the crashed nodes and the inputs of `ending` must match too, besides its model.
     pub is_exact: bool,
 }
 
 impl WantedRun {
-    pub fn accepts(&self, ending: &Ending) -> bool {
+    pub fn accepts(&self, ending: &RunEnding) -> bool {
         if self.is_exact { *ending == self.ending } else { ending.model == self.ending.model }
     }
 }
@@ -106,7 +105,7 @@ impl WantedRun {
 #[derive(Debug, Clone)]
 pub(crate) struct Task<'d> {
     pub program: &'d Program,
-    pub options: Options,
+    pub options: ExhaustiveOptions,
     /// What earlier tasks have left of the limits.
     pub budget: Budget,
     /// The algorithm to begin with.
@@ -125,7 +124,7 @@ pub(crate) struct Task<'d> {
 
 impl<'d> Task<'d> {
     /// Creates the task of finding the ultimate models and violations of a program as it is.
-    pub fn new(program: &'d Program, options: Options, budget: Budget) -> Self {
+    pub fn new(program: &'d Program, options: ExhaustiveOptions, budget: Budget) -> Self {
         Task {
             program,
             options,
@@ -150,6 +149,6 @@ impl<'d> Task<'d> {
             && !program.properties.is_empty()
             && !program.nodes.is_empty()
             && self.options.reductions.tables
-            && program.is_within(explorer::safety::supports)
+            && program.is_supported_by(explorer::safety::supports)
     }
 }

@@ -10,20 +10,20 @@
 
 mod cases;
 
-use crate::answer::{Answer, RuntimeFailure, Verdict};
-use crate::family::{Family, Watcher};
-use crate::plan::{Clock, Plan, Until};
+use crate::answer::{ProblemAnswer, RuntimeFailure, Verdict};
+use crate::family::{Family, CaseWatcher};
+use crate::plan::{WorkClock, Plan, StopCondition};
 use crate::problem::{Goals, InputDomain, Problem};
-use crate::read::Read;
-use crate::read::open::Open;
+use crate::read::ReadResult;
+use crate::read::open::OpenProgram;
 use crate::restriction::Restriction;
 use crate::scheduler::decide_by_rules;
 use cases::{Case, Cases};
 use dedalus::diagnostic::Diagnostic;
 use dedalus::program::Program;
-use prover::Assumption;
-use prover::path_conditions::condition::Line;
-use prover::path_conditions::oracle::Counts;
+use prover::ProofAssumption;
+use prover::path_conditions::condition::ValueEncoding;
+use prover::path_conditions::oracle::OracleStatistics;
 use semantics::budget::{Bound, Budget};
 use std::collections::BTreeSet;
 use std::ops::ControlFlow::{Break, Continue};
@@ -35,8 +35,7 @@ const FIRST_PASS_TRANSITIONS: usize = 1 << 16;
 
 /// A case and its result.
 #[derive(Debug, Clone, PartialEq, Eq)]
-// RENAME: DecidedCase
-pub struct Decided {
+pub struct DecidedCase {
     /// The conditions that define the case, in addition to the program's assumptions. Conditions
     /// about which facts are given come first.
     pub conditions: Vec<String>,
@@ -48,39 +47,38 @@ pub struct Decided {
 
 /// The cases that were searched.
 #[derive(Debug, Clone, PartialEq, Eq)]
-// RENAME: SearchedCases
-pub struct Searched {
+pub struct SearchedCases {
     /// The text of the unknown inputs.
     pub unknowns: String,
     /// Whether the program has assumptions, so that the cases need not cover all values.
     pub has_assumptions: bool,
     /// The decided cases, in the order of the search.
-    pub cases: Vec<Decided>,
+    pub cases: Vec<DecidedCase>,
     /// The index of the case whose runs the answer shows. `None` if the answer is about all cases.
     pub answered: Option<usize>,
     /// The limit because of which some cases may be missing.
     pub bound: Option<Bound>,
     /// Statistics about the questions that the search asked about unknown values.
-    pub counts: Counts,
+    pub counts: OracleStatistics,
 }
 
-impl Searched {
+impl SearchedCases {
     /// Creates a result without cases.
-    fn new(open: &Open) -> Self {
+    fn new(open: &OpenProgram) -> Self {
         let has_assumptions =
             !open.unknowns.assumptions.is_empty() || !open.program.premises.assumptions.is_empty();
-        Searched {
+        SearchedCases {
             unknowns: open.unknowns.distinct().to_string(),
             has_assumptions,
             cases: Vec::new(),
             answered: None,
             bound: None,
-            counts: Counts::default(),
+            counts: OracleStatistics::default(),
         }
     }
 
     /// Returns the case whose runs the answer shows, or `None` if the answer is about all cases.
-    pub fn answered(&self) -> Option<&Decided> {
+    pub fn answered(&self) -> Option<&DecidedCase> {
         self.cases.get(self.answered?)
     }
 
@@ -92,28 +90,25 @@ impl Searched {
 
 /// The result of deciding a problem for all values of its unknown inputs.
 #[derive(Debug)]
-// RENAME: ValuationsAnswer
-pub struct FamilyAnswer {
+pub struct ValuationsAnswer {
     /// The answer for the case that refutes a goal, or for all cases if there is none.
-    pub answer: Answer,
+    pub answer: ProblemAnswer,
     /// The program with the values of this case. `None` if the answer is about all cases.
-    // RENAME: refuting
-    pub found: Option<Read>,
+    pub refuting: Option<ReadResult>,
     /// The cases that were searched.
-    pub searched: Searched,
+    pub searched: SearchedCases,
 }
 
 /// Why there is no answer.
 #[derive(Debug)]
-// RENAME: ValuationsError
-pub enum NoAnswer {
+pub enum ValuationsError {
     /// No values satisfy the comparisons after `assume`.
     Contradictory,
     /// The assumptions about facts allow no valuation, or one of them fails with a runtime error.
     Assumption(Box<Diagnostic>),
     /// A rule fails with a runtime error in a reachable step. Contains the program and the
     /// valuation for which it does.
-    RuntimeError(Box<RuntimeFailure>, Box<Read>, String),
+    RuntimeError(Box<RuntimeFailure>, Box<ReadResult>, String),
 }
 
 /// Decides `goals` in the cases of `open` that its assumptions allow, until the plan needs no other
@@ -129,13 +124,13 @@ pub enum NoAnswer {
 /// Panics if the reference evaluator cannot replay a run of the answer. That is an internal error,
 /// and better than a wrong verdict.
 pub fn search(
-    open: &Open,
+    open: &OpenProgram,
     admits: fn(&Program) -> bool,
     goals: Goals,
     plan: Plan,
     budget: &Budget,
-    watcher: &mut dyn Watcher,
-) -> Result<FamilyAnswer, NoAnswer> {
+    watcher: &mut dyn CaseWatcher,
+) -> Result<ValuationsAnswer, ValuationsError> {
     let problem = Problem {
         goals,
         inputs: InputDomain::Unknown,
@@ -147,9 +142,9 @@ pub fn search(
         return Err(explain_missing_cases(cases));
     }
 
-    let searched = Searched::new(open);
-    if let Some(answer) = decide_by_rules(&problem, plan, Clock::default(), budget) {
-        return Ok(FamilyAnswer { answer, found: None, searched });
+    let searched = SearchedCases::new(open);
+    if let Some(answer) = decide_by_rules(&problem, plan, WorkClock::default(), budget) {
+        return Ok(ValuationsAnswer { answer, refuting: None, searched });
     }
 
     let mut search = CaseSearch {
@@ -173,19 +168,19 @@ pub fn search(
 /// Decides one case after another.
 struct CaseSearch<'s> {
     family: Family<'s>,
-    searched: Searched,
+    searched: SearchedCases,
     /// The cases that were too large for the first pass.
     postponed: Vec<Case>,
     admits: fn(&Program) -> bool,
-    until: Until,
+    until: StopCondition,
     /// The user's limits, which apply to each case.
     budget: &'s Budget,
-    watcher: &'s mut dyn Watcher,
+    watcher: &'s mut dyn CaseWatcher,
 }
 
 impl CaseSearch<'_> {
     /// Gives each case a short search, until no further case is needed.
-    fn run_first_pass(&mut self, cases: &mut Cases<'_>) -> Result<(), NoAnswer> {
+    fn run_first_pass(&mut self, cases: &mut Cases<'_>) -> Result<(), ValuationsError> {
         let max_transitions = FIRST_PASS_TRANSITIONS.min(self.budget.max_transitions);
         let pass_budget = Budget { max_transitions, ..self.budget.clone() };
 
@@ -197,7 +192,7 @@ impl CaseSearch<'_> {
     }
 
     /// Searches the postponed cases with the full budget.
-    fn run_second_pass(&mut self, cases: &Cases<'_>) -> Result<(), NoAnswer> {
+    fn run_second_pass(&mut self, cases: &Cases<'_>) -> Result<(), ValuationsError> {
         for case in std::mem::take(&mut self.postponed) {
             if self.family.is_over() {
                 break;
@@ -213,7 +208,7 @@ impl CaseSearch<'_> {
         cases: &Cases<'_>,
         case: &Case,
         pass_budget: &Budget,
-    ) -> Result<(), NoAnswer> {
+    ) -> Result<(), ValuationsError> {
         let valuation = cases.unknowns.show(&case.valuation);
         let read = cases.instantiate(&case.valuation);
         if let Some((program, _)) = &read.program
@@ -232,7 +227,7 @@ impl CaseSearch<'_> {
                 self.family.add_case(&valuation, read, answer, case.unsettled)
             }
             (Err(failure), None) => {
-                return Err(NoAnswer::RuntimeError(failure, Box::new(read), valuation));
+                return Err(ValuationsError::RuntimeError(failure, Box::new(read), valuation));
             }
             // The assumptions do not allow this valuation, so only a positive answer counts.
             (Ok(Some(answer)), Some(_)) if answer.verdict.is_positive() => {
@@ -246,7 +241,7 @@ impl CaseSearch<'_> {
         };
 
         let conditions = case.conditions.clone();
-        self.searched.cases.push(Decided { conditions, valuation, verdict });
+        self.searched.cases.push(DecidedCase { conditions, valuation, verdict });
         Ok(())
     }
 
@@ -255,11 +250,11 @@ impl CaseSearch<'_> {
         &mut self,
         case: &Case,
         valuation: &str,
-        read: &Read,
+        read: &ReadResult,
         pass_budget: &Budget,
-    ) -> Result<Option<Answer>, Box<RuntimeFailure>> {
+    ) -> Result<Option<ProblemAnswer>, Box<RuntimeFailure>> {
         // The user must not be shown a counterexample that the assumptions exclude.
-        let watcher: &mut dyn Watcher =
+        let watcher: &mut dyn CaseWatcher =
             if case.excluded.is_some() { &mut |_| () } else { self.watcher };
         let mut decide_within = |budget| {
             self.family.decide_case(valuation, read, budget, watcher).map_err(|case| case.failure)
@@ -274,7 +269,7 @@ impl CaseSearch<'_> {
         if !answer.known.has_violation() {
             return Ok(None);
         }
-        if self.until <= Until::Violated {
+        if self.until <= StopCondition::Violated {
             return Ok(Some(answer));
         }
 
@@ -285,7 +280,7 @@ impl CaseSearch<'_> {
         Ok(Some(if has_lost_violations { answer } else { second_answer }))
     }
 
-    fn finish(self, cases: &Cases<'_>, open: &Open) -> FamilyAnswer {
+    fn finish(self, cases: &Cases<'_>, open: &OpenProgram) -> ValuationsAnswer {
         let CaseSearch { family, mut searched, .. } = self;
         searched.counts = cases.counts;
         searched.bound = family.bound().or(cases.bound);
@@ -297,13 +292,13 @@ impl CaseSearch<'_> {
             searched.answered =
                 searched.cases.iter().position(|case| case.valuation == refuting.text);
         }
-        FamilyAnswer { answer, found: refuting.map(|case| case.read), searched }
+        ValuationsAnswer { answer, refuting: refuting.map(|case| case.read), searched }
     }
 }
 
 /// Returns the text of some valuation that the assumptions allow and that `admits` accepts, without
 /// searching any runs.
-pub fn sample(open: &Open, admits: fn(&Program) -> bool, budget: &Budget) -> Option<String> {
+pub fn sample(open: &OpenProgram, admits: fn(&Program) -> bool, budget: &Budget) -> Option<String> {
     let mut cases = Cases::new(open, budget);
     cases.follows_runs = false;
 
@@ -319,16 +314,16 @@ pub fn sample(open: &Open, admits: fn(&Program) -> bool, budget: &Budget) -> Opt
 }
 
 /// Explains why the assumptions leave no cases to answer for.
-fn explain_missing_cases(cases: Cases<'_>) -> NoAnswer {
+fn explain_missing_cases(cases: Cases<'_>) -> ValuationsError {
     match cases.failure.or(cases.contradiction) {
-        Some(error) => NoAnswer::Assumption(Box::new(error)),
-        None => NoAnswer::Contradictory,
+        Some(error) => ValuationsError::Assumption(Box::new(error)),
+        None => ValuationsError::Contradictory,
     }
 }
 
 /// Restates the restrictions of an answer for one valuation as those of an answer for all values.
 /// The goals that hold in `answer` must hold in all cases, even if it shows the runs of one.
-pub fn cover_all_values(answer: &mut Answer, open: &Open) {
+pub fn cover_all_values(answer: &mut ProblemAnswer, open: &OpenProgram) {
     answer.restrictions.retain(|restriction| !matches!(restriction, Restriction::Valuation(_)));
     if answer.goals.iter().any(|goal| answer.known.status(goal).holds()) {
         answer.restrictions.extend(restrictions_on_values(open));
@@ -336,15 +331,15 @@ pub fn cover_all_values(answer: &mut Answer, open: &Open) {
 }
 
 /// Returns what limits the values of the unknown inputs.
-fn restrictions_on_values(open: &Open) -> BTreeSet<Restriction> {
-    let Open { program, unknowns, stand_ins, .. } = open;
-    let declared = (0..program.premises.assumptions.len()).map(Assumption::Declared);
+fn restrictions_on_values(open: &OpenProgram) -> BTreeSet<Restriction> {
+    let OpenProgram { program, unknowns, stand_ins, .. } = open;
+    let declared = (0..program.premises.assumptions.len()).map(ProofAssumption::Declared);
     let mut restrictions: BTreeSet<Restriction> = declared.map(Restriction::Assumed).collect();
     for comparison in &unknowns.assumptions {
         restrictions.insert(Restriction::Comparison(comparison.to_string()));
     }
 
-    let are_integers = Line::new(program, unknowns, stand_ins).integers(program);
+    let are_integers = ValueEncoding::new(program, unknowns, stand_ins).must_be_integers(program);
     for ((name, _), is_integer) in unknowns.constants.iter().zip(are_integers) {
         if is_integer {
             restrictions.insert(Restriction::IntegerUnknown(name.clone()));

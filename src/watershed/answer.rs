@@ -1,9 +1,9 @@
 //! The answers of the library. They own their data, and spell facts as the program does, such as
 //! `value(#reg, red)`.
 
-use crate::check::{Case, view};
-use crate::prove::proof::Proof;
-use crate::replay::Replayed;
+use crate::check::{CheckCase, view};
+use crate::prove::proof::ProveCase;
+use crate::replay::ReplayedSchedule;
 use crate::{Basis, Bound, Scope, Statistics, Step, Verdict, machine, prove};
 use dedalus::diagnostic::render::render;
 use dedalus::diagnostic::{Diagnostic, Severity};
@@ -12,12 +12,12 @@ use dedalus::schedule::Schedule;
 use dedalus::source::SourceMap;
 use report::document::{Block, Document};
 use report::style::Style;
-use report::words::{shown, shown_models};
+use report::words::{show_facts, show_models};
 use semantics::StepRecord;
 use std::fmt;
 use std::time::Instant;
 use verify::Goal;
-use verify::answer::Witness;
+use verify::answer::ReplayedDivergence;
 use verify::read::Model;
 
 /// The answer of a check, an exploration or a proof. `Display` and `Debug` write it for people,
@@ -176,7 +176,7 @@ impl Answer {
     }
 
     /// Converts the result of a `check` or `explore` that began at `start`.
-    pub(crate) fn from_case(case: &Case<'_>, warnings: &[Diagnostic], start: Instant) -> Self {
+    pub(crate) fn from_case(case: &CheckCase<'_>, warnings: &[Diagnostic], start: Instant) -> Self {
         let statistics = machine::statistics(&case.answer.known.statistics, start, || 0);
         let document = view::document(case, &statistics);
         let holds = |goal| case.answer.goal_status(goal).holds();
@@ -184,7 +184,7 @@ impl Answer {
     }
 
     /// Converts the result of a `prove` that began at `start`.
-    pub(crate) fn from_proof(proof: &Proof<'_>, warnings: &[Diagnostic], start: Instant) -> Self {
+    pub(crate) fn from_proof(proof: &ProveCase<'_>, warnings: &[Diagnostic], start: Instant) -> Self {
         let valuation = proof.valuation.map(str::to_string);
         let statistics = machine::statistics(&proof.search_statistics(), start, || 0);
         let document = prove::view::document(proof, &statistics);
@@ -204,13 +204,13 @@ impl Answer {
     }
 
     fn new(
-        case: &Case<'_>,
+        case: &CheckCase<'_>,
         holds: impl Fn(Goal) -> Option<bool>,
         warnings: &[Diagnostic],
         statistics: Statistics,
         document: Document<'_>,
     ) -> Self {
-        let Case { program, answer, sources, .. } = *case;
+        let CheckCase { program, answer, sources, .. } = *case;
         let properties = (0..program.properties.len())
             .map(|index| Property::new(case, index, holds(Goal::Property(index))))
             .collect();
@@ -220,10 +220,10 @@ impl Answer {
             basis: answer.basis,
             properties,
             divergence: answer.witness.as_ref().map(|witness| Divergence::new(program, witness)),
-            outcomes: shown_models(program, &answer.known.models),
+            outcomes: show_models(program, &answer.known.models),
             has_all_outcomes: answer.known.models_complete,
-            certain: answer.known.certain.as_ref().map(|certain| shown(program, certain)),
-            contested: shown(program, &answer.known.contested),
+            certain: answer.known.certain.as_ref().map(|certain| show_facts(program, certain)),
+            contested: show_facts(program, &answer.known.contested),
             instance: case.instance.map(str::to_string),
             valuation: case
                 .valuations
@@ -273,7 +273,7 @@ impl fmt::Debug for Answer {
 
 impl Property {
     /// Creates the result for the property with this index. `holds` is `None` if it is undecided.
-    fn new(case: &Case<'_>, index: usize, holds: Option<bool>) -> Self {
+    fn new(case: &CheckCase<'_>, index: usize, holds: Option<bool>) -> Self {
         let program = case.program;
         let declared = &program.properties[index];
         let verdict = match holds {
@@ -289,7 +289,7 @@ impl Property {
 }
 
 impl Divergence {
-    fn new(program: &Program, witness: &Witness) -> Self {
+    fn new(program: &Program, witness: &ReplayedDivergence) -> Self {
         let [schedule_with, schedule_without] = &witness.schedules;
         let [with, without] = &witness.runs;
         Divergence {
@@ -326,7 +326,7 @@ impl Run {
 }
 
 impl Replay {
-    pub(crate) fn new(model: &Model, replayed: Replayed, warnings: &[Diagnostic]) -> Self {
+    pub(crate) fn new(model: &Model, replayed: ReplayedSchedule, warnings: &[Diagnostic]) -> Self {
         let Model { sources, program, .. } = model;
         match replayed.failure {
             Some(failure) => Replay::NotReproduced(failure.message),
@@ -340,7 +340,7 @@ impl Replay {
                 violations: replayed.violations,
                 reached: replayed.reached,
                 warnings: render_warnings(sources, warnings),
-                outcome: replayed.lasso.map(|lasso| shown(program, &lasso.ultimate_model(program))),
+                outcome: replayed.lasso.map(|lasso| show_facts(program, &lasso.ultimate_model(program))),
             },
         }
     }

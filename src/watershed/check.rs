@@ -2,7 +2,7 @@
 //!
 //! Nothing here changes a verdict. [`race`] finds the messages behind a divergence, [`vacuous`]
 //! finds properties that hold for the wrong reason, [`warnings`] chooses what to warn about, and
-//! [`view`] puts the answer into words. A [`Case`] bundles what they need.
+//! [`view`] puts the answer into words. A [`CheckCase`] bundles what they need.
 
 pub mod environment;
 pub mod race;
@@ -13,21 +13,20 @@ pub mod view;
 pub mod warnings;
 pub mod wrong_node;
 
-use crate::check::race::Race;
-use crate::check::sizes::Sizes;
+use crate::check::race::MessageRace;
+use crate::check::sizes::SizeSweep;
 use crate::check::vacuous::Vacuity;
 use analysis::Analysis;
 use dedalus::program::{Program, Property};
 use dedalus::source::SourceMap;
 use verify::answer::ReplayedViolation;
-use verify::instances::Searched;
-use verify::valuations::Searched as Cases;
-use verify::{Answer, Goal, GoalStatus, Verdict};
+use verify::instances::SearchedInstances;
+use verify::valuations::SearchedCases as Cases;
+use verify::{ProblemAnswer, Goal, GoalStatus, Verdict};
 
 /// A program and the answer of `check` or `explore`, with everything that the output shows.
 #[derive(Debug, Clone, Copy)]
-// RENAME: CheckCase
-pub struct Case<'a> {
+pub struct CheckCase<'a> {
     /// The name of the command, such as `check`.
     pub command: &'a str,
     /// The files, as the user wrote them.
@@ -41,18 +40,18 @@ pub struct Case<'a> {
     /// The analysis of the program.
     pub analysis: &'a Analysis,
     /// The verdict with its evidence.
-    pub answer: &'a Answer,
+    pub answer: &'a ProblemAnswer,
     /// Whether `--why` asks for all reasons.
     pub in_depth: bool,
     /// A rule in which message order matters, and the messages that race there. `None` if it was
     /// not searched or not found.
-    pub race: Option<&'a Race>,
+    pub race: Option<&'a MessageRace>,
     /// The rules that never fire and the limits that runs reach, if they were looked for.
     pub vacuity: Option<&'a Vacuity<'a>>,
     /// Whether a violated property is known to hold with `timely`.
     pub needs_timely: bool,
     /// The small instances that `prove` has searched.
-    pub instances: Option<Searched>,
+    pub instances: Option<SearchedInstances>,
     /// The text of the small instance that was found. `program` and `answer` are about this
     /// instance.
     pub instance: Option<&'a str>,
@@ -61,19 +60,19 @@ pub struct Case<'a> {
     pub valuations: Option<&'a Cases>,
     /// The last size that was tried, if `--const` has a range. `program` and `answer` are about
     /// this size.
-    pub sizes: Option<&'a Sizes>,
+    pub sizes: Option<&'a SizeSweep>,
 }
 
-impl<'a> Case<'a> {
+impl<'a> CheckCase<'a> {
     /// Creates the case of an answer about a single instance, without explanations.
     pub fn new(
         command: &'a str,
         [files, shell_words]: [&'a [String]; 2],
         sources: &'a SourceMap,
         (program, analysis): (&'a Program, &'a Analysis),
-        answer: &'a Answer,
+        answer: &'a ProblemAnswer,
     ) -> Self {
-        Case {
+        CheckCase {
             command,
             files,
             shell_words,
@@ -107,7 +106,7 @@ impl<'a> Case<'a> {
 /// Returns the properties whose status in `answer` is wanted, in the order of their declarations.
 fn properties_with_status<'p>(
     program: &'p Program,
-    answer: &Answer,
+    answer: &ProblemAnswer,
     is_wanted: impl Fn(GoalStatus<'_>) -> bool,
 ) -> Vec<&'p Property> {
     let mut properties = Vec::new();

@@ -6,16 +6,16 @@
 
 use crate::check::vacuous;
 use crate::check::warnings::warnings;
-use crate::decide::Silent;
-use crate::limits::{Limits, MAX_FAULTS};
-use crate::load::Subject;
-use crate::prove::proof::Proof;
+use crate::decide::SilentHost;
+use crate::limits::{CheckerLimits, MAX_FAULTS};
+use crate::load::LoadedProgram;
+use crate::prove::proof::ProveCase;
 use crate::prove::view::obstacles;
-use crate::replay::Stop;
+use crate::replay::ReplayStop;
 use crate::{Answer, Error, Replay, Verdict};
 use dedalus::diagnostic::{Diagnostic, codes};
-use dedalus::program::{Order, resolve};
-use dedalus::syntax::load::Input;
+use dedalus::program::{DeliveryOrder, resolve};
+use dedalus::syntax::load::SourceInput;
 use explorer::reduction::Reductions;
 use std::fmt::Display;
 use std::num::NonZeroUsize;
@@ -48,10 +48,10 @@ use verify::read::Model;
 pub struct Checker {
     /// The source files and texts, the include permissions, and the values of constants.
     #[doc(hidden)]
-    pub inputs: Vec<Input>,
+    pub inputs: Vec<SourceInput>,
     /// The faults, and the settings that override declarations of the program.
     #[doc(hidden)]
-    pub options: resolve::Options,
+    pub options: resolve::ResolveOptions,
     /// The text that replaces the network and the input facts.
     #[doc(hidden)]
     pub instance: Option<String>,
@@ -69,28 +69,28 @@ pub struct Checker {
     pub keep_going: bool,
     /// The limits that apply to each question.
     #[doc(hidden)]
-    pub limits: Limits,
+    pub limits: CheckerLimits,
 }
 
 impl Checker {
     /// Creates a checker for the program that these files make up together.
     pub fn from_files(paths: impl IntoIterator<Item = impl Into<PathBuf>>) -> Self {
         Checker::new(
-            paths.into_iter().map(|path| Input::Path(path.into())).collect(),
-            resolve::Options::default(),
+            paths.into_iter().map(|path| SourceInput::Path(path.into())).collect(),
+            resolve::ResolveOptions::default(),
         )
     }
 
     /// Creates a checker for the text of a program, which counts as the file `program.ded` in the
     /// working directory.
     pub fn from_text(text: impl Into<String>) -> Self {
-        let input = Input::Text { name: "program.ded".to_string(), text: text.into() };
-        Checker::new(vec![input], resolve::Options::default())
+        let input = SourceInput::Text { name: "program.ded".to_string(), text: text.into() };
+        Checker::new(vec![input], resolve::ResolveOptions::default())
     }
 
     /// Creates a checker from the inputs and options of a command, with the default limits.
     #[doc(hidden)]
-    pub fn new(inputs: Vec<Input>, options: resolve::Options) -> Self {
+    pub fn new(inputs: Vec<SourceInput>, options: resolve::ResolveOptions) -> Self {
         Checker {
             inputs,
             options,
@@ -99,14 +99,14 @@ impl Checker {
             properties: Vec::new(),
             theorems: true,
             keep_going: false,
-            limits: Limits::default(),
+            limits: CheckerLimits::default(),
         }
     }
 
     /// Allows the program to include files below this directory (`--include`). This is a
     /// permission, and not a search path.
     pub fn include(mut self, directory: impl Into<PathBuf>) -> Self {
-        self.inputs.push(Input::Includes(directory.into()));
+        self.inputs.push(SourceInput::Includes(directory.into()));
         self
     }
 
@@ -115,8 +115,8 @@ impl Checker {
     pub fn constant(mut self, name: &str, value: impl Display) -> Self {
         let prefix = format!("{name}=");
         self.inputs
-            .retain(|input| !matches!(input, Input::Constant(text) if text.starts_with(&prefix)));
-        self.inputs.push(Input::Constant(format!("{prefix}{value}")));
+            .retain(|input| !matches!(input, SourceInput::Constant(text) if text.starts_with(&prefix)));
+        self.inputs.push(SourceInput::Constant(format!("{prefix}{value}")));
         self
     }
 
@@ -135,7 +135,7 @@ impl Checker {
     }
 
     /// Replaces the declared order in which the network delivers messages (`--network`).
-    pub fn network(mut self, order: Order) -> Self {
+    pub fn network(mut self, order: DeliveryOrder) -> Self {
         self.options.order = Some(order);
         self
     }
@@ -281,7 +281,7 @@ impl Checker {
         }
 
         let start = Instant::now();
-        let budget = self.limits.starting_at(start);
+        let budget = self.limits.budget_from(start);
         let mut checker = self.clone();
         let subject = checker.load_for_proof(&budget)?;
         let found = checker.find_proof(&subject, &budget, &mut |_| (), &mut |_| ())?;
@@ -294,7 +294,7 @@ impl Checker {
         }
 
         let Model { sources, program, analysis } = &subject.model;
-        let proof = Proof {
+        let proof = ProveCase {
             files: &[],
             shell_words: &[],
             valuation: checker.valuation.as_deref(),
@@ -316,26 +316,26 @@ impl Checker {
     /// Returns an error if the program, a setting or the schedule is invalid, or if a step is
     /// impossible.
     pub fn replay(&self, schedule: &str) -> Result<Replay, Error> {
-        let budget = self.limits.starting_at(Instant::now());
-        let subject = Subject::closed(self.read()?)?;
+        let budget = self.limits.budget_from(Instant::now());
+        let subject = LoadedProgram::closed(self.read()?)?;
         let warnings = subject.warnings.clone();
-        let model = subject.runnable()?;
+        let model = subject.into_runnable_model()?;
         self.check_property_names(&model.program)?;
 
         let schedule = crate::replay::read_schedule(&model.program, "<schedule>", schedule)?;
-        match crate::replay::alone(&model.program, &schedule, &budget) {
+        match crate::replay::replay_without_claim(&model.program, &schedule, &budget) {
             Ok(replayed) => Ok(Replay::new(&model, replayed, &warnings)),
-            Err(Stop::Bound(bound)) => Ok(Replay::Inconclusive(bound)),
-            Err(Stop::Wrong(error)) => Err(Error::new(&model.sources, [*error])),
+            Err(ReplayStop::Bound(bound)) => Ok(Replay::Inconclusive(bound)),
+            Err(ReplayStop::Wrong(error)) => Err(Error::new(&model.sources, [*error])),
         }
     }
 
     /// Answers `check` or `explore`, which differ only in their plan.
     fn answer_for_instance(&self, command: &str, plan: Plan) -> Result<Answer, Error> {
         let start = Instant::now();
-        let budget = self.limits.starting_at(start);
+        let budget = self.limits.budget_from(start);
         let subject = self.load()?;
-        let decided = self.decide(&subject, plan, &budget, &mut Silent)?;
+        let decided = self.decide(&subject, plan, &budget, &mut SilentHost)?;
         let no_file_names = Default::default();
         let mut case = decided.case(command, &no_file_names);
 

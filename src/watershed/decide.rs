@@ -3,29 +3,29 @@
 //! The public methods and the commands all come through here, so they agree on verdicts and on
 //! which programs they reject.
 
-use crate::check::Case;
+use crate::check::CheckCase;
 use crate::error::{no_nodes, no_solver, runtime_error_diagnostic};
-use crate::load::Subject;
-use crate::prove::question::{Found, prove};
+use crate::load::LoadedProgram;
+use crate::prove::question::{ProveResult, prove};
 use crate::{Checker, Error};
 use analysis::Analysis;
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::{Program, unsupported};
 use dedalus::source::SourceMap;
 use itertools::Itertools;
-use search::explore::Progress;
+use search::explore::SearchProgress;
 use semantics::budget::{Bound, Budget};
 use std::borrow::Cow;
-use verify::family::{Watcher, readable};
-use verify::plan::{Clock, Until};
-use verify::read::open::Open;
-use verify::read::{Model, Read};
+use verify::family::{CaseWatcher, expect_program};
+use verify::plan::{WorkClock, StopCondition};
+use verify::read::open::OpenProgram;
+use verify::read::{Model, ReadResult};
 use verify::scheduler::decide_by_rules;
-use verify::valuations::NoAnswer;
-use verify::{Answer, Basis, Plan, Problem, valuations};
+use verify::valuations::ValuationsError;
+use verify::{ProblemAnswer, Basis, Plan, Problem, valuations};
 
 /// The caller of a check, which watches it and may provide storage for its searches.
-pub trait Host: Watcher {
+pub trait Host: CaseWatcher {
     /// Decides a problem about a single instance, by default in the memory of this process.
     fn search(
         &mut self,
@@ -33,62 +33,60 @@ pub trait Host: Watcher {
         problem: &Problem<'_>,
         plan: Plan,
         budget: &Budget,
-    ) -> Result<Answer, Error> {
+    ) -> Result<ProblemAnswer, Error> {
         let answer = verify::decide(problem, plan, budget, &mut |progress| self.progress(progress));
         answer.map_err(|failure| Error::with_failing_run(model, &failure))
     }
 }
 
 /// A host that shows nothing.
-// RENAME: SilentHost
-pub struct Silent;
+pub struct SilentHost;
 
-impl Watcher for Silent {
-    fn progress(&mut self, _: Progress) {}
+impl CaseWatcher for SilentHost {
+    fn progress(&mut self, _: SearchProgress) {}
 }
 
-impl Host for Silent {}
+impl Host for SilentHost {}
 
 /// An answer, and the instance that it is about.
-// RENAME: DecidedInstance
-pub struct Decided<'m> {
+pub struct DecidedInstance<'m> {
     /// The model. If the runs of the answer belong to a valuation, it has these values.
     pub model: Cow<'m, Model>,
     /// The verdict with its evidence.
-    pub answer: Answer,
+    pub answer: ProblemAnswer,
     /// The cases into which the search has split the unknown inputs, if the program has any.
-    pub valuations: Option<valuations::Searched>,
+    pub valuations: Option<valuations::SearchedCases>,
 }
 
-impl<'m> Decided<'m> {
+impl<'m> DecidedInstance<'m> {
     /// Pairs an answer with the instance of its runs: `counterexample` if the search has chosen its
     /// own inputs, and otherwise `model`.
     ///
     /// # Errors
     /// Fails if the search has met values that break a law of a declared type, because the program
     /// then has no meaning.
-    fn new(model: &'m Model, counterexample: Option<Read>, answer: Answer) -> Result<Self, Error> {
-        let model = match counterexample.and_then(Read::into_model) {
+    fn new(model: &'m Model, counterexample: Option<ReadResult>, answer: ProblemAnswer) -> Result<Self, Error> {
+        let model = match counterexample.and_then(ReadResult::into_model) {
             Some(instance) => Cow::Owned(instance),
             None => Cow::Borrowed(model),
         };
         if answer.basis == Basis::Bound(Bound::Law) {
             return Err(Error::new(&model.sources, model.program.broken_law().as_slice()));
         }
-        Ok(Decided { model, answer, valuations: None })
+        Ok(DecidedInstance { model, answer, valuations: None })
     }
 
-    /// Returns the answer in the form that views take, with the given [`Case::files`] and
-    /// [`Case::shell_words`].
+    /// Returns the answer in the form that views take, with the given [`CheckCase::files`] and
+    /// [`CheckCase::shell_words`].
     pub fn case<'a>(
         &'a self,
         command: &'a str,
         [files, shell_words]: &'a [Vec<String>; 2],
-    ) -> Case<'a> {
+    ) -> CheckCase<'a> {
         let Model { sources, program, analysis } = &*self.model;
-        Case {
+        CheckCase {
             valuations: self.valuations.as_ref(),
-            ..Case::new(command, [files, shell_words], sources, (program, analysis), &self.answer)
+            ..CheckCase::new(command, [files, shell_words], sources, (program, analysis), &self.answer)
         }
     }
 }
@@ -99,8 +97,8 @@ impl Checker {
     /// Applies the settings to the plan of a command.
     pub fn plan(&self, plan: Plan) -> Plan {
         let plan = if self.theorems { plan } else { plan.without_theorems() };
-        let until = if self.keep_going { plan.until.max(Until::AllDecided) } else { plan.until };
-        plan.until(until).searching(self.limits.instance())
+        let until = if self.keep_going { plan.until.max(StopCondition::AllDecided) } else { plan.until };
+        plan.until(until).with_search_options(self.limits.search_options())
     }
 
     /// Returns what is asked about a model, or an error if it lacks a selected property.
@@ -158,11 +156,11 @@ impl Checker {
     /// Fails as [`Self::check`] does after it has read the program.
     pub fn decide<'m>(
         &self,
-        subject: &'m Subject,
+        subject: &'m LoadedProgram,
         plan: Plan,
         budget: &Budget,
         host: &mut impl Host,
-    ) -> Result<Decided<'m>, Error> {
+    ) -> Result<DecidedInstance<'m>, Error> {
         let model = &subject.model;
         let problem = self.problem(model)?;
         let plan = self.plan(plan);
@@ -172,20 +170,20 @@ impl Checker {
             tracing::info!("the program has unknown inputs, so they are searched case by case");
             let result = valuations::search(open, |_| true, problem.goals, plan, budget, host)
                 .map_err(|why| valuation_error(why, &model.sources))?;
-            let decided = Decided::new(model, result.found, result.answer)?;
-            return Ok(Decided { valuations: Some(result.searched), ..decided });
+            let decided = DecidedInstance::new(model, result.refuting, result.answer)?;
+            return Ok(DecidedInstance { valuations: Some(result.searched), ..decided });
         }
 
         let answer = if model.program.nodes.is_empty() {
             tracing::info!("there are no nodes to run, so only the rules can decide the goals");
-            match decide_by_rules(&problem, plan, Clock::default(), budget) {
+            match decide_by_rules(&problem, plan, WorkClock::default(), budget) {
                 Some(answer) if !model.program.rules.is_empty() => answer,
                 _ => return Err(no_nodes().into()),
             }
         } else {
             host.search(model, &problem, plan, budget)?
         };
-        Decided::new(model, None, answer)
+        DecidedInstance::new(model, None, answer)
     }
 
     /// Looks for a proof for every network and every input, and for a counterexample. See [`prove`]
@@ -196,15 +194,15 @@ impl Checker {
     /// declared type breaks its laws.
     pub fn find_proof(
         &self,
-        subject: &Subject,
+        subject: &LoadedProgram,
         budget: &Budget,
-        watch: &mut dyn FnMut(Progress),
-        on_interim: &mut dyn FnMut(&Found),
-    ) -> Result<Found, Error> {
-        let Subject { model, bare, .. } = subject;
+        watch: &mut dyn FnMut(SearchProgress),
+        on_interim: &mut dyn FnMut(&ProveResult),
+    ) -> Result<ProveResult, Error> {
+        let LoadedProgram { model, bare, .. } = subject;
         let problem =
             Problem { bare: bare.as_ref(), ..self.proof_problem(&model.program, &model.analysis)? };
-        let result = prove(&problem, budget, self.limits.instance(), watch, on_interim)
+        let result = prove(&problem, budget, self.limits.search_options(), watch, on_interim)
             .map_err(|failure| Error::with_failing_run(model, &failure))?;
         if let Some(broken_law) = model.program.broken_law() {
             return Err(Error::new(&model.sources, [broken_law]));
@@ -225,7 +223,7 @@ fn no_such_property(program: &Program, name: &str) -> Diagnostic {
 }
 
 /// Refuses a program whose unknown inputs cannot be searched.
-fn check_unknowns(open: &Open, sources: &SourceMap) -> Result<(), Error> {
+fn check_unknowns(open: &OpenProgram, sources: &SourceMap) -> Result<(), Error> {
     if !cfg!(feature = "z3") {
         return Err(no_solver().into());
     }
@@ -244,18 +242,18 @@ fn check_unknowns(open: &Open, sources: &SourceMap) -> Result<(), Error> {
 }
 
 /// Explains why a search of unknown inputs has no answer.
-fn valuation_error(why: NoAnswer, sources: &SourceMap) -> Error {
+fn valuation_error(why: ValuationsError, sources: &SourceMap) -> Error {
     match why {
-        NoAnswer::Assumption(finding) => Error::new(sources, [*finding]),
-        NoAnswer::Contradictory => {
+        ValuationsError::Assumption(finding) => Error::new(sources, [*finding]),
+        ValuationsError::Contradictory => {
             let message = "the assumptions contradict each other: no values of the unknown \
                 constants satisfy all of them";
             Diagnostic::new(codes::CONTRADICTORY, message)
                 .help("remove or change an `assume` declaration")
                 .into()
         }
-        NoAnswer::RuntimeError(failure, read, valuation) => {
-            let (program, _) = readable(&read, &valuation);
+        ValuationsError::RuntimeError(failure, read, valuation) => {
+            let (program, _) = expect_program(&read, &valuation);
             let help = format!("it fails for `{valuation}`; exclude such values with `assume`");
             Error::new(&read.sources, [runtime_error_diagnostic(program, &failure).help(help)])
         }

@@ -3,7 +3,7 @@
 pub mod question;
 pub mod view;
 
-use crate::equiv::question::Compared;
+use crate::equiv::question::EquivResult;
 use verify::read::Model;
 
 /// Two programs and the answer of `equiv`, with everything that the output shows.
@@ -16,5 +16,5 @@ pub struct EquivCase {
     /// The two programs, in the order of the command line.
     pub sides: [Model; 2],
     /// The result of comparing them.
-    pub compared: Compared,
+    pub compared: EquivResult,
 }

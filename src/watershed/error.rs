@@ -4,8 +4,8 @@ use dedalus::diagnostic::render::render;
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::Program;
 use dedalus::source::{SourceMap, Span};
-use explorer::eval::FAST;
-use search::system::Stop;
+use explorer::eval::FAST_SIMULATOR;
+use search::system::TransitionError;
 use semantics::budget::Budget;
 use semantics::eval::RuntimeError;
 use semantics::violation::failing_step_in;
@@ -150,13 +150,13 @@ pub fn no_solver() -> Diagnostic {
 /// Returns the diagnostic for a rule that fails with a runtime error in the last step of a
 /// schedule.
 pub fn runtime_error_diagnostic(program: &Program, failure: &RuntimeFailure) -> Diagnostic {
-    let Stop::RuntimeError { rule: rule_id, error } = failure.error else {
+    let TransitionError::RuntimeError { rule: rule_id, error } = failure.error else {
         unreachable!("internal error: a limit that is reported as the error of a rule")
     };
 
     // Observer rules and ordinary rules are numbered separately, so the identifier is ambiguous. A
     // replay tells which of the two has failed.
-    let failing_step = failing_step_in(&mut FAST(program, &Budget::default()), &failure.schedule);
+    let failing_step = failing_step_in(&mut FAST_SIMULATOR(program, &Budget::default()), &failure.schedule);
     let replayed_rule = failing_step.as_ref().and_then(|step| step.failing_rule(program));
     let rule = replayed_rule.or(program.rules.get(rule_id.0 as usize));
 

@@ -38,12 +38,12 @@ pub use sizes::SizesObject;
 pub use tests_run::{FailureObject, TestObject, TestedProgram};
 pub use valuations::{CaseObject, ValuationsObject};
 
-use crate::check::Case;
+use crate::check::CheckCase;
 use crate::keywords::{ClassName, Network, RefusalScope, RefusalVerdict};
 use crate::view::{self, advice, scope};
 use analysis::Theorem;
 use dedalus::program::Program;
-use report::words::{shown, shown_models};
+use report::words::{show_facts, show_models};
 use schemars::JsonSchema;
 use semantics::budget::Bound;
 use serde::Serialize;
@@ -259,20 +259,20 @@ impl TheoremObject {
 impl CheckObject {
     /// Creates the object for the answer of `check` or `explore`.
     pub fn new(
-        case: &Case<'_>,
+        case: &CheckCase<'_>,
         diagnostics: Vec<DiagnosticObject>,
         statistics: Statistics,
     ) -> Self {
-        let Case { program, analysis, answer, sources, .. } = *case;
+        let CheckCase { program, analysis, answer, sources, .. } = *case;
         let known = &answer.known;
         let search = &known.statistics;
         let complete = known.has_all_facts(program) || matches!(answer.basis, Basis::Theorem(_));
         // If the search is incomplete, an empty list does not mean that there are no such facts.
         let if_known = |facts: &[_]| {
-            if complete || !facts.is_empty() { Some(shown(program, facts)) } else { None }
+            if complete || !facts.is_empty() { Some(show_facts(program, facts)) } else { None }
         };
         let chosen =
-            if program.choices.is_empty() { None } else { Some(shown(program, &known.chosen)) };
+            if program.choices.is_empty() { None } else { Some(show_facts(program, &known.chosen)) };
 
         CheckObject {
             program: case.files.to_vec(),
@@ -282,11 +282,11 @@ impl CheckObject {
             basis: answer.basis.to_string(),
             nodes: nodes(program),
             outputs: outputs(program),
-            certain: known.certain.as_ref().map(|facts| shown(program, facts)),
+            certain: known.certain.as_ref().map(|facts| show_facts(program, facts)),
             contested: if_known(&known.contested),
             undecided: if_known(&known.undecided),
             chosen,
-            ultimate_models: shown_models(program, &known.models),
+            ultimate_models: show_models(program, &known.models),
             models_complete: known.models_complete,
             witness: witness(case),
             invariants: invariants(case),
@@ -308,7 +308,7 @@ impl CheckObject {
             theorem: theorem(case),
             edb: classification::edb(program),
             assumptions: scope::sentences(program, sources, &answer.restrictions),
-            unexamined: scope::unexamined(sources, &known.unexamined),
+            unexamined: scope::unexamined(sources, &known.unaudited_rules),
             reasons: classification::reasons(program, sources, analysis),
             points_of_order: classification::points(program, sources, analysis),
             bound_advice: match answer.basis {
@@ -332,20 +332,20 @@ pub fn outputs(program: &Program) -> Vec<String> {
     program.outputs.iter().map(|&relation| program.relation(relation).name.clone()).collect()
 }
 
-fn theorem(case: &Case<'_>) -> Option<TheoremObject> {
+fn theorem(case: &CheckCase<'_>) -> Option<TheoremObject> {
     let Basis::Theorem(theorem) = case.answer.basis else { return None };
     Some(TheoremObject::new(theorem))
 }
 
 /// Explains the runs of an answer, if `--why` asks for that.
-fn explanations(case: &Case<'_>) -> Option<Vec<RunWhyObject>> {
+fn explanations(case: &CheckCase<'_>) -> Option<Vec<RunWhyObject>> {
     if !case.in_depth {
         return None;
     }
-    Some(view::runs::of_case(case).iter().flat_map(RunWhyObject::all).collect())
+    Some(view::runs::case_traces(case).iter().flat_map(RunWhyObject::all).collect())
 }
 
-fn checked_sizes(case: &Case<'_>) -> Option<SizesObject> {
+fn checked_sizes(case: &CheckCase<'_>) -> Option<SizesObject> {
     let sizes = case.sizes?;
     if case.is_verified() {
         Some(SizesObject::complete(sizes))
@@ -355,14 +355,14 @@ fn checked_sizes(case: &Case<'_>) -> Option<SizesObject> {
 }
 
 /// Returns the two runs with different outcomes, if there are any.
-pub fn witness(case: &Case<'_>) -> Option<WitnessObject> {
+pub fn witness(case: &CheckCase<'_>) -> Option<WitnessObject> {
     let witness = case.answer.witness.as_ref()?;
     let [holds, lacks] = &witness.runs;
     Some(WitnessObject::new(case.program, &witness.fact, [holds, lacks]))
 }
 
 /// Returns the answer for each property.
-pub fn invariants(case: &Case<'_>) -> Vec<InvariantObject> {
+pub fn invariants(case: &CheckCase<'_>) -> Vec<InvariantObject> {
     let program = case.program;
     let mut objects = Vec::new();
     for (index, property) in program.properties.iter().enumerate() {

@@ -60,7 +60,7 @@ keywords! {
     }
 
     /// The order in which the network delivers messages.
-    Network from dedalus::program::Order { Any = "any", Fifo = "fifo" }
+    Network from dedalus::program::DeliveryOrder { Any = "any", Fifo = "fifo" }
 
     /// The severity of a diagnostic.
     Level from dedalus::diagnostic::Severity { Error = "error", Warning = "warning" }
@@ -109,7 +109,7 @@ keywords! {
     RecheckVerdict { Accepted = "accepted", Refused = "refused", Inconclusive = "inconclusive" }
 
     /// The verdict of `equiv`.
-    EquivVerdict from crate::equiv::question::Comparison {
+    EquivVerdict from crate::equiv::question::OutcomeComparison {
         Same = "same",
         Different = "different",
         Open = "inconclusive",
@@ -122,7 +122,7 @@ keywords! {
     EdbKind { Static = "static", Event = "event" }
 
     /// Why a program is not in a smaller class.
-    ClassReason from analysis::classify::ReasonKind {
+    ClassReason from analysis::classify::ExclusionKind {
         EventFact = "event-fact",
         EventRelation = "event-relation",
         UnguardedAsync = "unguarded-async",
@@ -164,7 +164,7 @@ keywords! {
     OutputStanding { Flagged = "flagged", Ends = "ends", Settles = "settles", Open = "open" }
 
     /// Why the rules do not show that a relation converges.
-    SpoilerCause from analysis::polarity::Cause {
+    SpoilerCause from analysis::polarity::ObstacleCause {
         Latch = "latch",
         Unkept = "unkept",
         Cycle = "cycle",

@@ -90,7 +90,7 @@ pub mod view;
 pub use crate::json::Statistics;
 pub use answer::{Answer, Divergence, Property, Replay, Run, Warning};
 pub use checker::Checker;
-pub use dedalus::program::Order;
+pub use dedalus::program::DeliveryOrder;
 pub use error::Error;
 pub use semantics::budget::Bound;
 pub use verify::{Basis, Scope, Verdict};

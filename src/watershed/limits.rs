@@ -1,7 +1,7 @@
 //! The limits of a question, which a [`Checker`](crate::Checker) or the options of a command set.
 
 use dedalus::diagnostic::{Diagnostic, codes};
-use dedalus::program::resolve::Faults;
+use dedalus::program::resolve::FaultOptions;
 use explorer::reduction::Reductions;
 use semantics::budget::Budget;
 use semantics::threads::Threads;
@@ -17,8 +17,7 @@ const MAX_THREADS: NonZeroUsize = NonZeroUsize::new(1 << 10).expect("not zero");
 
 /// Limits on a search. `None` stands for the default.
 #[derive(Debug, Clone, Default)]
-// RENAME: CheckerLimits
-pub struct Limits {
+pub struct CheckerLimits {
     /// The number of states that a search may explore.
     pub max_states: Option<usize>,
     /// The number of transitions that a search may explore.
@@ -39,10 +38,9 @@ pub struct Limits {
     pub threads: Option<NonZeroUsize>,
 }
 
-impl Limits {
+impl CheckerLimits {
     /// Returns a budget whose time starts at `start`.
-    // RENAME: budget_from
-    pub fn starting_at(&self, start: Instant) -> Budget {
+    pub fn budget_from(&self, start: Instant) -> Budget {
         let default = Budget::default();
         Budget {
             max_states: self.max_states.unwrap_or(default.max_states),
@@ -58,16 +56,15 @@ impl Limits {
     }
 
     /// Returns the options for the search of an instance.
-    // RENAME: search_options
-    pub fn instance(&self) -> instance::Options {
-        let default = instance::Options::default();
+    pub fn search_options(&self) -> instance::ExhaustiveOptions {
+        let default = instance::ExhaustiveOptions::default();
         let max_models = self.max_models.unwrap_or(default.max_models);
-        instance::Options { max_models, reductions: self.reductions, ..default }
+        instance::ExhaustiveOptions { max_models, reductions: self.reductions, ..default }
     }
 }
 
 /// Returns an error if nodes are named as faulty although no faults are allowed.
-pub fn faulty_without_faults(faults: &Faults) -> Option<Diagnostic> {
+pub fn faulty_without_faults(faults: &FaultOptions) -> Option<Diagnostic> {
     let total = faults.omissions + faults.crashes + faults.restarts + faults.duplications;
     if faults.nodes.is_none() || total > 0 {
         return None;

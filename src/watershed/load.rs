@@ -10,31 +10,30 @@ use crate::{Checker, Error};
 use dedalus::diagnostic::{Diagnostic, codes};
 use semantics::assumptions;
 use semantics::budget::Budget;
-use verify::read::bare::Bare;
-use verify::read::open::Open;
-use verify::read::{Model, Read, read, read_bare, read_given};
+use verify::read::bare::BareProgram;
+use verify::read::open::OpenProgram;
+use verify::read::{Model, ReadResult, read, read_bare, read_with_instance};
 
 /// A program that was read without errors, with what is needed to give it other inputs.
 #[derive(Debug)]
-// RENAME: LoadedProgram
-pub struct Subject {
+pub struct LoadedProgram {
     /// The sources, program and analysis. If the program is open, its facts have placeholders for
     /// the unknown inputs.
     pub model: Model,
     /// The warnings from reading it.
     pub warnings: Vec<Diagnostic>,
     /// The unknown inputs, if there are any.
-    pub open: Option<Box<Open>>,
+    pub open: Option<Box<OpenProgram>>,
     /// The program without its instance, if `prove` may search other instances.
-    pub bare: Option<Bare>,
+    pub bare: Option<BareProgram>,
 }
 
-impl Subject {
+impl LoadedProgram {
     /// Accepts a program that has neither errors nor unknown inputs.
-    pub fn closed(read: Read) -> Result<Self, Error> {
-        let Read { sources, program, diagnostics, .. } = read;
+    pub fn closed(read: ReadResult) -> Result<Self, Error> {
+        let ReadResult { sources, program, diagnostics, .. } = read;
         let Some((program, analysis)) = program else { return Err((sources, diagnostics).into()) };
-        Ok(Subject {
+        Ok(LoadedProgram {
             model: Model { sources, program, analysis },
             warnings: diagnostics,
             open: None,
@@ -43,19 +42,18 @@ impl Subject {
     }
 
     /// Accepts a program without errors, which may have unknown inputs.
-    pub fn new(mut read: Read) -> Result<Self, Error> {
+    pub fn new(mut read: ReadResult) -> Result<Self, Error> {
         let open = take_unknowns(&mut read);
         if read.program.is_none()
             && let Some(open) = &open
         {
             read.program = Some((open.program.clone(), open.analysis.clone()));
         }
-        Ok(Subject { open, ..Subject::closed(read)? })
+        Ok(LoadedProgram { open, ..LoadedProgram::closed(read)? })
     }
 
     /// Returns the model, or an error if its network has no nodes.
-    // RENAME: into_runnable_model
-    pub fn runnable(self) -> Result<Model, Error> {
+    pub fn into_runnable_model(self) -> Result<Model, Error> {
         if self.model.program.nodes.is_empty() { Err(no_nodes().into()) } else { Ok(self.model) }
     }
 }
@@ -67,37 +65,37 @@ impl Checker {
     ///
     /// # Errors
     /// Fails only if settings conflict. Mistakes in the program are diagnostics in the result.
-    pub fn read(&self) -> Result<Read, Error> {
+    pub fn read(&self) -> Result<ReadResult, Error> {
         self.check_settings()?;
         Ok(match (&self.instance, &self.valuation) {
-            (Some(instance), _) => read_given(&self.inputs, &self.options, instance),
+            (Some(instance), _) => read_with_instance(&self.inputs, &self.options, instance),
             (None, Some(valuation)) => with_valuation(read(&self.inputs, &self.options), valuation),
             (None, None) => read(&self.inputs, &self.options),
         })
     }
 
     /// Loads the program. It may have unknown inputs, unless its instance is replaced.
-    pub fn load(&self) -> Result<Subject, Error> {
+    pub fn load(&self) -> Result<LoadedProgram, Error> {
         if self.instance.is_some() {
-            Subject::closed(self.read()?)
+            LoadedProgram::closed(self.read()?)
         } else {
-            Subject::new(self.read()?)
+            LoadedProgram::new(self.read()?)
         }
     }
 
     /// Loads the program for `prove`. Unknown inputs get values, which become the valuation of this
     /// checker.
-    pub fn load_for_proof(&mut self, budget: &Budget) -> Result<Subject, Error> {
+    pub fn load_for_proof(&mut self, budget: &Budget) -> Result<LoadedProgram, Error> {
         let user_chose_instance =
             self.instance.is_some() || self.options.nodes.is_some() || self.valuation.is_some();
         if user_chose_instance {
-            return Subject::closed(self.read()?);
+            return LoadedProgram::closed(self.read()?);
         }
 
         self.check_settings()?;
         let (mut read, bare) = read_bare(&self.inputs, &self.options);
         let Some(open) = take_unknowns(&mut read) else {
-            return Ok(Subject { bare, ..Subject::closed(read)? });
+            return Ok(LoadedProgram { bare, ..LoadedProgram::closed(read)? });
         };
 
         let goals = self.proof_problem(&open.program, &open.analysis)?.goals;
@@ -111,11 +109,11 @@ impl Checker {
                 tracing::info!(%valuation, "chose values, since `prove` needs an instance to run");
                 self.valuation = Some(valuation);
                 let diagnostics = [read.diagnostics, closed.diagnostics].concat();
-                read = Read { diagnostics, ..closed };
+                read = ReadResult { diagnostics, ..closed };
             }
             Err(refusal) => read.diagnostics.push(*refusal),
         }
-        Subject::closed(read)
+        LoadedProgram::closed(read)
     }
 
     /// Refuses settings that would have no effect.
@@ -143,7 +141,7 @@ impl Checker {
 }
 
 /// Removes the unknown inputs from `read`, together with the error that they need values.
-fn take_unknowns(read: &mut Read) -> Option<Box<Open>> {
+fn take_unknowns(read: &mut ReadResult) -> Option<Box<OpenProgram>> {
     let open = read.open.take()?;
     read.diagnostics.retain(|finding| finding.code != codes::VALUES_NEEDED);
     Some(open)
@@ -151,9 +149,9 @@ fn take_unknowns(read: &mut Read) -> Option<Box<Open>> {
 
 /// Gives the unknown inputs the values in `text`. The result has errors instead of a program if the
 /// values are invalid or break an assumption.
-fn with_valuation(mut read: Read, text: &str) -> Read {
+fn with_valuation(mut read: ReadResult, text: &str) -> ReadResult {
     let result = match take_unknowns(&mut read) {
-        Some(open) => open.valuation(text).map(|valuation| open.with(&valuation)),
+        Some(open) => open.parse_valuation(text).map(|valuation| open.with_valuation(&valuation)),
         None if read.program.is_none() => return read,
         None => {
             let message = "`--valuation`: the program has no unknowns";
@@ -164,14 +162,14 @@ fn with_valuation(mut read: Read, text: &str) -> Read {
     };
     let mut closed = match result {
         Ok(closed) => closed,
-        Err(diagnostics) => Read { program: None, diagnostics, ..read },
+        Err(diagnostics) => ReadResult { program: None, diagnostics, ..read },
     };
 
     if let Some((program, _)) = &closed.program
-        && let Some(error) = assumptions::broken(program)
+        && let Some(error) = assumptions::breach_diagnostic(program)
     {
         closed.program = None;
         closed.diagnostics = vec![error];
     }
-    Read { diagnostics: [read.diagnostics, closed.diagnostics].concat(), ..closed }
+    ReadResult { diagnostics: [read.diagnostics, closed.diagnostics].concat(), ..closed }
 }

@@ -13,8 +13,7 @@ use verify::statistics::SearchStatistics;
 
 /// Returns how many bytes of memory this process may use: the memory of the machine, or the limit
 /// of a control group if that is smaller. Returns `None` if the system does not report it.
-// RENAME: memory_limit
-pub fn memory() -> Option<usize> {
+pub fn memory_limit() -> Option<usize> {
     let physical = fs::read_to_string("/proc/meminfo").ok().and_then(|text| parse_total(&text));
     let bytes = cgroup_limits().into_iter().chain(physical).min()?;
     Some(usize::try_from(bytes).unwrap_or(usize::MAX))
@@ -22,8 +21,7 @@ pub fn memory() -> Option<usize> {
 
 /// Returns how many bytes of this process are in physical memory. They include the allocations of
 /// Rust and of Z3, and the executable. Returns `None` if the system does not report it.
-// RENAME: resident_bytes
-pub fn resident() -> Option<usize> {
+pub fn resident_bytes() -> Option<usize> {
     process_size("VmRSS:")
 }
 

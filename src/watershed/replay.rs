@@ -7,12 +7,11 @@ use dedalus::schedule::{Schedule, parse};
 use semantics::StepRecord;
 use semantics::budget::{Bound, Budget};
 use semantics::replay::{ImpossibleStep, LassoError, LassoRun, check_lasso, replay};
-use semantics::simulate::Impossible;
+use semantics::simulate::StepError;
 use semantics::violation::{check_violation, violating_part};
 
 /// A schedule and the result of its replay.
-// RENAME: ReplayedSchedule
-pub struct Replayed {
+pub struct ReplayedSchedule {
     /// What the schedule is supposed to prove, in words.
     pub claim: String,
     /// The schedule that was replayed.
@@ -36,8 +35,7 @@ pub struct Replayed {
 }
 
 /// Why a replay has no result.
-// RENAME: ReplayStop
-pub enum Stop {
+pub enum ReplayStop {
     /// The schedule has an impossible step, or a rule fails with a runtime error.
     Wrong(Box<Diagnostic>),
     /// A limit was reached.
@@ -45,18 +43,17 @@ pub enum Stop {
 }
 
 /// Replays a schedule that comes without a claim, and evaluates all properties on it. If it has a
-/// loop that is not a fair run, [`Replayed::failure`] says why.
+/// loop that is not a fair run, [`ReplayedSchedule::failure`] says why.
 ///
 /// # Errors
 /// Fails if a step is impossible, or if a limit is reached.
-// RENAME: replay_without_claim
-pub fn alone(program: &Program, schedule: &Schedule, budget: &Budget) -> Result<Replayed, Stop> {
+pub fn replay_without_claim(program: &Program, schedule: &Schedule, budget: &Budget) -> Result<ReplayedSchedule, ReplayStop> {
     let has_loop = !schedule.cycle.is_empty();
     let claim = if has_loop { "a fair run" } else { "a possible run" };
-    let mut replayed = Replayed {
+    let mut replayed = ReplayedSchedule {
         claim: claim.to_string(),
         schedule: schedule.clone(),
-        records: replay(program, schedule, budget).map_err(|step| stop(program, &step))?,
+        records: replay(program, schedule, budget).map_err(|step| stop_reason(program, &step))?,
         fact: None,
         property: None,
         lasso: None,
@@ -69,33 +66,33 @@ pub fn alone(program: &Program, schedule: &Schedule, budget: &Budget) -> Result<
         replayed.evaluate_property(program, property, budget)?;
     }
     // A limit must not look like the absence of a violation.
-    budget.check().map_err(Stop::Bound)?;
+    budget.check().map_err(ReplayStop::Bound)?;
 
     if has_loop {
         match check_lasso(program, schedule, budget) {
             Ok(lasso) => replayed.lasso = Some(lasso),
-            Err(LassoError::Impossible(step)) => return Err(stop(program, &step)),
+            Err(LassoError::Impossible(step)) => return Err(stop_reason(program, &step)),
             Err(error) => replayed.failure = Some(error.diagnostic(program)),
         }
     }
     Ok(replayed)
 }
 
-impl Replayed {
+impl ReplayedSchedule {
     /// Records the facts with which the run violates a property, or reaches a `reachable` one.
     fn evaluate_property(
         &mut self,
         program: &Program,
         declared: &Property,
         budget: &Budget,
-    ) -> Result<(), Stop> {
+    ) -> Result<(), ReplayStop> {
         // An example of `reachable r` is a violation of `never r`.
         let property = &declared.as_searched();
         let part = match violating_part(program, &self.schedule, property, budget) {
             Ok(Some(part)) => part,
             // A property that cannot be evaluated must not look as if it held.
-            Err(step @ ImpossibleStep { why: Impossible::Observe(_), .. }) => {
-                return Err(stop(program, &step));
+            Err(step @ ImpossibleStep { why: StepError::Observe(_), .. }) => {
+                return Err(stop_reason(program, &step));
             }
             // If the loop cannot be repeated, `check_lasso` says why.
             Ok(None) | Err(_) => return Ok(()),
@@ -122,11 +119,10 @@ impl Replayed {
 
 /// Returns why a step is impossible: a limit was reached, or the schedule or the program has a
 /// mistake.
-// RENAME: stop_reason
-pub fn stop(program: &Program, step: &ImpossibleStep) -> Stop {
+pub fn stop_reason(program: &Program, step: &ImpossibleStep) -> ReplayStop {
     match step.why.bound() {
-        Some(bound) => Stop::Bound(bound),
-        None => Stop::Wrong(Box::new(step.diagnostic(program))),
+        Some(bound) => ReplayStop::Bound(bound),
+        None => ReplayStop::Wrong(Box::new(step.diagnostic(program))),
     }
 }
 

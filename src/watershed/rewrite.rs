@@ -25,8 +25,7 @@ use names::is_node_fact;
 use std::collections::BTreeSet;
 
 /// Formats the text like `watershed fmt`, and without singleton variables.
-// RENAME: format_rewritten
-pub fn laid_out(text: String) -> String {
+pub fn format_rewritten(text: String) -> String {
     let mut sources = SourceMap::new();
     let file = sources.add("<rewritten>", text.clone());
     let (mut tree, findings) = parser::parse(&sources, file);
@@ -71,9 +70,9 @@ pub fn anonymize_singletons(items: &mut [Item]) {
 
 /// Returns the options with which to read a rewrite of `program`, so that it keeps the restrictions
 /// on delivery that the command line may have set.
-pub fn options_like(program: &Program) -> resolve::Options {
+pub fn options_like(program: &Program) -> resolve::ResolveOptions {
     let Delivery { serial, drift, connections, .. } = &program.delivery;
-    let mut options = resolve::Options { drift: *drift, ..resolve::Options::default() };
+    let mut options = resolve::ResolveOptions { drift: *drift, ..resolve::ResolveOptions::default() };
     // Options apply to the whole network. Restrictions on single relations or nodes come from
     // declarations, which the rewrite keeps.
     if connections.is_empty() {
@@ -88,8 +87,7 @@ pub fn options_like(program: &Program) -> resolve::Options {
 /// Returns the items of all files in order, without repeated rules. If the program does not declare
 /// its network or its outputs in one place, or the command line replaces them, new declarations
 /// come first.
-// RENAME: merged_items
-pub fn items(program: &Program, trees: &[Ast]) -> Vec<Item> {
+pub fn merged_items(program: &Program, trees: &[Ast]) -> Vec<Item> {
     let written: Vec<&Item> = trees.iter().flat_map(|tree| &tree.items).collect();
     let network = network_declaration(program);
     let outputs = output_declaration(program);
@@ -117,7 +115,7 @@ pub fn items(program: &Program, trees: &[Ast]) -> Vec<Item> {
         items.push(generated_item(outputs));
     }
     if let (Some(first_new), Some(first_kept)) = (items.first_mut(), kept.first_mut()) {
-        first_kept.spaced = true;
+        first_kept.follows_empty_line = true;
         // The comment at the top of the first file stays at the top.
         first_new.leading = std::mem::take(&mut first_kept.leading);
     }
@@ -200,7 +198,7 @@ fn generated_item(declaration: Declaration) -> Item {
         span: no_span(),
         leading: Vec::new(),
         trailing: Vec::new(),
-        spaced: false,
+        follows_empty_line: false,
     }
 }
 
@@ -245,8 +243,7 @@ fn declared_names(declaration: &Declaration) -> BTreeSet<String> {
 }
 
 /// Returns a text as comments of at most 100 columns.
-// RENAME: wrap_as_comments
-pub fn comments(text: &str) -> Vec<Comment> {
+pub fn wrap_as_comments(text: &str) -> Vec<Comment> {
     const WIDTH: usize = 100 - "// ".len();
     let mut lines: Vec<String> = Vec::new();
     for word in text.split(' ') {

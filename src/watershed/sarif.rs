@@ -7,8 +7,8 @@
 //! - `violated` and `unreachable`: the declaration of the property
 //! - an expectation that is not met: its line
 
-use crate::check::Case;
-use crate::check::sizes::Sizes;
+use crate::check::CheckCase;
+use crate::check::sizes::SizeSweep;
 use crate::check::vacuous::unreached;
 use crate::check::view::vacuous::why_unreached;
 use crate::json::{DiagnosticObject, SpanObject, TestedProgram};
@@ -20,7 +20,7 @@ use itertools::Itertools;
 use semantics::budget::Bound;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
-use verify::answer::{ReplayedViolation, Witness};
+use verify::answer::{ReplayedViolation, ReplayedDivergence};
 use verify::{Basis, Verdict};
 
 const SCHEMA: &str =
@@ -28,8 +28,7 @@ const SCHEMA: &str =
 
 /// A result that has not been converted to JSON yet.
 #[derive(Debug, Clone)]
-// RENAME: SarifFinding
-pub struct Finding {
+pub struct SarifFinding {
     /// The SARIF rule that this result belongs to: a diagnostic code, or a word such as `violated`.
     rule: &'static str,
     /// The description of that rule.
@@ -40,10 +39,10 @@ pub struct Finding {
     places: Vec<SpanObject>,
 }
 
-impl Finding {
+impl SarifFinding {
     /// Names the size at which the check stopped, if `--const` has a range.
     #[must_use]
-    pub fn at_size(mut self, sizes: Option<&Sizes>) -> Self {
+    pub fn at_size(mut self, sizes: Option<&SizeSweep>) -> Self {
         if let Some(sizes) = sizes {
             self.message = sizes.qualify(&self.message);
         }
@@ -52,8 +51,8 @@ impl Finding {
 }
 
 /// Returns the log of a command: its diagnostics, and then the other findings.
-pub fn log(diagnostics: &[DiagnosticObject], others: Vec<Finding>) -> Value {
-    let mut findings: Vec<Finding> = diagnostics.iter().map(diagnostic_finding).collect();
+pub fn log(diagnostics: &[DiagnosticObject], others: Vec<SarifFinding>) -> Value {
+    let mut findings: Vec<SarifFinding> = diagnostics.iter().map(diagnostic_finding).collect();
     findings.extend(others);
 
     // The log lists each SARIF rule once, and results refer to it by its index.
@@ -82,9 +81,9 @@ pub fn log(diagnostics: &[DiagnosticObject], others: Vec<Finding>) -> Value {
     })
 }
 
-fn diagnostic_finding(diagnostic: &DiagnosticObject) -> Finding {
+fn diagnostic_finding(diagnostic: &DiagnosticObject) -> SarifFinding {
     let title = Code(diagnostic.code).explanation().map_or(diagnostic.code, |(title, _)| title);
-    Finding {
+    SarifFinding {
         rule: diagnostic.code,
         title: title.to_string(),
         level: diagnostic.severity.name(),
@@ -94,8 +93,7 @@ fn diagnostic_finding(diagnostic: &DiagnosticObject) -> Finding {
 }
 
 /// Returns the findings of `check`.
-// RENAME: check_findings
-pub fn of_verdict(case: &Case<'_>) -> Vec<Finding> {
+pub fn check_findings(case: &CheckCase<'_>) -> Vec<SarifFinding> {
     let answer = case.answer;
     let mut findings = Vec::new();
     for run in &answer.violations {
@@ -108,14 +106,14 @@ pub fn of_verdict(case: &Case<'_>) -> Vec<Finding> {
         findings.push(divergence_finding(case, witness));
     }
     if let (Verdict::Inconclusive, Basis::Bound(bound)) = (answer.verdict, answer.basis) {
-        findings.push(of_bound(bound));
+        findings.push(limit_finding(bound));
     }
     findings.into_iter().map(|finding| finding.at_size(case.sizes)).collect()
 }
 
-fn violation_finding(case: &Case<'_>, run: &ReplayedViolation) -> Finding {
+fn violation_finding(case: &CheckCase<'_>, run: &ReplayedViolation) -> SarifFinding {
     let property = case.program.show_property(&run.property);
-    Finding {
+    SarifFinding {
         rule: "violated",
         title: "a run violates a property of the program".to_string(),
         level: "error",
@@ -124,9 +122,9 @@ fn violation_finding(case: &Case<'_>, run: &ReplayedViolation) -> Finding {
     }
 }
 
-fn unreachable_finding(case: &Case<'_>, property: &Property) -> Finding {
+fn unreachable_finding(case: &CheckCase<'_>, property: &Property) -> SarifFinding {
     let why = why_unreached(case, property).iter().map(|sentence| sentence.plain(1)).join(" ");
-    Finding {
+    SarifFinding {
         rule: "unreachable",
         title: "no run shows a `reachable` property of the program".to_string(),
         level: "error",
@@ -135,8 +133,8 @@ fn unreachable_finding(case: &Case<'_>, property: &Property) -> Finding {
     }
 }
 
-fn divergence_finding(case: &Case<'_>, witness: &Witness) -> Finding {
-    let Case { program, analysis, sources, .. } = *case;
+fn divergence_finding(case: &CheckCase<'_>, witness: &ReplayedDivergence) -> SarifFinding {
+    let CheckCase { program, analysis, sources, .. } = *case;
     let contested = witness.fact.fact.relation;
     let feeds_contested = analysis.dependencies.read_by([contested]);
     let mut places = Vec::new();
@@ -152,7 +150,7 @@ fn divergence_finding(case: &Case<'_>, witness: &Witness) -> Finding {
 
     let fact = program.show_fact(witness.fact.node, &witness.fact.fact);
     let [with, without] = &witness.schedules;
-    Finding {
+    SarifFinding {
         rule: "diffluent",
         title: "the outcome depends on when messages arrive".to_string(),
         level: "error",
@@ -166,9 +164,8 @@ fn divergence_finding(case: &Case<'_>, witness: &Witness) -> Finding {
 }
 
 /// Returns the finding for a limit that ended a command.
-// RENAME: limit_finding
-pub fn of_bound(bound: Bound) -> Finding {
-    Finding {
+pub fn limit_finding(bound: Bound) -> SarifFinding {
+    SarifFinding {
         rule: "inconclusive",
         title: "a limit was reached before there was an answer".to_string(),
         level: "warning",
@@ -178,12 +175,11 @@ pub fn of_bound(bound: Bound) -> Finding {
 }
 
 /// Returns the expectations that `test` found not to be met.
-// RENAME: test_findings
-pub fn of_tests(tested: &[TestedProgram]) -> Vec<Finding> {
+pub fn test_findings(tested: &[TestedProgram]) -> Vec<SarifFinding> {
     tested
         .iter()
         .flat_map(|program| &program.failures)
-        .map(|failure| Finding {
+        .map(|failure| SarifFinding {
             rule: "not-met",
             title: "an expectation is not met".to_string(),
             level: "error",
@@ -194,7 +190,7 @@ pub fn of_tests(tested: &[TestedProgram]) -> Vec<Finding> {
 }
 
 /// Converts a finding to a SARIF `result` object.
-fn result(finding: &Finding, rule_index: usize) -> Value {
+fn result(finding: &SarifFinding, rule_index: usize) -> Value {
     let mut result = json!({
         "ruleId": finding.rule,
         "ruleIndex": rule_index,

@@ -2,30 +2,30 @@
 //! statistics.
 //!
 //! A *view* builds a [`Document`](report::document::Document), which `report` renders for a
-//! terminal or as a web page. A document consists of [`Part`]s, many of which are lists of labeled
-//! [`Row`]s, such as `faults  at most 1 crash`.
+//! terminal or as a web page. A document consists of [`DocumentPart`]s, many of which are lists of labeled
+//! [`LabeledRow`]s, such as `faults  at most 1 crash`.
 
 pub mod advice;
 pub mod classification;
 pub mod runs;
 pub mod scope;
 
-use crate::check::Case;
+use crate::check::CheckCase;
 use crate::json::Statistics;
 use analysis::Theorem;
-use analysis::theorem::Known;
+use analysis::theorem::TheoremGround;
 use dedalus::escape;
 use dedalus::program::{
-    FaultKind, FaultLimits, Order, Program, Promise, Property, PropertyKind, RelationId,
+    FaultKind, FaultLimits, DeliveryOrder, Program, Promise, Property, PropertyKind, RelationId,
 };
 use explorer::reduction::Savings;
 use itertools::Itertools;
-use report::document::{Block, Part, Row, Shown, Text};
+use report::document::{Block, DocumentPart, LabeledRow, PartVisibility, Text};
 use report::terminal::NEXT;
-use report::words::{counted, listed, size};
+use report::words::{counted, listed, show_bytes};
 use verify::Goal;
 use verify::answer::JobSummary;
-use verify::instances::Searched;
+use verify::instances::SearchedInstances;
 use verify::statistics::SearchStatistics;
 
 /// The maximum length of a schedule that is printed as part of a command. A longer schedule needs a
@@ -39,26 +39,26 @@ pub(crate) const MAX_NAMES: usize = 12;
 pub(crate) const MAX_GOALS: usize = 4;
 
 /// Returns a row that lists the nodes, unless the user has declared them.
-pub fn network(program: &Program) -> Option<Row> {
+pub fn network(program: &Program) -> Option<LabeledRow> {
     if !program.nodes_inferred {
         return None;
     }
     let names: Vec<String> = program.node_ids().map(|node| program.show_node(node)).collect();
     let text = format!("{} (inferred; declare it with `nodes …;`)", listed(&names, MAX_NAMES));
-    Some(Row::new("network", text))
+    Some(LabeledRow::new("network", text))
 }
 
 /// Returns the rows about how messages arrive and nodes take steps, and about faults. Nothing is
 /// said about defaults.
-pub fn environment(program: &Program) -> Vec<Row> {
+pub fn environment(program: &Program) -> Vec<LabeledRow> {
     let mut rows = channel_rows(program);
     rows.extend(serial_row(program));
     if let Some(drift) = program.delivery.drift {
         let steps = counted(u64::from(drift), "step");
-        rows.push(Row::new("drift", format!("no node gets more than {steps} ahead of another")));
+        rows.push(LabeledRow::new("drift", format!("no node gets more than {steps} ahead of another")));
     }
     if program.environment.timely {
-        rows.push(Row::new(
+        rows.push(LabeledRow::new(
             "timely",
             "eventually, timers fire only if the system is quiescent or could stay busy forever",
         ));
@@ -69,16 +69,16 @@ pub fn environment(program: &Program) -> Vec<Row> {
     rows
 }
 
-fn channel_rows(program: &Program) -> Vec<Row> {
+fn channel_rows(program: &Program) -> Vec<LabeledRow> {
     const IN_ORDER: &str = "from one node to another arrive in the order sent";
     let connection_row = |relations: &Vec<RelationId>| {
         let names = relations.iter().map(|&id| &program.relation(id).name).join(", ");
-        Row::new("channels", format!("fifo: messages of {names} {IN_ORDER}"))
+        LabeledRow::new("channels", format!("fifo: messages of {names} {IN_ORDER}"))
     };
     match (program.order, &program.delivery.connections[..]) {
-        (Order::Any, _) => Vec::new(),
-        (Order::Fifo, []) => vec![Row::new("channels", format!("fifo: messages {IN_ORDER}"))],
-        (Order::Fifo, connections) => connections.iter().map(connection_row).collect(),
+        (DeliveryOrder::Any, _) => Vec::new(),
+        (DeliveryOrder::Fifo, []) => vec![LabeledRow::new("channels", format!("fifo: messages {IN_ORDER}"))],
+        (DeliveryOrder::Fifo, connections) => connections.iter().map(connection_row).collect(),
     }
 }
 
@@ -88,7 +88,7 @@ pub(crate) fn serial_nodes(program: &Program) -> Vec<String> {
     serial.map(|node| program.show_node(node)).collect()
 }
 
-fn serial_row(program: &Program) -> Option<Row> {
+fn serial_row(program: &Program) -> Option<LabeledRow> {
     let serial = serial_nodes(program);
     if serial.is_empty() {
         return None;
@@ -98,10 +98,10 @@ fn serial_row(program: &Program) -> Option<Row> {
     } else {
         listed(&serial, MAX_NAMES)
     };
-    Some(Row::new("serial", format!("{nodes}: at most one message per step")))
+    Some(LabeledRow::new("serial", format!("{nodes}: at most one message per step")))
 }
 
-fn may_row(program: &Program) -> Option<Row> {
+fn may_row(program: &Program) -> Option<LabeledRow> {
     let mut inputs = Vec::new();
     for rule in program.may_rules() {
         let often = match rule.limit {
@@ -110,10 +110,10 @@ fn may_row(program: &Program) -> Option<Row> {
         };
         inputs.push(format!("{} {often}", program.relation(rule.relation).name));
     }
-    if inputs.is_empty() { None } else { Some(Row::new("may", listed(&inputs, MAX_NAMES))) }
+    if inputs.is_empty() { None } else { Some(LabeledRow::new("may", listed(&inputs, MAX_NAMES))) }
 }
 
-fn must_row(program: &Program) -> Option<Row> {
+fn must_row(program: &Program) -> Option<LabeledRow> {
     let rules = program.environment.inputs.iter().filter(|rule| rule.is_fair);
     let names: Vec<String> =
         rules.map(|rule| program.relation(rule.relation).name.clone()).collect();
@@ -121,10 +121,10 @@ fn must_row(program: &Program) -> Option<Row> {
         return None;
     }
     let text = format!("{}: eventually taken if it stays enabled", listed(&names, MAX_NAMES));
-    Some(Row::new("must", text))
+    Some(LabeledRow::new("must", text))
 }
 
-fn faults_row(program: &Program) -> Option<Row> {
+fn faults_row(program: &Program) -> Option<LabeledRow> {
     if !program.faults.allow_any() {
         return None;
     }
@@ -133,7 +133,7 @@ fn faults_row(program: &Program) -> Option<Row> {
         let names: Vec<String> = faulty.iter().map(|&node| program.show_node(node)).collect();
         text += &format!(", only in steps of {}", listed(&names, MAX_NAMES));
     }
-    Some(Row::new("faults", text))
+    Some(LabeledRow::new("faults", text))
 }
 
 /// Returns the maximum numbers of faults in words, such as `1 omission, 2 crashes`.
@@ -147,9 +147,9 @@ pub fn fault_limits(limits: &FaultLimits) -> String {
 /// Returns the name and argument of a theorem or a proof, and the source of a theorem.
 pub fn theorem(theorem: &Theorem) -> String {
     let Theorem { name, source, argument, .. } = theorem;
-    match theorem.known {
-        Known::Form => format!("theorem {name} ({source}): {argument}"),
-        Known::Meaning => format!("proof {name}: {argument}"),
+    match theorem.ground {
+        TheoremGround::Syntax => format!("theorem {name} ({source}): {argument}"),
+        TheoremGround::Solver => format!("proof {name}: {argument}"),
     }
 }
 
@@ -157,8 +157,7 @@ pub fn theorem(theorem: &Theorem) -> String {
 ///
 /// If a schedule is too long for a command line, they first rerun `finder`, the command that found
 /// it, to write it to a file.
-// RENAME: replay_commands
-pub fn replays(
+pub fn replay_commands(
     shell_words: &[String],
     finder: Option<&str>,
     schedules: &[String],
@@ -206,7 +205,7 @@ pub fn fault_options(program: &Program) -> String {
 }
 
 /// Returns the last part of an answer: commands to copy, and what to try next.
-pub fn next<'a>(commands: Vec<(String, String)>, steps: &[String]) -> Part<'a> {
+pub fn next<'a>(commands: Vec<(String, String)>, steps: &[String]) -> DocumentPart<'a> {
     let mut blocks = Vec::new();
     if !commands.is_empty() {
         blocks.push(Block::Commands(commands));
@@ -219,7 +218,7 @@ pub fn next<'a>(commands: Vec<(String, String)>, steps: &[String]) -> Part<'a> {
             Block::List(steps.iter().cloned().map(Text::from).collect()),
         ]),
     }
-    Part::new(NEXT, blocks)
+    DocumentPart::new(NEXT, blocks)
 }
 
 /// Returns the number of states and transitions, the time, and the memory, in one line.
@@ -230,18 +229,18 @@ pub fn statistics(statistics: &Statistics, search: Option<&SearchStatistics>) ->
         parts.push(counted(statistics.transitions as u64, "transition"));
     }
     parts.push(format!("{:.2} s", statistics.wall_seconds));
-    parts.push(format!("{} peak memory", size(statistics.peak_bytes)));
+    parts.push(format!("{} peak memory", show_bytes(statistics.peak_bytes)));
     parts.join(", ")
 }
 
 /// Returns the details of a search for `--verbose`: its steps, its loops and its reductions.
-pub fn search(statistics: &Statistics, search: &SearchStatistics) -> Vec<Row> {
+pub fn search(statistics: &Statistics, search: &SearchStatistics) -> Vec<LabeledRow> {
     if search.searches == 0 {
         return Vec::new();
     }
     let steps = counted(statistics.local_steps, "local step");
     let duplicates = counted(statistics.duplicates as u64, "transition");
-    let mut rows = vec![Row::new("search", format!("{steps}; {duplicates} to known states"))];
+    let mut rows = vec![LabeledRow::new("search", format!("{steps}; {duplicates} to known states"))];
     rows.extend(loops_row(statistics, search));
 
     let mut reductions = search.tables.map(describe_savings).unwrap_or_default();
@@ -249,14 +248,14 @@ pub fn search(statistics: &Statistics, search: &SearchStatistics) -> Vec<Row> {
         reductions.push(format!("message counts capped at {}", search.cap));
     }
     if !reductions.is_empty() {
-        rows.push(Row::new("reduced by", reductions.join("; ")));
+        rows.push(LabeledRow::new("reduced by", reductions.join("; ")));
     }
     rows
 }
 
 /// Says how many fair components a search has found. Levels 1 and 2 belong to the liveness search
 /// on tables, and level 0 is a safety search, which ignores loops.
-fn loops_row(statistics: &Statistics, search: &SearchStatistics) -> Option<Row> {
+fn loops_row(statistics: &Statistics, search: &SearchStatistics) -> Option<LabeledRow> {
     let components = counted(statistics.schedules as u64, "fair component");
     let text = match search.tables.map(|savings| savings.level) {
         Some(0) => return None,
@@ -270,7 +269,7 @@ fn loops_row(statistics: &Statistics, search: &SearchStatistics) -> Option<Row> 
         None if statistics.schedules > 0 => format!("level 3 (reference search): {components}"),
         None => return None,
     };
-    Some(Row::new("loops", text))
+    Some(LabeledRow::new("loops", text))
 }
 
 /// Returns a phrase for each reduction that a search on tables has used.
@@ -295,12 +294,12 @@ fn describe_savings(savings: Savings) -> Vec<String> {
 }
 
 /// Returns what each job did and decided, for `-v`.
-pub fn jobs(program: &Program, jobs: &[JobSummary]) -> Option<Part<'static>> {
+pub fn jobs(program: &Program, jobs: &[JobSummary]) -> Option<DocumentPart<'static>> {
     if jobs.is_empty() {
         return None;
     }
     let list = Block::List(jobs.iter().map(|job| describe_job(program, job)).collect());
-    Some(Part::new("jobs", vec![list]).heading("Jobs").shown(Shown::Verbose))
+    Some(DocumentPart::new("jobs", vec![list]).heading("Jobs").with_visibility(PartVisibility::Verbose))
 }
 
 fn describe_job(program: &Program, job: &JobSummary) -> Text {
@@ -340,11 +339,11 @@ pub(crate) fn is_reachability(program: &Program, goal: Goal) -> bool {
 }
 
 /// Returns the rows about a search of small instances. `instance` is the one that was found.
-pub fn instances(searched: Searched, instance: Option<&str>) -> Vec<Row> {
+pub fn instances(searched: SearchedInstances, instance: Option<&str>) -> Vec<LabeledRow> {
     let count = counted(searched.instances as u64, "instance");
     let mut text = format!("{count} within {}, up to renaming", searched.bounds);
-    if searched.erring > 0 {
-        let failing = searched.erring;
+    if searched.with_runtime_error > 0 {
+        let failing = searched.with_runtime_error;
         text += &format!(
             "; a rule fails with a runtime error in {failing} of them, which are left out"
         );
@@ -354,32 +353,32 @@ pub fn instances(searched: Searched, instance: Option<&str>) -> Vec<Row> {
         text += &format!("; {excluded} left out, because their facts break an assumption");
     }
 
-    let mut rows = vec![Row::new("searched", text)];
-    rows.extend(instance.map(|instance| Row::new("instance", instance)));
+    let mut rows = vec![LabeledRow::new("searched", text)];
+    rows.extend(instance.map(|instance| LabeledRow::new("instance", instance)));
     rows
 }
 
 /// Returns the row of a property, such as `never  two: holds`.
-pub fn property(program: &Program, property: &Property, state: &str) -> Row {
+pub fn property(program: &Program, property: &Property, state: &str) -> LabeledRow {
     let declaration = program.show_property(property);
     let (label, rest) = declaration.split_once(' ').unwrap_or((&declaration, ""));
-    Row::new(label, format!("{rest}: {state}"))
+    LabeledRow::new(label, format!("{rest}: {state}"))
 }
 
 /// Returns a part with rows.
-pub fn rows<'a>(name: &'static str, rows: Vec<Row>) -> Part<'a> {
-    Part::new(name, if rows.is_empty() { Vec::new() } else { vec![Block::Rows(rows)] })
+pub fn rows<'a>(name: &'static str, rows: Vec<LabeledRow>) -> DocumentPart<'a> {
+    DocumentPart::new(name, if rows.is_empty() { Vec::new() } else { vec![Block::Rows(rows)] })
 }
 
 /// Returns a row for each text. Only the first one has the label.
 pub fn labeled(
     label: &'static str,
     texts: impl IntoIterator<Item = Text>,
-) -> impl Iterator<Item = Row> {
+) -> impl Iterator<Item = LabeledRow> {
     std::iter::once(label)
         .chain(std::iter::repeat(""))
         .zip(texts)
-        .map(|(label, text)| Row::new(label, text))
+        .map(|(label, text)| LabeledRow::new(label, text))
 }
 
 /// Returns `FACTS: WHAT`, or `no fact is WHAT`, where `what` is a phrase like "perhaps contested".
@@ -392,11 +391,11 @@ pub fn facts(facts: Vec<String>, what: &str) -> Text {
 }
 
 /// Returns a next step if a run violates a lemma.
-pub fn wrong_lemma(case: &Case<'_>) -> Option<String> {
+pub fn wrong_lemma(case: &CheckCase<'_>) -> Option<String> {
     let mut violated = case.answer.violations.iter().map(|run| &run.property);
     let lemma = violated.find(|property| property.promise == Some(Promise::Lemma))?;
     let name = case.program.show_property(lemma);
-    let place = case.sources.place(lemma.span);
+    let place = case.sources.file_and_line(lemma.span);
     let mut advice =
         format!("correct or remove {name} at {place}, which is only a hint for the prover");
 

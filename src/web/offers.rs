@@ -1,7 +1,7 @@
 //! The messages and inputs that the next step of a node can receive, and the faults that it can
 //! have. Each such message or input is an *offer*, which the page shows as a button.
 
-use dedalus::program::{Affected, Fault, NodeId, Program};
+use dedalus::program::{AffectedMessages, Fault, NodeId, Program};
 use dedalus::schedule::{Delivered, ScheduledStep};
 use semantics::{Simulation, StepRecord};
 use std::collections::BTreeSet;
@@ -10,8 +10,7 @@ use std::ops::Range;
 
 /// A message that can be delivered. On an ordered channel, each copy is an offer of its own.
 #[derive(Debug)]
-// RENAME: StepOffer
-pub struct Offer {
+pub struct StepOffer {
     /// The message, with the number of its copies in flight.
     pub message: Delivered,
     /// The indexes of the offers that are ahead of this one on its channel.
@@ -23,11 +22,11 @@ pub struct Offer {
 
 /// Returns the messages in flight to a node. Each comes after the messages that are ahead of it.
 /// The inputs come last.
-pub fn offers(simulation: &mut Simulation<'_>, node: NodeId) -> Vec<Offer> {
+pub fn offers(simulation: &mut Simulation<'_>, node: NodeId) -> Vec<StepOffer> {
     let unordered =
         simulation.in_flight_to(node).into_iter().filter(|message| message.from.is_none());
-    let mut offers: Vec<Offer> =
-        unordered.map(|message| Offer { message, ahead: 0..0, is_input: false }).collect();
+    let mut offers: Vec<StepOffer> =
+        unordered.map(|message| StepOffer { message, ahead: 0..0, is_input: false }).collect();
 
     // An ordered channel is a queue of batches. Messages within a batch have no order.
     for ((from, to, _), batches) in simulation.channels() {
@@ -37,7 +36,7 @@ pub fn offers(simulation: &mut Simulation<'_>, node: NodeId) -> Vec<Offer> {
         let first = offers.len();
         for batch in batches {
             let ahead = first..offers.len();
-            let offer = |fact| Offer {
+            let offer = |fact| StepOffer {
                 message: Delivered { fact, from: Some(from), copies: 1 },
                 ahead: ahead.clone(),
                 is_input: false,
@@ -49,7 +48,7 @@ pub fn offers(simulation: &mut Simulation<'_>, node: NodeId) -> Vec<Offer> {
     // Finding the inputs evaluates a step without messages. If that fails, the user sees the error
     // on taking the step.
     let inputs = simulation.offers(node).unwrap_or_default().into_iter();
-    offers.extend(inputs.map(|fact| Offer {
+    offers.extend(inputs.map(|fact| StepOffer {
         message: Delivered { fact, from: None, copies: 1 },
         ahead: 0..0,
         is_input: true,
@@ -62,14 +61,13 @@ pub fn offers(simulation: &mut Simulation<'_>, node: NodeId) -> Vec<Offer> {
 ///
 /// # Panics
 /// Panics if `chosen` has an index that `offers` does not have.
-// RENAME: step_receiving
-pub fn step(node: NodeId, offers: &[Offer], chosen: &[usize]) -> ScheduledStep {
+pub fn step_receiving(node: NodeId, offers: &[StepOffer], chosen: &[usize]) -> ScheduledStep {
     if let Some(input) = chosen.iter().map(|&index| &offers[index]).find(|offer| offer.is_input) {
-        return ScheduledStep::of(node, []).with_input(Some(input.message.fact.clone()));
+        return ScheduledStep::new(node, []).with_input(Some(input.message.fact.clone()));
     }
     let delivered: BTreeSet<usize> =
         chosen.iter().flat_map(|&index| offers[index].ahead.clone().chain([index])).collect();
-    ScheduledStep::of(
+    ScheduledStep::new(
         node,
         delivered.into_iter().map(|index| Delivered { copies: 1, ..offers[index].message.clone() }),
     )
@@ -79,16 +77,16 @@ pub fn step(node: NodeId, offers: &[Offer], chosen: &[usize]) -> ScheduledStep {
 /// `records`.
 pub fn faults(program: &Program, records: &[StepRecord], node: NodeId) -> Vec<Fault> {
     let limits = &program.faults;
-    if !limits.allow(node) {
+    if !limits.allow_at(node) {
         return Vec::new();
     }
 
     let mut candidates =
-        vec![(Fault::Crash(Affected::All), limits.crashes), (Fault::Restart, limits.restarts)];
+        vec![(Fault::Crash(AffectedMessages::All), limits.crashes), (Fault::Restart, limits.restarts)];
     for to in program.node_ids().filter(|&to| to != node) {
         candidates.extend([
-            (Fault::Omission(to, Affected::All), limits.omissions),
-            (Fault::Duplication(to, Affected::All), limits.duplications),
+            (Fault::Omission(to, AffectedMessages::All), limits.omissions),
+            (Fault::Duplication(to, AffectedMessages::All), limits.duplications),
         ]);
     }
 

@@ -5,7 +5,7 @@
 //! shortest trace. If the search grows, random runs are tried too. Every trace that is returned was
 //! replayed with exact message counts.
 //!
-//! **Why [`Reach::Impossible`] is right.** It is returned only if the search has taken every step
+//! **Why [`Reachability::Impossible`] is right.** It is returned only if the search has taken every step
 //! in every state, and no step has failed. Three things make the search smaller, and none loses a
 //! sequence of local steps:
 //!
@@ -20,7 +20,7 @@
 //! network: no copy, one, and any number. A trace in which b receives three copies after two steps
 //! of a then fails its replay, and the cap doubles.
 
-use crate::offers::{Offer, offers, step};
+use crate::offers::{StepOffer, offers, step_receiving};
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::resolve::nearest;
 use dedalus::program::{Fact, NodeId, Program, RelationId, Spelling};
@@ -29,11 +29,11 @@ use dedalus::schedule::parse::parse_global_fact;
 use rand::rngs::ChaCha8Rng;
 use rand::{RngExt as _, SeedableRng as _};
 use semantics::budget::{Bound, Budget};
-use semantics::channels::Contents;
+use semantics::channels::ChannelContents;
 use semantics::eval::EvalError;
-use semantics::simulate::{Buffer, Moment};
+use semantics::simulate::{Buffer, SavedState};
 use semantics::snapshot::located;
-use semantics::{Impossible, Simulation};
+use semantics::{StepError, Simulation};
 use std::collections::{HashMap, HashSet, VecDeque};
 use std::hash::Hash;
 use std::rc::Rc;
@@ -50,21 +50,20 @@ const CAP_ATTEMPTS: u32 = 16;
 
 /// What should become true.
 #[derive(Debug, Clone)]
-// RENAME: ReachTarget
-pub struct Goal {
+pub struct ReachTarget {
     relation: RelationId,
     /// The fact, with its location as first value. `None` stands for any fact of the relation.
     fact: Option<Fact>,
 }
 
-impl Goal {
+impl ReachTarget {
     /// Parses a fact with its location, or the name of a relation.
     ///
     /// # Errors
     /// Returns the mistakes in the text.
-    pub fn parse(program: &Program, text: &str) -> Result<Goal, Vec<Diagnostic>> {
+    pub fn parse(program: &Program, text: &str) -> Result<ReachTarget, Vec<Diagnostic>> {
         if let Some(relation) = program.relation_named(text) {
-            return Ok(Goal { relation, fact: None });
+            return Ok(ReachTarget { relation, fact: None });
         }
         let name = text.split('(').next().unwrap_or(text).trim();
         let Some(relation) = program.relation_named(name) else {
@@ -85,11 +84,11 @@ impl Goal {
         {
             let error =
                 |message: &str| vec![Diagnostic::new(codes::UNKNOWN_FACT_IN_SCHEDULE, message)];
-            let stored = lattice.admit(*value).map_err(|_| error(lattice.expected()))?;
+            let stored = lattice.normalize(*value).map_err(|_| error(lattice.expected()))?;
             *value = stored
                 .ok_or_else(|| error("an empty value in a column that merges is not a fact"))?;
         }
-        Ok(Goal { relation: fact.relation, fact: Some(fact) })
+        Ok(ReachTarget { relation: fact.relation, fact: Some(fact) })
     }
 
     fn holds(&self, simulation: &mut Simulation<'_>) -> Result<bool, EvalError> {
@@ -139,8 +138,7 @@ pub(crate) fn current_facts(
 
 /// The result of a search for a goal.
 #[derive(Debug, Clone, PartialEq, Eq)]
-// RENAME: Reachability
-pub enum Reach {
+pub enum Reachability {
     /// The goal holds after these steps. There are none if it holds already.
     Possible {
         /// The steps.
@@ -163,14 +161,14 @@ pub enum Reach {
 /// goal.
 pub fn reach(
     simulation: &mut Simulation<'_>,
-    goal: &Goal,
+    goal: &ReachTarget,
     budget: &Budget,
-) -> Result<Reach, EvalError> {
+) -> Result<Reachability, EvalError> {
     if goal.holds(simulation)? {
-        return Ok(Reach::Possible { steps: Vec::new(), is_shortest: true });
+        return Ok(Reachability::Possible { steps: Vec::new(), is_shortest: true });
     }
 
-    let start = simulation.moment();
+    let start = simulation.save();
     let rng = ChaCha8Rng::seed_from_u64(0);
     let mut search =
         GoalSearch { simulation, start, goal, budget, rng, transitions: 0, seen: Seen::default() };
@@ -183,7 +181,7 @@ pub fn reach(
 #[derive(Default)]
 struct Seen {
     facts: HashMap<Vec<Fact>, u64>,
-    networks: HashMap<(Buffer, Contents), u64>,
+    networks: HashMap<(Buffer, ChannelContents), u64>,
     states: HashSet<Vec<u64>>,
 }
 
@@ -197,9 +195,9 @@ fn intern<T: Hash + Eq>(numbers: &mut HashMap<T, u64>, part: T) -> u64 {
 
 /// A state that still has steps to try.
 struct FrontierState {
-    moment: Moment,
+    moment: SavedState,
     /// The messages in flight to each node.
-    offers: Vec<Vec<Offer>>,
+    offers: Vec<Vec<StepOffer>>,
     /// The index of the [`Arrival`] that led here, or `None` for the start.
     arrival: Option<usize>,
 }
@@ -253,8 +251,8 @@ impl Candidate {
 
 struct GoalSearch<'a, 'p> {
     simulation: &'a mut Simulation<'p>,
-    start: Moment,
-    goal: &'a Goal,
+    start: SavedState,
+    goal: &'a ReachTarget,
     budget: &'a Budget,
     rng: ChaCha8Rng,
     transitions: usize,
@@ -262,10 +260,10 @@ struct GoalSearch<'a, 'p> {
 }
 
 impl GoalSearch<'_, '_> {
-    fn run(&mut self) -> Result<Reach, EvalError> {
+    fn run(&mut self) -> Result<Reachability, EvalError> {
         for cap in (0..CAP_ATTEMPTS).map(|exponent| 1 << exponent) {
             let result = self.explore(cap)?;
-            let Reach::Possible { steps, .. } = &result else { return Ok(result) };
+            let Reachability::Possible { steps, .. } = &result else { return Ok(result) };
             if self.replays(steps)? {
                 return Ok(result);
             }
@@ -275,7 +273,7 @@ impl GoalSearch<'_, '_> {
     }
 
     /// Searches breadth first, with more than `cap` copies of a message counting as any number.
-    fn explore(&mut self, cap: u64) -> Result<Reach, EvalError> {
+    fn explore(&mut self, cap: u64) -> Result<Reachability, EvalError> {
         let program = self.simulation.program();
         let mut arrivals: Vec<Arrival> = Vec::new();
         let mut queue = Queue::new();
@@ -293,11 +291,11 @@ impl GoalSearch<'_, '_> {
                 && self.transitions.is_power_of_two()
                 && let Some(steps) = self.sample()?
             {
-                return Ok(Reach::Possible { steps: self.shorten(steps)?, is_shortest: false });
+                return Ok(Reachability::Possible { steps: self.shorten(steps)?, is_shortest: false });
             }
 
             let Candidate { state, node, chosen } = &candidate;
-            let step = step(*node, &state.offers[*node], chosen);
+            let step = step_receiving(*node, &state.offers[*node], chosen);
             self.simulation.rewind(state.moment.clone());
             if !self.try_step(&step)? {
                 // The node has crashed or must wait, whatever it receives.
@@ -307,7 +305,7 @@ impl GoalSearch<'_, '_> {
             let arrival = Arrival { parent: state.arrival, step };
             if self.goal.holds(self.simulation)? {
                 let steps = trace_to(&arrival, &arrivals);
-                return Ok(Reach::Possible { steps, is_shortest: true });
+                return Ok(Reachability::Possible { steps, is_shortest: true });
             }
             if self.visit(cap) {
                 self.enqueue_state(Some(arrivals.len()), &mut queue);
@@ -315,14 +313,14 @@ impl GoalSearch<'_, '_> {
             }
             candidate.enqueue_extensions(program, &mut queue);
         }
-        Ok(Reach::Impossible { states: self.seen.states.len() })
+        Ok(Reachability::Impossible { states: self.seen.states.len() })
     }
 
     /// Adds a step without messages for each node in the current state.
     fn enqueue_state(&mut self, arrival: Option<usize>, queue: &mut Queue) {
         let program = self.simulation.program();
         let offers = program.node_ids().map(|node| offers(self.simulation, node)).collect();
-        let state = Rc::new(FrontierState { moment: self.simulation.moment(), offers, arrival });
+        let state = Rc::new(FrontierState { moment: self.simulation.save(), offers, arrival });
         queue.extend(program.node_ids().map(|node| Candidate {
             state: state.clone(),
             node,
@@ -372,7 +370,7 @@ impl GoalSearch<'_, '_> {
     /// Takes a step, and returns whether the network allows it.
     fn try_step(&mut self, step: &ScheduledStep) -> Result<bool, EvalError> {
         match self.simulation.deliver(step) {
-            Err(Impossible::Eval(error) | Impossible::Observe(error)) => Err(error),
+            Err(StepError::Eval(error) | StepError::Observe(error)) => Err(error),
             taken => Ok(taken.is_ok()),
         }
     }
@@ -423,7 +421,7 @@ impl GoalSearch<'_, '_> {
                 }
             }
         }
-        step(node, &offers, &chosen)
+        step_receiving(node, &offers, &chosen)
     }
 
     /// Removes single steps and messages for as long as the goal still becomes true.

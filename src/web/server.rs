@@ -23,8 +23,7 @@ const WORKERS: usize = 4;
 
 /// The configuration of the web server.
 #[derive(Debug)]
-// RENAME: WebServer
-pub struct Server {
+pub struct WebServer {
     /// The JSON object with the program that the page starts with.
     pub start: String,
     /// The command that reads a request from standard input, and prints the answer as a JSON
@@ -36,7 +35,7 @@ pub struct Server {
     pub timeout: Duration,
 }
 
-impl Server {
+impl WebServer {
     /// Serves requests until the process ends.
     pub fn serve(&self, listener: &TcpListener) {
         let policy = &page::policy();

@@ -1,19 +1,19 @@
 //! Shows a state of a run: the facts of each node with their reasons, and the steps that can
 //! follow.
 
-use crate::offers::{Offer, faults, offers, step};
+use crate::offers::{StepOffer, faults, offers, step_receiving};
 use crate::reach::current_facts;
 use dedalus::escape::line as visible;
-use dedalus::program::{Fact, Fault, Kind, NodeId, Program, Property, PropertyKind};
-use dedalus::schedule::{ScheduledStep, show_copy, show_input};
+use dedalus::program::{Fact, Fault, RelationKind, NodeId, Program, Property, PropertyKind};
+use dedalus::schedule::{ScheduledStep, show_message, show_input};
 use dedalus::source::SourceMap;
 use itertools::Itertools as _;
 use maud::{Markup, html};
 use report::reasons::brief;
-use report::words::{counted, listed, shown};
+use report::words::{counted, listed, show_facts};
 use semantics::eval::EvalError;
 use semantics::snapshot::located;
-use semantics::{Impossible, Simulation, StepRecord};
+use semantics::{StepError, Simulation, StepRecord};
 use witness::why::Explainer;
 
 /// The maximum number of facts or messages in a list.
@@ -89,7 +89,7 @@ fn history(simulation: &Simulation<'_>) -> Markup {
 
 /// Returns whether a fact can change, and belongs to a relation that the user wrote.
 fn is_shown(program: &Program, fact: &Fact) -> bool {
-    program.relation(fact.relation).kind != Kind::Static
+    program.relation(fact.relation).kind != RelationKind::Static
         && !program.helpers.contains(&fact.relation)
 }
 
@@ -113,7 +113,7 @@ fn node_facts(
         @for fact in facts.iter().copied().take(MAX_LISTED) {
             @let text = visible(&program.show_fact(node, fact));
             @if derived.contains(fact) {
-                @let (how, parts) = explainer.present(&located(program, node, fact), last_step);
+                @let (how, parts) = explainer.explain_presence(&located(program, node, fact), last_step);
                 details .fact {
                     summary title="Why is this true?" { code { (text) } }
                     p .note { (visible(&brief(program, sources, records, how, &parts))) }
@@ -149,7 +149,7 @@ fn step_buttons(simulation: &mut Simulation<'_>, records: &[StepRecord], node: N
                         span .note { "with " (offer.ahead.len()) " ahead of it" }
                     }
                     @if index < MAX_PREVIEWS {
-                        span .effect { (preview(simulation, &step(node, &offers, &[index]))) }
+                        span .effect { (preview(simulation, &step_receiving(node, &offers, &[index]))) }
                     }
                 }
             }
@@ -161,7 +161,7 @@ fn step_buttons(simulation: &mut Simulation<'_>, records: &[StepRecord], node: N
             }
             li {
                 button value="none" { "Step without messages" }
-                span .effect { (preview(simulation, &ScheduledStep::of(node, []))) }
+                span .effect { (preview(simulation, &ScheduledStep::new(node, []))) }
             }
             @if !faults.is_empty() { li { (fault_menu(program, &faults)) } }
         }
@@ -169,14 +169,14 @@ fn step_buttons(simulation: &mut Simulation<'_>, records: &[StepRecord], node: N
 }
 
 /// Returns the verb and the fact on the button of an offer.
-fn button_label(program: &Program, node: NodeId, offer: &Offer) -> (&'static str, String) {
+fn button_label(program: &Program, node: NodeId, offer: &StepOffer) -> (&'static str, String) {
     let fact = &offer.message.fact;
     if offer.is_input {
         ("Take the input ", visible(&show_input(program, node, fact)))
     } else if program.is_timer(fact.relation) {
         ("Fire ", visible(&program.show_fact(node, fact)))
     } else {
-        ("Deliver ", visible(&show_copy(program, node, &offer.message)))
+        ("Deliver ", visible(&show_message(program, node, &offer.message)))
     }
 }
 
@@ -204,14 +204,14 @@ pub fn describe_error(error: EvalError) -> String {
 fn preview(simulation: &mut Simulation<'_>, step: &ScheduledStep) -> String {
     let program = simulation.program();
     let node = step.node;
-    let moment = simulation.moment();
+    let moment = simulation.save();
     let before = simulation.latest(node).cloned().unwrap_or_default();
     let record = match simulation.deliver(step) {
         Ok(record) => record,
-        Err(Impossible::Eval(EvalError::Stopped(bound))) => {
+        Err(StepError::Eval(EvalError::Stopped(bound))) => {
             return format!("no preview: a limit was reached ({bound})");
         }
-        Err(Impossible::Eval(error) | Impossible::Observe(error)) => {
+        Err(StepError::Eval(error) | StepError::Observe(error)) => {
             return format!("fails: {}", describe_error(error));
         }
         Err(_) => return "not enabled".to_string(),
@@ -228,7 +228,7 @@ fn preview(simulation: &mut Simulation<'_>, step: &ScheduledStep) -> String {
         ("+", texts(&mut record.derived.difference(&before).filter(is_derived))),
         ("−", texts(&mut before.difference(&record.derived))),
         ("next", texts(&mut simulation.carried(node).difference(&record.derived))),
-        ("sends", shown(program, &record.sent)),
+        ("sends", show_facts(program, &record.sent)),
         ("cancels", texts(&mut record.cancelled.iter())),
         ("history:", record.recorded.iter().map(|fact| program.show_global_fact(fact)).collect()),
     ];

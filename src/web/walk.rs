@@ -1,24 +1,24 @@
 //! Changes a run as the user asks, replays it with the reference evaluator, and shows it.
 
-use crate::offers::{faults, offers, step};
-use crate::reach::{Goal, Reach, reach};
+use crate::offers::{faults, offers, step_receiving};
+use crate::reach::{ReachTarget, Reachability, reach};
 use crate::state::{self, MAX_LISTED};
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::escape::line as visible;
 use dedalus::program::{NodeId, Program, RelationId};
 use dedalus::schedule::parse::{parse, parse_prefix};
-use dedalus::schedule::{Schedule, ScheduledStep, show_copy, show_input};
+use dedalus::schedule::{Schedule, ScheduledStep, show_message, show_input};
 use dedalus::source::SourceMap;
 use maud::{Markup, html};
 use report::trace::{MAX_STEPS, page};
-use report::words::{counted, listed, shown};
+use report::words::{counted, listed, show_facts};
 use semantics::budget::Budget;
 use semantics::eval::EvalError;
 use semantics::replay::ImpossibleStep;
 use semantics::{Simulation, StepRecord, check_lasso};
 use serde::{Deserialize, Serialize};
-use witness::run::{End, Rounds, interact};
-use witness::trace::{Recorded, Subject};
+use witness::run::{SimulationEnd, ScriptedChooser, run_with_chooser};
+use witness::trace::{RecordedRun, TraceSubject};
 
 /// The maximum number of errors that the page shows.
 const MAX_ERRORS: usize = 8;
@@ -31,8 +31,7 @@ const ALL_STEPS: usize = usize::MAX;
 
 /// A state of a run, and what to do there.
 #[derive(Debug, Deserialize)]
-// RENAME: WalkRequest
-pub struct Walk {
+pub struct WalkRequest {
     /// The run, as a schedule in text. It may be empty.
     pub schedule: String,
     /// The number of steps before the state. `None` stands for the end of the run.
@@ -81,8 +80,8 @@ pub struct WalkView {
 
 /// Returns the run after the action. If a step of the schedule is impossible, the view has the
 /// steps before it.
-pub fn walk(program: &Program, sources: &SourceMap, request: &Walk, budget: &Budget) -> WalkView {
-    let simulation = Simulation::remembering(program, budget);
+pub fn walk(program: &Program, sources: &SourceMap, request: &WalkRequest, budget: &Budget) -> WalkView {
+    let simulation = Simulation::memoizing(program, budget);
     let mut walker = Walker { program, budget, simulation, records: Vec::new(), notes: Vec::new() };
     let mut text = request.schedule.clone();
     let mut position = request.at.unwrap_or(ALL_STEPS);
@@ -107,7 +106,7 @@ pub fn walk(program: &Program, sources: &SourceMap, request: &Walk, budget: &Bud
     let run_error = walker.replay(&schedule, ALL_STEPS).or_else(|| walker.note_outcome(&schedule));
     let steps = walker.records.len();
     let stem = if run_error.is_some() { steps } else { schedule.stem.len() };
-    let trace = Subject::new(program, sources, [Recorded::new(&walker.records, stem)]).trace(true);
+    let trace = TraceSubject::new(program, sources, [RecordedRun::new(&walker.records, stem)]).trace(true);
     let picture =
         html! { svg .markers { (page::markers()) } (page::steps(&trace, 0)) }.into_string();
 
@@ -166,7 +165,7 @@ impl Walker<'_> {
     /// Takes the first `count` steps of a schedule from the start. Returns the reason if it has to
     /// stop earlier.
     fn replay(&mut self, schedule: &Schedule, count: usize) -> Option<Diagnostic> {
-        self.simulation.restart();
+        self.simulation.reset();
         self.records.clear();
         for step in schedule.steps().take(count) {
             if let Some(error) = self.try_step(step) {
@@ -205,7 +204,7 @@ impl Walker<'_> {
         }
         let facts = match check_lasso(self.program, schedule, self.budget) {
             Ok(run) => {
-                listed(&shown(self.program, &run.ultimate_model(self.program)), MAX_OUTCOME_FACTS)
+                listed(&show_facts(self.program, &run.ultimate_model(self.program)), MAX_OUTCOME_FACTS)
             }
             Err(error) => return Some(error.diagnostic(self.program)),
         };
@@ -264,22 +263,22 @@ impl Walker<'_> {
         if let Some(index) = fault {
             selected_faults.push(faults(self.program, &self.records, node).get(index)?.clone());
         }
-        Some(step(node, &offers, messages).with_faults(selected_faults))
+        Some(step_receiving(node, &offers, messages).with_faults(selected_faults))
     }
 
     /// Continues a run by delivering all messages in rounds, until it repeats itself or reaches a
     /// limit.
     fn finish(&mut self, stem: Vec<ScheduledStep>) -> Schedule {
-        let budget = Budget { max_transitions: MAX_STEPS, ..self.budget.half() };
-        let mut run = interact(self.program, &mut Rounds(stem.into_iter()), &budget);
+        let budget = Budget { max_transitions: MAX_STEPS, ..self.budget.with_half_the_time() };
+        let mut run = run_with_chooser(self.program, &mut ScriptedChooser(stem.into_iter()), &budget);
         match run.end {
-            End::Closed(_) => {}
+            SimulationEnd::Closed(_) => {}
             // The replay of this step reports the error.
-            End::RuntimeError(step, _) => run.schedule.stem.push(step),
-            End::Stopped(bound) if run.records.len() < MAX_STEPS => self.notes.push(html! {
+            SimulationEnd::RuntimeError(step, _) => run.schedule.stem.push(step),
+            SimulationEnd::Stopped(bound) if run.records.len() < MAX_STEPS => self.notes.push(html! {
                 p .open { "The run reached a limit (" (bound) ") before it repeated itself." }
             }),
-            End::Stopped(_) | End::Left => self.notes.push(html! {
+            SimulationEnd::Stopped(_) | SimulationEnd::Left => self.notes.push(html! {
                 p .open {
                     "The run does not repeat itself within "
                     (counted(run.records.len() as u64, "step")) "."
@@ -293,10 +292,10 @@ impl Walker<'_> {
     fn reach(&mut self, text: &str) -> Result<Vec<ScheduledStep>, Vec<Diagnostic>> {
         let program = self.program;
         let budget = self.budget.search_share();
-        let goal = Goal::parse(program, text)?;
+        let goal = ReachTarget::parse(program, text)?;
         // This simulation stops early enough to show the answer.
-        let mut simulation = Simulation::remembering(program, &budget);
-        simulation.rewind(self.simulation.moment());
+        let mut simulation = Simulation::memoizing(program, &budget);
+        simulation.rewind(self.simulation.save());
         let result = reach(&mut simulation, &goal, &budget);
         if let Some(broken) = program.broken_law() {
             return Err(vec![broken]);
@@ -304,19 +303,19 @@ impl Walker<'_> {
 
         self.notes.push(self.reach_note(text, &result));
         match result {
-            Ok(Reach::Possible { steps, .. }) => Ok(steps),
-            Ok(Reach::Impossible { .. }) | Err(_) => Ok(Vec::new()),
+            Ok(Reachability::Possible { steps, .. }) => Ok(steps),
+            Ok(Reachability::Impossible { .. }) | Err(_) => Ok(Vec::new()),
         }
     }
 
     /// Describes the result of the search for the fact `text`.
-    fn reach_note(&self, text: &str, result: &Result<Reach, EvalError>) -> Markup {
+    fn reach_note(&self, text: &str, result: &Result<Reachability, EvalError>) -> Markup {
         let fact = html! { code { (visible(text)) } };
         match result {
-            Ok(Reach::Possible { steps, .. }) if steps.is_empty() => html! {
+            Ok(Reachability::Possible { steps, .. }) if steps.is_empty() => html! {
                 p { (fact) " already holds in this state." }
             },
-            Ok(Reach::Possible { steps, is_shortest }) => html! {
+            Ok(Reachability::Possible { steps, is_shortest }) => html! {
                 p {
                     b .good { "possible: " }
                     (fact) " holds after these steps, which are now part of the run. "
@@ -327,7 +326,7 @@ impl Walker<'_> {
                     @for step in steps { li { (describe_step(self.program, step)) } }
                 }
             },
-            Ok(Reach::Impossible { states }) => html! {
+            Ok(Reachability::Impossible { states }) => html! {
                 p {
                     b .bad { "impossible: " }
                     "no order of messages makes " (fact) " true from this state, without further "
@@ -351,7 +350,7 @@ impl Walker<'_> {
 /// Returns in words what arrives in a step.
 fn describe_step(program: &Program, step: &ScheduledStep) -> Markup {
     let messages: Vec<String> =
-        step.deliver.iter().map(|message| show_copy(program, step.node, message)).collect();
+        step.deliver.iter().map(|message| show_message(program, step.node, message)).collect();
     html! {
         (visible(&program.show_node(step.node)))
         @if let Some(input) = &step.input {

@@ -11,11 +11,11 @@ mod claims;
 mod reader;
 pub mod restrictions;
 
-pub use claims::{Checked, ClaimedWitness, Claims, check_claimed_violation};
+pub use claims::{CheckedClaims, ClaimedWitness, WitnessClaims, check_claimed_violation};
 pub use reader::read;
 
-use dedalus::program::{Fact, LocatedFact, Order, Program, Property, PropertyKind};
-use dedalus::schedule::{Schedule, critical, show_input, show_steps};
+use dedalus::program::{Fact, LocatedFact, DeliveryOrder, Program, Property, PropertyKind};
+use dedalus::schedule::{Schedule, common_prefix_length, show_input, show_steps};
 use restrictions::FaultLimitsObject;
 use schemars::JsonSchema;
 use semantics::replay::LassoRun;
@@ -181,7 +181,7 @@ impl StepObject {
             node: program.show_node(record.node),
             step: record.step,
             deliver,
-            from: if program.order == Order::Fifo { Some(senders) } else { None },
+            from: if program.order == DeliveryOrder::Fifo { Some(senders) } else { None },
             input: record.input.as_ref().map(|offer| show_input(program, record.node, offer)),
             faults: record.faults.iter().map(|fault| fault.show(program)).collect(),
             waiting: record.waiting_loops.iter().map(|steps| show_steps(program, steps)).collect(),
@@ -238,7 +238,7 @@ impl WitnessObject {
         WitnessObject {
             fact: program.show_fact(fact.node, &fact.fact),
             schedules: runs.iter().map(|run| LassoObject::new(program, run, fact)).collect(),
-            critical: critical(&schedule(runs[0]), &schedule(runs[1])),
+            critical: common_prefix_length(&schedule(runs[0]), &schedule(runs[1])),
         }
     }
 }
@@ -316,8 +316,7 @@ impl WitnessFile {
 /// The parts of a witness file that replace the program's own facts and network, or its unknown
 /// inputs.
 #[derive(Debug, Clone, Default, Deserialize)]
-// RENAME: WitnessOverrides
-pub struct Given {
+pub struct WitnessOverrides {
     /// The same as [`WitnessFile::constants`].
     #[serde(default)]
     pub constants: Vec<String>,
@@ -331,7 +330,6 @@ pub struct Given {
 
 /// Reads the constants, the instance and the valuation that a witness file specifies. All are empty
 /// if the text is not valid JSON.
-// RENAME: read_overrides
-pub fn given(text: &str) -> Given {
+pub fn read_overrides(text: &str) -> WitnessOverrides {
     serde_json::from_str(text).unwrap_or_default()
 }

@@ -10,8 +10,8 @@ mod pattern;
 mod reasons;
 pub mod rules;
 
-pub use failures::{Failure, Site};
-pub use moment::Moment;
-pub use pattern::Pattern;
-pub use reasons::{Reason, Reasons};
+pub use failures::{RuleFailure, RuleLocations};
+pub use moment::RankedMoment;
+pub use pattern::FactPattern;
+pub use reasons::{ProvenanceNode, ProvenanceGraph};
 pub use rules::Firing;

@@ -15,8 +15,8 @@ mod closest;
 
 pub use closest::{are_close, neighbors};
 
-use crate::run::{Choice, Chooser, NodeChoices};
-use crate::why::readings::Arrival;
+use crate::run::{SchedulingChoice, Chooser, NodeChoices};
+use crate::why::readings::MessageArrival;
 use dedalus::program::{Fact, NodeId, Program};
 use dedalus::schedule::{Delivered, ScheduledStep};
 use semantics::simulate::StepRecord;
@@ -56,16 +56,14 @@ pub(crate) fn senders(records: &[StepRecord]) -> Vec<Vec<(&Fact, usize)>> {
 
 /// The happens-before relation between the steps of a run, which are identified by their indices.
 #[derive(Debug)]
-// RENAME: HappensBefore
-pub struct Causes {
+pub struct HappensBefore {
     /// For each step, the steps on which it depends directly.
     predecessors: Vec<Vec<usize>>,
 }
 
-impl Causes {
+impl HappensBefore {
     /// Finds the dependencies of the steps of a run.
-    // RENAME: new
-    pub fn of(records: &[StepRecord]) -> Self {
+    pub fn new(records: &[StepRecord]) -> Self {
         let mut latest_step: BTreeMap<NodeId, usize> = BTreeMap::new();
         let mut predecessors = Vec::new();
         for (step, received) in senders(records).into_iter().enumerate() {
@@ -73,12 +71,11 @@ impl Causes {
             let sending_steps = received.into_iter().map(|(_, sent)| sent);
             predecessors.push(sending_steps.chain(previous_step).collect());
         }
-        Causes { predecessors }
+        HappensBefore { predecessors }
     }
 
     /// Returns a step together with all steps on which it depends, directly or indirectly.
-    // RENAME: causal_past
-    pub fn past(&self, step: usize) -> BTreeSet<usize> {
+    pub fn causal_past(&self, step: usize) -> BTreeSet<usize> {
         let mut past = BTreeSet::new();
         let mut stack = vec![step];
         while let Some(step) = stack.pop() {
@@ -90,15 +87,14 @@ impl Causes {
     }
 }
 
-/// A reordering of the steps of a run, which [`Following`] tries out.
+/// A reordering of the steps of a run, which [`VariationChooser`] tries out.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Variation {
     /// The steps up to the pivot and the moved deliveries. If one of them is impossible, so is the
     /// variation.
     prefix: Vec<ScheduledStep>,
     /// The index of the pivot in the reordered run.
-    // RENAME: pivot
-    pub at: usize,
+    pub pivot: usize,
     /// The remaining steps, which are skipped if they are impossible.
     suffix: Vec<ScheduledStep>,
 }
@@ -107,22 +103,21 @@ impl Variation {
     /// Concatenates three lists of steps. The pivot is the last step of `changed`.
     fn new(before: &[ScheduledStep], changed: &[ScheduledStep], after: &[ScheduledStep]) -> Self {
         let prefix = [before, changed].concat();
-        Variation { at: prefix.len() - 1, prefix, suffix: after.to_vec() }
+        Variation { pivot: prefix.len() - 1, prefix, suffix: after.to_vec() }
     }
 }
 
 /// Moves the deliveries `arrivals`, which come after the step `pivot`, forward. The first variation
 /// has them in the pivot itself, and the second in a new step just before it. There are no
 /// variations if one of the messages depends on the pivot.
-// RENAME: deliver_earlier
-pub fn sooner(
+pub fn deliver_earlier(
     records: &[StepRecord],
-    causes: &Causes,
+    causes: &HappensBefore,
     pivot: usize,
-    arrivals: &BTreeSet<Arrival>,
+    arrivals: &BTreeSet<MessageArrival>,
 ) -> Vec<Variation> {
     let prerequisites: BTreeSet<usize> =
-        arrivals.iter().flat_map(|arrival| causes.past(arrival.sent)).collect();
+        arrivals.iter().flat_map(|arrival| causes.causal_past(arrival.sent)).collect();
     if arrivals.is_empty() || prerequisites.contains(&pivot) {
         return Vec::new();
     }
@@ -133,7 +128,7 @@ pub fn sooner(
         if step < pivot || prerequisites.contains(&step) {
             before.push(record.scheduled());
         } else if step > pivot {
-            let moved_away = arrivals.iter().filter(|arrival| arrival.at == step);
+            let moved_away = arrivals.iter().filter(|arrival| arrival.received == step);
             let messages = moved_away.map(|arrival| &arrival.message.fact).collect();
             after.push(without_messages(record, &messages));
         }
@@ -143,7 +138,7 @@ pub fn sooner(
     let moved: Vec<Delivered> =
         arrivals.iter().flat_map(|arrival| copies_of(records, arrival)).collect();
     let combined_step = with_deliveries(&pivot_step, &moved);
-    let new_step = ScheduledStep::of(pivot_step.node, moved);
+    let new_step = ScheduledStep::new(pivot_step.node, moved);
     vec![
         Variation::new(&before, &[combined_step], &after),
         Variation::new(&before, &[new_step, pivot_step], &after),
@@ -152,8 +147,7 @@ pub fn sooner(
 
 /// How long deliveries are delayed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-// RENAME: DelayUntil
-pub enum Until {
+pub enum DelayUntil {
     /// They come in the pivot, or in a new step just before it.
     Step,
     /// They come in a new step just after the pivot.
@@ -162,12 +156,11 @@ pub enum Until {
 
 /// Delays all copies of the messages of `arrivals` that the node of the step `pivot` receives in
 /// that step or earlier. Returns no variations if there is nothing to delay.
-// RENAME: deliver_later
-pub fn later(
+pub fn deliver_later(
     records: &[StepRecord],
     pivot: usize,
-    arrivals: &BTreeSet<Arrival>,
-    until: Until,
+    arrivals: &BTreeSet<MessageArrival>,
+    until: DelayUntil,
 ) -> Vec<Variation> {
     let node = records[pivot].node;
     let messages: BTreeSet<&Fact> = arrivals.iter().map(|arrival| &arrival.message.fact).collect();
@@ -190,13 +183,13 @@ pub fn later(
     let after: Vec<_> = records[pivot + 1..].iter().map(StepRecord::scheduled).collect();
 
     let pivot_step = without_messages(&records[pivot], &messages);
-    let new_step = ScheduledStep::of(node, moved.iter().cloned());
+    let new_step = ScheduledStep::new(node, moved.iter().cloned());
     match until {
-        Until::Step => vec![
+        DelayUntil::Step => vec![
             Variation::new(&before, &[with_deliveries(&pivot_step, &moved)], &after),
             Variation::new(&before, &[new_step, pivot_step], &after),
         ],
-        Until::After => {
+        DelayUntil::After => {
             let mut variation = Variation::new(&before, &[pivot_step], &after);
             variation.prefix.push(new_step);
             vec![variation]
@@ -205,59 +198,57 @@ pub fn later(
 }
 
 /// Returns the entries for a delivery in the record of the receiving step.
-fn copies_of(records: &[StepRecord], arrival: &Arrival) -> Vec<Delivered> {
+fn copies_of(records: &[StepRecord], arrival: &MessageArrival) -> Vec<Delivered> {
     let sender = records[arrival.sent].node;
     let is_match = |delivered: &&Delivered| {
         delivered.fact == arrival.message.fact && delivered.from.is_none_or(|from| from == sender)
     };
-    records[arrival.at].delivered.iter().filter(is_match).cloned().collect()
+    records[arrival.received].delivered.iter().filter(is_match).cloned().collect()
 }
 
 /// Returns a step with the deliveries of `step` and some more. It has no input and no faults.
 fn with_deliveries(step: &ScheduledStep, extra: &[Delivered]) -> ScheduledStep {
-    ScheduledStep::of(step.node, step.deliver.iter().chain(extra).cloned())
+    ScheduledStep::new(step.node, step.deliver.iter().chain(extra).cloned())
 }
 
 /// Returns a step with the deliveries of `record` except `messages`. It has no input and no faults.
 fn without_messages(record: &StepRecord, messages: &BTreeSet<&Fact>) -> ScheduledStep {
     let remaining = record.delivered.iter().filter(|delivered| !messages.contains(&delivered.fact));
-    ScheduledStep::of(record.node, remaining.cloned())
+    ScheduledStep::new(record.node, remaining.cloned())
 }
 
 /// How a variation continues after the pivot and the moved deliveries.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-// RENAME: VariationEnding
-pub struct Ending {
+pub struct VariationEnding {
     /// Whether the remaining steps of the original run come first, as far as they are possible.
     replays_suffix: bool,
-    /// Whether messages are then delivered one by one ([`Choice::FinishApart`]).
+    /// Whether messages are then delivered one by one ([`SchedulingChoice::FinishApart`]).
     delivers_separately: bool,
 }
 
-impl Ending {
+impl VariationEnding {
     /// All endings. Those with the shortest runs come first.
-    pub const ALL: [Ending; 4] = [
-        Ending { replays_suffix: false, delivers_separately: false },
-        Ending { replays_suffix: true, delivers_separately: false },
-        Ending { replays_suffix: false, delivers_separately: true },
-        Ending { replays_suffix: true, delivers_separately: true },
+    pub const ALL: [VariationEnding; 4] = [
+        VariationEnding { replays_suffix: false, delivers_separately: false },
+        VariationEnding { replays_suffix: true, delivers_separately: false },
+        VariationEnding { replays_suffix: false, delivers_separately: true },
+        VariationEnding { replays_suffix: true, delivers_separately: true },
     ];
 }
 
 /// A chooser that takes the steps of a variation, without their faults, and then finishes the run.
 #[derive(Debug)]
-// RENAME: VariationChooser
-pub struct Following<'v> {
+pub struct VariationChooser<'v> {
     variation: &'v Variation,
-    ending: Ending,
+    ending: VariationEnding,
     steps_tried: usize,
     is_impossible: bool,
 }
 
-impl<'v> Following<'v> {
+impl<'v> VariationChooser<'v> {
     /// Starts with the first step of the variation.
-    pub fn new(variation: &'v Variation, ending: Ending) -> Self {
-        Following { variation, ending, steps_tried: 0, is_impossible: false }
+    pub fn new(variation: &'v Variation, ending: VariationEnding) -> Self {
+        VariationChooser { variation, ending, steps_tried: 0, is_impossible: false }
     }
 
     fn next_step(&mut self) -> Option<&'v ScheduledStep> {
@@ -274,15 +265,15 @@ impl<'v> Following<'v> {
     }
 }
 
-impl Chooser for Following<'_> {
-    fn choose(&mut self, _: &Program, choices: &[NodeChoices]) -> Choice {
+impl Chooser for VariationChooser<'_> {
+    fn choose(&mut self, _: &Program, choices: &[NodeChoices]) -> SchedulingChoice {
         if self.is_impossible {
-            return Choice::Leave;
+            return SchedulingChoice::Leave;
         }
         match self.next_step() {
-            Some(step) => Choice::Step(restrict_to_in_flight(step, &choices[step.node].in_flight)),
-            None if self.ending.delivers_separately => Choice::FinishApart,
-            None => Choice::Finish,
+            Some(step) => SchedulingChoice::Step(restrict_to_in_flight(step, &choices[step.node].in_flight)),
+            None if self.ending.delivers_separately => SchedulingChoice::FinishApart,
+            None => SchedulingChoice::Finish,
         }
     }
 
@@ -305,5 +296,5 @@ fn restrict_to_in_flight(step: &ScheduledStep, in_flight: &[Delivered]) -> Sched
         let available: u64 = in_flight.iter().filter(is_match).map(|message| message.copies).sum();
         wanted.copies = wanted.copies.min(available);
     }
-    ScheduledStep::of(step.node, deliveries).with_input(step.input.clone())
+    ScheduledStep::new(step.node, deliveries).with_input(step.input.clone())
 }

@@ -7,19 +7,18 @@
 mod random;
 mod round_robin;
 
-use dedalus::program::{Fact, NodeId, Order, Program};
+use dedalus::program::{Fact, NodeId, DeliveryOrder, Program};
 use dedalus::schedule::{Delivered, Schedule, ScheduledStep};
 use random::RandomChooser;
 use semantics::budget::{Bound, Budget};
 use semantics::eval::EvalError;
 use semantics::replay::LassoRun;
-use semantics::simulate::{Impossible, REFERENCE, Simulation, Simulator, StepRecord};
+use semantics::simulate::{StepError, REFERENCE, Simulation, Simulator, StepRecord};
 use std::collections::BTreeSet;
 
 /// How the steps before the rounds are chosen.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-// RENAME: SchedulingPolicy
-pub enum Policy {
+pub enum SchedulingPolicy {
     /// No such steps: the run consists of rounds from the start.
     Fifo,
     /// Random steps of random nodes, determined by this seed.
@@ -28,20 +27,18 @@ pub enum Policy {
 
 /// A simulated run.
 #[derive(Debug, Clone, PartialEq, Eq)]
-// RENAME: SimulatedRun
-pub struct Run {
-    /// The choices of the run. It has a loop only if the run ends with [`End::Closed`].
+pub struct SimulatedRun {
+    /// The choices of the run. It has a loop only if the run ends with [`SimulationEnd::Closed`].
     pub schedule: Schedule,
     /// The steps of the run.
     pub records: Vec<StepRecord>,
     /// How the run ended.
-    pub end: End,
+    pub end: SimulationEnd,
 }
 
 /// The reason why a simulation ended.
 #[derive(Debug, Clone, PartialEq, Eq)]
-// RENAME: SimulationEnd
-pub enum End {
+pub enum SimulationEnd {
     /// The run repeats a loop forever and is fair.
     Closed(LassoRun),
     /// The simulation reached a limit.
@@ -77,7 +74,7 @@ impl NodeChoices {
             return Vec::new();
         }
         if !self.serial || self.in_flight.is_empty() {
-            return vec![ScheduledStep::of(self.node, self.in_flight.clone())];
+            return vec![ScheduledStep::new(self.node, self.in_flight.clone())];
         }
 
         let mut copies = Vec::new();
@@ -91,7 +88,7 @@ impl NodeChoices {
                 copies.push(Delivered { copies: 1, ..message.clone() });
             }
         }
-        copies.into_iter().map(|copy| ScheduledStep::of(self.node, [copy])).collect()
+        copies.into_iter().map(|copy| ScheduledStep::new(self.node, [copy])).collect()
     }
 
     /// Iterates over the messages in flight that are not on an ordered channel.
@@ -104,9 +101,9 @@ impl NodeChoices {
         if self.serial || self.crashed {
             return self.deliver_together();
         }
-        let mut steps = vec![ScheduledStep::of(self.node, [])];
+        let mut steps = vec![ScheduledStep::new(self.node, [])];
         for message in &self.in_flight {
-            steps.push(ScheduledStep::of(self.node, [message.clone()]));
+            steps.push(ScheduledStep::new(self.node, [message.clone()]));
         }
         steps
     }
@@ -114,16 +111,15 @@ impl NodeChoices {
 
 /// A choice of a [`Chooser`].
 #[derive(Debug, Clone, PartialEq, Eq)]
-// RENAME: SchedulingChoice
-pub enum Choice {
+pub enum SchedulingChoice {
     /// Take this step.
     Step(ScheduledStep),
     /// Continue in rounds until the run repeats itself.
     Finish,
-    /// Like [`Choice::Finish`], but with several steps in each round. Every node takes an empty
+    /// Like [`SchedulingChoice::Finish`], but with several steps in each round. Every node takes an empty
     /// step, and then one step for each message in flight to it, with all copies.
     ///
-    /// With ordered channels, this is the same as [`Choice::Finish`], because the number of copies
+    /// With ordered channels, this is the same as [`SchedulingChoice::Finish`], because the number of copies
     /// would grow.
     FinishApart,
     /// End the run here.
@@ -133,29 +129,28 @@ pub enum Choice {
 /// Selects the steps of a run.
 pub trait Chooser {
     /// Returns the next choice. `choices` has the possible steps of each node, in order.
-    fn choose(&mut self, program: &Program, choices: &[NodeChoices]) -> Choice;
+    fn choose(&mut self, program: &Program, choices: &[NodeChoices]) -> SchedulingChoice;
 
     /// Reports that the last step was impossible. [`Chooser::choose`] is called again afterwards.
     fn refused(&mut self) {}
 }
 
 /// Simulates one fair run according to `policy`.
-pub fn run(program: &Program, policy: Policy, budget: &Budget) -> Run {
+pub fn run(program: &Program, policy: SchedulingPolicy, budget: &Budget) -> SimulatedRun {
     run_with(REFERENCE, program, policy, budget)
 }
 
 /// Like [`run`], with any simulator.
-pub fn run_with(simulator: Simulator, program: &Program, policy: Policy, budget: &Budget) -> Run {
+pub fn run_with(simulator: Simulator, program: &Program, policy: SchedulingPolicy, budget: &Budget) -> SimulatedRun {
     let runner = Runner::new(simulator, program, budget);
     match policy {
-        Policy::Fifo => runner.follow(&mut Rounds::default()),
-        Policy::Seeded(seed) => runner.follow(&mut RandomChooser::new(program, seed)),
+        SchedulingPolicy::Fifo => runner.follow(&mut ScriptedChooser::default()),
+        SchedulingPolicy::Seeded(seed) => runner.follow(&mut RandomChooser::new(program, seed)),
     }
 }
 
 /// Simulates one run whose first steps `chooser` selects.
-// RENAME: run_with_chooser
-pub fn interact(program: &Program, chooser: &mut dyn Chooser, budget: &Budget) -> Run {
+pub fn run_with_chooser(program: &Program, chooser: &mut dyn Chooser, budget: &Budget) -> SimulatedRun {
     Runner::new(REFERENCE, program, budget).follow(chooser)
 }
 
@@ -170,19 +165,19 @@ struct Runner<'p> {
 /// The reason why a step was not taken.
 enum Stop {
     /// The run cannot go on.
-    End(End),
+    End(SimulationEnd),
     /// This step is impossible, but another may follow.
-    Refused(Impossible),
+    Refused(StepError),
 }
 
 impl Stop {
-    fn new(step: &ScheduledStep, reason: Impossible) -> Self {
+    fn new(step: &ScheduledStep, reason: StepError) -> Self {
         if let Some(bound) = reason.bound() {
-            return Stop::End(End::Stopped(bound));
+            return Stop::End(SimulationEnd::Stopped(bound));
         }
         match reason {
-            Impossible::Eval(error) | Impossible::Observe(error) => {
-                Stop::End(End::RuntimeError(step.clone(), error))
+            StepError::Eval(error) | StepError::Observe(error) => {
+                Stop::End(SimulationEnd::RuntimeError(step.clone(), error))
             }
             _ => Stop::Refused(reason),
         }
@@ -195,22 +190,22 @@ impl<'p> Runner<'p> {
         Runner { simulator, simulation, budget: budget.clone(), records: Vec::new() }
     }
 
-    fn follow(mut self, chooser: &mut dyn Chooser) -> Run {
+    fn follow(mut self, chooser: &mut dyn Chooser) -> SimulatedRun {
         let program = self.simulation.program();
         loop {
             match chooser.choose(program, &self.choices()) {
-                Choice::Step(step) => match self.take_step(&step) {
+                SchedulingChoice::Step(step) => match self.take_step(&step) {
                     Ok(()) => {}
                     Err(Stop::End(end)) => return self.into_run(end),
                     Err(Stop::Refused(_)) => chooser.refused(),
                 },
-                Choice::FinishApart if program.order == Order::Any => {
+                SchedulingChoice::FinishApart if program.order == DeliveryOrder::Any => {
                     return round_robin::finish(self, NodeChoices::deliver_separately);
                 }
-                Choice::Finish | Choice::FinishApart => {
+                SchedulingChoice::Finish | SchedulingChoice::FinishApart => {
                     return round_robin::finish(self, NodeChoices::deliver_together);
                 }
-                Choice::Leave => return self.into_run(End::Left),
+                SchedulingChoice::Leave => return self.into_run(SimulationEnd::Left),
             }
         }
     }
@@ -245,7 +240,7 @@ impl<'p> Runner<'p> {
 
     fn take_step(&mut self, step: &ScheduledStep) -> Result<(), Stop> {
         if self.records.len() >= self.budget.max_transitions {
-            return Err(Stop::End(End::Stopped(Bound::Transitions)));
+            return Err(Stop::End(SimulationEnd::Stopped(Bound::Transitions)));
         }
         let record = self.simulation.deliver(step).map_err(|reason| Stop::new(step, reason))?;
         self.records.push(record);
@@ -253,7 +248,7 @@ impl<'p> Runner<'p> {
     }
 
     /// Takes a step if it is possible, and returns whether it was.
-    fn try_step(&mut self, step: &ScheduledStep) -> Result<bool, End> {
+    fn try_step(&mut self, step: &ScheduledStep) -> Result<bool, SimulationEnd> {
         match self.take_step(step) {
             Ok(()) => Ok(true),
             Err(Stop::Refused(_)) => Ok(false),
@@ -271,18 +266,17 @@ impl<'p> Runner<'p> {
     }
 
     /// Ends the run without a loop.
-    fn into_run(self, end: End) -> Run {
-        Run { schedule: self.schedule(self.records.len()), records: self.records, end }
+    fn into_run(self, end: SimulationEnd) -> SimulatedRun {
+        SimulatedRun { schedule: self.schedule(self.records.len()), records: self.records, end }
     }
 }
 
 /// A chooser that takes the given steps, and then finishes the run in rounds.
 #[derive(Debug, Default)]
-// RENAME: ScriptedChooser
-pub struct Rounds(pub std::vec::IntoIter<ScheduledStep>);
+pub struct ScriptedChooser(pub std::vec::IntoIter<ScheduledStep>);
 
-impl Chooser for Rounds {
-    fn choose(&mut self, _: &Program, _: &[NodeChoices]) -> Choice {
-        self.0.next().map_or(Choice::Finish, Choice::Step)
+impl Chooser for ScriptedChooser {
+    fn choose(&mut self, _: &Program, _: &[NodeChoices]) -> SchedulingChoice {
+        self.0.next().map_or(SchedulingChoice::Finish, SchedulingChoice::Step)
     }
 }

@@ -12,15 +12,14 @@
 use dedalus::program::{LocatedFact, Program, Property, RelationId};
 use dedalus::schedule::{Schedule, ScheduledStep};
 use semantics::budget::Budget;
-use semantics::replay::{claim, lasso};
+use semantics::replay::{check_claim_in, check_lasso_in};
 use semantics::simulate::Simulation;
-use semantics::violation::violation;
+use semantics::violation::check_violation_in;
 use std::collections::BTreeSet;
 
 /// What a schedule shows, and must still show when it is shorter.
 #[derive(Debug, Clone, PartialEq, Eq)]
-// RENAME: ScheduleClaim
-pub enum Claim {
+pub enum ScheduleClaim {
     /// The schedule is a fair run in which the fact becomes permanently true (`holds`) or does not.
     Lasso {
         /// The fact.
@@ -40,16 +39,15 @@ pub enum Claim {
     Violation(Property),
 }
 
-impl Claim {
+impl ScheduleClaim {
     /// Returns whether the schedule shows the claim. The simulation is reset first.
-    // RENAME: is_shown_by
-    pub fn shown_in(&self, simulation: &mut Simulation<'_>, schedule: &Schedule) -> bool {
+    pub fn is_shown_by(&self, simulation: &mut Simulation<'_>, schedule: &Schedule) -> bool {
         match self {
-            Claim::Lasso { fact, holds } => claim(simulation, schedule, fact, *holds).is_ok(),
-            Claim::Model { relations, facts } => {
-                lasso(simulation, schedule).is_ok_and(|run| run.ultimate_of(relations) == *facts)
+            ScheduleClaim::Lasso { fact, holds } => check_claim_in(simulation, schedule, fact, *holds).is_ok(),
+            ScheduleClaim::Model { relations, facts } => {
+                check_lasso_in(simulation, schedule).is_ok_and(|run| run.ultimate_of(relations) == *facts)
             }
-            Claim::Violation(property) => violation(simulation, schedule, property).is_ok(),
+            ScheduleClaim::Violation(property) => check_violation_in(simulation, schedule, property).is_ok(),
         }
     }
 }
@@ -63,20 +61,19 @@ const MAX_STEPS: usize = 200_000;
 /// is removed. One pass replays O(n) schedules of n steps, and passes repeat as long as they remove
 /// something. After a fixed amount of work, the shortest schedule found so far is returned; it may
 /// not be minimal.
-// RENAME: shrink_schedule
-pub fn shrink_loop(
+pub fn shrink_schedule(
     program: &Program,
     schedule: &Schedule,
-    claim: &Claim,
+    claim: &ScheduleClaim,
     budget: &Budget,
 ) -> Schedule {
     let required_inputs = match claim {
         // Confluence only compares runs that have the same inputs.
-        Claim::Lasso { .. } | Claim::Model { .. } => Some(schedule.inputs(program)),
-        Claim::Violation(_) => None,
+        ScheduleClaim::Lasso { .. } | ScheduleClaim::Model { .. } => Some(schedule.inputs(program)),
+        ScheduleClaim::Violation(_) => None,
     };
     let mut shrinker = Shrinker {
-        simulation: Simulation::remembering(program, budget),
+        simulation: Simulation::memoizing(program, budget),
         claim,
         required_inputs,
         budget,
@@ -120,7 +117,7 @@ impl Segment {
 
 struct Shrinker<'a> {
     simulation: Simulation<'a>,
-    claim: &'a Claim,
+    claim: &'a ScheduleClaim,
     /// The inputs that every candidate must have, or `None` if inputs may be removed too.
     required_inputs: Option<Vec<LocatedFact>>,
     budget: &'a Budget,
@@ -158,7 +155,7 @@ impl Shrinker<'_> {
         {
             return false;
         }
-        self.claim.shown_in(&mut self.simulation, candidate)
+        self.claim.is_shown_by(&mut self.simulation, candidate)
     }
 
     fn remove_steps(&mut self, best: &mut Schedule, segment: Segment) {

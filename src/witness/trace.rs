@@ -49,8 +49,7 @@ use semantics::simulate::{REFERENCE, Simulation, Simulator};
 
 /// A replayed run.
 #[derive(Debug, Clone)]
-// RENAME: RecordedRun
-pub struct Recorded<'a> {
+pub struct RecordedRun<'a> {
     /// What the run shows. Empty if the text around it says so.
     pub title: String,
     /// The steps, from the start of the run.
@@ -70,11 +69,11 @@ pub struct Recorded<'a> {
     pub max_facts: usize,
 }
 
-impl<'a> Recorded<'a> {
+impl<'a> RecordedRun<'a> {
     /// Creates a run without a title or a claim.
     pub fn new(records: &'a [StepRecord], stem: usize) -> Self {
         let max_facts = Budget::default().max_facts;
-        Recorded {
+        RecordedRun {
             title: String::new(),
             records,
             stem,
@@ -108,34 +107,33 @@ impl<'a> Recorded<'a> {
 ///
 /// let mut simulation = Simulation::new(&program, &Default::default());
 /// let records = [simulation.deliver(&ScheduledStep::of(NodeId(0), [])).expect("a can start")];
-/// let run = Recorded::new(&records, records.len());
+/// let run = RecordedRun::new(&records, records.len());
 ///
-/// let trace = Subject::new(&program, &loaded.sources, [run]).trace(false);
+/// let trace = TraceSubject::new(&program, &loaded.sources, [run]).trace(false);
 /// let (_, effect) = &trace.sections[0].rows[0].effects[0];
 /// assert_eq!(effect, "sends ping to b");
 /// ```
 #[derive(Debug, Clone)]
-// RENAME: TraceSubject
-pub struct Subject<'a> {
+pub struct TraceSubject<'a> {
     /// The program that the runs execute.
     pub program: &'a Program,
     /// Its text, from which rules are quoted.
     pub sources: &'a SourceMap,
     /// One or two runs.
-    pub runs: Vec<Recorded<'a>>,
+    pub runs: Vec<RecordedRun<'a>>,
     /// Whether to give all reasons instead of six, and to quote every rule between a trigger and
     /// its effect (`--why`).
     pub in_depth: bool,
 }
 
-impl<'a> Subject<'a> {
+impl<'a> TraceSubject<'a> {
     /// Creates a subject with the short explanation.
     pub fn new(
         program: &'a Program,
         sources: &'a SourceMap,
-        runs: impl Into<Vec<Recorded<'a>>>,
+        runs: impl Into<Vec<RecordedRun<'a>>>,
     ) -> Self {
-        Subject { program, sources, runs: runs.into(), in_depth: false }
+        TraceSubject { program, sources, runs: runs.into(), in_depth: false }
     }
 
     /// Returns the trace. With `all_steps`, every step gets a row, even an idle one.
@@ -168,7 +166,7 @@ pub struct Trace {
     /// The names of the nodes, by [`dedalus::program::NodeId`].
     pub nodes: Vec<String>,
     /// The rule of the property.
-    pub rule: Option<Quote>,
+    pub rule: Option<RuleQuote>,
     /// Its conditions with their values, or the fact on which two runs differ.
     pub conditions: Vec<String>,
     /// Where two runs part, and what each of them takes there. Empty for one run.
@@ -176,7 +174,7 @@ pub struct Trace {
     /// The index of the step at which they part, by run.
     pub parting: Option<[usize; 2]>,
     /// One run, or else the steps that two runs share followed by the rest of each.
-    pub sections: Vec<Section>,
+    pub sections: Vec<TraceSection>,
     /// The node and the relation of each column in the table of state.
     pub columns: Vec<(usize, String)>,
     /// The heading of the final state, which says whether facts that all nodes share are left out.
@@ -184,41 +182,37 @@ pub struct Trace {
     /// Nodes with equal final states, and their facts.
     pub final_state: Vec<(String, Vec<String>)>,
     /// The conditions for which there are reasons.
-    pub topics: Vec<Topic>,
+    pub topics: Vec<TraceTopic>,
 }
 
 /// A rule as the program has it.
 #[derive(Debug, Clone)]
-// RENAME: RuleQuote
-pub struct Quote {
+pub struct RuleQuote {
     /// Its position in the sources.
     pub span: Span,
     /// `line 7`, or `file.ded:7` if it is not in the first file.
-    // RENAME: line
-    pub place: String,
+    pub line: String,
     /// Its text, on one line.
     pub text: String,
 }
 
 /// The steps of one run, or those that two runs share.
 #[derive(Debug, Clone, Default)]
-// RENAME: TraceSection
-pub struct Section {
+pub struct TraceSection {
     /// Its heading, which may be empty.
     pub title: String,
     /// The steps that are shown.
-    pub rows: Vec<Row>,
+    pub rows: Vec<TraceRow>,
     /// Sentences about the other steps, and about the loop.
     pub ending: Vec<String>,
     /// The final state by [`Trace::columns`], in which the conditions are marked. Empty for shared
     /// steps, and if the loop keeps changing it.
-    pub last: Vec<Cell>,
+    pub last: Vec<StateCell>,
 }
 
 /// The description of one step.
 #[derive(Debug, Clone, Default)]
-// RENAME: TraceRow
-pub struct Row {
+pub struct TraceRow {
     /// Its number among the rows, such as `7` or `7a`.
     pub label: String,
     /// The index of its node.
@@ -230,19 +224,18 @@ pub struct Row {
     /// The indices of the nodes to which it sends a message that is lost.
     pub lost_to: Vec<usize>,
     /// What it does.
-    pub effects: Vec<(Effect, String)>,
+    pub effects: Vec<(StepEffectKind, String)>,
     /// Whether a reason cites it.
     pub is_cited: bool,
     /// Whether it is the first row of the loop.
     pub starts_loop: bool,
     /// The state after it by [`Trace::columns`], in which its changes are marked.
-    pub cells: Vec<Cell>,
+    pub cells: Vec<StateCell>,
 }
 
 /// The kind of an effect.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-// RENAME: StepEffectKind
-pub enum Effect {
+pub enum StepEffectKind {
     /// A write, a message or a timer, or a remark that nothing changes.
     Plain,
     /// A guard keeps a rule from reacting to the trigger.
@@ -253,8 +246,7 @@ pub enum Effect {
 
 /// The facts of one relation at one node.
 #[derive(Debug, Clone)]
-// RENAME: StateCell
-pub struct Cell {
+pub struct StateCell {
     /// The columns of each fact.
     pub facts: Vec<String>,
     /// Whether to highlight it.
@@ -263,8 +255,7 @@ pub struct Cell {
 
 /// A condition with its reasons.
 #[derive(Debug, Clone)]
-// RENAME: TraceTopic
-pub struct Topic {
+pub struct TraceTopic {
     /// The condition, such as `s2 has no log(_, 1)`.
     pub condition: String,
     /// Whether it says that there is a fact, as opposed to none.
@@ -272,13 +263,12 @@ pub struct Topic {
     /// The index of its run.
     pub run: usize,
     /// The reasons, the most direct one first.
-    pub reasons: Vec<Reason>,
+    pub reasons: Vec<TraceReason>,
 }
 
 /// What one step contributes to a condition.
 #[derive(Debug, Clone)]
-// RENAME: TraceReason
-pub struct Reason {
+pub struct TraceReason {
     /// The index of the step among all steps of its run, or `None` if the reason is about how the
     /// run ends.
     pub step: Option<usize>,
@@ -287,7 +277,7 @@ pub struct Reason {
     /// A sentence, which starts with the node if there is a step.
     pub text: String,
     /// The rules to quote. No rule is quoted twice in a trace.
-    pub quoted: Vec<Quote>,
+    pub quoted: Vec<RuleQuote>,
     /// The other rules that take part.
-    pub mentioned: Vec<Quote>,
+    pub mentioned: Vec<RuleQuote>,
 }

@@ -4,7 +4,7 @@
 //! A *claim* says that a fact holds in a step, or that no fact of a pattern holds. A fact that
 //! holds has one of these explanations:
 //!
-//! - a rule derives it, from facts of lower [rank](Moment::rank_of),
+//! - a rule derives it, from facts of lower [rank](RankedMoment::rank_of),
 //! - a message delivered it, and a rule sent that message,
 //! - an inductive rule derived it in the previous step of the node,
 //! - the program text gives it, or it is an input from a `may` rule.
@@ -24,10 +24,10 @@ mod claim;
 mod placement;
 pub mod readings;
 
-pub use claim::{Claim, How};
+pub use claim::{StepClaim, StepJustification};
 
 use crate::provenance::rules::{Addressee, failures};
-use crate::provenance::{self, Failure, Firing, Moment, Pattern, Reasons, Site};
+use crate::provenance::{self, RuleFailure, Firing, RankedMoment, FactPattern, ProvenanceGraph, RuleLocations};
 use dedalus::program::{
     Fact, Fault, InitialFact, LocatedFact, NodeId, Program, Rule, RuleKind, Value, When,
 };
@@ -38,8 +38,7 @@ use semantics::snapshot::located;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A claim with its explanation.
-// RENAME: ExplainedStepClaim
-pub type Reason = provenance::Reason<Claim, How>;
+pub type ExplainedStepClaim = provenance::ProvenanceNode<StepClaim, StepJustification>;
 
 /// Maximum number of claims in an explanation.
 const MAX_REASONS: usize = 1_000;
@@ -55,13 +54,13 @@ pub struct Explainer<'p> {
     program: &'p Program,
     records: &'p [StepRecord],
     /// The steps whose facts have been ranked so far.
-    moments: BTreeMap<usize, Moment<'p>>,
+    moments: BTreeMap<usize, RankedMoment<'p>>,
     /// For each operational rule, the nodes at which it may ever apply.
     nodes_by_rule: Vec<BTreeSet<NodeId>>,
 }
 
 /// How a claim is justified, and its premises.
-type Explained = (How, Vec<Claim>);
+type Explained = (StepJustification, Vec<StepClaim>);
 
 impl<'p> Explainer<'p> {
     /// Creates an explainer for a run from the records of all its steps so far.
@@ -78,24 +77,24 @@ impl<'p> Explainer<'p> {
     /// that takes the step.
     ///
     /// The first reason is about the fact, and reasons refer to each other by index. Those beyond
-    /// the budget are [`How::Cut`].
-    pub fn explain(&mut self, fact: &LocatedFact, step: usize, budget: &Budget) -> Vec<Reason> {
+    /// the budget are [`StepJustification::Cut`].
+    pub fn explain(&mut self, fact: &LocatedFact, step: usize, budget: &Budget) -> Vec<ExplainedStepClaim> {
         let located = located(self.program, fact.node, &fact.fact);
         let holds = self.records[step].derived.contains(&fact.fact);
         let claim = if holds {
-            Claim::Holds(located, step)
+            StepClaim::Holds(located, step)
         } else {
-            Claim::Absent(Pattern::of(&located), step)
+            StepClaim::Absent(FactPattern::from_fact(&located), step)
         };
 
         // Premises are appended to the graph, so this visits the claims breadth first.
-        let mut reasons = Reasons::of(claim, How::Cut);
+        let mut reasons = ProvenanceGraph::new(claim, StepJustification::Cut);
         let mut next = 0;
         while next < reasons.len() && next < MAX_REASONS && budget.check().is_ok() {
             let (how, premises) = match reasons.claim(next) {
-                Claim::Holds(fact, step) => self.present(fact, *step),
-                Claim::Absent(pattern, step) => self.explain_absence(pattern, *step),
-                Claim::Fails(rule, pattern, step) => self.explain_failure(*rule, pattern, *step),
+                StepClaim::Holds(fact, step) => self.explain_presence(fact, *step),
+                StepClaim::Absent(pattern, step) => self.explain_absence(pattern, *step),
+                StepClaim::Fails(rule, pattern, step) => self.explain_failure(*rule, pattern, *step),
             };
             reasons.explain(next, how, premises);
             next += 1;
@@ -105,31 +104,30 @@ impl<'p> Explainer<'p> {
 
     /// Returns how a fact, whose first value is its location, comes to hold in a step, and the
     /// claims on which it rests directly.
-    // RENAME: explain_presence
-    pub fn present(&mut self, fact: &Fact, step: usize) -> Explained {
+    pub fn explain_presence(&mut self, fact: &Fact, step: usize) -> Explained {
         let local = without_location(fact);
         if let Some(offer) = &self.records[step].input
             && self.program.input_of(offer) == local
             && let Some(rule) = self.program.input_rule(offer.relation)
         {
-            return (How::Input(self.program.environment.inputs[rule].span), Vec::new());
+            return (StepJustification::Input(self.program.environment.inputs[rule].span), Vec::new());
         }
 
         let moment = self.moment(step);
         let is_deduced = moment.rank_of(&local).is_some_and(|rank| rank > 0);
         if is_deduced {
             return match moment.derivation(&local) {
-                Some((rule, firing)) => (How::Rule(rule.span), self.premises(&firing, step)),
-                None => (How::Nothing, Vec::new()),
+                Some((rule, firing)) => (StepJustification::Rule(rule.span), self.premises(&firing, step)),
+                None => (StepJustification::Nothing, Vec::new()),
             };
         }
 
         if self.is_given(&local, step) {
-            return (How::Given, Vec::new());
+            return (StepJustification::Given, Vec::new());
         }
         self.explain_carried(fact, &local, step)
             .or_else(|| self.explain_delivered(&local, step))
-            .unwrap_or((How::Nothing, Vec::new()))
+            .unwrap_or((StepJustification::Nothing, Vec::new()))
     }
 
     /// Explains a fact by an inductive rule in the node's previous step. Steps that merely persist
@@ -138,7 +136,7 @@ impl<'p> Explainer<'p> {
         let mut since = self.previous_step(step)?;
         let (mut rule, firing) = self.moment(since).inductive_derivation(local)?;
         if !self.only_persists(&firing, since) {
-            return Some((How::Rule(rule.span), self.premises(&firing, since)));
+            return Some((StepJustification::Rule(rule.span), self.premises(&firing, since)));
         }
 
         while let Some(earlier) = self.previous_step(since)
@@ -148,7 +146,7 @@ impl<'p> Explainer<'p> {
             since = earlier;
             rule = earlier_rule;
         }
-        Some((How::Kept(since, rule.span), vec![Claim::Holds(fact.clone(), since)]))
+        Some((StepJustification::Kept(since, rule.span), vec![StepClaim::Holds(fact.clone(), since)]))
     }
 
     /// Returns whether an inductive firing just keeps a fact, as `p(X)@next :- p(X);` does, or
@@ -166,7 +164,7 @@ impl<'p> Explainer<'p> {
         let message = LocatedFact { node: self.records[step].node, fact: local.clone() };
         let sent = self.sending_step(&message, step)?;
         let (rule, firing) = self.sending_rule(&message, sent)?;
-        Some((How::Sent(sent, rule.span), self.premises(&firing, sent)))
+        Some((StepJustification::Sent(sent, rule.span), self.premises(&firing, sent)))
     }
 
     /// Returns the step that sent the oldest copy of a message that arrives in `receiving_step`. If
@@ -248,11 +246,11 @@ impl<'p> Explainer<'p> {
 
     /// Explains why no fact matches a pattern, by the rules that could have derived, carried or
     /// sent one.
-    fn explain_absence(&mut self, pattern: &Pattern, step: usize) -> Explained {
-        let Some((_, local)) = pattern.split_location() else { return (How::Nothing, Vec::new()) };
+    fn explain_absence(&mut self, pattern: &FactPattern, step: usize) -> Explained {
+        let Some((_, local)) = pattern.split_location() else { return (StepJustification::Nothing, Vec::new()) };
         let input_rules = &self.program.environment.inputs;
         if let Some(rule) = input_rules.iter().find(|rule| rule.offer == pattern.relation) {
-            return (How::Input(rule.span), Vec::new());
+            return (StepJustification::Input(rule.span), Vec::new());
         }
 
         let mut premises = self.failing_rules(RuleKind::Deductive, pattern, step);
@@ -272,11 +270,11 @@ impl<'p> Explainer<'p> {
                 }
             }
         }
-        (How::Nothing, premises)
+        (StepJustification::Nothing, premises)
     }
 
     /// Returns a claim for each rule of this kind that could derive a matching fact, but does not.
-    fn failing_rules(&mut self, kind: RuleKind, pattern: &Pattern, step: usize) -> Vec<Claim> {
+    fn failing_rules(&mut self, kind: RuleKind, pattern: &FactPattern, step: usize) -> Vec<StepClaim> {
         let node = self.records[step].node;
         let mut claims = Vec::new();
         for (index, rule) in self.program.rules.iter().enumerate() {
@@ -287,59 +285,59 @@ impl<'p> Explainer<'p> {
                 continue;
             }
             if !self.failures(rule, pattern, step).is_empty() {
-                claims.push(Claim::Fails(index, pattern.clone(), step));
+                claims.push(StepClaim::Fails(index, pattern.clone(), step));
             }
         }
         claims
     }
 
-    fn failures(&mut self, rule: &Rule, pattern: &Pattern, step: usize) -> Vec<Failure> {
+    fn failures(&mut self, rule: &Rule, pattern: &FactPattern, step: usize) -> Vec<RuleFailure> {
         let Some((destination, local)) = pattern.split_location() else { return Vec::new() };
-        let site = Site { at: Some(self.location(step)), to: destination };
+        let site = RuleLocations { body: Some(self.location(step)), head: destination };
         failures(rule, site, &local, &self.moment(step).facts, MAX_FAILURES)
     }
 
     /// Explains why a rule derives no fact that matches a pattern.
-    fn explain_failure(&mut self, rule_index: usize, pattern: &Pattern, step: usize) -> Explained {
+    fn explain_failure(&mut self, rule_index: usize, pattern: &FactPattern, step: usize) -> Explained {
         let rule = &self.program.rules[rule_index];
         let mut premises = Vec::new();
         for failure in self.failures(rule, pattern, step) {
             match failure {
-                Failure::Missing(local) => premises.push(self.absence_claim(&local, step)),
-                Failure::Present(local) => premises.push(self.presence_claim(&local, step)),
+                RuleFailure::Missing(local) => premises.push(self.absence_claim(&local, step)),
+                RuleFailure::Present(local) => premises.push(self.presence_claim(&local, step)),
                 // What the rule derives instead holds in this step only if the rule is deductive.
-                Failure::Other(local) if rule.kind == RuleKind::Deductive => {
+                RuleFailure::Other(local) if rule.kind == RuleKind::Deductive => {
                     premises.push(self.presence_claim(&local, step));
                 }
-                Failure::Other(_) | Failure::Condition(_) => {}
+                RuleFailure::Other(_) | RuleFailure::Condition(_) => {}
             }
         }
-        (How::Rule(rule.span), premises)
+        (StepJustification::Rule(rule.span), premises)
     }
 
-    fn premises(&self, firing: &Firing, step: usize) -> Vec<Claim> {
+    fn premises(&self, firing: &Firing, step: usize) -> Vec<StepClaim> {
         let positive = firing.holding.iter().map(|fact| self.presence_claim(fact, step));
         let negative = firing.absent.iter().map(|pattern| self.absence_claim(pattern, step));
         positive.chain(negative).collect()
     }
 
-    fn presence_claim(&self, local: &Fact, step: usize) -> Claim {
-        Claim::Holds(located(self.program, self.records[step].node, local), step)
+    fn presence_claim(&self, local: &Fact, step: usize) -> StepClaim {
+        StepClaim::Holds(located(self.program, self.records[step].node, local), step)
     }
 
-    fn absence_claim(&self, local: &Pattern, step: usize) -> Claim {
-        Claim::Absent(local.located(Some(self.location(step))), step)
+    fn absence_claim(&self, local: &FactPattern, step: usize) -> StepClaim {
+        StepClaim::Absent(local.with_location(Some(self.location(step))), step)
     }
 
     /// Returns the ranked facts of a step.
-    fn moment(&mut self, step: usize) -> &Moment<'p> {
+    fn moment(&mut self, step: usize) -> &RankedMoment<'p> {
         // Each moment needs the node's previous one. Runs can be long, so we avoid recursion and
         // compute the missing ones from the oldest on.
         let local_steps = std::iter::successors(Some(step), |&step| self.previous_step(step));
         let missing: Vec<usize> =
             local_steps.take_while(|step| !self.moments.contains_key(step)).collect();
         for step in missing.into_iter().rev() {
-            let moment = Moment::new(
+            let moment = RankedMoment::new(
                 &self.program.rules,
                 &self.program.strata,
                 Some(self.location(step)),

@@ -1,7 +1,7 @@
 //! Checks the generated programs. The smallest instances have the same numbers of states as
 //! programs of the corpus. Larger ones have known numbers or known verdicts.
 
-use analysis::analyse;
+use analysis::analyze;
 use dedalus::diagnostic::render::render;
 use dedalus::program::Program;
 use explorer::reduction::Reductions;
@@ -9,7 +9,7 @@ use families::{Family, Receiver, Votes};
 use semantics::budget::Budget;
 use support::load::{Resolved, Source};
 use support::repository::root;
-use verify::{Answer, Plan, Problem, decide, instance};
+use verify::{ProblemAnswer, Plan, Problem, decide, instance};
 
 fn resolved(text: &str) -> Program {
     let Resolved { sources, program, diagnostics } = Source::text(text).unexpanded().resolve();
@@ -20,11 +20,11 @@ fn resolved(text: &str) -> Program {
 /// Returns the class, the verdict and the numbers of states and transitions, without theorems.
 fn figures(text: &str, reductions: Reductions) -> (&'static str, &'static str, usize, usize) {
     let program = resolved(text);
-    let analysis = analyse(&program);
-    let instance = instance::Options { reductions, ..instance::Options::default() };
+    let analysis = analyze(&program);
+    let instance = instance::ExhaustiveOptions { reductions, ..instance::ExhaustiveOptions::default() };
     let options =
-        Plan::CHECK.without_theorems().until(verify::plan::Until::AllContested).searching(instance);
-    let answer: Answer =
+        Plan::CHECK.without_theorems().until(verify::plan::Until::AllContested).with_search_options(instance);
+    let answer: ProblemAnswer =
         decide(&Problem::new(&program, &analysis), options, &Budget::default(), &mut |_| {})
             .expect("no rule of these programs errs");
     let found = answer.known.statistics;
@@ -163,7 +163,7 @@ fn forty_scattered_messages_that_race_are_diffluent() {
     // The search takes about 4,100 transitions.
     let budget = Budget { max_transitions: 5_000, ..Budget::default() };
     let answer =
-        decide(&Problem::new(&program, &analyse(&program)), Plan::CHECK, &budget, &mut |_| {});
+        decide(&Problem::new(&program, &analyze(&program)), Plan::CHECK, &budget, &mut |_| {});
     assert_eq!(answer.expect("no rule errs").verdict.name(), "diffluent");
 }
 

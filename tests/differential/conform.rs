@@ -5,23 +5,23 @@
 
 mod mixed;
 
-use cli::commands::test::walk;
-use conform::log::Log;
+use cli::commands::test::collect_programs;
+use conform::log::ParsedLog;
 use conform::question::{Conformance, conform};
-use dedalus::program::{Fact, Kind, Program, When};
+use dedalus::program::{Fact, RelationKind, Program, When};
 use rand::rngs::ChaCha8Rng;
 use rand::seq::IndexedRandom;
 use rand::{RngExt, SeedableRng};
 use semantics::StepRecord;
 use semantics::budget::Budget;
-use semantics::log::{LoggedStep, Options};
+use semantics::log::{LoggedStep, LogGuarantees};
 use serde_json::{Value, json};
 use std::path::Path;
 use std::process::Command;
 use support::command::{Output, watershed};
 use support::load::Source;
 use support::seeds;
-use witness::run::{Policy, run};
+use witness::run::{SchedulingPolicy, run};
 
 /// Returns a line for each step of a run. It has the messages that arrive, and some or all of the
 /// facts and sent messages.
@@ -54,7 +54,7 @@ pub fn logged(
             "sent": some(sent.collect()),
         });
         if has_inputs {
-            let is_input = |relation| program.relation(relation).kind == Kind::Event;
+            let is_input = |relation| program.relation(relation).kind == RelationKind::Event;
             let given = program.facts.iter().filter(|given| {
                 given.node == record.node
                     && given.when == When::Step(record.step)
@@ -77,7 +77,7 @@ pub fn logged(
 /// Panics if the log is not valid.
 pub fn steps(program: &Program, lines: &[Value]) -> Vec<LoggedStep> {
     let text: String = lines.iter().map(|line| format!("{line}\n")).collect();
-    let log = Log::read("log", &text).expect("a valid log");
+    let log = ParsedLog::read("log", &text).expect("a valid log");
     log.steps(program).unwrap_or_else(|wrong| panic!("{wrong:?}\n{text}"))
 }
 
@@ -93,7 +93,7 @@ fn program(path: &Path) -> Option<Program> {
 /// Returns the programs of the corpus that have only messages.
 fn corpus() -> Vec<(String, Program)> {
     let mut files = Vec::new();
-    walk(Path::new("benchmarks/programs"), &mut files).expect("the corpus can be read");
+    collect_programs(Path::new("benchmarks/programs"), &mut files).expect("the corpus can be read");
     files.sort();
     let read = files.into_iter().filter_map(|path| {
         let name = path.display().to_string();
@@ -113,12 +113,12 @@ fn logs_of_random_runs_are_accepted_without_half_of_their_lines() {
     for seed in seeds::range(logs) {
         let mut random = ChaCha8Rng::seed_from_u64(seed);
         let (name, program) = programs.choose(&mut random).expect("a program");
-        let records = run(program, Policy::Seeded(seed), &limited()).records;
+        let records = run(program, SchedulingPolicy::Seeded(seed), &limited()).records;
         let mut lines = logged(program, &records, false, &mut random);
         let answer = |lines: &[Value], max_states| {
             let log = steps(program, lines);
             let budget = Budget { max_states, ..limited() };
-            let answer = conform(program, &log, Options::default(), &budget, &mut |_| ());
+            let answer = conform(program, &log, LogGuarantees::default(), &budget, &mut |_| ());
             (answer.expect("no rule fails in this run").result, log)
         };
         lines.retain(|_| random.random_bool(0.5));
@@ -138,10 +138,10 @@ fn logs_of_random_runs_are_accepted_without_half_of_their_lines() {
         lines[at] = others.choose(&mut random).expect("at least the line itself").clone();
         if let (Conformance::Refused { logged, .. }, log) = answer(&lines, 20_000) {
             refused += 1;
-            if log[logged].line() <= at {
+            if log[logged].last_line() <= at {
                 wrong.push(format!(
                     "seed {seed}, {name}: line {} is refused before line {}",
-                    log[logged].line(),
+                    log[logged].last_line(),
                     at + 1
                 ));
             }

@@ -5,10 +5,10 @@
 //! `WATERSHED_BLESS=1 cargo test --test differential coordination::` writes this table.
 
 use analysis::{Analysis, Class};
-use blazes::coordinate::answer::named;
-use blazes::coordinate::rewrite::{Acknowledge, Channels, Plan, rewrite};
+use blazes::coordinate::answer::plan_name;
+use blazes::coordinate::rewrite::{SealMethod, ChannelGraph, CoordinationPlan, rewrite};
 use blazes::coordinate::{
-    Aim, Answered, Coordinated, Failure, Measured, PlanResult, Prices, coordinate, everything, full,
+    Aim, CoordinateAnswer, Coordinated, PlanFailure, MeasuredRun, PlanResult, Prices, coordinate, seal_everything, check_full_rewrite,
 };
 use dedalus::program::Program;
 use dedalus::syntax::ast::Ast;
@@ -19,7 +19,7 @@ use std::path::PathBuf;
 use support::load::Source;
 use support::repository::root;
 use support::seeds;
-use verify::instance::Options;
+use verify::instance::ExhaustiveOptions;
 use verify::{Problem, Verdict, decide};
 
 struct Subject {
@@ -107,7 +107,7 @@ fn budget() -> Budget {
     Budget { max_states: 20_000, max_transitions: 100_000, max_facts: 20_000, ..Budget::default() }
 }
 
-fn least(subject: &Subject) -> Option<Answered> {
+fn least(subject: &Subject) -> Option<CoordinateAnswer> {
     let Subject { program, analysis, trees, .. } = subject;
     coordinate(
         program,
@@ -115,7 +115,7 @@ fn least(subject: &Subject) -> Option<Answered> {
         trees,
         (Prices::default(), &[]),
         &budget(),
-        Options::default(),
+        ExhaustiveOptions::default(),
         &mut |_| (),
     )
     .ok()
@@ -123,14 +123,14 @@ fn least(subject: &Subject) -> Option<Answered> {
 
 fn in_full(subject: &Subject) -> Option<Coordinated> {
     let Subject { program, analysis, trees, .. } = subject;
-    full(program, analysis, trees, &budget(), Options::default(), &mut |_| ())
+    check_full_rewrite(program, analysis, trees, &budget(), ExhaustiveOptions::default(), &mut |_| ())
 }
 
-fn run(measured: Option<Measured>) -> String {
+fn run(measured: Option<MeasuredRun>) -> String {
     match measured {
         None => "–".to_string(),
-        Some(Measured { messages, rounds, resent: 0 }) => format!("{messages} / {rounds}"),
-        Some(Measured { messages, rounds, resent }) => {
+        Some(MeasuredRun { messages, rounds, resent: 0 }) => format!("{messages} / {rounds}"),
+        Some(MeasuredRun { messages, rounds, resent }) => {
             format!("{messages} + {resent} ∞ / {rounds}")
         }
     }
@@ -140,7 +140,7 @@ fn run(measured: Option<Measured>) -> String {
 struct Row {
     text: String,
     /// Why the published rewrite failed its check. `None` if it works, or if the program has none.
-    full: Option<Failure>,
+    full: Option<PlanFailure>,
     dearer: bool,
     refused: Option<String>,
 }
@@ -174,7 +174,7 @@ fn row(subject: &Subject) -> Row {
         PlanResult::NotFound(Some(bound)) => format!("none found (bound: {bound}) | | | |"),
         PlanResult::Found(found) => format!(
             "{} | {} | {} | {} | {}",
-            named(&subject.program, &answered.channels, &found.plan),
+            plan_name(&subject.program, &answered.channels, &found.plan),
             found.price.total(prices),
             found.trial.rules_added,
             found.trial.search.states,
@@ -182,7 +182,7 @@ fn row(subject: &Subject) -> Row {
         ),
     };
     for attempt in &answered.attempts {
-        if let Some(Failure::Refused(why)) = &attempt.failure {
+        if let Some(PlanFailure::Refused(why)) = &attempt.failure {
             row.refused = Some(why.clone());
         }
     }
@@ -248,7 +248,7 @@ fn the_corpus_is_coordinated() {
     for (subject, row) in subjects.iter().zip(rows) {
         match row.full {
             None => {}
-            Some(Failure::Open(bound)) => open.push(format!("{} ({bound})", subject.name)),
+            Some(PlanFailure::Undecided(bound)) => open.push(format!("{} ({bound})", subject.name)),
             Some(failure) if subject.analysis.classification.class <= Class::DedalusS => {
                 wrong.push(format!("{}: P(S) is {failure}", subject.name));
             }
@@ -277,8 +277,8 @@ fn the_corpus_is_coordinated() {
 /// These programs are known to be diffluent. Each one has a plan that leads to a single outcome.
 #[test]
 fn the_known_races_have_plans() {
-    let seals = |answered: &Answered| match &answered.outcome {
-        PlanResult::Found(found) => matches!(found.plan, Plan::Seals(_)),
+    let seals = |answered: &CoordinateAnswer| match &answered.outcome {
+        PlanResult::Found(found) => matches!(found.plan, CoordinationPlan::Seals(_)),
         _ => false,
     };
     for (name, sealed, model) in [
@@ -315,7 +315,7 @@ fn rules_wait_for_one_sender_if_that_is_enough() {
     let subject = load("counting/by-box.ded").expect("a program of the corpus");
     let answered = least(&subject).expect("no rule errs");
     let PlanResult::Found(found) = &answered.outcome else { panic!("{:?}", answered.attempts) };
-    let Plan::Seals(sealing) = &found.plan else { panic!("{:?}", found.plan) };
+    let CoordinationPlan::Seals(sealing) = &found.plan else { panic!("{:?}", found.plan) };
     assert_eq!(sealing.by_sender, sealing.points);
     assert!(
         found.trial.text.contains("ballot_whole(B)")
@@ -330,17 +330,17 @@ fn rules_wait_for_one_sender_if_that_is_enough() {
     let (read, trees) = Source::text(text).read_trees();
     let (program, analysis) = read.program.expect("a program");
     let subject = Subject { name: "all.ded".to_string(), program, analysis, trees };
-    let channels = Channels::of(&subject.program, &subject.analysis.dependencies);
+    let channels = ChannelGraph::new(&subject.program, &subject.analysis.dependencies);
     assert_eq!(channels.points.len(), 1);
     assert!(
         blazes::coordinate::rewrite::seal::named_sender(&subject.program, &channels, 0).is_none()
     );
 }
 
-fn sealed_text(name: &str, how: Acknowledge) -> (Subject, String) {
+fn sealed_text(name: &str, how: SealMethod) -> (Subject, String) {
     let subject = load(name).expect("a program of the corpus");
-    let channels = Channels::of(&subject.program, &subject.analysis.dependencies);
-    let plan = Plan::Seals(everything(&channels, how));
+    let channels = ChannelGraph::new(&subject.program, &subject.analysis.dependencies);
+    let plan = CoordinationPlan::Seals(seal_everything(&channels, how));
     let text = rewrite(&subject.program, &subject.trees, &channels, &plan).text;
     (subject, text)
 }
@@ -362,25 +362,25 @@ fn answer(text: &str) -> (Verdict, Option<usize>) {
 fn mistakes_in_the_rewrite_are_detected() {
     for (name, how, from, to) in [
         // A sender tells all nodes that it is done before its messages are acknowledged.
-        ("papers/gc-freed.ded", Acknowledge::Messages, ", notin refers_waiting(#L)", ""),
+        ("papers/gc-freed.ded", SealMethod::Acknowledgements, ", notin refers_waiting(#L)", ""),
         // The walk through all nodes can start at any node, so it can skip some.
         (
             "papers/gc-freed.ded",
-            Acknowledge::Counts,
+            SealMethod::Counts,
             "refers_upto(X) :- first_node(X), refers_whole(X);",
             "refers_upto(X) :- refers_whole(X);",
         ),
         // A rule does not wait.
         (
             "papers/marriage.ded",
-            Acknowledge::Counts,
+            SealMethod::Counts,
             "notin i_do(groom), i_do_done();",
             "notin i_do(groom);",
         ),
         // A node takes a channel for complete as soon as it knows the number of messages.
         (
             "papers/marriage.ded",
-            Acknowledge::Counts,
+            SealMethod::Counts,
             "i_do_whole(L) :- i_do_total(L, C), i_do_have(L, C);",
             "i_do_whole(L) :- i_do_total(L, C);",
         ),
@@ -404,9 +404,9 @@ fn seals_read_inductive_rules_as_deductive() {
                 p(X)@next :- p(X); r(42) :- p(1), notin p(9); r(X)@next :- r(X);";
     let (read, trees) = Source::text(text).read_trees();
     let (program, analysis) = read.program.expect("a program");
-    let channels = Channels::of(&program, &analysis.dependencies);
-    for how in [Acknowledge::Messages, Acknowledge::Counts] {
-        let plan = Plan::Seals(everything(&channels, how));
+    let channels = ChannelGraph::new(&program, &analysis.dependencies);
+    for how in [SealMethod::Acknowledgements, SealMethod::Counts] {
+        let plan = CoordinationPlan::Seals(seal_everything(&channels, how));
         let text = rewrite(&program, &trees, &channels, &plan).text;
         assert_eq!(answer(&text), (Verdict::Confluent, Some(0)));
         let (deductive, inductive) = ("counter(X + 1) :-", "counter(X + 1)@next :-");
@@ -417,7 +417,7 @@ fn seals_read_inductive_rules_as_deductive() {
             "{how:?}: {verdict:?}, {facts:?} facts"
         );
     }
-    let latched = sealed_text("papers/recursion-latched.ded", Acknowledge::Messages).1;
+    let latched = sealed_text("papers/recursion-latched.ded", SealMethod::Acknowledgements).1;
     assert_eq!(answer(&latched), (Verdict::Confluent, Some(7)), "p(1) to p(7)");
     assert_eq!(
         answer(&latched.replace("counter(X + 1) :-", "counter(X + 1)@next :-")).1,

@@ -5,15 +5,15 @@
 //! each program. The last two columns are for the search with reductions.
 //! `WATERSHED_FULL=1 cargo test --test differential corpus:: -- --nocapture` prints all of it.
 
-use cli::commands::test::examine::{Examined, examine};
-use cli::commands::test::walk;
+use cli::commands::test::examine::{TestReport, test_program};
+use cli::commands::test::collect_programs;
 use explorer::reduction::Reductions;
 use rayon::prelude::*;
 use semantics::budget::Budget;
 use std::path::Path;
 use support::repository::root;
 use support::seeds;
-use verify::instance::Options;
+use verify::instance::ExhaustiveOptions;
 use verify::statistics::SearchStatistics;
 
 /// The programs that take longest without theorems and reductions. The sample checks only their
@@ -49,7 +49,7 @@ const SLOW: &[&str] = &[
 fn every_program_is_answered_as_it_expects() {
     let root = root().join("benchmarks/programs");
     let mut files = Vec::new();
-    walk(&root, &mut files).expect("the corpus can be read");
+    collect_programs(&root, &mut files).expect("the corpus can be read");
     for name in SLOW {
         assert!(files.contains(&root.join(name)), "the corpus has no program {name}");
     }
@@ -80,13 +80,13 @@ fn compare(root: &Path, file: &Path) -> Compared {
     let budget = Budget { max_states: 1_000_000, ..Budget::default() };
     let name = file.strip_prefix(root).expect("a file of the corpus").display().to_string();
     let mut failures = Vec::new();
-    let whole = Options { reductions: Reductions::NONE, ..Options::default() };
+    let whole = ExhaustiveOptions { reductions: Reductions::NONE, ..ExhaustiveOptions::default() };
     let is_searched = seeds::is_full() || !SLOW.iter().any(|slow| root.join(slow) == file);
     let searches = is_searched.then(|| {
-        [whole, Options::default()].map(|options| examine(file, &[], &budget, options, false))
+        [whole, ExhaustiveOptions::default()].map(|options| test_program(file, &[], &budget, options, false))
     });
-    let answered = examine(file, &[], &budget, Options::default(), true);
-    for Examined { expectations, failures: found, broken, .. } in
+    let answered = test_program(file, &[], &budget, ExhaustiveOptions::default(), true);
+    for TestReport { expectations, failures: found, malformed: broken, .. } in
         searches.iter().flatten().chain([&answered])
     {
         if *expectations < 1 || !broken.is_empty() {
@@ -112,7 +112,7 @@ fn compare(root: &Path, file: &Path) -> Compared {
             reduced.verdict, explored.verdict
         ));
     }
-    let count = |examined: &Examined, of: fn(&SearchStatistics) -> usize| {
+    let count = |examined: &TestReport, of: fn(&SearchStatistics) -> usize| {
         examined.search.as_ref().map_or_else(|| "-".to_string(), |search| of(search).to_string())
     };
     let class = explored.class.map_or("-", |class| class.name()).to_string();

@@ -15,13 +15,13 @@ fn the_explored_model_is_the_datalog_model() {
         let Some(program) = Source::file(&file).resolve_with_facts().program else {
             continue;
         };
-        if analysis::analyse(&program).classification.class != Class::DedalusPlus {
+        if analysis::analyze(&program).classification.class != Class::DedalusPlus {
             continue;
         }
         let budget = Budget { max_states: 200_000, ..Budget::default() };
         let findings =
-            explore_instance(&program, &budget, instance::Options::default(), &mut |_| {});
-        assert_eq!(findings.cut, None::<verify::knowledge::StopReason>, "{}", file.display());
+            explore_instance(&program, &budget, instance::ExhaustiveOptions::default(), &mut |_| {});
+        assert_eq!(findings.stop_reason, None::<verify::knowledge::StopReason>, "{}", file.display());
         assert_eq!(
             (findings.contested, findings.undecided),
             (vec![], vec![]),

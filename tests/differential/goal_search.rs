@@ -8,8 +8,8 @@ use semantics::budget::Budget;
 use semantics::violation::check_violation;
 use support::load::Source;
 use verify::{Plan, Problem, Verdict, decide};
-use web::reach::{Goal, Reach, reach};
-use witness::run::{Policy, run};
+use web::reach::{ReachTarget, Reachability, reach};
+use witness::run::{SchedulingPolicy, run};
 
 /// A counter that never stops.
 const ENDLESS: &str = "nodes a; never bad; n(#a, 0)@1; n(N + 2)@next :- n(N); bad() :- n(7);";
@@ -23,15 +23,15 @@ fn answer(text: &str, schedule: &str, goal: &str) -> String {
     let read = Source::text(text).read();
     let (program, _) = read.program.unwrap_or_else(|| panic!("{:?}", read.diagnostics));
     let budget = limited(20_000);
-    let mut simulation = Simulation::remembering(&program, &budget);
+    let mut simulation = Simulation::memoizing(&program, &budget);
     for step in parse(&program, "", schedule).expect("a schedule").steps() {
         simulation.deliver(step).expect("a possible step");
     }
-    match reach(&mut simulation, &Goal::parse(&program, goal).expect("a goal"), &budget) {
-        Ok(Reach::Possible { steps, .. }) => {
+    match reach(&mut simulation, &ReachTarget::parse(&program, goal).expect("a goal"), &budget) {
+        Ok(Reachability::Possible { steps, .. }) => {
             Schedule { stem: steps, cycle: Vec::new() }.show(&program)
         }
-        Ok(Reach::Impossible { .. }) => "impossible".to_string(),
+        Ok(Reachability::Impossible { .. }) => "impossible".to_string(),
         Err(_) => "inconclusive".to_string(),
     }
 }
@@ -89,7 +89,7 @@ fn the_corpus_agrees_with_check_and_with_random_runs() {
             continue;
         };
         let budget = limited(1_500);
-        let mut simulation = Simulation::remembering(&program, &budget);
+        let mut simulation = Simulation::memoizing(&program, &budget);
         for (id, relation) in
             (0..).zip(&program.relations).filter(|(_, relation)| !relation.is_edb())
         {
@@ -97,7 +97,7 @@ fn the_corpus_agrees_with_check_and_with_random_runs() {
             if program.input_rule(RelationId(id)).is_some() {
                 continue;
             }
-            let goal = Goal::parse(&program, &relation.name).expect("a goal");
+            let goal = ReachTarget::parse(&program, &relation.name).expect("a goal");
             let never = Property {
                 kind: PropertyKind::Never,
                 relation: RelationId(id),
@@ -105,7 +105,7 @@ fn the_corpus_agrees_with_check_and_with_random_runs() {
                 promise: None,
             };
             match reach(&mut simulation, &goal, &budget) {
-                Ok(Reach::Possible { steps, .. }) => {
+                Ok(Reachability::Possible { steps, .. }) => {
                     let schedule = Schedule { stem: steps, cycle: Vec::new() };
                     assert!(
                         check_violation(&program, &schedule, &never, &budget).is_ok(),
@@ -114,7 +114,7 @@ fn the_corpus_agrees_with_check_and_with_random_runs() {
                     );
                     possible += 1;
                 }
-                Ok(Reach::Impossible { .. }) => {
+                Ok(Reachability::Impossible { .. }) => {
                     let asked = Program {
                         properties: vec![never],
                         outputs_declared: false,
@@ -123,7 +123,7 @@ fn the_corpus_agrees_with_check_and_with_random_runs() {
                         ..program.clone()
                     };
                     let answer = decide(
-                        &Problem::new(&asked, &analysis::analyse(&asked)),
+                        &Problem::new(&asked, &analysis::analyze(&asked)),
                         Plan::CHECK.without_proofs(),
                         &limited(200_000),
                         &mut |_| {},
@@ -140,7 +140,7 @@ fn the_corpus_agrees_with_check_and_with_random_runs() {
             }
         }
         // What a run derives later is not impossible now.
-        let records = run(&program, Policy::Seeded(1), &limited(40)).records;
+        let records = run(&program, SchedulingPolicy::Seeded(1), &limited(40)).records;
         for (at, record) in records.iter().enumerate().take(8) {
             simulation.deliver(&record.scheduled()).expect("a possible step");
             let Some(ahead) = records.get(at + 5) else { break };
@@ -149,14 +149,14 @@ fn the_corpus_agrees_with_check_and_with_random_runs() {
             };
             for fact in ahead.derived.iter().filter(|fact| is_goal(fact.relation)) {
                 let goal =
-                    Goal::parse(&program, &program.show_fact(ahead.node, fact)).expect("a goal");
+                    ReachTarget::parse(&program, &program.show_fact(ahead.node, fact)).expect("a goal");
                 let found = reach(&mut simulation, &goal, &budget);
                 assert!(
-                    !matches!(found, Ok(Reach::Impossible { .. })),
+                    !matches!(found, Ok(Reachability::Impossible { .. })),
                     "{path:?} {goal:?} after step {at}"
                 );
                 later += usize::from(
-                    matches!(found, Ok(Reach::Possible { steps, .. }) if !steps.is_empty()),
+                    matches!(found, Ok(Reachability::Possible { steps, .. }) if !steps.is_empty()),
                 );
             }
         }

@@ -4,7 +4,7 @@
 
 use dedalus::program::{Program, resolve};
 use explorer::liveness::monotonicity::needs_every_snapshot;
-use explorer::reduction::{Mutation, Reductions};
+use explorer::reduction::{ReductionBug, Reductions};
 use rayon::prelude::*;
 use semantics::budget::Budget;
 use std::collections::{BTreeMap, BTreeSet};
@@ -15,31 +15,31 @@ use support::load::Source;
 use support::oracles::unreduced::{Verified, compare};
 use support::repository::{files_below, root};
 use support::seeds;
-use verify::instance::{Detail, Options, explore_instance};
-use verify::plan::Until;
-use verify::{Answer, Plan, Problem};
+use verify::instance::{OutcomeDetail, ExhaustiveOptions, explore_instance};
+use verify::plan::StopCondition;
+use verify::{ProblemAnswer, Plan, Problem};
 
 /// Returns the answer of a search, or `None` if it finds a runtime error.
-fn answer(program: &Program, options: Options, max_transitions: usize) -> Option<Answer> {
-    let plan = Plan::CHECK.searches_only().until(Until::AllDecided).searching(options);
+fn answer(program: &Program, options: ExhaustiveOptions, max_transitions: usize) -> Option<ProblemAnswer> {
+    let plan = Plan::CHECK.searches_only().until(StopCondition::AllDecided).with_search_options(options);
     let budget = Budget { max_transitions, ..Budget::default() };
-    verify::decide(&Problem::new(program, &analysis::analyse(program)), plan, &budget, &mut |_| ())
+    verify::decide(&Problem::new(program, &analysis::analyze(program)), plan, &budget, &mut |_| ())
         .ok()
 }
 
-fn reference(program: &Program) -> Option<Answer> {
-    answer(program, Options { reductions: Reductions::NONE, ..Options::DEFAULT }, 8_000)
+fn reference(program: &Program) -> Option<ProblemAnswer> {
+    answer(program, ExhaustiveOptions { reductions: Reductions::NONE, ..ExhaustiveOptions::DEFAULT }, 8_000)
 }
 
-fn is_open(answer: &Answer) -> bool {
+fn is_open(answer: &ProblemAnswer) -> bool {
     answer.goals.iter().any(|goal| answer.goal_status(goal).holds().is_none())
 }
 
 /// Returns how the search has decided a program, or how it contradicts the reference search.
 fn check(
     program: &Program,
-    right: Option<&Answer>,
-    options: Options,
+    right: Option<&ProblemAnswer>,
+    options: ExhaustiveOptions,
 ) -> Result<&'static str, String> {
     let found = catch_unwind(AssertUnwindSafe(|| answer(program, options, 30_000)))
         .map_err(|_| "it panics")?;
@@ -74,11 +74,11 @@ fn random_protocols_have_the_answers_of_the_reference_search() {
     let result = |seed: u64| {
         let Some((text, program)) = program(seed) else { return "invalid" };
         let detail = if seed.is_multiple_of(3) && program.outputs_declared {
-            Detail::Models
+            OutcomeDetail::Models
         } else {
-            Detail::Verdict
+            OutcomeDetail::Verdict
         };
-        let options = Options { detail, is_large: seed.is_multiple_of(2), ..Options::DEFAULT };
+        let options = ExhaustiveOptions { detail, is_large: seed.is_multiple_of(2), ..ExhaustiveOptions::DEFAULT };
         let checked = check(&program, Some(&reference(&program).expect("no rule fails")), options);
         checked.inspect_err(|what| println!("seed {seed}: {what}\n{text}")).unwrap_or("wrong")
     };
@@ -93,7 +93,7 @@ fn random_protocols_have_the_answers_of_the_reference_search() {
 
 /// Compares the two searches directly if they test every snapshot, because [`verify::decide`]
 /// leaves that to a third one.
-fn check_snapshots(program: &Program, options: Options) -> Result<(), String> {
+fn check_snapshots(program: &Program, options: ExhaustiveOptions) -> Result<(), String> {
     if !needs_every_snapshot(program) {
         return Ok(());
     }
@@ -101,7 +101,7 @@ fn check_snapshots(program: &Program, options: Options) -> Result<(), String> {
         explore_instance(
             program,
             &Budget::default(),
-            Options { reductions, ..options },
+            ExhaustiveOptions { reductions, ..options },
             &mut |_| (),
         )
     });
@@ -112,8 +112,8 @@ fn check_snapshots(program: &Program, options: Options) -> Result<(), String> {
 }
 
 /// The deliberate bugs of this search.
-const BUGS: [Mutation; 35] = {
-    use Mutation::*;
+const BUGS: [ReductionBug; 35] = {
+    use ReductionBug::*;
     [
         NeverLasting,
         LastingMustArrive,
@@ -159,7 +159,7 @@ fn every_deliberate_bug_of_the_search_is_listed() {
     let code: String =
         files.iter().map(|file| std::fs::read_to_string(file).expect("a readable file")).collect();
     let names = code
-        .split("Mutation::")
+        .split("ReductionBug::")
         .skip(1)
         .filter_map(|rest| rest.split(|c: char| !c.is_alphabetic()).next());
     let planted: BTreeSet<String> = names.map(str::to_string).collect();
@@ -177,8 +177,8 @@ fn every_deliberate_bug_of_the_search_is_listed() {
 ///   tables have lost an answer.
 struct Case {
     program: Program,
-    options: Options,
-    bugs: Vec<Mutation>,
+    options: ExhaustiveOptions,
+    bugs: Vec<ReductionBug>,
     may_fall_back: bool,
 }
 
@@ -190,7 +190,7 @@ impl Case {
                 .filter_map(move |line| line.strip_prefix(key))
                 .flat_map(|list| list.split(", "))
         };
-        let mut resolving = resolve::Options::default();
+        let mut resolving = resolve::ResolveOptions::default();
         for fault in header("// faults: ") {
             let (limit, count) = match fault.split_once(' ') {
                 Some(("omissions", count)) => (&mut resolving.faults.omissions, count),
@@ -205,13 +205,13 @@ impl Case {
             Source::file(path).with_options(&resolving).read().program.ok_or("it is invalid")?;
         let reductions =
             header("// reduce: ").map(|name| Reductions::only(name).expect("a reduction"));
-        let options = Options {
-            reductions: reductions.reduce(Reductions::and).unwrap_or_default(),
+        let options = ExhaustiveOptions {
+            reductions: reductions.reduce(Reductions::union).unwrap_or_default(),
             // Asking for models would turn all relations into outputs, which leaves little to
             // reduce.
-            detail: if program.outputs_declared { Detail::Models } else { Detail::Verdict },
+            detail: if program.outputs_declared { OutcomeDetail::Models } else { OutcomeDetail::Verdict },
             is_large: header("// search: ").any(|size| size == "large"),
-            ..Options::DEFAULT
+            ..ExhaustiveOptions::DEFAULT
         };
         let bug = |name| {
             BUGS.into_iter()
@@ -229,7 +229,7 @@ impl Case {
 
     /// Checks that the search is right, and that each of the bugs makes it wrong. Returns these
     /// bugs.
-    fn run(self) -> Result<Vec<Mutation>, String> {
+    fn run(self) -> Result<Vec<ReductionBug>, String> {
         let Case { program, options, bugs, may_fall_back } = self;
         let right = reference(&program);
         let decided = check(&program, right.as_ref(), options)?;
@@ -239,7 +239,7 @@ impl Case {
         check_snapshots(&program, options)?;
         for &bug in &bugs {
             let reductions = Reductions { mutation: Some(bug), ..options.reductions };
-            if check(&program, right.as_ref(), Options { reductions, ..options }).is_ok() {
+            if check(&program, right.as_ref(), ExhaustiveOptions { reductions, ..options }).is_ok() {
                 return Err(format!("{bug:?} does not change the answer"));
             }
         }

@@ -10,11 +10,11 @@ mod snapshots;
 mod values;
 mod withdrawal;
 
-use analysis::{Analysis, analyse};
+use analysis::{Analysis, analyze};
 use dedalus::program::{FaultLimits, Program};
-use prover::instances::Generator;
+use prover::instances::InstanceGenerator;
 use prover::theory::RUNS;
-use prover::{Finding, Limits, Proof, Task, audit, prove};
+use prover::{ProofStatus, ProofLimits, ProofBasis, ProofTask, audit, prove};
 use rayon::prelude::*;
 use semantics::budget::Budget;
 use std::collections::BTreeMap;
@@ -78,8 +78,8 @@ const MISTAKES: [(&str, &str, &str); 8] = [
     ),
 ];
 
-fn task<'t>(Sample { program, analysis, properties, .. }: &'t Sample, theory: &'t str) -> Task<'t> {
-    Task { program, analysis, properties, outcome: program.asks_for_outcome(), theory }
+fn task<'t>(Sample { program, analysis, properties, .. }: &'t Sample, theory: &'t str) -> ProofTask<'t> {
+    ProofTask { program, analysis, properties, outcome: program.asks_for_confluence(), theory }
 }
 
 /// Returns whether a search refutes a goal.
@@ -96,16 +96,16 @@ fn is_refuted(program: &Program, analysis: &Analysis, goal: Goal) -> bool {
 
 /// Tries to prove the goals of a program, and searches instances for each proof, some with the
 /// faults that it covers. Returns the kinds of the proofs, or what is wrong.
-fn compare(sample: &Sample, theory: &str, limits: Limits) -> Result<Vec<&'static str>, String> {
-    let limits = Limits { guesses: sample.guesses, ..limits };
+fn compare(sample: &Sample, theory: &str, limits: ProofLimits) -> Result<Vec<&'static str>, String> {
+    let limits = ProofLimits { guesses: sample.guesses, ..limits };
     let (findings, generator) =
-        (prove(task(sample, theory), limits, &Budget::default()), Generator::new(&sample.program));
+        (prove(task(sample, theory), limits, &Budget::default()), InstanceGenerator::new(&sample.program));
     let goals =
         findings.properties.iter().map(|(index, finding)| (Goal::Property(*index), finding));
     let has_theorem =
-        sample.analysis.theorem.is_some() && sample.program.is_within(analysis::theorem::supports);
-    let by_theorem = Finding::Proved(Proof::default());
-    let outcome = if has_theorem && sample.program.asks_for_outcome() {
+        sample.analysis.theorem.is_some() && sample.program.is_supported_by(analysis::theorem::supports);
+    let by_theorem = ProofStatus::Proved(ProofBasis::default());
+    let outcome = if has_theorem && sample.program.asks_for_confluence() {
         Some(&by_theorem)
     } else {
         findings.outcome.as_ref()
@@ -113,7 +113,7 @@ fn compare(sample: &Sample, theory: &str, limits: Limits) -> Result<Vec<&'static
     let mut kinds = Vec::new();
     let mut proved = Goals::default();
     for (goal, finding) in goals.chain(outcome.map(|finding| (Goal::Outcome, finding))) {
-        let Finding::Proved(proof) = finding else { continue };
+        let ProofStatus::Proved(proof) = finding else { continue };
         match goal {
             Goal::Outcome => proved.outcome = true,
             Goal::Property(index) => proved.properties.push(index),
@@ -127,7 +127,7 @@ fn compare(sample: &Sample, theory: &str, limits: Limits) -> Result<Vec<&'static
                 ..own.clone()
             };
             let program = Program { faults, ..instance.program.clone() };
-            let analysis = analyse(&instance.program);
+            let analysis = analyze(&instance.program);
             if analysis.polarity != sample.analysis.polarity
                 || analysis.theorem != sample.analysis.theorem
             {
@@ -163,12 +163,12 @@ fn compare(sample: &Sample, theory: &str, limits: Limits) -> Result<Vec<&'static
     // No search ends on an endless counter, but the examination sees it grow. It must also accept
     // each proof that is right.
     if !kinds.is_empty() && theory == RUNS {
-        let task = Task {
+        let task = ProofTask {
             properties: &proved.properties,
             outcome: proved.outcome,
             ..task(sample, theory)
         };
-        let examined = audit::cross_examine(task, true, &Budget::default());
+        let examined = audit::audit_proof(task, true, &Budget::default());
         let audit =
             examined.map_err(|contradiction| format!("{contradiction}\n{}", sample.text))?;
         kinds.extend((audit.instances < 20).then_some("examined on fewer than 20 instances"));
@@ -190,8 +190,8 @@ fn compare(sample: &Sample, theory: &str, limits: Limits) -> Result<Vec<&'static
     Ok(kinds)
 }
 
-fn limits(work: u64) -> Limits {
-    Limits { work, query: work, commuting: work, simulates: false, ..Limits::FIRST }
+fn limits(work: u64) -> ProofLimits {
+    ProofLimits { work, query: work, commuting: work, simulates: false, ..ProofLimits::FIRST }
 }
 
 fn parallel_seeds(default: u64) -> impl ParallelIterator<Item = u64> {
@@ -250,7 +250,7 @@ fn no_search_refutes_what_is_proved_of_replicas() {
         compare(
             &sample,
             RUNS,
-            Limits { work: work / 10, query: work / 10, without, ..limits(work) },
+            ProofLimits { work: work / 10, query: work / 10, skipped_obligation: without, ..limits(work) },
         )
         .map_err(|wrong| format!("seed {seed}: {wrong}"))
     };

@@ -8,21 +8,21 @@
 mod sizes;
 
 use dedalus::program::{Fact, Program, Value, resolve};
-use explorer::driver::{Driver, End, Storage};
-use explorer::reduction::symmetry::{Difference, exchange};
-use explorer::reduction::{Mutation, Reductions, symmetry};
-use explorer::safety::TableSearch;
-use explorer::system::asynchronous::{Asynchronous, Counting};
+use explorer::driver::{Driver, SearchEnd, Storage};
+use explorer::reduction::symmetry::{SymbolDifference, exchange};
+use explorer::reduction::{ReductionBug, Reductions, symmetry};
+use explorer::safety::SafetySearch;
+use explorer::system::asynchronous::{AsynchronousSystem, CopyCounting};
 use rayon::prelude::*;
 use semantics::budget::Budget;
 use std::collections::BTreeSet;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use support::generators::protocols::{Protocol, protocol};
 use support::seeds;
-use verify::instance::Options;
-use verify::plan::Until;
+use verify::instance::ExhaustiveOptions;
+use verify::plan::StopCondition;
 use verify::problem::Goals;
-use verify::{Answer, Plan, Problem, decide};
+use verify::{ProblemAnswer, Plan, Problem, decide};
 
 /// The maximum number of transitions of the search without reductions.
 const MAX_TRANSITIONS: usize = 20_000;
@@ -38,12 +38,12 @@ struct Report {
 /// Decides a problem by the search alone, so that no random run can find what a reduction loses.
 fn search(
     problem: &Problem<'_>,
-    options: Options,
+    options: ExhaustiveOptions,
     max_transitions: usize,
-) -> Result<Answer, String> {
+) -> Result<ProblemAnswer, String> {
     let plan =
-        if problem.goals.outcome { Plan::EXPLORE } else { Plan::CHECK.until(Until::AllDecided) };
-    let plan = plan.searching(options).searches_only();
+        if problem.goals.outcome { Plan::EXPLORE } else { Plan::CHECK.until(StopCondition::AllDecided) };
+    let plan = plan.with_search_options(options).searches_only();
     let budget = Budget { max_transitions, ..Budget::default() };
     match catch_unwind(AssertUnwindSafe(|| decide(problem, plan, &budget, &mut |_| ()))) {
         Ok(Ok(answer)) => Ok(answer),
@@ -57,7 +57,7 @@ fn search(
 fn searches(
     problem: &Problem<'_>,
     seed: u64,
-    mutation: Option<Mutation>,
+    mutation: Option<ReductionBug>,
 ) -> Vec<(Goals, Reductions)> {
     let all = Reductions { mutation, ..Reductions::ALL };
     let mut searches = vec![(problem.goals.clone(), all)];
@@ -76,7 +76,7 @@ fn searches(
 
 /// Compares an answer with that of the search without reductions. Returns whether it leaves a goal
 /// open that is decided.
-fn compare(program: &Program, whole: &Answer, reduced: &Answer) -> Result<bool, String> {
+fn compare(program: &Program, whole: &ProblemAnswer, reduced: &ProblemAnswer) -> Result<bool, String> {
     let mut is_open = false;
     for goal in reduced.goals.iter() {
         match (whole.goal_status(goal).holds(), reduced.goal_status(goal).holds()) {
@@ -108,7 +108,7 @@ fn compare(program: &Program, whole: &Answer, reduced: &Answer) -> Result<bool, 
     Ok(is_open)
 }
 
-fn cases(program: &Program, whole: &Answer) -> Vec<&'static str> {
+fn cases(program: &Program, whole: &ProblemAnswer) -> Vec<&'static str> {
     use dedalus::program::Feature::*;
     let features = [
         (Serial, "serial"),
@@ -149,13 +149,13 @@ fn cases(program: &Program, whole: &Answer) -> Vec<&'static str> {
 }
 
 /// Compares the searches of a protocol. The seed varies their options.
-fn check(protocol: &Protocol, seed: u64, mutation: Option<Mutation>) -> Report {
+fn check(protocol: &Protocol, seed: u64, mutation: Option<ReductionBug>) -> Report {
     let (program, analysis) = protocol.source().analyzed();
     let problem = Problem::new(&program, &analysis);
     let complaint = |text: String| format!("seed {seed}: {text}\n{}", protocol.command());
     let whole = match search(
         &problem,
-        Options { reductions: Reductions::NONE, ..Options::DEFAULT },
+        ExhaustiveOptions { reductions: Reductions::NONE, ..ExhaustiveOptions::DEFAULT },
         MAX_TRANSITIONS,
     ) {
         Ok(whole) => whole,
@@ -168,7 +168,7 @@ fn check(protocol: &Protocol, seed: u64, mutation: Option<Mutation>) -> Report {
     for (goals, reductions) in searches(&problem, seed, mutation) {
         // With a head start, a small search has the attempts beside it that only large ones have.
         let options =
-            Options { reductions, head_start: (seed as usize % 2) << 18, ..Options::DEFAULT };
+            ExhaustiveOptions { reductions, head_start: (seed as usize % 2) << 18, ..ExhaustiveOptions::DEFAULT };
         let asked =
             format!("{goals:?} with {reductions} and a head start of {}", options.head_start);
         let reduced = search(&Problem { goals, ..problem.clone() }, options, 10 * MAX_TRANSITIONS);
@@ -262,15 +262,15 @@ fn the_search_on_tables_reaches_the_same_snapshots() {
         program.properties.retain(|property| Some(property.relation) == unseen);
         (program.outputs, program.choices) = (Vec::new(), Vec::new());
         let budget = Budget { max_transitions: MAX_TRANSITIONS, ..Budget::default() };
-        let mut whole = Asynchronous::new(&program, &budget, &Counting::default());
+        let mut whole = AsynchronousSystem::new(&program, &budget, &CopyCounting::default());
         // A search that stops at a pumped message has seen only some of the snapshots.
         let is_complete = search::explore::explore(&mut whole, &budget).stopped.is_none();
         let mut tables = Driver::new(
-            TableSearch::new(&program, &budget, Reductions::ALL),
+            SafetySearch::new(&program, &budget, Reductions::ALL),
             &(),
             &mut Storage::Memory,
         );
-        if finish(&mut tables, &mut Storage::Memory) != End::Complete {
+        if finish(&mut tables, &mut Storage::Memory) != SearchEnd::Complete {
             return 0;
         }
         let (right, given) = (whole.tested_snapshots(), tables.search.system().tested_snapshots());
@@ -295,7 +295,7 @@ fn the_search_on_tables_reaches_the_same_snapshots() {
 
 /// Returns whether the comparison passes with the true reductions, and a deliberate bug makes an
 /// answer wrong or open.
-fn detects(protocol: &Protocol, seed: u64, mutation: Mutation) -> bool {
+fn detects(protocol: &Protocol, seed: u64, mutation: ReductionBug) -> bool {
     let fails = |mutation| {
         let report = check(protocol, seed, mutation);
         !report.failures.is_empty() || report.cases.contains(&"open")
@@ -308,18 +308,18 @@ fn detects(protocol: &Protocol, seed: u64, mutation: Mutation) -> bool {
 #[test]
 fn random_protocols_detect_deliberate_bugs() {
     for (mutation, first) in [
-        (Mutation::Unconfirmed, 40),
-        (Mutation::DeadUnseen, 0),
-        (Mutation::SilentUnseen, 7),
-        (Mutation::SilentHistory, 39),
-        (Mutation::ShowsMore, 11),
-        (Mutation::MoveUnseen, 20),
-        (Mutation::CoverUnseen, 15),
-        (Mutation::CoverFaults, 93),
-        (Mutation::CoverCopies, 31),
-        (Mutation::NeverLasting, 107),
-        (Mutation::Overlooked(Difference::Facts), 63),
-        (Mutation::Overlooked(Difference::Named), 14),
+        (ReductionBug::Unconfirmed, 40),
+        (ReductionBug::DeadUnseen, 0),
+        (ReductionBug::SilentUnseen, 7),
+        (ReductionBug::SilentHistory, 39),
+        (ReductionBug::ShowsMore, 11),
+        (ReductionBug::MoveUnseen, 20),
+        (ReductionBug::CoverUnseen, 15),
+        (ReductionBug::CoverFaults, 93),
+        (ReductionBug::CoverCopies, 31),
+        (ReductionBug::NeverLasting, 107),
+        (ReductionBug::Overlooked(SymbolDifference::Facts), 63),
+        (ReductionBug::Overlooked(SymbolDifference::Named), 14),
     ] {
         assert!(
             (first..first + 1000).any(|seed| detects(&protocol(seed), seed, mutation)),
@@ -347,19 +347,19 @@ fn small_programs_detect_further_deliberate_bugs() {
         ready()@next :- start(); may 1 pick(P) :- ready(), v(P); unlock(#b, P)@async :- pick(P);
         open(P)@next :- unlock(P); got()@next :- early(X), open(P), P != X; bad() :- got();";
     for (mutation, text, restarts) in [
-        (Mutation::DeadInBatch, together, 0),
-        (Mutation::DeadAfterRestart, revived, 1),
-        (Mutation::Accelerated, once, 0),
-        (Mutation::DeadImages, images, 0),
+        (ReductionBug::DeadInBatch, together, 0),
+        (ReductionBug::DeadAfterRestart, revived, 1),
+        (ReductionBug::Accelerated, once, 0),
+        (ReductionBug::DeadImages, images, 0),
     ] {
-        let faults = resolve::Faults { restarts, ..resolve::Faults::default() };
+        let faults = resolve::FaultOptions { restarts, ..resolve::FaultOptions::default() };
         let protocol = Protocol { text: format!("never bad; {text}\n"), faults };
         assert!(detects(&protocol, 0, mutation), "{mutation:?}");
     }
 }
 
 /// Runs a search on tables to its end.
-fn finish(driver: &mut Driver<TableSearch<'_>>, storage: &mut Storage<'_>) -> End {
+fn finish(driver: &mut Driver<SafetySearch<'_>>, storage: &mut Storage<'_>) -> SearchEnd {
     loop {
         if let Some(end) = driver.step(storage, false) {
             return end;

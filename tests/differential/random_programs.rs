@@ -29,9 +29,9 @@ mod spelling;
 #[cfg(feature = "z3")]
 mod unknowns;
 
-use analysis::polarity::Mutation;
+use analysis::polarity::PolarityBug;
 use analysis::{Class, Dependencies, classify};
-use dedalus::program::{LocatedFact, Order, Program};
+use dedalus::program::{LocatedFact, DeliveryOrder, Program};
 use explorer::reduction;
 use rayon::prelude::*;
 use semantics::replay::check_claim;
@@ -44,7 +44,7 @@ use support::generators::{general, guarded, independent, overwriting, relays, re
 use support::load::try_program;
 use support::oracles::brute_force::{self, Excess, Explored, Limits, Refused, Ultimate};
 use support::{campaign, seeds};
-use verify::knowledge::{Divergence, Status};
+use verify::knowledge::{DivergentRuns, KnownStatus};
 use verify::{Evidence, Verdict, datalog_model};
 
 /// The maximum number of copies of a message that brute force counts. The first number is enough
@@ -115,7 +115,7 @@ fn compare_with_the_definition(model: &Model, tally: &mut Tally) -> Result<(), S
 
 fn compare_program_with_the_definition(program: Program, tally: &mut Tally) -> Result<(), String> {
     let found = answers::explore(&program);
-    if found.cut.is_some() {
+    if found.stop_reason.is_some() {
         tally.count("library: cut by a bound");
         return Ok(());
     }
@@ -149,7 +149,7 @@ fn compare_program_with_the_definition(program: Program, tally: &mut Tally) -> R
     }
     let saturate = Limits { copies: 1, excess: Excess::Saturate, transitions: TRANSITIONS_CUT };
     // Channels are not saturated.
-    let over = if program.order == Order::Any {
+    let over = if program.order == DeliveryOrder::Any {
         brute_force::explore(&program, saturate).ok()
     } else {
         None
@@ -187,8 +187,8 @@ fn compare_program_with_the_definition(program: Program, tally: &mut Tally) -> R
     for index in 0..program.properties.len() {
         let violated = under.violated.contains(&index);
         let possible = over.as_ref().is_none_or(|over| over.violated.contains(&index));
-        if (violated && !matches!(claims(index), Status::Fails(_)))
-            || (!possible && *claims(index) != Status::EXPLORED)
+        if (violated && !matches!(claims(index), KnownStatus::Fails(_)))
+            || (!possible && *claims(index) != KnownStatus::EXPLORED)
         {
             return Err(format!("assertion {index} is {:?}", claims(index)));
         }
@@ -224,8 +224,8 @@ fn compare_exactly(
     within(program, "contested facts are the library's", &least.contested(), &contested)?;
     within(program, "the library is undecided", &undecided, &Facts::new())?;
     for index in 0..program.properties.len() {
-        let violated = matches!(claims(index), Status::Fails(_));
-        if violated != under.violated.contains(&index) || *claims(index) == Status::Open {
+        let violated = matches!(claims(index), KnownStatus::Fails(_));
+        if violated != under.violated.contains(&index) || *claims(index) == KnownStatus::Open {
             return Err(format!("assertion {index} is {:?}", claims(index)));
         }
         tally.count_if(violated, "definition: exact, an assertion violated");
@@ -316,7 +316,7 @@ fn witnesses_replay(model: &Model, tally: &mut Tally) -> Result<(), String> {
     let found = answers::explore(&program);
     let budget = answers::budget();
     match found.outcome.counterexample() {
-        Some(Divergence { fact, holds, lacks }) => {
+        Some(DivergentRuns { fact, holds, lacks }) => {
             tally.count("two schedules replayed");
             for (schedule, claim) in [(holds, true), (lacks, false)] {
                 check_claim(&program, schedule, fact, claim, &budget).map_err(|e| {
@@ -340,17 +340,17 @@ fn witnesses_replay(model: &Model, tally: &mut Tally) -> Result<(), String> {
         None => {}
     }
     for (property, invariant) in program.properties.iter().zip(&found.properties) {
-        if let Status::Fails(schedule) = invariant {
+        if let KnownStatus::Fails(schedule) = invariant {
             tally.count("violations replayed");
             check_violation(&program, schedule, property, &budget)
                 .map_err(|e| format!("{e:?}\n{}", schedule.show(&program)))?;
         }
     }
-    let analysis = analysis::analyse(&program);
+    let analysis = analysis::analyze(&program);
     let plan = verify::Plan::CHECK
         .without_theorems()
         .until(verify::plan::Until::AllContested)
-        .searching(answers::WHOLE);
+        .with_search_options(answers::WHOLE);
     let answer = verify::decide(
         &verify::Problem::new(&program, &analysis).with_single_outcome(),
         plan,
@@ -358,10 +358,10 @@ fn witnesses_replay(model: &Model, tally: &mut Tally) -> Result<(), String> {
         &mut |_| (),
     );
     let answer = answer.map_err(|failure| format!("a rule fails: {:?}", failure.error))?;
-    let violated = found.properties.iter().any(|i| matches!(i, Status::Fails(_)));
-    let unknown = found.cut.is_some()
+    let violated = found.properties.iter().any(|i| matches!(i, KnownStatus::Fails(_)));
+    let unknown = found.stop_reason.is_some()
         || !found.undecided.is_empty()
-        || found.properties.contains(&Status::Open);
+        || found.properties.contains(&KnownStatus::Open);
     let expected = match (violated, found.contested.is_empty(), unknown) {
         (true, _, _) => Verdict::Violated,
         (false, false, _) => Verdict::Diffluent,
@@ -496,15 +496,15 @@ fn what_is_pumped_among_nodes_alike_is_noticed() {
 /// one of 2,000 programs.
 #[test]
 fn a_planted_mistake_in_a_reduction_is_caught() {
-    use reduction::Mutation;
+    use reduction::ReductionBug;
     // Each mutation has the seed of a program that reveals it. The other programs are tried only if
     // this one no longer does.
-    let plain = [(Mutation::EarlyLatches, 14), (Mutation::Steady, 67), (Mutation::Senders, 130)];
-    type Made<'f> = (fn(u64) -> Model, &'f [(Mutation, u64)]);
+    let plain = [(PolarityBug::EarlyLatches, 14), (PolarityBug::Steady, 67), (PolarityBug::Senders, 130)];
+    type Made<'f> = (fn(u64) -> Model, &'f [(ReductionBug, u64)]);
     let made: [Made; 3] = [
         (random, &plain),
-        (relays::program, &[(Mutation::EagerBatches, 1)]),
-        (symmetric::program, &[(Mutation::OutcomeImages, 14)]),
+        (relays::program, &[(PolarityBug::EagerBatches, 1)]),
+        (symmetric::program, &[(PolarityBug::OutcomeImages, 14)]),
     ];
     for (program, flaws) in made {
         for &(mutation, known) in flaws {
@@ -561,8 +561,8 @@ fn what_temporal_polarity_accepts_of_other_programs_is_confluent() {
 #[test]
 fn a_planted_mistake_in_the_type_system_is_caught() {
     let elsewhere =
-        [Mutation::Counters, Mutation::Late, Mutation::Exactness, Mutation::Distribution];
-    let finite = Mutation::ALL.into_iter().filter(|mutation| !elsewhere.contains(mutation));
+        [PolarityBug::Counters, PolarityBug::Late, PolarityBug::Exactness, PolarityBug::Distribution];
+    let finite = PolarityBug::ALL.into_iter().filter(|mutation| !elsewhere.contains(mutation));
     // These programs reveal all mutations. The others are tried only if they no longer do.
     let known = [10, 21, 44, 56, 93, 395, 695, 797, 1321];
     for mutation in finite {
@@ -583,7 +583,7 @@ fn what_is_accepted_of_retry_loops_is_confluent() {
     tally.share("accepted").at_least(1, 10);
     tally.share("refused, and diffluent").at_least(1, 10);
     tally.share("refused as invalid").at_most(1, 10);
-    let is_caught = |seed: &u64| polarity::is_caught(&retries::program(*seed), Mutation::Late);
+    let is_caught = |seed: &u64| polarity::is_caught(&retries::program(*seed), PolarityBug::Late);
     assert!(
         (0..1000).into_par_iter().find_any(is_caught).is_some(),
         "the comparison would not notice a mistake"

@@ -8,21 +8,21 @@
 mod facts;
 mod replaced;
 
-use edelweiss::question::{Answer, Options, attempt};
-use edelweiss::relations::Relations;
-use edelweiss::storage::{Stored, stored};
-use edelweiss::uses::Mutation;
+use edelweiss::question::{ReclaimAnswer, ReclaimOptions, reclaim_without_panic};
+use edelweiss::relations::RelationTable;
+use edelweiss::storage::{StorageUse, measure_storage};
+use edelweiss::uses::ReclaimMutation;
 use semantics::budget::Budget;
 use std::path::{Path, PathBuf};
 use support::load::Source;
-use watershed::equiv::question::Comparison;
+use watershed::equiv::question::OutcomeComparison;
 
 // After the rewrite, `kvs.ded` has 185,212 states. That is too many for a test.
 const FOLDER: &str = "benchmarks/programs/reclamation";
 
 const MAX_STATES: usize = 10_000;
 
-fn reclaimed(text: &str, faults: [u32; 2], mutation: Option<Mutation>) -> Answer {
+fn reclaimed(text: &str, faults: [u32; 2], mutation: Option<ReclaimMutation>) -> ReclaimAnswer {
     reclaimed_within(MAX_STATES, text, faults, mutation)
 }
 
@@ -30,14 +30,14 @@ fn reclaimed_within(
     max_states: usize,
     text: &str,
     faults: [u32; 2],
-    mutation: Option<Mutation>,
-) -> Answer {
+    mutation: Option<ReclaimMutation>,
+) -> ReclaimAnswer {
     let (read, trees) = Source::text(text).read_trees();
     let (program, analysis) =
         read.program.unwrap_or_else(|| panic!("{text}\n{:?}", read.diagnostics));
-    let options = Options { faults, instance: Default::default(), mutation };
+    let options = ReclaimOptions { faults, instance: Default::default(), mutation };
     let budget = Budget { max_states, ..Budget::default() };
-    attempt(&program, &analysis, &trees, options, &budget, &mut |_| ()).expect("no rule fails")
+    reclaim_without_panic(&program, &analysis, &trees, options, &budget, &mut |_| ()).expect("no rule fails")
 }
 
 fn program(name: &str) -> String {
@@ -96,7 +96,7 @@ fn the_expected_logs_lose_entries() {
             answer.written.text
         );
         let Some(checks) = &answer.checks else { continue };
-        let is_compared = matches!(checks.outputs.comparison, Comparison::Same);
+        let is_compared = matches!(checks.outputs.comparison, OutcomeComparison::Same);
         assert!(
             is_compared || name.to_string().ends_with("kvs.ded"),
             "{name}: the outputs are not compared to the end"
@@ -135,7 +135,7 @@ fn the_expected_logs_lose_entries() {
 }
 
 /// Measures the storage of a program with other events.
-fn after_events(text: &str, events: &str, rounds: u64) -> Stored {
+fn after_events(text: &str, events: &str, rounds: u64) -> StorageUse {
     let is_event =
         |line: &&str| line.contains(")@") && !line.contains(":-") && !line.starts_with("//");
     let rules: Vec<&str> = text.lines().filter(|line| !is_event(line)).collect();
@@ -147,24 +147,24 @@ fn after_events(text: &str, events: &str, rounds: u64) -> Stored {
     let (read, trees) =
         Source::text(&format!("{}\n{}\n", rules.join("\n"), more.join("\n"))).read_trees();
     let (program, _) = read.program.unwrap_or_else(|| panic!("{:?}", read.diagnostics));
-    stored(&program, &Relations::read(&program, &trees), &Budget::default())
+    measure_storage(&program, &RelationTable::read(&program, &trees), &Budget::default())
         .expect("a run that repeats itself")
 }
 
 #[test]
 fn the_checks_notice_each_missing_condition() {
     for (mutation, name) in [
-        (Mutation::Complete, "joined.ded"),
-        (Mutation::Complete, "epochs.ded"),
-        (Mutation::Transient, "pulse.ded"),
-        (Mutation::Aggregated, "counted.ded"),
-        (Mutation::OneReader, "readers.ded"),
-        (Mutation::Forgotten, "meets.ded"),
-        (Mutation::Key, "bykey.ded"),
-        (Mutation::Given, "given.ded"),
-        (Mutation::Early, "readers.ded"),
-        (Mutation::Returns, "store.ded"),
-        (Mutation::Returns, "once.ded"),
+        (ReclaimMutation::JoinsAreComplete, "joined.ded"),
+        (ReclaimMutation::JoinsAreComplete, "epochs.ded"),
+        (ReclaimMutation::Transient, "pulse.ded"),
+        (ReclaimMutation::Aggregated, "counted.ded"),
+        (ReclaimMutation::OneReader, "readers.ded"),
+        (ReclaimMutation::AcknowledgeForgotten, "meets.ded"),
+        (ReclaimMutation::IgnoreKeys, "bykey.ded"),
+        (ReclaimMutation::RefuseGivenFacts, "given.ded"),
+        (ReclaimMutation::DropTombstonesEarly, "readers.ded"),
+        (ReclaimMutation::Returns, "store.ded"),
+        (ReclaimMutation::Returns, "once.ded"),
     ] {
         let text = program(name);
         assert!(reclaimed(&text, [0, 1], None).difference().is_none(), "{name}");
@@ -193,7 +193,7 @@ fn the_measured_storage_shows_missing_conditions() {
         priced(G, P) :- price(G, P); priced(G, P)@next :- priced(G, P);
         expired(P) :- expire(P); expired(P)@next :- expired(P);
         bill(I, G, P) :- ordered(I, G), priced(G, P), notin expired(P); bill(I, G, P)@next :- bill(I, G, P);";
-    for (mutation, text) in [(Mutation::Returns, &relay), (Mutation::Returns, &forward)] {
+    for (mutation, text) in [(ReclaimMutation::Returns, &relay), (ReclaimMutation::Returns, &forward)] {
         assert!(
             end(text, Some(mutation)) > end(text, None),
             "{mutation:?} is not noticed in\n{text}"
@@ -204,5 +204,5 @@ fn the_measured_storage_shows_missing_conditions() {
         let [_, after] = answer.storage;
         after.expect("a run that repeats itself").relations.get("ordered").copied().unwrap_or(0)
     };
-    assert!(ordered(Some(Mutation::Uses)) > ordered(None));
+    assert!(ordered(Some(ReclaimMutation::IgnoreNegationInUses)) > ordered(None));
 }

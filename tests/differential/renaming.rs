@@ -1,9 +1,9 @@
 //! Renaming variables and replacing constants by `const` changes no verdict of the corpus: the
 //! resolved programs are the same, apart from positions and the names of variables.
 
-use dedalus::program::resolve::{Options, resolve};
+use dedalus::program::resolve::{ResolveOptions, resolve};
 use dedalus::syntax::ast::{TermKind, Time};
-use dedalus::syntax::load::{Input, load};
+use dedalus::syntax::load::{SourceInput, load};
 use dedalus::syntax::print::print;
 use dedalus::syntax::unknowns::Unknowns;
 use dedalus::syntax::visit::change::{Part, parts};
@@ -59,16 +59,16 @@ fn reworded(file: &Path, shift: usize) -> String {
 
 /// Returns everything that a verdict depends on, or `None` if the program has errors.
 fn meaning(file: &Path, text: String) -> Option<String> {
-    let loaded = verify::read::with_facts(
-        load(&[Input::Text { name: file.display().to_string(), text }]),
+    let loaded = verify::read::expand_facts_and_foralls(
+        load(&[SourceInput::Text { name: file.display().to_string(), text }]),
         &Default::default(),
     );
     if dedalus::diagnostic::any_error(&loaded.diagnostics) {
         return None;
     }
     let (unknowns, _) = Unknowns::collect(&loaded.trees);
-    let trees = unknowns.stand_ins(&loaded.trees).apply(&loaded.trees);
-    let program = resolve(&loaded.sources, &trees, &Options::default()).0?;
+    let trees = unknowns.placeholder_valuation(&loaded.trees).apply(&loaded.trees);
+    let program = resolve(&loaded.sources, &trees, &ResolveOptions::default()).0?;
     let assumed: Vec<String> = unknowns.assumptions.iter().map(ToString::to_string).collect();
     let mut text = format!("{program:?} {unknowns} {assumed:?}");
     for (start, end) in

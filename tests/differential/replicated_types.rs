@@ -6,8 +6,8 @@
 
 #[cfg(feature = "z3")]
 use analysis::Class;
-use analysis::{Analysis, analyse};
-use dedalus::program::{Fact, InitialFact, Kind, Program, RelationId, Value, When};
+use analysis::{Analysis, analyze};
+use dedalus::program::{Fact, InitialFact, RelationKind, Program, RelationId, Value, When};
 use rand::rngs::ChaCha8Rng;
 use rand::{RngExt, SeedableRng};
 use rayon::prelude::*;
@@ -23,7 +23,7 @@ use support::repository::root;
 use support::seeds;
 use verify::instance::{self, explore_instance};
 use verify::knowledge::StopReason;
-use watershed::prove::question::{Found, prove};
+use watershed::prove::question::{ProveResult, prove};
 
 /// The name of each data type, its file, and whether it is proved.
 const TYPES: [(&str, &str, bool); 24] = [
@@ -95,7 +95,7 @@ fn answer_for(file: &str) -> &'static str {
     let (program, analysis) = load(file);
     match outcome(&program, &analysis) {
         found if found.theorem().is_some() => "proved",
-        found if found.own.witness.is_some() => "refused",
+        found if found.own_answer.witness.is_some() => "refused",
         _ => "this instance",
     }
 }
@@ -136,10 +136,10 @@ fn load(file: &str) -> (Program, Analysis) {
     Source::file(corpus().join(file)).analyzed()
 }
 
-fn outcome(program: &Program, analysis: &Analysis) -> Found {
+fn outcome(program: &Program, analysis: &Analysis) -> ProveResult {
     let problem = verify::problem::Problem::new(program, analysis).for_any_inputs();
     let found =
-        prove(&problem, &Budget::default(), instance::Options::default(), &mut |_| (), &mut |_| ());
+        prove(&problem, &Budget::default(), instance::ExhaustiveOptions::default(), &mut |_| (), &mut |_| ());
     found.unwrap_or_else(|failure| panic!("a rule fails: {:?}", failure.error))
 }
 
@@ -173,7 +173,7 @@ fn the_table_says_what_prove_finds() {
             None => {
                 assert!(!proved, "{name} is not proved");
                 let witness = found
-                    .own
+                    .own_answer
                     .witness
                     .unwrap_or_else(|| panic!("{name} is refused without two runs"));
                 for (schedule, holds) in witness.schedules.iter().zip([true, false]) {
@@ -200,14 +200,14 @@ fn the_table_says_what_prove_finds() {
 #[test]
 fn the_marriage_is_refused() {
     let (program, analysis) = load("papers/marriage.ded");
-    assert!(outcome(&program, &analysis).own.witness.is_some());
+    assert!(outcome(&program, &analysis).own_answer.witness.is_some());
 }
 
 /// Returns the program with random facts of EDB relations. Their values occur in the same column of
 /// the file. They are at any node, and events are at steps 1 to 3.
 fn random_instance(program: &Program, rng: &mut ChaCha8Rng) -> Program {
     let mut instance = program.clone();
-    instance.facts.retain(|given| program.relation(given.fact.relation).kind == Kind::Idb);
+    instance.facts.retain(|given| program.relation(given.fact.relation).kind == RelationKind::Idb);
     for (index, relation) in program.relations.iter().enumerate() {
         let id = RelationId(index as u32);
         if !relation.is_edb() || relation.builtin {
@@ -226,13 +226,13 @@ fn random_instance(program: &Program, rng: &mut ChaCha8Rng) -> Program {
                 pool.into_iter().collect()
             })
             .collect();
-        let most = if relation.kind == Kind::Event { 2 } else { 3 };
+        let most = if relation.kind == RelationKind::Event { 2 } else { 3 };
         for _ in 0..rng.random_range(0..=most) {
             let values = columns.iter().map(|pool| pool[rng.random_range(0..pool.len())]).collect();
             let node =
                 program.node_ids().nth(rng.random_range(0..program.nodes.len())).expect("a node");
             let when = match relation.kind {
-                Kind::Event => When::Step(rng.random_range(1..=3)),
+                RelationKind::Event => When::Step(rng.random_range(1..=3)),
                 _ => When::Always,
             };
             instance.facts.push(InitialFact {
@@ -259,14 +259,14 @@ fn no_random_instance_of_what_is_proved_is_diffluent() {
         for number in 0..instances {
             let instance = random_instance(&program, &mut rng);
             let by_form =
-                analyse(&program).theorem.is_none() || analyse(&instance).theorem.is_some();
+                analyze(&program).theorem.is_none() || analyze(&instance).theorem.is_some();
             assert!(by_form, "{name}: instance {number} is not proved");
             let found =
-                explore_instance(&instance, &budget, instance::Options::default(), &mut |_| ());
+                explore_instance(&instance, &budget, instance::ExhaustiveOptions::default(), &mut |_| ());
             assert_eq!(found.contested, [], "{name}: instance {number}");
-            ended += u64::from(found.cut.is_none());
+            ended += u64::from(found.stop_reason.is_none());
             assert!(
-                !matches!(found.cut, Some(StopReason::RuntimeError { .. })),
+                !matches!(found.stop_reason, Some(StopReason::RuntimeError { .. })),
                 "{name}: instance {number}"
             );
         }

@@ -1,29 +1,29 @@
 //! Tests single runs that decide programs that are too large for a complete search.
 
-use dedalus::program::{Order, resolve};
+use dedalus::program::{DeliveryOrder, resolve};
 use semantics::budget::{Bound, Budget};
 use semantics::violation::check_violation;
 use support::generators::general::{self, Fragment};
 use support::load::Source;
 use support::seeds;
-use verify::knowledge::{Status, StopReason};
-use verify::plan::{Method, Until};
-use verify::{Answer, Basis, Plan, Problem, Verdict, decide};
-use witness::run::{Policy, run};
+use verify::knowledge::{KnownStatus, StopReason};
+use verify::plan::{JobMethod, StopCondition};
+use verify::{ProblemAnswer, Basis, Plan, Problem, Verdict, decide};
+use witness::run::{SchedulingPolicy, run};
 
-fn answer(text: &str, order: Order, budget: &Budget, until: Until) -> Option<Answer> {
+fn answer(text: &str, order: DeliveryOrder, budget: &Budget, until: StopCondition) -> Option<ProblemAnswer> {
     answer_by(Plan::CHECK.without_theorems(), text, order, budget, until)
 }
 
 fn answer_by(
     plan: Plan,
     text: &str,
-    order: Order,
+    order: DeliveryOrder,
     budget: &Budget,
-    until: Until,
-) -> Option<Answer> {
+    until: StopCondition,
+) -> Option<ProblemAnswer> {
     let read = Source::text(text)
-        .with_options(&resolve::Options { order: Some(order), ..resolve::Options::default() })
+        .with_options(&resolve::ResolveOptions { order: Some(order), ..resolve::ResolveOptions::default() })
         .read();
     let (program, analysis) = read.program.filter(|(program, _)| !program.nodes.is_empty())?;
     decide(&Problem::new(&program, &analysis), plan.until(until), budget, &mut |_| ()).ok()
@@ -32,13 +32,13 @@ fn answer_by(
 /// Returns the plan of `check` with nothing but its random runs.
 fn without_search() -> Plan {
     let shares =
-        Plan::CHECK.shares.iter().copied().filter(|(kind, _)| kind.method == Method::Testing);
+        Plan::CHECK.shares.iter().copied().filter(|(kind, _)| kind.method == JobMethod::Testing);
     Plan { shares: Vec::from_iter(shares).leak(), ..Plan::CHECK }
 }
 
 /// Returns the answer that random runs give without a search.
-pub fn runs_only(problem: &Problem<'_>, budget: &Budget) -> Answer {
-    decide(problem, without_search().until(Until::AllDecided), budget, &mut |_| ())
+pub fn runs_only(problem: &Problem<'_>, budget: &Budget) -> ProblemAnswer {
+    decide(problem, without_search().until(StopCondition::AllDecided), budget, &mut |_| ())
         .expect("no rule fails")
 }
 
@@ -53,15 +53,15 @@ fn register(writes: usize) -> String {
 
 #[test]
 fn a_register_with_more_writes_than_can_be_ordered_is_diffluent() {
-    for (writes, order) in [(24, Order::Any), (60, Order::Any), (60, Order::Fifo)] {
-        let answer = answer(&register(writes), order, &Budget::default(), Until::AllContested)
+    for (writes, order) in [(24, DeliveryOrder::Any), (60, DeliveryOrder::Any), (60, DeliveryOrder::Fifo)] {
+        let answer = answer(&register(writes), order, &Budget::default(), StopCondition::AllContested)
             .expect("a program in order");
         assert_eq!(
             (answer.verdict, answer.basis),
             (Verdict::Diffluent, Basis::Runs),
             "{writes} writes, {order:?}"
         );
-        assert_eq!(answer.known.cut, Some(StopReason::Bound(Bound::Transitions)));
+        assert_eq!(answer.known.stop_reason, Some(StopReason::Bound(Bound::Transitions)));
         assert_eq!(answer.known.contested.len(), writes);
         assert!(answer.known.certain.is_none() && !answer.known.models_complete);
         let witness = answer.witness.expect("two runs");
@@ -76,10 +76,10 @@ fn a_register_with_more_writes_than_can_be_ordered_is_diffluent() {
 
 #[test]
 fn a_search_ends_when_enough_is_known() {
-    let all = answer(&register(8), Order::Any, &Budget::default(), Until::Violated)
+    let all = answer(&register(8), DeliveryOrder::Any, &Budget::default(), StopCondition::Violated)
         .expect("a program in order");
-    assert_eq!(all.known.cut, None, "no runs are taken of what is small");
-    let enough = answer(&register(16), Order::Any, &Budget::default(), Until::Violated)
+    assert_eq!(all.known.stop_reason, None, "no runs are taken of what is small");
+    let enough = answer(&register(16), DeliveryOrder::Any, &Budget::default(), StopCondition::Violated)
         .expect("a program in order");
     assert_eq!(enough.verdict, Verdict::Diffluent);
     assert!(
@@ -93,10 +93,10 @@ fn a_search_ends_when_enough_is_known() {
 #[test]
 fn a_violation_in_a_system_too_large_is_found() {
     let text = format!("{}\nnever lost; lost() :- value(7), set(3);", register(40));
-    let answer = answer(&text, Order::Any, &Budget::default(), Until::AllContested)
+    let answer = answer(&text, DeliveryOrder::Any, &Budget::default(), StopCondition::AllContested)
         .expect("a program in order");
     assert_eq!(answer.verdict, Verdict::Violated);
-    assert!(matches!(answer.known.properties[..], [Status::Fails(_)]));
+    assert!(matches!(answer.known.properties[..], [KnownStatus::Fails(_)]));
     assert_eq!(answer.violations.len(), 1);
 }
 
@@ -116,7 +116,7 @@ fn a_violation_is_reported_although_the_search_found_two_outcomes() {
         text.extend((1..=9).map(|number| format!("number(#n{node}, {number});")));
     }
     let answer =
-        answer(&text, Order::Any, &Budget::default(), Until::Violated).expect("a valid program");
+        answer(&text, DeliveryOrder::Any, &Budget::default(), StopCondition::Violated).expect("a valid program");
     assert_eq!((answer.verdict, answer.basis), (Verdict::Violated, Basis::Runs));
 }
 
@@ -126,7 +126,7 @@ fn a_distant_violation_ends_the_search_and_has_no_needless_step() {
     let raft = include_str!("simulation/raft-two-changes.ded");
     for text in [raft, &raft.replace("output agreed;", "")] {
         let answer =
-            answer(text, Order::Any, &Budget::default(), Until::Violated).expect("a valid program");
+            answer(text, DeliveryOrder::Any, &Budget::default(), StopCondition::Violated).expect("a valid program");
         assert_eq!(answer.verdict, Verdict::Violated);
         let transitions = answer.known.statistics.transitions;
         assert!(transitions < 1 << 20, "{transitions} transitions");
@@ -157,19 +157,19 @@ fn runs_never_say_more_than_a_whole_search_and_find_most_of_what_it_finds() {
     for seed in seeds::range(count) {
         let fragment = if seed % 4 == 0 { Fragment::DedalusS } else { Fragment::Dedalus };
         let text = general::program(seed, fragment).text();
-        let order = if seed % 5 == 4 { Order::Fifo } else { Order::Any };
-        let Some(found) = answer(&text, order, &whole, Until::AllContested)
-            .filter(|answer| answer.known.cut.is_none())
+        let order = if seed % 5 == 4 { DeliveryOrder::Fifo } else { DeliveryOrder::Any };
+        let Some(found) = answer(&text, order, &whole, StopCondition::AllContested)
+            .filter(|answer| answer.known.stop_reason.is_none())
         else {
             continue;
         };
-        let cut = answer_by(without_search(), &text, order, &whole, Until::AllContested)
+        let cut = answer_by(without_search(), &text, order, &whole, StopCondition::AllContested)
             .expect("no rule errs");
         let findings = &found.known;
         let is_open = |fact| findings.contested.contains(fact) || findings.undecided.contains(fact);
         assert!(cut.known.contested.iter().all(is_open), "{text}");
         for (known, found) in findings.properties.iter().zip(&cut.known.properties) {
-            assert!(*known != Status::EXPLORED || !matches!(found, Status::Fails(_)), "{text}");
+            assert!(*known != KnownStatus::EXPLORED || !matches!(found, KnownStatus::Fails(_)), "{text}");
         }
         if found.verdict == Verdict::Diffluent {
             diffluent += 1;
@@ -192,8 +192,8 @@ fn the_fast_simulator_takes_the_same_runs() {
         let Some((program, _)) = read.program else { continue };
         compared += 1;
         let fast =
-            witness::run::run_with(explorer::eval::FAST, &program, Policy::Seeded(seed), &budget);
-        assert_eq!(fast, run(&program, Policy::Seeded(seed), &budget), "seed {seed}: {text}");
+            witness::run::run_with(explorer::eval::FAST_SIMULATOR, &program, SchedulingPolicy::Seeded(seed), &budget);
+        assert_eq!(fast, run(&program, SchedulingPolicy::Seeded(seed), &budget), "seed {seed}: {text}");
     }
     seeds::share("valid", compared, count).at_least(1, 2);
 }

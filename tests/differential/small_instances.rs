@@ -6,8 +6,8 @@ use dedalus::program::Program;
 use semantics::budget::Budget;
 use std::collections::BTreeSet;
 use support::load::Source;
-use verify::instances::{Bounds, FamilyAnswer, NotSearched, search_briefly};
-use verify::read::bare::Bare;
+use verify::instances::{InstanceBounds, SmallInstancesAnswer, SmallInstancesError, search_small_instances};
+use verify::read::bare::BareProgram;
 use verify::{Plan, Problem, Verdict, decide};
 
 /// The EDB relations of a program. Each has a name, a number of columns, and whether its facts are
@@ -77,7 +77,7 @@ const PROGRAMS: &[(&str, Schema, &str)] = &[
     ),
 ];
 
-fn read(text: &str) -> (Program, Bare) {
+fn read(text: &str) -> (Program, BareProgram) {
     let read = Source::text(text).read_bare();
     let (program, _, bare) = read.unwrap_or_else(|| panic!("an invalid program: {text}"));
     (program, bare)
@@ -87,10 +87,10 @@ fn options() -> Plan {
     Plan::CHECK.without_theorems()
 }
 
-fn searched(text: &str, bounds: Bounds) -> FamilyAnswer {
+fn searched(text: &str, bounds: InstanceBounds) -> SmallInstancesAnswer {
     let (program, bare) = read(text);
-    search_briefly(
-        &Problem::new(&program, &analysis::analyse(&program)),
+    search_small_instances(
+        &Problem::new(&program, &analysis::analyze(&program)),
         &bare,
         (bounds, usize::MAX),
         options(),
@@ -123,7 +123,7 @@ fn possible(schema: Schema, nodes: &[&str], values: &[&str]) -> Vec<String> {
 fn least_by_force(text: &str, schema: Schema) -> Option<usize> {
     let (_, bare) = read(text);
     let mut least: Option<usize> = None;
-    let named: Vec<&str> = bare.named.iter().map(String::as_str).collect();
+    let named: Vec<&str> = bare.required_nodes.iter().map(String::as_str).collect();
     for network in [vec!["a"], vec!["a", "b"]] {
         let network = if named.is_empty() { network } else { [&named[..], &network[1..]].concat() };
         let values = [&network[..], &["stop", "u", "w"]].concat();
@@ -137,7 +137,7 @@ fn least_by_force(text: &str, schema: Schema) -> Option<usize> {
             if least.is_some_and(|least| least <= set.len()) {
                 continue;
             }
-            let read = bare.with(&format!("nodes {}; {}", network.join(", "), set.join(" ")));
+            let read = bare.with_instance(&format!("nodes {}; {}", network.join(", "), set.join(" ")));
             let (program, analysis) = read.program.expect("an instance");
             let Ok(answer) = decide(
                 &Problem::new(&program, &analysis),
@@ -159,14 +159,14 @@ fn least_by_force(text: &str, schema: Schema) -> Option<usize> {
 
 #[test]
 fn the_smallest_diffluent_instance_is_as_small_as_by_plain_enumeration() {
-    let bounds = Bounds { nodes: 2, values: 2, facts: 2, steps: 1 };
+    let bounds = InstanceBounds { nodes: 2, values: 2, facts: 2, steps: 1 };
     let mut verdicts = BTreeSet::new();
     for (name, schema, text) in PROGRAMS {
         let text = format!("nodes a, r; {text}");
         let outcome = searched(&text, bounds);
         let least = least_by_force(&text, schema);
-        let found = outcome.found.as_ref().map(|found| found.text.matches(';').count() - 1);
-        assert_eq!(found, least, "{name}: {:?}", outcome.found.map(|found| found.text));
+        let found = outcome.refuting.as_ref().map(|found| found.text.matches(';').count() - 1);
+        assert_eq!(found, least, "{name}: {:?}", outcome.refuting.map(|found| found.text));
         let expected = if least.is_some() { Verdict::Diffluent } else { Verdict::Confluent };
         assert_eq!(outcome.answer.verdict, expected, "{name}");
         verdicts.insert(expected);
@@ -204,7 +204,7 @@ fn instances_are_counted_up_to_renaming() {
         }
     }
     let text = format!("nodes a; {}", PROGRAMS[1].2);
-    let outcome = searched(&text, Bounds { nodes: 2, values: 2, facts: 3, steps: 1 });
+    let outcome = searched(&text, InstanceBounds { nodes: 2, values: 2, facts: 3, steps: 1 });
     assert_eq!(outcome.answer.verdict, Verdict::Confluent);
     assert_eq!(outcome.searched.expect("no theorem is used").instances, classes);
 }
@@ -212,10 +212,10 @@ fn instances_are_counted_up_to_renaming() {
 #[test]
 fn a_bound_leaves_the_question_open() {
     let (program, bare) = read(&format!("nodes a; {}", PROGRAMS[1].2));
-    let bounds = Bounds { nodes: 2, values: 2, facts: 2, steps: 1 };
+    let bounds = InstanceBounds { nodes: 2, values: 2, facts: 2, steps: 1 };
     let budget = Budget { max_states: 3, ..Budget::default() };
-    let outcome = search_briefly(
-        &Problem::new(&program, &analysis::analyse(&program)),
+    let outcome = search_small_instances(
+        &Problem::new(&program, &analysis::analyze(&program)),
         &bare,
         (bounds, usize::MAX),
         options(),
@@ -235,17 +235,17 @@ fn relations_that_nothing_reads_are_there_without_facts() {
         "nodes a; output p, e; p(X)@next :- q(X), notin p(_); q(#a, 1); e(#a, 2)@1;",
         "nodes a; output p, e; never f; p(A, X)@next :- q(A, X), notin p(A, _); q(a, 1); e(a, 2)@1; f(a, 3, 4);",
     ] {
-        let outcome = searched(text, Bounds { nodes: 1, values: 1, facts: 1, steps: 1 });
+        let outcome = searched(text, InstanceBounds { nodes: 1, values: 1, facts: 1, steps: 1 });
         assert!(outcome.searched.expect("no theorem is used").instances > 1, "{text}");
     }
 }
 
 /// Returns the verdict for all instances with at most two nodes and this many facts.
-fn verdict_within(text: &str, facts: usize) -> Result<Verdict, NotSearched> {
+fn verdict_within(text: &str, facts: usize) -> Result<Verdict, SmallInstancesError> {
     let (program, analysis, bare) =
         Source::text(&format!("never bad; {text}")).read_bare().expect("a valid program");
-    let bounds = Bounds { nodes: 2, values: 2, facts, steps: 1 };
-    let found = search_briefly(
+    let bounds = InstanceBounds { nodes: 2, values: 2, facts, steps: 1 };
+    let found = search_small_instances(
         &Problem::new(&program, &analysis),
         &bare,
         (bounds, usize::MAX),
@@ -277,7 +277,7 @@ fn instances_that_break_an_assumption_decide_nothing() {
     let ring = "nodes a; after(#a, a); assume ring after; bad() :- after(_);";
     // No rule uses the column as a location, so the enumeration has no ring. It must refuse, and
     // not say `holds`.
-    assert_eq!(verdict_within(ring, 2), Err(NotSearched::Excluded));
+    assert_eq!(verdict_within(ring, 2), Err(SmallInstancesError::AllExcluded));
 }
 
 #[test]
@@ -285,8 +285,8 @@ fn instances_avoid_the_names_of_constants() {
     let text =
         "const n1 = 7, v1 = 7, v2 = 7; output first; event want; taken() :- first(_); keep first;
                 m(#N, X)@async :- want(#N, X); first(X)@next :- m(X), notin taken();";
-    let found = searched(text, Bounds { nodes: 1, values: 2, facts: 2, steps: 1 })
-        .found
+    let found = searched(text, InstanceBounds { nodes: 1, values: 2, facts: 2, steps: 1 })
+        .refuting
         .expect("a counterexample");
     assert!(!found.text.contains("n1") && !found.text.contains("v1"), "{}", found.text);
 }
@@ -296,7 +296,7 @@ fn instances_have_the_nodes_that_declarations_name() {
     let text = "nodes a, s; serial s; fifo request; output owner; durable want; want(#a, s)@1; keep owner;
                 request(#S, N)@async :- want(#N, S); taken() :- owner(_); owner(N)@next :- request(N), notin taken();";
     assert_eq!(
-        searched(text, Bounds { nodes: 2, values: 2, facts: 2, steps: 1 }).answer.verdict,
+        searched(text, InstanceBounds { nodes: 2, values: 2, facts: 2, steps: 1 }).answer.verdict,
         Verdict::Diffluent
     );
 }
@@ -306,7 +306,7 @@ fn an_input_that_cancels_a_timer_gets_its_values() {
     let text = "nodes a; timer t; input off(x); finally done; keep done;
                 t(#a, 7)@async :- notin done(#a); delete t(X)@next :- off(X); done() :- t(7);";
     assert_eq!(
-        searched(text, Bounds { nodes: 1, values: 2, facts: 2, steps: 1 }).answer.verdict,
+        searched(text, InstanceBounds { nodes: 1, values: 2, facts: 2, steps: 1 }).answer.verdict,
         Verdict::Violated
     );
 }
@@ -317,7 +317,7 @@ fn a_violation_counts_although_a_rule_fails_later() {
                 c(X + 1)@next :- c(X), X < 2000, go(); other() :- c(X), 1 / (2000 - X) == 7;";
     assert_eq!(verdict_within(text, 1), Ok(Verdict::Violated));
     let failing = "nodes a; go(#a); c(0)@1; c(1)@next :- c(0); bad() :- c(X), 1 / X == 7;";
-    assert_eq!(verdict_within(failing, 1), Err(NotSearched::Failing));
+    assert_eq!(verdict_within(failing, 1), Err(SmallInstancesError::AllFailing));
 }
 
 #[test]
@@ -326,6 +326,6 @@ fn inputs_that_need_a_type_are_refused() {
         "nodes a; bad(X) :- s(S), X in S; s(#a, {x});",
         "nodes a; lattice level = low < high; lattice t(V: level); t(#a, low); bad() :- t(V), V >= high;",
     ] {
-        assert_eq!(verdict_within(text, 1), Err(NotSearched::Compound), "{text}");
+        assert_eq!(verdict_within(text, 1), Err(SmallInstancesError::Compound), "{text}");
     }
 }

@@ -10,22 +10,22 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use support::load::Source;
 use support::repository::root;
 use support::seeds;
-use verify::read::open::Open;
-use verify::valuations::{FamilyAnswer, NoAnswer, search};
+use verify::read::open::OpenProgram;
+use verify::valuations::{ValuationsAnswer, ValuationsError, search};
 use verify::{Basis, Plan, Problem, Scope, Verdict, decide};
 
-fn open_text(text: &str) -> Open {
+fn open_text(text: &str) -> OpenProgram {
     let read = Source::text(text).read();
     let why: Vec<_> = read.diagnostics.iter().map(|finding| finding.message.clone()).collect();
     *read.open.unwrap_or_else(|| panic!("{why:?}"))
 }
 
-fn open_file(name: &str) -> Open {
+fn open_file(name: &str) -> OpenProgram {
     let path = root().join("benchmarks/programs/unknown").join(name);
     open_text(&std::fs::read_to_string(path).expect("a program of the corpus"))
 }
 
-fn answer(open: &Open, every: bool) -> FamilyAnswer {
+fn answer(open: &OpenProgram, every: bool) -> ValuationsAnswer {
     let options = Plan::CHECK.without_theorems();
     search(
         open,
@@ -43,8 +43,8 @@ fn verdict_of(text: &str) -> (Verdict, usize) {
     (outcome.answer.verdict, outcome.searched.cases.len())
 }
 
-fn of_values(open: &Open, valuation: &Valuation) -> Verdict {
-    let read = open.with(valuation);
+fn of_values(open: &OpenProgram, valuation: &Valuation) -> Verdict {
+    let read = open.with_valuation(valuation);
     let (program, analysis) = read.program.as_ref().expect("a program");
     let options = Plan::CHECK.without_theorems();
     decide(&Problem::new(program, analysis), options, &Budget::default(), &mut |_| ())
@@ -88,14 +88,14 @@ fn order_types(unknowns: &[String]) -> Vec<BTreeMap<String, i64>> {
 
 /// Returns the verdicts for the orders that satisfy the assumptions, or for a sample of them, and
 /// the number of all these orders.
-fn by_enumeration(open: &Open) -> (BTreeSet<Verdict>, usize) {
+fn by_enumeration(open: &OpenProgram) -> (BTreeSet<Verdict>, usize) {
     let names: Vec<String> = open.unknowns.constants.iter().map(|(name, _)| name.clone()).collect();
     let mut met = Vec::new();
     for values in order_types(&names) {
         let constants =
             values.into_iter().map(|(name, value)| (name, TermKind::from(value))).collect();
-        let valuation = Valuation { constants, given: Vec::new() };
-        if open.unknowns.broken(&valuation).is_none() {
+        let valuation = Valuation { constants, is_present: Vec::new() };
+        if open.unknowns.violated_assumption(&valuation).is_none() {
             met.push(valuation);
         }
     }
@@ -151,10 +151,10 @@ fn the_first_case_that_differs_has_values_that_replay() {
     );
     assert!(outcome.answer.witness.is_some());
     let text = outcome.searched.valuation().expect("values");
-    let valuation = open.valuation(text).expect("the text of a valuation is read");
+    let valuation = open.parse_valuation(text).expect("the text of a valuation is read");
     assert_eq!(open.unknowns.show(&valuation), text);
     assert_eq!(of_values(&open, &valuation), Verdict::Diffluent);
-    assert!(open.unknowns.broken(&valuation).is_none());
+    assert!(open.unknowns.violated_assumption(&valuation).is_none());
 }
 
 #[test]
@@ -211,7 +211,7 @@ fn assumptions_that_nothing_meets_are_no_proof() {
         &Budget::default(),
         &mut |_| (),
     );
-    assert!(matches!(outcome, Err(NoAnswer::Contradictory)));
+    assert!(matches!(outcome, Err(ValuationsError::Contradictory)));
     let open = open_text(
         r#"nodes a; output p; p(X)@next :- q(X), notin p(X); q(#a, ?x); assume ?x > s, ?x < "s\u{0}"; q(#a, s);"#,
     );
@@ -223,7 +223,7 @@ fn assumptions_that_nothing_meets_are_no_proof() {
         &Budget::default(),
         &mut |_| (),
     );
-    assert!(matches!(outcome, Err(NoAnswer::Contradictory)), "no symbol lies between");
+    assert!(matches!(outcome, Err(ValuationsError::Contradictory)), "no symbol lies between");
 }
 
 #[test]
@@ -257,7 +257,7 @@ fn a_runtime_error_is_reported_with_the_values_that_cause_it() {
         &Budget::default(),
         &mut |_| (),
     );
-    let Err(NoAnswer::RuntimeError(_, _, valuation)) = outcome else { panic!("{outcome:?}") };
+    let Err(ValuationsError::RuntimeError(_, _, valuation)) = outcome else { panic!("{outcome:?}") };
     assert_eq!(valuation, "?x == 0");
 }
 
@@ -295,8 +295,8 @@ fn facts_that_may_be_given_are_in_the_network_if_they_are_not() {
     );
     let outcome = answer(&open, true);
     assert_eq!(outcome.searched.cases.len(), 4);
-    let nothing = open.valuation("notin q(#a, 1)@1, notin q(#b, 2)@1").expect("a valuation");
-    let (program, _) = open.with(&nothing).program.expect("a program");
+    let nothing = open.parse_valuation("notin q(#a, 1)@1, notin q(#b, 2)@1").expect("a valuation");
+    let (program, _) = open.with_valuation(&nothing).program.expect("a program");
     let q = program.relation_named("q").expect("the rules read it");
     assert_eq!(
         (
@@ -316,7 +316,7 @@ fn a_fact_that_is_written_twice_is_one() {
         outcome.searched.cases.iter().map(|case| case.valuation.as_str()).collect();
     assert_eq!(values, ["notin put(#a, 1)@1", "put(#a, 1)@1"]);
     let verdicts =
-        values.iter().map(|text| of_values(&open, &open.valuation(text).expect("a valuation")));
+        values.iter().map(|text| of_values(&open, &open.parse_valuation(text).expect("a valuation")));
     assert_eq!(verdicts.collect::<Vec<_>>(), [Verdict::Confluent, Verdict::Diffluent]);
 }
 
@@ -354,7 +354,7 @@ fn violations_are_found_after_divergence() {
 /// Returns the verdict that follows from trying each valuation of `?x`, `?y` and one `maybe` fact,
 /// or `None` if the assumptions allow none. The values cover all ways to be equal to the nodes, to
 /// 1 and 2, and to each other.
-fn verdict_by_enumeration(open: &Open) -> Option<Verdict> {
+fn verdict_by_enumeration(open: &OpenProgram) -> Option<Verdict> {
     let symbols = ["a", "b"].map(|node| TermKind::from(node.to_string()));
     let values: Vec<TermKind> = (1..=4_i64).map(TermKind::from).chain(symbols).collect();
 
@@ -362,7 +362,7 @@ fn verdict_by_enumeration(open: &Open) -> Option<Verdict> {
     for (x, y) in values.iter().flat_map(|x| values.iter().map(move |y| (x, y))) {
         for is_given in [false, true] {
             let constants = [("x".to_string(), x.clone()), ("y".to_string(), y.clone())].into();
-            let valuation = Valuation { constants, given: vec![is_given] };
+            let valuation = Valuation { constants, is_present: vec![is_given] };
             if !is_allowed(open, &valuation) {
                 continue;
             }
@@ -375,9 +375,9 @@ fn verdict_by_enumeration(open: &Open) -> Option<Verdict> {
     verdict
 }
 
-fn is_allowed(open: &Open, valuation: &Valuation) -> bool {
-    let (program, _) = open.with(valuation).program.expect("a program");
-    semantics::assumptions::broken(&program).is_none()
+fn is_allowed(open: &OpenProgram, valuation: &Valuation) -> bool {
+    let (program, _) = open.with_valuation(valuation).program.expect("a program");
+    semantics::assumptions::breach_diagnostic(&program).is_none()
 }
 
 #[test]
@@ -415,7 +415,7 @@ fn assumptions_exclude_exactly_the_valuations_that_break_them() {
                 match search(&open, |_| true, goals, plan, &Budget::default(), &mut |_| ()) {
                     Ok(found) => {
                         for case in &found.searched.cases {
-                            let valuation = open.valuation(&case.valuation).expect("a valuation");
+                            let valuation = open.parse_valuation(&case.valuation).expect("a valuation");
                             assert!(
                                 is_allowed(&open, &valuation),
                                 "{text} with {}",
@@ -424,7 +424,7 @@ fn assumptions_exclude_exactly_the_valuations_that_break_them() {
                         }
                         Some(found.answer.verdict)
                     }
-                    Err(NoAnswer::Assumption(_)) => None,
+                    Err(ValuationsError::Assumption(_)) => None,
                     Err(other) => panic!("{text}: {other:?}"),
                 };
             assert_eq!(verdict, verdict_by_enumeration(&open), "{text}");
@@ -436,12 +436,12 @@ fn assumptions_exclude_exactly_the_valuations_that_break_them() {
 
 /// Collects what the watchdog would print if it had to end the search.
 #[derive(Default)]
-struct InterimAnswers(Vec<verify::Answer>);
+struct InterimAnswers(Vec<verify::ProblemAnswer>);
 
-impl verify::family::Watcher for InterimAnswers {
-    fn progress(&mut self, _: search::explore::Progress) {}
+impl verify::family::CaseWatcher for InterimAnswers {
+    fn progress(&mut self, _: search::explore::SearchProgress) {}
 
-    fn counterexample(&mut self, answer: &verify::Answer, _: &str, _: &verify::read::Read) {
+    fn counterexample(&mut self, answer: &verify::ProblemAnswer, _: &str, _: &verify::read::ReadResult) {
         self.0.push(answer.clone());
     }
 }

@@ -1,7 +1,7 @@
 //! Runs one input through a part of Watershed. A target panics if it finds a bug, and otherwise
 //! returns what the input reached.
 
-use analysis::{Analysis, analyse, dot};
+use analysis::{Analysis, analyze, dot};
 use dedalus::diagnostic::{Diagnostic, any_error, render};
 use dedalus::program::{Program, resolve};
 use dedalus::schedule;
@@ -16,8 +16,8 @@ use semantics::violation::check_violation;
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
-use verify::{Answer, Basis, Plan, Problem, decide};
-use watershed::check::{Case, view};
+use verify::{ProblemAnswer, Basis, Plan, Problem, decide};
+use watershed::check::{CheckCase, view};
 use watershed::json::Statistics;
 use witness::file;
 
@@ -122,21 +122,21 @@ fn classified(text: &str, trail: &mut Trail) -> Option<(SourceMap, Program, Anal
     }
     let mut trees = vec![tree];
     let mut expansion = expand(&mut trees, &[(0, Reverse(0))], &[]);
-    resolve::forall::write_out(&sources, &mut trees, &resolve::Options::default(), &mut expansion);
+    resolve::forall::write_out(&sources, &mut trees, &resolve::ResolveOptions::default(), &mut expansion);
     codes(&sources, &expansion, trail);
     let sound = sound && !any_error(&expansion);
-    let (program, diagnostics) = resolve::resolve(&sources, &trees, &resolve::Options::default());
+    let (program, diagnostics) = resolve::resolve(&sources, &trees, &resolve::ResolveOptions::default());
     codes(&sources, &diagnostics, trail);
     assert_eq!(
         program.is_none(),
         any_error(&diagnostics),
         "a program comes out unless there are errors"
     );
-    let synchronous = resolve::Options { synchronous: true, ..resolve::Options::default() };
+    let synchronous = resolve::ResolveOptions { synchronous: true, ..resolve::ResolveOptions::default() };
     let (_, diagnostics) = resolve::resolve(&sources, &trees, &synchronous);
     codes(&sources, &diagnostics, trail);
     let program = program.filter(|_| sound)?;
-    let analysis = analyse(&program);
+    let analysis = analyze(&program);
     codes(&sources, &analysis.warnings(&program), trail);
     assert!(dot::to_dot(&program, &analysis.dependencies).ends_with("}\n"));
     trail.insert(("class", analysis.classification.class.name()));
@@ -158,7 +158,7 @@ fn answer(
     analysis: &Analysis,
     limits: &Limits,
     theorems: bool,
-) -> Option<Answer> {
+) -> Option<ProblemAnswer> {
     let mut options =
         if theorems { Plan::CHECK.without_proofs() } else { Plan::CHECK.without_theorems() };
     options.search.max_models = 100;
@@ -173,7 +173,7 @@ fn answer(
 
 /// Returns the witness file that `check` would write for `answer`, or `None` if there are no runs
 /// to save.
-pub fn witness_file(program: &Program, answer: &Answer) -> Option<file::WitnessFile> {
+pub fn witness_file(program: &Program, answer: &ProblemAnswer) -> Option<file::WitnessFile> {
     let witness = answer.witness.as_ref().map(|witness| {
         let [holds, lacks] = &witness.runs;
         file::WitnessObject::new(program, &witness.fact, [holds, lacks])
@@ -212,9 +212,9 @@ fn checked(text: &str, limits: &Limits, trail: &mut Trail) {
 
 /// Checks the answer as a web page. The symbols of the program must not add an element that runs
 /// code or loads a file.
-fn paged((sources, program, analysis): (&SourceMap, &Program, &Analysis), answer: &Answer) {
+fn paged((sources, program, analysis): (&SourceMap, &Program, &Analysis), answer: &ProblemAnswer) {
     let files = ["fuzz.ded".to_string()];
-    let case = Case {
+    let case = CheckCase {
         command: "check",
         files: &files,
         shell_words: &files,

@@ -2,7 +2,7 @@
 //! it.
 
 use semantics::budget::Budget;
-use witness::run::{End, Policy, run};
+use witness::run::{SimulationEnd, SchedulingPolicy, run};
 
 /// What a run took until it fell quiet.
 pub struct Cost {
@@ -20,8 +20,8 @@ pub struct Cost {
 /// If the program is wrong, or does not fall quiet.
 pub fn cost(text: &str) -> Cost {
     let program = crate::load::checked(text).program;
-    let run = run(&program, Policy::Fifo, &Budget::default());
-    let End::Closed(lasso) = &run.end else { panic!("{:?}\n{text}", run.end) };
+    let run = run(&program, SchedulingPolicy::Fifo, &Budget::default());
+    let SimulationEnd::Closed(lasso) = &run.end else { panic!("{:?}\n{text}", run.end) };
     let (stem, repeated) = lasso.records.split_at(lasso.stem);
     assert!(repeated.iter().all(|record| record.sent.is_empty()), "it does not fall quiet\n{text}");
     Cost {

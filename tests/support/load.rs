@@ -11,10 +11,10 @@
 
 use dedalus::diagnostic::render::render;
 use dedalus::diagnostic::{Diagnostic, any_error};
-use dedalus::program::resolve::{Faults, Options, forall, resolve};
+use dedalus::program::resolve::{FaultOptions, ResolveOptions, forall, resolve};
 use dedalus::program::{Program, RelationId};
 use dedalus::source::{SourceMap, Span};
-use dedalus::syntax::load::{Input, Loaded, load, load_alone};
+use dedalus::syntax::load::{SourceInput, LoadedSources, load, load_alone};
 use std::path::PathBuf;
 
 /// Resolves a text that must have no errors.
@@ -34,8 +34,8 @@ pub fn checked(text: &str) -> Checked {
 
 /// The text or file of a program, and how to read it.
 pub struct Source {
-    inputs: [Input; 1],
-    options: Options,
+    inputs: [SourceInput; 1],
+    options: ResolveOptions,
     expands: bool,
 }
 
@@ -55,26 +55,26 @@ pub struct Checked {
 }
 
 impl Source {
-    fn new(input: Input) -> Source {
-        Source { inputs: [input], options: Options::default(), expands: true }
+    fn new(input: SourceInput) -> Source {
+        Source { inputs: [input], options: ResolveOptions::default(), expands: true }
     }
 
     /// A text, which diagnostics call `test.ded`.
     pub fn text(text: &str) -> Source {
-        Source::new(Input::Text { name: "test.ded".to_string(), text: text.to_string() })
+        Source::new(SourceInput::Text { name: "test.ded".to_string(), text: text.to_string() })
     }
 
     pub fn file(path: impl Into<PathBuf>) -> Source {
-        Source::new(Input::Path(path.into()))
+        Source::new(SourceInput::Path(path.into()))
     }
 
     /// Replaces all options of the resolver.
-    pub fn with_options(mut self, options: &Options) -> Source {
+    pub fn with_options(mut self, options: &ResolveOptions) -> Source {
         self.options = options.clone();
         self
     }
 
-    pub fn with_faults(mut self, faults: Faults) -> Source {
+    pub fn with_faults(mut self, faults: FaultOptions) -> Source {
         self.options.faults = faults;
         self
     }
@@ -92,7 +92,7 @@ impl Source {
         self
     }
 
-    pub fn parse(&self) -> Loaded {
+    pub fn parse(&self) -> LoadedSources {
         if self.expands { load(&self.inputs) } else { load_alone(&self.inputs[0]) }
     }
 
@@ -108,7 +108,7 @@ impl Source {
         self.resolve_trees(loaded)
     }
 
-    fn resolve_trees(&self, loaded: Loaded) -> Resolved {
+    fn resolve_trees(&self, loaded: LoadedSources) -> Resolved {
         let (mut program, mut diagnostics) = resolve(&loaded.sources, &loaded.trees, &self.options);
         if any_error(&loaded.diagnostics) {
             program = None;
@@ -132,20 +132,20 @@ impl Source {
 impl Source {
     /// Like `resolve`, but first evaluates the facts that have a body.
     pub fn resolve_with_facts(&self) -> Resolved {
-        self.resolve_trees(verify::read::with_facts(self.parse(), &self.options))
+        self.resolve_trees(verify::read::expand_facts_and_foralls(self.parse(), &self.options))
     }
 
-    pub fn read(&self) -> verify::read::Read {
+    pub fn read(&self) -> verify::read::ReadResult {
         verify::read::read(&self.inputs, &self.options)
     }
 
     /// Like `read`, but also returns the syntax trees.
-    pub fn read_trees(&self) -> (verify::read::Read, Vec<dedalus::syntax::ast::Ast>) {
+    pub fn read_trees(&self) -> (verify::read::ReadResult, Vec<dedalus::syntax::ast::Ast>) {
         verify::read::read_trees(&self.inputs, &self.options)
     }
 
     /// Like `read`, but also returns the program without its instance. `None` if there are errors.
-    pub fn read_bare(&self) -> Option<(Program, analysis::Analysis, verify::read::bare::Bare)> {
+    pub fn read_bare(&self) -> Option<(Program, analysis::Analysis, verify::read::bare::BareProgram)> {
         let (read, bare) = verify::read::read_bare(&self.inputs, &self.options);
         let (program, analysis) = read.program?;
         Some((program, analysis, bare?))

@@ -2,7 +2,7 @@
 //! single process.
 #![cfg(feature = "timely")]
 
-use cli::commands::test::walk;
+use cli::commands::test::collect_programs;
 use serde_json::Value;
 use std::io::Write as _;
 use std::net::{TcpListener, TcpStream};
@@ -18,7 +18,7 @@ use tempfile::NamedTempFile;
 /// Returns the files of the corpus.
 fn corpus() -> Vec<PathBuf> {
     let mut files = Vec::new();
-    walk(&root().join("benchmarks/programs"), &mut files).expect("a readable corpus");
+    collect_programs(&root().join("benchmarks/programs"), &mut files).expect("a readable corpus");
     // A program with unknown inputs has many cases, and these are not distributed.
     files.retain(|file| !file.components().any(|part| part.as_os_str() == "unknown"));
     assert!(files.len() >= 40, "the corpus has {} programs", files.len());

@@ -1,9 +1,9 @@
 //! Writes the tables that say which shortcuts and which commands support which features, from the
 //! code.
 
-use dedalus::program::environment::Word;
-use dedalus::program::feature::Supports;
-use dedalus::program::unsupported::{Construct, Gap};
+use dedalus::program::environment::EnvironmentKeyword;
+use dedalus::program::feature::SupportsFeature;
+use dedalus::program::unsupported::{Construct, Unsupported};
 use dedalus::program::{Feature, unsupported};
 use std::fs;
 use support::command::{directory, file, watershed};
@@ -39,7 +39,7 @@ fn name(feature: Feature) -> &'static str {
     }
 }
 
-fn row(shortcut: &str, kind: &str, supports: Supports) -> String {
+fn row(shortcut: &str, kind: &str, supports: SupportsFeature) -> String {
     let off: Vec<&str> = Feature::ALL
         .iter()
         .filter(|&&feature| !supports(feature))
@@ -87,7 +87,7 @@ fn write_table(page: &str, header: &str, table: &str) {
 #[test]
 fn the_interface_lists_each_gap_with_its_reason() {
     let rows = unsupported::ALL.iter().flat_map(|gap| {
-        gap.lacks.iter().map(|(constructs, reason)| {
+        gap.constructs.iter().map(|(constructs, reason)| {
             let names =
                 Vec::from_iter(constructs.iter().map(|construct| construct.name())).join(", ");
             format!("| {} | {names} | {} | {reason} |\n", gap.subject, constructs[0].code().0)
@@ -99,23 +99,23 @@ fn the_interface_lists_each_gap_with_its_reason() {
 
 /// Each construct, with rules that use it.
 const USES: [(Construct, &str); 9] = [
-    (Construct::Word(Word::Timer), "timer t; t(#a)@async :- go(_); got(9) :- t();"),
-    (Construct::Word(Word::May), "may 1 more(2) :- got(1); got(X) :- more(X);"),
-    (Construct::Word(Word::Must), "must more(2) :- got(1); got(X) :- more(X);"),
+    (Construct::Word(EnvironmentKeyword::Timer), "timer t; t(#a)@async :- go(_); got(9) :- t();"),
+    (Construct::Word(EnvironmentKeyword::May), "may 1 more(2) :- got(1); got(X) :- more(X);"),
+    (Construct::Word(EnvironmentKeyword::Must), "must more(2) :- got(1); got(X) :- more(X);"),
     (
-        Construct::Word(Word::History),
+        Construct::Word(EnvironmentKeyword::History),
         "history was; was(X) :- got(#b, X); never odd; odd() :- was(7);",
     ),
-    (Construct::Word(Word::Reachable), "reachable got;"),
-    (Construct::Word(Word::Restarted), "got(8) :- restarted();"),
-    (Construct::Word(Word::Crashed), "never odd; odd() :- got(#b, 7), crashed(#a);"),
+    (Construct::Word(EnvironmentKeyword::Reachable), "reachable got;"),
+    (Construct::Word(EnvironmentKeyword::Restarted), "got(8) :- restarted();"),
+    (Construct::Word(EnvironmentKeyword::Crashed), "never odd; odd() :- got(#b, 7), crashed(#a);"),
     (Construct::Compounds, "lattice top(V: max); top(X) :- got(X);"),
     (Construct::Serial, "serial;"),
 ];
 
 #[test]
 fn each_command_refuses_exactly_its_gaps() {
-    let commands: &[(&str, &str, &[&Gap])] = &[
+    let commands: &[(&str, &str, &[&Unsupported])] = &[
         ("check P", "", &[]),
         ("explore P", "", &[]),
         ("prove P", "", &[]),
@@ -157,7 +157,7 @@ fn each_command_refuses_exactly_its_gaps() {
                 .replace("LOG", &log)
                 .replace(" P", &format!(" {program}"));
             let output = watershed(&Vec::from_iter(line.split(' ')));
-            let mut lacks = gaps.iter().flat_map(|gap| gap.lacks);
+            let mut lacks = gaps.iter().flat_map(|gap| gap.constructs);
             let is_right = match lacks.find(|(constructs, _)| constructs.contains(&construct)) {
                 Some((_, reason)) => output.code == Some(2) && output.stderr.contains(reason),
                 // The graph has no components, and the stratified model needs a program in

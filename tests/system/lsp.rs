@@ -3,7 +3,7 @@
 
 mod limits;
 
-use dedalus::syntax::parser::DECLARATIONS;
+use dedalus::syntax::parser::ITEM_KEYWORDS;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
@@ -618,7 +618,7 @@ fn grammars_know_all_declarations() {
         let text = text.expect("a grammar");
         let words: BTreeSet<&str> = text.split(|c: char| !c.is_ascii_alphanumeric()).collect();
         let missing: Vec<&str> =
-            DECLARATIONS.into_iter().filter(|word| !words.contains(word)).collect();
+            ITEM_KEYWORDS.into_iter().filter(|word| !words.contains(word)).collect();
         assert!(missing.is_empty(), "{grammar} lacks {missing:?}");
     }
 }

@@ -6,8 +6,8 @@
 //! expectations.
 
 use dedalus::source::SourceMap;
-use reproduce::reproduced::{Reproduced, line};
-use reproduce::{Artifact, Executable, Row, Status, file_name, find, read, run_figure, run_rows};
+use reproduce::reproduced::{ArtifactResults, markdown_row};
+use reproduce::{Artifact, Executable, ArtifactRow, ClaimStatus, artifact_file_name, find_artifacts, read_artifact, run_figure, run_rows};
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::AtomicBool;
@@ -30,11 +30,11 @@ fn directory() -> PathBuf {
 
 fn artifacts() -> Vec<Artifact> {
     let tool = cli::commands::command();
-    let commands = cli::commands::reproduce::answering(&tool);
-    let names = find(&directory(), file_name(None)).expect("paper-artifacts");
+    let commands = cli::commands::reproduce::row_commands(&tool);
+    let names = find_artifacts(&directory(), artifact_file_name(None)).expect("paper-artifacts");
     assert!(names.len() >= 5, "{names:?}");
     let read = |name: &String| {
-        read(&directory(), name, None, &commands, &mut SourceMap::new())
+        read_artifact(&directory(), name, None, &commands, &mut SourceMap::new())
             .unwrap_or_else(|wrong| panic!("{name}: {wrong:#?}"))
     };
     names.iter().map(read).collect()
@@ -44,9 +44,9 @@ fn executable() -> Executable<'static> {
     static INTERRUPTED: AtomicBool = AtomicBool::new(false);
     Executable {
         file: Path::new(env!("CARGO_BIN_EXE_watershed")),
-        threaded: &[],
+        threaded_commands: &[],
         timeout: Duration::from_secs(300),
-        at_a_time: 2,
+        parallelism: 2,
         interrupted: &INTERRUPTED,
     }
 }
@@ -56,7 +56,7 @@ fn chosen(artifact: &Artifact) -> Vec<String> {
     if std::env::var_os("WATERSHED_SLOW").is_some() {
         return artifact.rows.iter().map(|row| row.name.clone()).collect();
     }
-    let (published, own): (Vec<&Row>, Vec<&Row>) =
+    let (published, own): (Vec<&ArtifactRow>, Vec<&ArtifactRow>) =
         artifact.rows.iter().filter(|row| !row.slow).partition(|row| row.is_published());
     let names = published.into_iter().chain(sample(own, 5)).map(|row| row.name.clone());
     names.filter(|name| is_full() || !SLOW.contains(&name.as_str())).collect()
@@ -81,11 +81,11 @@ fn every_row_stands_as_results_say() {
         for (row, judged) in artifact.rows.iter().zip(&judged) {
             let Some(judged) = judged else { continue };
             let about = format!("{}, {}", artifact.name, row.name);
-            if judged.status == Status::Disagree {
+            if judged.status == ClaimStatus::Disagree {
                 wrong.push(format!("{about}: {:?} {}", judged.here, judged.reason));
             }
-            if row.is_published() && !kept.contains(&line(row, judged)) {
-                wrong.push(format!("{about}: results.md has no line {}", line(row, judged)));
+            if row.is_published() && !kept.contains(&markdown_row(row, judged)) {
+                wrong.push(format!("{about}: results.md has no line {}", markdown_row(row, judged)));
             }
         }
         // `results.md` has only the published rows.
@@ -94,7 +94,7 @@ fn every_row_stands_as_results_say() {
             .iter()
             .zip(&judged)
             .all(|(row, judged)| judged.is_some() || !row.is_published());
-        let reproduced = Reproduced { artifact, judged };
+        let reproduced = ArtifactResults { artifact, results: judged };
         for (file, text) in
             reproduced.files().into_iter().filter(|&(file, _)| is_complete || file != "results.md")
         {
@@ -117,7 +117,7 @@ fn every_published_result_has_a_place_and_counts_once() {
         for row in artifact.rows.iter().filter(|row| row.is_published()) {
             assert!(!row.place.is_empty() && !row.claim.is_empty(), "`{}` cites nothing", row.name);
             let is_new = claims.insert((&row.place, &row.claim))
-                && questions.insert((&row.command, &row.value));
+                && questions.insert((&row.command, &row.pointer));
             assert!(is_new, "`{}` repeats another row of {}", row.name, artifact.name);
         }
     }

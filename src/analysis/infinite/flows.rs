@@ -5,7 +5,7 @@ use crate::persistence;
 use crate::ranges::{Ranges, mirrored, unbounded_variables};
 use dedalus::function::Function;
 use dedalus::lattice::Lattice;
-use dedalus::program::rule::{Behavior, BinaryOperator, Comparator};
+use dedalus::program::rule::{AggregateBehavior, BinaryOperator, Comparator};
 use dedalus::program::{
     Condition, Expr, HeadTerm, Pattern, Program, RelationId, Rule, RuleId, RuleKind, Term, Value,
     VariableId,
@@ -228,7 +228,7 @@ fn sources_of_term(ranges: &Ranges, term: &HeadTerm) -> Vec<Source> {
     };
 
     // `min` and `max` select a value, whereas `count` and `sum` compute a new one.
-    if let Behavior::Best(_) = aggregate.function.behavior() {
+    if let AggregateBehavior::Best(_) = aggregate.function.behavior() {
         return vec![Source { variable: aggregate.variable, grows: false, nesting: 0 }];
     }
     let inputs = std::iter::once(&aggregate.variable).chain(&aggregate.keys);
@@ -277,7 +277,7 @@ fn sources_of_function(ranges: &Ranges, function: &Function, arguments: &[Expr])
         Function::Versions(Some(lattice)) if !lattice.is_proved() => (true, 1),
         Function::Versions(_) | Function::Values => (false, 0),
         Function::Min | Function::Max | Function::Join(_) | Function::Merge => (false, 0),
-        Function::Own(_) => (true, 1),
+        Function::UserDefined(_) => (true, 1),
     };
     let is_clamped = match arguments {
         [left, right] => {

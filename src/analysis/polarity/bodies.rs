@@ -2,7 +2,7 @@
 
 use crate::polarity::distributive::reads_distributively;
 use crate::polarity::thresholds::{ValueColumn, ValueUse, use_of_atom, use_of_negated};
-use crate::polarity::{Flags, Mutation};
+use crate::polarity::{PolarityFlags, PolarityBug};
 use dedalus::plant_bug;
 use dedalus::program::{Program, RelationId, Rule};
 use dedalus::source::Span;
@@ -31,14 +31,14 @@ pub fn literals(
     columns: &[Option<ValueColumn>],
     rule: &Rule,
     late: &[bool],
-    mutation: Option<Mutation>,
+    mutation: Option<PolarityBug>,
 ) -> Vec<PolarLiteral> {
     let mut literals = Vec::new();
     for (index, atom) in rule.positive.iter().enumerate() {
         let exact = atom.exact;
         let distributive = reads_distributively(program, rule, index);
-        plant_bug!(mutation, Mutation::Exactness, exact = false);
-        plant_bug!(mutation, Mutation::Distribution, distributive = true);
+        plant_bug!(mutation, PolarityBug::Exactness, exact = false);
+        plant_bug!(mutation, PolarityBug::Distribution, distributive = true);
         literals.push(PolarLiteral {
             relation: atom.relation,
             negated: false,
@@ -68,28 +68,28 @@ pub fn literals(
 /// rows and for the groups of an aggregate ([`super::thresholds`]).
 pub fn of_literal(
     literal: &PolarLiteral,
-    rows: Flags,
-    groups: Flags,
-    mutation: Option<Mutation>,
-) -> Flags {
+    rows: PolarityFlags,
+    groups: PolarityFlags,
+    mutation: Option<PolarityBug>,
+) -> PolarityFlags {
     let reads_group = matches!(literal.read, ValueUse::Group | ValueUse::Threshold);
-    plant_bug!(mutation, Mutation::Thresholds, reads_group = literal.read != ValueUse::Rows);
-    let atom = if reads_group { rows.or(Flags { occurs: false, ..groups }) } else { rows };
+    plant_bug!(mutation, PolarityBug::Thresholds, reads_group = literal.read != ValueUse::Rows);
+    let atom = if reads_group { rows.or(PolarityFlags { occurs: false, ..groups }) } else { rows };
 
     let is_negated = literal.negated;
-    plant_bug!(mutation, Mutation::Negation, is_negated = false);
+    plant_bug!(mutation, PolarityBug::Negation, is_negated = false);
     if literal.exact && !atom.is_constant() {
-        Flags { timed: atom.timed, ..Flags::default() }
+        PolarityFlags { timed: atom.timed, ..PolarityFlags::default() }
     } else if is_negated {
-        Flags { up: atom.down, down: atom.up, timed: atom.timed, occurs: false }
+        PolarityFlags { up: atom.down, down: atom.up, timed: atom.timed, occurs: false }
     } else {
-        Flags { occurs: atom.occurs && literal.distributive, ..atom }
+        PolarityFlags { occurs: atom.occurs && literal.distributive, ..atom }
     }
 }
 
 /// Returns the flags of a body, given those of its literals.
-pub fn of_body(literals: impl Iterator<Item = Flags>, mutation: Option<Mutation>) -> Flags {
-    let mut body = Flags::ALL;
+pub fn of_body(literals: impl Iterator<Item = PolarityFlags>, mutation: Option<PolarityBug>) -> PolarityFlags {
+    let mut body = PolarityFlags::ALL;
     let mut changing_literals = 0;
     let mut all_changing_occur = true;
     for flags in literals {
@@ -102,17 +102,17 @@ pub fn of_body(literals: impl Iterator<Item = Flags>, mutation: Option<Mutation>
 
     // Two literals that each hold at some step need not hold at the same one.
     let only_one_changes = changing_literals == 1;
-    plant_bug!(mutation, Mutation::Meetings, only_one_changes = true);
+    plant_bug!(mutation, PolarityBug::Meetings, only_one_changes = true);
     let occurs = body.up || body.timed || (only_one_changes && all_changing_occur);
-    Flags { occurs, ..body }
+    PolarityFlags { occurs, ..body }
 }
 
 /// Returns the flags of the facts that a rule derives, given those of its body.
-pub fn of_derived(rule: &Rule, body: Flags, mutation: Option<Mutation>) -> Flags {
-    plant_bug!(mutation, Mutation::Aggregates, return body);
+pub fn of_derived(rule: &Rule, body: PolarityFlags, mutation: Option<PolarityBug>) -> PolarityFlags {
+    plant_bug!(mutation, PolarityBug::Aggregates, return body);
     if !rule.head.is_aggregated() {
         return body;
     }
     let constant = body.is_constant();
-    Flags { up: constant, down: constant, timed: body.timed, occurs: constant || body.timed }
+    PolarityFlags { up: constant, down: constant, timed: body.timed, occurs: constant || body.timed }
 }

@@ -39,7 +39,7 @@ pub fn reads_distributively(program: &Program, rule: &Rule, index: usize) -> boo
 /// Warns about rules for which it matters which messages arrive in the same step, because they read
 /// a merged value of such messages that is not kept.
 pub fn warnings(program: &Program) -> Vec<Diagnostic> {
-    if !program.merges() {
+    if !program.has_lattice_columns() {
         return Vec::new();
     }
 
@@ -117,7 +117,7 @@ fn distributes(rule: &Rule, merged: VariableId, lattice: &Lattice) -> bool {
 
     for term in &rule.head.terms {
         let HeadTerm::Expr(expr) = term else { return false };
-        if mentions(expr, merged) && expr.keeps_joins(merged, lattice).is_none() {
+        if mentions(expr, merged) && expr.morphism_result(merged, lattice).is_none() {
             return false;
         }
         uses += expr.variables().filter(|&variable| variable == merged).count();

@@ -5,17 +5,17 @@ use crate::dependency::Dependencies;
 use crate::polarity::bodies::{PolarLiteral, literals, of_body, of_derived, of_literal};
 use crate::polarity::late::late_literals;
 use crate::polarity::thresholds::value_columns;
-use crate::polarity::{Flags, Granted, Mutation};
+use crate::polarity::{PolarityFlags, Granted, PolarityBug};
 use dedalus::plant_bug;
-use dedalus::program::{Kind, Program, RuleId, RuleKind, When};
+use dedalus::program::{RelationKind, Program, RuleId, RuleKind, When};
 
 /// The flags of a program, with what was needed to compute them.
 #[derive(Debug)]
 pub struct InferredFlags {
     /// The flags of each relation.
-    pub relations: Vec<Flags>,
+    pub relations: Vec<PolarityFlags>,
     /// The flags of the facts that each rule derives.
-    pub derived: Vec<Flags>,
+    pub derived: Vec<PolarityFlags>,
     /// The literals of each rule.
     pub literals: Vec<Vec<PolarLiteral>>,
     /// Whether each rule is an exact persistence.
@@ -24,7 +24,7 @@ pub struct InferredFlags {
     pub guarded: Vec<bool>,
     /// For each relation with a value column, the flags of the condition that a group has a row, or
     /// a row beyond a threshold.
-    pub groups: Vec<Flags>,
+    pub groups: Vec<PolarityFlags>,
 }
 
 /// Properties of the rules and facts of a relation that do not depend on flags.
@@ -38,7 +38,7 @@ struct Shape {
     events: bool,
     /// Whether it has such facts with k > 1.
     late_events: bool,
-    kind: Kind,
+    kind: RelationKind,
 }
 
 /// Computes the flags of all relations and rules of a program.
@@ -46,11 +46,11 @@ pub fn infer_flags(
     program: &Program,
     dependencies: &Dependencies,
     granted: &Granted,
-    mutation: Option<Mutation>,
+    mutation: Option<PolarityBug>,
 ) -> InferredFlags {
     let shapes = shapes(program);
     let mut flags = InferredFlags::optimistic(program, dependencies, &shapes, granted, mutation);
-    let mut common_to_all_rules = vec![Flags::ALL; program.relations.len()];
+    let mut common_to_all_rules = vec![PolarityFlags::ALL; program.relations.len()];
 
     // Exact persistence rules have no flags of their own: they make their relation guarded.
     let rules: Vec<RuleId> =
@@ -92,18 +92,18 @@ pub fn infer_flags(
 
 impl Shape {
     /// Returns the flags of the relation if all its rules have the flags `common`.
-    fn allows(self, common: Flags, mutation: Option<Mutation>) -> Flags {
+    fn allows(self, common: PolarityFlags, mutation: Option<PolarityBug>) -> PolarityFlags {
         match self.kind {
-            Kind::Static => Flags::ALL,
-            Kind::Event => {
-                let event = Flags { up: false, down: false, timed: true, occurs: true };
-                plant_bug!(mutation, Mutation::Events, return Flags { up: true, ..event });
+            RelationKind::Static => PolarityFlags::ALL,
+            RelationKind::Event => {
+                let event = PolarityFlags { up: false, down: false, timed: true, occurs: true };
+                plant_bug!(mutation, PolarityBug::Events, return PolarityFlags { up: true, ..event });
                 event
             }
-            Kind::Idb => {
+            RelationKind::Idb => {
                 let timed = common.timed && !self.has_async;
-                plant_bug!(mutation, Mutation::Arrivals, timed = common.timed);
-                Flags {
+                plant_bug!(mutation, PolarityBug::Arrivals, timed = common.timed);
+                PolarityFlags {
                     up: self.is_up(common, mutation),
                     down: self.is_down(common, mutation),
                     timed,
@@ -113,25 +113,25 @@ impl Shape {
         }
     }
 
-    fn is_up(self, common: Flags, mutation: Option<Mutation>) -> bool {
+    fn is_up(self, common: PolarityFlags, mutation: Option<PolarityBug>) -> bool {
         let Shape { guarded, events, has_async, .. } = self;
         if guarded {
-            plant_bug!(mutation, Mutation::Latches, return true);
+            plant_bug!(mutation, PolarityBug::Latches, return true);
             return common.occurs;
         }
 
-        plant_bug!(mutation, Mutation::Events, events = false);
-        plant_bug!(mutation, Mutation::Unkept, has_async = false);
+        plant_bug!(mutation, PolarityBug::Events, events = false);
+        plant_bug!(mutation, PolarityBug::Unkept, has_async = false);
         common.up && !events && !has_async
     }
 
-    fn is_down(self, common: Flags, mutation: Option<Mutation>) -> bool {
+    fn is_down(self, common: PolarityFlags, mutation: Option<PolarityBug>) -> bool {
         if !common.down || self.late_events || self.has_async {
             return false;
         }
 
-        plant_bug!(mutation, Mutation::Narrowing, return true);
-        plant_bug!(mutation, Mutation::Delays, return !self.guarded);
+        plant_bug!(mutation, PolarityBug::Narrowing, return true);
+        plant_bug!(mutation, PolarityBug::Delays, return !self.guarded);
         !self.guarded && (self.all_deductive || self.all_narrowing)
     }
 }
@@ -179,7 +179,7 @@ impl InferredFlags {
         dependencies: &Dependencies,
         shapes: &[Shape],
         granted: &Granted,
-        mutation: Option<Mutation>,
+        mutation: Option<PolarityBug>,
     ) -> Self {
         let columns = value_columns(program);
         let late = late_literals(program, dependencies, mutation);
@@ -191,14 +191,14 @@ impl InferredFlags {
         let relations = shapes
             .iter()
             .zip(&granted.relations)
-            .map(|(shape, &granted)| shape.allows(Flags::ALL, mutation).or(granted));
+            .map(|(shape, &granted)| shape.allows(PolarityFlags::ALL, mutation).or(granted));
         let groups = columns
             .iter()
-            .map(|column| if column.is_some() { Flags::ALL } else { Flags::default() });
+            .map(|column| if column.is_some() { PolarityFlags::ALL } else { PolarityFlags::default() });
 
         InferredFlags {
             relations: relations.collect(),
-            derived: vec![Flags::ALL; program.rules.len()],
+            derived: vec![PolarityFlags::ALL; program.rules.len()],
             literals: literals.collect(),
             persists: program.rules.iter().map(|rule| rule.is_exact_persistence()).collect(),
             guarded: shapes.iter().map(|shape| shape.guarded).collect(),
@@ -206,7 +206,7 @@ impl InferredFlags {
         }
     }
 
-    pub fn of_literal(&self, literal: &PolarLiteral, mutation: Option<Mutation>) -> Flags {
+    pub fn of_literal(&self, literal: &PolarLiteral, mutation: Option<PolarityBug>) -> PolarityFlags {
         let relation = literal.relation;
         of_literal(literal, self.relations[relation], self.groups[relation], mutation)
     }
@@ -214,8 +214,8 @@ impl InferredFlags {
     fn of_conjunction<'l>(
         &self,
         literals: impl Iterator<Item = &'l PolarLiteral>,
-        mutation: Option<Mutation>,
-    ) -> Flags {
+        mutation: Option<PolarityBug>,
+    ) -> PolarityFlags {
         of_body(literals.map(|literal| self.of_literal(literal, mutation)), mutation)
     }
 
@@ -224,13 +224,13 @@ impl InferredFlags {
         &self,
         program: &Program,
         rule: RuleId,
-        body: Flags,
+        body: PolarityFlags,
         granted: &Granted,
-        mutation: Option<Mutation>,
-    ) -> Flags {
+        mutation: Option<PolarityBug>,
+    ) -> PolarityFlags {
         // A timer can be cancelled, and an input need not come.
         if !program.always_arrives(program.rules[rule].head.relation) {
-            return Flags::default();
+            return PolarityFlags::default();
         }
 
         let mut derived = of_derived(&program.rules[rule], body, mutation);

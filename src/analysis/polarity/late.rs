@@ -17,11 +17,11 @@
 //! smaller derivation. The search ignores conditions and negated atoms, so it only considers more
 //! derivations than there are. Values that it cannot follow are equal to no others.
 
-use super::Mutation;
+use super::PolarityBug;
 use crate::dependency::Dependencies;
 use dedalus::plant_bug;
 use dedalus::program::{
-    Destination, Expr, HeadTerm, Kind, NegatedAtom, NegatedTerm, Program, RelationId, Rule, Term,
+    Destination, Expr, HeadTerm, RelationKind, NegatedAtom, NegatedTerm, Program, RelationId, Rule, Term,
     Value, VariableId,
 };
 use std::collections::{BTreeMap, BTreeSet};
@@ -65,9 +65,9 @@ struct SymbolicAtom {
 pub fn late_literals(
     program: &Program,
     dependencies: &Dependencies,
-    mutation: Option<Mutation>,
+    mutation: Option<PolarityBug>,
 ) -> Vec<Vec<bool>> {
-    plant_bug!(mutation, Mutation::Late, {
+    plant_bug!(mutation, PolarityBug::Late, {
         let all_late = |rule: &Rule| vec![!rule.head.is_aggregated(); rule.negative.len()];
         return program.rules.iter().map(all_late).collect();
     });
@@ -97,7 +97,7 @@ impl<'p> GuardSearch<'p> {
 
         let mut is_opaque = Vec::new();
         for relation in &program.relations {
-            let is_input = relation.kind != Kind::Idb || relation.builtin;
+            let is_input = relation.kind != RelationKind::Idb || relation.builtin;
             is_opaque.push(is_input || relation.lattice.is_some());
         }
         for (relation, _) in program.given_in_any_instance() {

@@ -3,7 +3,7 @@
 
 use crate::dependency::{Dependencies, component_indices};
 use crate::infinite::Counter;
-use crate::polarity::Mutation;
+use crate::polarity::PolarityBug;
 use crate::polarity::fixpoint::InferredFlags;
 use crate::recurrence::Recurrence;
 use dedalus::plant_bug;
@@ -13,8 +13,7 @@ use std::collections::VecDeque;
 
 /// The long-term behavior of a relation.
 #[derive(Debug, Clone, PartialEq, Eq)]
-// RENAME: Settling
-pub enum Standing {
+pub enum Settling {
     /// The relation is up, down or timed.
     Flagged,
     /// The relation holds at finitely many steps only.
@@ -23,38 +22,36 @@ pub enum Standing {
     /// runs.
     Settles,
     /// The relation may not settle, for this reason.
-    Open(Spoiler),
+    Open(SettlingObstacle),
     /// The relation is not part of the state of a node: it is derived by observer rules, or it is
     /// provided by the fault injector.
     Observed,
 }
 
-impl Standing {
+impl Settling {
     /// Returns whether the permanently true facts of the relation are the same in all fair runs.
     pub fn settles(&self) -> bool {
-        matches!(self, Standing::Flagged | Standing::Ends | Standing::Settles)
+        matches!(self, Settling::Flagged | Settling::Ends | Settling::Settles)
     }
 }
 
 /// The reason why a relation may not settle.
 #[derive(Debug, Clone, PartialEq, Eq)]
-// RENAME: SettlingObstacle
-pub struct Spoiler {
+pub struct SettlingObstacle {
     /// The kind of problem.
-    pub cause: Cause,
+    pub cause: ObstacleCause,
     /// The rule that causes the problem.
     pub rule: RuleId,
     /// The relation that this rule derives. The affected relation is this one, or depends on it.
     pub relation: RelationId,
     /// The literals of the rule whose value the order of deliveries may decide, in order. Empty for
-    /// [`Cause::Counter`] and [`Cause::Unkept`].
+    /// [`ObstacleCause::Counter`] and [`ObstacleCause::Unkept`].
     pub literals: Vec<Span>,
 }
 
 /// The kinds of problems that may keep a relation from settling.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
-// RENAME: ObstacleCause
-pub enum Cause {
+pub enum ObstacleCause {
     /// The derived facts are kept forever, and the order of deliveries may decide whether the body
     /// ever holds.
     Latch,
@@ -66,14 +63,14 @@ pub enum Cause {
     Counter,
 }
 
-impl Cause {
+impl ObstacleCause {
     /// Returns the name that reports use.
     pub fn name(self) -> &'static str {
         match self {
-            Cause::Latch => "latch",
-            Cause::Unkept => "unkept",
-            Cause::Cycle => "cycle",
-            Cause::Counter => "counter",
+            ObstacleCause::Latch => "latch",
+            ObstacleCause::Unkept => "unkept",
+            ObstacleCause::Cycle => "cycle",
+            ObstacleCause::Counter => "counter",
         }
     }
 }
@@ -85,19 +82,19 @@ pub fn standings(
     recurrence: &Recurrence,
     counters: &[Counter],
     flags: &InferredFlags,
-    mutation: Option<Mutation>,
-) -> Vec<Standing> {
+    mutation: Option<PolarityBug>,
+) -> Vec<Settling> {
     let mut standing = Vec::new();
     for (id, relation) in RelationId::enumerate(&program.relations) {
         let flags = flags.relations[id];
         standing.push(if relation.observer {
-            Standing::Observed
+            Settling::Observed
         } else if flags.up || flags.down || flags.timed {
-            Standing::Flagged
-        } else if !recurrence.relation(id) {
-            Standing::Ends
+            Settling::Flagged
+        } else if !recurrence.is_recurrent(id) {
+            Settling::Ends
         } else {
-            Standing::Settles
+            Settling::Settles
         });
     }
 
@@ -117,27 +114,27 @@ struct SettlingSearch<'a> {
     program: &'a Program,
     recurrence: &'a Recurrence,
     flags: &'a InferredFlags,
-    mutation: Option<Mutation>,
-    standing: Vec<Standing>,
+    mutation: Option<PolarityBug>,
+    standing: Vec<Settling>,
     /// Rejected relations whose readers are not rejected yet.
-    worklist: VecDeque<(RelationId, Spoiler)>,
+    worklist: VecDeque<(RelationId, SettlingObstacle)>,
 }
 
 impl SettlingSearch<'_> {
     fn is_candidate(&self, relation: RelationId) -> bool {
-        self.standing[relation] == Standing::Settles
+        self.standing[relation] == Settling::Settles
     }
 
     /// Records the first obstacle of a candidate. Other relations stay as they are.
-    fn reject(&mut self, relation: RelationId, obstacle: Spoiler) {
+    fn reject(&mut self, relation: RelationId, obstacle: SettlingObstacle) {
         if self.is_candidate(relation) {
-            self.standing[relation] = Standing::Open(obstacle.clone());
+            self.standing[relation] = Settling::Open(obstacle.clone());
             self.worklist.push_back((relation, obstacle));
         }
     }
 
-    fn obstacle(&self, cause: Cause, rule: RuleId, literals: Vec<Span>) -> Spoiler {
-        Spoiler { cause, rule, relation: self.head(rule), literals }
+    fn obstacle(&self, cause: ObstacleCause, rule: RuleId, literals: Vec<Span>) -> SettlingObstacle {
+        SettlingObstacle { cause, rule, relation: self.head(rule), literals }
     }
 
     fn head(&self, rule: RuleId) -> RelationId {
@@ -146,7 +143,7 @@ impl SettlingSearch<'_> {
 
     /// Whether a rule derives a candidate, and may do so infinitely often.
     fn feeds_candidate(&self, rule: RuleId) -> bool {
-        self.is_candidate(self.head(rule)) && self.recurrence.rule(rule)
+        self.is_candidate(self.head(rule)) && self.recurrence.is_recurrent_rule(rule)
     }
 
     /// A latch matters even if its rule is not recurrent, because its result is kept.
@@ -154,7 +151,7 @@ impl SettlingSearch<'_> {
         for rule in RuleId::range(self.program.rules.len()) {
             let is_kept = self.flags.guarded[self.head(rule)];
             if is_kept && !self.flags.derived[rule].occurs && !self.flags.persists[rule] {
-                let obstacle = self.obstacle(Cause::Latch, rule, self.racing_literals(rule));
+                let obstacle = self.obstacle(ObstacleCause::Latch, rule, self.racing_literals(rule));
                 self.reject(self.head(rule), obstacle);
             }
         }
@@ -162,24 +159,24 @@ impl SettlingSearch<'_> {
 
     /// Rejects messages that are sent forever but not persisted.
     fn reject_endless_messages(&mut self) {
-        plant_bug!(self.mutation, Mutation::Endless, return);
+        plant_bug!(self.mutation, PolarityBug::Endless, return);
         for (id, rule) in RuleId::enumerate(&self.program.rules) {
             if rule.kind == RuleKind::Async && self.feeds_candidate(id) {
-                self.reject(rule.head.relation, self.obstacle(Cause::Unkept, id, Vec::new()));
+                self.reject(rule.head.relation, self.obstacle(ObstacleCause::Unkept, id, Vec::new()));
             }
         }
     }
 
     /// Rejects candidates that depend on their own past through a cycle of candidates.
     fn reject_inductive_cycles(&mut self, dependencies: &Dependencies) {
-        plant_bug!(self.mutation, Mutation::Cycles, return);
+        plant_bug!(self.mutation, PolarityBug::Cycles, return);
         let components = dependencies.components_where(|_, edge| self.feeds_candidate(edge.rule));
         let component = component_indices(&components);
 
         for (read, head, edge) in dependencies.edges() {
             let is_on_cycle = self.feeds_candidate(edge.rule) && component[read] == component[head];
             if is_on_cycle && edge.kind == RuleKind::Inductive {
-                self.reject(head, self.obstacle(Cause::Cycle, edge.rule, vec![edge.span]));
+                self.reject(head, self.obstacle(ObstacleCause::Cycle, edge.rule, vec![edge.span]));
             }
         }
     }
@@ -187,12 +184,12 @@ impl SettlingSearch<'_> {
     /// A relation that depends on a counter may have infinitely many facts, and then it never
     /// settles.
     fn reject_counters(&mut self, dependencies: &Dependencies, counters: &[Counter]) {
-        plant_bug!(self.mutation, Mutation::Counters, return);
+        plant_bug!(self.mutation, PolarityBug::Counters, return);
         for counter in counters {
             let dependents = dependencies.depending_on([self.head(counter.rule)]);
             for (relation, is_dependent) in RelationId::enumerate(dependents) {
                 if is_dependent {
-                    self.reject(relation, self.obstacle(Cause::Counter, counter.rule, Vec::new()));
+                    self.reject(relation, self.obstacle(ObstacleCause::Counter, counter.rule, Vec::new()));
                 }
             }
         }

@@ -28,7 +28,7 @@
 //! of a row matters, because terms may be negative.
 
 use crate::ranges::mirrored;
-use dedalus::program::rule::{Behavior, Comparator};
+use dedalus::program::rule::{AggregateBehavior, Comparator};
 use dedalus::program::{
     Condition, Destination, Expr, HeadTerm, NegatedTerm, Program, RelationId, Rule, RuleKind, Term,
     VariableId,
@@ -108,9 +108,9 @@ fn value_column(rule: &Rule) -> Option<ValueColumn> {
     for (column, term) in rule.head.terms.iter().enumerate() {
         let HeadTerm::Aggregate(aggregate) = term else { continue };
         let direction = match aggregate.function.behavior() {
-            Behavior::Count | Behavior::Best(Ordering::Greater) => Direction::Grows,
-            Behavior::Best(_) => Direction::Shrinks,
-            Behavior::Arithmetic => Direction::Unknown,
+            AggregateBehavior::Count | AggregateBehavior::Best(Ordering::Greater) => Direction::Grows,
+            AggregateBehavior::Best(_) => Direction::Shrinks,
+            AggregateBehavior::Arithmetic => Direction::Unknown,
         };
         aggregates.push(ValueColumn { column, direction });
     }

@@ -1,14 +1,14 @@
 //! Classification as semantics §4 defines it, with all reasons.
 
-use analysis::{Class, ReasonKind, analyse};
+use analysis::{Class, ExclusionKind, analyze};
 use support::load::checked;
 
 /// Returns the class of a program, and its reasons: the largest class that each one excludes, its
 /// kind, and the text that it points to.
-fn classified(text: &str) -> (Class, Vec<(Class, ReasonKind, String)>) {
+fn classified(text: &str) -> (Class, Vec<(Class, ExclusionKind, String)>) {
     let checked = checked(text);
-    let found = analyse(&checked.program).classification;
-    let row = |reason: &analysis::Reason| {
+    let found = analyze(&checked.program).classification;
+    let row = |reason: &analysis::Exclusion| {
         assert!(!reason.message.is_empty() && !reason.remedy.is_empty());
         (reason.keeps_out_of, reason.kind, checked.text(reason.span).to_string())
     };
@@ -54,7 +54,7 @@ fn each_event_fact_is_a_reason() {
     );
     assert_eq!(class, Class::Dedalus);
     assert_eq!(reasons.len(), 3, "one for each fact, those at every node once: {reasons:?}");
-    assert!(reasons.iter().all(|r| r.0 == Class::DedalusS && r.1 == ReasonKind::EventFact));
+    assert!(reasons.iter().all(|r| r.0 == Class::DedalusS && r.1 == ExclusionKind::EventFact));
     let places: Vec<&str> = reasons.iter().map(|r| r.2.as_str()).collect();
     assert_eq!(places, ["e(#n1, a)@1", "e(#n1, b)@2", "e(c)@2"]);
 }
@@ -62,7 +62,7 @@ fn each_event_fact_is_a_reason() {
 #[test]
 fn an_event_fact_of_an_idb_relation_is_a_reason() {
     let (class, reasons) = classified("p(X)@next :- p(X); p(X) :- e(X); e(#n1, a); p(#n1, b)@1;");
-    assert_eq!((class, reasons[0].1), (Class::Dedalus, ReasonKind::EventFact));
+    assert_eq!((class, reasons[0].1), (Class::Dedalus, ExclusionKind::EventFact));
 }
 
 #[test]
@@ -74,9 +74,9 @@ fn facts_at_one_with_exact_persistence_are_static() {
     let not_at_one = "e(X)@next :- e(X); e(#n1, a)@2; q(X) :- e(X), notin e(b);";
     let (class, reasons) = classified(not_at_one);
     assert_eq!(class, Class::Dedalus);
-    let kinds: Vec<ReasonKind> = reasons.iter().map(|r| r.1).collect();
+    let kinds: Vec<ExclusionKind> = reasons.iter().map(|r| r.1).collect();
     assert!(
-        kinds.contains(&ReasonKind::EventFact) && kinds.contains(&ReasonKind::NegatedIdb),
+        kinds.contains(&ExclusionKind::EventFact) && kinds.contains(&ExclusionKind::NegatedIdb),
         "{kinds:?}"
     );
 }
@@ -85,13 +85,13 @@ fn facts_at_one_with_exact_persistence_are_static() {
 fn a_declared_event_relation_is_a_reason_without_facts() {
     let (class, reasons) = classified("event e; nodes n1; q(X) :- e(X);");
     assert_eq!(class, Class::Dedalus);
-    assert_eq!(reasons.iter().map(|r| r.1).collect::<Vec<_>>(), [ReasonKind::EventRelation]);
+    assert_eq!(reasons.iter().map(|r| r.1).collect::<Vec<_>>(), [ExclusionKind::EventRelation]);
 }
 
 #[test]
 fn negating_an_event_relation_is_no_negation_of_an_idb_relation() {
     let (_, reasons) = classified("event e; f(#n1, a); q(X) :- f(X), notin e(X);");
-    assert_eq!(reasons.iter().map(|r| r.1).collect::<Vec<_>>(), [ReasonKind::EventRelation]);
+    assert_eq!(reasons.iter().map(|r| r.1).collect::<Vec<_>>(), [ExclusionKind::EventRelation]);
 }
 
 #[test]
@@ -100,9 +100,9 @@ fn every_literal_is_a_reason() {
     let (class, reasons) = classified(text);
     assert_eq!(class, Class::DedalusS);
     let expected = [
-        (Class::DedalusPlus, ReasonKind::NegatedIdb, "p(X)"),
-        (Class::DedalusPlus, ReasonKind::NegatedIdb, "p(c)"),
-        (Class::DedalusPlus, ReasonKind::AggregatedIdb, "p(X)"),
+        (Class::DedalusPlus, ExclusionKind::NegatedIdb, "p(X)"),
+        (Class::DedalusPlus, ExclusionKind::NegatedIdb, "p(c)"),
+        (Class::DedalusPlus, ExclusionKind::AggregatedIdb, "p(X)"),
     ];
     assert_eq!(reasons.len(), 3, "{reasons:?}");
     for (reason, (class, kind, text)) in reasons.iter().zip(expected) {
@@ -134,7 +134,7 @@ fn rules_that_do_not_guard() {
     for rule in others {
         let (class, reasons) = classified(&format!("{base} {rule}"));
         assert_eq!(class, Class::Dedalus, "{rule}");
-        let unguarded = reasons.iter().filter(|r| r.1 == ReasonKind::UnguardedAsync).count();
+        let unguarded = reasons.iter().filter(|r| r.1 == ExclusionKind::UnguardedAsync).count();
         assert_eq!(
             unguarded,
             1 + usize::from(rule.contains("@async")),
@@ -149,7 +149,7 @@ fn first_column_locations_guard_too() {
     assert_eq!(class(&format!("{base} p(N, X)@next :- p(N, X);")), Class::DedalusPlus);
     assert_eq!(class(&format!("{base} p(N, N)@next :- p(N, N);")), Class::Dedalus);
     let checked = checked(base);
-    let found = analyse(&checked.program).classification;
+    let found = analyze(&checked.program).classification;
     assert_eq!(found.reasons[0].remedy, "add `p(N, X1)@next :- p(N, X1);`");
 }
 
@@ -165,8 +165,8 @@ fn the_marriage_ceremony_is_in_dedalus_s_and_no_theorem_applies() {
     assert_eq!(class, Class::DedalusS);
     let pointed: Vec<&str> = reasons.iter().map(|r| r.2.trim_start_matches("notin ")).collect();
     assert_eq!(pointed, ["i_do(bride)", "i_do(groom)"]);
-    assert_eq!(analyse(&checked(text).program).theorem, None);
-    assert_eq!(analyse(&checked(GUARDED).program).theorem.map(|t| t.name), Some("dedalus+"));
+    assert_eq!(analyze(&checked(text).program).theorem, None);
+    assert_eq!(analyze(&checked(GUARDED).program).theorem.map(|t| t.name), Some("dedalus+"));
 }
 
 #[test]
@@ -174,17 +174,17 @@ fn cycles_through_negation_count_temporal_edges() {
     let inductive = "nodes n1; e(#n1); on()@next :- e(), notin on();";
     let (class, reasons) = classified(inductive);
     assert_eq!(class, Class::Dedalus);
-    assert_eq!((reasons[0].0, reasons[0].1), (Class::DedalusS, ReasonKind::NegatedCycle));
+    assert_eq!((reasons[0].0, reasons[0].1), (Class::DedalusS, ExclusionKind::NegatedCycle));
     let through_a_message =
         "nodes n1; e(#n1); a()@async :- e(), notin b(); a()@next :- a(); b() :- a();";
     let checked = checked(through_a_message);
-    let found = analyse(&checked.program).classification;
+    let found = analyze(&checked.program).classification;
     assert_eq!(found.class, Class::Dedalus);
     assert_eq!(found.reasons.len(), 1);
     assert!(found.reasons[0].message.ends_with("b → a → b"), "{}", found.reasons[0].message);
     let aggregated = "nodes n1; e(#n1, 1); s(count<X>)@next :- s(X), e(X); s(X) :- e(X);";
     let (class, reasons) = classified(aggregated);
-    assert_eq!((class, reasons[0].1), (Class::Dedalus, ReasonKind::AggregatedCycle));
+    assert_eq!((class, reasons[0].1), (Class::Dedalus, ExclusionKind::AggregatedCycle));
 }
 
 #[test]
@@ -204,8 +204,8 @@ fn the_garbage_collector_as_printed_is_not_in_dedalus_s() {
         garbage(X) :- addr(X), notin reach(X);";
     let (class, reasons) = classified(printed);
     assert_eq!(class, Class::Dedalus);
-    let kinds: Vec<ReasonKind> = reasons.iter().map(|r| r.1).collect();
-    assert_eq!(kinds.iter().filter(|k| **k == ReasonKind::UnguardedAsync).count(), 1);
+    let kinds: Vec<ExclusionKind> = reasons.iter().map(|r| r.1).collect();
+    assert_eq!(kinds.iter().filter(|k| **k == ExclusionKind::UnguardedAsync).count(), 1);
     let repaired = format!("{printed} addr(X)@next :- addr(X);");
     assert_eq!(self::class(&repaired), Class::DedalusS);
 }
@@ -225,5 +225,5 @@ fn observer_rules_are_no_part_of_the_class() {
         bad() :- p(#A, X), p(#B, Y), notin p(#A, Y), A != B; never bad;";
     let checked = checked(text);
     assert_eq!(checked.program.observers.len(), 1);
-    assert_eq!(analyse(&checked.program).classification.class, Class::DedalusPlus);
+    assert_eq!(analyze(&checked.program).classification.class, Class::DedalusPlus);
 }

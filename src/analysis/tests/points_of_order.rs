@@ -1,13 +1,13 @@
 //! Points of order and unguarded meetings.
 
-use analysis::{MeetingKind, Sign, analyse};
+use analysis::{MeetingKind, Sign, analyze};
 use support::load::{Checked, checked};
 
 fn points(checked: &Checked) -> Vec<(String, Sign, Vec<String>)> {
     let channel = |rule: &dedalus::program::RuleId| {
         checked.name(checked.program.rules[rule.0 as usize].head.relation).to_string()
     };
-    analyse(&checked.program)
+    analyze(&checked.program)
         .points_of_order
         .iter()
         .map(|p| {
@@ -22,7 +22,7 @@ fn points(checked: &Checked) -> Vec<(String, Sign, Vec<String>)> {
 
 fn meetings(text: &str) -> Vec<(MeetingKind, Vec<String>, bool)> {
     let checked = checked(text);
-    let meetings = analyse(&checked.program).meetings;
+    let meetings = analyze(&checked.program).meetings;
     for meeting in &meetings {
         assert!(
             !meeting.channels.is_empty()

@@ -1,21 +1,21 @@
 //! Temporal polarity: small programs for each rule of the type system.
 
-use analysis::polarity::{Mutation, Polarity, Standing};
+use analysis::polarity::{PolarityBug, Polarity, Settling};
 use analysis::recurrence::Recurrence;
-use analysis::{Dependencies, analyse};
+use analysis::{Dependencies, analyze};
 use support::load::checked;
 
 /// Returns the flags of a relation, and its standing as one word.
 fn of(text: &str, relation: &str) -> (String, &'static str) {
     let program = checked(text).program;
-    let polarity = analyse(&program).polarity;
+    let polarity = analyze(&program).polarity;
     let id = program.relation_named(relation).expect("a relation");
     let standing = match polarity.standing(id) {
-        Standing::Flagged => "flagged",
-        Standing::Ends => "ends",
-        Standing::Settles => "settles",
-        Standing::Open(spoiler) => spoiler.cause.name(),
-        Standing::Observed => "observed",
+        Settling::Flagged => "flagged",
+        Settling::Ends => "ends",
+        Settling::Settles => "settles",
+        Settling::Open(spoiler) => spoiler.cause.name(),
+        Settling::Observed => "observed",
     };
     (polarity.flags(id).names().join(" "), standing)
 }
@@ -140,29 +140,29 @@ fn a_counter_never_settles() {
     says(text, "r", "up occurs", "flagged");
     says(text, "lag", "", "counter");
     let program = checked(text).program;
-    assert_eq!(analyse(&program).theorem, None);
+    assert_eq!(analyze(&program).theorem, None);
     let dependencies = Dependencies::of(&program);
     let recurrence = Recurrence::of(&program, &dependencies);
-    let counters = analyse(&program).counters;
+    let counters = analyze(&program).counters;
     let mutated = Polarity::mutated(
         &program,
         &dependencies,
         &recurrence,
         &counters,
-        Some(Mutation::Counters),
+        Some(PolarityBug::Counters),
     );
     assert!(mutated.is_confluent(&program), "the mistake would be noticed");
     let flagged = checked(&text.replace("output lag;", "output r;")).program;
-    assert_eq!(analyse(&flagged).theorem.map(|theorem| theorem.name), Some("temporal-polarity"));
+    assert_eq!(analyze(&flagged).theorem.map(|theorem| theorem.name), Some("temporal-polarity"));
 }
 
 #[test]
 fn outputs_decide_and_latches_elsewhere_do_not_matter() {
     let text = format!("{BASE} p(X) :- k(X), m(X); p(X)@next :- p(X);");
-    assert_eq!(analyse(&checked(&text).program).theorem, None);
+    assert_eq!(analyze(&checked(&text).program).theorem, None);
     let text = format!("{text} output m;");
     assert_eq!(
-        analyse(&checked(&text).program).theorem.map(|theorem| theorem.name),
+        analyze(&checked(&text).program).theorem.map(|theorem| theorem.name),
         Some("temporal-polarity")
     );
 }
@@ -170,16 +170,16 @@ fn outputs_decide_and_latches_elsewhere_do_not_matter() {
 #[test]
 fn an_infinite_step_is_refused_whatever_the_outputs_are() {
     let text = format!("{BASE} p(0); p(N + 1) :- p(N); output m;");
-    assert_eq!(analyse(&checked(&text).program).theorem, None);
+    assert_eq!(analyze(&checked(&text).program).theorem, None);
 }
 
 #[test]
 fn names_of_flags_are_those_of_the_reports() {
     let program = checked(BASE).program;
-    let polarity = analyse(&program).polarity;
+    let polarity = analyze(&program).polarity;
     let m = program.relation_named("m").expect("a relation");
     assert_eq!(polarity.flags(m).names(), ["up", "occurs"]);
-    assert_eq!(*polarity.standing(m), Standing::Flagged);
+    assert_eq!(*polarity.standing(m), Settling::Flagged);
     assert!(polarity.is_valid(&program));
 }
 

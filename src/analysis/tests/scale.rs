@@ -1,6 +1,6 @@
 //! The analyses take linear time, and long programs do not overflow the stack.
 
-use analysis::analyse;
+use analysis::analyze;
 use cpu_time::ThreadTime;
 use std::fmt::Write as _;
 use support::load::checked;
@@ -36,7 +36,7 @@ fn a_hundred_thousand_rules_in_a_chain_do_not_overflow_the_stack() {
     let checked = checked(&text);
     let small_stack = std::thread::Builder::new().stack_size(256 * 1024);
     let handle =
-        small_stack.spawn(move || analyse(&checked.program).dependencies.components().len());
+        small_stack.spawn(move || analyze(&checked.program).dependencies.components().len());
     assert!(handle.expect("a thread starts").join().expect("it does not overflow") > rules);
 }
 
@@ -52,7 +52,7 @@ fn time_is_linear_in_the_rules() {
         let best = (0..seeds::size(3, 5))
             .map(|_| {
                 let start = ThreadTime::now();
-                let analysis = analyse(&checked.program);
+                let analysis = analyze(&checked.program);
                 let taken = start.elapsed();
                 assert_eq!(analysis.classification.reasons.len(), 3 * (rules / 5));
                 taken

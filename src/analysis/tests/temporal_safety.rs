@@ -1,15 +1,15 @@
 //! Temporal safety and counters: the warnings about programs that may not stabilize.
 
-use analysis::analyse;
+use analysis::analyze;
 use analysis::polarity::distributive::warnings;
 use support::load::checked;
 
 /// Returns the codes of all warnings, in order.
 fn warned(text: &str) -> Vec<&'static str> {
     let checked = checked(text);
-    let analysis = analyse(&checked.program);
+    let analysis = analyze(&checked.program);
     let codes: Vec<&str> = analysis.warnings(&checked.program).iter().map(|w| w.code.0).collect();
-    assert_eq!(codes.is_empty(), analysis.falls_quiet());
+    assert_eq!(codes.is_empty(), analysis.always_stabilizes());
     codes
 }
 
@@ -43,7 +43,7 @@ fn cycles_that_may_go_on_for_ever_are_named() {
         assert_eq!(warned(text), ["W0701"], "{text}");
     }
     let checked = checked("a()@next :- b(); b() :- c(); c()@next :- a(); a(#n1)@1;");
-    let warnings = analyse(&checked.program).warnings(&checked.program);
+    let warnings = analyze(&checked.program).warnings(&checked.program);
     assert_eq!(warnings.len(), 1);
     assert!(warnings[0].message.contains("b → a → c → b"), "{}", warnings[0].message);
     let primary = warnings[0].primary.as_ref().expect("it has a place");
@@ -154,7 +154,7 @@ fn a_threshold_needs_values_that_are_kept() {
 fn the_limit_of_an_input_silences_the_warning_but_keeps_the_counter() {
     let checked =
         checked("nodes n1; table c(-> n); c(#n1, 0)@1; may 2 add(); c(N + 1)@next :- add(), c(N);");
-    let analysis = analyse(&checked.program);
+    let analysis = analyze(&checked.program);
     assert_eq!(analysis.warnings(&checked.program), []);
     assert_eq!(analysis.counters.len(), 1);
 }

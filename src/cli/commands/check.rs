@@ -17,16 +17,16 @@ use crate::session::limits::LimitOptions;
 use crate::session::options::{FaultOptions, ProgramOptions};
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::source::SourceMap;
-use search::explore::Progress;
+use search::explore::SearchProgress;
 use semantics::budget::Budget;
 use show::{set_fallback, show};
 use std::path::PathBuf;
-use verify::family::{Watcher, readable};
-use verify::read::{Model, Read};
-use verify::scheduler::{Context, decide_in};
-use verify::{Answer, Plan, Problem};
-use watershed::check::Case;
-use watershed::check::sizes::Sizes;
+use verify::family::{CaseWatcher, expect_program};
+use verify::read::{Model, ReadResult};
+use verify::scheduler::{SchedulerContext, decide_in};
+use verify::{ProblemAnswer, Plan, Problem};
+use watershed::check::CheckCase;
+use watershed::check::sizes::SizeSweep;
 use watershed::decide::Host;
 use watershed::error::both;
 use watershed::{Checker, Error};
@@ -116,7 +116,7 @@ pub(super) struct CheckRequest<'a> {
     /// `None` unless the search is distributed.
     topology: Option<Topology>,
     /// If `--const` has a range, the position in it that `program` and `checker` are set to.
-    sizes: Option<Sizes>,
+    sizes: Option<SizeSweep>,
 }
 
 impl<'a> CheckRequest<'a> {
@@ -215,7 +215,7 @@ impl<'a> CheckRequest<'a> {
 struct CommandHost<'a> {
     request: &'a CheckRequest<'a>,
     session: &'a mut Session,
-    show_progress: Box<dyn FnMut(Progress)>,
+    show_progress: Box<dyn FnMut(SearchProgress)>,
     backend: SearchBackend,
 }
 
@@ -234,19 +234,19 @@ impl<'a> CommandHost<'a> {
     }
 }
 
-impl Watcher for CommandHost<'_> {
-    fn progress(&mut self, progress: Progress) {
+impl CaseWatcher for CommandHost<'_> {
+    fn progress(&mut self, progress: SearchProgress) {
         (self.show_progress)(progress);
     }
 
-    fn counterexample(&mut self, answer: &Answer, valuation: &str, read: &Read) {
-        let (program, analysis) = readable(read, valuation);
+    fn counterexample(&mut self, answer: &ProblemAnswer, valuation: &str, read: &ReadResult) {
+        let (program, analysis) = expect_program(read, valuation);
         let mut options = self.request.program.clone();
         options.reading.valuation = Some(valuation.to_string());
 
         let files = options.names();
         let shell_words = options.shell_words();
-        let case = Case::new(
+        let case = CheckCase::new(
             self.request.command,
             [&files, &shell_words],
             &read.sources,
@@ -264,22 +264,22 @@ impl Host for CommandHost<'_> {
         problem: &Problem<'_>,
         plan: Plan,
         budget: &Budget,
-    ) -> Result<Answer, Error> {
+    ) -> Result<ProblemAnswer, Error> {
         let CommandHost { request, session, show_progress, backend } = self;
         let checkpoints = session.output().checkpoints.clone();
 
         let files = request.program.names();
         let shell_words = request.program.shell_words();
-        let on_interim = &mut |answer: &Answer| {
+        let on_interim = &mut |answer: &ProblemAnswer| {
             let program = (&model.program, &model.analysis);
             let case =
-                Case::new(request.command, [&files, &shell_words], &model.sources, program, answer);
+                CheckCase::new(request.command, [&files, &shell_words], &model.sources, program, answer);
             // One size that holds says nothing about the rest of a range.
             if request.sizes.is_none() || !case.is_verified() {
                 set_fallback(request, &case, session);
             }
         };
-        let context = Context {
+        let context = SchedulerContext {
             budget,
             storage: backend.storage(),
             watch: show_progress,
@@ -300,8 +300,8 @@ impl Host for CommandHost<'_> {
 
         if let Some(checkpoints) = &checkpoints {
             // Keep the file if the same command could get further with greater limits.
-            if budget.check().is_err() || answer.as_ref().is_ok_and(Answer::needs_greater_limits) {
-                checkpoints.note_cut();
+            if budget.check().is_err() || answer.as_ref().is_ok_and(ProblemAnswer::needs_greater_limits) {
+                checkpoints.mark_incomplete();
             }
             let warning = checkpoint_options.close(checkpoints)?;
             session.report_without_span(warning.as_slice());

@@ -7,15 +7,15 @@ use crate::session::format::FormatOptions;
 use crate::session::limits::RunLimitOptions;
 use crate::session::options::{FaultOptions, ProgramOptions, SourceOptions, collect_errors};
 use conform::json::ConformObject;
-use conform::log::Log;
-use conform::question::{Conformance, Failure, conform, violation_in_order};
+use conform::log::ParsedLog;
+use conform::question::{Conformance, ConformFailure, conform, violation_in_order};
 use conform::view::{ConformCase, document};
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::escape;
 use dedalus::program::{Program, Property};
-use dedalus::syntax::load::{Input, read_text};
+use dedalus::syntax::load::{SourceInput, read_text};
 use report::document::Document;
-use semantics::log::{LoggedStep, Options};
+use semantics::log::{LoggedStep, LogGuarantees};
 use serde::Serialize;
 use std::ffi::OsString;
 use verify::read::Model;
@@ -23,7 +23,7 @@ use verify::statistics::SearchStatistics;
 use watershed::Error;
 use watershed::error::both;
 use watershed::json::{DiagnosticObject, Statistics};
-use watershed::load::Subject;
+use watershed::load::LoadedProgram;
 
 /// The arguments of `watershed conform`.
 #[derive(Debug, clap::Args)]
@@ -87,9 +87,9 @@ pub fn run(arguments: &ConformArguments, session: &mut Session) -> Result<Exit, 
     options.reading.symbols = log.symbols();
     let Model { program, sources, .. } = &load_program(&options, session)?;
     let steps = log.steps(program).map_err(|errors| Error::new(&log.sources, errors))?;
-    session.report_without_span(log.emptiness().as_slice());
+    session.report_without_span(log.warning_if_empty().as_slice());
 
-    let log_options = Options {
+    let log_options = LogGuarantees {
         ordered: arguments.ordered,
         complete: arguments.complete,
         has_inputs: log.has_inputs(),
@@ -123,10 +123,10 @@ pub fn run(arguments: &ConformArguments, session: &mut Session) -> Result<Exit, 
 }
 
 fn load_program(options: &ProgramOptions, session: &mut Session) -> Result<Model, Error> {
-    let mut subject = Subject::closed(session.checker(options).read()?)?;
+    let mut subject = LoadedProgram::closed(session.checker(options).read()?)?;
     // The log can refer to a relation that no rule reads, such as a reply to a client.
     subject.warnings.retain(|warning| warning.code != codes::UNREAD_HEAD);
-    session.accept(subject)?.runnable()
+    session.accept(subject)?.into_runnable_model()
 }
 
 /// Returns the warning for an accepted log that would violate `property` with `--ordered`.
@@ -184,7 +184,7 @@ impl CommandAnswer for ConformCase<'_> {
 }
 
 /// Returns the diagnostic for a rule that fails, with what `replay` needs to repeat the error.
-fn failure_diagnostic(failure: &Failure, steps: &[LoggedStep], log_name: &str) -> Diagnostic {
+fn failure_diagnostic(failure: &ConformFailure, steps: &[LoggedStep], log_name: &str) -> Diagnostic {
     let mut diagnostic =
         watershed::error::runtime_error_diagnostic(&failure.program, &failure.report);
     if let Some(instance) = &failure.instance {
@@ -195,7 +195,7 @@ fn failure_diagnostic(failure: &Failure, steps: &[LoggedStep], log_name: &str) -
     }
     diagnostic.help(match failure.logged {
         Some(logged) => {
-            format!("the last step is that of line {} of {log_name}", steps[logged].line())
+            format!("the last step is that of line {} of {log_name}", steps[logged].last_line())
         }
         None => {
             format!("no run was found that explains {log_name}, and this error may be the reason")
@@ -204,9 +204,9 @@ fn failure_diagnostic(failure: &Failure, steps: &[LoggedStep], log_name: &str) -
 }
 
 /// Reads the log, reports its warnings, and returns it with the name of its file.
-fn read_log(argument: &OsString, session: &mut Session) -> Result<(String, Log), Error> {
-    let (name, text) = read_text(&Input::from_argument(argument))?;
-    let log = Log::read(&name, &text)?;
+fn read_log(argument: &OsString, session: &mut Session) -> Result<(String, ParsedLog), Error> {
+    let (name, text) = read_text(&SourceInput::from_argument(argument))?;
+    let log = ParsedLog::read(&name, &text)?;
     session.report(&log.sources, &log.warnings);
     Ok((name, log))
 }

@@ -13,15 +13,15 @@ use analysis::Analysis;
 use blazes::coordinate;
 use blazes::coordinate::answer::CoordinateCase;
 use blazes::coordinate::json::CoordinateObject;
-use blazes::coordinate::rewrite::{Plan, rewrite};
-use blazes::coordinate::{Answered, PlanResult, Prices, view};
+use blazes::coordinate::rewrite::{CoordinationPlan, rewrite};
+use blazes::coordinate::{CoordinateAnswer, PlanResult, Prices, view};
 use blazes::keywords::CoordinateVerdict;
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::{Program, resolve, unsupported};
 use dedalus::schedule::parse::parse_fact;
 use dedalus::source::SourceMap;
 use dedalus::syntax::ast::Ast;
-use dedalus::syntax::load::{Input, read_text};
+use dedalus::syntax::load::{SourceInput, read_text};
 use report::document::{Document, Headline};
 use semantics::budget::Bound;
 use serde::Serialize;
@@ -31,8 +31,8 @@ use verify::read::{Model, read_trees};
 use verify::statistics::SearchStatistics;
 use watershed::Error;
 use watershed::json::{DiagnosticObject, Statistics};
-use watershed::limits::Limits;
-use watershed::load::Subject;
+use watershed::limits::CheckerLimits;
+use watershed::load::LoadedProgram;
 
 /// The arguments of `watershed coordinate`.
 #[derive(Debug, clap::Args)]
@@ -75,16 +75,16 @@ pub fn run(arguments: &CoordinateArguments, session: &mut Session) -> Result<Exi
 
     session.unsupported = Some(&unsupported::COORDINATE);
     let resolve_options =
-        resolve::Options { faults, ..session.resolve_options(&arguments.program) };
+        resolve::ResolveOptions { faults, ..session.resolve_options(&arguments.program) };
     let (read, trees) = read_trees(&arguments.program.inputs(), &resolve_options);
-    let model = session.accept(Subject::closed(read)?)?.runnable()?;
+    let model = session.accept(LoadedProgram::closed(read)?)?.into_runnable_model()?;
     let Model { sources, program, analysis } = &model;
     let aims = parse_aims(&arguments.aim, program)?;
 
-    let options = limits.instance();
+    let options = limits.search_options();
     let mut progress = session.progress();
     let answered = if arguments.full {
-        coordinate::as_it_is(program, analysis, &budget, options, &mut progress)
+        coordinate::check_without_plan(program, analysis, &budget, options, &mut progress)
     } else {
         let goal = (prices, aims.as_slice());
         coordinate::coordinate(program, analysis, &trees, goal, &budget, options, &mut progress)
@@ -93,7 +93,7 @@ pub fn run(arguments: &CoordinateArguments, session: &mut Session) -> Result<Exi
 
     let needs_coordination = !matches!(answered.outcome, PlanResult::Unneeded);
     let full = if arguments.full || (needs_coordination && budget.check().is_ok()) {
-        coordinate::full(program, analysis, &trees, &budget, options, &mut progress)
+        coordinate::check_full_rewrite(program, analysis, &trees, &budget, options, &mut progress)
     } else {
         None
     };
@@ -115,12 +115,12 @@ pub fn run(arguments: &CoordinateArguments, session: &mut Session) -> Result<Exi
         prices,
         answered: &answered,
         full: full.as_ref(),
-        limits: coordinate::Limits::default(),
+        robustness: coordinate::PlanRobustness::default(),
         wants_full: arguments.full,
         unchanged: &unchanged,
     };
     if let Some(chosen) = case.chosen() {
-        case.limits = coordinate::limits(program, &chosen.trial, &budget, options);
+        case.robustness = coordinate::check_robustness(program, &chosen.trial, &budget, options);
     }
     Ok(conclude(arguments, &CoordinateAnswer { case, analysis }, session))
 }
@@ -131,7 +131,7 @@ fn conclude(
     answer: &CoordinateAnswer<'_>,
     session: &mut Session,
 ) -> Exit {
-    if let Some(loss) = coordinate::answer::loss(&answer.case) {
+    if let Some(loss) = coordinate::answer::loss_warning(&answer.case) {
         let warning = Diagnostic::new(codes::PLAN_LOSES_TOLERANCE, loss)
             .help("`--omissions 1` looks for a plan that survives it");
         session.report_without_span(&[warning]);
@@ -150,20 +150,20 @@ fn uncoordinated_text(
     options: &ProgramOptions,
     model: &Model,
     trees: &[Ast],
-    answered: &Answered,
+    answered: &CoordinateAnswer,
 ) -> String {
     let overrides_declarations = options.reading.nodes.is_some() || options.compare.is_some();
     let texts: Vec<&String> = model.sources.files().map(|(_, file)| &file.text).collect();
     match texts[..] {
         [text] if !overrides_declarations => text.clone(),
-        _ => rewrite(&model.program, trees, &answered.channels, &Plan::Nothing).text,
+        _ => rewrite(&model.program, trees, &answered.channels, &CoordinationPlan::Nothing).text,
     }
 }
 
 /// Parses the options. The error names all that are invalid.
 fn parse_options(
     arguments: &CoordinateArguments,
-) -> Result<(Limits, Prices, resolve::Faults), Error> {
+) -> Result<(CheckerLimits, Prices, resolve::FaultOptions), Error> {
     let mut errors = Vec::new();
     let limits = arguments.limits.parse(&mut errors);
 
@@ -178,7 +178,7 @@ fn parse_options(
         Ok(faults) => faults,
         Err(fault_errors) => {
             errors.extend(fault_errors);
-            resolve::Faults::default()
+            resolve::FaultOptions::default()
         }
     };
     arguments.program.reading.reject_replaced_facts("coordinate", &mut errors);
@@ -251,7 +251,7 @@ impl CommandAnswer for CoordinateAnswer<'_> {
 }
 
 fn read_prices(path: &Path) -> Result<Prices, Box<Diagnostic>> {
-    let (_, text) = read_text(&Input::Path(path.to_path_buf()))?;
+    let (_, text) = read_text(&SourceInput::Path(path.to_path_buf()))?;
     toml::from_str(&text).map_err(|error| {
         let message = format!("`{}`: {}", path.display(), error.message());
         let help =

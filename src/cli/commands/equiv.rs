@@ -15,7 +15,7 @@ use std::path::Path;
 use verify::read::Model;
 use verify::statistics::SearchStatistics;
 use watershed::Error;
-use watershed::equiv::question::{Comparison, NotComparable, align, compare};
+use watershed::equiv::question::{OutcomeComparison, NotComparable, align_outputs, compare};
 use watershed::equiv::{EquivCase, view};
 use watershed::error::both;
 use watershed::json::{DiagnosticObject, EquivObject, Statistics};
@@ -56,9 +56,9 @@ pub fn run(arguments: &EquivArguments, session: &mut Session) -> Result<Exit, Er
 
     let [first, second] = programs.each_ref().map(|program| session.load_instance(program));
     let mut sides: [Model; 2] = both(first, second)?.into();
-    align(&mut sides).map_err(|why| not_comparable(&why))?;
+    align_outputs(&mut sides).map_err(|why| not_comparable(&why))?;
 
-    let compared = compare(&sides, &budget, limits.instance(), &mut session.progress());
+    let compared = compare(&sides, &budget, limits.search_options(), &mut session.progress());
     let compared = compared.map_err(|(side, error)| {
         Error::failing_rule(&sides[side].sources, &sides[side].program, &error)
     })?;
@@ -92,9 +92,9 @@ fn not_comparable(why: &NotComparable) -> Diagnostic {
 impl CommandAnswer for EquivCase {
     fn exit(&self) -> Exit {
         match self.compared.comparison {
-            Comparison::Same => Exit::Yes,
-            Comparison::Different(_) => Exit::No,
-            Comparison::Open(bound) => Exit::at_limit(bound),
+            OutcomeComparison::Same => Exit::Yes,
+            OutcomeComparison::Different(_) => Exit::No,
+            OutcomeComparison::Open(bound) => Exit::at_limit(bound),
         }
     }
 

@@ -12,7 +12,7 @@ use std::ffi::OsString;
 use std::path::PathBuf;
 use verify::read::{Model, read_trees};
 use watershed::Error;
-use watershed::load::Subject;
+use watershed::load::LoadedProgram;
 
 /// The arguments of `watershed expand`.
 #[derive(Debug, Clone, clap::Args)]
@@ -42,7 +42,7 @@ pub fn run(arguments: &ExpandArguments, session: &mut Session) -> Result<Exit, E
     let options = ProgramOptions { files, compare: None, reading };
     let (read, trees) = read_trees(&options.inputs(), &options.resolve_options());
     // Unknown inputs are printed as they are.
-    let Subject { model: Model { sources, program, .. }, warnings, .. } = Subject::new(read)?;
+    let LoadedProgram { model: Model { sources, program, .. }, warnings, .. } = LoadedProgram::new(read)?;
 
     // This command prints only the warnings that `--deny` turns into failures.
     let denied: Vec<_> =
@@ -60,7 +60,7 @@ fn plain_items(program: &Program, trees: &[Ast]) -> Vec<Item> {
     let is_input =
         |name: &str| program.relation_named(name).is_some_and(|id| program.relation(id).is_edb());
     let mut items = Vec::from_iter(output_declaration(program, trees));
-    items.extend(promises::written_out(trees, is_input));
+    items.extend(promises::desugared_items(trees, is_input));
     items.retain(|item| !matches!(item.kind, ItemKind::Include(_)));
 
     // A key keeps a deduced relation local to each node. The plain program lacks that key, so the
@@ -84,7 +84,7 @@ fn output_declaration(program: &Program, trees: &[Ast]) -> Option<Item> {
     let has_helpers = program.properties.iter().any(|property| property.promise.is_some())
         || trees.iter().any(|tree| !tree.helpers.is_empty());
     let has_inferred_outputs =
-        !program.outputs_declared && program.asks_for_outcome() && !program.outputs.is_empty();
+        !program.outputs_declared && program.asks_for_confluence() && !program.outputs.is_empty();
     if !has_helpers || !has_inferred_outputs {
         return None;
     }
@@ -95,5 +95,5 @@ fn output_declaration(program: &Program, trees: &[Ast]) -> Option<Item> {
     });
     let span = program.relation(program.outputs[0]).span;
     let kind = ItemKind::Declaration(Declaration::Output(names.collect()));
-    Some(Item { kind, span, leading: Vec::new(), trailing: Vec::new(), spaced: false })
+    Some(Item { kind, span, leading: Vec::new(), trailing: Vec::new(), follows_empty_line: false })
 }

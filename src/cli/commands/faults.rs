@@ -20,20 +20,20 @@ use ldfi::json::FaultsObject;
 use ldfi::json::why::WhyObject;
 use ldfi::keywords::RoundsRun;
 use ldfi::view::FaultsCase;
-use ldfi::why::{Why, why};
+use ldfi::why::{RoundsExplanation, why};
 use ldfi::{
-    Answer, CrashMode, FaultSet, MAX_LINEAGE_RUNS, Question, Specification, Sweep, Verdict,
+    FaultsAnswer, CrashMode, FaultSet, MAX_LINEAGE_RUNS, FaultsQuestion, Specification, Sweep, LdfiVerdict,
     VerdictRule, investigate, sweep, view,
 };
 use report::document::Document;
-use report::formats::Drawable;
+use report::formats::DrawableRuns;
 use semantics::budget::Budget;
 use serde::Serialize;
 use verify::read::Model;
 use watershed::Error;
 use watershed::error::no_nodes;
 use watershed::json::{DiagnosticObject, Statistics};
-use watershed::load::Subject;
+use watershed::load::LoadedProgram;
 
 const DEFAULT_EOT: u64 = 3;
 const DEFAULT_EFF: u64 = 2;
@@ -133,9 +133,9 @@ pub fn run(arguments: &FaultsArguments, session: &mut Session) -> Result<Exit, E
         VerdictOption::Invariant => VerdictRule::Invariant,
         VerdictOption::Baseline => VerdictRule::Baseline,
     };
-    let most = if arguments.all { limits.instance().max_models } else { 1 };
-    let question = Question { specification, rule, most, max_lineage_runs: MAX_LINEAGE_RUNS };
-    let runtime_error = |failure: &ldfi::Failure| {
+    let most = if arguments.all { limits.search_options().max_models } else { 1 };
+    let question = FaultsQuestion { specification, rule, max_counterexamples: most, max_lineage_runs: MAX_LINEAGE_RUNS };
+    let runtime_error = |failure: &ldfi::FailedRun| {
         Error::new(&sources, [diagnostics::runtime_error(&program, failure)])
     };
     let (question, answer, sweep) = if arguments.sweep {
@@ -170,7 +170,7 @@ fn load(arguments: &FaultsArguments, session: &mut Session) -> Result<Model, Err
 
     let mut checker = session.checker(&arguments.program.options());
     checker.options.synchronous = true;
-    let model = session.accept(Subject::closed(checker.read()?)?)?.model;
+    let model = session.accept(LoadedProgram::closed(checker.read()?)?)?.model;
 
     let program = &model.program;
     let mut problems = Vec::new();
@@ -222,8 +222,8 @@ struct FaultsAnswer {
     files: Vec<String>,
     sources: SourceMap,
     program: Program,
-    question: Question,
-    answer: Answer,
+    question: FaultsQuestion,
+    answer: FaultsAnswer,
     sweep: Option<Sweep>,
     why: Option<FactExplanation>,
 }
@@ -233,15 +233,15 @@ struct FactExplanation {
     fact: String,
     /// The name of the run in the report: `failure-free` or `counterexample`.
     run: RoundsRun,
-    why: Why,
+    why: RoundsExplanation,
 }
 
 /// Explains a fact in a counterexample that loses it, or else in the failure-free run. Returns
 /// `None` if there is no run or no time.
 fn explain(
     program: &Program,
-    question: &Question,
-    answer: &Answer,
+    question: &FaultsQuestion,
+    answer: &FaultsAnswer,
     fact: Fact,
     budget: &Budget,
     session: &mut Session,
@@ -252,7 +252,7 @@ fn explain(
     }
 
     let holds_without_faults = failure_free.outcome.contains(&fact);
-    let is_post = Some(fact.relation) == answer.judgement.post;
+    let is_post = Some(fact.relation) == answer.criteria.post;
     let counterexample = answer.counterexamples.iter().find(|candidate| {
         let is_missing_post = is_post && candidate.lost.contains(&fact.values);
         let disappears = holds_without_faults && !candidate.run.outcome.contains(&fact);
@@ -278,18 +278,18 @@ fn explain(
 }
 
 /// Returns the first `post` tuple that a counterexample loses.
-fn first_lost_fact(answer: &Answer) -> Option<Fact> {
+fn first_lost_fact(answer: &FaultsAnswer) -> Option<Fact> {
     let values = answer.counterexamples.first()?.lost.first()?.clone();
-    Some(Fact { relation: answer.judgement.post?, values })
+    Some(Fact { relation: answer.criteria.post?, values })
 }
 
 impl CommandAnswer for FaultsAnswer {
     fn exit(&self) -> Exit {
         match self.answer.verdict {
-            Verdict::Certified => Exit::Yes,
-            Verdict::Counterexample => Exit::No,
-            Verdict::Inconclusive(bound) => Exit::at_limit(bound),
-            Verdict::Vacuous => Exit::Inconclusive,
+            LdfiVerdict::Certified => Exit::Yes,
+            LdfiVerdict::Counterexample => Exit::No,
+            LdfiVerdict::Inconclusive(bound) => Exit::at_limit(bound),
+            LdfiVerdict::Vacuous => Exit::Inconclusive,
         }
     }
 
@@ -318,9 +318,9 @@ impl CommandAnswer for FaultsAnswer {
         FaultsObject { why, ..object.with_sweep(sweep.as_ref()) }
     }
 
-    fn runs(&self) -> Option<Drawable<'_>> {
+    fn runs(&self) -> Option<DrawableRuns<'_>> {
         let runs = view::runs(&self.program, &self.question, &self.answer);
-        Some(Drawable::Rounds(&self.program, runs))
+        Some(DrawableRuns::Rounds(&self.program, runs))
     }
 
     fn sources(&self) -> Option<&SourceMap> {

@@ -9,10 +9,10 @@ use crate::session::format::GraphOptions;
 use crate::session::limits::LimitOptions;
 use blazes::flow::dot::to_dot;
 use blazes::flow::json::FlowObject;
-use blazes::flow::question::{Described, Examined, Read, Verdict, examine, read};
+use blazes::flow::question::{DescribedGraph, FlowAnswer, LoadedFlow, AnomalyVerdict, examine, read};
 use blazes::flow::view;
 use dedalus::source::SourceMap;
-use dedalus::syntax::load::Input;
+use dedalus::syntax::load::SourceInput;
 use report::document::Document;
 use serde::Serialize;
 use std::ffi::OsString;
@@ -43,23 +43,23 @@ const DEFAULT_MAX_TRANSITIONS: usize = 1 << 21;
 
 /// Runs `watershed flow`.
 pub fn run(arguments: &FlowArguments, session: &mut Session) -> Result<Exit, Error> {
-    let input = Input::from_argument(&arguments.file);
+    let input = SourceInput::from_argument(&arguments.file);
     let mut limits = arguments.limits.limits()?;
     limits.max_transitions.get_or_insert(DEFAULT_MAX_TRANSITIONS);
     let budget = session.budget(&limits);
 
-    let Read { sources, described, diagnostics } = read(&input, &arguments.include);
+    let LoadedFlow { sources, described, diagnostics } = read(&input, &arguments.include);
     let Some(described) = described else { return Err(Error::new(&sources, diagnostics)) };
     session.report(&sources, &diagnostics);
 
-    let plan = Plan::CHECK.without_proofs().searching(limits.instance());
+    let plan = Plan::CHECK.without_proofs().with_search_options(limits.search_options());
     let examined = examine(&described, &budget, plan, &mut session.progress());
     let examined = match (examined, &described) {
         (Ok(examined), _) => examined,
-        (Err(error), Described::Derived(white_box)) => {
+        (Err(error), DescribedGraph::Derived(white_box)) => {
             return Err(Error::failing_rule(&sources, &white_box.program, &error));
         }
-        (Err(_), Described::Annotated(_)) => {
+        (Err(_), DescribedGraph::Annotated(_)) => {
             unreachable!("internal error: a rule fails in a graph without rules")
         }
     };
@@ -74,17 +74,17 @@ pub fn run(arguments: &FlowArguments, session: &mut Session) -> Result<Exit, Err
 struct FlowAnswer {
     files: Vec<String>,
     sources: SourceMap,
-    described: Described,
-    examined: Examined,
+    described: DescribedGraph,
+    examined: FlowAnswer,
     is_verbose: bool,
 }
 
 impl CommandAnswer for FlowAnswer {
     fn exit(&self) -> Exit {
         match self.examined.verdict() {
-            Verdict::NoAnomaly => Exit::Yes,
-            Verdict::Anomaly => Exit::No,
-            Verdict::Inconclusive(bound) => Exit::at_limit(bound),
+            AnomalyVerdict::NoAnomaly => Exit::Yes,
+            AnomalyVerdict::Anomaly => Exit::No,
+            AnomalyVerdict::Inconclusive(bound) => Exit::at_limit(bound),
         }
     }
 
@@ -107,6 +107,6 @@ impl CommandAnswer for FlowAnswer {
     }
 
     fn graph(&self) -> Option<String> {
-        Some(to_dot(self.described.graph(), &self.examined.answer.labelling))
+        Some(to_dot(self.described.graph(), &self.examined.analysis.labelling))
     }
 }

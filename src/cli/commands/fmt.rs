@@ -6,7 +6,7 @@ use crate::session::Session;
 use crate::session::limits::ResourceOptions;
 use clap::Args;
 use dedalus::escape;
-use dedalus::syntax::load::{Input, load_alone};
+use dedalus::syntax::load::{SourceInput, load_alone};
 use std::ffi::OsString;
 use std::path::Path;
 use watershed::Error;
@@ -37,7 +37,7 @@ pub fn run(arguments: &FmtArguments, session: &mut Session) -> Result<Exit, Erro
     let mut has_unformatted = false;
     let mut has_error = false;
     for argument in &arguments.files {
-        let loaded = load_alone(&Input::from_argument(argument));
+        let loaded = load_alone(&SourceInput::from_argument(argument));
         session.report(&loaded.sources, &loaded.diagnostics);
         let (Some((_, file)), Some(formatted)) =
             (loaded.sources.files().next(), loaded.formatted())

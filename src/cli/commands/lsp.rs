@@ -6,7 +6,7 @@ use crate::session::limits::ResourceOptions;
 use clap::Args;
 use dedalus::diagnostic::{Diagnostic, codes};
 use lsp::worker;
-use lsp::worker::Worker;
+use lsp::worker::AnalysisWorker;
 use std::io::{BufReader, IsTerminal as _};
 use watershed::Error;
 
@@ -62,7 +62,7 @@ pub fn run(arguments: &LspArguments, session: &mut Session) -> Result<Exit, Erro
     let io_error =
         |error| Diagnostic::new(codes::CANNOT_WRITE, format!("cannot answer the editor: {error}"));
     let executable = std::env::current_exe().map_err(io_error)?;
-    let worker = Worker { executable, timeout, max_memory };
+    let worker = AnalysisWorker { executable, timeout, max_memory };
     let input = Box::new(BufReader::new(std::io::stdin()));
     let ended_cleanly =
         lsp::server::serve(input, &mut std::io::stdout(), worker).map_err(io_error)?;

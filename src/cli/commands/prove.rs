@@ -10,7 +10,7 @@ use crate::session::limits::LimitOptions;
 use crate::session::options::{FaultOptions, ProgramOptions, read_file_argument};
 use dedalus::source::SourceMap;
 use report::document::Document;
-use report::formats::Drawable;
+use report::formats::DrawableRuns;
 use semantics::budget::{Bound, Budget};
 use serde::Serialize;
 use std::path::{Path, PathBuf};
@@ -18,9 +18,9 @@ use verify::read::Model;
 use verify::statistics::SearchStatistics;
 use verify::{Problem, Verdict};
 use watershed::json::{DiagnosticObject, ProofObject, RecheckObject, Statistics};
-use watershed::prove::proof::Proof;
-use watershed::prove::question::Found;
-use watershed::prove::recheck::{Objection, recheck};
+use watershed::prove::proof::ProveCase;
+use watershed::prove::question::ProveResult;
+use watershed::prove::recheck::{CertificateObjection, recheck};
 use watershed::prove::view;
 use watershed::prove::view::obstacles;
 use watershed::view::runs;
@@ -90,10 +90,10 @@ pub fn run(arguments: &ProveArguments, session: &mut Session) -> Result<Exit, Er
     session.report(sources, &obstacles::warnings(&problem));
 
     let valuation = checker.valuation.as_deref();
-    let on_interim = &mut |found: &Found| {
+    let on_interim = &mut |found: &ProveResult| {
         let shell_words = &replay_arguments(&options, found);
         let proof =
-            Proof { files: &names, shell_words, valuation, sources, program, analysis, found };
+            ProveCase { files: &names, shell_words, valuation, sources, program, analysis, found };
         match found.cut {
             Some(bound) => session.set_partial_fallback(&proof, bound),
             // Exit code 0 promises that the certificate was written.
@@ -105,14 +105,14 @@ pub fn run(arguments: &ProveArguments, session: &mut Session) -> Result<Exit, Er
 
     let shell_words = &replay_arguments(&options, &found);
     let proof =
-        Proof { files: &names, shell_words, valuation, sources, program, analysis, found: &found };
+        ProveCase { files: &names, shell_words, valuation, sources, program, analysis, found: &found };
     write_files(arguments, &proof, session);
     session.report(sources, &proof.warnings(&budget));
     Ok(session.print_answer(&proof))
 }
 
 /// Writes the files for `--witness` and `--certificate`.
-fn write_files(arguments: &ProveArguments, proof: &Proof<'_>, session: &mut Session) {
+fn write_files(arguments: &ProveArguments, proof: &ProveCase<'_>, session: &mut Session) {
     if let Some(path) = &arguments.witness {
         let case = proof.case();
         session.report(proof.sources, missing_run_warning(&case).as_slice());
@@ -147,8 +147,8 @@ fn recheck_certificate(
 
     let exit = match result {
         Ok(_) => Exit::Yes,
-        Err(Objection::Refused(_)) => Exit::No,
-        Err(Objection::Inconclusive(bound)) => Exit::at_limit(bound),
+        Err(CertificateObjection::Refused(_)) => Exit::No,
+        Err(CertificateObjection::Inconclusive(bound)) => Exit::at_limit(bound),
     };
     let object = RecheckObject::new(program_files, &model.program, &model.sources, result);
     Ok(session.print_answer(&RecheckAnswer { object, exit }))
@@ -156,7 +156,7 @@ fn recheck_certificate(
 
 /// Returns the arguments that pass the program to another command, with the instance that refutes
 /// it if there is one.
-fn replay_arguments(program: &ProgramOptions, found: &Found) -> Vec<String> {
+fn replay_arguments(program: &ProgramOptions, found: &ProveResult) -> Vec<String> {
     let mut program = program.clone();
     if let Some((refuting, _)) = found.refuting() {
         program.reading.instance = Some(refuting.text.clone());
@@ -184,13 +184,13 @@ impl CommandAnswer for RecheckAnswer {
     }
 }
 
-impl CommandAnswer for Proof<'_> {
+impl CommandAnswer for ProveCase<'_> {
     fn exit(&self) -> Exit {
         let found = self.found;
         let reached_limits = [
             found.cut,
-            found.own.known.bound(),
-            found.others.small.as_ref().and_then(|small| small.bound),
+            found.own_answer.known.bound(),
+            found.other_instances.small.as_ref().and_then(|small| small.bound),
         ];
         match self.verdict() {
             Verdict::Confluent | Verdict::Holds => Exit::Yes,
@@ -210,8 +210,8 @@ impl CommandAnswer for Proof<'_> {
         ProofObject::new(self, diagnostics, statistics)
     }
 
-    fn runs(&self) -> Option<Drawable<'_>> {
-        Some(Drawable::Runs(runs::of_case(&self.case())))
+    fn runs(&self) -> Option<DrawableRuns<'_>> {
+        Some(DrawableRuns::Runs(runs::case_traces(&self.case())))
     }
 
     fn sources(&self) -> Option<&SourceMap> {
@@ -219,6 +219,6 @@ impl CommandAnswer for Proof<'_> {
     }
 
     fn search_statistics(&self) -> SearchStatistics {
-        Proof::search_statistics(self)
+        ProveCase::search_statistics(self)
     }
 }

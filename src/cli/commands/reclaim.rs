@@ -10,7 +10,7 @@ use crate::session::options::{ProgramOptions, parse_count};
 use dedalus::program::unsupported;
 use edelweiss::json::ReclaimObject;
 use edelweiss::keywords::ReclaimVerdict;
-use edelweiss::question::{Options, reclaim};
+use edelweiss::question::{ReclaimOptions, reclaim};
 use edelweiss::view;
 use edelweiss::view::ReclaimCase;
 use report::document::{Document, Headline};
@@ -19,7 +19,7 @@ use std::path::PathBuf;
 use verify::read::{Model, read_trees};
 use watershed::Error;
 use watershed::json::{DiagnosticObject, Statistics};
-use watershed::load::Subject;
+use watershed::load::LoadedProgram;
 
 /// The arguments of `watershed reclaim`.
 #[derive(Debug, clap::Args)]
@@ -67,9 +67,9 @@ pub fn run(arguments: &ReclaimArguments, session: &mut Session) -> Result<Exit, 
     let (read, trees) =
         read_trees(&arguments.program.inputs(), &session.resolve_options(&arguments.program));
     let Model { sources, program, analysis } =
-        session.accept(Subject::closed(read)?)?.runnable()?;
+        session.accept(LoadedProgram::closed(read)?)?.into_runnable_model()?;
 
-    let options = Options { faults, instance: limits.instance(), mutation: None };
+    let options = ReclaimOptions { faults, instance: limits.search_options(), mutation: None };
     let answer = reclaim(&program, &analysis, &trees, options, &budget, &mut session.progress());
     let answer = answer.map_err(|error| Error::failing_rule(&sources, &program, &error))?;
 

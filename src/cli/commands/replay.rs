@@ -14,12 +14,12 @@ use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::{Program, Property, PropertyKind};
 use dedalus::schedule::Schedule;
 use dedalus::source::SourceMap;
-use dedalus::syntax::load::{Input, read_text};
+use dedalus::syntax::load::{SourceInput, read_text};
 use itertools::Itertools as _;
-use report::document::{Document, Headline, Row, Text};
-use report::formats::Drawable;
+use report::document::{Document, Headline, LabeledRow, Text};
+use report::formats::DrawableRuns;
 use report::style::Tone;
-use report::words::{listed, shown};
+use report::words::{listed, show_facts};
 use semantics::budget::{Bound, Budget};
 use semantics::divergence::check_faults;
 use semantics::replay::{ClaimError, LassoRun, check_claim};
@@ -29,14 +29,14 @@ use std::path::Path;
 use verify::read::Model;
 use watershed::json::{DiagnosticObject, ReplayObject, ReplayedRun, Statistics, nodes, outputs};
 use watershed::keywords::ReplayVerdict;
-use watershed::replay::{Replayed, Stop, alone, read_schedule, stop};
+use watershed::replay::{ReplayedSchedule, ReplayStop, replay_without_claim, read_schedule, stop_reason};
 use watershed::view::advice;
-use watershed::view::runs::{Requested, document};
+use watershed::view::runs::{RequestedRuns, document};
 use watershed::{Error, Run, view};
 use witness::file;
-use witness::file::restrictions::Restrictions;
-use witness::file::{ClaimedWitness, Claims, check_claimed_violation, read};
-use witness::trace::{Recorded, Subject};
+use witness::file::restrictions::WitnessRestrictions;
+use witness::file::{ClaimedWitness, WitnessClaims, check_claimed_violation, read};
+use witness::trace::{RecordedRun, TraceSubject};
 
 /// The maximum number of claims that the headline lists.
 const MAX_LISTED: usize = 4;
@@ -58,7 +58,7 @@ pub struct ReplayArguments {
 /// The argument of `--schedule`.
 enum ReplayInput {
     /// A witness file, which claims what each of its schedules shows.
-    Claims(Claims),
+    Claims(WitnessClaims),
     /// A bare schedule.
     Schedule(Schedule),
 }
@@ -73,14 +73,14 @@ pub fn run(arguments: &ReplayArguments, session: &mut Session) -> Result<Exit, E
     let input = read_input(arguments, &mut model.program, session)?;
     let replayed = match input {
         ReplayInput::Schedule(schedule) => {
-            alone(&model.program, &schedule, &budget).map(|replayed| vec![replayed])
+            replay_without_claim(&model.program, &schedule, &budget).map(|replayed| vec![replayed])
         }
         ReplayInput::Claims(claims) => replay_claims(&model.program, &claims, &budget),
     };
     let (runs, bound) = match replayed {
         Ok(runs) => (runs, None),
-        Err(Stop::Bound(bound)) => (Vec::new(), Some(bound)),
-        Err(Stop::Wrong(diagnostic)) => return Err(Error::new(&model.sources, [*diagnostic])),
+        Err(ReplayStop::Bound(bound)) => (Vec::new(), Some(bound)),
+        Err(ReplayStop::Wrong(diagnostic)) => return Err(Error::new(&model.sources, [*diagnostic])),
     };
 
     let failures: Vec<_> = runs.iter().filter_map(|run| run.failure.clone()).collect();
@@ -97,8 +97,8 @@ fn program_options(arguments: &ReplayArguments) -> ProgramOptions {
         return program;
     }
     // `read_input` reports a file that cannot be read.
-    let Ok((_, text)) = read_text(&Input::Path(path.to_path_buf())) else { return program };
-    let saved = file::given(&text);
+    let Ok((_, text)) = read_text(&SourceInput::Path(path.to_path_buf())) else { return program };
+    let saved = file::read_overrides(&text);
 
     let reading = &mut program.reading;
     if reading.instance.is_none() && reading.valuation.is_none() {
@@ -140,18 +140,18 @@ fn read_input(
     }
 
     // A witness file has a JSON object. Any other file has a schedule as text.
-    let (_, text) = read_text(&Input::from_argument(argument))?;
+    let (_, text) = read_text(&SourceInput::from_argument(argument))?;
     if !text.trim_start().starts_with('{') {
         return read_schedule(program, &name, &text).map(ReplayInput::Schedule);
     }
-    adopt_restrictions(&Restrictions::read(&text), &arguments.program.reading, program, session);
+    adopt_restrictions(&WitnessRestrictions::read(&text), &arguments.program.reading, program, session);
     Ok(ReplayInput::Claims(read(program, &name, &text)?))
 }
 
 /// Gives `program` the restrictions and the limits on faults under which the runs of a witness file
 /// were found, except where `options` override them.
 fn adopt_restrictions(
-    restrictions: &Restrictions,
+    restrictions: &WitnessRestrictions,
     options: &ReadingOptions,
     program: &mut Program,
     session: &mut Session,
@@ -175,10 +175,10 @@ fn adopt_restrictions(
 
 /// Warns if the runs of a witness file were found without restrictions that the program declares.
 fn dropped_restrictions_warning(
-    restrictions: &Restrictions,
+    restrictions: &WitnessRestrictions,
     program: &Program,
 ) -> Option<Diagnostic> {
-    let dropped = restrictions.ignored(program);
+    let dropped = restrictions.ignored_declarations(program);
     if dropped.is_empty() {
         return None;
     }
@@ -200,9 +200,9 @@ fn dropped_restrictions_warning(
 /// Replays all schedules of a witness file and checks what the file claims about them.
 fn replay_claims(
     program: &Program,
-    claims: &Claims,
+    claims: &WitnessClaims,
     budget: &Budget,
-) -> Result<Vec<Replayed>, Stop> {
+) -> Result<Vec<ReplayedSchedule>, ReplayStop> {
     let mut runs = Vec::new();
     if let Some(witness) = &claims.witness {
         runs.extend(replay_divergence(program, witness, budget)?);
@@ -218,7 +218,7 @@ fn replay_divergence(
     program: &Program,
     witness: &ClaimedWitness,
     budget: &Budget,
-) -> Result<Vec<Replayed>, Stop> {
+) -> Result<Vec<ReplayedSchedule>, ReplayStop> {
     let contested = &witness.fact;
     let name = program.show_fact(contested.node, &contested.fact);
     let span = program.relation(contested.fact.relation).span;
@@ -227,16 +227,16 @@ fn replay_divergence(
     for (holds, schedule) in &witness.schedules {
         let becomes = if *holds { "becomes" } else { "does not become" };
         let claim = format!("a fair run in which {name} {becomes} permanently true");
-        let replayed = alone(program, schedule, budget)?;
+        let replayed = replay_without_claim(program, schedule, budget)?;
         let result = check_faults(program, schedule)
             .and_then(|()| check_claim(program, schedule, contested, *holds, budget));
         let failure = match result {
             Ok(_) => None,
             Err(error) => {
-                Some(false_claim(program, &error)?.about(span, "the claim is about this"))
+                Some(false_claim(program, &error)?.or_at(span, "the claim is about this"))
             }
         };
-        runs.push(Replayed {
+        runs.push(ReplayedSchedule {
             claim,
             fact: Some(contested.clone()),
             property: None,
@@ -264,17 +264,17 @@ fn replay_violation(
     property: &Property,
     schedule: &Schedule,
     budget: &Budget,
-) -> Result<Replayed, Stop> {
+) -> Result<ReplayedSchedule, ReplayStop> {
     let verb = if property.kind == PropertyKind::Reachable { "shows" } else { "violates" };
     let claim = format!("a run that {verb} `{}`", program.show_property(property));
     let mut run =
-        Replayed { claim, property: None, failure: None, ..alone(program, schedule, budget)? };
+        ReplayedSchedule { claim, property: None, failure: None, ..replay_without_claim(program, schedule, budget)? };
 
     match check_claimed_violation(program, schedule, property, budget) {
         Ok(violation) => run.property = Some((*property, violation.at)),
         Err(error) => {
             let failure = false_claim(program, &error)?;
-            run.failure = Some(failure.about(property.span, "the claim is about this"));
+            run.failure = Some(failure.or_at(property.span, "the claim is about this"));
         }
     }
     Ok(run)
@@ -282,9 +282,9 @@ fn replay_violation(
 
 /// Returns the diagnostic for a claim that its run does not support. If a step could not be taken
 /// at all, the whole replay stops instead.
-fn false_claim(program: &Program, error: &ClaimError) -> Result<Diagnostic, Stop> {
+fn false_claim(program: &Program, error: &ClaimError) -> Result<Diagnostic, ReplayStop> {
     match error.impossible() {
-        Some(step) => Err(stop(program, step)),
+        Some(step) => Err(stop_reason(program, step)),
         None => Ok(error.diagnostic(program)),
     }
 }
@@ -293,7 +293,7 @@ fn false_claim(program: &Program, error: &ClaimError) -> Result<Diagnostic, Stop
 struct ReplayAnswer {
     files: Vec<String>,
     model: Model,
-    runs: Vec<Replayed>,
+    runs: Vec<ReplayedSchedule>,
     bound: Option<Bound>,
 }
 
@@ -311,51 +311,51 @@ impl ReplayAnswer {
     }
 
     /// Returns what each run shows, followed by the claims that failed.
-    fn rows(&self) -> Vec<Row> {
+    fn rows(&self) -> Vec<LabeledRow> {
         let program = &self.model.program;
         let mut rows = Vec::new();
         for run in &self.runs {
             if !run.violations.is_empty() {
-                rows.push(Row::new("violated", Text::facts(run.violations.clone())));
+                rows.push(LabeledRow::new("violated", Text::facts(run.violations.clone())));
             }
             if !run.reached.is_empty() {
                 let facts = view::facts(run.reached.clone(), "shows a `reachable` property");
-                rows.push(Row::new("reached", facts));
+                rows.push(LabeledRow::new("reached", facts));
             }
             if let Some(lasso) = &run.lasso {
-                let outcome = shown(program, &lasso.ultimate_model(program));
+                let outcome = show_facts(program, &lasso.ultimate_model(program));
                 let facts = view::facts(outcome, "permanently true at the end of this run");
-                rows.push(Row::new("outcome", facts));
+                rows.push(LabeledRow::new("outcome", facts));
             }
         }
 
         for failure in self.runs.iter().filter_map(|run| run.failure.as_ref()) {
-            rows.push(Row::new("failed", failure.message.as_str()));
+            rows.push(LabeledRow::new("failed", failure.message.as_str()));
         }
         rows.extend(view::network(program));
         rows
     }
 
     /// Returns the runs to show. Two runs about the same fact are compared in one trace.
-    fn subjects(&self) -> Vec<Subject<'_>> {
-        let have_same_fact = |a: &Replayed, b: &Replayed| a.fact.is_some() && a.fact == b.fact;
+    fn subjects(&self) -> Vec<TraceSubject<'_>> {
+        let have_same_fact = |a: &ReplayedSchedule, b: &ReplayedSchedule| a.fact.is_some() && a.fact == b.fact;
         let mut subjects = Vec::new();
         for group in self.runs.chunk_by(have_same_fact) {
             for pair in group.chunks(2) {
                 let runs: Vec<_> = pair.iter().map(|run| self.recorded(run)).collect();
-                subjects.push(Subject::new(&self.model.program, &self.model.sources, runs));
+                subjects.push(TraceSubject::new(&self.model.program, &self.model.sources, runs));
             }
         }
         subjects
     }
 
-    fn recorded<'a>(&self, run: &'a Replayed) -> Recorded<'a> {
+    fn recorded<'a>(&self, run: &'a ReplayedSchedule) -> RecordedRun<'a> {
         let stem_length = run.lasso.as_ref().map_or(run.records.len(), |lasso| lasso.stem);
-        Recorded {
+        RecordedRun {
             title: if self.runs.len() > 1 { run.claim.clone() } else { String::new() },
             fact: if self.all_claims_hold() { run.fact.as_ref() } else { None },
             property: run.property,
-            ..Recorded::new(&run.records, stem_length)
+            ..RecordedRun::new(&run.records, stem_length)
         }
     }
 }
@@ -370,7 +370,7 @@ impl CommandAnswer for ReplayAnswer {
     }
 
     fn document(&self, _: &Statistics) -> Document<'_> {
-        document(&Requested {
+        document(&RequestedRuns {
             rows: self.rows(),
             headline: self.headline(),
             runs: self.subjects(),
@@ -405,7 +405,7 @@ impl CommandAnswer for ReplayAnswer {
             return Headline::new(self.verdict(), Tone::Open, meaning);
         }
 
-        let describe = |run: &Replayed| match run.failure {
+        let describe = |run: &ReplayedSchedule| match run.failure {
             Some(_) => format!("not {}", run.claim),
             None => run.claim.clone(),
         };
@@ -414,8 +414,8 @@ impl CommandAnswer for ReplayAnswer {
         Headline::new(self.verdict(), tone, listed(&results, MAX_LISTED))
     }
 
-    fn runs(&self) -> Option<Drawable<'_>> {
-        Some(Drawable::Runs(self.subjects()))
+    fn runs(&self) -> Option<DrawableRuns<'_>> {
+        Some(DrawableRuns::Runs(self.subjects()))
     }
 
     fn sources(&self) -> Option<&SourceMap> {
@@ -423,7 +423,7 @@ impl CommandAnswer for ReplayAnswer {
     }
 }
 
-fn run_object(program: &Program, run: &Replayed) -> ReplayedRun {
+fn run_object(program: &Program, run: &ReplayedSchedule) -> ReplayedRun {
     let Run { stem, cycle, .. } =
         Run::new(program, &run.schedule, &run.records, run.schedule.stem.len());
     ReplayedRun {
@@ -434,7 +434,7 @@ fn run_object(program: &Program, run: &Replayed) -> ReplayedRun {
         ultimate_model: run
             .lasso
             .as_ref()
-            .map(|lasso| shown(program, &lasso.ultimate_model(program))),
+            .map(|lasso| show_facts(program, &lasso.ultimate_model(program))),
         violations: run.violations.clone(),
     }
 }

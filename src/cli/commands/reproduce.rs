@@ -13,12 +13,12 @@ use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::files;
 use dedalus::program::resolve::nearest;
 use dedalus::source::SourceMap;
-use dedalus::syntax::load::{Input, read_text};
+use dedalus::syntax::load::{SourceInput, read_text};
 use report::document::Document;
 use report::terminal;
 use reproduce::json::ReproduceObject;
-use reproduce::reproduced::Reproduced;
-use reproduce::{Artifact, Executable, Verdict, file_name, find, read, run_figure, run_rows, view};
+use reproduce::reproduced::ArtifactResults;
+use reproduce::{Artifact, Executable, ArtifactVerdict, artifact_file_name, find_artifacts, read_artifact, run_figure, run_rows, view};
 use serde::Serialize;
 use std::io::{self, Write as _};
 use std::path::{Path, PathBuf};
@@ -93,7 +93,7 @@ pub fn run(arguments: &ReproduceArguments, session: &mut Session) -> Result<Exit
         Diagnostic::new(codes::CANNOT_READ, message)
     })?;
     let tool = super::command();
-    let artifacts = load(&directory, &names, arguments, &answering(&tool))?;
+    let artifacts = load(&directory, &names, arguments, &row_commands(&tool))?;
     if arguments.list {
         return Ok(print_list(&artifacts, arguments.format, session));
     }
@@ -101,9 +101,9 @@ pub fn run(arguments: &ReproduceArguments, session: &mut Session) -> Result<Exit
     let interrupted = session.interrupted.clone();
     let executable = Executable {
         file: &file,
-        threaded: &commands_with_option(&tool, "threads"),
+        threaded_commands: &commands_with_option(&tool, "threads"),
         timeout: timeout.unwrap_or(DEFAULT_TIMEOUT),
-        at_a_time: threads.unwrap_or(DEFAULT_THREADS),
+        parallelism: threads.unwrap_or(DEFAULT_THREADS),
         interrupted: &interrupted,
     };
     // Neither a clone of the authors' programs nor the unpacked artifacts have files to update.
@@ -128,7 +128,7 @@ fn reproduce_all(
             is_interrupted = true;
             break;
         };
-        let reproduced = Reproduced { artifact, judged };
+        let reproduced = ArtifactResults { artifact, results: judged };
         if reproduced.rows().next().is_none() {
             continue;
         }
@@ -159,7 +159,7 @@ fn reproduce_all(
     session.print_answer(&ReproduceAnswer { results, exit })
 }
 
-fn exit_code(results: &[Reproduced], diagnostics: &[DiagnosticObject]) -> Exit {
+fn exit_code(results: &[ArtifactResults], diagnostics: &[DiagnosticObject]) -> Exit {
     let is_reported =
         |code: codes::Code| diagnostics.iter().any(|diagnostic| diagnostic.code == code.0);
     if is_reported(codes::CANNOT_WRITE) {
@@ -167,15 +167,15 @@ fn exit_code(results: &[Reproduced], diagnostics: &[DiagnosticObject]) -> Exit {
     }
     match view::verdict(results) {
         // This comes first, because a row that disagrees may be why a chart cannot be drawn.
-        Verdict::Disagree => Exit::No,
+        ArtifactVerdict::Disagree => Exit::No,
         _ if is_reported(codes::NO_PICTURE) => Exit::Invalid,
-        Verdict::Agree => Exit::Yes,
-        Verdict::NotYet => Exit::Inconclusive,
+        ArtifactVerdict::Agree => Exit::Yes,
+        ArtifactVerdict::NotYet => Exit::Inconclusive,
     }
 }
 
 struct ReproduceAnswer {
-    results: Vec<Reproduced>,
+    results: Vec<ArtifactResults>,
     exit: Exit,
 }
 
@@ -213,8 +213,7 @@ fn cannot_unpack(error: io::Error) -> Diagnostic {
 }
 
 /// Returns the commands that a row may run: those that print a JSON object, except `reproduce`.
-// RENAME: row_commands
-pub fn answering(tool: &clap::Command) -> Vec<&str> {
+pub fn row_commands(tool: &clap::Command) -> Vec<&str> {
     let mut commands = commands_with_option(tool, "format");
     commands.retain(|&name| name != "reproduce");
     commands
@@ -236,8 +235,8 @@ fn select_artifacts(
 ) -> Result<Vec<String>, Error> {
     // Messages never name the temporary directory of the embedded artifacts.
     let directory = arguments.artifacts.as_deref().unwrap_or(Path::new(DIRECTORY)).display();
-    let file = file_name(arguments.programs.as_deref());
-    let known = find(artifacts, file).map_err(|error| {
+    let file = artifact_file_name(arguments.programs.as_deref());
+    let known = find_artifacts(artifacts, file).map_err(|error| {
         no_artifacts(format!("cannot read the artifact directory `{directory}`: {error}"))
     })?;
     if known.is_empty() {
@@ -285,7 +284,7 @@ fn load(
     let mut artifacts = Vec::new();
     let mut errors = Vec::new();
     for name in names {
-        match read(directory, name, arguments.programs.as_deref(), commands, &mut sources) {
+        match read_artifact(directory, name, arguments.programs.as_deref(), commands, &mut sources) {
             Ok(artifact) => artifacts.push(artifact),
             Err(diagnostics) => errors.extend(diagnostics),
         }
@@ -316,7 +315,7 @@ fn print_list(artifacts: &[Artifact], format: Format, session: &mut Session) -> 
 /// Updates `results.md` and the figures with `--write`, and otherwise warns if they are out of
 /// date. Does nothing after an interruption.
 fn sync_generated_files(
-    reproduced: &Reproduced,
+    reproduced: &ArtifactResults,
     arguments: &ReproduceArguments,
     executable: &Executable<'_>,
     session: &mut Session,
@@ -341,7 +340,7 @@ fn sync_generated_files(
         let Ok(text) = result else { continue };
         let path = folder.join(file);
         let is_current =
-            read_text(&Input::Path(path.clone())).is_ok_and(|(_, saved)| saved == text);
+            read_text(&SourceInput::Path(path.clone())).is_ok_and(|(_, saved)| saved == text);
         if is_current {
             continue;
         }

@@ -12,12 +12,12 @@ use crate::session::limits::RunLimitOptions;
 use crate::session::options::{ProgramOptions, parse_count};
 use dedalus::program::{Program, Property, PropertyKind};
 use dedalus::source::SourceMap;
-use explorer::eval::FAST;
-use report::document::{Document, Headline, Row};
-use report::formats::Drawable;
+use explorer::eval::FAST_SIMULATOR;
+use report::document::{Document, Headline, LabeledRow};
+use report::formats::DrawableRuns;
 use report::style::Tone;
-use report::words::{counted, listed, shown};
-use search::system::Stop;
+use report::words::{counted, listed, show_facts};
+use search::system::TransitionError;
 use semantics::budget::{Bound, Budget};
 use semantics::eval::EvalError;
 use semantics::replay::ImpossibleStep;
@@ -30,11 +30,11 @@ use verify::read::Model;
 use watershed::json::{CostObject, DiagnosticObject, RunObject, Statistics, nodes, outputs};
 use watershed::keywords::{RunSemantics, RunVerdict};
 use watershed::view::advice;
-use watershed::view::runs::{Requested, document};
+use watershed::view::runs::{RequestedRuns, document};
 use watershed::{Error, view};
 use witness::file::{InvariantObject, StepObject};
-use witness::run::{End, Policy, Run, run_with};
-use witness::trace::{Recorded, Subject};
+use witness::run::{SimulationEnd, SchedulingPolicy, SimulatedRun, run_with};
+use witness::trace::{RecordedRun, TraceSubject};
 
 /// The maximum number of violated properties that the headline names.
 const MAX_LISTED: usize = 12;
@@ -109,9 +109,9 @@ pub fn run(arguments: &RunArguments, session: &mut Session) -> Result<Exit, Erro
     }
 
     let model = session.load_instance(&arguments.program)?;
-    let policy = seed.map_or(Policy::Fifo, |seed| Policy::Seeded(seed as u64));
+    let policy = seed.map_or(SchedulingPolicy::Fifo, |seed| SchedulingPolicy::Seeded(seed as u64));
     let run = simulate(&model, policy, &budget)?;
-    let run_bound = if let End::Stopped(bound) = run.end { Some(bound) } else { None };
+    let run_bound = if let SimulationEnd::Stopped(bound) = run.end { Some(bound) } else { None };
     let PropertyCheck { violations, bound } = check_properties(&model, &run, &budget)?;
 
     if run_bound.is_some() && violations.is_empty() {
@@ -127,16 +127,16 @@ pub fn run(arguments: &RunArguments, session: &mut Session) -> Result<Exit, Erro
 }
 
 /// Simulates one run. If a rule fails, the error has the schedule that leads to the failure.
-fn simulate(model: &Model, policy: Policy, budget: &Budget) -> Result<Run, Error> {
-    let run = run_with(FAST, &model.program, policy, budget);
-    let End::RuntimeError(step, error) = &run.end else { return Ok(run) };
+fn simulate(model: &Model, policy: SchedulingPolicy, budget: &Budget) -> Result<SimulatedRun, Error> {
+    let run = run_with(FAST_SIMULATOR, &model.program, policy, budget);
+    let SimulationEnd::RuntimeError(step, error) = &run.end else { return Ok(run) };
     let EvalError::RuntimeError { rule, error } = *error else {
         unreachable!("internal error: a limit that is reported as the error of a rule")
     };
 
     let mut schedule = run.schedule.clone();
     schedule.stem.push(step.clone());
-    let failure = RuntimeFailure { error: Stop::RuntimeError { rule, error }, schedule };
+    let failure = RuntimeFailure { error: TransitionError::RuntimeError { rule, error }, schedule };
     Err(Error::failing_rule(&model.sources, &model.program, &failure))
 }
 
@@ -147,7 +147,7 @@ struct PropertyCheck {
 }
 
 /// Checks the properties on one run. It is an error if one of their rules fails.
-fn check_properties(model: &Model, run: &Run, budget: &Budget) -> Result<PropertyCheck, Error> {
+fn check_properties(model: &Model, run: &SimulatedRun, budget: &Budget) -> Result<PropertyCheck, Error> {
     let program = &model.program;
     let (reachable, mut properties): (Vec<&Property>, Vec<_>) =
         program.properties.iter().partition(|property| property.kind == PropertyKind::Reachable);
@@ -175,7 +175,7 @@ fn check_properties(model: &Model, run: &Run, budget: &Budget) -> Result<Propert
 /// Returns the part of a run that violates a property, replayed by the reference evaluator.
 fn find_violation(
     program: &Program,
-    run: &Run,
+    run: &SimulatedRun,
     property: Property,
     budget: &Budget,
 ) -> Result<Option<ReplayedViolation>, ImpossibleStep> {
@@ -183,7 +183,7 @@ fn find_violation(
         return Ok(None);
     }
     let part =
-        violating_part_in(&mut FAST(program, budget), &run.schedule, &property.as_searched())?;
+        violating_part_in(&mut FAST_SIMULATOR(program, budget), &run.schedule, &property.as_searched())?;
     let Some(schedule) = part else { return Ok(None) };
     if property.kind == PropertyKind::Reachable {
         return Ok(None);
@@ -196,7 +196,7 @@ fn find_violation(
 }
 
 /// Returns the cost of a run whose loop starts after `stem` steps.
-fn cost(model: &Model, run: &Run, stem: usize) -> CostObject {
+fn cost(model: &Model, run: &SimulatedRun, stem: usize) -> CostObject {
     let sent = |records: &[StepRecord]| records.iter().map(|record| record.sent.len()).sum();
     CostObject {
         messages: sent(&run.records[..stem]),
@@ -238,7 +238,7 @@ fn base_object(
 struct RunAnswer<'a> {
     arguments: &'a RunArguments,
     model: Model,
-    run: Run,
+    run: SimulatedRun,
     violations: Vec<ReplayedViolation>,
     /// The limit that ended the run, or the check of its properties.
     bound: Option<Bound>,
@@ -248,29 +248,29 @@ struct RunAnswer<'a> {
 impl RunAnswer<'_> {
     /// Returns the number of steps before the loop.
     fn stem_length(&self) -> usize {
-        if let End::Closed(lasso) = &self.run.end { lasso.stem } else { self.run.records.len() }
+        if let SimulationEnd::Closed(lasso) = &self.run.end { lasso.stem } else { self.run.records.len() }
     }
 
-    fn whole_run(&self) -> Recorded<'_> {
-        Recorded {
-            simulator: FAST,
+    fn whole_run(&self) -> RecordedRun<'_> {
+        RecordedRun {
+            simulator: FAST_SIMULATOR,
             max_facts: self.max_facts,
-            ..Recorded::new(&self.run.records, self.stem_length())
+            ..RecordedRun::new(&self.run.records, self.stem_length())
         }
     }
 
     fn outcome(&self) -> Option<Vec<String>> {
-        let End::Closed(lasso) = &self.run.end else { return None };
-        Some(shown(&self.model.program, &lasso.ultimate_model(&self.model.program)))
+        let SimulationEnd::Closed(lasso) = &self.run.end else { return None };
+        Some(show_facts(&self.model.program, &lasso.ultimate_model(&self.model.program)))
     }
 
     /// Returns the part of the run that violates each property, preceded by the whole run unless
     /// one of them is all of it.
-    fn subjects(&self) -> Vec<Subject<'_>> {
+    fn subjects(&self) -> Vec<TraceSubject<'_>> {
         let Model { program, sources, .. } = &self.model;
         let mut runs = Vec::new();
         for violation in &self.violations {
-            runs.push(Recorded {
+            runs.push(RecordedRun {
                 shows_idle_steps: false,
                 ..view::runs::violation(program, violation)
             });
@@ -278,7 +278,7 @@ impl RunAnswer<'_> {
         if runs.iter().all(|part| part.records.len() < self.run.records.len()) {
             runs.insert(0, self.whole_run());
         }
-        runs.into_iter().map(|run| Subject::new(program, sources, [run])).collect()
+        runs.into_iter().map(|run| TraceSubject::new(program, sources, [run])).collect()
     }
 
     fn verdict(&self) -> RunVerdict {
@@ -286,7 +286,7 @@ impl RunAnswer<'_> {
             RunVerdict::Violated
         } else if self.bound.is_some() {
             RunVerdict::Inconclusive
-        } else if matches!(self.run.end, End::Closed(_)) {
+        } else if matches!(self.run.end, SimulationEnd::Closed(_)) {
             RunVerdict::Ended
         } else {
             RunVerdict::Left
@@ -313,7 +313,7 @@ impl RunAnswer<'_> {
             } else {
                 format!("could not finish checking the properties, because {why}")
             }
-        } else if matches!(self.run.end, End::Closed(_)) {
+        } else if matches!(self.run.end, SimulationEnd::Closed(_)) {
             let cycle = counted((self.run.records.len() - self.stem_length()) as u64, "step");
             format!("a fair run with {stem} and then a loop of {cycle}")
         } else {
@@ -322,22 +322,22 @@ impl RunAnswer<'_> {
     }
 
     /// Returns the outcome of the run, and the caveats that apply to it.
-    fn rows(&self) -> Vec<Row> {
+    fn rows(&self) -> Vec<LabeledRow> {
         let program = &self.model.program;
         let mut rows = Vec::new();
         if let Some(facts) = self.outcome() {
             let facts = view::facts(facts, "permanently true at the end of this run");
-            rows.push(Row::new("outcome", facts));
+            rows.push(LabeledRow::new("outcome", facts));
         }
         if let Some(bound) = self.bound
             && !self.violations.is_empty()
         {
             let caveat = format!("bound:{bound}: other properties may be violated too");
-            rows.push(Row::new("limit", caveat));
+            rows.push(LabeledRow::new("limit", caveat));
         }
         if self.arguments.seed.is_none() && program.may_rules().next().is_some() {
             let caveat = "this run takes no optional inputs; add `--seed 1` to take some at random";
-            rows.push(Row::new("may", caveat));
+            rows.push(LabeledRow::new("may", caveat));
         }
         rows.extend(view::network(program));
         rows
@@ -362,11 +362,11 @@ impl CommandAnswer for RunAnswer<'_> {
             schedules.push(self.run.schedule.show(program));
         }
 
-        document(&Requested {
+        document(&RequestedRuns {
             headline: self.headline(),
             runs: self.subjects(),
             rows: self.rows(),
-            commands: view::replays(&self.arguments.program.shell_words(), None, &schedules),
+            commands: view::replay_commands(&self.arguments.program.shell_words(), None, &schedules),
             sources,
             analysis,
         })
@@ -405,9 +405,9 @@ impl CommandAnswer for RunAnswer<'_> {
         Headline::new(verdict, tone, self.meaning())
     }
 
-    fn runs(&self) -> Option<Drawable<'_>> {
+    fn runs(&self) -> Option<DrawableRuns<'_>> {
         let whole = self.whole_run();
-        Some(Drawable::Runs(vec![Subject::new(&self.model.program, &self.model.sources, [whole])]))
+        Some(DrawableRuns::Runs(vec![TraceSubject::new(&self.model.program, &self.model.sources, [whole])]))
     }
 
     fn sources(&self) -> Option<&SourceMap> {

@@ -11,7 +11,7 @@ use crate::session::limits::ResourceOptions;
 use crate::session::{Session, quantity};
 use clap::Args;
 use dedalus::diagnostic::{Diagnostic, codes};
-use dedalus::syntax::load::{Input, load};
+use dedalus::syntax::load::{SourceInput, load};
 use dedalus::syntax::ready_made::is_ready_made;
 use std::ffi::OsString;
 use std::io::{self, IsTerminal as _};
@@ -20,7 +20,7 @@ use std::path::PathBuf;
 use std::process::{Command, Stdio};
 use watershed::Error;
 use web::page::EXAMPLE;
-use web::server::Server;
+use web::server::WebServer;
 
 /// The arguments of `watershed serve`.
 #[derive(Debug, Clone, Args)]
@@ -85,14 +85,14 @@ fn read_files(arguments: &ServeArguments) -> Result<Vec<(String, String)>, Error
     let Some(file) = &arguments.file else {
         return Ok(vec![("example.ded".to_string(), EXAMPLE.to_string())]);
     };
-    let mut inputs = vec![Input::from_argument(file)];
-    inputs.extend(arguments.include.iter().cloned().map(Input::Includes));
+    let mut inputs = vec![SourceInput::from_argument(file)];
+    inputs.extend(arguments.include.iter().cloned().map(SourceInput::Includes));
     let loaded = load(&inputs);
 
     let user_files = loaded.sources.files().filter(|(_, file)| !is_ready_made(&file.name));
     let texts: Vec<_> =
         user_files.map(|(_, file)| (file.name.clone(), file.text.to_string())).collect();
-    if texts.is_empty() || loaded.lacks_file() {
+    if texts.is_empty() || loaded.has_unreadable_file() {
         return Err(Error::new(&loaded.sources, loaded.diagnostics));
     }
     Ok(texts)
@@ -107,7 +107,7 @@ fn serve(
 ) -> io::Result<Exit> {
     let worker_arguments =
         ["serve", "--answer", "--color=never"].into_iter().chain(limits.iter().map(String::as_str));
-    let server = Server {
+    let server = WebServer {
         start: serde_json::json!({ "files": files }).to_string(),
         executable: std::env::current_exe()?,
         arguments: worker_arguments.map(OsString::from).collect(),

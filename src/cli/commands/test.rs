@@ -16,8 +16,8 @@ use crate::session::limits::LimitOptions;
 use answer::TestAnswer;
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::files;
-use dedalus::syntax::load::Input;
-use examine::examine;
+use dedalus::syntax::load::SourceInput;
+use examine::test_program;
 use semantics::budget::Bound;
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
@@ -49,7 +49,7 @@ pub fn run(arguments: &TestArguments, session: &mut Session) -> Result<Exit, Err
     let limits = arguments.limits.limits()?;
     let files = find_programs(&arguments.files)?;
     let directories = arguments.files.iter().map(PathBuf::from).filter(|path| path.is_dir());
-    let includes: Vec<Input> = directories.map(Input::Includes).collect();
+    let includes: Vec<SourceInput> = directories.map(SourceInput::Includes).collect();
 
     let names = arguments.files.iter().map(|file| file.to_string_lossy().into_owned()).collect();
     let mut answer = TestAnswer { names, ..TestAnswer::default() };
@@ -57,8 +57,8 @@ pub fn run(arguments: &TestArguments, session: &mut Session) -> Result<Exit, Err
         tracing::debug!(?file, "testing a program");
         // Each program gets the whole time limit.
         let budget = session.budget_from(&limits, Instant::now());
-        let report = examine(file, &includes, &budget, limits.instance(), !arguments.no_theorems);
-        session.report(&report.sources, &report.broken);
+        let report = test_program(file, &includes, &budget, limits.search_options(), !arguments.no_theorems);
+        session.report(&report.sources, &report.malformed);
         session.report(&report.sources, &report.warnings);
         answer.add(&report);
 
@@ -66,7 +66,7 @@ pub fn run(arguments: &TestArguments, session: &mut Session) -> Result<Exit, Err
             answer.failed_to_test = Some(Exit::Interrupted);
             break;
         }
-        if !report.broken.is_empty() {
+        if !report.malformed.is_empty() {
             answer.failed_to_test = Some(Exit::Invalid);
         }
     }
@@ -93,7 +93,7 @@ fn find_programs(arguments: &[OsString]) -> Result<Vec<PathBuf>, Box<Diagnostic>
     for argument in arguments {
         let path = Path::new(argument);
         if path.is_dir() {
-            walk(path, &mut files).map_err(|error| {
+            collect_programs(path, &mut files).map_err(|error| {
                 let message = format!("cannot read the directory `{}`: {error}", path.display());
                 Box::new(Diagnostic::new(codes::CANNOT_READ, message))
             })?;
@@ -109,8 +109,7 @@ fn find_programs(arguments: &[OsString]) -> Result<Vec<PathBuf>, Box<Diagnostic>
 
 /// Adds the `*.ded` files below a directory to `files`, sorted. Symbolic links to directories are
 /// not followed.
-// RENAME: collect_programs
-pub fn walk(directory: &Path, files: &mut Vec<PathBuf>) -> std::io::Result<()> {
+pub fn collect_programs(directory: &Path, files: &mut Vec<PathBuf>) -> std::io::Result<()> {
     let mut pending = vec![directory.to_path_buf()];
     let mut programs = Vec::new();
     while let Some(directory) = pending.pop() {

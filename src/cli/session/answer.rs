@@ -11,15 +11,15 @@ use crate::session::{Session, json_text, quantity};
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::escape;
 use dedalus::source::SourceMap;
-use report::document::{Block, Document, Headline, Part, Piece, Shown, Target, Text};
-use report::formats::{Drawable, FORMATS, Write};
+use report::document::{Block, Document, Headline, DocumentPart, TextPiece, PartVisibility, LinkTarget, Text};
+use report::formats::{DrawableRuns, FORMATS, RunWriter};
 use report::{page, terminal};
 use semantics::budget::Bound;
 use serde::Serialize;
 use verify::statistics::SearchStatistics;
 use watershed::json::{DiagnosticObject, Refusal, SizesObject, SpanObject, Statistics};
 use watershed::sarif;
-use watershed::sarif::Finding;
+use watershed::sarif::SarifFinding;
 
 /// The answer of a command, in the forms that the formats are made from.
 pub trait CommandAnswer {
@@ -48,12 +48,12 @@ pub trait CommandAnswer {
     }
 
     /// Returns the results for SARIF, apart from diagnostics.
-    fn findings(&self) -> Vec<Finding> {
+    fn findings(&self) -> Vec<SarifFinding> {
         Vec::new()
     }
 
     /// Returns the runs to draw.
-    fn runs(&self) -> Option<Drawable<'_>> {
+    fn runs(&self) -> Option<DrawableRuns<'_>> {
         None
     }
 
@@ -185,7 +185,7 @@ impl Session {
                 .collect();
             document
                 .parts
-                .push(Part::new("warnings", vec![Block::List(items)]).shown(Shown::OnPage));
+                .push(DocumentPart::new("warnings", vec![Block::List(items)]).with_visibility(PartVisibility::OnPage));
         }
 
         let is_verbose = self.verbosity == Verbosity::Verbose;
@@ -195,12 +195,12 @@ impl Session {
     fn render_runs(
         &self,
         answer: &impl CommandAnswer,
-        writer: &Write,
+        writer: &RunWriter,
     ) -> Result<String, Box<Diagnostic>> {
         let runs = answer.runs().filter(|runs| runs.count() > 0).ok_or_else(nothing_to_draw)?;
         match writer {
-            Write::All(write) => Ok(write(&runs, self.verbosity == Verbosity::Verbose)),
-            Write::One(write) => {
+            RunWriter::All(write) => Ok(write(&runs, self.verbosity == Verbosity::Verbose)),
+            RunWriter::One(write) => {
                 let requested = self.request.run.as_deref().unwrap_or("1");
                 Ok(write(&runs, parse_run_index(requested, runs.count())?))
             }
@@ -258,6 +258,6 @@ fn diagnostic_text(diagnostic: &DiagnosticObject, sources: Option<&SourceMap>) -
 fn link_to_line(place: &SpanObject, sources: &SourceMap) -> Option<Text> {
     let name = place.file.as_ref()?;
     let (file, _) = sources.files().find(|(_, file)| file.name == *name)?;
-    let link = Piece::Link(place.short()?, Target::Line(file, place.line?));
+    let link = TextPiece::Link(place.short()?, LinkTarget::Line(file, place.line?));
     Some(Text(vec![link]).and(": "))
 }

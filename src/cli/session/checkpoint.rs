@@ -80,12 +80,12 @@ impl CheckpointOptions {
     /// # Errors
     /// Returns an error if a search could not resume from the file.
     pub fn close(&self, checkpoints: &Checkpoints) -> Result<Option<Diagnostic>, Error> {
-        if let Some(why) = checkpoints.gave_up() {
+        if let Some(why) = checkpoints.resume_error() {
             return Err(self.resume_error(&why));
         }
         checkpoints.finish();
 
-        let Some(why) = checkpoints.unwritten() else { return Ok(None) };
+        let Some(why) = checkpoints.write_error() else { return Ok(None) };
         let message = format!("cannot write checkpoint `{}`: {why}", self.file_name());
         let help = "the answer is the same, but if the command is interrupted, \
                     it starts over or from an older checkpoint";

@@ -4,7 +4,7 @@ use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use clap::{ArgMatches, Args};
 use dedalus::diagnostic::{Code, Severity};
 use itertools::Itertools as _;
-use report::formats::{FORMATS, Write};
+use report::formats::{FORMATS, RunWriter};
 use std::ffi::OsString;
 use std::path::PathBuf;
 use watershed::json::Envelope;
@@ -51,7 +51,7 @@ impl Format {
 
     /// Returns whether the format holds a single run, which `--run` selects.
     pub fn writes_one_run(self) -> bool {
-        matches!(self, Format::Runs(format) if matches!(FORMATS[format].write, Write::One(_)))
+        matches!(self, Format::Runs(format) if matches!(FORMATS[format].write, RunWriter::One(_)))
     }
 
     fn possible_value(self) -> PossibleValue {

@@ -13,7 +13,7 @@ use itertools::Itertools as _;
 use semantics::budget::Budget;
 use std::num::NonZeroUsize;
 use std::time::Instant;
-use watershed::limits::Limits;
+use watershed::limits::CheckerLimits;
 use watershed::{Error, machine};
 
 /// Options that limit the memory and time of a command.
@@ -43,11 +43,11 @@ impl ResourceOptions {
         Ok(session.budget(&limits))
     }
 
-    fn parse(&self, errors: &mut Vec<Diagnostic>) -> Limits {
-        Limits {
+    fn parse(&self, errors: &mut Vec<Diagnostic>) -> CheckerLimits {
+        CheckerLimits {
             max_memory: parse_size("--max-memory", &self.max_memory, errors),
             timeout: parse_seconds("--timeout", &self.timeout, errors),
-            ..Limits::default()
+            ..CheckerLimits::default()
         }
     }
 }
@@ -66,8 +66,8 @@ pub struct StepLimitOptions {
 
 impl StepLimitOptions {
     /// Parses the options, and adds a diagnostic to `errors` for each invalid one.
-    pub fn parse(&self, errors: &mut Vec<Diagnostic>) -> Limits {
-        Limits {
+    pub fn parse(&self, errors: &mut Vec<Diagnostic>) -> CheckerLimits {
+        CheckerLimits {
             max_facts: parse_count("--max-facts", &self.max_facts, errors),
             ..self.resources.parse(errors)
         }
@@ -91,8 +91,8 @@ pub struct RunLimitOptions {
 
 impl RunLimitOptions {
     /// Parses the options, and adds a diagnostic to `errors` for each invalid one.
-    pub fn parse(&self, errors: &mut Vec<Diagnostic>) -> Limits {
-        Limits {
+    pub fn parse(&self, errors: &mut Vec<Diagnostic>) -> CheckerLimits {
+        CheckerLimits {
             max_states: parse_count("--max-states", &self.max_states, errors),
             max_transitions: parse_count("--max-transitions", &self.max_transitions, errors),
             ..self.steps.parse(errors)
@@ -152,8 +152,8 @@ pub struct RoundLimitOptions {
 
 impl RoundLimitOptions {
     /// Parses the options, and adds a diagnostic to `errors` for each invalid one.
-    pub fn parse(&self, errors: &mut Vec<Diagnostic>) -> Limits {
-        Limits {
+    pub fn parse(&self, errors: &mut Vec<Diagnostic>) -> CheckerLimits {
+        CheckerLimits {
             max_states: parse_count("--max-states", &self.max_states, errors),
             max_facts: parse_count("--max-facts", &self.max_facts, errors),
             max_models: parse_count("--max-models", &self.max_models, errors),
@@ -167,13 +167,13 @@ impl LimitOptions {
     ///
     /// # Errors
     /// Returns one diagnostic for each invalid option.
-    pub fn limits(&self) -> Result<Limits, Vec<Diagnostic>> {
+    pub fn limits(&self) -> Result<CheckerLimits, Vec<Diagnostic>> {
         collect_errors(|errors| self.parse(errors))
     }
 
     /// Parses the options, and adds a diagnostic to `errors` for each invalid one.
-    pub fn parse(&self, errors: &mut Vec<Diagnostic>) -> Limits {
-        Limits {
+    pub fn parse(&self, errors: &mut Vec<Diagnostic>) -> CheckerLimits {
+        CheckerLimits {
             max_models: parse_count("--max-models", &self.max_models, errors),
             reductions: self.reductions(errors),
             threads: parse_threads(&self.threads, errors),
@@ -190,7 +190,7 @@ impl LimitOptions {
         let mut reductions = Reductions::NONE;
         for name in list::items(text) {
             match Reductions::only(&name) {
-                Some(reduction) => reductions = reductions.and(reduction),
+                Some(reduction) => reductions = reductions.union(reduction),
                 None => errors.push(malformed("--reduce", &name, &expected)),
             }
         }
@@ -208,16 +208,16 @@ fn parse_threads(text: &Option<String>, errors: &mut Vec<Diagnostic>) -> Option<
 
 impl Session {
     /// Returns a budget whose time starts with the command. The watchdog enforces it.
-    pub fn budget(&self, limits: &Limits) -> Budget {
+    pub fn budget(&self, limits: &CheckerLimits) -> Budget {
         self.budget_from(limits, self.started)
     }
 
     /// Returns a budget whose time starts at `start`. The watchdog enforces it.
-    pub fn budget_from(&self, limits: &Limits, start: Instant) -> Budget {
-        let budget = limits.starting_at(start);
+    pub fn budget_from(&self, limits: &CheckerLimits, start: Instant) -> Budget {
+        let budget = limits.budget_from(start);
         let max_memory = limits
             .max_memory
-            .or_else(|| machine::memory().map(|total| total / 4 * 3))
+            .or_else(|| machine::memory_limit().map(|total| total / 4 * 3))
             .unwrap_or(usize::MAX);
 
         let mut output = self.output();

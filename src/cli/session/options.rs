@@ -9,8 +9,8 @@ use clap::Args;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::escape;
-use dedalus::program::{Order, resolve};
-use dedalus::syntax::load::{Input, read_text};
+use dedalus::program::{DeliveryOrder, resolve};
+use dedalus::syntax::load::{SourceInput, read_text};
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -70,7 +70,7 @@ pub struct ReadingOptions {
     /// Deliver messages in `any` order, or in `fifo` order: messages from one node to another
     /// arrive in the order in which they were sent [default: as the program declares, or any]
     #[arg(long, value_name = "ORDER", value_parser = order_parser())]
-    pub network: Option<Order>,
+    pub network: Option<DeliveryOrder>,
     /// Deliver `any` number of messages in a step, or `one` message at most [default: as the
     /// program declares]
     #[arg(long, value_name = "MESSAGES", value_parser = ["any", "one"])]
@@ -80,13 +80,13 @@ pub struct ReadingOptions {
     pub drift: Option<u32>,
     /// The faults that runs can have. Only some commands have options for them.
     #[arg(skip)]
-    pub faults: resolve::Faults,
+    pub faults: resolve::FaultOptions,
     /// Symbols that occur outside the program, such as in the log of `conform`.
     #[arg(skip)]
     pub symbols: Vec<String>,
     /// The program on the page of `serve`. It is read instead of the files.
     #[arg(skip)]
-    pub served: Option<Input>,
+    pub served: Option<SourceInput>,
 }
 
 impl ReadingOptions {
@@ -145,13 +145,13 @@ impl FaultOptions {
     ///
     /// # Errors
     /// Returns a diagnostic for each invalid number.
-    pub fn limits(&self) -> Result<resolve::Faults, Vec<Diagnostic>> {
+    pub fn limits(&self) -> Result<resolve::FaultOptions, Vec<Diagnostic>> {
         let mut errors = Vec::new();
         let mut limit = |option, text| {
             let number = parse_count(option, text, &mut errors).unwrap_or(0);
             u32::try_from(number).unwrap_or(u32::MAX).min(MAX_FAULTS)
         };
-        let faults = resolve::Faults {
+        let faults = resolve::FaultOptions {
             omissions: limit("--omissions", &self.omissions),
             crashes: limit("--crashes", &self.crashes),
             restarts: limit("--restarts", &self.restarts),
@@ -164,20 +164,20 @@ impl FaultOptions {
     }
 }
 
-fn order_parser() -> impl TypedValueParser<Value = Order> {
-    PossibleValuesParser::new(Order::ALL.map(Order::name))
-        .map(|name| Order::named(&name).unwrap_or_default())
+fn order_parser() -> impl TypedValueParser<Value = DeliveryOrder> {
+    PossibleValuesParser::new(DeliveryOrder::ALL.map(DeliveryOrder::name))
+        .map(|name| DeliveryOrder::named(&name).unwrap_or_default())
 }
 
 impl ProgramOptions {
     /// Returns the files and directories to load.
-    pub fn inputs(&self) -> Vec<Input> {
+    pub fn inputs(&self) -> Vec<SourceInput> {
         if let Some(served) = &self.reading.served {
             return vec![served.clone()];
         }
-        let includes = self.reading.include.iter().cloned().map(Input::Includes);
-        let constants = self.reading.constants.iter().cloned().map(Input::Constant);
-        self.files.iter().map(Input::from_argument).chain(includes).chain(constants).collect()
+        let includes = self.reading.include.iter().cloned().map(SourceInput::Includes);
+        let constants = self.reading.constants.iter().cloned().map(SourceInput::Constant);
+        self.files.iter().map(SourceInput::from_argument).chain(includes).chain(constants).collect()
     }
 
     /// Returns the names of the files, as the user wrote them.
@@ -229,9 +229,9 @@ impl ProgramOptions {
     }
 
     /// Returns the options in the form that the resolver takes.
-    pub fn resolve_options(&self) -> resolve::Options {
+    pub fn resolve_options(&self) -> resolve::ResolveOptions {
         let reading = &self.reading;
-        resolve::Options {
+        resolve::ResolveOptions {
             nodes: reading.nodes.as_deref().map(list::items),
             outputs: self.compare.as_deref().map(list::items),
             symbols: reading.symbols.clone(),
@@ -311,7 +311,7 @@ pub fn malformed(option: &str, text: &str, expected: &str) -> Diagnostic {
 
 /// Reads the file of an option, and returns its name and its text.
 pub fn read_file_argument(file: &Path) -> Result<(String, String), Box<Diagnostic>> {
-    read_text(&Input::Path(file.to_path_buf())).map_err(|mut error| {
+    read_text(&SourceInput::Path(file.to_path_buf())).map_err(|mut error| {
         // The usual help is about the arguments that name a program.
         error.help = vec!["name a readable text file".to_string()];
         error

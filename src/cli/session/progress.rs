@@ -1,7 +1,7 @@
 //! Shows the progress of a long search on standard error, if that is a terminal.
 
 use indicatif::{HumanCount, ProgressBar, ProgressDrawTarget, ProgressStyle};
-use search::explore::Progress;
+use search::explore::SearchProgress;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 use verify::statistics::SearchStatistics;
@@ -44,7 +44,7 @@ impl ProgressLine {
     }
 
     /// Records the progress, and redraws the line if it is time to.
-    pub fn update(&mut self, progress: Progress) {
+    pub fn update(&mut self, progress: SearchProgress) {
         LATEST_STATES.store(progress.states, Ordering::Relaxed);
         LATEST_TRANSITIONS.store(progress.transitions, Ordering::Relaxed);
         if self.bar.is_hidden() || self.last_drawn.elapsed() < REDRAW_INTERVAL {

@@ -24,7 +24,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, TryLockError};
 use std::thread;
 use std::time::{Duration, Instant};
-use watershed::check::sizes::Sizes;
+use watershed::check::sizes::SizeSweep;
 use watershed::json::{DiagnosticObject, Refusal, SizesObject, Statistics};
 use watershed::view::advice;
 use watershed::{machine, sarif, view};
@@ -69,7 +69,7 @@ pub struct OutputState {
     /// ended the command, so one is prepared for each limit.
     pub partial: BTreeMap<Bound, PartialAnswer>,
     /// The size that is being checked, if `--const` has a range.
-    pub sizes: Option<Sizes>,
+    pub sizes: Option<SizeSweep>,
     /// The exit code of the answer, once the answer is printed.
     pub printed_exit: Option<Exit>,
 }
@@ -146,7 +146,7 @@ impl Watchdog {
             let max_memory = output.max_memory.unwrap_or(usize::MAX).max(MIN_MEMORY_LIMIT);
             drop(output);
 
-            let used_memory = machine::resident().unwrap_or_else(self.meter.allocated);
+            let used_memory = machine::resident_bytes().unwrap_or_else(self.meter.allocated);
             if interrupted_at.is_some_and(is_overdue) {
                 self.end_process(Bound::Interrupt);
             } else if deadline.is_some_and(is_overdue) {
@@ -244,7 +244,7 @@ impl Watchdog {
         match format {
             Format::Json => self.render_json(bound, output, statistics),
             Format::Sarif => {
-                let result = sarif::of_bound(bound).at_size(output.sizes.as_ref());
+                let result = sarif::limit_finding(bound).at_size(output.sizes.as_ref());
                 json_text(&sarif::log(&output.diagnostics, vec![result]))
             }
             _ => {

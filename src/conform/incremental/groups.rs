@@ -5,11 +5,11 @@
 //! ranges over the distinct tuples that these bindings give it, and reads their first values.
 
 use super::Change;
-use dedalus::aggregate::{AggregateFunction, Behavior, Totals};
+use dedalus::aggregate::{AggregateFunction, AggregateBehavior, AggregateTotals};
 use dedalus::program::{HeadTerm, Rule, Value, scalar};
 use itertools::izip;
 use semantics::eval::RuntimeError;
-use semantics::eval::naive::Members;
+use semantics::eval::naive::GroupMembers;
 use std::collections::BTreeMap;
 
 #[derive(Debug, Default)]
@@ -23,7 +23,7 @@ struct Tuples {
     /// The number of bindings that give each tuple.
     counts: BTreeMap<Vec<Value>, u32>,
     /// The totals of the first values, as far as these are integers.
-    totals: Totals,
+    totals: AggregateTotals,
 }
 
 fn aggregate_functions(rule: &Rule) -> impl Iterator<Item = AggregateFunction> {
@@ -35,7 +35,7 @@ fn aggregate_functions(rule: &Rule) -> impl Iterator<Item = AggregateFunction> {
 
 impl AggregateGroup {
     /// Adds or removes one binding, for which `members` has one tuple per aggregate.
-    pub fn count(&mut self, rule: &Rule, members: Members, change: Change) {
+    pub fn count(&mut self, rule: &Rule, members: GroupMembers, change: Change) {
         self.aggregates.resize_with(members.len(), Tuples::default);
         let changed = members.into_iter().flatten();
         for (function, tuples, tuple) in
@@ -94,15 +94,15 @@ impl Tuples {
         let has_only_integers = matches!(greatest, Some(Value::Int(_)));
 
         match function.behavior() {
-            Behavior::Count => Ok(Some(Value::Int(self.counts.len() as i64))),
-            Behavior::Arithmetic if has_only_integers => {
+            AggregateBehavior::Count => Ok(Some(Value::Int(self.counts.len() as i64))),
+            AggregateBehavior::Arithmetic if has_only_integers => {
                 let total =
                     function.result(self.totals).ok_or(RuntimeError::IntegerBeyond64Bits)?;
                 Ok(Some(Value::Int(total)))
             }
             // The extremes suffice for `min` and `max`, and for the error that arithmetic on other
             // values raises.
-            Behavior::Best(_) | Behavior::Arithmetic => {
+            AggregateBehavior::Best(_) | AggregateBehavior::Arithmetic => {
                 let extremes: Vec<Value> = least.into_iter().chain(greatest).collect();
                 scalar::aggregate(function, extremes.into_iter())
             }

@@ -4,7 +4,7 @@ use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::resolve::nearest;
 use dedalus::source::Span;
 use itertools::Itertools;
-use semantics::log::Ending;
+use semantics::log::LoggedFault;
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 use serde_json::value::RawValue;
@@ -32,7 +32,7 @@ pub(super) struct ParsedLine {
     pub received: Option<Vec<LoggedString>>,
     pub sent: Option<Vec<LoggedString>>,
     pub holds: Option<Vec<LoggedString>>,
-    pub ending: Option<Ending>,
+    pub ending: Option<LoggedFault>,
 }
 
 impl ParsedLine {
@@ -156,13 +156,13 @@ impl SourceLine<'_> {
         Ok(LoggedString { text, span, is_verbatim })
     }
 
-    fn parse_ending(&self, raw: &RawLine<'_>) -> Result<Option<Ending>, Box<Diagnostic>> {
+    fn parse_ending(&self, raw: &RawLine<'_>) -> Result<Option<LoggedFault>, Box<Diagnostic>> {
         match (raw.restart, raw.crash) {
             (Some(true), Some(true)) => {
                 Err(not_a_step(self.span, "a node cannot restart after a permanent `crash`"))
             }
-            (Some(true), _) => Ok(Some(Ending::Restart)),
-            (_, Some(true)) => Ok(Some(Ending::Crash)),
+            (Some(true), _) => Ok(Some(LoggedFault::Restart)),
+            (_, Some(true)) => Ok(Some(LoggedFault::Crash)),
             _ => Ok(None),
         }
     }

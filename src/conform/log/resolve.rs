@@ -6,7 +6,7 @@
 use super::MAX_ERRORS;
 use super::parse::{LoggedString, ParsedLine};
 use dedalus::diagnostic::{Diagnostic, codes};
-use dedalus::program::{Fact, Kind, LocatedFact, NodeId, Program};
+use dedalus::program::{Fact, RelationKind, LocatedFact, NodeId, Program};
 use dedalus::schedule::parse;
 use semantics::log::LoggedStep;
 use std::collections::BTreeMap;
@@ -52,7 +52,7 @@ pub(super) fn steps(
             received.sort();
         }
     }
-    steps.sort_by_key(LoggedStep::line);
+    steps.sort_by_key(LoggedStep::last_line);
     Ok(steps)
 }
 
@@ -111,7 +111,7 @@ impl<'p> Resolver<'p> {
         }
         let message = format!("`{}` is not a node of the network", name.text);
         let error = Diagnostic::at(codes::LOG_LINE, name.span, message, "unknown");
-        self.errors.push(error.help(parse::network(self.program)));
+        self.errors.push(error.help(parse::network_help(self.program)));
         None
     }
 
@@ -124,9 +124,9 @@ impl<'p> Resolver<'p> {
 
         let relation = self.program.relation(fact.relation);
         let help = match relation.kind {
-            Kind::Event => return Some(fact),
-            Kind::Idb => "log what a rule derives under `holds`".to_string(),
-            Kind::Static => format!("declare `event {};` in the program", relation.name),
+            RelationKind::Event => return Some(fact),
+            RelationKind::Idb => "log what a rule derives under `holds`".to_string(),
+            RelationKind::Static => format!("declare `event {};` in the program", relation.name),
         };
         let message = format!("`{}` is not an event relation, so it has no inputs", relation.name);
         let error = Diagnostic::at(codes::LOG_INPUT, string.span, message, "not an input");

@@ -52,7 +52,7 @@ use rustc_hash::FxHashMap;
 use search::sorting::{InsertAll, SharedSort};
 use semantics::budget::{Bound, Budget};
 use semantics::eval::EvalError;
-use semantics::log::Ending;
+use semantics::log::LoggedFault;
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
@@ -370,7 +370,7 @@ impl<'a> LogGuide<'a> {
 
     /// Returns the restart or crash in the node's line after `step`, if that line says nothing
     /// else. The step can then explain that line too.
-    fn ending_in_next_line(&self, state: &State, step: &Step) -> Option<Ending> {
+    fn ending_in_next_line(&self, state: &State, step: &Step) -> Option<LoggedFault> {
         let explained = state.nodes[step.node].explained;
         let position = if step.line.is_some() { explained + 1 } else { explained };
         self.system.lines.bare_ending(step.node, position)
@@ -449,7 +449,7 @@ impl<'a> LogGuide<'a> {
     }
 
     /// Returns the ways in which a step can end, where `None` is without a restart or crash.
-    fn possible_endings(&self, state: &State, step: &Step) -> Vec<Option<Ending>> {
+    fn possible_endings(&self, state: &State, step: &Step) -> Vec<Option<LoggedFault>> {
         let mut endings = vec![step.ending];
         if step.ending.is_some() {
             return endings;
@@ -462,10 +462,10 @@ impl<'a> LogGuide<'a> {
         let crash_matters = program.delivery.drift.is_some() || is_crash_observed;
 
         let logged = self.ending_in_next_line(state, step);
-        for ending in [Ending::Restart, Ending::Crash] {
+        for ending in [LoggedFault::Restart, LoggedFault::Crash] {
             let is_allowed = match ending {
-                Ending::Restart => state.faults_left.restarts > 0,
-                Ending::Crash => state.faults_left.crashes > 0 && crash_matters,
+                LoggedFault::Restart => state.faults_left.restarts > 0,
+                LoggedFault::Crash => state.faults_left.crashes > 0 && crash_matters,
             };
             let is_in_log = logged == Some(ending);
             if is_allowed || is_in_log {

@@ -4,7 +4,7 @@
 use dedalus::program::{Fact, NodeId, Program, RelationId};
 use explorer::eval::store::{FactId, FactTable};
 use rustc_hash::FxHashMap;
-use semantics::log::{Ending, LoggedStep};
+use semantics::log::{LoggedFault, LoggedStep};
 use std::ops::Index;
 
 /// The index of a line in the whole log.
@@ -30,7 +30,7 @@ pub(super) struct Line {
     pub received: Option<Vec<FactId>>,
     pub sent: Vec<Message>,
     pub holds: Vec<FactId>,
-    pub ending: Option<Ending>,
+    pub ending: Option<LoggedFault>,
     /// Whether the line says nothing except that the node restarts or crashes.
     pub is_only_ending: bool,
 }
@@ -63,7 +63,7 @@ impl Line {
         let required_prefix = if is_only_ending {
             0
         } else {
-            log.partition_point(|earlier| earlier.line() < step.first_line())
+            log.partition_point(|earlier| earlier.last_line() < step.first_line())
         };
 
         Line {
@@ -143,7 +143,7 @@ impl Lines {
     }
 
     /// Returns the restart or crash at this position, provided that its line says nothing else.
-    pub fn bare_ending(&self, node: NodeId, position: u32) -> Option<Ending> {
+    pub fn bare_ending(&self, node: NodeId, position: u32) -> Option<LoggedFault> {
         let line = &self[self.of_node(node, position)?];
         if line.is_only_ending { line.ending } else { None }
     }

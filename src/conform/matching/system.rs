@@ -12,16 +12,16 @@ pub(super) use reconstruct::RunEnd;
 use super::has_global_invariants;
 use super::lines::{LineIndex, Lines, Message};
 use super::network::{Delivery, FaultsLeft, Inbox, MessageFault, Network, Packet, UNBOUNDED};
-use crate::incremental::{DerivedSets, Incremental, Rules, Store, StoredFacts};
+use crate::incremental::{DerivedSets, IncrementalEvaluator, EvaluatedRules, FactSetStore, StoredFacts};
 use crate::maps::MapId;
 use dedalus::program::{FaultLimits, NodeId, Program, When};
 use explorer::eval::store::FactId;
-use explorer::system::local::Observation;
+use explorer::system::local::ObservedRelations;
 use observe::ObservedStep;
 use rustc_hash::FxHashMap;
 use semantics::budget::Budget;
 use semantics::eval::{EvalError, RuntimeError};
-use semantics::log::{Ending, LoggedStep, Options};
+use semantics::log::{LoggedFault, LoggedStep, LogGuarantees};
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
@@ -76,7 +76,7 @@ pub(super) struct Step {
     pub offer: Option<FactId>,
     /// The line that the step is meant to explain.
     pub line: Option<LineIndex>,
-    pub ending: Option<Ending>,
+    pub ending: Option<LoggedFault>,
     /// Search penalty accumulated since the run last followed the log, including this step.
     pub penalty: u32,
 }
@@ -142,7 +142,7 @@ struct GivenFacts {
 }
 
 impl GivenFacts {
-    fn of_each_node(program: &Program, store: &mut Store) -> Vec<GivenFacts> {
+    fn of_each_node(program: &Program, store: &mut FactSetStore) -> Vec<GivenFacts> {
         let mut given = Vec::new();
         for node in program.node_ids() {
             let always = store.set_of(&program.static_facts(node));
@@ -167,23 +167,23 @@ impl GivenFacts {
 
 #[derive(Debug)]
 struct NodeEvaluators<'a> {
-    operational: Incremental<'a>,
-    history: Incremental<'a>,
+    operational: IncrementalEvaluator<'a>,
+    history: IncrementalEvaluator<'a>,
 }
 
 #[derive(Debug)]
 pub(super) struct LogSystem<'a> {
     pub program: &'a Program,
-    pub options: Options,
+    pub options: LogGuarantees,
     pub lines: Lines,
-    pub store: Store,
+    pub store: FactSetStore,
     /// Whether a `never` property is about global snapshots.
     pub has_global_invariants: bool,
     /// See [`super::MatchSettings::cap`].
     cap: u32,
     given: Vec<GivenFacts>,
     evaluators: Vec<NodeEvaluators<'a>>,
-    observers: Incremental<'a>,
+    observers: IncrementalEvaluator<'a>,
     cache: FxHashMap<LocalInput, Result<Rc<LocalResult>, EvalError>>,
     /// The [`Packet::sending_step`] of new packets, which only [`Self::reconstruct`] sets.
     step_index: u32,
@@ -193,26 +193,26 @@ impl<'a> LogSystem<'a> {
     pub fn new(
         program: &'a Program,
         log: &[LoggedStep],
-        options: Options,
+        options: LogGuarantees,
         cap: u32,
         budget: &Budget,
     ) -> Self {
-        let mut store = Store::default();
+        let mut store = FactSetStore::default();
         let lines = Lines::new(program, log, &mut store.facts);
         let given = GivenFacts::of_each_node(program, &mut store);
 
         let has_global_invariants = has_global_invariants(program);
         let no_relations = vec![false; program.relations.len()];
-        let observed_relations = match Observation::of(program) {
+        let observed_relations = match ObservedRelations::for_program(program) {
             Some(observation) if has_global_invariants => observation.relations(),
             _ => no_relations.clone(),
         };
         let evaluator = |rules, watched: &[bool]| {
-            Incremental::new(program, rules, watched.to_vec(), budget.clone())
+            IncrementalEvaluator::new(program, rules, watched.to_vec(), budget.clone())
         };
         let evaluators = program.node_ids().map(|node| NodeEvaluators {
-            operational: evaluator(Rules::Operational(node), &observed_relations),
-            history: evaluator(Rules::History(node), &no_relations),
+            operational: evaluator(EvaluatedRules::Operational(node), &observed_relations),
+            history: evaluator(EvaluatedRules::History(node), &no_relations),
         });
 
         LogSystem {
@@ -224,7 +224,7 @@ impl<'a> LogSystem<'a> {
             cap,
             given,
             evaluators: evaluators.collect(),
-            observers: evaluator(Rules::Observers, &no_relations),
+            observers: evaluator(EvaluatedRules::Observers, &no_relations),
             cache: FxHashMap::default(),
             step_index: 0,
         }
@@ -263,7 +263,7 @@ impl<'a> LogSystem<'a> {
                 UNBOUNDED
             }
         };
-        let Store { facts, maps } = &mut self.store;
+        let FactSetStore { facts, maps } = &mut self.store;
         work(&mut Network { program: self.program, facts, maps, node, max_receipts })
     }
 
@@ -405,7 +405,7 @@ impl<'a> LogSystem<'a> {
             derived,
             sent: evaluator.sent().iter().copied().collect(),
             missing_facts: expected.filter(|&&fact| !evaluator.holds(&self.store, fact)).count(),
-            violates_local_invariant: program.nevers().any(|never| evaluator.has_facts(never)),
+            violates_local_invariant: program.never_relations().any(|never| evaluator.has_facts(never)),
         })
     }
 
@@ -503,12 +503,12 @@ impl<'a> LogSystem<'a> {
             return Some(());
         }
 
-        if !self.program.faults.allow(step.node) {
+        if !self.program.faults.allow_at(step.node) {
             return None;
         }
         let left = match ending {
-            Ending::Restart => &mut state.faults_left.restarts,
-            Ending::Crash => &mut state.faults_left.crashes,
+            LoggedFault::Restart => &mut state.faults_left.restarts,
+            LoggedFault::Crash => &mut state.faults_left.crashes,
         };
         *left = left.checked_sub(1)?;
         Some(())
@@ -525,7 +525,7 @@ impl<'a> LogSystem<'a> {
     /// Sets the timers of a step, and then removes those that it cancels or that its restart loses.
     fn update_timers(&mut self, timers: &mut MapId, step: &Step, local: &LocalResult) {
         let program = self.program;
-        let Store { facts, maps } = &mut self.store;
+        let FactSetStore { facts, maps } = &mut self.store;
         let mut cancellations = Vec::new();
         for id in local.sent_to(step.node) {
             let fact = facts.get(id);
@@ -537,7 +537,7 @@ impl<'a> LogSystem<'a> {
             }
         }
 
-        let restarts = step.ending == Some(Ending::Restart);
+        let restarts = step.ending == Some(LoggedFault::Restart);
         if !restarts && cancellations.is_empty() {
             return;
         }
@@ -553,9 +553,9 @@ impl<'a> LogSystem<'a> {
 
     fn send_messages(&mut self, state: &mut State, step: &Step, local: &LocalResult) {
         let from = step.node;
-        let crashes = step.ending == Some(Ending::Crash);
+        let crashes = step.ending == Some(LoggedFault::Crash);
         let can_duplicate =
-            state.faults_left.duplications > 0 && self.program.faults.allow(from) && !crashes;
+            state.faults_left.duplications > 0 && self.program.faults.allow_at(from) && !crashes;
         // There are only finitely many logged steps, so their messages can be counted exactly.
         let cap = if step.line.is_some() { UNBOUNDED } else { self.cap };
 
@@ -590,16 +590,16 @@ impl<'a> LogSystem<'a> {
     fn update_node(&self, node: &mut NodeState, step: &Step, local: &LocalResult) {
         let given = &self.given[step.node];
         let last_event = given.events.keys().next_back().copied().unwrap_or(0);
-        node.stored = local.derived.kept;
+        node.stored = local.derived.stored;
         node.clock = (node.clock + 1).min(last_event);
         if self.program.delivery.drift.is_some() {
             node.lead += 1;
         }
 
-        node.is_booting = step.ending == Some(Ending::Restart) && !given.boot.is_empty();
+        node.is_booting = step.ending == Some(LoggedFault::Restart) && !given.boot.is_empty();
         match step.ending {
-            Some(Ending::Restart) => node.stored.volatile = MapId::default(),
-            Some(Ending::Crash) => {
+            Some(LoggedFault::Restart) => node.stored.volatile = MapId::default(),
+            Some(LoggedFault::Crash) => {
                 *node = NodeState {
                     has_crashed: true,
                     explained: node.explained,

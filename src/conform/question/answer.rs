@@ -5,7 +5,7 @@
 use dedalus::program::{Fact, LocatedFact, Program, Property};
 use dedalus::schedule::Schedule;
 use semantics::budget::Bound;
-use semantics::{Impossible, StepRecord};
+use semantics::{StepError, StepRecord};
 use std::collections::BTreeSet;
 use verify::RuntimeFailure;
 use verify::statistics::SearchStatistics;
@@ -32,7 +32,7 @@ impl ConformAnswer {
 
     /// Returns the run that explains the log, the one with the violation, or one that explains
     /// everything before the first unexplained step.
-    pub fn run(&self) -> Option<&Explanation> {
+    pub fn run(&self) -> Option<&ExplainingRun> {
         match &self.result {
             Conformance::Accepted(run) => Some(run),
             Conformance::Violated { violation, .. } => Some(&violation.run),
@@ -47,7 +47,7 @@ impl ConformAnswer {
 #[derive(Debug)]
 pub enum Conformance {
     /// A run explains it, and violates no `never` property.
-    Accepted(Explanation),
+    Accepted(ExplainingRun),
     /// Runs explain it, but each of them violates a `never` property.
     Violated {
         /// The first logged step that cannot be explained, together with all earlier ones, without
@@ -91,13 +91,12 @@ pub struct LogViolation {
     /// The facts of its relation, as the program spells them.
     pub facts: Vec<String>,
     /// The run up to the violation.
-    pub run: Explanation,
+    pub run: ExplainingRun,
 }
 
 /// A replayed run that explains the log or a part of it.
 #[derive(Debug, Clone)]
-// RENAME: ExplainingRun
-pub struct Explanation {
+pub struct ExplainingRun {
     /// The steps of the run. It has no cycle.
     pub schedule: Schedule,
     /// If the log has inputs, the network and input facts of the run as a text for `--instance`.
@@ -113,7 +112,7 @@ pub struct Explanation {
 #[derive(Debug, Clone)]
 pub struct NearMiss {
     /// The run, without the attempted step.
-    pub before: Explanation,
+    pub before: ExplainingRun,
     /// The facts that the node has kept from its last step.
     pub carried: BTreeSet<Fact>,
     /// The messages in flight to the node.
@@ -122,7 +121,7 @@ pub struct NearMiss {
     /// taken.
     pub absent: BTreeSet<Fact>,
     /// The step that comes nearest to the logged one, or why it cannot be taken.
-    pub step: Result<StepRecord, Impossible>,
+    pub step: Result<StepRecord, StepError>,
     /// The logged messages that this step does not send.
     pub unsent: BTreeSet<LocatedFact>,
     /// The messages that this step sends and the log lacks, if the log claims to have all.
@@ -131,13 +130,12 @@ pub struct NearMiss {
 
 /// A rule that fails with a runtime error. This may be why no run explains the log.
 #[derive(Debug)]
-// RENAME: ConformFailure
-pub struct Failure {
+pub struct ConformFailure {
     /// The error, and a run that leads to it.
     pub report: RuntimeFailure,
     /// The program, with the inputs of the log.
     pub program: Program,
-    /// As in [`Explanation::instance`].
+    /// As in [`ExplainingRun::instance`].
     pub instance: Option<String>,
     /// The index of the logged step in which the rule fails. `None` if the log does not have this
     /// step.

@@ -4,18 +4,18 @@
 //! but the reference evaluator only knows events with a step number, such as `start(#a)@3`. Each
 //! replay therefore uses a copy of the program with the events of its run.
 
-use super::{Conformance, Explanation, Failure, LogViolation, NearMiss};
+use super::{Conformance, ExplainingRun, ConformFailure, LogViolation, NearMiss};
 use crate::matching::{MatchedRun, MatchedStep, has_global_invariants};
-use dedalus::program::{Fact, InitialFact, Kind, Program, Property, PropertyKind, When};
+use dedalus::program::{Fact, InitialFact, RelationKind, Program, Property, PropertyKind, When};
 use dedalus::schedule::{Delivered, Schedule};
 use dedalus::source::{FileId, Span};
 use itertools::Itertools;
 use semantics::budget::Budget;
 use semantics::eval::{StepResult, naive};
-use semantics::log::{LoggedStep, Options};
+use semantics::log::{LoggedStep, LogGuarantees};
 use semantics::snapshot::located;
 use semantics::violation::failing_step;
-use semantics::{Impossible, Simulation, StepRecord};
+use semantics::{StepError, Simulation, StepRecord};
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
 use verify::RuntimeFailure;
@@ -36,7 +36,7 @@ pub(super) struct LogProblem<'a> {
     /// The logged events that are part of the initial state (see [`remove_events`]).
     pub initial_events: Vec<InitialFact>,
     pub log: &'a [LoggedStep],
-    pub options: Options,
+    pub options: LogGuarantees,
     pub budget: &'a Budget,
 }
 
@@ -44,7 +44,7 @@ impl<'a> LogProblem<'a> {
     pub fn new(
         program: &Program,
         log: &'a [LoggedStep],
-        options: Options,
+        options: LogGuarantees,
         budget: &'a Budget,
     ) -> Self {
         let mut program = program.clone();
@@ -59,7 +59,7 @@ impl<'a> LogProblem<'a> {
     }
 
     /// Replays a run that explains the whole log.
-    pub fn replay(&self, run: &MatchedRun) -> Result<Explanation, Impossible> {
+    pub fn replay(&self, run: &MatchedRun) -> Result<ExplainingRun, StepError> {
         let program = self.program_with_events(run);
         self.replay_steps(run, &mut self.simulation(&program))
     }
@@ -70,7 +70,7 @@ impl<'a> LogProblem<'a> {
         &self,
         logged: usize,
         run: &MatchedRun,
-    ) -> Result<Option<Conformance>, Impossible> {
+    ) -> Result<Option<Conformance>, StepError> {
         let program = self.program_with_events(run);
         let mut simulation = self.simulation(&program);
         for step in &run.steps {
@@ -93,9 +93,9 @@ impl<'a> LogProblem<'a> {
     }
 
     /// Returns the runtime error of a run, if the reference evaluator confirms it.
-    pub fn replay_failure(&self, run: &MatchedRun) -> Option<Box<Failure>> {
+    pub fn replay_failure(&self, run: &MatchedRun) -> Option<Box<ConformFailure>> {
         let program = self.program_with_events(run);
-        let Explanation { mut schedule, instance, logged, .. } =
+        let ExplainingRun { mut schedule, instance, logged, .. } =
             self.explanation(&program, run.all_steps(), 0);
         let failing = match failing_step(&program, &schedule) {
             Some(failing) => failing,
@@ -109,7 +109,7 @@ impl<'a> LogProblem<'a> {
         if failing.why.bound().is_some() {
             return None;
         }
-        let (Impossible::Eval(error) | Impossible::Observe(error)) = failing.why else {
+        let (StepError::Eval(error) | StepError::Observe(error)) = failing.why else {
             return None;
         };
 
@@ -117,7 +117,7 @@ impl<'a> LogProblem<'a> {
         let last_step = schedule.stem.len().checked_sub(1);
         let logged = last_step.and_then(|index| logged[index]);
         let report = RuntimeFailure { error: error.into(), schedule };
-        Some(Box::new(Failure { report, program, instance, logged }))
+        Some(Box::new(ConformFailure { report, program, instance, logged }))
     }
 
     /// Replays each run, and compares its rejected step with the log. Runs that are spurious or
@@ -158,7 +158,7 @@ impl<'a> LogProblem<'a> {
         &self,
         run: &MatchedRun,
         simulation: &mut Simulation<'_>,
-    ) -> Result<Explanation, Impossible> {
+    ) -> Result<ExplainingRun, StepError> {
         let mut evaluated = 0;
         let mut total_facts = 0;
         for step in &run.steps {
@@ -192,7 +192,7 @@ impl<'a> LogProblem<'a> {
         &self,
         matched: &MatchedStep,
         simulation: &mut Simulation<'_>,
-    ) -> Result<StepRecord, Impossible> {
+    ) -> Result<StepRecord, StepError> {
         let record = simulation.deliver(&matched.step)?;
         if let Some(logged) = matched.logged {
             let agrees = self.log[logged].is_shown_by(&record, simulation.program(), self.options);
@@ -230,10 +230,10 @@ impl<'a> LogProblem<'a> {
         program: &Program,
         steps: impl Iterator<Item = &'s MatchedStep>,
         evaluated: usize,
-    ) -> Explanation {
+    ) -> ExplainingRun {
         let (stem, logged) = steps.map(|matched| (matched.step.clone(), matched.logged)).unzip();
         let instance = if self.options.has_inputs { Some(instance_text(program)) } else { None };
-        Explanation { schedule: Schedule { stem, cycle: Vec::new() }, instance, logged, evaluated }
+        ExplainingRun { schedule: Schedule { stem, cycle: Vec::new() }, instance, logged, evaluated }
     }
 }
 
@@ -263,7 +263,7 @@ fn remove_events(program: &mut Program, log: &[LoggedStep]) -> Vec<InitialFact> 
 }
 
 fn is_event(program: &Program, fact: &Fact) -> bool {
-    program.relation(fact.relation).kind == Kind::Event
+    program.relation(fact.relation).kind == RelationKind::Event
 }
 
 fn logged_events<'s>(program: &Program, step: &'s LoggedStep) -> impl Iterator<Item = &'s Fact> {
@@ -284,11 +284,11 @@ fn absent_messages(wanted: &[Delivered], available: &[Delivered]) -> BTreeSet<Fa
 fn violated_invariant(
     simulation: &mut Simulation<'_>,
     last_step: &StepRecord,
-) -> Result<Option<(Property, Vec<String>)>, Impossible> {
+) -> Result<Option<(Property, Vec<String>)>, StepError> {
     let program = simulation.program();
     let mut facts = BTreeSet::new();
     if has_global_invariants(program) {
-        facts = simulation.whole_snapshot(false).map_err(Impossible::Observe)?.unwrap_or_default();
+        facts = simulation.whole_snapshot(false).map_err(StepError::Observe)?.unwrap_or_default();
         facts.retain(|fact| program.relation(fact.relation).observer);
     }
     facts.extend(last_step.derived.iter().map(|fact| located(program, last_step.node, fact)));

@@ -3,10 +3,10 @@
 use super::facts_or_nothing;
 use crate::question::NearMiss;
 use dedalus::program::{Fact, LocatedFact, Program, Value};
-use report::document::{Row, Text};
+use report::document::{LabeledRow, Text};
 use report::words::counted;
 use semantics::log::LoggedStep;
-use semantics::{Impossible, StepRecord};
+use semantics::{StepError, StepRecord};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A group of at most this many facts is short enough to list in full.
@@ -18,7 +18,7 @@ pub(super) fn rows(
     label: &str,
     logged: &LoggedStep,
     attempt: &NearMiss,
-) -> Vec<Row> {
+) -> Vec<LabeledRow> {
     let comparison = Comparison { program, logged, attempt, node: program.show_node(logged.node) };
     let mut sentences = Vec::new();
     if let Err(why) = &attempt.step {
@@ -34,7 +34,7 @@ pub(super) fn rows(
     sentences.push(comparison.describe_state());
 
     let labels = std::iter::once(label).chain(std::iter::repeat(""));
-    labels.zip(sentences).map(|(label, sentence)| Row::new(label, sentence)).collect()
+    labels.zip(sentences).map(|(label, sentence)| LabeledRow::new(label, sentence)).collect()
 }
 
 struct Comparison<'a> {
@@ -47,32 +47,32 @@ struct Comparison<'a> {
 
 impl Comparison<'_> {
     /// Says which restriction of the program forbids the step, if that is why it is impossible.
-    fn describe_obstacle(&self, why: &Impossible) -> Option<Text> {
+    fn describe_obstacle(&self, why: &StepError) -> Option<Text> {
         let node = &self.node;
         let sentence = match why {
-            Impossible::SeveralMessages => format!(
+            StepError::SeveralMessages => format!(
                 "{node} gets one message at a time (`serial`), but the log has more in this step"
             ),
-            Impossible::OutOfOrder { fact, earlier, from } => {
+            StepError::OutOfOrder { fact, earlier, from } => {
                 let fact = self.show_fact(fact);
                 let earlier = self.show_fact(earlier);
                 let from = self.program.show_node(*from);
                 format!("{fact} cannot arrive before {earlier}, which {from} sent earlier (`fifo`)")
             }
-            Impossible::NotOffered { fact } => format!(
+            StepError::NotOffered { fact } => format!(
                 "no `may` or `must` rule allows {} here: \
                  its body is false, or a message arrives too",
                 self.show_fact(fact)
             ),
-            Impossible::Crashed => format!("{node} has crashed"),
-            Impossible::TooFarAhead { drift } => {
+            StepError::Crashed => format!("{node} has crashed"),
+            StepError::TooFarAhead { drift } => {
                 format!("{node} has to wait for another node (`drift {drift}`)")
             }
-            Impossible::NotInFlight { .. }
-            | Impossible::SeveralSenders { .. }
-            | Impossible::FaultBesideCrash
-            | Impossible::Eval(_)
-            | Impossible::Observe(_) => return None,
+            StepError::NotInFlight { .. }
+            | StepError::SeveralSenders { .. }
+            | StepError::FaultBesideCrash
+            | StepError::Eval(_)
+            | StepError::Observe(_) => return None,
         };
         Some(sentence.into())
     }

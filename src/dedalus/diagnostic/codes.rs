@@ -126,8 +126,7 @@ impl Code {
 
     /// Returns whether a diagnostic with this code is printed even if the user asks for the verdict
     /// only. This holds for all errors, and for the [`ESSENTIAL_WARNINGS`].
-    // RENAME: is_essential
-    pub fn questions_answer(self) -> bool {
+    pub fn is_essential(self) -> bool {
         self.severity() == Severity::Error || ESSENTIAL_WARNINGS.contains(&self)
     }
 

@@ -3,7 +3,7 @@
 //! Only the lines around the labels are passed to `annotate_snippets`, so the cost does not depend
 //! on the size of the file.
 
-use super::{Diagnostic, Label, Severity};
+use super::{Diagnostic, SpanLabel, Severity};
 use crate::escape;
 use crate::source::{FileId, SourceFile, SourceMap, Span};
 use annotate_snippets::{
@@ -85,7 +85,7 @@ struct ClippedLabel<'a> {
 fn windows<'a>(sources: &SourceMap, diagnostic: &'a Diagnostic) -> Vec<Window<'a>> {
     let primary = diagnostic.primary.iter().map(|label| (label, true));
     let secondary = diagnostic.secondary.iter().map(|label| (label, false));
-    let mut labels: Vec<(&Label, bool)> = primary.chain(secondary).collect();
+    let mut labels: Vec<(&SpanLabel, bool)> = primary.chain(secondary).collect();
     labels.sort_by_key(|(label, _)| label.span);
 
     let mut windows: Vec<Window<'a>> = Vec::new();

@@ -7,16 +7,15 @@
 use super::binding::{Binding, satisfying, value_of};
 use super::rule::HeadTerm;
 use super::{Rule, Term, Value, scalar};
-use crate::function::{Call, RuntimeError};
+use crate::function::{Callable, RuntimeError};
 use std::sync::OnceLock;
 
 /// The clauses of a declared join or function. They are filled in once all types and functions
 /// exist, because clauses can refer to those.
 #[derive(Debug, Default)]
-// RENAME: FunctionClauses
-pub struct Clauses(pub OnceLock<Vec<Rule>>);
+pub struct FunctionClauses(pub OnceLock<Vec<Rule>>);
 
-impl Call for Clauses {
+impl Callable for FunctionClauses {
     fn call(&self, arguments: &[Value]) -> Result<Value, RuntimeError> {
         for clause in self.0.get().into_iter().flatten() {
             if let Some(result) = apply(clause, arguments)? {

@@ -5,7 +5,7 @@ use super::{Program, RelationId, RuleId, RuleKind, Spelling};
 use crate::diagnostic::{Diagnostic, codes};
 use crate::source::Span;
 use crate::syntax::ast::{Ast, Declaration, ItemKind, Name};
-pub use crate::syntax::expand::Change;
+pub use crate::syntax::expand::TableUpdate;
 
 /// The columns of a table or a message.
 #[derive(Debug, Clone, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
@@ -58,7 +58,7 @@ impl Program {
 
         // The helper for an update of one column has the key, directly followed by that column.
         let skipped_columns = match self.table_writes.get(&relation) {
-            Some(&(_, Change::Column(index))) if columns.keys == Some(column) => index,
+            Some(&(_, TableUpdate::Column(index))) if columns.keys == Some(column) => index,
             _ => 0,
         };
         format!("column `{}` of `{name}`", columns.names[column + skipped_columns])

@@ -39,8 +39,7 @@ impl Operand {
 }
 
 /// What an atom reads, such as `kept leader`: an aspect, and the index of a relation.
-// RENAME: RelationAspect
-pub type Table = (Aspect, usize);
+pub type RelationAspect = (Aspect, usize);
 
 /// A conjunction of literals, which IC3 calls a cube (Bradley, *SAT-Based Model Checking without
 /// Unrolling*, VMCAI 2011, §2).
@@ -51,16 +50,16 @@ pub type Table = (Aspect, usize);
 #[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Cube {
     /// The positive atoms, which bind all variables of the comparisons.
-    pub present: Vec<(Table, Vec<Operand>)>,
+    pub present: Vec<(RelationAspect, Vec<Operand>)>,
     /// The negated atoms. A variable that no positive atom has stands for any value.
-    pub absent: Vec<(Table, Vec<Operand>)>,
+    pub absent: Vec<(RelationAspect, Vec<Operand>)>,
     /// The comparisons.
     pub tests: Vec<(Comparator, Operand, Operand)>,
 }
 
 impl Cube {
     /// Iterates over the positive atoms, and then over the negated ones.
-    pub fn atoms(&self) -> impl Iterator<Item = &(Table, Vec<Operand>)> {
+    pub fn atoms(&self) -> impl Iterator<Item = &(RelationAspect, Vec<Operand>)> {
         self.present.iter().chain(&self.absent)
     }
 

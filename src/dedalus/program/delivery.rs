@@ -1,7 +1,7 @@
 //! Restrictions on deliveries and steps (semantics §2). They are part of the instance, like the
 //! nodes.
 
-use super::{NodeId, Order, Program, RelationId};
+use super::{NodeId, DeliveryOrder, Program, RelationId};
 use serde::{Deserialize, Serialize};
 
 /// Restrictions that a program declares, or that an option adds. They only remove runs.
@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 pub struct Delivery {
     /// For each node, whether it receives at most one message in each step. Empty if no node does.
     pub serial: Vec<bool>,
-    /// The relations of each ordered connection. With [`Order::Fifo`] and without connections, all
+    /// The relations of each ordered connection. With [`DeliveryOrder::Fifo`] and without connections, all
     /// messages from one node to another are one connection.
     pub connections: Vec<Vec<RelationId>>,
     /// By how many steps a node can be ahead of another. `None` if there is no limit.
@@ -26,7 +26,7 @@ impl Program {
     /// connection from one node to another arrive in the order in which they were sent. Returns
     /// `None` if the messages have no order.
     pub fn connection(&self, relation: RelationId) -> Option<u32> {
-        if self.order == Order::Any || !self.is_message(relation) {
+        if self.order == DeliveryOrder::Any || !self.is_message(relation) {
             return None;
         }
 
@@ -42,11 +42,11 @@ impl Program {
     /// Returns the program without restrictions on deliveries and steps. Each of its runs with the
     /// restrictions is also a run without them.
     pub fn unrestricted(&self) -> Program {
-        Program { order: Order::Any, delivery: Delivery::default(), ..self.clone() }
+        Program { order: DeliveryOrder::Any, delivery: Delivery::default(), ..self.clone() }
     }
 
     /// Returns whether deliveries or steps are restricted.
     pub fn is_restricted(&self) -> bool {
-        self.order != Order::Any || self.delivery != Delivery::default()
+        self.order != DeliveryOrder::Any || self.delivery != Delivery::default()
     }
 }

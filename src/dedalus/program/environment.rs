@@ -10,7 +10,7 @@
 //!
 //! The simulator and the searches interpret the facts of these helpers instead of sending them.
 
-use super::{Fact, Kind, NodeId, Program, PropertyKind, RelationId, Rule, RuleKind, Value, When};
+use super::{Fact, RelationKind, NodeId, Program, PropertyKind, RelationId, Rule, RuleKind, Value, When};
 use crate::source::Span;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
@@ -47,13 +47,12 @@ pub struct Environment {
     pub crashed: Option<RelationId>,
     /// The keywords that the program uses, with their positions, for commands that
     /// [reject](super::unsupported) them.
-    pub words: Vec<(Word, Span)>,
+    pub words: Vec<(EnvironmentKeyword, Span)>,
 }
 
 /// A keyword or built-in relation that not all commands support.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-// RENAME: EnvironmentKeyword
-pub enum Word {
+pub enum EnvironmentKeyword {
     /// `timer r;`
     Timer,
     /// `may r(X) :- …;`
@@ -70,28 +69,28 @@ pub enum Word {
     Crashed,
 }
 
-impl Word {
+impl EnvironmentKeyword {
     /// All words.
-    pub const ALL: &[Word] = &[
-        Word::Timer,
-        Word::May,
-        Word::Must,
-        Word::History,
-        Word::Reachable,
-        Word::Restarted,
-        Word::Crashed,
+    pub const ALL: &[EnvironmentKeyword] = &[
+        EnvironmentKeyword::Timer,
+        EnvironmentKeyword::May,
+        EnvironmentKeyword::Must,
+        EnvironmentKeyword::History,
+        EnvironmentKeyword::Reachable,
+        EnvironmentKeyword::Restarted,
+        EnvironmentKeyword::Crashed,
     ];
 
     /// The word as a program writes it.
     pub fn name(self) -> &'static str {
         match self {
-            Word::Timer => "timer",
-            Word::May => "may",
-            Word::Must => "must",
-            Word::History => "history",
-            Word::Reachable => "reachable",
-            Word::Restarted => "restarted",
-            Word::Crashed => "crashed",
+            EnvironmentKeyword::Timer => "timer",
+            EnvironmentKeyword::May => "may",
+            EnvironmentKeyword::Must => "must",
+            EnvironmentKeyword::History => "history",
+            EnvironmentKeyword::Reachable => "reachable",
+            EnvironmentKeyword::Restarted => "restarted",
+            EnvironmentKeyword::Crashed => "crashed",
         }
     }
 }
@@ -194,7 +193,7 @@ impl Program {
     pub fn compares_inputs(&self) -> bool {
         let has_inputs = self.may_rules().next().is_some();
         let are_limited = self.may_rules().all(|rule| rule.limit.is_some());
-        has_inputs && are_limited && !self.outputs.is_empty() && self.asks_for_outcome()
+        has_inputs && are_limited && !self.outputs.is_empty() && self.asks_for_confluence()
     }
 
     /// Returns whether a relation is `node`, `restarted` or `crashed`, whose facts no instance
@@ -252,9 +251,8 @@ impl Program {
 
     /// Returns whether the `@1` facts of a relation hold again in the first step after a restart.
     /// Those of inputs and of durable relations do not.
-    // RENAME: reinitializes_on_restart
-    pub fn boots(&self, relation: RelationId) -> bool {
-        self.relation(relation).kind == Kind::Idb
+    pub fn reinitializes_on_restart(&self, relation: RelationId) -> bool {
+        self.relation(relation).kind == RelationKind::Idb
             && !self.is_durable(relation)
             && !self.is_derived_only_from_offers(relation)
     }
@@ -273,7 +271,7 @@ impl Program {
     pub fn boot_facts(&self, node: NodeId) -> Vec<Fact> {
         let initial = self.facts_given_at(node, When::Step(1));
         let mut facts: Vec<Fact> =
-            initial.filter(|fact| self.boots(fact.relation)).cloned().collect();
+            initial.filter(|fact| self.reinitializes_on_restart(fact.relation)).cloned().collect();
         if let Some(restarted) = self.environment.restarted {
             facts.push(Fact { relation: restarted, values: [].into() });
         }
@@ -282,7 +280,7 @@ impl Program {
 
     /// Returns the static facts of a node, including those of the built-in `node`.
     pub fn static_facts(&self, node: NodeId) -> Vec<Fact> {
-        let mut facts = self.joined(self.facts_given_at(node, When::Always));
+        let mut facts = self.join_cells(self.facts_given_at(node, When::Always));
         for (id, relation) in RelationId::enumerate(&self.relations) {
             if relation.builtin {
                 for &member in &self.nodes {

@@ -7,13 +7,13 @@ use serde::{Deserialize, Serialize};
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Fault {
     /// Messages that the step sends to this node are lost.
-    Omission(NodeId, Affected),
+    Omission(NodeId, AffectedMessages),
     /// Messages that the step sends to this node are duplicated.
-    Duplication(NodeId, Affected),
+    Duplication(NodeId, AffectedMessages),
     /// The node loses its state and its timers, unless they are `durable`, and starts again.
     Restart,
     /// The node stops after the step, and messages that the step sends to other nodes are lost.
-    Crash(Affected),
+    Crash(AffectedMessages),
 }
 
 /// The kinds of [`Fault`].
@@ -47,25 +47,24 @@ impl FaultKind {
 
 /// The messages that a fault loses or duplicates.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
-// RENAME: AffectedMessages
-pub enum Affected {
+pub enum AffectedMessages {
     /// All that the fault can affect.
     All,
     /// Only these, sorted.
     Only(Vec<LocatedFact>),
 }
 
-impl Affected {
+impl AffectedMessages {
     fn contains(&self, message: &LocatedFact) -> bool {
         match self {
-            Affected::All => true,
-            Affected::Only(messages) => messages.contains(message),
+            AffectedMessages::All => true,
+            AffectedMessages::Only(messages) => messages.contains(message),
         }
     }
 
     /// Formats the list that follows a fault in a schedule. It is left out if all are affected.
     fn show(&self, program: &Program) -> String {
-        let Affected::Only(messages) = self else { return String::new() };
+        let AffectedMessages::Only(messages) = self else { return String::new() };
         let messages: Vec<String> =
             messages.iter().map(|message| program.show_fact(message.node, &message.fact)).collect();
         format!("{{{}}}", messages.join(", "))
@@ -110,8 +109,7 @@ impl Fault {
     }
 
     /// Returns whether the fault duplicates a message that its step sends to another node.
-    // RENAME: duplicates
-    pub fn doubles(&self, message: &LocatedFact) -> bool {
+    pub fn duplicates(&self, message: &LocatedFact) -> bool {
         match self {
             Fault::Duplication(to, duplicated) => {
                 *to == message.node && duplicated.contains(message)
@@ -146,7 +144,7 @@ impl FaultLimits {
 
     /// Returns whether a message from one node to another can be lost.
     pub fn can_lose(&self, from: NodeId, to: NodeId) -> bool {
-        self.omissions > 0 && from != to && self.allow(from)
+        self.omissions > 0 && from != to && self.allow_at(from)
     }
 
     /// Returns the maximum number of faults of a kind.
@@ -160,8 +158,7 @@ impl FaultLimits {
     }
 
     /// Returns whether a step of this node can have faults.
-    // RENAME: allow_at
-    pub fn allow(&self, node: NodeId) -> bool {
+    pub fn allow_at(&self, node: NodeId) -> bool {
         self.nodes.as_ref().is_none_or(|nodes| nodes.contains(&node))
     }
 }

@@ -5,7 +5,7 @@
 //! wildcard. So a new feature does not compile until all of them have answered, and a shortcut is
 //! off for a program that has a feature which it does not support.
 
-use super::{Order, Program, PropertyKind};
+use super::{DeliveryOrder, Program, PropertyKind};
 
 /// A restriction, a kind of fault, a kind of question, or a kind of value.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -54,8 +54,7 @@ pub enum Feature {
 }
 
 /// Says whether the soundness argument of a shortcut covers programs with a feature.
-// RENAME: SupportsFeature
-pub type Supports = fn(Feature) -> bool;
+pub type SupportsFeature = fn(Feature) -> bool;
 
 /// Lists the variants, and fails to compile if one is missing.
 macro_rules! all_features {
@@ -100,7 +99,7 @@ impl Program {
 
         match feature {
             Feature::Serial => self.delivery.serial.contains(&true),
-            Feature::Fifo => self.order == Order::Fifo,
+            Feature::Fifo => self.order == DeliveryOrder::Fifo,
             Feature::Drift => self.delivery.drift.is_some(),
             Feature::Omissions => can_fail(self.faults.omissions),
             Feature::Crashes => can_fail(self.faults.crashes),
@@ -125,8 +124,7 @@ impl Program {
     }
 
     /// Returns whether a shortcut supports all features of the program.
-    // RENAME: is_supported_by
-    pub fn is_within(&self, supports: impl Fn(Feature) -> bool) -> bool {
+    pub fn is_supported_by(&self, supports: impl Fn(Feature) -> bool) -> bool {
         Feature::ALL.iter().all(|&feature| supports(feature) || !self.has(feature))
     }
 }

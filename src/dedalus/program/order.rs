@@ -6,8 +6,7 @@ use serde::{Deserialize, Serialize};
 #[derive(
     Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Serialize, Deserialize,
 )]
-// RENAME: DeliveryOrder
-pub enum Order {
+pub enum DeliveryOrder {
     /// No guarantee: any messages in flight may be delivered (semantics §2).
     #[default]
     Any,
@@ -16,20 +15,20 @@ pub enum Order {
     Fifo,
 }
 
-impl Order {
+impl DeliveryOrder {
     /// All variants.
-    pub const ALL: [Order; 2] = [Order::Any, Order::Fifo];
+    pub const ALL: [DeliveryOrder; 2] = [DeliveryOrder::Any, DeliveryOrder::Fifo];
 
     /// Returns the name that `--network` and reports use.
     pub fn name(self) -> &'static str {
         match self {
-            Order::Any => "any",
-            Order::Fifo => "fifo",
+            DeliveryOrder::Any => "any",
+            DeliveryOrder::Fifo => "fifo",
         }
     }
 
     /// Finds the variant with this name.
-    pub fn named(name: &str) -> Option<Order> {
-        Order::ALL.into_iter().find(|order| order.name() == name)
+    pub fn named(name: &str) -> Option<DeliveryOrder> {
+        DeliveryOrder::ALL.into_iter().find(|order| order.name() == name)
     }
 }

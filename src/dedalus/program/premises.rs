@@ -1,7 +1,7 @@
 //! What a program says about all its instances: assumptions, roles, and the facts that each
 //! instance has (semantics §1).
 
-use super::{Fact, Kind, Program, RelationId, Rule, RuleKind, Value, When};
+use super::{Fact, RelationKind, Program, RelationId, Rule, RuleKind, Value, When};
 use crate::source::Span;
 use serde::{Deserialize, Serialize};
 
@@ -128,7 +128,7 @@ impl Program {
         let mut is_static: Vec<bool> = self
             .relations
             .iter()
-            .map(|relation| relation.kind != Kind::Event && !relation.observer)
+            .map(|relation| relation.kind != RelationKind::Event && !relation.observer)
             .collect();
         for (relation, when) in self.given_in_any_instance() {
             if when != When::Always {

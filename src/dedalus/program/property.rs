@@ -33,8 +33,7 @@ impl Property {
 
     /// Returns the relation that the declaration names. For `key r(K, _);`, this is `r`, and not
     /// the generated relation of its violations.
-    // RENAME: declared_relation
-    pub fn about(&self) -> RelationId {
+    pub fn declared_relation(&self) -> RelationId {
         match self.promise {
             None | Some(Promise::Lemma) => self.relation,
             Some(Promise::Key(relation) | Promise::Seal(relation)) => relation,
@@ -67,8 +66,7 @@ pub struct Key {
 
 /// Two replicas that disagree. Each has its name, and the facts that it has and the other lacks, as
 /// the program spells them.
-// RENAME: ReplicaDifference
-pub type Difference = [(String, Vec<String>); 2];
+pub type ReplicaDifference = [(String, Vec<String>); 2];
 
 impl Program {
     /// Marks the relations on which the `wanted` ones depend through any rules, including
@@ -105,8 +103,7 @@ impl Program {
 
     /// Returns the first two replicas that disagree, given the facts that violate a property.
     /// Returns `None` unless the property comes from `converge`.
-    // RENAME: replica_difference
-    pub fn difference(&self, facts: &[Fact]) -> Option<Difference> {
+    pub fn replica_difference(&self, facts: &[Fact]) -> Option<ReplicaDifference> {
         let first = facts.first()?;
         let convergence = self.convergence(first.relation)?;
         let relation = self.relation_named(&convergence.relation)?;
@@ -135,7 +132,7 @@ impl Program {
             Some(Promise::Seal(_)) => "seal",
             Some(Promise::Lemma) => return self.relation(property.relation).name.clone(),
         };
-        format!("{keyword} {}", self.relation(property.about()).name)
+        format!("{keyword} {}", self.relation(property.declared_relation()).name)
     }
 
     /// Returns whether `name` names a property: `never two`, or `two` for short.
@@ -144,7 +141,7 @@ impl Program {
             Some(convergence) => {
                 name.strip_prefix("converge ").unwrap_or(name) == convergence.relation
             }
-            None => name == self.relation(property.about()).name,
+            None => name == self.relation(property.declared_relation()).name,
         };
         is_short_name || name == self.show_property(property)
     }
@@ -152,7 +149,7 @@ impl Program {
     /// Returns whether a property is the key of a table for which the program declares no other
     /// key.
     pub fn is_implicit_key(&self, property: &Property) -> bool {
-        let mut keys = self.keys.iter().filter(|key| key.relation == property.about());
+        let mut keys = self.keys.iter().filter(|key| key.relation == property.declared_relation());
         matches!(property.promise, Some(Promise::Key(_))) && keys.all(|key| key.is_implicit)
     }
 
@@ -175,7 +172,7 @@ impl Program {
         for (&(node, _), step_facts) in &facts_by_step {
             // A step sees its events together with the static facts, after lattices have merged.
             let static_facts = facts_by_step.get(&(node, When::Always)).into_iter().flatten();
-            let facts = self.joined(step_facts.iter().chain(static_facts).copied());
+            let facts = self.join_cells(step_facts.iter().chain(static_facts).copied());
             let distinct_keys: BTreeSet<Vec<Value>> = facts.iter().map(key_values).collect();
             if distinct_keys.len() < facts.len() {
                 return true;
@@ -185,8 +182,7 @@ impl Program {
     }
 
     /// Iterates over the relations that are declared with `never`.
-    // RENAME: never_relations
-    pub fn nevers(&self) -> impl Iterator<Item = RelationId> + '_ {
+    pub fn never_relations(&self) -> impl Iterator<Item = RelationId> + '_ {
         let nevers = self.properties.iter().filter(|property| property.kind == PropertyKind::Never);
         nevers.map(|property| property.relation)
     }
@@ -199,8 +195,7 @@ impl Program {
 
     /// Returns whether the program asks for a check of confluence. It does if it declares an
     /// output, or if it declares no property. Promises do not count.
-    // RENAME: asks_for_confluence
-    pub fn asks_for_outcome(&self) -> bool {
+    pub fn asks_for_confluence(&self) -> bool {
         self.outputs_declared || !self.properties_declared
     }
 }

@@ -12,8 +12,7 @@ crate::define_id! {
 
 /// Where the facts of a relation come from (semantics §1, *EDB*).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-// RENAME: RelationKind
-pub enum Kind {
+pub enum RelationKind {
     /// An EDB relation whose facts hold at every step. This includes relations whose facts are
     /// given `@1` and persisted exactly.
     Static,
@@ -31,7 +30,7 @@ pub struct Relation {
     /// The number of columns, without the location.
     pub arity: usize,
     /// Where its facts come from.
-    pub kind: Kind,
+    pub kind: RelationKind,
     /// The lattice of the last column, if it has one. Facts that agree in the other columns then
     /// merge into one.
     pub lattice: Option<Lattice>,
@@ -56,7 +55,7 @@ impl Relation {
         Relation {
             name,
             arity,
-            kind: Kind::Idb,
+            kind: RelationKind::Idb,
             lattice: None,
             observer: false,
             builtin: false,
@@ -76,6 +75,6 @@ impl Relation {
 
     /// Returns whether this is an EDB relation.
     pub fn is_edb(&self) -> bool {
-        self.kind != Kind::Idb
+        self.kind != RelationKind::Idb
     }
 }

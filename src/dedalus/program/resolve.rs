@@ -60,16 +60,16 @@ mod user_types;
 
 pub use placement::possible_locations;
 pub use suggest::nearest;
-pub use unlocated::ambiguous;
+pub use unlocated::ambiguous_locations;
 
-use super::{Environment, Order, Premises, Program, Relation, Rule};
+use super::{Environment, DeliveryOrder, Premises, Program, Relation, Rule};
 use crate::diagnostic::{Diagnostic, any_error, codes};
-use crate::program::unsupported::{self, Gap};
+use crate::program::unsupported::{self, Unsupported};
 use crate::source::{SourceMap, Span};
 use crate::syntax::ast::{Ast, Declaration, ItemKind, TermKind};
-use crate::syntax::expand::Definitions;
-use crate::syntax::expand::environment::{Helper, with_helpers};
-use crate::syntax::expand::premises::{Generated, generate};
+use crate::syntax::expand::ConstDefinitions;
+use crate::syntax::expand::environment::{EnvironmentHelper, with_helpers};
+use crate::syntax::expand::premises::{PremiseRules, generate_premise_rules};
 use body::RuleContext;
 use constants::Constants;
 use drafts::Drafts;
@@ -83,8 +83,7 @@ use user_types::UserTypes;
 
 /// Options that change how a program is resolved.
 #[derive(Debug, Clone, Default)]
-// RENAME: ResolveOptions
-pub struct Options {
+pub struct ResolveOptions {
     /// Replaces the network of the program (`--nodes`). Names are written as in the program: `n1`,
     /// `"a b"`, `3`.
     pub nodes: Option<Vec<String>>,
@@ -97,26 +96,25 @@ pub struct Options {
     /// events in some instances only, and a proof about one reading would not cover the other.
     pub lasting: Vec<String>,
     /// Replaces the declared order of deliveries (`--network`).
-    pub order: Option<Order>,
+    pub order: Option<DeliveryOrder>,
     /// Whether all nodes receive at most one message in each step. Replaces the declaration
     /// (`--delivery`).
     pub serial: Option<bool>,
     /// The maximum number of steps that a node can take more than another (`--drift`).
     pub drift: Option<u32>,
     /// The faults that runs can have.
-    pub faults: Faults,
+    pub faults: FaultOptions,
     /// Whether the program runs in synchronous rounds (semantics §5). Then operational rules may
     /// join across nodes and read `r(X)@k`, and facts may be outside the network. Each of these
     /// leads to a warning.
     pub synchronous: bool,
     /// Language features that the calling command rejects.
-    pub gap: Option<&'static Gap>,
+    pub gap: Option<&'static Unsupported>,
 }
 
 /// The maximum number of faults of each kind in a run ([`crate::program::FaultLimits`]).
 #[derive(Debug, Clone, Default)]
-// RENAME: FaultOptions
-pub struct Faults {
+pub struct FaultOptions {
     /// The maximum number of omissions (`--omissions`).
     pub omissions: u32,
     /// The maximum number of crashes (`--crashes`).
@@ -136,7 +134,7 @@ pub struct Faults {
 pub fn resolve(
     sources: &SourceMap,
     trees: &[Ast],
-    options: &Options,
+    options: &ResolveOptions,
 ) -> (Option<Program>, Vec<Diagnostic>) {
     let observers = observers_for_lemmas(sources, trees, options);
     let is_observer = |name: &str| observers.contains(name);
@@ -176,7 +174,7 @@ pub fn resolve(
 fn observers_for_lemmas(
     sources: &SourceMap,
     trees: &[Ast],
-    options: &Options,
+    options: &ResolveOptions,
 ) -> FxHashSet<String> {
     let mut items = trees.iter().flat_map(|tree| &tree.items);
     if !items.any(|item| matches!(item.kind, ItemKind::Declaration(Declaration::Lemma(_)))) {
@@ -191,11 +189,11 @@ fn observers_for_lemmas(
 struct Expanded<'a> {
     trees: &'a [Ast],
     /// The relations that were generated for `may` and `must` rules, and for canceling timers.
-    environment_helpers: &'a [Helper],
+    environment_helpers: &'a [EnvironmentHelper],
     /// The `key` and `seal` declarations.
     promises: &'a Promises,
     /// What was generated for assumptions, lemmas and facts with a body.
-    premises: Option<&'a Generated>,
+    premises: Option<&'a PremiseRules>,
 }
 
 /// Adds the rules that declarations stand for, and resolves the result.
@@ -203,11 +201,11 @@ fn expand_and_build(
     sources: &SourceMap,
     trees: &[Ast],
     is_observer: &dyn Fn(&str) -> bool,
-    options: &Options,
+    options: &ResolveOptions,
 ) -> (Program, Vec<Diagnostic>) {
     let mut diagnostics = Vec::new();
     let promises = Promises::read(trees, &mut diagnostics);
-    let premises = generate(trees, is_observer, &mut diagnostics);
+    let premises = generate_premise_rules(trees, is_observer, &mut diagnostics);
 
     let mut trees = Cow::Borrowed(trees);
     if let Some(checks) = promises.checks() {
@@ -236,12 +234,12 @@ fn expand_and_build(
 fn build_program(
     sources: &SourceMap,
     expanded: &Expanded<'_>,
-    options: &Options,
+    options: &ResolveOptions,
     diagnostics: &mut Vec<Diagnostic>,
 ) -> Program {
     // Names: constants, symbols, types and relations.
     let trees = expanded.trees;
-    let definitions = Definitions::of(trees);
+    let definitions = ConstDefinitions::of(trees);
     let given_nodes = network::parse_nodes_option(options, &definitions, diagnostics);
     let given_nodes = given_nodes.as_deref();
     let helpers: FxHashSet<&str> =
@@ -297,7 +295,7 @@ fn build_program(
         spelling: drafts.spelling,
         symbols: constants.symbols.clone(),
         constant_names: definitions.names().map(str::to_string).collect(),
-        given_constants: definitions.given,
+        given_constants: definitions.overrides,
         helpers: drafts.ids().filter(|&id| helpers.contains(drafts.entry(id).name)).collect(),
         computed_facts: facts::first_computed(trees, &drafts, &relations),
         relations,
@@ -336,11 +334,11 @@ fn build_program(
     program
 }
 
-/// Numbers the symbols of the program, of `--nodes`, and of [`Options::symbols`].
+/// Numbers the symbols of the program, of `--nodes`, and of [`ResolveOptions::symbols`].
 fn collect_constants<'a>(
     trees: &'a [Ast],
     given_nodes: Option<&'a [TermKind]>,
-    options: &'a Options,
+    options: &'a ResolveOptions,
 ) -> Constants<'a> {
     let node_names = given_nodes.into_iter().flatten().filter_map(TermKind::symbol);
     Constants::collect(trees, node_names.chain(options.symbols.iter().map(String::as_str)))
@@ -352,7 +350,7 @@ fn resolve_rules<'a>(
     environment: &mut Environment,
     constants: &Constants<'a>,
     types: &UserTypes<'a>,
-    options: &Options,
+    options: &ResolveOptions,
     diagnostics: &mut Vec<Diagnostic>,
 ) -> (RulesByRole, Vec<Relation>) {
     let symbols = &constants.symbols;
@@ -374,10 +372,10 @@ fn resolve_rules<'a>(
 fn check_whole_program(
     program: &Program,
     drafts: &Drafts<'_>,
-    options: &Options,
+    options: &ResolveOptions,
     diagnostics: &mut Vec<Diagnostic>,
 ) {
-    diagnostics.extend(ambiguous(program, &[]));
+    diagnostics.extend(ambiguous_locations(program, &[]));
     if !options.synchronous {
         observers::reject_round_features(program, observers::molly_crash(drafts), diagnostics);
     }

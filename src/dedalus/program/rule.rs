@@ -5,8 +5,8 @@
 //! applies.
 
 use super::{RelationId, Value};
-pub use crate::aggregate::{AggregateFunction, Behavior};
-use crate::function::{Function, Role};
+pub use crate::aggregate::{AggregateFunction, AggregateBehavior};
+use crate::function::{Function, Monotonicity};
 use crate::lattice::Lattice;
 use crate::source::Span;
 pub use crate::syntax::ast::{BinaryOperator, Comparator};
@@ -182,8 +182,7 @@ pub enum Expr {
 ///
 /// # Panics
 /// Always.
-// RENAME: unreachable_compound
-pub fn refused_before() -> ! {
+pub fn unreachable_compound() -> ! {
     unreachable!(
         "internal error: a command that supports only plain values met a tuple, a set or a map"
     )
@@ -191,8 +190,7 @@ pub fn refused_before() -> ! {
 
 impl Expr {
     /// Returns the expression and all expressions in it, in preorder.
-    // RENAME: subexpressions
-    pub fn parts(&self) -> impl Iterator<Item = &Expr> {
+    pub fn subexpressions(&self) -> impl Iterator<Item = &Expr> {
         let mut stack = vec![self];
         std::iter::from_fn(move || {
             let next = stack.pop()?;
@@ -208,7 +206,7 @@ impl Expr {
 
     /// Returns the variables of the expression, perhaps with repetitions.
     pub fn variables(&self) -> impl Iterator<Item = VariableId> {
-        self.parts().filter_map(|part| {
+        self.subexpressions().filter_map(|part| {
             if let Expr::Variable(variable) = part { Some(*variable) } else { None }
         })
     }
@@ -217,17 +215,16 @@ impl Expr {
     /// that it preserves joins. For a set `S`, this holds for `{k: S}`, but not for `size(S)`.
     ///
     /// The variable has the type `lattice`, and must occur only once in the expression.
-    // RENAME: morphism_result
-    pub fn keeps_joins(&self, variable: VariableId, lattice: &Lattice) -> Option<Lattice> {
+    pub fn morphism_result(&self, variable: VariableId, lattice: &Lattice) -> Option<Lattice> {
         match self {
             Expr::Variable(id) if *id == variable => Some(lattice.clone()),
             Expr::Apply(function, arguments) => {
                 let has_variable = |argument: &Expr| argument.variables().any(|id| id == variable);
                 let index = arguments.iter().position(has_variable)?;
                 let argument_type = arguments[index].keeps_joins(variable, lattice)?;
-                match function.of_lattice(index, &argument_type)? {
-                    (result_type, Role::Morphism) => Some(result_type),
-                    (_, Role::Monotone) => None,
+                match function.monotonicity_in(index, &argument_type)? {
+                    (result_type, Monotonicity::Morphism) => Some(result_type),
+                    (_, Monotonicity::Monotone) => None,
                 }
             }
             _ => None,
@@ -306,7 +303,7 @@ impl Rule {
 
         self.conditions.iter().any(is_pattern)
             || self.positive.iter().flat_map(|atom| &atom.terms).any(is_compound_term)
-            || self.exprs().flat_map(Expr::parts).any(is_compound_expr)
+            || self.exprs().flat_map(Expr::subexpressions).any(is_compound_expr)
     }
 
     /// Iterates over the outermost expressions of the rule: those of the conditions, the negated

@@ -3,9 +3,9 @@
 //!
 //! All evaluators use these functions, so they always agree on values and errors.
 
-use super::rule::{AggregateFunction, Behavior, BinaryOperator, Comparator};
+use super::rule::{AggregateFunction, AggregateBehavior, BinaryOperator, Comparator};
 use super::{Expr, Pattern, Value, VariableId};
-use crate::aggregate::Totals;
+use crate::aggregate::AggregateTotals;
 pub use crate::function::RuntimeError;
 use crate::function::members;
 
@@ -143,16 +143,16 @@ pub fn aggregate(
         return Ok(None);
     }
     match function.behavior() {
-        Behavior::Count => {
+        AggregateBehavior::Count => {
             let count =
                 i64::try_from(distinct.len()).map_err(|_| RuntimeError::IntegerBeyond64Bits)?;
             Ok(Some(Value::Int(count)))
         }
-        Behavior::Best(better) => {
+        AggregateBehavior::Best(better) => {
             Ok(distinct.reduce(|best, value| if value.cmp(&best) == better { value } else { best }))
         }
-        Behavior::Arithmetic => {
-            let mut totals = Totals::default();
+        AggregateBehavior::Arithmetic => {
+            let mut totals = AggregateTotals::default();
             for value in distinct {
                 totals = function.add(totals, integer(value)?);
             }

@@ -1,11 +1,11 @@
 //! What each command does not support, and why.
 //!
-//! A command refuses a program that uses a construct in its [`Gap`] list, because ignoring the
+//! A command refuses a program that uses a construct in its [`Unsupported`] list, because ignoring the
 //! construct would change the answer. The table in `docs/interface.md` is generated from [`ALL`],
 //! and a test runs each command with each [`Construct`].
 
 use super::Program;
-use super::environment::Word;
+use super::environment::EnvironmentKeyword;
 use crate::diagnostic::{Diagnostic, codes};
 use crate::source::Span;
 
@@ -13,7 +13,7 @@ use crate::source::Span;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Construct {
     /// A word such as `timer`.
-    Word(Word),
+    Word(EnvironmentKeyword),
     /// Columns that merge, tuples, sets and maps.
     Compounds,
     /// `serial`, or `--delivery one`.
@@ -42,18 +42,16 @@ impl Construct {
 
 /// What a command or an option does not support.
 #[derive(Debug)]
-// RENAME: Unsupported
-pub struct Gap {
+pub struct Unsupported {
     /// The command or the option, as the subject of a sentence.
     pub subject: &'static str,
     /// Groups of constructs that it rejects, each with the reason.
-    // RENAME: constructs
-    pub lacks: &'static [(&'static [Construct], &'static str)],
+    pub constructs: &'static [(&'static [Construct], &'static str)],
     /// What to do instead.
     pub instead: &'static str,
 }
 
-impl Gap {
+impl Unsupported {
     /// Returns an error about the first unsupported construct that the program uses, if any.
     pub fn refusal(&self, program: &Program) -> Option<Diagnostic> {
         used_constructs(program)
@@ -63,7 +61,7 @@ impl Gap {
 
     /// Returns `None` if the construct is supported.
     fn error_for(&self, construct: Construct, span: Option<Span>) -> Option<Diagnostic> {
-        let (_, reason) = self.lacks.iter().find(|(group, _)| group.contains(&construct))?;
+        let (_, reason) = self.constructs.iter().find(|(group, _)| group.contains(&construct))?;
         let message = format!("{} does not support {}", self.subject, construct.name());
         let error = match span {
             Some(span) => Diagnostic::at(construct.code(), span, message, "not supported here"),
@@ -88,19 +86,19 @@ fn used_constructs(program: &Program) -> Vec<(Construct, Option<Span>)> {
     constructs
 }
 
-const TIMER: Construct = Construct::Word(Word::Timer);
-const MAY: Construct = Construct::Word(Word::May);
-const MUST: Construct = Construct::Word(Word::Must);
-const HISTORY: Construct = Construct::Word(Word::History);
-const REACHABLE: Construct = Construct::Word(Word::Reachable);
-const RESTARTED: Construct = Construct::Word(Word::Restarted);
-const CRASHED: Construct = Construct::Word(Word::Crashed);
+const TIMER: Construct = Construct::Word(EnvironmentKeyword::Timer);
+const MAY: Construct = Construct::Word(EnvironmentKeyword::May);
+const MUST: Construct = Construct::Word(EnvironmentKeyword::Must);
+const HISTORY: Construct = Construct::Word(EnvironmentKeyword::History);
+const REACHABLE: Construct = Construct::Word(EnvironmentKeyword::Reachable);
+const RESTARTED: Construct = Construct::Word(EnvironmentKeyword::Restarted);
+const CRASHED: Construct = Construct::Word(EnvironmentKeyword::Crashed);
 const WORDS: &[Construct] = &[TIMER, MAY, MUST, HISTORY, REACHABLE, RESTARTED, CRASHED];
 
 /// What `faults` rejects in synchronous rounds.
-pub const ROUNDS: Gap = Gap {
+pub const ROUNDS: Unsupported = Unsupported {
     subject: "`faults`",
-    lacks: &[
+    constructs: &[
         (&[Construct::Serial], "each round delivers all of the previous round's messages at once"),
         (
             &[TIMER, MAY, MUST, RESTARTED],
@@ -115,9 +113,9 @@ pub const ROUNDS: Gap = Gap {
 };
 
 /// What `coordinate` rejects.
-pub const COORDINATE: Gap = Gap {
+pub const COORDINATE: Unsupported = Unsupported {
     subject: "`coordinate`",
-    lacks: &[
+    constructs: &[
         (&[MAY], "a plan is judged by one outcome, but each sequence of inputs has its own"),
         (&[MUST], "a plan cannot tell when a node has taken the last of these steps"),
     ],
@@ -125,9 +123,9 @@ pub const COORDINATE: Gap = Gap {
 };
 
 /// What `reclaim` rejects.
-pub const RECLAIM: Gap = Gap {
+pub const RECLAIM: Unsupported = Unsupported {
     subject: "`reclaim`",
-    lacks: &[(
+    constructs: &[(
         WORDS,
         "its result is checked with `equiv`, which compares outcomes for fixed inputs",
     )],
@@ -135,9 +133,9 @@ pub const RECLAIM: Gap = Gap {
 };
 
 /// What `equiv` rejects.
-pub const EQUIV: Gap = Gap {
+pub const EQUIV: Unsupported = Unsupported {
     subject: "`equiv`",
-    lacks: &[
+    constructs: &[
         (
             &[TIMER, MAY, MUST],
             "the timers and inputs of one program have no counterpart in the runs of the other",
@@ -151,9 +149,9 @@ pub const EQUIV: Gap = Gap {
 };
 
 /// What `flow` rejects if it derives its graph from a program.
-pub const FLOW: Gap = Gap {
+pub const FLOW: Unsupported = Unsupported {
     subject: "`flow`",
-    lacks: &[(
+    constructs: &[(
         WORDS,
         "the labels of Blazes describe streams of messages, without timers, faults or properties",
     )],
@@ -161,9 +159,9 @@ pub const FLOW: Gap = Gap {
 };
 
 /// What `run --semantics stratified` rejects.
-pub const STRATIFIED: Gap = Gap {
+pub const STRATIFIED: Unsupported = Unsupported {
     subject: "`run --semantics stratified`",
-    lacks: &[(
+    constructs: &[(
         &[TIMER, MAY, MUST],
         "the stratified model has no steps in which a timer could fire or an input could arrive",
     )],
@@ -171,16 +169,16 @@ pub const STRATIFIED: Gap = Gap {
 };
 
 /// What a search over all values of unknown inputs rejects.
-pub const UNKNOWN_INPUTS: Gap = Gap {
+pub const UNKNOWN_INPUTS: Unsupported = Unsupported {
     subject: "a search with unknown inputs",
-    lacks: &[(&[Construct::Compounds], "the solver has only integers and symbols")],
+    constructs: &[(&[Construct::Compounds], "the solver has only integers and symbols")],
     instead: "give values with `--valuation`",
 };
 
 /// What a search over all values of unknown constants rejects.
-pub const UNKNOWN_CONSTANTS: Gap = Gap {
+pub const UNKNOWN_CONSTANTS: Unsupported = Unsupported {
     subject: "a search with unknown constants",
-    lacks: &[(
+    constructs: &[(
         &[TIMER, MAY, MUST, HISTORY, RESTARTED, CRASHED],
         "the cases of a constant are derived from plain rules only",
     )],
@@ -188,7 +186,7 @@ pub const UNKNOWN_CONSTANTS: Gap = Gap {
 };
 
 /// The lists of all commands and options that have one. The others support every construct.
-pub const ALL: &[&Gap] = &[
+pub const ALL: &[&Unsupported] = &[
     &ROUNDS,
     &COORDINATE,
     &RECLAIM,

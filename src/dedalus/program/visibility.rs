@@ -5,7 +5,7 @@
 //! latest step with its state *after* that step. It reads this state from the *idle step*, which
 //! the node would take next if nothing arrived.
 
-use super::{Kind, Program, RelationId, Rule, RuleKind, When};
+use super::{RelationKind, Program, RelationId, Rule, RuleKind, When};
 use std::collections::BTreeSet;
 
 /// The moment at which a snapshot reads a relation of a node.
@@ -75,7 +75,7 @@ impl Program {
     fn obvious_non_events(&self) -> Vec<RelationId> {
         let mut non_events = Vec::new();
         for (id, relation) in RelationId::enumerate(&self.relations) {
-            if relation.kind == Kind::Static || relation.observer {
+            if relation.kind == RelationKind::Static || relation.observer {
                 non_events.push(id);
             }
         }

@@ -8,11 +8,11 @@ use super::{Delivered, Fault, Schedule, ScheduledStep};
 use crate::diagnostic::{Code, Diagnostic, any_error, codes};
 use crate::function::Function;
 use crate::program::environment::NOWHERE;
-use crate::program::{Affected, Fact, LocatedFact, NodeId, Program, RelationId, Spelling, Value};
+use crate::program::{AffectedMessages, Fact, LocatedFact, NodeId, Program, RelationId, Spelling, Value};
 use crate::source::{SourceMap, Span};
 use crate::syntax::ast::{self, Argument, Atom, Expr, ExprKind, Term};
 use crate::syntax::parser;
-use crate::syntax::schedule_tree::{CopyPhrase, FaultPhrase, StepPhrase};
+use crate::syntax::schedule_tree::{DeliverySyntax, FaultSyntax, StepSyntax};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Parses a schedule for `program`. `name` is the name of the text in diagnostics.
@@ -26,13 +26,13 @@ pub fn parse(
 ) -> Result<Schedule, (SourceMap, Vec<Diagnostic>)> {
     let mut sources = SourceMap::new();
     let file = sources.add(name, text);
-    let (syntax, diagnostics) = parser::parse_steps(&sources, file);
+    let (syntax, diagnostics) = parser::parse_schedule(&sources, file);
     let mut resolver = Resolver { program, diagnostics };
     let stem = resolver.steps(&syntax.stem);
     let cycle = resolver.steps(&syntax.cycle);
     let schedule = Schedule { stem, cycle };
 
-    let diagnostics = each_node_once(resolver.diagnostics);
+    let diagnostics = merge_unknown_node_errors(resolver.diagnostics);
     if any_error(&diagnostics) { Err((sources, diagnostics)) } else { Ok(schedule) }
 }
 
@@ -41,7 +41,7 @@ pub fn parse(
 pub fn parse_prefix(program: &Program, text: &str) -> Schedule {
     let mut sources = SourceMap::new();
     let file = sources.add("", text);
-    let (syntax, diagnostics) = parser::parse_steps(&sources, file);
+    let (syntax, diagnostics) = parser::parse_schedule(&sources, file);
     let mut resolver = Resolver { program, diagnostics };
 
     let mut stem = Vec::new();
@@ -104,8 +104,7 @@ fn parse_atom<T>(
 }
 
 /// Returns a help text that lists the nodes of the network.
-// RENAME: network_help
-pub fn network(program: &Program) -> String {
+pub fn network_help(program: &Program) -> String {
     const MAX_LISTED: usize = 8;
     let names: Vec<String> =
         program.node_ids().take(MAX_LISTED).map(|node| program.show_node(node)).collect();
@@ -121,8 +120,7 @@ pub fn network(program: &Program) -> String {
 
 /// Reports each unknown node only once: at its first position, with the number of times that it is
 /// named.
-// RENAME: merge_unknown_node_errors
-pub fn each_node_once(diagnostics: Vec<Diagnostic>) -> Vec<Diagnostic> {
+pub fn merge_unknown_node_errors(diagnostics: Vec<Diagnostic>) -> Vec<Diagnostic> {
     // The message identifies the node.
     let mut counts: BTreeMap<String, usize> = BTreeMap::new();
     for diagnostic in &diagnostics {
@@ -167,11 +165,11 @@ impl Resolver<'_> {
     }
 
     /// Resolves a list of steps, and goes on after errors in order to report them all.
-    fn steps(&mut self, steps: &[StepPhrase]) -> Vec<ScheduledStep> {
+    fn steps(&mut self, steps: &[StepSyntax]) -> Vec<ScheduledStep> {
         steps.iter().filter_map(|step| self.step(step)).collect()
     }
 
-    fn step(&mut self, step: &StepPhrase) -> Option<ScheduledStep> {
+    fn step(&mut self, step: &StepSyntax) -> Option<ScheduledStep> {
         let node = self.node(&step.node)?;
         let deliveries: Vec<Delivered> =
             step.deliver.iter().filter_map(|copy| self.delivery(copy, node)).collect();
@@ -186,7 +184,7 @@ impl Resolver<'_> {
         faults.dedup();
 
         let waiting_loops = step.waiting_loops.iter().map(|steps| self.steps(steps)).collect();
-        Some(ScheduledStep { input, faults, waiting_loops, ..ScheduledStep::of(node, deliveries) })
+        Some(ScheduledStep { input, faults, waiting_loops, ..ScheduledStep::new(node, deliveries) })
     }
 
     /// Resolves an input to the offer of a `may` or `must` rule. `number` is the term after `by`,
@@ -209,17 +207,17 @@ impl Resolver<'_> {
         }
     }
 
-    fn fault(&mut self, FaultPhrase { word, to, only }: &FaultPhrase) -> Option<Fault> {
+    fn fault(&mut self, FaultSyntax { word, to, only }: &FaultSyntax) -> Option<Fault> {
         let to = match to {
             Some(term) => Some(self.node(term)?),
             None => None,
         };
         let affected = match only {
-            None => Affected::All,
+            None => AffectedMessages::All,
             Some(atoms) => {
                 let messages: BTreeSet<LocatedFact> =
                     atoms.iter().map(|atom| self.fact(atom, to)).collect::<Option<_>>()?;
-                Affected::Only(messages.into_iter().collect())
+                AffectedMessages::Only(messages.into_iter().collect())
             }
         };
         Some(match (word.text.as_str(), to) {
@@ -233,7 +231,7 @@ impl Resolver<'_> {
 
     /// Resolves one copy of a message. If the message is not on an ordered channel, the sender does
     /// not matter and is dropped.
-    fn delivery(&mut self, copy: &CopyPhrase, expected_node: NodeId) -> Option<Delivered> {
+    fn delivery(&mut self, copy: &DeliverySyntax, expected_node: NodeId) -> Option<Delivered> {
         let LocatedFact { fact, .. } = self.fact(&copy.fact, Some(expected_node))?;
         let from = match &copy.from {
             Some(term) => Some(self.node(term)?),
@@ -435,7 +433,7 @@ impl Resolver<'_> {
             let message = format!("`{}` is not a node of the network", term.kind);
             let diagnostic =
                 Diagnostic::at(codes::UNKNOWN_NODE_IN_SCHEDULE, term.span, message, "unknown");
-            self.diagnostics.push(diagnostic.help(network(self.program)));
+            self.diagnostics.push(diagnostic.help(network_help(self.program)));
         }
         node
     }

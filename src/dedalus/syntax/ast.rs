@@ -6,7 +6,7 @@
 //! *end mark* of an item is its final `;` or `.`.
 
 use super::aspect::Aspect;
-use super::expand::{Change, Convergence, Definitions};
+use super::expand::{TableUpdate, Convergence, ConstDefinitions};
 use crate::aggregate::AggregateFunction;
 use crate::source::Span;
 use crate::value::Constant;
@@ -55,20 +55,18 @@ pub struct Ast {
     pub helpers: Vec<String>,
     /// The `const` declarations of the program, after they were desugared. Only its first tree
     /// has them.
-    pub definitions: Definitions,
+    pub definitions: ConstDefinitions,
     /// The [facts with a body](Item::fact_with_body), once plain facts have replaced them in
     /// `items`.
-    // RENAME: facts_with_body
-    pub computed: Vec<Rule>,
+    pub facts_with_body: Vec<Rule>,
     /// The `maybe` facts that a valuation has removed.
-    // RENAME: absent_facts
-    pub absent: Vec<Atom>,
+    pub absent_facts: Vec<Atom>,
     /// The `converge` declarations of the program, after they were desugared. Only its first tree
     /// has them.
     pub convergences: Vec<Convergence>,
     /// The desugared tables of this file, each with the names of its helper relations and the kind
     /// of update that each helper holds.
-    pub tables: Vec<(Table, Vec<(String, Change)>)>,
+    pub tables: Vec<(Table, Vec<(String, TableUpdate)>)>,
 }
 
 impl Ast {
@@ -97,8 +95,7 @@ pub struct Item {
     /// Comments after the item, on its last line.
     pub trailing: Vec<Comment>,
     /// Whether an empty line directly precedes the item, after its leading comments.
-    // RENAME: follows_empty_line
-    pub spaced: bool,
+    pub follows_empty_line: bool,
 }
 
 impl Item {
@@ -162,7 +159,7 @@ pub enum Declaration {
     /// `nodes n1, n2;`: the nodes of the network, which must be constants.
     Nodes(Vec<Term>),
     /// `nodes replica[3], lock;`: a network with at least one role.
-    Roles(Vec<Member>),
+    Roles(Vec<NetworkMember>),
     /// `output r, s;`: the output relations.
     Output(Vec<Name>),
     /// `input r(loc, value), …;`: the columns of input (EDB) relations.
@@ -242,8 +239,7 @@ pub enum Premise {
 
 /// An element of a `nodes` declaration with roles.
 #[derive(Debug, Clone, PartialEq, Eq)]
-// RENAME: NetworkMember
-pub enum Member {
+pub enum NetworkMember {
     /// `lock`: one node.
     Node(Term),
     /// `replica[3]`: a role, with the number of its nodes.

@@ -26,39 +26,38 @@ use super::ast::{
 use super::parser;
 use crate::diagnostic::{Diagnostic, codes};
 use crate::source::{SourceMap, Span};
-pub use constants::Definitions;
+pub use constants::ConstDefinitions;
 pub use converge::Convergence;
-pub(crate) use names::Variables;
-pub use names::{Relations, numbered};
-pub use roles::Role;
+pub(crate) use names::VariableNames;
+pub use names::{RelationCatalog, numbered_variables};
+pub use roles::DeclaredRole;
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
-pub use table::Change;
+pub use table::TableUpdate;
 use table::DeclaredTables;
 
 /// The precedence of a file's `const` declarations, of which the greatest wins. It consists of the
 /// index of the input and the depth of includes below it, so later inputs override earlier ones,
 /// and a file overrides those that it includes.
-// RENAME: ConstPrecedence
-pub type Rank = (usize, Reverse<usize>);
+pub type ConstPrecedence = (usize, Reverse<usize>);
 
 /// Desugars the trees of a program in place, and returns the errors in its shorthands.
 ///
 /// `ranks` has the rank of each tree, and `overrides` the arguments of `--const`, such as `n=5`.
-pub fn expand(trees: &mut [Ast], ranks: &[Rank], overrides: &[&str]) -> Vec<Diagnostic> {
+pub fn expand(trees: &mut [Ast], ranks: &[ConstPrecedence], overrides: &[&str]) -> Vec<Diagnostic> {
     let mut diagnostics = Vec::new();
     if overrides.is_empty() && !all_items(trees).any(is_shorthand) {
         return diagnostics;
     }
 
     // Constants come first, because the size of a role can be one.
-    let mut definitions = Definitions::collect(trees, ranks, overrides, &mut diagnostics);
+    let mut definitions = ConstDefinitions::collect(trees, ranks, overrides, &mut diagnostics);
     for tree in trees.iter_mut() {
         definitions.apply(tree);
     }
     definitions.roles = roles::expand(trees, &definitions, &mut diagnostics);
 
-    let mut relations = Relations::of(trees);
+    let mut relations = RelationCatalog::collect(trees);
     let tables = DeclaredTables::collect(trees, &mut relations, &mut diagnostics);
     let mut expander = Expander {
         relations,
@@ -78,7 +77,7 @@ pub fn expand(trees: &mut [Ast], ranks: &[Rank], overrides: &[&str]) -> Vec<Diag
         rewrite_items(&mut tree.items, |item| {
             let ItemKind::Declaration(Declaration::Table(table)) = &item.kind else { return None };
             tree.tables.push((table.clone(), tables.helpers(&table.name.text)));
-            Some(plain_at(&tables.declaration_text(&table.name.text), item.span))
+            Some(parse_generated(&tables.declaration_text(&table.name.text), item.span))
         });
     }
 
@@ -92,10 +91,10 @@ pub fn expand(trees: &mut [Ast], ranks: &[Rank], overrides: &[&str]) -> Vec<Diag
 
 /// The pass that desugars `once`, `keep`, `converge` and the updates of tables.
 struct Expander<'a> {
-    relations: Relations,
+    relations: RelationCatalog,
     tables: DeclaredTables,
     timers: BTreeSet<String>,
-    roles: &'a [Role],
+    roles: &'a [DeclaredRole],
     convergences: Vec<Convergence>,
     diagnostics: Vec<Diagnostic>,
 }
@@ -231,7 +230,7 @@ fn inherit_source(original: Item, mut generated: Vec<Item>) -> Vec<Item> {
 
     if let Some(first) = generated.first_mut() {
         first.leading = original.leading;
-        first.spaced = original.spaced;
+        first.follows_empty_line = original.follows_empty_line;
     }
     if let Some(last) = generated.last_mut() {
         last.trailing = original.trailing;
@@ -240,8 +239,7 @@ fn inherit_source(original: Item, mut generated: Vec<Item>) -> Vec<Item> {
 }
 
 /// Parses generated text, and gives all of it the position `span`.
-// RENAME: parse_generated
-pub(crate) fn plain_at(text: &str, span: Span) -> Vec<Item> {
+pub(crate) fn parse_generated(text: &str, span: Span) -> Vec<Item> {
     let mut sources = SourceMap::new();
     let file = sources.add("<generated>", text);
     let (tree, errors) = parser::parse(&sources, file);
@@ -260,7 +258,7 @@ fn not_declared(keyword: &str, name: &Name) -> Diagnostic {
 /// `keep r;` stands for `r(X̄)@next :- r(X̄);`.
 fn expand_keep(
     name: &Name,
-    relations: &Relations,
+    relations: &RelationCatalog,
     tables: &DeclaredTables,
 ) -> Result<Vec<Item>, Box<Diagnostic>> {
     if tables.contains(&name.text) {
@@ -277,15 +275,14 @@ fn expand_keep(
         return Err(Box::new(error.help(format!("remove `{}` from `keep`", name.text))));
     }
 
-    let count = relations.arguments(&name.text).ok_or_else(|| not_declared("keep", name))?;
-    let columns = numbered("X", count).join(", ");
-    Ok(plain_at(&format!("{0}({columns})@next :- {0}({columns});", name.text), name.span))
+    let count = relations.arity(&name.text).ok_or_else(|| not_declared("keep", name))?;
+    let columns = numbered_variables("X", count).join(", ");
+    Ok(parse_generated(&format!("{0}({columns})@next :- {0}({columns});", name.text), name.span))
 }
 
 /// Creates an item without comments.
-// RENAME: generated_item
-pub(crate) fn item(kind: ItemKind, span: Span) -> Item {
-    Item { kind, span, leading: Vec::new(), trailing: Vec::new(), spaced: false }
+pub(crate) fn generated_item(kind: ItemKind, span: Span) -> Item {
+    Item { kind, span, leading: Vec::new(), trailing: Vec::new(), follows_empty_line: false }
 }
 
 /// Creates an atom without `exact`, `#` or a suffix.
@@ -298,8 +295,7 @@ fn term_argument(kind: TermKind, span: Span) -> Argument {
 }
 
 /// Returns the argument as a term, unless it is a compound expression or an aggregate.
-// RENAME: as_term
-pub(crate) fn term(argument: &Argument) -> Option<&TermKind> {
+pub(crate) fn as_term(argument: &Argument) -> Option<&TermKind> {
     match argument {
         Argument::Expr(expr) => match &expr.kind {
             ExprKind::Term(kind) => Some(kind),
@@ -314,7 +310,7 @@ pub fn locate_head(rule: &mut Rule) {
     if rule.head.location.is_some() {
         return;
     }
-    let mut variables = Variables::of_rule(rule);
+    let mut variables = VariableNames::of_rule(rule);
     for literal in &mut rule.body {
         if let LiteralKind::Positive(atom) | LiteralKind::Negative(atom) = &mut literal.kind
             && let Some(location) = &mut atom.location

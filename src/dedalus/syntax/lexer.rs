@@ -15,8 +15,7 @@ pub const MAX_ERRORS: usize = 1000;
 
 /// The result of reading a file: its tokens, comments and errors.
 #[derive(Debug, Clone)]
-// RENAME: LexedFile
-pub struct Lexed {
+pub struct LexedFile {
     /// The tokens. The last one is [`TokenKind::End`].
     pub tokens: Vec<Token>,
     /// The comments in source order, each with the index of the next token.
@@ -26,14 +25,14 @@ pub struct Lexed {
 }
 
 /// Splits `text` into tokens and comments. A byte order mark at its start is ignored.
-pub fn lex(file: FileId, text: &str) -> Lexed {
+pub fn lex(file: FileId, text: &str) -> LexedFile {
     const BYTE_ORDER_MARK: &str = "\u{feff}";
     let mut lexer = Lexer {
         file,
         text,
         offset: if text.starts_with(BYTE_ORDER_MARK) { BYTE_ORDER_MARK.len() } else { 0 },
         newlines: None,
-        lexed: Lexed { tokens: Vec::new(), comments: Vec::new(), diagnostics: Vec::new() },
+        lexed: LexedFile { tokens: Vec::new(), comments: Vec::new(), diagnostics: Vec::new() },
     };
     while lexer.offset < text.len() {
         lexer.scan();
@@ -108,7 +107,7 @@ struct Lexer<'a> {
     offset: usize,
     /// The number of line breaks since the last token or comment, or `None` before the first one.
     newlines: Option<usize>,
-    lexed: Lexed,
+    lexed: LexedFile,
 }
 
 impl Lexer<'_> {

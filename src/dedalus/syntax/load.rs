@@ -6,20 +6,20 @@
 //! are not looked up.
 //!
 //! An included file must be a regular file below the directory of the first file or below an
-//! [`Input::Includes`], or a `.ded` file below the current directory. So a program from someone
+//! [`SourceInput::Includes`], or a `.ded` file below the current directory. So a program from someone
 //! else cannot read other files of the user.
 
 mod access;
 
 use super::ast::{Ast, ItemKind, StringLiteral};
-use super::expand::{self, Rank};
+use super::expand::{self, ConstPrecedence};
 use super::lexer::clip;
 use super::print::print;
 use super::{allow, parser, ready_made, singletons};
 use crate::diagnostic::{Diagnostic, any_error, codes};
 use crate::files;
 use crate::source::{FileId, SourceMap};
-pub use access::{MAX_FILE_BYTES, Readable};
+pub use access::{MAX_FILE_BYTES, ReadableDirectories};
 use access::{ReadError, check_size, read_all, read_path};
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -29,8 +29,7 @@ use std::path::{Component, Path, PathBuf};
 
 /// An input of a program, as given on the command line or by the caller.
 #[derive(Debug, Clone, PartialEq, Eq)]
-// RENAME: SourceInput
-pub enum Input {
+pub enum SourceInput {
     /// A file to read.
     Path(PathBuf),
     /// Standard input, read to its end. It is read only once, even if it is given several times.
@@ -68,18 +67,17 @@ pub enum Input {
     },
 }
 
-impl Input {
+impl SourceInput {
     /// Converts a file argument of the command line. `-` is standard input.
     pub fn from_argument(argument: impl Into<OsString>) -> Self {
         let argument = argument.into();
-        if argument == "-" { Input::Stdin } else { Input::Path(argument.into()) }
+        if argument == "-" { SourceInput::Stdin } else { SourceInput::Path(argument.into()) }
     }
 }
 
 /// The result of loading a program: its files, syntax trees and diagnostics.
 #[derive(Debug, Clone, Default)]
-// RENAME: LoadedSources
-pub struct Loaded {
+pub struct LoadedSources {
     /// The texts of all files. Each input is followed by the files that it includes, directly or
     /// indirectly. Ready-made files come last.
     pub sources: SourceMap,
@@ -89,11 +87,10 @@ pub struct Loaded {
     pub diagnostics: Vec<Diagnostic>,
 }
 
-impl Loaded {
+impl LoadedSources {
     /// Returns whether a file of the program could not be read. If so, errors about missing
     /// declarations may be spurious.
-    // RENAME: has_unreadable_file
-    pub fn lacks_file(&self) -> bool {
+    pub fn has_unreadable_file(&self) -> bool {
         use codes::{
             CANNOT_READ, FILE_TOO_LARGE, INCLUDE_NOT_FOUND, INCLUDE_REFUSED, IS_DIRECTORY, NOT_UTF8,
         };
@@ -137,7 +134,7 @@ impl Loaded {
 
 /// Reads, parses and desugars `inputs` and the files that they include. Files that cannot be read
 /// are reported and left out.
-pub fn load(inputs: &[Input]) -> Loaded {
+pub fn load(inputs: &[SourceInput]) -> LoadedSources {
     let mut loader = Loader::default();
     for input in inputs {
         loader.configure(input);
@@ -154,14 +151,14 @@ pub fn load(inputs: &[Input]) -> Loaded {
         first.helpers.extend(private_relations);
     }
     // A missing file would cause spurious errors about the relations that it declares.
-    if !loaded.lacks_file() {
+    if !loaded.has_unreadable_file() {
         loaded.diagnostics.extend(shorthand_errors);
     }
     loaded
 }
 
 /// Reads and parses one input, but not the files that it includes. Shorthands stay as they are.
-pub fn load_alone(input: &Input) -> Loaded {
+pub fn load_alone(input: &SourceInput) -> LoadedSources {
     let mut loader = Loader::default();
     match read_text(input) {
         Ok((name, text)) => {
@@ -176,15 +173,15 @@ pub fn load_alone(input: &Input) -> Loaded {
 ///
 /// # Errors
 /// Returns a diagnostic if the input cannot be read.
-pub fn read_text(input: &Input) -> Result<(String, String), Box<Diagnostic>> {
+pub fn read_text(input: &SourceInput) -> Result<(String, String), Box<Diagnostic>> {
     let (name, text) = match input {
-        Input::Stdin => ("<stdin>".to_string(), read_all(io::stdin().lock())),
-        Input::Text { name, text } | Input::Isolated { name, text, .. } => {
+        SourceInput::Stdin => ("<stdin>".to_string(), read_all(io::stdin().lock())),
+        SourceInput::Text { name, text } | SourceInput::Isolated { name, text, .. } => {
             (name.clone(), check_size(text))
         }
-        Input::Constant(text) => ("<const>".to_string(), check_size(text)),
-        Input::Edited { path, text } => (path.display().to_string(), check_size(text)),
-        Input::Path(path) | Input::Includes(path) => (path.display().to_string(), read_path(path)),
+        SourceInput::Constant(text) => ("<const>".to_string(), check_size(text)),
+        SourceInput::Edited { path, text } => (path.display().to_string(), check_size(text)),
+        SourceInput::Path(path) | SourceInput::Includes(path) => (path.display().to_string(), read_path(path)),
     };
     match text {
         Ok(text) => Ok((name, text)),
@@ -194,19 +191,19 @@ pub fn read_text(input: &Input) -> Result<(String, String), Box<Diagnostic>> {
 
 #[derive(Default)]
 struct Loader<'a> {
-    loaded: Loaded,
+    loaded: LoadedSources,
     /// The rank of each tree.
-    ranks: Vec<Rank>,
-    /// Canonical paths of the files that were read or replaced by [`Input::Text`].
+    ranks: Vec<ConstPrecedence>,
+    /// Canonical paths of the files that were read or replaced by [`SourceInput::Text`].
     seen: BTreeSet<PathBuf>,
-    /// The texts of [`Input::Edited`], by canonical path.
+    /// The texts of [`SourceInput::Edited`], by canonical path.
     edited: BTreeMap<PathBuf, &'a str>,
     /// The directory of the first input.
     first_directory: Option<PathBuf>,
-    /// The texts of [`Input::Constant`].
+    /// The texts of [`SourceInput::Constant`].
     overrides: Vec<&'a str>,
     has_read_stdin: bool,
-    readable: Readable,
+    readable: ReadableDirectories,
     /// The first include of each ready-made file, with the text of the file.
     ready_made: Vec<(StringLiteral, &'static str)>,
 }
@@ -216,54 +213,54 @@ struct PendingInclude {
     include: StringLiteral,
     /// The directory of the file that contains the include.
     directory: PathBuf,
-    rank: Rank,
+    rank: ConstPrecedence,
 }
 
 /// The rank of the input with this index, as opposed to the files that it includes.
-fn top_level_rank(index: usize) -> Rank {
+fn top_level_rank(index: usize) -> ConstPrecedence {
     (index, Reverse(0))
 }
 
 /// The rank of ready-made files, whose constants any other file can override.
-const LOWEST_RANK: Rank = (0, Reverse(usize::MAX));
+const LOWEST_RANK: ConstPrecedence = (0, Reverse(usize::MAX));
 
 impl<'a> Loader<'a> {
     /// Records how an input affects the others, which may come before it.
-    fn configure(&mut self, input: &'a Input) {
+    fn configure(&mut self, input: &'a SourceInput) {
         match input {
-            Input::Text { name, .. } => {
+            SourceInput::Text { name, .. } => {
                 // The name need not be that of a file.
                 if let Ok(path) = files::canonicalize(Path::new(name)) {
                     self.seen.insert(path);
                 }
             }
-            Input::Edited { path, text } => {
+            SourceInput::Edited { path, text } => {
                 if let Ok(path) = files::canonicalize(path) {
                     self.edited.insert(path, text);
                 }
             }
-            Input::Includes(directory) => self.readable.allow(directory),
-            Input::Constant(text) => self.overrides.push(text),
-            Input::Path(_) | Input::Stdin | Input::Isolated { .. } => {}
+            SourceInput::Includes(directory) => self.readable.allow(directory),
+            SourceInput::Constant(text) => self.overrides.push(text),
+            SourceInput::Path(_) | SourceInput::Stdin | SourceInput::Isolated { .. } => {}
         }
     }
 
     /// Reads and parses the input with this index, and the files that it includes.
-    fn add_input(&mut self, input: &Input, index: usize) {
+    fn add_input(&mut self, input: &SourceInput, index: usize) {
         let rank = top_level_rank(index);
         let (name, directory, text) = match input {
-            Input::Includes(_) | Input::Edited { .. } | Input::Constant(_) => return,
-            Input::Isolated { name, text, others } => {
+            SourceInput::Includes(_) | SourceInput::Edited { .. } | SourceInput::Constant(_) => return,
+            SourceInput::Isolated { name, text, others } => {
                 self.add_isolated(name, text, others, rank);
                 return;
             }
-            Input::Stdin if self.has_read_stdin => return,
-            Input::Stdin => {
+            SourceInput::Stdin if self.has_read_stdin => return,
+            SourceInput::Stdin => {
                 self.has_read_stdin = true;
                 ("<stdin>".to_string(), PathBuf::new(), read_all(io::stdin().lock()))
             }
-            Input::Text { name, text } => (name.clone(), parent(Path::new(name)), check_size(text)),
-            Input::Path(path) => {
+            SourceInput::Text { name, text } => (name.clone(), parent(Path::new(name)), check_size(text)),
+            SourceInput::Path(path) => {
                 let Some(text) = self.read_once(path) else { return };
                 (path.display().to_string(), parent(path), text)
             }
@@ -298,7 +295,7 @@ impl<'a> Loader<'a> {
 
     /// Parses a text and then its includes, depth first. An explicit stack avoids stack overflow on
     /// long chains of includes.
-    fn add_with_includes(&mut self, name: String, directory: &Path, text: String, rank: Rank) {
+    fn add_with_includes(&mut self, name: String, directory: &Path, text: String, rank: ConstPrecedence) {
         let mut stack = self.add_file(name, directory, text, rank);
         stack.reverse();
         while let Some(PendingInclude { include, directory, rank }) = stack.pop() {
@@ -327,7 +324,7 @@ impl<'a> Loader<'a> {
 
     /// Like [`Loader::add_with_includes`], but finds includes among the names and texts in
     /// `others`, and never uses the file system.
-    fn add_isolated(&mut self, name: &str, text: &str, others: &[(String, String)], rank: Rank) {
+    fn add_isolated(&mut self, name: &str, text: &str, others: &[(String, String)], rank: ConstPrecedence) {
         let mut available = BTreeMap::new();
         for (name, text) in others {
             available.insert(without_dots(Path::new(name)), (name, text));
@@ -392,7 +389,7 @@ impl<'a> Loader<'a> {
         name: String,
         directory: &Path,
         text: String,
-        rank: Rank,
+        rank: ConstPrecedence,
     ) -> Vec<PendingInclude> {
         let file = self.loaded.sources.add(name, text);
         let (tree, diagnostics) = parser::parse(&self.loaded.sources, file);

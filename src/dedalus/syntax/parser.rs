@@ -20,11 +20,11 @@ mod schedule;
 
 use super::ast::{Ast, Atom, Comment, Item, LiteralKind, Name, Spacing};
 use super::lexer::{self, MAX_ERRORS, clip};
-use super::schedule_tree::SchedulePhrase;
+use super::schedule_tree::ScheduleSyntax;
 use super::token::{Token, TokenKind};
 use crate::diagnostic::{Code, Diagnostic, codes};
 use crate::source::{FileId, SourceMap, Span};
-pub use item::DECLARATIONS;
+pub use item::ITEM_KEYWORDS;
 use itertools::Itertools;
 use std::collections::BTreeSet;
 
@@ -59,8 +59,7 @@ pub fn parse(sources: &SourceMap, file: FileId) -> (Ast, Vec<Diagnostic>) {
 ///
 /// # Panics
 /// Panics if `file` is not in `sources`.
-// RENAME: parse_schedule
-pub fn parse_steps(sources: &SourceMap, file: FileId) -> (SchedulePhrase, Vec<Diagnostic>) {
+pub fn parse_schedule(sources: &SourceMap, file: FileId) -> (ScheduleSyntax, Vec<Diagnostic>) {
     let mut parser = Parser::new(sources, file);
     let schedule = parser.schedule();
     (schedule, parser.finish())
@@ -457,7 +456,7 @@ impl<'a> Parser<'a> {
         let has_end_mark = self.end_mark(&kind)?;
         let span = start.to(self.previous_span());
         let trailing = if has_end_mark { self.take_trailing_comments() } else { Vec::new() };
-        Ok(Item { kind, span, leading, trailing, spaced })
+        Ok(Item { kind, span, leading, trailing, follows_empty_line: spaced })
     }
 }
 

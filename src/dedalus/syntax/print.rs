@@ -10,7 +10,7 @@
 use super::aspect::Aspect;
 use super::ast::{
     Aggregate, Argument, Assumption, Ast, Atom, BinaryOperator, Clause, Comment, Comparator,
-    Declaration, Expr, ExprKind, Function, Item, ItemKind, Lattice, Literal, LiteralKind, Member,
+    Declaration, Expr, ExprKind, Function, Item, ItemKind, Lattice, Literal, LiteralKind, NetworkMember,
     MergeType, Name, Premise, Rule, Shorthand, Spacing, Table, Term, TermKind, Time,
 };
 use crate::value::{Constant, in_quotes};
@@ -66,7 +66,7 @@ impl Printer {
 
     fn write_item(&mut self, item: &Item) {
         self.write_comments(&item.leading, "", Spacing::NewLine);
-        self.start_line(if item.spaced { Spacing::AfterEmptyLine } else { Spacing::NewLine }, "");
+        self.start_line(if item.follows_empty_line { Spacing::AfterEmptyLine } else { Spacing::NewLine }, "");
         match &item.kind {
             ItemKind::Include(file) => {
                 let _ = write!(self.text, "include {};", in_quotes(&file.value));
@@ -220,11 +220,11 @@ fn signature(relation: &Name, columns: &[Name]) -> String {
     format!("{relation}({})", commas(columns))
 }
 
-impl Display for Member {
+impl Display for NetworkMember {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         match self {
-            Member::Node(node) => node.fmt(f),
-            Member::Role(name, size) => write!(f, "{name}[{size}]"),
+            NetworkMember::Node(node) => node.fmt(f),
+            NetworkMember::Role(name, size) => write!(f, "{name}[{size}]"),
         }
     }
 }

@@ -5,7 +5,7 @@
 //! binary, so they can be included where no file can be read.
 
 use super::ast::Ast;
-use super::expand::Relations;
+use super::expand::RelationCatalog;
 use super::visit::change::{Part, parts};
 use std::collections::BTreeMap;
 
@@ -53,7 +53,7 @@ pub fn is_ready_made(source: &str) -> bool {
 /// Gives the private relations of the ready-made files names that the program does not write.
 /// Returns these names.
 pub(super) fn rename_private_relations(program: &[Ast], ready_made: &mut [Ast]) -> Vec<String> {
-    let mut relations = Relations::of(program);
+    let mut relations = RelationCatalog::collect(program);
     let mut new_names = BTreeMap::new();
     parts(ready_made.iter_mut().flat_map(|tree| &mut tree.items), |part| {
         if let Part::Relation(name) = part

@@ -35,8 +35,7 @@ pub struct Valuation {
     /// The value of each constant, by name: an integer or a symbol.
     pub constants: BTreeMap<String, TermKind>,
     /// Whether each fact is present, with the indices of [`Unknowns::facts`].
-    // RENAME: is_present
-    pub given: Vec<bool>,
+    pub is_present: Vec<bool>,
 }
 
 /// Returns whether a symbol looks like those that [`Unknowns::stand_ins`] gives to unknown
@@ -90,13 +89,12 @@ impl Unknowns {
     /// Converts a valuation of `distinct`, the result of [`Self::distinct`], into one of these
     /// unknown inputs.
     #[must_use]
-    // RENAME: valuation_from_distinct
-    pub fn repeated(&self, distinct: &Unknowns, valuation: &Valuation) -> Valuation {
+    pub fn valuation_from_distinct(&self, distinct: &Unknowns, valuation: &Valuation) -> Valuation {
         let given =
-            |fact: &Atom| distinct.fact_index(fact).is_none_or(|index| valuation.given[index]);
+            |fact: &Atom| distinct.fact_index(fact).is_none_or(|index| valuation.is_present[index]);
         Valuation {
             constants: valuation.constants.clone(),
-            given: self.facts.iter().map(given).collect(),
+            is_present: self.facts.iter().map(given).collect(),
         }
     }
 
@@ -107,8 +105,7 @@ impl Unknowns {
 
     /// Returns a valuation in which every fact is present and each constant has its own symbol,
     /// which does not occur in `trees`.
-    // RENAME: placeholder_valuation
-    pub fn stand_ins(&self, trees: &[Ast]) -> Valuation {
+    pub fn placeholder_valuation(&self, trees: &[Ast]) -> Valuation {
         let mut taken = BTreeSet::new();
         read::parts(all_items(trees), |part| {
             if let read::Part::Term(TermKind::Constant(constant), _) = part {
@@ -126,15 +123,14 @@ impl Unknowns {
             }
             constants.insert(name.clone(), symbol.into());
         }
-        Valuation { constants, given: vec![true; self.facts.len()] }
+        Valuation { constants, is_present: vec![true; self.facts.len()] }
     }
 
     /// Converts the literals of a valuation. Each unknown must have exactly one value.
     ///
     /// # Errors
     /// Returns one sentence that describes the problem.
-    // RENAME: read_valuation
-    pub fn read(&self, literals: &[LiteralKind]) -> Result<Valuation, String> {
+    pub fn read_valuation(&self, literals: &[LiteralKind]) -> Result<Valuation, String> {
         let mut constants = BTreeMap::new();
         let mut presence = vec![None; self.facts.len()];
         for literal in literals {
@@ -165,7 +161,7 @@ impl Unknowns {
             };
             given.push(is_present);
         }
-        Ok(Valuation { constants, given })
+        Ok(Valuation { constants, is_present: given })
     }
 
     /// Records the equation `left == right` of a valuation in `constants`.
@@ -215,8 +211,7 @@ impl Unknowns {
     }
 
     /// Returns the first assumption that the valuation violates, if any.
-    // RENAME: violated_assumption
-    pub fn broken(&self, valuation: &Valuation) -> Option<&Assumption> {
+    pub fn violated_assumption(&self, valuation: &Valuation) -> Option<&Assumption> {
         self.assumptions.iter().find(|assumption| !valuation.satisfies(assumption))
     }
 
@@ -228,7 +223,7 @@ impl Unknowns {
                 literals.push(format!("?{name} == {value}"));
             }
         }
-        for (fact, &is_present) in self.facts.iter().zip(&valuation.given) {
+        for (fact, &is_present) in self.facts.iter().zip(&valuation.is_present) {
             literals.push(if is_present { fact.to_string() } else { format!("notin {fact}") });
         }
         literals.join(", ")
@@ -286,7 +281,7 @@ impl Valuation {
     /// Returns the trees of the program for this valuation: unknown constants become values, and
     /// absent facts are removed.
     pub fn apply(&self, trees: &[Ast]) -> Vec<Ast> {
-        let mut presence = self.given.iter().copied();
+        let mut presence = self.is_present.iter().copied();
         let mut trees = trees.to_vec();
         for tree in &mut trees {
             let mut remaining = Vec::with_capacity(tree.items.len());
@@ -297,7 +292,7 @@ impl Valuation {
                     fact.maybe = false;
                     let is_present = presence.next().unwrap_or(true);
                     if !is_present {
-                        tree.absent.push(fact.atom.clone());
+                        tree.absent_facts.push(fact.atom.clone());
                         continue;
                     }
                 }

@@ -8,7 +8,7 @@
 
 use super::ast::{
     Aggregate, Argument, Assumption, Ast, Atom, Clause, Comment, Declaration, Expr, ExprKind, Fact,
-    Function, Item, ItemKind, Lattice, Literal, LiteralKind, Member, MergeType, Name, Premise,
+    Function, Item, ItemKind, Lattice, Literal, LiteralKind, NetworkMember, MergeType, Name, Premise,
     Rule, Shorthand, StringLiteral, Table, Term, TermKind, Time,
 };
 use crate::source::{FileId, Span};
@@ -42,7 +42,7 @@ macro_rules! traversal {
             impl<'a, F: FnMut(Part<'a>)> Visitor<F> {
                 /// Visits an item with its comments.
                 pub fn item(&mut self, item: &'a $($mutable)? Item) {
-                    let Item { kind, span, leading, trailing, spaced: _ } = item;
+                    let Item { kind, span, leading, trailing, follows_empty_line: _ } = item;
                     self.span(span);
                     self.comments(leading);
                     self.comments(trailing);
@@ -218,10 +218,10 @@ macro_rules! traversal {
                     self.visit_all(columns, Self::name);
                 }
 
-                fn member(&mut self, member: &'a $($mutable)? Member) {
+                fn member(&mut self, member: &'a $($mutable)? NetworkMember) {
                     match member {
-                        Member::Node(node) => self.term(node),
-                        Member::Role(name, size) => {
+                        NetworkMember::Node(node) => self.term(node),
+                        NetworkMember::Role(name, size) => {
                             self.relation(name);
                             self.term(size);
                         }

@@ -1,7 +1,7 @@
 //! Loading programs: files, includes and their errors.
 
 use dedalus::diagnostic::render::render;
-use dedalus::syntax::load::{Input, Loaded, load};
+use dedalus::syntax::load::{SourceInput, LoadedSources, load};
 use std::fs;
 use std::path::{Path, PathBuf};
 use tempfile::TempDir;
@@ -17,13 +17,13 @@ fn directory(files: &[(&str, &[u8])]) -> TempDir {
     directory
 }
 
-fn load_paths(directory: &Path, names: &[&str]) -> Loaded {
-    let inputs: Vec<Input> = names.iter().map(|name| Input::Path(directory.join(name))).collect();
+fn load_paths(directory: &Path, names: &[&str]) -> LoadedSources {
+    let inputs: Vec<SourceInput> = names.iter().map(|name| SourceInput::Path(directory.join(name))).collect();
     load(&inputs)
 }
 
 /// Returns the names of the loaded files, relative to the directory.
-fn names(loaded: &Loaded, directory: &Path) -> Vec<String> {
+fn names(loaded: &LoadedSources, directory: &Path) -> Vec<String> {
     assert_eq!(loaded.trees.len(), loaded.sources.files().count());
     let relative =
         |name: &str| PathBuf::from(name).strip_prefix(directory).map(|p| p.display().to_string());
@@ -34,7 +34,7 @@ fn names(loaded: &Loaded, directory: &Path) -> Vec<String> {
         .collect()
 }
 
-fn codes(loaded: &Loaded) -> Vec<&str> {
+fn codes(loaded: &LoadedSources) -> Vec<&str> {
     loaded.diagnostics.iter().map(|d| d.code.0).collect()
 }
 
@@ -68,7 +68,7 @@ fn an_include_is_looked_up_beside_its_file_then_beside_the_first() {
     let refused = load_paths(d.path(), &["top/main.ded"]);
     assert_eq!(codes(&refused), ["E0612"], "`lib` is not below `top`");
     let [main, lib] = ["top/main.ded", "lib"].map(|name| d.path().join(name));
-    let loaded = load(&[Input::Path(main), Input::Includes(lib)]);
+    let loaded = load(&[SourceInput::Path(main), SourceInput::Includes(lib)]);
     assert_eq!(codes(&loaded), [""; 0]);
     let texts: Vec<&str> =
         loaded.sources.files().skip(2).map(|(_, file)| file.text.as_str()).collect();
@@ -109,7 +109,7 @@ fn a_text_stands_for_its_file() {
     let d = directory(&[("main.ded", b"old();"), ("other.ded", b"include \"main.ded\"; other();")]);
     let name = d.path().join("main.ded").display().to_string();
     let text = "include \"other.ded\"; new();".to_string();
-    let loaded = load(&[Input::Text { name, text }]);
+    let loaded = load(&[SourceInput::Text { name, text }]);
     assert_eq!(codes(&loaded), [""; 0]);
     let texts: Vec<&str> = loaded.sources.files().map(|(_, file)| file.text.as_str()).collect();
     assert_eq!(texts, ["include \"other.ded\"; new();", "include \"main.ded\"; other();"]);
@@ -117,8 +117,8 @@ fn a_text_stands_for_its_file() {
 
 #[test]
 fn a_dash_is_standard_input() {
-    assert_eq!(Input::from_argument("-"), Input::Stdin);
-    assert_eq!(Input::from_argument("./-"), Input::Path("./-".into()));
+    assert_eq!(SourceInput::from_argument("-"), SourceInput::Stdin);
+    assert_eq!(SourceInput::from_argument("./-"), SourceInput::Path("./-".into()));
 }
 
 #[test]
@@ -146,7 +146,7 @@ fn long_chains_of_includes_are_followed() {
 fn a_text_without_files_can_include_ready_made_properties() {
     let text = "include \"watershed/monotonic-reads\"; begins_read(#a, 1, x)@1;".to_string();
     let loaded =
-        load(&[Input::Isolated { name: "page.ded".to_string(), text, others: Vec::new() }]);
+        load(&[SourceInput::Isolated { name: "page.ded".to_string(), text, others: Vec::new() }]);
     assert_eq!(loaded.diagnostics, []);
     let names: Vec<&str> = loaded.sources.files().map(|(_, file)| file.name.as_str()).collect();
     assert_eq!(

@@ -67,9 +67,9 @@ fn secondary_labels_of_the_same_and_of_other_files_are_drawn() {
     let a = sources.add("a", format!("p(a);\n{}q(b);\nr(c);\n", "\n".repeat(100)));
     let b = sources.add("b", "s(d);\n");
     let diagnostic = Diagnostic::at(codes::UNEXPECTED_TOKEN, Span::new(a, 106, 110), "m", "here")
-        .with(Span::new(a, 0, 4), "far")
-        .with(Span::new(a, 112, 116), "near")
-        .with(Span::new(b, 0, 4), "other");
+        .with_label(Span::new(a, 0, 4), "far")
+        .with_label(Span::new(a, 112, 116), "near")
+        .with_label(Span::new(b, 0, 4), "other");
     let text = render(&sources, &[diagnostic], false);
     for part in ["a:102:1", "^^^^ here", "---- near", "---- far", "::: b:1:1", "---- other"] {
         assert!(text.contains(part), "{part}\n{text}");
@@ -117,7 +117,7 @@ proptest! {
         let span = |(start, end): (u32, u32)| Span { file, start, end };
         let mut diagnostic = Diagnostic::at(codes::BAD_ESCAPE, span(starts[0]), "m", "l").help("h");
         for &other in &starts[1..] {
-            diagnostic = diagnostic.with(span(other), "o");
+            diagnostic = diagnostic.with_label(span(other), "o");
         }
         prop_assert!(render(&sources, &[diagnostic], true).contains("E0105"));
     }

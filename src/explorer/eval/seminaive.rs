@@ -35,8 +35,7 @@ use std::collections::BTreeSet;
 /// The result of a local step, with facts from a [`FactTable`]. All lists are sorted and without
 /// duplicates.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-// RENAME: InternedStepResult
-pub struct StepIds {
+pub struct InternedStepResult {
     /// The facts that hold in the step, including its input. Semantics §2 calls them D.
     pub derived: Vec<FactId>,
     /// The facts that the node keeps for its next step.
@@ -100,9 +99,8 @@ impl SemiNaive {
     ///
     /// # Panics
     /// Panics if a fact is not from [`Self::facts`].
-    // RENAME: step_interned
-    pub fn step_ids(&mut self, node: NodeId, input: &[FactId]) -> Result<StepIds, EvalError> {
-        let mut result = StepIds::default();
+    pub fn step_interned(&mut self, node: NodeId, input: &[FactId]) -> Result<InternedStepResult, EvalError> {
+        let mut result = InternedStepResult::default();
         self.step_into(node, input, &mut result)?;
         Ok(result)
     }
@@ -112,7 +110,7 @@ impl SemiNaive {
         &mut self,
         node: NodeId,
         input: &[FactId],
-        result: &mut StepIds,
+        result: &mut InternedStepResult,
     ) -> Result<(), EvalError> {
         let machine = &mut self.machine;
         machine.begin_step(node, input.iter().chain(&self.builtin_facts))?;
@@ -134,7 +132,7 @@ impl SemiNaive {
 impl LocalStep for SemiNaive {
     fn step(&mut self, node: NodeId, input: &BTreeSet<Fact>) -> Result<StepResult, EvalError> {
         let input: Vec<FactId> = input.iter().map(|fact| self.facts_mut().intern(fact)).collect();
-        let StepIds { derived, next, sent } = self.step_ids(node, &input)?;
+        let InternedStepResult { derived, next, sent } = self.step_interned(node, &input)?;
 
         let to_fact = |id: FactId| self.facts().get(id).clone();
         let to_message = |(node, id)| LocatedFact { node, fact: to_fact(id) };
@@ -158,7 +156,7 @@ fn compile_temporal_rules(program: &Program, facts: &mut StepFacts) -> Vec<Plann
 
 /// Compiles the deductive rules, and groups them by stratum and component.
 fn compile_strata(program: &Program, facts: &mut StepFacts) -> Vec<Vec<Component>> {
-    let component_of = components(program, &program.rules);
+    let component_of = deductive_components(program, &program.rules);
     let mut rules_by_component = vec![Vec::new(); program.relations.len()];
     for (id, rule) in (0..).map(RuleId).zip(&program.rules) {
         if rule.kind == RuleKind::Deductive {
@@ -247,8 +245,7 @@ impl Component {
 /// Returns for each relation the number of its strongly connected component, in the dependency
 /// graph of the deductive rules among `rules`. A component depends only on itself and on components
 /// with lower numbers.
-// RENAME: deductive_components
-pub fn components(program: &Program, rules: &[Rule]) -> Vec<usize> {
+pub fn deductive_components(program: &Program, rules: &[Rule]) -> Vec<usize> {
     let mut graph: DiGraph<(), ()> = DiGraph::new();
     let vertices: Vec<NodeIndex> = program.relations.iter().map(|_| graph.add_node(())).collect();
     for rule in rules.iter().filter(|rule| rule.kind == RuleKind::Deductive) {

@@ -4,19 +4,19 @@
 //! certain, but only [real](super::outcomes) ones can show a difference or be listed.
 //!
 //! A *group* is a set of outcomes that have to agree. Usually that is all of them. But a `choice`
-//! may be decided by a race, and inputs by the environment, so with [`Options::choices`] a group
+//! may be decided by a race, and inputs by the environment, so with [`FairSearchOptions::choices`] a group
 //! has only the outcomes with the same choices and inputs.
 
 use super::ids::{List, OutcomeId};
 use super::judge::StemCoverage;
-use super::outcomes::{CRASHED, Ending, LocatedFactId, OutcomeReplayer};
-use super::{Detail, Options};
+use super::outcomes::{CRASHED, RunEnding, LocatedFactId, OutcomeReplayer};
+use super::{OutcomeDetail, FairSearchOptions};
 use crate::eval::store::FactId;
 use bytemuck::cast_slice;
 use dedalus::program::{LocatedFact, NodeId, RelationId};
 use dedalus::schedule::Schedule;
 use search::sorting::SharedSort;
-use search::words::Slices;
+use search::words::SliceInterner;
 use semantics::budget::Bound;
 
 /// If a verdict is enough, we replay at most this many outcomes to see whether they are real.
@@ -34,8 +34,7 @@ const MAX_ENDINGS: usize = 1 << 16;
 
 /// What a search says about outcomes. All lists of facts are sorted.
 #[derive(Debug, Clone, Default)]
-// RENAME: ComparedOutcomes
-pub struct Comparison {
+pub struct ComparedOutcomes {
     /// The facts that all outcomes of the search have, unless their node has crashed.
     pub certain: Vec<LocatedFact>,
     /// The facts in which two real outcomes with the same choices and inputs differ.
@@ -44,37 +43,34 @@ pub struct Comparison {
     pub undecided: Vec<LocatedFact>,
     /// The facts in which real outcomes differ, but only if their choices or inputs do.
     pub chosen: Vec<LocatedFact>,
-    /// The first real outcomes, with up to [`Options::max_models`] distinct models.
-    pub endings: Vec<Ending>,
+    /// The first real outcomes, with up to [`FairSearchOptions::max_models`] distinct models.
+    pub endings: Vec<RunEnding>,
     /// The number of outcomes that are known to be real, whether they are listed or not.
-    // RENAME: real_count
-    pub real: usize,
+    pub real_count: usize,
     /// Whether the program has no outcomes besides those that are known to be real.
-    // RENAME: has_all_outcomes
-    pub has_all: bool,
+    pub has_all_outcomes: bool,
     /// Whether it is proved that all fair runs with the same choices and inputs have the same
     /// outcome.
     pub agrees: bool,
     /// A contested fact, a run that ends with it, and a run that does not.
     pub divergence: Option<(LocatedFact, [Schedule; 2])>,
-    /// A run with the ending of [`Options::wanted`].
-    // RENAME: wanted_run
-    pub run: Option<Schedule>,
+    /// A run with the ending of [`FairSearchOptions::wanted`].
+    pub wanted_run: Option<Schedule>,
     /// Whether a more precise search could add nothing that the options ask for.
     pub is_sufficient: bool,
 }
 
-impl Comparison {
+impl ComparedOutcomes {
     /// Returns the result for a program without outputs, whose only outcome is empty.
-    pub(super) fn without_outputs(options: &Options, coverage: StemCoverage) -> Self {
+    pub(super) fn without_outputs(options: &FairSearchOptions, coverage: StemCoverage) -> Self {
         let is_complete = coverage == StemCoverage::Complete;
-        Comparison {
-            endings: vec![Ending::default()],
-            real: 1,
-            has_all: is_complete,
+        ComparedOutcomes {
+            endings: vec![RunEnding::default()],
+            real_count: 1,
+            has_all_outcomes: is_complete,
             agrees: is_complete,
             is_sufficient: options.wanted.is_none(),
-            ..Comparison::default()
+            ..ComparedOutcomes::default()
         }
     }
 }
@@ -82,7 +78,7 @@ impl Comparison {
 /// Outcomes that have to agree.
 type Group = Vec<OutcomeId>;
 
-/// See [`Comparison::divergence`].
+/// See [`ComparedOutcomes::divergence`].
 type Divergence = (LocatedFact, [Schedule; 2]);
 
 /// The facts of some outcomes, sorted. An outcome in which a node has crashed does not count for
@@ -99,9 +95,9 @@ impl OutcomeReplayer<'_, '_> {
     /// Compares the outcomes, or looks for a run with the ending that the options want.
     pub fn judge_outcomes(
         &mut self,
-        options: &Options,
+        options: &FairSearchOptions,
         coverage: StemCoverage,
-    ) -> Result<Comparison, Bound> {
+    ) -> Result<ComparedOutcomes, Bound> {
         let Some((wanted, compares_crashes_and_inputs)) = &options.wanted else {
             return self.compare(options, coverage);
         };
@@ -113,7 +109,7 @@ impl OutcomeReplayer<'_, '_> {
     }
 
     /// Looks for a run with a wanted ending.
-    fn find_ending(&mut self, is_wanted: &dyn Fn(&Ending) -> bool) -> Result<Comparison, Bound> {
+    fn find_ending(&mut self, is_wanted: &dyn Fn(&RunEnding) -> bool) -> Result<ComparedOutcomes, Bound> {
         let mut has_unconfirmed_match = false;
         for outcome in OutcomeId::range(self.outcomes.count()) {
             self.tables.count_work()?;
@@ -122,16 +118,16 @@ impl OutcomeReplayer<'_, '_> {
             }
             let run = self.find_run(outcome)?;
             if run.is_some() {
-                return Ok(Comparison { run, is_sufficient: true, ..Comparison::default() });
+                return Ok(ComparedOutcomes { wanted_run: run, is_sufficient: true, ..ComparedOutcomes::default() });
             }
             has_unconfirmed_match = true;
         }
 
         let is_ruled_out = self.outcomes.is_complete && !has_unconfirmed_match;
-        Ok(Comparison { is_sufficient: is_ruled_out, ..Comparison::default() })
+        Ok(ComparedOutcomes { is_sufficient: is_ruled_out, ..ComparedOutcomes::default() })
     }
 
-    fn compare(&mut self, options: &Options, coverage: StemCoverage) -> Result<Comparison, Bound> {
+    fn compare(&mut self, options: &FairSearchOptions, coverage: StemCoverage) -> Result<ComparedOutcomes, Bound> {
         let program = self.tables.steps.program;
         let is_search_complete = coverage == StemCoverage::Complete;
         let outcome_count = self.outcomes.count();
@@ -147,7 +143,7 @@ impl OutcomeReplayer<'_, '_> {
         if !is_trivially_real {
             let max_replays = if !is_search_complete && maybe_contested.is_empty() {
                 0
-            } else if options.detail == Detail::Verdict {
+            } else if options.detail == OutcomeDetail::Verdict {
                 MAX_REPLAYS_FOR_VERDICT
             } else {
                 usize::MAX
@@ -171,21 +167,21 @@ impl OutcomeReplayer<'_, '_> {
         let are_all_real = real.len() == outcome_count;
         let has_verdict = agrees || divergence.is_some();
         let has_detail = match options.detail {
-            Detail::Verdict => true,
-            Detail::Facts => contested == maybe_contested,
-            Detail::Models => are_all_real,
+            OutcomeDetail::Verdict => true,
+            OutcomeDetail::Facts => contested == maybe_contested,
+            OutcomeDetail::Models => are_all_real,
         };
-        Ok(Comparison {
+        Ok(ComparedOutcomes {
             certain: self.resolve_facts(&certain),
             contested: self.resolve_facts(&contested),
             undecided: self.resolve_facts(&difference(&maybe_contested, &contested)),
             chosen: self.resolve_facts(&difference(&varying_overall, &maybe_contested)),
             endings: self.first_endings(&real, options.max_models),
-            real: real.len(),
-            has_all: covers_all_runs && self.outcomes.is_complete && are_all_real,
+            real_count: real.len(),
+            has_all_outcomes: covers_all_runs && self.outcomes.is_complete && are_all_real,
             agrees,
             divergence,
-            run: None,
+            wanted_run: None,
             is_sufficient: has_verdict && has_detail,
         })
     }
@@ -194,12 +190,12 @@ impl OutcomeReplayer<'_, '_> {
     ///
     /// Only the first outcomes may be replayed and listed, so those that say the most go first:
     /// groups with several members, and within a group the outcomes without a crash.
-    fn groups(&self, options: &Options) -> Vec<Group> {
+    fn groups(&self, options: &FairSearchOptions) -> Vec<Group> {
         let mut outcomes: Group = OutcomeId::range(self.outcomes.count()).collect();
         outcomes.shared_sort_by_key(|&outcome| self.outcomes.outputs(outcome).contains(&CRASHED));
         let Some(choices) = &options.choices else { return vec![outcomes] };
 
-        let mut keys = Slices::default();
+        let mut keys = SliceInterner::default();
         let mut groups = Vec::new();
         for outcome in outcomes {
             let index = keys.intern(&self.group_key(outcome, choices)) as usize;
@@ -287,7 +283,7 @@ impl OutcomeReplayer<'_, '_> {
     }
 
     /// Returns the groups of real outcomes that refute confluence.
-    fn disagreeing_groups(&self, mut groups: Vec<Group>, options: &Options) -> Vec<Group> {
+    fn disagreeing_groups(&self, mut groups: Vec<Group>, options: &FairSearchOptions) -> Vec<Group> {
         // Inputs that only a fault enables are not compared (semantics §3), and finding them takes
         // another search. So with faults, groups by inputs can agree, but refute nothing.
         if options.choices.is_some() && self.tables.steps.program.faults.allow_any() {
@@ -300,7 +296,7 @@ impl OutcomeReplayer<'_, '_> {
     /// Looks for two runs with different outcomes in the same group.
     fn find_divergence(&mut self, groups: &[Group]) -> Result<Option<Divergence>, Bound> {
         for group in groups.iter().take(MAX_DIVERGENCE_CANDIDATES) {
-            let mut replayed: Vec<(Ending, Schedule)> = Vec::new();
+            let mut replayed: Vec<(RunEnding, Schedule)> = Vec::new();
             for &outcome in group.iter().take(MAX_DIVERGENCE_CANDIDATES) {
                 let Some(run) = self.find_run(outcome)? else { continue };
                 let ending = self.ending(outcome);
@@ -320,8 +316,8 @@ impl OutcomeReplayer<'_, '_> {
 
     /// Returns the endings of the first outcomes, as long as they have at most `max_models`
     /// distinct models.
-    fn first_endings(&self, outcomes: &[OutcomeId], max_models: usize) -> Vec<Ending> {
-        let mut models = Slices::default();
+    fn first_endings(&self, outcomes: &[OutcomeId], max_models: usize) -> Vec<RunEnding> {
+        let mut models = SliceInterner::default();
         let mut endings = Vec::new();
         for &outcome in outcomes.iter().take(max_models.max(MAX_ENDINGS)) {
             let outputs = self.outcomes.outputs(outcome).iter();
@@ -350,6 +346,6 @@ fn difference(facts: &[LocatedFactId], removed: &[LocatedFactId]) -> Vec<Located
 }
 
 /// Returns the first fact that one ending has, and that another lacks at a running node.
-fn distinguishing_fact(has: &Ending, lacks: &Ending) -> Option<LocatedFact> {
+fn distinguishing_fact(has: &RunEnding, lacks: &RunEnding) -> Option<LocatedFact> {
     has.model.difference(&lacks.model).find(|fact| !lacks.crashed.contains(&fact.node)).cloned()
 }

@@ -30,7 +30,7 @@
 use super::counters::CounterSet;
 use super::ids::{ConfigurationId, List, LocalRef, MessageId, SnapshotWord};
 use super::tables::FairTables;
-use crate::reduction::Mutation;
+use crate::reduction::ReductionBug;
 use bytemuck::{Pod, Zeroable};
 use dedalus::plant_bug;
 use search::words::number;
@@ -340,7 +340,7 @@ impl FairTables<'_> {
         let earlier_copies = number(self.count_due(before, id));
         let becomes_lasting = match sending {
             SendMode::Repeated => {
-                plant_bug!(self.steps.mutation, Mutation::NeverLasting, return);
+                plant_bug!(self.steps.mutation, ReductionBug::NeverLasting, return);
                 true
             }
             SendMode::InStem | SendMode::InLoop if message.is_pumped => earlier_copies > 0,

@@ -12,7 +12,7 @@ use super::observers::EMPTY_SNAPSHOT;
 use super::tables::FairTables;
 use super::walks::{edges_from, extend_walk};
 use dedalus::program::NodeId;
-use search::words::{Slices, number};
+use search::words::{SliceInterner, number};
 use semantics::budget::Bound;
 
 /// A goal, and a walk in a fair component that ends with a snapshot which contradicts it.
@@ -60,7 +60,7 @@ struct Parent {
 /// The tree of a breadth-first search of the product. States have the index of their discovery.
 #[derive(Default)]
 struct SearchTree {
-    states: Slices,
+    states: SliceInterner,
     parents: Vec<Option<Parent>>,
 }
 

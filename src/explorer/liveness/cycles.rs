@@ -18,7 +18,7 @@
 use super::components::{VertexPair, component_numbers};
 use super::ids::{LocalRef, MessageId, StepId};
 use super::steps::{StepAction, Steps};
-use crate::reduction::Mutation;
+use crate::reduction::ReductionBug;
 use dedalus::plant_bug;
 use dedalus::program::NodeId;
 use search::words::number;
@@ -178,7 +178,7 @@ fn remove_unsupplied_steps(
     for step in std::mem::take(candidates) {
         let is_supplied = steps.inbox(step).iter().all(|&message| {
             let needs_no_sender = steps.message(message).is_offer();
-            plant_bug!(steps.mutation, Mutation::CyclicInputs, needs_no_sender = false);
+            plant_bug!(steps.mutation, ReductionBug::CyclicInputs, needs_no_sender = false);
             needs_no_sender || sender_counts[class(message)] > 0
         });
         if is_supplied {
@@ -209,7 +209,7 @@ fn local_components(steps: &Steps<'_>, edges: &[StepId], class: ClassOf<'_, Loca
 /// steps that are cyclic without timers, and one of them receives, sends or changes its local
 /// state.
 fn may_stay_busy(steps: &Steps<'_>, mut cyclic: Vec<StepId>) -> bool {
-    plant_bug!(steps.mutation, Mutation::AlwaysQuiet, return false);
+    plant_bug!(steps.mutation, ReductionBug::AlwaysQuiet, return false);
     cyclic.retain(|&step| !steps.fires_timer(step));
     let without_timers = CyclicSteps::among(steps, cyclic).steps;
     without_timers.iter().any(|&id| steps[id].communicates() || steps[id].changes_local_state())

@@ -38,7 +38,7 @@ use super::counters::CounterSet;
 use super::ids::{List, LocalRef, MessageId, StepId};
 use super::steps::{LocalEffect, Steps};
 use super::tables::FairTables;
-use crate::reduction::Mutation;
+use crate::reduction::ReductionBug;
 use dedalus::plant_bug;
 use rustc_hash::{FxHashMap, FxHashSet};
 use search::words::map_growth;
@@ -116,12 +116,12 @@ impl Steps<'_> {
         let effect = self[step].effect;
         plant_bug!(
             self.mutation,
-            Mutation::DeadOutputs,
+            ReductionBug::DeadOutputs,
             return LocalEffect { outputs: List::EMPTY, ..effect }
         );
         plant_bug!(
             self.mutation,
-            Mutation::DeadUnseen,
+            ReductionBug::DeadUnseen,
             return LocalEffect { snapshot: 0, violated: List::EMPTY, ..effect }
         );
         effect
@@ -163,7 +163,7 @@ impl DeadGuesses {
         for index in 0..self.dropped.len() {
             let key = self.dropped[index];
             let is_still_dead = self.seems_dead(steps, key)?;
-            plant_bug!(steps.mutation, Mutation::Unconfirmed, is_still_dead = true);
+            plant_bug!(steps.mutation, ReductionBug::Unconfirmed, is_still_dead = true);
             if !is_still_dead {
                 return Ok(Some(key.message));
             }
@@ -205,7 +205,7 @@ impl DeadGuesses {
         let counters = start.counters;
         plant_bug!(
             steps.mutation,
-            Mutation::DeadAfterRestart,
+            ReductionBug::DeadAfterRestart,
             counters = counters.without(CounterSet::RESTARTS)
         );
 

@@ -16,7 +16,7 @@ use super::messages::MessageInfo;
 use super::plan::{INFEASIBLE, PlannedStep};
 use super::steps::{StepAction, Steps};
 use super::tables::FairTables;
-use dedalus::program::{Affected, Fault, LocatedFact, NodeId};
+use dedalus::program::{AffectedMessages, Fault, LocatedFact, NodeId};
 use dedalus::schedule::{Delivered, Schedule, ScheduledStep};
 use search::sorting::SharedSort;
 use semantics::budget::Bound;
@@ -222,7 +222,7 @@ impl<'t, 'p> PlanExecution<'t, 'p> {
 
         let faults = describe_faults(&self.tables.steps, step, variant);
         self.schedule
-            .push(ScheduledStep::of(node, delivered).with_input(input).with_faults(faults));
+            .push(ScheduledStep::new(node, delivered).with_input(input).with_faults(faults));
         Ok(())
     }
 
@@ -298,19 +298,19 @@ fn describe_affected(
     step: StepId,
     affected: List<MessageId>,
     addressee: Option<NodeId>,
-) -> Affected {
+) -> AffectedMessages {
     let sender = steps.node(step);
     let relevant = |messages: List<MessageId>| {
         let messages = steps.list(messages).iter().map(|&message| steps.message(message));
         messages.filter(|sent| sent.to != sender && addressee.is_none_or(|to| sent.to == to))
     };
     if relevant(affected).count() == relevant(steps[step].effect.sent).count() {
-        return Affected::All;
+        return AffectedMessages::All;
     }
 
     let mut facts: Vec<LocatedFact> = relevant(affected)
         .map(|message| LocatedFact { node: message.to, fact: steps.fact(message.fact).clone() })
         .collect();
     facts.shared_sort();
-    Affected::Only(facts)
+    AffectedMessages::Only(facts)
 }

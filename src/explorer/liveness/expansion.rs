@@ -15,7 +15,7 @@ use super::steps::StepAction;
 use super::tables::{TableAccess, TableQuery};
 use super::transitions::{Transition, TransitionKind};
 use crate::Inline;
-use crate::reduction::Mutation;
+use crate::reduction::ReductionBug;
 use bytemuck::cast_slice;
 use dedalus::plant_bug;
 use dedalus::program::NodeId;
@@ -194,7 +194,7 @@ impl TableAccess<'_, '_> {
         state: &GlobalState,
         note: ExpansionNote<'_>,
     ) -> Result<bool, Bound> {
-        plant_bug!(self.steps.mutation, Mutation::StaleReductions, return Ok(true));
+        plant_bug!(self.steps.mutation, ReductionBug::StaleReductions, return Ok(true));
         match note {
             ExpansionNote::Eager(transition) => self.is_eager(state, transition),
             ExpansionNote::Persistent(nodes) => self.is_persistent(state, nodes),

@@ -20,7 +20,7 @@ use super::components::{VertexPair, component_numbers};
 use super::ids::{LoopStateId, MessageId};
 use super::loops::{LoopEdge, LoopGraph};
 use super::tables::FairTables;
-use crate::reduction::Mutation;
+use crate::reduction::ReductionBug;
 use dedalus::plant_bug;
 use dedalus::program::NodeId;
 use search::words::number;
@@ -78,7 +78,7 @@ impl Activity {
                 }
             }
         }
-        plant_bug!(tables.steps.mutation, Mutation::LastingMustArrive, {
+        plant_bug!(tables.steps.mutation, ReductionBug::LastingMustArrive, {
             for &configuration in graph.nodes(edges[0].from) {
                 sent_lasting.extend(tables.lasting(configuration));
             }

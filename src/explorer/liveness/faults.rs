@@ -14,8 +14,8 @@ use super::needs_reference_search;
 use super::states::{GlobalState, stop_to_bound};
 use super::steps::StepAction;
 use super::tables::{FairTables, TableAccess, TableQuery};
-use crate::system::asynchronous::adversary::{Injections, Input};
-use crate::system::network::Addressed;
+use crate::system::asynchronous::adversary::{Injections, InjectedInput};
+use crate::system::network::AddressedFact;
 use bytemuck::{Pod, Zeroable};
 use search::sorting::SharedSort;
 use semantics::budget::Bound;
@@ -86,7 +86,7 @@ impl FairTables<'_> {
     }
 
     /// Returns the inputs so far if runs are compared by their inputs, and otherwise nothing.
-    pub fn inputs_taken(&mut self, adversary_state: u32) -> List<Addressed> {
+    pub fn inputs_taken(&mut self, adversary_state: u32) -> List<AddressedFact> {
         let Some(adversary) = &self.steps.system.adversary else { return List::EMPTY };
         let inputs = adversary.inputs_taken(adversary_state).to_vec();
         self.steps.intern(&inputs)
@@ -114,8 +114,8 @@ impl FairTables<'_> {
         let node = self.steps.node(step);
         let next_adversary_state = match &mut self.steps.system.adversary {
             Some(adversary) => {
-                let injections_id = adversary.number(injections);
-                adversary.after(adversary_state, node, injections_id)
+                let injections_id = adversary.intern_injections(injections);
+                adversary.state_after(adversary_state, node, injections_id)
             }
             None => INITIAL_ADVERSARY,
         };
@@ -130,7 +130,7 @@ impl FairTables<'_> {
             } else {
                 arriving.push(message);
             }
-            if injections.doubled.contains(&addressed) {
+            if injections.duplicated.contains(&addressed) {
                 duplicated.push(message);
             }
         }
@@ -173,7 +173,7 @@ impl FairTables<'_> {
 
         // Faults only strike messages to other nodes that are still running.
         let node = steps.node(step);
-        let mut exposed: Vec<Addressed> = steps
+        let mut exposed: Vec<AddressedFact> = steps
             .sent(step)
             .iter()
             .map(|&message| steps.message(message).addressed())
@@ -190,13 +190,13 @@ impl FairTables<'_> {
     }
 
     /// Returns the input of a step that takes an offer. Such a step receives nothing else.
-    fn input_taken_by(&mut self, step: StepId) -> Option<Input> {
+    fn input_taken_by(&mut self, step: StepId) -> Option<InjectedInput> {
         let steps = &mut self.steps;
         let message = *steps.inbox(step).first()?;
         let rule = steps.program.input_rule(steps.relation_of(message))?;
         let offer = steps.message(message).fact;
         let fact = steps.program.input_of(steps.fact(offer));
-        Some(Input { rule: rule as u32, offer, fact: steps.system.steps.fact_id(&fact) })
+        Some(InjectedInput { rule: rule as u32, offer, fact: steps.system.steps.intern_fact(&fact) })
     }
 }
 

@@ -4,7 +4,7 @@
 //! The search has more runs than the program. So a property holds if nothing in a complete search
 //! contradicts it, but it is violated only if a counterexample replays. Otherwise it stays open.
 
-use super::comparison::Comparison;
+use super::comparison::ComparedOutcomes;
 use super::contradictions::LoopContradiction;
 use super::ids::GoalIndex;
 use super::loops::{LoopEdge, LoopGraph};
@@ -12,7 +12,7 @@ use super::outcomes::{OutcomeReplayer, OutcomeTable};
 use super::stems::StoredStems;
 use super::tables::FairTables;
 use super::witness::{confirm_violation, lasso_run};
-use super::{FAILURE, Options, needs_reference_search};
+use super::{FAILURE, FairSearchOptions, needs_reference_search};
 use dedalus::program::Feature;
 use dedalus::schedule::Schedule;
 use search::words::number;
@@ -38,7 +38,7 @@ pub enum StemCoverage {
     Complete,
 }
 
-/// The result of [`Findings::judge`].
+/// The result of [`FairFindings::judge`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum JudgingResult {
     Judged,
@@ -49,15 +49,14 @@ pub enum JudgingResult {
 
 /// What a search for fair runs has found. All runs in it are runs of the program.
 #[derive(Debug, Clone, Default)]
-// RENAME: FairFindings
-pub struct Findings {
+pub struct FairFindings {
     /// A run for each violated property, by its index. The run for [`FAILURE`] ends with a runtime
     /// error.
     pub violations: BTreeMap<GoalIndex, Schedule>,
     /// The indices of the properties that hold.
     pub proved: Vec<GoalIndex>,
     /// What is known about outcomes.
-    pub comparison: Comparison,
+    pub comparison: ComparedOutcomes,
     /// Whether the comparison comes from a complete search, and so covers all runs.
     pub is_final: bool,
     /// The number of states in the latest graph of loops.
@@ -66,13 +65,13 @@ pub struct Findings {
     pub components: usize,
 }
 
-impl Findings {
+impl FairFindings {
     /// Adds what the loops show.
     pub(super) fn judge(
         &mut self,
         tables: &mut FairTables<'_>,
         mut stems: StoredStems<'_>,
-        options: &Options,
+        options: &FairSearchOptions,
         coverage: StemCoverage,
     ) -> Result<JudgingResult, Bound> {
         let program = tables.steps.program;
@@ -130,7 +129,7 @@ impl Findings {
             let mut replayer = OutcomeReplayer::new(tables, stems.reborrow(), &graph, outcomes);
             replayer.judge_outcomes(options, coverage)?
         } else {
-            Comparison::without_outputs(options, coverage)
+            ComparedOutcomes::without_outputs(options, coverage)
         };
         self.keep_better_comparison(comparison, coverage);
         Ok(JudgingResult::Judged)
@@ -164,7 +163,7 @@ impl Findings {
     }
 
     /// Prefers a comparison with a divergence, then one from a complete search, then the newer one.
-    fn keep_better_comparison(&mut self, new: Comparison, coverage: StemCoverage) {
+    fn keep_better_comparison(&mut self, new: ComparedOutcomes, coverage: StemCoverage) {
         let is_final = coverage == StemCoverage::Complete;
         let is_new_better = match (&self.comparison.divergence, &new.divergence) {
             (None, Some(_)) => true,
@@ -179,7 +178,7 @@ impl Findings {
 }
 
 /// Returns the number of outcomes at which we stop enumerating combinations of flickering facts.
-fn outcome_limit(options: &Options) -> usize {
+fn outcome_limit(options: &FairSearchOptions) -> usize {
     let needed = if options.choices.is_some() { MIN_GROUPED_OUTCOMES } else { MIN_OUTCOMES };
     options.max_models.max(needed)
 }

@@ -26,7 +26,7 @@ use super::transitions::Transition;
 use bytemuck::{Pod, cast_slice};
 use dedalus::program::NodeId;
 use rustc_hash::FxHashMap;
-use search::words::{Slices, growth_of};
+use search::words::{SliceInterner, growth_of};
 use semantics::budget::Bound;
 
 /// The number of new states between two checks of time and memory.
@@ -57,7 +57,7 @@ pub enum LoopOrigin {
 #[derive(Debug, Default)]
 pub struct LoopGraph {
     /// Each state as the [`state_key`] of its configurations.
-    states: Slices,
+    states: SliceInterner,
     /// The origin of each state.
     pub origins: Vec<LoopOrigin>,
     /// The edges, sorted by their sources.

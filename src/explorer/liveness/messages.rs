@@ -8,7 +8,7 @@ use super::counters::CounterSet;
 use super::ids::{List, MessageId};
 use super::steps::Steps;
 use crate::eval::store::FactId;
-use crate::system::network::Addressed;
+use crate::system::network::AddressedFact;
 use bytemuck::{Pod, Zeroable};
 use dedalus::program::{Fact, NodeId, Program, RelationId};
 use serde::{Deserialize, Serialize};
@@ -65,8 +65,8 @@ pub struct MessageInfo {
 }
 
 impl MessageInfo {
-    pub fn addressed(&self) -> Addressed {
-        Addressed { to: self.to, fact: self.fact }
+    pub fn addressed(&self) -> AddressedFact {
+        AddressedFact { to: self.to, fact: self.fact }
     }
 
     pub fn is_offer(&self) -> bool {
@@ -117,7 +117,7 @@ impl Steps<'_> {
             // A `serial` node has no batches that staging could save.
             Some(relation) if !program.is_serial(to) => {
                 let staged = Fact { relation, values: self.fact(fact).values.clone() };
-                Some(self.system.steps.fact_id(&staged))
+                Some(self.system.steps.intern_fact(&staged))
             }
             _ => None,
         };

@@ -22,7 +22,7 @@ pub use early::early_facts_support;
 pub use staging::staging_supports;
 
 use super::ids::relation_index;
-use crate::reduction::{Mutation, Reductions};
+use crate::reduction::{ReductionBug, Reductions};
 use dedalus::plant_bug;
 use dedalus::program::{Feature, Program, RelationId, RuleKind};
 use early::timing_sensitive_relations;
@@ -56,14 +56,14 @@ pub fn treatments(
     let kept = &polarities.kept;
     let tests_every_snapshot = needs_every_snapshot(program);
     let may_stage = reductions.batches
-        && program.is_within(staging_supports)
+        && program.is_supported_by(staging_supports)
         && (!tests_every_snapshot || is_staging_invisible(program, kept));
     if !may_stage {
         return vec![RelationTreatment::default(); program.relations.len()];
     }
 
     let allows_early_facts =
-        reductions.eager && !tests_every_snapshot && program.is_within(early_facts_support);
+        reductions.eager && !tests_every_snapshot && program.is_supported_by(early_facts_support);
     let sensitive = timing_sensitive_relations(program, &polarities, can_fail, reductions.mutation);
     let targets = staging_targets(program, kept, reductions.mutation);
     let mut treatments = Vec::new();
@@ -85,7 +85,7 @@ pub fn treatments(
         let head = &mut treatments[relation_index(rule.head.relation)];
         match rule.kind {
             RuleKind::Async => {
-                plant_bug!(reductions.mutation, Mutation::EarlyUnsent, continue);
+                plant_bug!(reductions.mutation, ReductionBug::EarlyUnsent, continue);
                 head.is_resent = false;
             }
             RuleKind::Deductive | RuleKind::Inductive => head.is_inevitable = false,
@@ -116,7 +116,7 @@ pub fn needs_every_snapshot(program: &Program) -> bool {
         return true;
     }
     let growing = StepPolarities::new(program).growing;
-    program.nevers().any(|never| program.relation(never).observer && !growing.contains(never))
+    program.never_relations().any(|never| program.relation(never).observer && !growing.contains(never))
 }
 
 fn relation_ids(program: &Program) -> impl Iterator<Item = RelationId> {

@@ -32,7 +32,7 @@
 use super::ids::{ConfigurationId, GoalIndex, List, MessageId, SnapshotWord, TransitionId};
 use super::tables::FairTables;
 use super::transitions::{Transition, TransitionKind};
-use crate::reduction::Mutation;
+use crate::reduction::ReductionBug;
 use bytemuck::{Pod, Zeroable};
 use dedalus::plant_bug;
 use search::sorting::SharedSort;
@@ -153,7 +153,7 @@ impl FairTables<'_> {
         let Transition { step, kind, .. } = self.transition(transition);
         let step = &self.steps[step];
         let sent = step.effect.sent;
-        plant_bug!(self.steps.mutation, Mutation::MovesAlike, sent = List::EMPTY);
+        plant_bug!(self.steps.mutation, ReductionBug::MovesAlike, sent = List::EMPTY);
         GlobalEffect {
             sent,
             counted_inbox: if step.used_counters.is_empty() { None } else { Some(step.inbox) },

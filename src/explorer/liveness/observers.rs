@@ -10,8 +10,8 @@ use super::needs_reference_search;
 use super::states::{GlobalState, stop_to_bound};
 use super::steps::FAILURE;
 use super::tables::{FairTables, TableAccess, TableQuery};
-use crate::system::asynchronous::parts::{Part, Parts as _};
-use search::system::Stop;
+use crate::system::asynchronous::parts::{StatePart, Parts as _};
+use search::system::TransitionError;
 use semantics::budget::Bound;
 use serde::{Deserialize, Serialize};
 
@@ -73,10 +73,10 @@ impl FairTables<'_> {
         adversary: u32,
     ) -> Vec<u32> {
         let word = |part| match part {
-            Part::Local(_) | Part::Buffer(_) => 0,
-            Part::Snapshot(node) => snapshots[node],
-            Part::History => history,
-            Part::Adversary => adversary,
+            StatePart::Local(_) | StatePart::Buffer(_) => 0,
+            StatePart::Snapshot(node) => snapshots[node],
+            StatePart::History => history,
+            StatePart::Adversary => adversary,
         };
         self.steps.system.parts().into_iter().map(word).collect()
     }
@@ -92,7 +92,7 @@ impl FairTables<'_> {
         let no_snapshots = vec![0; self.node_count];
         let state = self.reference_state(&no_snapshots, history, adversary);
         let node = self.steps.node(step);
-        self.steps.system.record_anew(node, facts, &state).map_err(stop_to_bound)
+        self.steps.system.history_after_step(node, facts, &state).map_err(stop_to_bound)
     }
 
     /// Returns the properties that a global snapshot contradicts, given the history and the crashes
@@ -106,7 +106,7 @@ impl FairTables<'_> {
         let words = self.reference_state(snapshots, state.history, state.adversary);
         match self.steps.system.contradictions(&words) {
             Ok(goals) => Ok(goals.to_vec()),
-            Err(Stop::RuntimeError { .. }) => Ok(vec![FAILURE]),
+            Err(TransitionError::RuntimeError { .. }) => Ok(vec![FAILURE]),
             Err(stop) => Err(stop_to_bound(stop)),
         }
     }

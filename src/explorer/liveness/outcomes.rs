@@ -21,13 +21,13 @@ use super::judge::StemCoverage;
 use super::loops::{LoopEdge, LoopGraph};
 use super::tables::{FairTables, TableQuery};
 use crate::eval::store::FactId;
-use crate::reduction::Mutation;
-use crate::system::network::Addressed;
+use crate::reduction::ReductionBug;
+use crate::system::network::AddressedFact;
 use bytemuck::cast_slice;
 use dedalus::plant_bug;
 use dedalus::program::{Feature, LocatedFact, NodeId};
 use dedalus::schedule::Schedule;
-use search::words::Slices;
+use search::words::SliceInterner;
 use semantics::budget::Bound;
 use std::collections::BTreeSet;
 
@@ -39,8 +39,7 @@ const MAX_REPLAYED_COMPONENTS: usize = 4;
 
 /// How a fair run ends: its outcome, and the crashes and inputs on the way.
 #[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord)]
-// RENAME: RunEnding
-pub struct Ending {
+pub struct RunEnding {
     /// The nodes that crash.
     pub crashed: BTreeSet<NodeId>,
     /// The inputs from `may` rules, as [`Schedule::inputs`] returns them, if runs are compared by
@@ -118,7 +117,7 @@ enum ReplayStatus {
 #[derive(Debug)]
 pub struct OutcomeTable {
     /// Each row has the set of output facts of each node, and then the list of inputs.
-    rows: Slices,
+    rows: SliceInterner,
     provenance: Vec<Provenance>,
     /// From this many outcomes on, we no longer try to make several flickering facts permanent
     /// together, but still try each by itself.
@@ -135,7 +134,7 @@ pub struct OutcomeTable {
 fn has_exact_paths(tables: &FairTables<'_>, coverage: StemCoverage) -> bool {
     let program = tables.steps.program;
     let has_lasting_messages = !tables.learned.lasting_relations.is_empty();
-    plant_bug!(tables.steps.mutation, Mutation::Unreplayed, has_lasting_messages = false);
+    plant_bug!(tables.steps.mutation, ReductionBug::Unreplayed, has_lasting_messages = false);
     if has_lasting_messages || program.is_timely() {
         return false;
     }
@@ -206,7 +205,7 @@ fn has_idle_step(tables: &FairTables<'_>, component: &[LoopEdge], node: NodeId) 
 impl OutcomeTable {
     pub fn new(tables: &FairTables<'_>, coverage: StemCoverage, limit: usize) -> Self {
         OutcomeTable {
-            rows: Slices::default(),
+            rows: SliceInterner::default(),
             provenance: Vec::new(),
             limit,
             is_complete: true,
@@ -224,7 +223,7 @@ impl OutcomeTable {
         cast_slice(&row[..row.len() - 1])
     }
 
-    pub fn inputs(&self, outcome: OutcomeId) -> List<Addressed> {
+    pub fn inputs(&self, outcome: OutcomeId) -> List<AddressedFact> {
         let row = self.rows.get(outcome.0);
         List::from_word(row[row.len() - 1])
     }
@@ -234,9 +233,9 @@ impl OutcomeTable {
         self.provenance[outcome].is_exact
     }
 
-    pub fn ending(&self, tables: &FairTables<'_>, outcome: OutcomeId) -> Ending {
-        let mut ending = Ending::default();
-        for &Addressed { to: node, fact } in tables.steps.list(self.inputs(outcome)) {
+    pub fn ending(&self, tables: &FairTables<'_>, outcome: OutcomeId) -> RunEnding {
+        let mut ending = RunEnding::default();
+        for &AddressedFact { to: node, fact } in tables.steps.list(self.inputs(outcome)) {
             ending.inputs.push(LocatedFactId { node, fact }.resolve(tables));
         }
         for (node, &facts) in NodeId::enumerate(self.outputs(outcome)) {
@@ -261,7 +260,7 @@ impl OutcomeTable {
         tables.count_work()?;
         tables.check_work()?;
 
-        let inputs: List<Addressed> =
+        let inputs: List<AddressedFact> =
             tables.ask(TableQuery::InputsTaken { adversary: provenance.adversary })?;
         let id = OutcomeId(self.rows.intern(&[cast_slice(outputs), &[inputs.0]].concat()));
         if id.index() == self.count() {
@@ -278,7 +277,7 @@ impl OutcomeTable {
         maximal: Vec<LoopEdge>,
     ) -> Result<(), Bound> {
         let flickering = self.add_outcome_of(tables, graph, &maximal)?;
-        plant_bug!(tables.steps.mutation, Mutation::Steady, return Ok(()));
+        plant_bug!(tables.steps.mutation, ReductionBug::Steady, return Ok(()));
         if flickering.is_empty() {
             return Ok(());
         }
@@ -345,7 +344,7 @@ impl OutcomeTable {
 
     /// Adds the images of all outcomes under the [symmetries](super::symmetry).
     pub fn add_images(&mut self, tables: &mut FairTables<'_>) -> Result<(), Bound> {
-        plant_bug!(tables.steps.mutation, Mutation::OutcomeImages, return Ok(()));
+        plant_bug!(tables.steps.mutation, ReductionBug::OutcomeImages, return Ok(()));
 
         // New images join the end of the table, so they are swapped in turn.
         let mut index = 0;
@@ -381,7 +380,7 @@ impl OutcomeTable {
 
 /// A set of components.
 #[derive(Default)]
-struct SeenComponents(Slices);
+struct SeenComponents(SliceInterner);
 
 impl SeenComponents {
     /// Adds a component, and returns whether it is new.

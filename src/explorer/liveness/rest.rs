@@ -18,7 +18,7 @@ use super::ids::{ConfigurationId, List, LocalRef, MessageId, StepId};
 use super::messages::Mail;
 use super::moves::ClosureMember;
 use super::tables::{FairTables, TableQuery};
-use crate::reduction::Mutation;
+use crate::reduction::ReductionBug;
 use bytemuck::{Pod, Zeroable};
 use dedalus::plant_bug;
 use semantics::budget::Bound;
@@ -139,7 +139,7 @@ impl FairTables<'_> {
 
     fn consumes(&self, step: StepId, message: MessageId) -> bool {
         let receives = self.steps.receives(step, message);
-        plant_bug!(self.steps.mutation, Mutation::NeverCancelled, return receives);
+        plant_bug!(self.steps.mutation, ReductionBug::NeverCancelled, return receives);
         receives || self.steps.cancels(&self.steps[step], message)
     }
 

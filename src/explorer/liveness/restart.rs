@@ -13,9 +13,9 @@ use super::configurations::Precision;
 use super::stems::StemMove;
 use super::symmetry::orbits::{may_communicate_forever, orbits_support};
 use super::tables::{ConfigurationCache, TableAccess};
-use super::{Detail, FairSearch, needs_reference_search};
-use crate::driver::End;
-use search::cover::{Cover, Store};
+use super::{OutcomeDetail, FairSearch, needs_reference_search};
+use crate::driver::SearchEnd;
+use search::cover::{CoverSearch, StateStore};
 use semantics::budget::Bound;
 use std::fmt;
 
@@ -108,13 +108,13 @@ impl FairSearch<'_> {
     }
 
     /// Discards all states, and begins with the initial one.
-    pub(super) fn start(&mut self, store: &mut dyn Store) -> Result<(), Bound> {
+    pub(super) fn start(&mut self, store: &mut dyn StateStore) -> Result<(), Bound> {
         store.clear();
         self.reset_renaming();
         let tables = &mut self.stems.tables;
         // The discarded moves still count against the budget.
         tables.learned.work += self.cover.transitions;
-        self.cover = Cover::default();
+        self.cover = CoverSearch::default();
 
         if self.control.needs_warm_up && !self.control.is_warmed_up {
             tables.warm_up()?;
@@ -128,7 +128,7 @@ impl FairSearch<'_> {
         let mut words = Vec::new();
         TableAccess::Write(tables).saturate(&mut initial, &mut Vec::new())?;
         TableAccess::Write(tables).pack(&initial, StemMove::default(), &mut words)?;
-        self.cover = Cover::new(&self.stems, words);
+        self.cover = CoverSearch::new(&self.stems, words);
 
         self.control.reduced_states.clear();
         self.control.states_with_duplicates = 0;
@@ -158,10 +158,10 @@ impl FairSearch<'_> {
 
     /// Reviews a search that has grown: tests its guesses, looks for counterexamples, and switches
     /// on the techniques for large searches.
-    pub(super) fn review(&mut self, store: &mut dyn Store) -> Result<(), Bound> {
+    pub(super) fn review(&mut self, store: &mut dyn StateStore) -> Result<(), Bound> {
         let states = self.cover.states();
         let are_guesses_right = self.confirm_guesses()?;
-        let is_counterexample_enough = self.options.detail == Detail::Verdict;
+        let is_counterexample_enough = self.options.detail == OutcomeDetail::Verdict;
         if are_guesses_right && is_counterexample_enough && states >= MIN_STATES_FOR_LOOPS {
             self.judge_partial_search(store)?;
         }
@@ -231,7 +231,7 @@ impl FairSearch<'_> {
         self.control.has_considered_orbits = true;
 
         let Some(renaming) = tables.find_symmetries() else { return };
-        if !tables.reductions.symmetry || !self.program().is_within(orbits_support) {
+        if !tables.reductions.symmetry || !self.program().is_supported_by(orbits_support) {
             return;
         }
 
@@ -246,11 +246,11 @@ impl FairSearch<'_> {
 
     /// Reacts to a violation or an outcome that could not be confirmed. Requests a restart with
     /// more precision if that can help, and otherwise returns the end of the search.
-    pub(super) fn refine_or_give_up(&mut self) -> Option<End> {
+    pub(super) fn refine_or_give_up(&mut self) -> Option<SearchEnd> {
         let learned = &mut self.stems.tables.learned;
         // Precision only concerns lasting messages.
         if learned.precision == Precision::Separate || learned.lasting_relations.is_empty() {
-            return Some(End::Bound(needs_reference_search(
+            return Some(SearchEnd::Bound(needs_reference_search(
                 "a possible violation or outcome could not be confirmed, and no higher precision \
                  can help",
             )));

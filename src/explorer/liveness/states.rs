@@ -7,9 +7,9 @@ use super::messages::{Mail, MessagesTo};
 use super::needs_reference_search;
 use super::tables::{FairTables, TableAccess, TableQuery};
 use super::transitions::{Transition, TransitionKind};
-use crate::system::asynchronous::profile::{Occurrence, Sample};
+use crate::system::asynchronous::profile::{SampledFact, SampledState};
 use dedalus::program::NodeId;
-use search::system::{OMEGA, Stop};
+use search::system::{OMEGA, TransitionError};
 use semantics::budget::Bound;
 
 /// A state of the whole system.
@@ -25,9 +25,9 @@ pub struct GlobalState {
 
 /// Converts an error outside the table of steps, such as that of a history rule, into a limit. We
 /// cannot build a run for such an error, so we leave it to the reference search.
-pub fn stop_to_bound(stop: Stop) -> Bound {
+pub fn stop_to_bound(stop: TransitionError) -> Bound {
     match stop {
-        Stop::Bound(bound @ (Bound::Time | Bound::Memory | Bound::Interrupt)) => bound,
+        TransitionError::Bound(bound @ (Bound::Time | Bound::Memory | Bound::Interrupt)) => bound,
         _ => needs_reference_search("computing a snapshot, the history or the faults has failed"),
     }
 }
@@ -54,14 +54,14 @@ impl FairTables<'_> {
     }
 
     /// Describes a state for the profile that tells a user why a search is large.
-    pub fn sample(&self, state: &GlobalState) -> Sample {
-        let occurrence = |message: MessageId, amount| Occurrence {
+    pub fn sample(&self, state: &GlobalState) -> SampledState {
+        let occurrence = |message: MessageId, amount| SampledFact {
             route: message.0,
             fact: self.steps.message(message).fact,
             amount,
         };
 
-        let mut sample = Sample::default();
+        let mut sample = SampledState::default();
         for &configuration in &state.nodes {
             let local = self.steps.local(self[configuration].local).id;
             sample.locals.push(if self.has_crashed(configuration) { None } else { Some(local) });

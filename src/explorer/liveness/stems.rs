@@ -28,20 +28,20 @@ use super::ids::{ConfigurationId, GoalIndex, List, MessageId, StemStateId, Trans
 use super::observers::ObserverView;
 use super::states::GlobalState;
 use super::tables::{FairTables, TableAccess, TableQuery};
-use crate::reduction::Mutation;
-use crate::system::network::Addressed;
+use crate::reduction::ReductionBug;
+use crate::system::network::AddressedFact;
 use bytemuck::{Pod, Zeroable, cast, cast_slice, cast_slice_mut};
 use dedalus::plant_bug;
 use rustc_hash::FxHashMap;
-use search::cover::{Cover, Expansion, Monotone, Store, Word};
-use search::system::{OMEGA, Stop};
+use search::cover::{CoverSearch, Expansion, MonotoneSystem, StateStore, WordOrder};
+use search::system::{OMEGA, TransitionError};
 use search::words::{map_growth, number};
 use semantics::budget::Bound;
 
 /// The number of states that are read from the store at a time.
 pub const FETCHED_AT_ONCE: usize = 1 << 10;
 
-// The kinds of multisets by which states are compared, for `Monotone::multiset`.
+// The kinds of multisets by which states are compared, for `MonotoneSystem::multiset`.
 
 /// The lower bound of a buffer: the copies that must arrive.
 const MUST_ARRIVE: u32 = 0;
@@ -74,7 +74,7 @@ struct NodeWords {
 #[derive(Clone, Copy, Pod, Zeroable)]
 #[repr(C)]
 struct SharedWords {
-    inputs: List<Addressed>,
+    inputs: List<AddressedFact>,
     history: u32,
     adversary: u32,
     /// The move that has led to the state, from which counterexamples are built.
@@ -191,13 +191,13 @@ impl<'p> StemSystem<'p> {
     /// Returns the multiset [`LIMITS_LEFT`].
     fn limits_left(&self, adversary_state: u32) -> Vec<[u32; 2]> {
         let Some(adversary) = &self.tables.steps.system.adversary else { return Vec::new() };
-        let counts = adversary.left(adversary_state).enumerate();
+        let counts = adversary.faults_and_inputs_left(adversary_state).enumerate();
         counts.map(|(limit, count)| [number(limit), count]).collect()
     }
 }
 
-impl Monotone for StemSystem<'_> {
-    fn expand(&mut self, words: &[u32], expansion: &mut Expansion) -> Result<(), Stop> {
+impl MonotoneSystem for StemSystem<'_> {
+    fn expand(&mut self, words: &[u32], expansion: &mut Expansion) -> Result<(), TransitionError> {
         let state = unpack_state(words);
         TableAccess::Write(&mut self.tables).expand(&state, expansion)?;
         if self.tables.tests_every_snapshot {
@@ -215,26 +215,26 @@ impl Monotone for StemSystem<'_> {
         is_complete
     }
 
-    fn words(&self) -> Vec<Word> {
+    fn words(&self) -> Vec<WordOrder> {
         let mutation = self.tables.steps.mutation;
 
         // The fields of `NodeWords`.
-        let class = Word::Equal;
-        let coverable_due = Word::Fewer(MUST_ARRIVE);
+        let class = WordOrder::Equal;
+        let coverable_due = WordOrder::Fewer(MUST_ARRIVE);
         let configuration = match self.tables.learned.precision {
-            Precision::Joined => Word::Joined(MAY_ARRIVE),
-            Precision::Separate => Word::More(MAY_ARRIVE),
+            Precision::Joined => WordOrder::Joined(MAY_ARRIVE),
+            Precision::Separate => WordOrder::More(MAY_ARRIVE),
         };
-        plant_bug!(mutation, Mutation::CoverDue, coverable_due = Word::Ignored);
-        plant_bug!(mutation, Mutation::CoverDue, configuration = Word::More(MAY_ARRIVE));
+        plant_bug!(mutation, ReductionBug::CoverDue, coverable_due = WordOrder::Ignored);
+        plant_bug!(mutation, ReductionBug::CoverDue, configuration = WordOrder::More(MAY_ARRIVE));
         let mut words = [class, coverable_due, configuration].repeat(self.tables.node_count);
 
         // The fields of `SharedWords`.
-        let inputs = Word::Equal;
-        let history = Word::Equal;
-        let adversary = Word::More(LIMITS_LEFT);
-        let last_move = [Word::Ignored; 2];
-        plant_bug!(mutation, Mutation::CoverFaults, adversary = Word::Ignored);
+        let inputs = WordOrder::Equal;
+        let history = WordOrder::Equal;
+        let adversary = WordOrder::More(LIMITS_LEFT);
+        let last_move = [WordOrder::Ignored; 2];
+        plant_bug!(mutation, ReductionBug::CoverFaults, adversary = WordOrder::Ignored);
         words.extend([inputs, history, adversary]);
         words.extend(last_move);
         words
@@ -278,8 +278,8 @@ impl Monotone for StemSystem<'_> {
 
 /// Reads the states that the search for stems has stored.
 pub struct StoredStems<'a> {
-    pub cover: &'a Cover,
-    store: &'a mut dyn Store,
+    pub cover: &'a CoverSearch,
+    store: &'a mut dyn StateStore,
 }
 
 /// A state on a path of the search for stems.
@@ -297,7 +297,7 @@ pub struct UncoveredState {
 }
 
 impl<'a> StoredStems<'a> {
-    pub fn new(cover: &'a Cover, store: &'a mut dyn Store) -> Self {
+    pub fn new(cover: &'a CoverSearch, store: &'a mut dyn StateStore) -> Self {
         StoredStems { cover, store }
     }
 

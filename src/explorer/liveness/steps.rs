@@ -10,20 +10,20 @@
 
 mod evaluation;
 
-use super::Options;
+use super::FairSearchOptions;
 use super::counters::CounterSet;
 use super::ids::{GoalIndex, List, LocalRef, MessageId, SnapshotWord, StepId, relation_index};
 use super::messages::{IncomingChannel, Mail, MessageInfo, MessageSource};
 use super::monotonicity::{RelationTreatment, is_additive, treatments};
 use crate::eval::store::FactId;
-use crate::reduction::Mutation;
-use crate::system::asynchronous::{Asynchronous, Counting};
+use crate::reduction::ReductionBug;
+use crate::system::asynchronous::{AsynchronousSystem, CopyCounting};
 use crate::system::local::LocalId;
 use bytemuck::{Pod, cast_slice};
 use dedalus::plant_bug;
 use dedalus::program::{Fact, NodeId, Program};
 use rustc_hash::FxHashMap;
-use search::words::{Slices, growth_of, map_growth};
+use search::words::{SliceInterner, growth_of, map_growth};
 use semantics::budget::{Bound, Budget};
 use serde::{Deserialize, Serialize};
 
@@ -124,7 +124,7 @@ impl StepInfo {
 /// The part of [`Steps`] that a checkpoint saves.
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub struct StepTable {
-    lists: Slices,
+    lists: SliceInterner,
     pub messages: Vec<MessageInfo>,
     pub message_ids: FxHashMap<(NodeId, FactId, Option<IncomingChannel>), MessageId>,
     pub locals: Vec<LocalStateInfo>,
@@ -145,11 +145,11 @@ pub struct StepTable {
 pub struct Steps<'p> {
     pub program: &'p Program,
     /// Evaluates steps, history rules and observers, and counts faults.
-    pub system: Asynchronous<'p>,
+    pub system: AsynchronousSystem<'p>,
     pub table: StepTable,
     pub budget: Budget,
     /// The deliberate bug that a test has switched on.
-    pub mutation: Option<Mutation>,
+    pub mutation: Option<ReductionBug>,
     /// See [`is_additive`].
     is_additive: bool,
     treatments: Vec<RelationTreatment>,
@@ -164,17 +164,17 @@ impl std::ops::Index<StepId> for Steps<'_> {
 }
 
 impl<'p> Steps<'p> {
-    pub fn new(program: &'p Program, budget: &Budget, options: &Options) -> Self {
+    pub fn new(program: &'p Program, budget: &Budget, options: &FairSearchOptions) -> Self {
         let mutation = options.reductions.mutation;
         let is_additive = is_additive(program);
-        plant_bug!(mutation, Mutation::DeadInBatch, is_additive = true);
+        plant_bug!(mutation, ReductionBug::DeadInBatch, is_additive = true);
 
         let mut table = StepTable::default();
         // The first list gets the number of `List::EMPTY`.
         table.lists.intern(&[]);
         Steps {
             program,
-            system: Asynchronous::new(program, budget, &Counting::default()),
+            system: AsynchronousSystem::new(program, budget, &CopyCounting::default()),
             table,
             budget: budget.clone(),
             mutation,

@@ -32,9 +32,9 @@ use super::steps::{LocalStateInfo, StepInfo, Steps};
 use super::tables::{FairTables, TableAccess};
 use crate::Inline;
 use crate::eval::store::FactId;
-use crate::reduction::Mutation;
-use crate::reduction::renaming::{Renaming, Scratch};
-use crate::system::asynchronous::parts::{Item, Part, Parts};
+use crate::reduction::ReductionBug;
+use crate::reduction::renaming::{Renaming, RenamingScratch};
+use crate::system::asynchronous::parts::{StateItem, StatePart, Parts};
 use crate::system::local::LocalId;
 use bytemuck::Pod;
 use dedalus::plant_bug;
@@ -55,7 +55,7 @@ struct Renamer<'r> {
 impl Renamer<'_> {
     fn fact(self, steps: &mut Steps<'_>, fact: FactId) -> FactId {
         let image = (self.fact_image)(steps.fact(fact));
-        steps.system.steps.fact_id(&image)
+        steps.system.steps.intern_fact(&image)
     }
 
     fn message(self, steps: &mut Steps<'_>, message: MessageId) -> MessageId {
@@ -67,7 +67,7 @@ impl Renamer<'_> {
     }
 
     /// Renames a word that belongs to the underlying system.
-    fn system_word(self, steps: &mut Steps<'_>, part: Part, word: u32) -> u32 {
+    fn system_word(self, steps: &mut Steps<'_>, part: StatePart, word: u32) -> u32 {
         steps.system.renamed(part, word, self.node_images, self.fact_image)
     }
 
@@ -76,7 +76,7 @@ impl Renamer<'_> {
         if steps.has_crashed(local) {
             return steps.crashed_local(self.node_images[node]);
         }
-        let image = LocalId(self.system_word(steps, Part::Local(node), id.0));
+        let image = LocalId(self.system_word(steps, StatePart::Local(node), id.0));
         steps.intern_local(self.node_images[node], image)
     }
 
@@ -100,7 +100,7 @@ impl Renamer<'_> {
         let image = Configuration {
             local: self.local(steps, local),
             counters,
-            snapshot: self.system_word(steps, Part::Snapshot(node), snapshot),
+            snapshot: self.system_word(steps, StatePart::Snapshot(node), snapshot),
             due: steps.intern(&due),
             lasting: steps.intern_set(lasting),
         };
@@ -127,23 +127,23 @@ fn adversary_position(node_count: usize) -> usize {
     2 * node_count + 1
 }
 
-/// The word of a [`Part::Local`] is a [`LocalRef`], and that of a [`Part::Buffer`] is a
+/// The word of a [`StatePart::Local`] is a [`LocalRef`], and that of a [`StatePart::Buffer`] is a
 /// [`ConfigurationId`].
 impl Parts for FairTables<'_> {
     fn program(&self) -> &Program {
         self.steps.program
     }
 
-    fn parts(&self) -> Vec<Part> {
+    fn parts(&self) -> Vec<StatePart> {
         NodeId::range(self.node_count)
-            .flat_map(|node| [Part::Local(node), Part::Buffer(node)])
-            .chain([Part::History, Part::Adversary])
+            .flat_map(|node| [StatePart::Local(node), StatePart::Buffer(node)])
+            .chain([StatePart::History, StatePart::Adversary])
             .collect()
     }
 
-    fn visit(&self, part: Part, word: u32, each: &mut dyn FnMut(Item<'_>)) {
+    fn visit(&self, part: StatePart, word: u32, each: &mut dyn FnMut(StateItem<'_>)) {
         match part {
-            Part::Local(_) => {
+            StatePart::Local(_) => {
                 let local = LocalRef(word);
                 if !self.steps.has_crashed(local) {
                     self.steps.system.visit(part, self.steps.local(local).id.0, each);
@@ -151,10 +151,10 @@ impl Parts for FairTables<'_> {
             }
             // The visited items decide which permutation a state gets. We leave out the lasting
             // messages, so that states that can be joined get the same one.
-            Part::Buffer(node) => {
+            StatePart::Buffer(node) => {
                 for copy in self.due(ConfigurationId(word)) {
                     let message = self.steps.message(copy.message);
-                    each(Item {
+                    each(StateItem {
                         node: Some(node),
                         sender: message.channel.map(|channel| channel.sender),
                         fact: Some(self.steps.fact(message.fact)),
@@ -168,15 +168,15 @@ impl Parts for FairTables<'_> {
 
     fn renamed(
         &mut self,
-        part: Part,
+        part: StatePart,
         word: u32,
         node_images: &[NodeId],
         fact_image: &dyn Fn(&Fact) -> Fact,
     ) -> u32 {
         let renamer = Renamer { node_images, fact_image };
         match part {
-            Part::Local(_) => renamer.local(&mut self.steps, LocalRef(word)).0,
-            Part::Buffer(node) => renamer.configuration(self, node, ConfigurationId(word)).0,
+            StatePart::Local(_) => renamer.local(&mut self.steps, LocalRef(word)).0,
+            StatePart::Buffer(node) => renamer.configuration(self, node, ConfigurationId(word)).0,
             _ => renamer.system_word(&mut self.steps, part, word),
         }
     }
@@ -269,7 +269,7 @@ impl FairTables<'_> {
         if self.renaming.is_none() || self.learned.uses_orbits {
             return Ok(());
         }
-        plant_bug!(self.steps.mutation, Mutation::DeadImages, return Ok(()));
+        plant_bug!(self.steps.mutation, ReductionBug::DeadImages, return Ok(()));
 
         // New images join the end of the list, so they are swapped in turn.
         while let Some(&step) = self.steps.table.known.get(self.learned.renamed_steps) {
@@ -312,7 +312,7 @@ impl TableAccess<'_, '_> {
             words.extend(state.nodes.iter().flat_map(|&id| [self[id].local.0, id.0]));
             words.extend([state.history, state.adversary]);
 
-            match renaming.represent(&mut words, &mut Scratch::default()) {
+            match renaming.normalize(&mut words, &mut RenamingScratch::default()) {
                 Ok(permutation) => {
                     for (node, configuration) in NodeId::enumerate(&mut state.nodes) {
                         *configuration = ConfigurationId(words[configuration_position(node)]);

@@ -5,7 +5,7 @@
 //! thread then computes the missing answers in the order of the states, which keeps all identifiers
 //! independent of the number of threads. [`TableAccess`] lets both passes share their code.
 
-use super::Options;
+use super::FairSearchOptions;
 use super::configurations::{Configuration, ConfigurationEntry, Precision, SendMode};
 use super::counters::CounterSet;
 use super::cycles::CycleAnalysis;
@@ -155,7 +155,7 @@ impl std::ops::Index<ConfigurationId> for FairTables<'_> {
 }
 
 impl<'p> FairTables<'p> {
-    pub fn new(program: &'p Program, budget: &Budget, options: &Options) -> Self {
+    pub fn new(program: &'p Program, budget: &Budget, options: &FairSearchOptions) -> Self {
         let node_count = program.nodes.len();
         let tests_every_snapshot = needs_every_snapshot(program);
         let learned = SearchMemory {
@@ -170,7 +170,7 @@ impl<'p> FairTables<'p> {
             learned,
             renaming: None,
             reductions: options.reductions,
-            may_reorder: !tests_every_snapshot && program.is_within(partial_order::supports),
+            may_reorder: !tests_every_snapshot && program.is_supported_by(partial_order::supports),
             node_count,
             tests_every_snapshot,
             is_warming_up: false,

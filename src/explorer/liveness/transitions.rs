@@ -10,7 +10,7 @@ use super::ids::{ConfigurationId, List, MessageId, StepId, TransitionId};
 use super::needs_reference_search;
 use super::steps::{StepAction, StepInfo};
 use super::tables::FairTables;
-use crate::reduction::Mutation;
+use crate::reduction::ReductionBug;
 use dedalus::plant_bug;
 use search::sorting::SharedSort;
 use search::words::number;
@@ -123,7 +123,7 @@ impl FairTables<'_> {
         }
 
         let node = self.steps.local(local).node;
-        if counters.includes(CounterSet::RESTARTS) && self.steps.program.faults.allow(node) {
+        if counters.includes(CounterSet::RESTARTS) && self.steps.program.faults.allow_at(node) {
             let restart = self.steps.step(local, StepAction::Restart, List::EMPTY)?;
             self.add_transition(from, restart, &[])?;
         }
@@ -289,7 +289,7 @@ impl FairTables<'_> {
     /// Returns whether the rest of the system can notice when a step is taken.
     fn is_visible(&self, step: &StepInfo) -> bool {
         let records_history = step.effect.recorded.is_some();
-        plant_bug!(self.steps.mutation, Mutation::SilentHistory, records_history = false);
+        plant_bug!(self.steps.mutation, ReductionBug::SilentHistory, records_history = false);
         !step.effect.sent.is_empty() || !step.used_counters.is_empty() || records_history
     }
 }

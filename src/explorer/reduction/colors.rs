@@ -9,9 +9,9 @@
 //! A color is a sum with a term for each occurrence of the value, so the share of each word of a
 //! state can be cached. A collision of hashes can only make the reduction less effective.
 
-use crate::system::asynchronous::parts::{Item, Part, Parts};
+use crate::system::asynchronous::parts::{StateItem, StatePart, Parts};
 use dedalus::program::Value;
-use dedalus::value::Shape;
+use dedalus::value::CompoundShape;
 use rustc_hash::FxHashMap;
 
 /// Each occurrence adds this to a color, along with a much smaller hash. Values are thus sorted by
@@ -67,11 +67,11 @@ impl Palette {
     }
 
     /// Returns what a word of a state adds to the colors of the values that occur in it.
-    pub fn color_shares(&self, system: &dyn Parts, part: Part, word: u32) -> Box<[ColorShare]> {
+    pub fn color_shares(&self, system: &dyn Parts, part: StatePart, word: u32) -> Box<[ColorShare]> {
         let mut shares = Vec::new();
         let mut row = Vec::new();
         let mut worklist = Vec::new();
-        system.visit(part, word, &mut |item: Item<'_>| {
+        system.visit(part, word, &mut |item: StateItem<'_>| {
             // The location and the sender count like further columns of the fact.
             row.clear();
             for node in item.node.into_iter().chain(item.sender) {
@@ -112,9 +112,9 @@ impl Palette {
         // The order of the elements of a set or the entries of a map depends on names, so their
         // hashes are added up. Order counts only within a tuple, or within a key and its value.
         let group_size = match compound.shape() {
-            Shape::Tuple => compound.parts().len().max(1),
-            Shape::Set => 1,
-            Shape::Map => 2,
+            CompoundShape::Tuple => compound.parts().len().max(1),
+            CompoundShape::Set => 1,
+            CompoundShape::Map => 2,
         };
         compound
             .parts()
@@ -125,9 +125,9 @@ impl Palette {
 }
 
 /// Hashes the parts of an item that no renaming changes.
-fn hash_without_values(part: Part, item: &Item<'_>) -> u64 {
+fn hash_without_values(part: StatePart, item: &StateItem<'_>) -> u64 {
     let part_tag = match part {
-        Part::Snapshot(_) => 1,
+        StatePart::Snapshot(_) => 1,
         _ => 0,
     };
     let relation_tag = item.fact.map_or(0, |fact| fact.relation.0 + 1);

@@ -42,10 +42,10 @@
 //! program must deliver it. A confirmed search still misses nothing. But one of its runs is real
 //! only if steps that deliver the dropped messages can be inserted, which the caller must test.
 
-use super::Mutation;
+use super::ReductionBug;
 use crate::eval::store::FactId;
 use crate::system::local::{LocalId, LocalSteps};
-use crate::system::network::EMPTY;
+use crate::system::network::EMPTY_BUFFER;
 use crate::system::network::traffic::Traffic;
 use dedalus::plant_bug;
 use dedalus::program::{NodeId, Program};
@@ -118,14 +118,14 @@ pub struct DeadMessages {
     #[serde(skip)]
     pub(crate) budget: Budget,
     #[serde(skip)]
-    mutation: Option<Mutation>,
+    mutation: Option<ReductionBug>,
 }
 
 impl DeadMessages {
     /// Creates the tables for a program, or returns `None` if none of its nodes can drop messages.
-    pub fn new(program: &Program, budget: &Budget, mutation: Option<Mutation>) -> Option<Self> {
+    pub fn new(program: &Program, budget: &Budget, mutation: Option<ReductionBug>) -> Option<Self> {
         let may_drop: Vec<bool> = program.node_ids().map(|node| program.is_serial(node)).collect();
-        plant_bug!(mutation, Mutation::DeadInBatch, may_drop = vec![true; may_drop.len()]);
+        plant_bug!(mutation, ReductionBug::DeadInBatch, may_drop = vec![true; may_drop.len()]);
         if !may_drop.contains(&true) {
             return None;
         }
@@ -182,7 +182,7 @@ impl DeadMessages {
         local: LocalId,
         buffer: BufferId,
     ) -> Result<BufferId, Bound> {
-        if buffer == EMPTY || !self.may_drop[node] {
+        if buffer == EMPTY_BUFFER || !self.may_drop[node] {
             return Ok(buffer);
         }
         let key = (node, local, buffer);
@@ -219,7 +219,7 @@ impl DeadMessages {
         for index in 0..self.dropped.len() {
             let message = self.dropped[index];
             if !self.is_dead(steps, message)? {
-                plant_bug!(self.mutation, Mutation::Unconfirmed, continue);
+                plant_bug!(self.mutation, ReductionBug::Unconfirmed, continue);
                 return Ok(Some(message));
             }
         }
@@ -318,14 +318,14 @@ impl DeadMessages {
     fn is_ignored(&self, steps: &mut LocalSteps, message: PendingMessage) -> bool {
         const EMPTY_INBOX: u32 = 0;
         let PendingMessage { node, local, fact } = message;
-        let idle = steps.moved(node, local, EMPTY_INBOX, &[]);
-        let delivery = steps.moved_anew(node, local, &[fact]);
+        let idle = steps.step(node, local, EMPTY_INBOX, &[]);
+        let delivery = steps.step_uncached(node, local, &[fact]);
 
         // Perhaps no run takes these steps, so a runtime error in them must not be reported.
         let (Ok(idle), Ok(delivery)) = (idle, delivery) else { return false };
         plant_bug!(
             self.mutation,
-            Mutation::DeadUnseen,
+            ReductionBug::DeadUnseen,
             return idle.next == delivery.next && idle.sent == delivery.sent
         );
 

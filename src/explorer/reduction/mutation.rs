@@ -5,12 +5,11 @@
 //! of a variant to find its [`plant_bug!`](dedalus::plant_bug) statement, next to the condition
 //! that it breaks. The [index of reductions](super) leads to the definitions of the terms.
 
-use super::symmetry::Difference;
+use super::symmetry::SymbolDifference;
 
 /// A deliberate bug in a reduction, which tests must detect. No command switches one on.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-// RENAME: ReductionBug
-pub enum Mutation {
+pub enum ReductionBug {
     /// Persistent sets ignore what other nodes may send.
     Senders,
     /// Messages that seemed dead are not tested again after the search.
@@ -42,7 +41,7 @@ pub enum Mutation {
     /// Accelerating a loop gives ω copies to all messages in flight, not only to those it adds.
     Accelerated,
     /// Symmetry detection ignores one way in which symbols can differ.
-    Overlooked(Difference),
+    Overlooked(SymbolDifference),
     /// What a free step sends does not become lasting.
     NeverLasting,
     /// A loop has to receive a lasting message even if it does not send it.

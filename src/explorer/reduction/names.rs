@@ -4,22 +4,21 @@
 //! steps that a counterexample needs, and has to translate them back.
 
 use crate::reduction::symmetry::renamed;
-use dedalus::program::{Affected, Fact, Fault, LocatedFact, NodeId, Program, Value};
+use dedalus::program::{AffectedMessages, Fact, Fault, LocatedFact, NodeId, Program, Value};
 use dedalus::schedule::{Delivered, ScheduledStep};
 use search::sorting::SharedSort;
 use std::collections::BTreeMap;
 
 /// A permutation of values that maps nodes to nodes.
 #[derive(Debug, Clone)]
-// RENAME: ValuePermutation
-pub struct Names<'p> {
+pub struct ValuePermutation<'p> {
     /// The program whose values these are.
     pub program: &'p Program,
     /// The image of each value. Values without an entry stay the same.
     pub images: BTreeMap<Value, Value>,
 }
 
-impl Names<'_> {
+impl ValuePermutation<'_> {
     /// Returns the image of a value. Tuples, sets and maps are renamed inside.
     pub fn value(&self, value: Value) -> Value {
         let image = |value| self.images.get(&value).copied().unwrap_or(value);
@@ -58,16 +57,16 @@ impl Names<'_> {
     }
 
     /// Returns the image of the messages that a fault affects.
-    fn affected(&self, affected: Affected) -> Affected {
+    fn affected(&self, affected: AffectedMessages) -> AffectedMessages {
         match affected {
-            Affected::All => Affected::All,
-            Affected::Only(messages) => {
+            AffectedMessages::All => AffectedMessages::All,
+            AffectedMessages::Only(messages) => {
                 let mut images: Vec<LocatedFact> = messages
                     .iter()
                     .map(|message| self.located(message.node, &message.fact))
                     .collect();
                 images.shared_sort();
-                Affected::Only(images)
+                AffectedMessages::Only(images)
             }
         }
     }
@@ -83,6 +82,6 @@ impl Names<'_> {
             step.faults.into_iter().map(|fault| self.fault(fault)).collect();
         faults.shared_sort();
         let input = step.input.map(|offer| self.fact(&offer));
-        ScheduledStep::of(self.node(step.node), deliver).with_input(input).with_faults(faults)
+        ScheduledStep::new(self.node(step.node), deliver).with_input(input).with_faults(faults)
     }
 }

@@ -54,11 +54,11 @@ mod pairs;
 #[cfg(test)]
 mod tests;
 
-use crate::reduction::Mutation;
+use crate::reduction::ReductionBug;
 use dedalus::plant_bug;
 use dedalus::program::{Feature, InitialFact, Program, Value};
 use dedalus::source::Span;
-use dedalus::value::Shape;
+use dedalus::value::CompoundShape;
 use flow::AsymmetricUse;
 use search::sorting::SharedSort;
 use std::cmp::Reverse;
@@ -77,8 +77,7 @@ pub fn supports(feature: Feature) -> bool {
 
 /// A way in which a program can distinguish symbols.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-// RENAME: SymbolDifference
-pub enum Difference {
+pub enum SymbolDifference {
     /// They occur in different facts.
     Facts,
     /// One is a node, and the other is not.
@@ -102,25 +101,24 @@ pub enum Difference {
 /// A place in the source that distinguishes nodes although their facts are symmetric. A user may be
 /// able to shrink the state space by rewriting it.
 #[derive(Debug, Clone, PartialEq, Eq)]
-// RENAME: SymmetryObstacle
-pub struct Obstacle {
+pub struct SymmetryObstacle {
     /// The nodes with symmetric facts, sorted.
     pub nodes: Vec<Value>,
     /// What distinguishes some of them.
-    pub difference: Difference,
+    pub difference: SymbolDifference,
     /// The rule or the comparison. For a type, this is where its relation first appears.
     pub span: Span,
 }
 
-impl Obstacle {
-    /// Says what happens at [`Obstacle::span`], as in "line 7 orders them".
+impl SymmetryObstacle {
+    /// Says what happens at [`SymmetryObstacle::span`], as in "line 7 orders them".
     pub fn verb(&self) -> &'static str {
         match self.difference {
-            Difference::Named => "names one of them",
-            Difference::Applied => "passes them to a function that can distinguish them",
-            Difference::Merged => "merges them with a type that can distinguish them",
-            Difference::Compared | Difference::Selected => "orders them",
-            Difference::Facts | Difference::Network | Difference::Serial | Difference::Faulty => {
+            SymbolDifference::Named => "names one of them",
+            SymbolDifference::Applied => "passes them to a function that can distinguish them",
+            SymbolDifference::Merged => "merges them with a type that can distinguish them",
+            SymbolDifference::Compared | SymbolDifference::Selected => "orders them",
+            SymbolDifference::Facts | SymbolDifference::Network | SymbolDifference::Serial | SymbolDifference::Faulty => {
                 "distinguishes them"
             }
         }
@@ -133,13 +131,13 @@ impl Obstacle {
 /// The classes and their members are sorted. A class has at least two members, and has either only
 /// nodes or none. The time is about linear in the size of the program, so some symmetries of very
 /// large programs are not found.
-pub fn classes(program: &Program, mutation: Option<Mutation>) -> Vec<Vec<Value>> {
+pub fn classes(program: &Program, mutation: Option<ReductionBug>) -> Vec<Vec<Value>> {
     analyze(program, mutation).classes
 }
 
 /// Returns why nodes with symmetric facts are not in one class: one place for each set of such
 /// nodes.
-pub fn obstacles(program: &Program) -> Vec<Obstacle> {
+pub fn obstacles(program: &Program) -> Vec<SymmetryObstacle> {
     analyze(program, None).obstacles
 }
 
@@ -160,9 +158,9 @@ pub fn renamed(value: Value, image: &impl Fn(Value) -> Value) -> Value {
     }
 
     let result = match compound.shape() {
-        Shape::Tuple => Value::tuple(parts),
-        Shape::Set => Value::set(parts),
-        Shape::Map => {
+        CompoundShape::Tuple => Value::tuple(parts),
+        CompoundShape::Set => Value::set(parts),
+        CompoundShape::Map => {
             let mut entries: Vec<(Value, Value)> =
                 parts.chunks_exact(2).map(|entry| (entry[0], entry[1])).collect();
             entries.shared_sort();
@@ -186,15 +184,15 @@ pub fn exchange((first, second): (Value, Value), value: Value) -> Value {
 #[derive(Default)]
 struct Symmetries {
     classes: Vec<Vec<Value>>,
-    obstacles: Vec<Obstacle>,
+    obstacles: Vec<SymmetryObstacle>,
 }
 
-fn analyze(program: &Program, mutation: Option<Mutation>) -> Symmetries {
-    if !program.is_within(supports) || !program.synchronous.is_empty() {
+fn analyze(program: &Program, mutation: Option<ReductionBug>) -> Symmetries {
+    if !program.is_supported_by(supports) || !program.synchronous.is_empty() {
         return Symmetries::default();
     }
     let overlooked = match mutation {
-        Some(Mutation::Overlooked(difference)) => Some(difference),
+        Some(ReductionBug::Overlooked(difference)) => Some(difference),
         _ => None,
     };
     let has_nodes = |class: &[Value]| program.node_of(class[0]).is_some();
@@ -205,12 +203,12 @@ fn analyze(program: &Program, mutation: Option<Mutation>) -> Symmetries {
 
     // Condition 2 removes single symbols from them.
     let named = names::named_symbols(program);
-    plant_bug!(overlooked, Difference::Named, named = Default::default());
+    plant_bug!(overlooked, SymbolDifference::Named, named = Default::default());
     for class in &mut candidates {
         if has_nodes(class)
             && let Some(&span) = class.iter().find_map(|member| named.get(member))
         {
-            obstacles.push(Obstacle { nodes: class.clone(), difference: Difference::Named, span });
+            obstacles.push(SymmetryObstacle { nodes: class.clone(), difference: SymbolDifference::Named, span });
         }
         class.retain(|member| !named.contains_key(member));
     }
@@ -227,7 +225,7 @@ fn analyze(program: &Program, mutation: Option<Mutation>) -> Symmetries {
         match asymmetric_use {
             None => classes.push(class),
             Some(AsymmetricUse { difference, span }) if has_nodes(&class) => {
-                obstacles.push(Obstacle { nodes: class, difference, span });
+                obstacles.push(SymmetryObstacle { nodes: class, difference, span });
             }
             Some(_) => {}
         }

@@ -13,14 +13,14 @@ use super::FetchedStates;
 use super::node_states::{NodeStateId, NodeStep, RUNTIME_ERROR};
 use super::system::MoveSystem;
 use crate::eval::store::FactId;
-use crate::reduction::names::Names;
-use crate::reduction::renaming::Scratch;
+use crate::reduction::names::ValuePermutation;
+use crate::reduction::renaming::RenamingScratch;
 use crate::system::asynchronous::buffer;
 use dedalus::program::{LocatedFact, NodeId, Value};
 use dedalus::schedule::{Delivered, Schedule, ScheduledStep};
-use search::cover::{Cover, Monotone as _};
+use search::cover::{CoverSearch, MonotoneSystem as _};
 use search::sorting::InsertAll;
-use search::system::{Choice, OMEGA, Stop};
+use search::system::{TransitionChoice, OMEGA, TransitionError};
 use semantics::budget::Bound;
 use std::collections::BTreeMap;
 
@@ -37,17 +37,17 @@ const INITIAL_STATE: u32 = 0;
 /// `states` must contain this state and its ancestors.
 pub fn build(
     move_system: &mut MoveSystem<'_>,
-    cover: &Cover,
+    cover: &CoverSearch,
     states: &FetchedStates,
     state: u32,
     goal: u32,
-) -> Result<Schedule, Stop> {
+) -> Result<Schedule, TransitionError> {
     let program = move_system.node_states.system.program();
     let mut builder = RunBuilder {
         move_system,
         cover,
         states,
-        permutation: Names { program, images: BTreeMap::new() },
+        permutation: ValuePermutation { program, images: BTreeMap::new() },
         reversed_steps: Vec::new(),
         needed_copies: BTreeMap::new(),
         loop_depth: 0,
@@ -62,10 +62,10 @@ pub fn build(
 
 struct RunBuilder<'b, 'p> {
     move_system: &'b mut MoveSystem<'p>,
-    cover: &'b Cover,
+    cover: &'b CoverSearch,
     states: &'b FetchedStates,
     /// Maps the names in the state that the builder has reached to the names in the run.
-    permutation: Names<'p>,
+    permutation: ValuePermutation<'p>,
     /// The end of the run, last step first.
     reversed_steps: Vec<ScheduledStep>,
     /// How many copies of each message must be in flight before these steps.
@@ -82,7 +82,7 @@ struct Acceleration {
 
 impl<'b> RunBuilder<'b, '_> {
     /// Prepends the steps from the last state of the path to the violation of a goal.
-    fn prepend_violation(&mut self, state: &[u32], goal: u32) -> Result<(), Stop> {
+    fn prepend_violation(&mut self, state: &[u32], goal: u32) -> Result<(), TransitionError> {
         for node in NodeId::range(self.move_system.node_count) {
             let start = self.node_state(state, node);
             let node_states = &mut self.move_system.node_states;
@@ -98,7 +98,7 @@ impl<'b> RunBuilder<'b, '_> {
         self.prepend_paths_to_snapshots(state, goal)
     }
 
-    fn prepend_violating_step(&mut self, from: NodeStateId, goal: u32) -> Result<(), Stop> {
+    fn prepend_violating_step(&mut self, from: NodeStateId, goal: u32) -> Result<(), TransitionError> {
         let node_states = &mut self.move_system.node_states;
         let (isolated, choices) = node_states.choices(from)?;
         let violating_choice = choices.iter().position(|&choice| {
@@ -117,7 +117,7 @@ impl<'b> RunBuilder<'b, '_> {
     }
 
     /// Finds snapshots that together violate a goal, and prepends a silent path to each of them.
-    fn prepend_paths_to_snapshots(&mut self, state: &[u32], goal: u32) -> Result<(), Stop> {
+    fn prepend_paths_to_snapshots(&mut self, state: &[u32], goal: u32) -> Result<(), TransitionError> {
         let view = self.move_system.retry(|system| system.view(state))?;
         let mut violating = None;
         self.move_system.test_snapshots(&view, |snapshots, goals| {
@@ -148,20 +148,20 @@ impl<'b> RunBuilder<'b, '_> {
     /// Prepends the path from an ancestor to `state`.
     ///
     /// Of the accelerated loops that end in `state` itself, only those that begin in `loop_starts`
-    /// may be repeated. This must be a prefix of [`Cover::loops`].
+    /// may be repeated. This must be a prefix of [`CoverSearch::loops`].
     fn prepend_path(
         &mut self,
         ancestor: u32,
         mut state: u32,
         mut loop_starts: &'b [u32],
-    ) -> Result<(), Stop> {
+    ) -> Result<(), TransitionError> {
         while state != ancestor {
             let arrival = self.cover.arrival(state);
             let parent = &self.states[&arrival.parent];
             let (node, last_step) = self.nth_move(parent, arrival.successor as usize)?;
             let mut successor = parent.to_vec();
             let permutation = self.move_system.retry(|system| {
-                system.apply_move(parent, node, &last_step, &mut successor, &mut Scratch::default())
+                system.apply_move(parent, node, &last_step, &mut successor, &mut RenamingScratch::default())
             })?;
 
             // The search took the move, renamed the result and then accelerated it.
@@ -178,7 +178,7 @@ impl<'b> RunBuilder<'b, '_> {
     }
 
     /// Returns the node and the last step of the move to the successor with this index.
-    fn nth_move(&mut self, state: &[u32], index: usize) -> Result<(NodeId, NodeStep), Stop> {
+    fn nth_move(&mut self, state: &[u32], index: usize) -> Result<(NodeId, NodeStep), TransitionError> {
         self.move_system.retry(|system| {
             let mut moves = Vec::new();
             for node in NodeId::range(system.node_count) {
@@ -205,7 +205,7 @@ impl<'b> RunBuilder<'b, '_> {
         state: u32,
         mut words: Vec<u32>,
         loop_starts: &'b [u32],
-    ) -> Result<(), Stop> {
+    ) -> Result<(), TransitionError> {
         let mut accelerations = Vec::new();
         for start in loop_starts {
             let before = words.clone();
@@ -251,7 +251,7 @@ impl<'b> RunBuilder<'b, '_> {
     fn copies_in_flight(&self, state: &[u32], addressee: NodeId) -> BTreeMap<FactId, u32> {
         let traffic = self.move_system.node_states.system.traffic();
         let mut counts = BTreeMap::new();
-        traffic.messages(buffer(state, addressee), addressee, |_, fact, copies| {
+        traffic.for_each_message(buffer(state, addressee), addressee, |_, fact, copies| {
             counts.insert(fact, copies);
         });
         counts
@@ -262,7 +262,7 @@ impl<'b> RunBuilder<'b, '_> {
         node_states.intern(node_states.read(state, node))
     }
 
-    fn prepend_silent_path(&mut self, start: NodeStateId, end: NodeStateId) -> Result<(), Stop> {
+    fn prepend_silent_path(&mut self, start: NodeStateId, end: NodeStateId) -> Result<(), TransitionError> {
         let visits = self.move_system.node_states.walk_silent_paths(start)?;
         let incoming: BTreeMap<NodeStateId, Option<NodeStep>> =
             visits.into_iter().map(|visit| (visit.node_state, visit.incoming)).insert_all();
@@ -275,7 +275,7 @@ impl<'b> RunBuilder<'b, '_> {
         Ok(())
     }
 
-    fn prepend_step(&mut self, step: NodeStep) -> Result<(), Stop> {
+    fn prepend_step(&mut self, step: NodeStep) -> Result<(), TransitionError> {
         let (isolated, choice) = self.look_up_choice(step.from, step.choice as usize)?;
         self.credit_sent_copies(&isolated, choice)?;
         self.prepend_choice(&isolated, choice);
@@ -287,7 +287,7 @@ impl<'b> RunBuilder<'b, '_> {
         &mut self,
         from: NodeStateId,
         index: usize,
-    ) -> Result<(Vec<u32>, Choice), Stop> {
+    ) -> Result<(Vec<u32>, TransitionChoice), TransitionError> {
         let node_states = &mut self.move_system.node_states;
         node_states.budget.check()?;
         let (isolated, choices) = node_states.choices(from)?;
@@ -295,8 +295,8 @@ impl<'b> RunBuilder<'b, '_> {
     }
 
     /// Subtracts what a step sends from the copies that earlier steps have to provide.
-    fn credit_sent_copies(&mut self, state: &[u32], choice: Choice) -> Result<(), Stop> {
-        for (to, fact) in self.move_system.node_states.system.posted(state, choice)? {
+    fn credit_sent_copies(&mut self, state: &[u32], choice: TransitionChoice) -> Result<(), TransitionError> {
+        for (to, fact) in self.move_system.node_states.system.sent_copies(state, choice)? {
             let message = self.permutation.located(to, &fact);
             if let Some(needed) = self.needed_copies.get_mut(&message) {
                 *needed = needed.saturating_sub(1);
@@ -306,16 +306,16 @@ impl<'b> RunBuilder<'b, '_> {
     }
 
     /// Prepends the step of a choice, and notes that earlier steps have to send what it delivers.
-    fn prepend_choice(&mut self, state: &[u32], choice: Choice) {
+    fn prepend_choice(&mut self, state: &[u32], choice: TransitionChoice) {
         let system = &mut self.move_system.node_states.system;
-        let (input, faults) = system.injections(state, choice);
+        let (input, faults) = system.input_and_faults(state, choice);
         let mut deliveries = Vec::new();
         if input.is_none() {
             for (fact, from, copies) in system.delivered_copies(state, choice) {
                 deliveries.push(Delivered { fact, from, copies });
             }
         }
-        let step = ScheduledStep::of(choice.node, deliveries).with_input(input).with_faults(faults);
+        let step = ScheduledStep::new(choice.node, deliveries).with_input(input).with_faults(faults);
         let step = self.permutation.step(step);
 
         for delivered in &step.deliver {

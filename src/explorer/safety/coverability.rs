@@ -25,26 +25,26 @@
 
 use super::node_states::NO_SNAPSHOT;
 use super::system::MoveSystem;
-use crate::reduction::Mutation;
-use crate::reduction::renaming::Scratch;
-use crate::system::asynchronous::parts::{Part, Parts as _};
+use crate::reduction::ReductionBug;
+use crate::reduction::renaming::RenamingScratch;
+use crate::system::asynchronous::parts::{StatePart, Parts as _};
 use crate::system::asynchronous::{buffer, set_buffer};
 use crate::system::network::traffic::Traffic;
 use dedalus::plant_bug;
 use dedalus::program::NodeId;
-use search::cover::{Expansion, Monotone, Word};
-use search::system::{BufferId, OMEGA, Stop};
+use search::cover::{Expansion, MonotoneSystem, WordOrder};
+use search::system::{BufferId, OMEGA, TransitionError};
 
 // The kinds of words that are compared as multisets.
 const BUFFER: u32 = 0;
 const SNAPSHOT: u32 = 1;
 const ADVERSARY: u32 = 2;
 
-/// Pairs of a member and its count, sorted by member, as [`Monotone::multiset`] returns them.
+/// Pairs of a member and its count, sorted by member, as [`MonotoneSystem::multiset`] returns them.
 type Multiset = Vec<[u32; 2]>;
 
-impl Monotone for MoveSystem<'_> {
-    fn expand(&mut self, state: &[u32], expansion: &mut Expansion) -> Result<(), Stop> {
+impl MonotoneSystem for MoveSystem<'_> {
+    fn expand(&mut self, state: &[u32], expansion: &mut Expansion) -> Result<(), TransitionError> {
         self.retry(|system| system.find_violations(state, &mut expansion.violated))?;
 
         let mut scratch = std::mem::take(&mut self.scratch);
@@ -54,20 +54,20 @@ impl Monotone for MoveSystem<'_> {
     }
 
     fn try_expand(&self, state: &[u32], expansion: &mut Expansion) -> bool {
-        if self.add_successors(state, &mut expansion.successors, &mut Scratch::default()).is_err() {
+        if self.add_successors(state, &mut expansion.successors, &mut RenamingScratch::default()).is_err() {
             return false;
         }
         self.find_violations(state, &mut expansion.violated).is_ok()
     }
 
-    fn words(&self) -> Vec<Word> {
+    fn words(&self) -> Vec<WordOrder> {
         let system = &self.node_states.system;
-        let comparison = |part: Part| match part {
-            Part::Local(_) | Part::History => Word::Equal,
-            Part::Buffer(_) if system.is_ordered() => Word::Equal,
-            Part::Buffer(_) => Word::More(BUFFER),
-            Part::Snapshot(_) => Word::More(SNAPSHOT),
-            Part::Adversary => Word::More(ADVERSARY),
+        let comparison = |part: StatePart| match part {
+            StatePart::Local(_) | StatePart::History => WordOrder::Equal,
+            StatePart::Buffer(_) if system.is_ordered() => WordOrder::Equal,
+            StatePart::Buffer(_) => WordOrder::More(BUFFER),
+            StatePart::Snapshot(_) => WordOrder::More(SNAPSHOT),
+            StatePart::Adversary => WordOrder::More(ADVERSARY),
         };
         system.parts().into_iter().map(comparison).collect()
     }
@@ -84,22 +84,22 @@ impl Monotone for MoveSystem<'_> {
     fn accelerate(&mut self, earlier: &[u32], later: &mut [u32]) -> bool {
         let program = self.node_states.system.program();
         let mutation = self.node_states.mutation;
-        let (steps, Traffic::Any(buffers)) = self.node_states.system.tables_mut() else {
+        let (steps, Traffic::Unordered(buffers)) = self.node_states.system.tables_mut() else {
             return false;
         };
 
         let mut is_changed = false;
         for node in program.node_ids() {
             let exact = buffer(later, node);
-            let grown_facts = buffers.covered(buffer(earlier, node), exact).unwrap_or_default();
+            let grown_facts = buffers.surplus(buffer(earlier, node), exact).unwrap_or_default();
             let contents = buffers.contents(exact).map(|(fact, copies)| {
                 let has_grown = grown_facts.contains(&fact);
-                plant_bug!(mutation, Mutation::Accelerated, has_grown = true);
+                plant_bug!(mutation, ReductionBug::Accelerated, has_grown = true);
                 let is_unbounded = has_grown && !program.is_timer(steps.fact(fact).relation);
                 (fact, if is_unbounded { OMEGA } else { copies })
             });
 
-            let accelerated = buffers.number_of(contents.collect());
+            let accelerated = buffers.intern(contents.collect());
             if accelerated != exact {
                 set_buffer(later, node, accelerated);
                 is_changed = true;
@@ -116,9 +116,9 @@ impl Monotone for MoveSystem<'_> {
 impl MoveSystem<'_> {
     /// An unordered buffer covers another if it has at least as many copies of each message.
     fn buffer_multiset(&self, buffer: BufferId) -> Multiset {
-        let Traffic::Any(buffers) = self.node_states.system.traffic() else { return Vec::new() };
+        let Traffic::Unordered(buffers) = self.node_states.system.traffic() else { return Vec::new() };
         let members = buffers.contents(buffer).map(|(fact, copies)| {
-            plant_bug!(self.node_states.mutation, Mutation::CoverCopies, copies = copies.min(1));
+            plant_bug!(self.node_states.mutation, ReductionBug::CoverCopies, copies = copies.min(1));
             [fact.0, copies]
         });
         members.collect()
@@ -126,7 +126,7 @@ impl MoveSystem<'_> {
 
     /// A snapshot covers only itself and [`NO_SNAPSHOT`].
     fn snapshot_multiset(&self, snapshot: u32) -> Multiset {
-        plant_bug!(self.node_states.mutation, Mutation::CoverUnseen, return Vec::new());
+        plant_bug!(self.node_states.mutation, ReductionBug::CoverUnseen, return Vec::new());
         if snapshot == NO_SNAPSHOT { Vec::new() } else { vec![[snapshot, 1]] }
     }
 
@@ -151,8 +151,8 @@ impl MoveSystem<'_> {
             add_counter(!status);
         }
 
-        for remaining in adversary.left(word) {
-            plant_bug!(self.node_states.mutation, Mutation::CoverFaults, continue);
+        for remaining in adversary.faults_and_inputs_left(word) {
+            plant_bug!(self.node_states.mutation, ReductionBug::CoverFaults, continue);
             add_counter(remaining);
         }
         multiset

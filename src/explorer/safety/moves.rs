@@ -46,13 +46,13 @@
 //! end of each one.
 
 use super::node_states::{NO_SNAPSHOT, NodeState, NodeStateId, NodeStates, NodeStep, NodeStepKind};
-use crate::reduction::Mutation;
+use crate::reduction::ReductionBug;
 use crate::reduction::observed::ObserverPolarities;
 use dedalus::plant_bug;
 use dedalus::program::Program;
 use rustc_hash::{FxHashMap, FxHashSet};
 use search::sorting::SharedSort;
-use search::system::Stop;
+use search::system::TransitionError;
 use search::words::number;
 use serde::{Deserialize, Serialize};
 use std::ops::Range;
@@ -133,7 +133,7 @@ impl MoveTable {
 
 impl NodeStates<'_> {
     /// Computes the moves of a node state, and stores its [`MoveSummary`].
-    pub fn summarize(&mut self, node_state: NodeState) -> Result<(), Stop> {
+    pub fn summarize(&mut self, node_state: NodeState) -> Result<(), TransitionError> {
         self.check_limits(0)?;
         let start = self.intern(node_state);
         let visits = self.walk_silent_paths(start)?;
@@ -159,7 +159,7 @@ impl NodeStates<'_> {
     ///
     /// Until the next walk, [`Self::was_walked`] and [`Self::maximal_walked_snapshots`] describe
     /// this one.
-    pub fn walk_silent_paths(&mut self, start: NodeStateId) -> Result<Vec<SilentVisit>, Stop> {
+    pub fn walk_silent_paths(&mut self, start: NodeStateId) -> Result<Vec<SilentVisit>, TransitionError> {
         self.moves.last_walk += 1;
         self.moves.walked_snapshots.clear();
         self.entries[start].last_walk = self.moves.last_walk;
@@ -206,7 +206,7 @@ impl NodeStates<'_> {
     }
 
     /// Returns the last steps of the moves, given the visits of the latest walk.
-    fn find_moves(&mut self, visits: &[SilentVisit]) -> Result<Vec<NodeStep>, Stop> {
+    fn find_moves(&mut self, visits: &[SilentVisit]) -> Result<Vec<NodeStep>, TransitionError> {
         let mut moves = Vec::new();
         let mut visible_steps = Vec::new();
         let mut effects = FxHashSet::default();
@@ -240,7 +240,7 @@ impl NodeStates<'_> {
 
     /// Takes moves that all send the same messages, and returns those that are not redundant. Each
     /// keeps its snapshot only if no silent path after it subsumes that snapshot.
-    fn without_redundant_moves(&mut self, moves: &[NodeStep]) -> Result<Vec<NodeStep>, Stop> {
+    fn without_redundant_moves(&mut self, moves: &[NodeStep]) -> Result<Vec<NodeStep>, TransitionError> {
         if moves.len() == 1 && self.layout.first_snapshot.is_none() {
             return Ok(moves.to_vec());
         }
@@ -259,7 +259,7 @@ impl NodeStates<'_> {
                 if !self.was_walked(rival.to) {
                     return false;
                 }
-                plant_bug!(self.mutation, Mutation::MoveUnseen, return true);
+                plant_bug!(self.mutation, ReductionBug::MoveUnseen, return true);
                 self.subsumes(step.snapshot, rival.snapshot)
                     || self.any_subsumes(later_snapshots, rival.snapshot)
             };
@@ -279,7 +279,7 @@ impl NodeStates<'_> {
         let snapshots = &self.moves.walked_snapshots[..];
         plant_bug!(
             self.mutation,
-            Mutation::SilentUnseen,
+            ReductionBug::SilentUnseen,
             snapshots = &snapshots[..snapshots.len().min(1)]
         );
         let full_set = self.intern_set(snapshots.to_vec());
@@ -320,12 +320,12 @@ impl NodeStates<'_> {
 
         // A snapshot is the number of its set of facts plus 1, which leaves 0 for `NO_SNAPSHOT`.
         let steps = self.system.local_steps();
-        let stronger = steps.snapshot(stronger - 1);
-        let weaker = steps.snapshot(weaker - 1);
+        let stronger = steps.observed_set(stronger - 1);
+        let weaker = steps.observed_set(weaker - 1);
         let subsumes = polarities.subsumes(stronger, weaker, |fact| steps.fact(fact).relation);
         plant_bug!(
             self.mutation,
-            Mutation::ShowsMore,
+            ReductionBug::ShowsMore,
             subsumes = subsumes || weaker.iter().all(|fact| stronger.contains(fact))
         );
         subsumes

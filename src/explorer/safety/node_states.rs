@@ -6,21 +6,21 @@
 //! are listed only once. [`super::moves`] then merges them into the transitions of the search.
 
 use super::moves::{MoveSummary, MoveTable};
-use crate::reduction::Mutation;
+use crate::reduction::ReductionBug;
 use crate::reduction::dead::{DeadMessages, LocalEdge};
 use crate::reduction::renaming::Renaming;
-use crate::system::asynchronous::parts::{Part, Parts as _};
-use crate::system::asynchronous::{Asynchronous, buffer, local, set_buffer, set_local};
+use crate::system::asynchronous::parts::{StatePart, Parts as _};
+use crate::system::asynchronous::{AsynchronousSystem, buffer, local, set_buffer, set_local};
 use crate::system::local::LocalId;
-use crate::system::network::EMPTY;
+use crate::system::network::EMPTY_BUFFER;
 use crate::system::network::traffic::Traffic;
 use bytemuck::{Pod, Zeroable, cast_slice};
 use dedalus::plant_bug;
 use dedalus::program::NodeId;
 use rustc_hash::FxHashMap;
-use search::checkpoint::{Reader, Writer};
-use search::system::{BufferId, Choice, Outcomes as _, Stop, Stored as _, System as _};
-use search::words::{Slices, growth_of, map_growth, number};
+use search::checkpoint::{CheckpointReader, CheckpointWriter};
+use search::system::{BufferId, TransitionChoice, SystemOutcomes as _, TransitionError, SystemTables as _, System as _};
+use search::words::{SliceInterner, growth_of, map_growth, number};
 use semantics::budget::{Bound, Budget};
 use serde::{Deserialize, Serialize};
 use std::io;
@@ -128,19 +128,19 @@ pub struct OptionalWords {
 /// The table of the steps of a program, by node state.
 #[derive(Debug)]
 pub struct NodeStates<'p> {
-    pub system: Asynchronous<'p>,
+    pub system: AsynchronousSystem<'p>,
     pub layout: OptionalWords,
     /// `None` if no dead messages are dropped.
     pub dead: Option<DeadMessages>,
     /// `None` without symmetry reduction.
     pub renaming: Option<Renaming>,
-    pub mutation: Option<Mutation>,
+    pub mutation: Option<ReductionBug>,
     pub budget: Budget,
     /// The number of steps that were tried, plus the number of global snapshots that were tested.
     pub work: usize,
 
     /// Interns sets of snapshots, sets of goals, and what steps send. List 0 is empty.
-    pub lists: Slices,
+    pub lists: SliceInterner,
     ids: FxHashMap<NodeState, NodeStateId>,
     pub entries: Vec<NodeStateEntry>,
     /// The steps of all node states, each of which owns a range.
@@ -149,22 +149,22 @@ pub struct NodeStates<'p> {
 }
 
 impl<'p> NodeStates<'p> {
-    pub fn new(mut system: Asynchronous<'p>, budget: &Budget, mutation: Option<Mutation>) -> Self {
+    pub fn new(mut system: AsynchronousSystem<'p>, budget: &Budget, mutation: Option<ReductionBug>) -> Self {
         // Delivering several copies at once is the same local step, and leads to a covered state.
-        if let (_, Traffic::Any(buffers)) = system.tables_mut() {
+        if let (_, Traffic::Unordered(buffers)) = system.tables_mut() {
             buffers.takes_single_copies = true;
         }
         system.limit_choices(Some(MAX_BATCHES));
 
         let parts = system.parts();
-        let index_of = |wanted: Part| parts.iter().position(|&part| part == wanted);
+        let index_of = |wanted: StatePart| parts.iter().position(|&part| part == wanted);
         let layout = OptionalWords {
-            history: index_of(Part::History),
-            adversary: index_of(Part::Adversary),
-            first_snapshot: index_of(Part::Snapshot(NodeId(0))),
+            history: index_of(StatePart::History),
+            adversary: index_of(StatePart::Adversary),
+            first_snapshot: index_of(StatePart::Snapshot(NodeId(0))),
         };
 
-        let mut lists = Slices::default();
+        let mut lists = SliceInterner::default();
         lists.intern(&[]);
         NodeStates {
             moves: MoveTable::new(system.program()),
@@ -224,13 +224,13 @@ impl<'p> NodeStates<'p> {
         }
     }
 
-    pub fn save(&self, to: &mut Writer) -> io::Result<()> {
+    pub fn save(&self, to: &mut CheckpointWriter) -> io::Result<()> {
         self.system.save(to)?;
         let last_steps = &self.moves.last_steps;
         to.put(&(&self.dead, &self.lists, self.work, &self.entries, &self.steps, last_steps))
     }
 
-    pub fn restore(&mut self, from: &mut Reader) -> io::Result<()> {
+    pub fn restore(&mut self, from: &mut CheckpointReader) -> io::Result<()> {
         self.system.restore(from)?;
         (self.dead, self.lists, self.work, self.entries, self.steps, self.moves.last_steps) =
             from.get()?;
@@ -318,7 +318,7 @@ impl<'p> NodeStates<'p> {
     /// choices of deliveries, inputs and faults that the node has in it.
     ///
     /// After a step from this state, the buffers of the other nodes hold exactly what it has sent.
-    pub fn choices(&mut self, id: NodeStateId) -> Result<(Vec<u32>, Vec<Choice>), Stop> {
+    pub fn choices(&mut self, id: NodeStateId) -> Result<(Vec<u32>, Vec<TransitionChoice>), TransitionError> {
         let mut isolated = vec![0; self.system.width()];
         self.write(id, &mut isolated);
 
@@ -327,7 +327,7 @@ impl<'p> NodeStates<'p> {
         match self.system.add_choices(&isolated, node, &mut choices) {
             Ok(_) => Ok((isolated, choices)),
             // There are more than `MAX_BATCHES`, so the program needs another algorithm.
-            Err(Stop::Bound(Bound::Transitions)) => Err(Bound::Copies.into()),
+            Err(TransitionError::Bound(Bound::Transitions)) => Err(Bound::Copies.into()),
             Err(stop) => Err(stop),
         }
     }
@@ -337,11 +337,11 @@ impl<'p> NodeStates<'p> {
     pub fn take_step(
         &mut self,
         isolated: &[u32],
-        choice: Choice,
+        choice: TransitionChoice,
         next: &mut Vec<u32>,
-    ) -> Result<Vec<u32>, Stop> {
+    ) -> Result<Vec<u32>, TransitionError> {
         let violates_invariant = match self.system.step(isolated, choice, next) {
-            Err(Stop::RuntimeError { .. }) => return Ok(vec![RUNTIME_ERROR]),
+            Err(TransitionError::RuntimeError { .. }) => return Ok(vec![RUNTIME_ERROR]),
             result => result?,
         };
         if violates_invariant {
@@ -352,7 +352,7 @@ impl<'p> NodeStates<'p> {
     }
 
     /// Takes all steps from a node state, and adds them to the table.
-    pub fn list_steps(&mut self, from: NodeStateId) -> Result<(), Stop> {
+    pub fn list_steps(&mut self, from: NodeStateId) -> Result<(), TransitionError> {
         let before = self.entries[from].node_state;
         let node = before.node;
         let (isolated, choices) = self.choices(from)?;
@@ -406,9 +406,9 @@ impl<'p> NodeStates<'p> {
     fn pruned_successor(
         &mut self,
         before: NodeState,
-        choice: Choice,
+        choice: TransitionChoice,
         next: &[u32],
-    ) -> Result<NodeState, Stop> {
+    ) -> Result<NodeState, TransitionError> {
         let node = before.node;
         let mut after = self.read(next, node);
 
@@ -416,7 +416,7 @@ impl<'p> NodeStates<'p> {
         let may_revive = !self.system.has_stopped(next, node);
         plant_bug!(
             self.mutation,
-            Mutation::DeadAfterRestart,
+            ReductionBug::DeadAfterRestart,
             may_revive = may_revive && choice.injections == 0
         );
         if may_revive {
@@ -433,7 +433,7 @@ impl<'p> NodeStates<'p> {
         sent.clear();
         for to in NodeId::range(self.system.nodes()) {
             let messages = buffer(next, to);
-            if to != sender && messages != EMPTY {
+            if to != sender && messages != EMPTY_BUFFER {
                 sent.push(OutgoingMessages { to, messages });
             }
         }
@@ -446,19 +446,19 @@ impl<'p> NodeStates<'p> {
         before: NodeState,
         after: NodeState,
         isolated: &[u32],
-        choice: Choice,
-    ) -> Result<bool, Stop> {
+        choice: TransitionChoice,
+    ) -> Result<bool, TransitionError> {
         if after.history != before.history || after.adversary != before.adversary {
             return Ok(true);
         }
-        plant_bug!(self.mutation, Mutation::SilentHistory, return Ok(false));
+        plant_bug!(self.mutation, ReductionBug::SilentHistory, return Ok(false));
         self.system.may_record_later(isolated, choice)
     }
 
     /// Whether the greatest number of copies of a message in a buffer has risen, to 2 or more.
     fn piles_up_copies(&self, before: BufferId, after: BufferId) -> bool {
         let traffic = self.system.traffic();
-        after != before && traffic.most(after) > traffic.most(before).max(1)
+        after != before && traffic.max_finite_count(after) > traffic.max_finite_count(before).max(1)
     }
 
     /// Returns a buffer without the messages that seem dead in a local state.
@@ -470,12 +470,12 @@ impl<'p> NodeStates<'p> {
         node: NodeId,
         local: LocalId,
         mut buffer: BufferId,
-    ) -> Result<BufferId, Stop> {
+    ) -> Result<BufferId, TransitionError> {
         if let Some(dead) = &mut self.dead {
             let (steps, traffic) = self.system.tables_mut();
             buffer = dead.prune(steps, traffic, node, local, buffer)?;
         }
-        if self.system.is_ordered() && self.system.traffic().most(buffer) > MAX_ORDERED_COPIES {
+        if self.system.is_ordered() && self.system.traffic().max_finite_count(buffer) > MAX_ORDERED_COPIES {
             return Err(Bound::Copies.into());
         }
         Ok(buffer)
@@ -498,7 +498,7 @@ impl<'p> NodeStates<'p> {
         let mut worklist = vec![step];
         while let Some(step) = worklist.pop() {
             let is_new = dead.note_step(step);
-            plant_bug!(self.mutation, Mutation::DeadImages, continue);
+            plant_bug!(self.mutation, ReductionBug::DeadImages, continue);
             if is_new && let Some(renaming) = &mut self.renaming {
                 for swap in renaming.swaps() {
                     worklist.push(LocalEdge {

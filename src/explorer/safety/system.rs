@@ -14,14 +14,14 @@ use super::node_states::{
     NO_SNAPSHOT, NodeState, NodeStates, NodeStep, OutgoingMessages, RUNTIME_ERROR,
     WORK_BETWEEN_CHECKS,
 };
-use crate::reduction::renaming::{IDENTITY, RenamingMiss, Scratch};
+use crate::reduction::renaming::{IDENTITY, RenamingMiss, RenamingScratch};
 use crate::system::asynchronous::{buffer, local, set_buffer};
 use crate::system::local::LocalId;
 use dedalus::program::NodeId;
 use rustc_hash::FxHashMap;
-use search::checkpoint::{Reader, Writer};
-use search::cover::Cover;
-use search::system::{BufferId, Stop, System as _};
+use search::checkpoint::{CheckpointReader, CheckpointWriter};
+use search::cover::CoverSearch;
+use search::system::{BufferId, TransitionError, System as _};
 use search::words::map_growth;
 use semantics::budget::Bound;
 use std::io;
@@ -60,7 +60,7 @@ pub struct MoveSystem<'p> {
     appended_buffers: FxHashMap<BufferAppend, BufferId>,
     /// For each [view](Self::view), the set of goals that it violates, in [`NodeStates::lists`].
     view_violations: FxHashMap<Box<[u32]>, u32>,
-    pub scratch: Scratch,
+    pub scratch: RenamingScratch,
 }
 
 impl<'p> MoveSystem<'p> {
@@ -70,15 +70,15 @@ impl<'p> MoveSystem<'p> {
             node_states,
             appended_buffers: FxHashMap::default(),
             view_violations: FxHashMap::default(),
-            scratch: Scratch::default(),
+            scratch: RenamingScratch::default(),
         }
     }
 
     /// Returns a search that starts in the initial state.
-    pub fn start_search(&mut self) -> Cover {
+    pub fn start_search(&mut self) -> CoverSearch {
         let mut state = Vec::new();
         self.node_states.system.initial(&mut state);
-        Cover::new(self, state)
+        CoverSearch::new(self, state)
     }
 
     /// Forgets everything that depends on which messages were taken to be dead.
@@ -94,12 +94,12 @@ impl<'p> MoveSystem<'p> {
             + map_growth(&self.view_violations)
     }
 
-    pub fn save(&self, to: &mut Writer) -> io::Result<()> {
+    pub fn save(&self, to: &mut CheckpointWriter) -> io::Result<()> {
         self.node_states.save(to)?;
         to.put(&self.view_violations)
     }
 
-    pub fn restore(&mut self, from: &mut Reader) -> io::Result<()> {
+    pub fn restore(&mut self, from: &mut CheckpointReader) -> io::Result<()> {
         self.node_states.restore(from)?;
         self.view_violations = from.get()?;
         Ok(())
@@ -109,7 +109,7 @@ impl<'p> MoveSystem<'p> {
     pub fn retry<T>(
         &mut self,
         mut attempt: impl FnMut(&Self) -> Result<T, TableMiss>,
-    ) -> Result<T, Stop> {
+    ) -> Result<T, TransitionError> {
         loop {
             match attempt(self) {
                 Ok(result) => return Ok(result),
@@ -119,7 +119,7 @@ impl<'p> MoveSystem<'p> {
     }
 
     #[inline(never)]
-    fn fill_in(&mut self, miss: TableMiss) -> Result<(), Stop> {
+    fn fill_in(&mut self, miss: TableMiss) -> Result<(), TransitionError> {
         match miss {
             TableMiss::Summary(node_state) => self.node_states.summarize(node_state)?,
             TableMiss::ViewViolations(view) => {
@@ -161,7 +161,7 @@ impl<'p> MoveSystem<'p> {
         &self,
         state: &[u32],
         successors: &mut Vec<u32>,
-        scratch: &mut Scratch,
+        scratch: &mut RenamingScratch,
     ) -> Result<(), TableMiss> {
         let mut moves_to_skip = successors.len() / state.len();
         for node in NodeId::range(self.node_count) {
@@ -189,7 +189,7 @@ impl<'p> MoveSystem<'p> {
         node: NodeId,
         last_step: &NodeStep,
         next: &mut [u32],
-        scratch: &mut Scratch,
+        scratch: &mut RenamingScratch,
     ) -> Result<u32, TableMiss> {
         next.copy_from_slice(state);
         self.node_states.write(last_step.to, next);
@@ -209,7 +209,7 @@ impl<'p> MoveSystem<'p> {
         }
 
         match &self.node_states.renaming {
-            Some(renaming) => renaming.represent(next, scratch).map_err(TableMiss::Renaming),
+            Some(renaming) => renaming.normalize(next, scratch).map_err(TableMiss::Renaming),
             None => Ok(IDENTITY),
         }
     }
@@ -276,7 +276,7 @@ impl<'p> MoveSystem<'p> {
         &mut self,
         view: &[u32],
         mut on_violation: impl FnMut(&[u32], Vec<u32>),
-    ) -> Result<usize, Stop> {
+    ) -> Result<usize, TransitionError> {
         let nodes = NodeId::range(self.node_count);
         let candidates: Vec<Vec<u32>> =
             nodes.map(|node| self.candidate_snapshots(view, node)).collect();
@@ -299,7 +299,7 @@ impl<'p> MoveSystem<'p> {
                 state[first_snapshot + node] = candidates[node][selected];
             }
             let goals = match self.node_states.system.observed_violations(&state) {
-                Err(Stop::RuntimeError { .. }) => vec![RUNTIME_ERROR],
+                Err(TransitionError::RuntimeError { .. }) => vec![RUNTIME_ERROR],
                 result => result?,
             };
             if !goals.is_empty() {

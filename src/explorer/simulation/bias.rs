@@ -10,7 +10,7 @@
 
 use super::log::{Event, logged_steps};
 use super::random::SplitMix64;
-use crate::system::network::Addressed;
+use crate::system::network::AddressedFact;
 use dedalus::program::{FaultLimits, NodeId, RelationId};
 
 /// The maximum number of messages that get runs with a [`Focus`].
@@ -112,14 +112,14 @@ impl Bias {
 #[derive(Debug, Clone, Copy)]
 pub(super) enum Focus {
     /// The message arrives before all others to its addressee.
-    First(Addressed),
+    First(AddressedFact),
     /// The message arrives after all others.
-    Last(Addressed),
+    Last(AddressedFact),
 }
 
 impl Focus {
     /// Whether a message should wait for as long as anything else can happen.
-    pub fn holds_back(self, message: Addressed) -> bool {
+    pub fn holds_back(self, message: AddressedFact) -> bool {
         match self {
             Focus::First(focused) => message.to == focused.to && message.fact != focused.fact,
             Focus::Last(focused) => message == focused,
@@ -134,7 +134,7 @@ pub(super) fn focuses(log: &[Event]) -> Vec<Focus> {
     for step in logged_steps(log) {
         for event in step.events {
             let Event::Receive { fact, .. } = *event else { continue };
-            let message = Addressed { to: step.node, fact };
+            let message = AddressedFact { to: step.node, fact };
             if messages.len() < MAX_FOCUSED_MESSAGES && !messages.contains(&message) {
                 messages.push(message);
             }

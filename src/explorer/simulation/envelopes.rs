@@ -7,7 +7,7 @@ use super::log::Event;
 use super::run::RandomRun;
 use crate::eval::store::FactId;
 use crate::system::local::LocalId;
-use crate::system::network::Addressed;
+use crate::system::network::AddressedFact;
 use dedalus::program::{NodeId, Program, RelationId};
 
 /// Makes [`RandomRun::receive`] deliver all copies of a message.
@@ -86,8 +86,8 @@ pub(super) struct Envelope {
 }
 
 impl Envelope {
-    pub fn message(&self) -> Addressed {
-        Addressed { to: self.to, fact: self.fact }
+    pub fn message(&self) -> AddressedFact {
+        AddressedFact { to: self.to, fact: self.fact }
     }
 
     /// The channel of the message, if it is ordered.
@@ -111,13 +111,13 @@ impl RandomRun<'_> {
         self.sent_kinds[envelope.relation.0 as usize] == SentKind::Timer
     }
 
-    pub fn is_in_flight(&self, message: Addressed) -> bool {
+    pub fn is_in_flight(&self, message: AddressedFact) -> bool {
         self.envelopes.iter().any(|envelope| envelope.message() == message)
     }
 
     /// Returns the index of an unblocked envelope with this message, and this sender if one is
     /// given.
-    pub fn find_deliverable(&self, message: Addressed, sender: Option<NodeId>) -> Option<usize> {
+    pub fn find_deliverable(&self, message: AddressedFact, sender: Option<NodeId>) -> Option<usize> {
         self.envelopes.iter().position(|envelope| {
             envelope.message() == message
                 && !envelope.is_blocked
@@ -164,7 +164,7 @@ impl RandomRun<'_> {
         let mut has_cancellation = false;
         for index in 0..count {
             let message = self.sent(sent)[index];
-            let Addressed { to, fact } = message;
+            let AddressedFact { to, fact } = message;
             let relation = self.fact(fact).relation;
             let connection = match self.sent_kinds[relation.0 as usize] {
                 SentKind::Message { connection } if !self.crashed[to] => connection,

@@ -6,11 +6,11 @@
 use super::run::RandomRun;
 use crate::eval::store::FactId;
 use crate::system::local::StepKey;
-use crate::system::network::Addressed;
-use dedalus::program::{Affected, Fault, LocatedFact, NodeId};
+use crate::system::network::AddressedFact;
+use dedalus::program::{AffectedMessages, Fault, LocatedFact, NodeId};
 use dedalus::schedule::{Delivered, Schedule, ScheduledStep};
 use search::sorting::SharedSort;
-use search::system::Stop;
+use search::system::TransitionError;
 
 /// Selects some of the facts that a step sends. Bit i stands for those whose index is i modulo 32.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -96,7 +96,7 @@ pub(super) fn logged_steps(log: &[Event]) -> impl Iterator<Item = StepEvents<'_>
 
 impl RandomRun<'_> {
     /// Returns to the initial state, and takes those steps of a log that are possible.
-    pub fn replay(&mut self, log: &[Event]) -> Result<(), Stop> {
+    pub fn replay(&mut self, log: &[Event]) -> Result<(), TransitionError> {
         self.reset();
         for step in logged_steps(log) {
             self.replay_step(step)?;
@@ -119,7 +119,7 @@ impl RandomRun<'_> {
 
     /// Takes a logged step with those of its messages and inputs that are available. If it had some
     /// and all are missing, it is skipped.
-    fn replay_step(&mut self, step: StepEvents<'_>) -> Result<(), Stop> {
+    fn replay_step(&mut self, step: StepEvents<'_>) -> Result<(), TransitionError> {
         let node = step.node;
         if !self.may_step(node) {
             return Ok(());
@@ -131,7 +131,7 @@ impl RandomRun<'_> {
             match event {
                 Event::Receive { fact, from, copies } => {
                     was_idle = false;
-                    if let Some(index) = self.find_deliverable(Addressed { to: node, fact }, from) {
+                    if let Some(index) = self.find_deliverable(AddressedFact { to: node, fact }, from) {
                         self.receive(index, copies);
                     }
                 }
@@ -196,7 +196,7 @@ impl RandomRun<'_> {
         }
 
         faults.shared_sort();
-        ScheduledStep::of(step.node, deliveries).with_input(input).with_faults(faults)
+        ScheduledStep::new(step.node, deliveries).with_input(input).with_faults(faults)
     }
 
     /// Returns what a mask selects among the messages of a step to one addressee, or with `None`,
@@ -206,7 +206,7 @@ impl RandomRun<'_> {
         step: StepEvents<'_>,
         mask: SentMask,
         addressee: Option<NodeId>,
-    ) -> Affected {
+    ) -> AffectedMessages {
         let mut selected = Vec::new();
         let mut selects_all = true;
         for (index, message) in self.sent_to_others(step.node, step.sent) {
@@ -222,9 +222,9 @@ impl RandomRun<'_> {
         }
 
         if selects_all {
-            return Affected::All;
+            return AffectedMessages::All;
         }
         selected.shared_sort();
-        Affected::Only(selected)
+        AffectedMessages::Only(selected)
     }
 }

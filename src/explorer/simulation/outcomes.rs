@@ -7,12 +7,12 @@ use super::log::{Event, logged_steps};
 use super::rounds::{FairLoop, RoundDelivery};
 use super::run::RandomRun;
 use crate::eval::store::FactId;
-use crate::system::network::Addressed;
+use crate::system::network::AddressedFact;
 use dedalus::program::{LocatedFact, NodeId};
 use dedalus::schedule::Schedule;
 use rustc_hash::FxHashMap;
 use search::sorting::SharedSort;
-use search::system::Stop;
+use search::system::TransitionError;
 use std::collections::BTreeSet;
 
 /// The maximum number of outcomes. Further ones are ignored.
@@ -20,8 +20,7 @@ const MAX_OUTCOMES: usize = 1 << 10;
 
 /// The outcome that some random runs have in common, along with their crashes and inputs.
 #[derive(Debug, Clone)]
-// RENAME: SampledOutcome
-pub struct Outcome {
+pub struct SampledOutcome {
     /// The output facts of running nodes that become permanently true.
     pub model: BTreeSet<LocatedFact>,
     /// The nodes that crash.
@@ -34,7 +33,7 @@ pub struct Outcome {
     witness: Lasso,
 }
 
-impl Outcome {
+impl SampledOutcome {
     /// Returns a sort key that puts the outcome first whose run is easiest to read.
     pub fn complexity(&self) -> impl Ord + use<> {
         (self.has_faults, self.crashed.len(), self.witness.log.len())
@@ -59,30 +58,30 @@ impl Lasso {
     }
 }
 
-/// Identifies an [`Outcome`] by interned numbers, which are cheap to compare.
+/// Identifies an [`SampledOutcome`] by interned numbers, which are cheap to compare.
 #[derive(Debug, PartialEq, Eq, Hash)]
 struct OutcomeKey {
     /// For each node, the number of its set of ultimate output facts, or `None` if it has crashed.
     output_sets: Vec<Option<u32>>,
-    inputs: Vec<Addressed>,
+    inputs: Vec<AddressedFact>,
 }
 
 impl OutcomeKey {
-    fn new(run: &mut RandomRun<'_>, fair_loop: &FairLoop) -> Result<Self, Stop> {
+    fn new(run: &mut RandomRun<'_>, fair_loop: &FairLoop) -> Result<Self, TransitionError> {
         let inputs = optional_inputs(run);
         let output_sets = ultimate_output_sets(run, fair_loop)?;
         Ok(OutcomeKey { output_sets, inputs })
     }
 
     /// Looks up the facts behind the numbers.
-    fn to_outcome(&self, run: &RandomRun<'_>, witness: Lasso) -> Outcome {
+    fn to_outcome(&self, run: &RandomRun<'_>, witness: Lasso) -> SampledOutcome {
         let locate = |node, fact: FactId| LocatedFact { node, fact: run.fact(fact).clone() };
         let mut model = BTreeSet::new();
         let mut crashed = BTreeSet::new();
         let mut facts = Vec::new();
         for (node, &set) in NodeId::enumerate(&self.output_sets) {
             if let Some(set) = set {
-                run.system.steps.members(node, set, &mut facts);
+                run.system.steps.read_output_set(node, set, &mut facts);
                 model.extend(facts.iter().map(|&fact| locate(node, fact)));
             } else {
                 crashed.insert(node);
@@ -91,24 +90,24 @@ impl OutcomeKey {
 
         let inputs = self.inputs.iter().map(|input| locate(input.to, input.fact)).collect();
         let has_faults = witness.log.iter().any(Event::is_fault);
-        Outcome { model, crashed, inputs, has_faults, witness }
+        SampledOutcome { model, crashed, inputs, has_faults, witness }
     }
 }
 
 /// The distinct outcomes so far, in the order in which they were found.
 #[derive(Debug, Default)]
 pub(super) struct SampledOutcomes {
-    outcomes: Vec<Outcome>,
+    outcomes: Vec<SampledOutcome>,
     indices: FxHashMap<OutcomeKey, usize>,
 }
 
 impl SampledOutcomes {
-    pub fn as_slice(&self) -> &[Outcome] {
+    pub fn as_slice(&self) -> &[SampledOutcome] {
         &self.outcomes
     }
 
     /// Records the outcome of the current run, which ends in this loop.
-    pub fn record(&mut self, run: &mut RandomRun<'_>, fair_loop: &FairLoop) -> Result<(), Stop> {
+    pub fn record(&mut self, run: &mut RandomRun<'_>, fair_loop: &FairLoop) -> Result<(), TransitionError> {
         let key = OutcomeKey::new(run, fair_loop)?;
         if let Some(&index) = self.indices.get(&key) {
             let known = &mut self.outcomes[index];
@@ -141,14 +140,14 @@ impl SampledOutcomes {
 }
 
 /// Returns the inputs that the run has taken from `may` rules, sorted by node and then by time.
-fn optional_inputs(run: &mut RandomRun<'_>) -> Vec<Addressed> {
+fn optional_inputs(run: &mut RandomRun<'_>) -> Vec<AddressedFact> {
     let mut inputs = Vec::new();
     for step in logged_steps(&run.log) {
         if let Event::Input { offer } = step.events[0]
             && !run.is_obligation(offer)
         {
             let input = run.system.program.input_of(run.fact(offer));
-            inputs.push(Addressed { to: step.node, fact: run.system.steps.fact_id(&input) });
+            inputs.push(AddressedFact { to: step.node, fact: run.system.steps.intern_fact(&input) });
         }
     }
     inputs.shared_sort_by_key(|input| input.to);
@@ -160,7 +159,7 @@ fn optional_inputs(run: &mut RandomRun<'_>) -> Vec<Addressed> {
 fn ultimate_output_sets(
     run: &mut RandomRun<'_>,
     fair_loop: &FairLoop,
-) -> Result<Vec<Option<u32>>, Stop> {
+) -> Result<Vec<Option<u32>>, TransitionError> {
     let mut sets_by_node = vec![Vec::new(); run.node_count() as usize];
     for index in fair_loop.stem_len..run.log.len() {
         let Event::Step { key, .. } = run.log[index] else { continue };

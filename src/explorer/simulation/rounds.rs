@@ -24,11 +24,11 @@
 use super::envelopes::{ALL_COPIES, Envelope, Stamp};
 use super::log::Event;
 use super::run::RandomRun;
-use crate::system::network::Addressed;
+use crate::system::network::AddressedFact;
 use dedalus::program::{Feature, NodeId};
 use rustc_hash::FxHashMap;
 use search::sorting::SharedSort;
-use search::system::{Outcomes as _, Stop};
+use search::system::{SystemOutcomes as _, TransitionError};
 use semantics::budget::Bound;
 
 /// We give up on a loop that is still unfair after this many steps for each node.
@@ -60,7 +60,7 @@ impl RandomRun<'_> {
     /// # Errors
     /// Returns an error if a step fails or the run becomes too long. [`Bound::Timely`] means that
     /// all nodes have crashed, or that a timer never gets to fire.
-    pub fn close_loop(&mut self, delivery: RoundDelivery) -> Result<FairLoop, Stop> {
+    pub fn close_loop(&mut self, delivery: RoundDelivery) -> Result<FairLoop, TransitionError> {
         let is_timely = self.system.program.environment.timely;
         let last_contradicted = vec![0; self.violated.len()];
         RoundRobin { run: self, delivery, is_timely, last_contradicted }.find_loop()
@@ -84,9 +84,9 @@ struct Agenda {
     /// Envelopes from this time on wait for the next round.
     start: Stamp,
     /// The offers of `must` rules that have not had their turn yet.
-    obligations: Vec<Addressed>,
+    obligations: Vec<AddressedFact>,
     /// With `timely`, the only timer that may fire.
-    timely_timer: Option<Addressed>,
+    timely_timer: Option<AddressedFact>,
 }
 
 struct RoundRobin<'r, 'p> {
@@ -98,7 +98,7 @@ struct RoundRobin<'r, 'p> {
 }
 
 impl RoundRobin<'_, '_> {
-    fn find_loop(&mut self) -> Result<FairLoop, Stop> {
+    fn find_loop(&mut self) -> Result<FairLoop, TransitionError> {
         let max_unfair_steps = MAX_UNFAIR_STEPS_PER_NODE * self.run.node_count();
         let mut loop_starts: FxHashMap<LoopKey, Boundary> = FxHashMap::default();
         // The clock at each boundary since a timer last fired. A repetition is a waiting loop.
@@ -139,7 +139,7 @@ impl RoundRobin<'_, '_> {
                 self.take_round(agenda)?;
             }
         }
-        Err(Stop::Bound(Bound::Timely))
+        Err(TransitionError::Bound(Bound::Timely))
     }
 
     /// Describes the current point of the run.
@@ -197,7 +197,7 @@ impl RoundRobin<'_, '_> {
         })
     }
 
-    fn fire_overdue_timer(&mut self, index: usize, since: u32) -> Result<(), Stop> {
+    fn fire_overdue_timer(&mut self, index: usize, since: u32) -> Result<(), TransitionError> {
         let owner = self.run.envelopes[index].to;
         self.run.log.push(Event::Waited { steps: self.run.clock - since });
         self.run.receive(index, 1);
@@ -214,7 +214,7 @@ impl RoundRobin<'_, '_> {
         Ok(())
     }
 
-    fn plan_round(&mut self) -> Result<Agenda, Stop> {
+    fn plan_round(&mut self) -> Result<Agenda, TransitionError> {
         let obligations = self.obligations()?;
         let may_fire_timer = self.is_timely && obligations.is_empty() && self.has_only_timers()?;
         let timely_timer =
@@ -223,7 +223,7 @@ impl RoundRobin<'_, '_> {
     }
 
     /// Returns what `must` rules offer to the running nodes.
-    fn obligations(&mut self) -> Result<Vec<Addressed>, Stop> {
+    fn obligations(&mut self) -> Result<Vec<AddressedFact>, TransitionError> {
         if !self.run.system.program.has(Feature::Must) {
             return Ok(Vec::new());
         }
@@ -235,7 +235,7 @@ impl RoundRobin<'_, '_> {
             }
             for offer in self.run.offers(node)? {
                 if self.run.is_obligation(offer) {
-                    obligations.push(Addressed { to: node, fact: offer });
+                    obligations.push(AddressedFact { to: node, fact: offer });
                 }
             }
         }
@@ -244,7 +244,7 @@ impl RoundRobin<'_, '_> {
 
     /// Whether nothing but timers is in flight, and all running nodes are at rest. Idle steps
     /// preserve this, so it is still true when the owner of a timer has its turn.
-    fn has_only_timers(&mut self) -> Result<bool, Stop> {
+    fn has_only_timers(&mut self) -> Result<bool, TransitionError> {
         if !self.run.envelopes.iter().all(|envelope| self.run.is_timer(envelope)) {
             return Ok(false);
         }
@@ -257,7 +257,7 @@ impl RoundRobin<'_, '_> {
     }
 
     /// Passes over the running nodes until the agenda is done. All of them step in the first pass.
-    fn take_round(&mut self, mut agenda: Agenda) -> Result<(), Stop> {
+    fn take_round(&mut self, mut agenda: Agenda) -> Result<(), TransitionError> {
         let has_drift = self.run.system.program.delivery.drift.is_some();
         let mut is_first_pass = true;
         while is_first_pass || !self.is_done(&agenda) {
@@ -321,7 +321,7 @@ impl RoundRobin<'_, '_> {
     }
 
     /// Takes the next obligation of a node off the agenda, and accepts it if it is still offered.
-    fn accept_next_obligation(&mut self, node: NodeId, agenda: &mut Agenda) -> Result<(), Stop> {
+    fn accept_next_obligation(&mut self, node: NodeId, agenda: &mut Agenda) -> Result<(), TransitionError> {
         if let Some(index) = agenda.obligations.iter().position(|offer| offer.to == node) {
             let offer = agenda.obligations.remove(index).fact;
             if self.run.offers(node)?.contains(&offer) {
@@ -332,7 +332,7 @@ impl RoundRobin<'_, '_> {
     }
 
     /// Takes a step without faults, and notes which properties the snapshot after it contradicts.
-    fn take_step(&mut self, node: NodeId) -> Result<(), Stop> {
+    fn take_step(&mut self, node: NodeId) -> Result<(), TransitionError> {
         let step = self.run.evaluate(node)?;
         self.run.commit(step, &[])?;
         for property in self.run.system.contradicted(&self.run.state)? {

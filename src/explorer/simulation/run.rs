@@ -6,22 +6,22 @@
 //! 2. [`RandomRun::evaluate`] applies the rules.
 //! 3. [`RandomRun::commit`] updates the state and sends the messages.
 //!
-//! The state is that of [`Asynchronous`], with local states, snapshots, history, inputs, crashes
+//! The state is that of [`AsynchronousSystem`], with local states, snapshots, history, inputs, crashes
 //! and drift. Its buffers stay empty, because the messages are kept in [`super::envelopes`].
 
 use super::envelopes::{Envelope, SentKind};
 use super::log::Event;
 use super::walk::DeliveryEffect;
 use crate::eval::store::FactId;
-use crate::system::asynchronous::adversary::{Adversary, Injections, Input};
-use crate::system::asynchronous::{Asynchronous, Counting, local};
-use crate::system::cache::Cache;
-use crate::system::local::{LocalId, Moved, StepKey};
-use crate::system::network::{Addressed, EMPTY};
+use crate::system::asynchronous::adversary::{Adversary, Injections, InjectedInput};
+use crate::system::asynchronous::{AsynchronousSystem, CopyCounting, local};
+use crate::system::cache::DirectMappedCache;
+use crate::system::local::{LocalId, LocalTransition, StepKey};
+use crate::system::network::{AddressedFact, EMPTY_BUFFER};
 use dedalus::program::{Fact, NodeId, Program, RelationId};
 use rustc_hash::{FxHashMap, FxHashSet};
-use search::system::{Choice, Stop, System as _};
-use search::words::Lists;
+use search::system::{TransitionChoice, TransitionError, System as _};
+use search::words::ListInterner;
 use semantics::budget::{Bound, Budget};
 
 /// The maximum number of steps of a run.
@@ -73,13 +73,13 @@ impl InboxKey {
 #[derive(Clone, Copy)]
 pub(super) struct EvaluatedStep {
     pub key: StepKey,
-    pub result: Moved,
+    pub result: LocalTransition,
 }
 
 /// The current run, and the tables that all runs share.
 #[derive(Debug)]
 pub(super) struct RandomRun<'p> {
-    pub system: Asynchronous<'p>,
+    pub system: AsynchronousSystem<'p>,
     pub budget: Budget,
     /// For each relation, what it means to send one of its facts.
     pub sent_kinds: Vec<SentKind>,
@@ -116,14 +116,14 @@ pub(super) struct RandomRun<'p> {
 
     // Tables that all runs share.
     /// For a local step, the [`Self::id`] of the latest run whose random walk took it.
-    pub last_taken_in: Cache<StepKey, usize>,
+    pub last_taken_in: DirectMappedCache<StepKey, usize>,
     /// For a local step, the number of its set of output facts.
-    output_sets: Cache<StepKey, u32>,
+    output_sets: DirectMappedCache<StepKey, u32>,
     /// What it does to deliver a single fact to a node in a local state.
-    pub delivery_effects: Cache<(NodeId, LocalId, FactId), DeliveryEffect>,
+    pub delivery_effects: DirectMappedCache<(NodeId, LocalId, FactId), DeliveryEffect>,
     reached_local_states: FxHashSet<(NodeId, LocalId)>,
     /// Interns the inboxes with several facts.
-    batches: Lists<FactId>,
+    batches: ListInterner<FactId>,
 }
 
 impl<'p> RandomRun<'p> {
@@ -131,7 +131,7 @@ impl<'p> RandomRun<'p> {
     pub fn new(program: &'p Program, budget: &Budget) -> Self {
         let relations = (0..program.relations.len() as u32).map(RelationId);
         RandomRun {
-            system: Asynchronous::new(program, budget, &Counting::default()),
+            system: AsynchronousSystem::new(program, budget, &CopyCounting::default()),
             budget: budget.clone(),
             sent_kinds: relations.map(|relation| SentKind::new(program, relation)).collect(),
 
@@ -151,11 +151,11 @@ impl<'p> RandomRun<'p> {
             total_steps: 0,
             scheduling_work: 0,
 
-            last_taken_in: Cache::default(),
-            output_sets: Cache::default(),
-            delivery_effects: Cache::default(),
+            last_taken_in: DirectMappedCache::default(),
+            output_sets: DirectMappedCache::default(),
+            delivery_effects: DirectMappedCache::default(),
             reached_local_states: FxHashSet::default(),
-            batches: Lists::default(),
+            batches: ListInterner::default(),
         }
     }
 
@@ -183,7 +183,7 @@ impl<'p> RandomRun<'p> {
     /// The work of all runs on evaluating rules. Observer rules weigh more, because they use the
     /// slower reference evaluator.
     pub fn evaluation_work(&self) -> usize {
-        self.system.steps.work() / 2 + 12 * self.system.observing
+        self.system.steps.work() / 2 + 12 * self.system.observer_work
     }
 
     pub fn total_work(&self) -> usize {
@@ -203,7 +203,7 @@ impl<'p> RandomRun<'p> {
     }
 
     /// Resolves the number of a set of sent facts. Those to the same addressee are adjacent.
-    pub fn sent(&self, sent: u32) -> &[Addressed] {
+    pub fn sent(&self, sent: u32) -> &[AddressedFact] {
         self.system.steps.sent(sent)
     }
 
@@ -213,7 +213,7 @@ impl<'p> RandomRun<'p> {
         &self,
         sender: NodeId,
         sent: u32,
-    ) -> impl Iterator<Item = (usize, Addressed)> {
+    ) -> impl Iterator<Item = (usize, AddressedFact)> {
         self.sent(sent).iter().copied().enumerate().filter(move |(_, message)| message.to != sender)
     }
 
@@ -238,25 +238,25 @@ impl<'p> RandomRun<'p> {
     }
 
     /// Evaluates the step that a node would take if it received only this fact, or nothing.
-    pub fn preview(&mut self, node: NodeId, fact: Option<FactId>) -> Result<EvaluatedStep, Stop> {
+    pub fn preview(&mut self, node: NodeId, fact: Option<FactId>) -> Result<EvaluatedStep, TransitionError> {
         let key = self.step_key(node, fact.map_or(InboxKey::Empty, InboxKey::Single));
-        let result = self.system.steps.moved(node, key.local, key.inbox, fact.as_slice())?;
+        let result = self.system.steps.step(node, key.local, key.inbox, fact.as_slice())?;
         Ok(EvaluatedStep { key, result })
     }
 
     /// Whether the idle step of a node sends no message, and changes neither its local state nor
     /// its timers.
-    pub fn is_at_rest(&mut self, node: NodeId) -> Result<bool, Stop> {
+    pub fn is_at_rest(&mut self, node: NodeId) -> Result<bool, TransitionError> {
         let idle = self.preview(node, None)?;
         if idle.result.next != idle.key.local {
             return Ok(false);
         }
 
         let sent = idle.result.sent;
-        let has_effect = |&Addressed { fact, .. }: &Addressed| match self.sent_kind(fact) {
+        let has_effect = |&AddressedFact { fact, .. }: &AddressedFact| match self.sent_kind(fact) {
             SentKind::Message { .. } => true,
             SentKind::Timer => {
-                !self.is_in_flight(Addressed { to: node, fact }) && !self.cancels(sent, fact)
+                !self.is_in_flight(AddressedFact { to: node, fact }) && !self.cancels(sent, fact)
             }
             SentKind::Cancellation => self
                 .envelopes
@@ -268,7 +268,7 @@ impl<'p> RandomRun<'p> {
     }
 
     /// Returns the number of the set of output facts that hold in a local step.
-    pub fn output_set(&mut self, key: StepKey) -> Result<u32, Stop> {
+    pub fn output_set(&mut self, key: StepKey) -> Result<u32, TransitionError> {
         if let Some(set) = self.output_sets.get(key) {
             return Ok(set);
         }
@@ -283,12 +283,12 @@ impl<'p> RandomRun<'p> {
     }
 
     /// Returns the inputs that `may` and `must` rules offer to a node for its next step.
-    pub fn offers(&mut self, node: NodeId) -> Result<Vec<FactId>, Stop> {
+    pub fn offers(&mut self, node: NodeId) -> Result<Vec<FactId>, TransitionError> {
         let idle = self.preview(node, None)?;
         let Some((adversary, word)) = self.adversary() else { return Ok(Vec::new()) };
 
         let mut offers = Vec::new();
-        for &Addressed { fact, .. } in self.sent(idle.result.sent) {
+        for &AddressedFact { fact, .. } in self.sent(idle.result.sent) {
             if let SentKind::Offer { rule } = self.sent_kind(fact)
                 && adversary.allows_input(word, rule)
             {
@@ -306,7 +306,7 @@ impl<'p> RandomRun<'p> {
     /// Returns the input fact that a node gets by accepting an offer.
     fn input_fact(&mut self, offer: FactId) -> FactId {
         let input = self.system.program.input_of(self.fact(offer));
-        self.system.steps.fact_id(&input)
+        self.system.steps.intern_fact(&input)
     }
 
     /// Puts one of [`Self::offers`] into the inbox of the next step, which must receive nothing
@@ -317,7 +317,7 @@ impl<'p> RandomRun<'p> {
     }
 
     /// Evaluates the next step of a node on the inbox. [`Self::commit`] must follow.
-    pub fn evaluate(&mut self, node: NodeId) -> Result<EvaluatedStep, Stop> {
+    pub fn evaluate(&mut self, node: NodeId) -> Result<EvaluatedStep, TransitionError> {
         self.inbox.sort_unstable();
         self.inbox.dedup();
         if self.inbox.len() < 2 {
@@ -326,7 +326,7 @@ impl<'p> RandomRun<'p> {
 
         let batch = self.batches.intern(&self.inbox);
         let key = self.step_key(node, InboxKey::Batch(batch));
-        let result = self.system.steps.moved(node, key.local, key.inbox, &self.inbox)?;
+        let result = self.system.steps.step(node, key.local, key.inbox, &self.inbox)?;
         Ok(EvaluatedStep { key, result })
     }
 
@@ -335,12 +335,12 @@ impl<'p> RandomRun<'p> {
     /// # Errors
     /// Returns [`Bound::Transitions`] if the run has too many steps or messages, and another error
     /// if a rule fails or the budget is exhausted.
-    pub fn commit(&mut self, step: EvaluatedStep, faults: &[Event]) -> Result<(), Stop> {
+    pub fn commit(&mut self, step: EvaluatedStep, faults: &[Event]) -> Result<(), TransitionError> {
         let node = step.key.node;
         let sent = step.result.sent;
         let has_too_many_messages = self.envelopes.len() + self.sent(sent).len() > MAX_ENVELOPES;
         if self.clock >= self.max_clock || has_too_many_messages {
-            return Err(Stop::Bound(Bound::Transitions));
+            return Err(TransitionError::Bound(Bound::Transitions));
         }
         if self.total_steps.is_multiple_of(STEPS_BETWEEN_CHECKS) {
             self.budget.check()?;
@@ -373,14 +373,14 @@ impl<'p> RandomRun<'p> {
         if let Some(&Event::Input { offer }) = self.log.last()
             && let SentKind::Offer { rule } = self.sent_kind(offer)
         {
-            input = Some(Input { rule: rule as u32, offer, fact: self.input_fact(offer) });
+            input = Some(InjectedInput { rule: rule as u32, offer, fact: self.input_fact(offer) });
         }
         if input.is_none() && faults.is_empty() {
             return NO_INJECTIONS;
         }
 
         let Some(adversary) = &mut self.system.adversary else { return NO_INJECTIONS };
-        adversary.number(&Injections {
+        adversary.intern_injections(&Injections {
             input,
             restarts: faults.contains(&Event::Restart),
             crashes: faults.iter().any(Event::is_crash),
@@ -406,20 +406,20 @@ impl<'p> RandomRun<'p> {
     }
 
     /// Applies a step to [`Self::state`], and notes whether the result is novel or a violation.
-    fn update_state(&mut self, step: EvaluatedStep, injections: u32) -> Result<(), Stop> {
+    fn update_state(&mut self, step: EvaluatedStep, injections: u32) -> Result<(), TransitionError> {
         let node = step.key.node;
-        let observer_work_before = self.system.observing;
+        let observer_work_before = self.system.observer_work;
 
         // The system sees a step that neither receives nor sends, so its buffers stay empty.
-        let choice = Choice { node, inbox: 0, rest: EMPTY, injections };
-        let result = Moved { sent: NOTHING_SENT, ..step.result };
+        let choice = TransitionChoice { node, inbox: 0, rest: EMPTY_BUFFER, injections };
+        let result = LocalTransition { sent: NOTHING_SENT, ..step.result };
         let violates_invariant =
             self.system.write_successor(&self.state, choice, result, &mut self.next_state)?;
         std::mem::swap(&mut self.state, &mut self.next_state);
 
-        let is_novel = if self.system.observers {
+        let is_novel = if self.system.has_snapshots {
             // Observers are memoized, so they only do work on a snapshot that is new to them.
-            self.system.observing > observer_work_before
+            self.system.observer_work > observer_work_before
         } else if result.next == step.key.local {
             false
         } else {
@@ -437,19 +437,19 @@ impl<'p> RandomRun<'p> {
 
     /// Records which `never` properties a step, or the snapshot after it, violates.
     #[cold]
-    fn note_violations(&mut self, step: EvaluatedStep) -> Result<(), Stop> {
+    fn note_violations(&mut self, step: EvaluatedStep) -> Result<(), TransitionError> {
         let key = step.key;
         let is_new_step = !self.violating_steps.contains_key(&key);
         if is_new_step {
             let local_violations = if step.result.violates_invariant {
-                self.system.own_violated_invariants(key.node, key.local, &self.inbox)?
+                self.system.local_violations(key.node, key.local, &self.inbox)?
             } else {
                 Vec::new()
             };
             self.violating_steps.insert(key, local_violations);
         }
 
-        let global_violations = if self.system.observers {
+        let global_violations = if self.system.has_snapshots {
             self.system.observed_violations(&self.state)?
         } else {
             Vec::new()

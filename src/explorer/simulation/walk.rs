@@ -15,10 +15,10 @@ use super::log::{Event, SentMask};
 use super::random::SplitMix64;
 use super::run::{EvaluatedStep, RandomRun};
 use crate::system::asynchronous::local;
-use crate::system::local::Moved;
-use crate::system::network::Addressed;
+use crate::system::local::LocalTransition;
+use crate::system::network::AddressedFact;
 use dedalus::program::NodeId;
-use search::system::Stop;
+use search::system::TransitionError;
 
 /// The binary logarithm of the weight of an action without delay.
 const MAX_LOG_WEIGHT: u32 = 50;
@@ -40,7 +40,7 @@ pub(super) fn take_random_steps(
     run: &mut RandomRun<'_>,
     random: &mut SplitMix64,
     bias: Bias,
-) -> Result<(), Stop> {
+) -> Result<(), TransitionError> {
     let nodes = vec![NodeActions::default(); run.node_count() as usize];
     let max_repeats = MAX_REPEATS_PER_NODE * run.node_count();
     let mut walk =
@@ -85,8 +85,8 @@ struct Observable {
     recorded: u32,
 }
 
-impl From<Moved> for Observable {
-    fn from(result: Moved) -> Self {
+impl From<LocalTransition> for Observable {
+    fn from(result: LocalTransition) -> Self {
         Observable { snapshot: result.snapshot, recorded: result.recorded }
     }
 }
@@ -202,7 +202,7 @@ impl RandomWalk<'_, '_> {
     }
 
     /// Takes an idle step, or defers it if it would have no effect.
-    fn try_idle_step(&mut self, node: NodeId) -> Result<(), Stop> {
+    fn try_idle_step(&mut self, node: NodeId) -> Result<(), TransitionError> {
         let idle = self.run.preview(node, None)?;
         let is_observable = self.nodes[node].last_observable != Some(Observable::from(idle.result))
             || self.is_new_violation(idle);
@@ -217,7 +217,7 @@ impl RandomWalk<'_, '_> {
     }
 
     /// Takes a step with a random input, or defers the inputs of the node if none is offered.
-    fn try_input(&mut self, node: NodeId) -> Result<(), Stop> {
+    fn try_input(&mut self, node: NodeId) -> Result<(), TransitionError> {
         let offers = self.run.offers(node)?;
         if offers.is_empty() {
             self.nodes[node].input_weight = 0;
@@ -229,7 +229,7 @@ impl RandomWalk<'_, '_> {
 
     /// Delivers a copy from an envelope, perhaps in a batch, or defers it if it would have no
     /// effect.
-    fn try_delivery(&mut self, index: usize) -> Result<(), Stop> {
+    fn try_delivery(&mut self, index: usize) -> Result<(), TransitionError> {
         let message = self.run.envelopes[index].message();
         let node = message.to;
 
@@ -276,8 +276,8 @@ impl RandomWalk<'_, '_> {
     ///
     /// Returns `None` if there is no question of deferring it: either it causes a new violation, or
     /// its effect was cached, so that [`Self::delivery_weight`] has already decided.
-    fn learn_effect(&mut self, message: Addressed) -> Result<Option<DeliveryEffect>, Stop> {
-        let Addressed { to, fact } = message;
+    fn learn_effect(&mut self, message: AddressedFact) -> Result<Option<DeliveryEffect>, TransitionError> {
+        let AddressedFact { to, fact } = message;
         let key = (to, local(&self.run.state, to), fact);
         if self.run.delivery_effects.get(key).is_some() {
             return Ok(None);
@@ -317,7 +317,7 @@ impl RandomWalk<'_, '_> {
     }
 
     /// Takes a step of a node with what is in the inbox, and with random faults.
-    fn take_step(&mut self, node: NodeId) -> Result<(), Stop> {
+    fn take_step(&mut self, node: NodeId) -> Result<(), TransitionError> {
         let step = self.run.evaluate(node)?;
         let faults = self.draw_faults(node, step.result.sent);
 
@@ -336,7 +336,7 @@ impl RandomWalk<'_, '_> {
     fn draw_faults(&mut self, node: NodeId, sent: u32) -> Vec<Event> {
         let odds = self.bias.fault_odds;
         let limits = &mut self.bias.faults_left;
-        if odds == 0 || !limits.allow(node) {
+        if odds == 0 || !limits.allow_at(node) {
             return Vec::new();
         }
 

@@ -2,7 +2,7 @@
 //!
 //! In a transition, one node receives some of the messages in flight to it, takes a
 //! [local step](super::local), and adds what it sends to the [buffers](super::network) of the
-//! addressees. A [`Choice`] says which node that is, what it receives, and which inputs and faults
+//! addressees. A [`TransitionChoice`] says which node that is, what it receives, and which inputs and faults
 //! are injected.
 //!
 //! | Module | Subject |
@@ -33,23 +33,23 @@ mod timers;
 mod transitions;
 
 pub(crate) use layout::{buffer, local, set_buffer, set_local};
-pub use pumping::Counting;
+pub use pumping::CopyCounting;
 
 use super::local::{LocalSteps, UNDEFINED_SNAPSHOT};
 use super::network::fifo::FifoBuffers;
 use super::network::lanes::{Lanes, Link};
 use super::network::traffic::Traffic;
 use super::network::unordered::UnorderedBuffers;
-use super::network::{EMPTY, MAX_DELIVERIES};
+use super::network::{EMPTY_BUFFER, MAX_DELIVERIES};
 use crate::eval::store::FactId;
 use adversary::{Adversary, INITIAL_ADVERSARY_STATE};
-use dedalus::program::{NodeId, Order, Program};
+use dedalus::program::{NodeId, DeliveryOrder, Program};
 use history::{EMPTY_HISTORY, HistoryTable};
 use numbering::PairNumbering;
 use rustc_hash::FxHashSet;
-use search::checkpoint::{Reader, Writer};
+use search::checkpoint::{CheckpointReader, CheckpointWriter};
 use search::sorting::SharedSort;
-use search::system::{Choice, Explorable, MessageKey, Stop, Stored, System};
+use search::system::{TransitionChoice, Explorable, MessageKey, TransitionError, SystemTables, System};
 use semantics::budget::Budget;
 use snapshots::ContradictionMemo;
 use std::io;
@@ -69,7 +69,7 @@ use transitions::TransitionCaches;
 /// let loaded = load(&[Input::Text { name: "ping.ded".into(), text: text.into() }]);
 /// let (program, _) = resolve(&loaded.sources, &loaded.trees, &Options::default());
 /// let program = program.expect("a valid program");
-/// let mut system = Asynchronous::new(&program, &Budget::default(), &Counting::default());
+/// let mut system = AsynchronousSystem::new(&program, &Budget::default(), &CopyCounting::default());
 ///
 /// // At first, each node can only take an idle step.
 /// let mut state = Vec::new();
@@ -86,8 +86,7 @@ use transitions::TransitionCaches;
 /// # Ok::<(), search::system::Stop>(())
 /// ```
 #[derive(Debug)]
-// RENAME: AsynchronousSystem
-pub struct Asynchronous<'p> {
+pub struct AsynchronousSystem<'p> {
     pub(crate) program: &'p Program,
     pub(crate) steps: LocalSteps,
     traffic: Traffic,
@@ -103,8 +102,7 @@ pub struct Asynchronous<'p> {
     output_scratch: Vec<FactId>,
 
     /// Whether the program has a global property, so that states contain snapshots.
-    // RENAME: has_snapshots
-    pub(crate) observers: bool,
+    pub(crate) has_snapshots: bool,
     /// Whether every reachable snapshot matters, and not only those that recur in a fair run.
     tests_every_snapshot: bool,
     /// `None` unless the program has both history and a global property.
@@ -114,19 +112,18 @@ pub struct Asynchronous<'p> {
     budget: Budget,
     /// A deterministic measure of the time spent on those rules: the number of rules and input
     /// facts, summed over all evaluations.
-    // RENAME: observer_work
-    pub(crate) observing: usize,
+    pub(crate) observer_work: usize,
 }
 
-impl<'p> Asynchronous<'p> {
+impl<'p> AsynchronousSystem<'p> {
     /// Creates the system of `program`. It is exact with the default `counting`.
-    pub fn new(program: &'p Program, budget: &Budget, counting: &Counting) -> Self {
+    pub fn new(program: &'p Program, budget: &Budget, counting: &CopyCounting) -> Self {
         let mut steps = LocalSteps::new(program, budget);
 
         let lanes = Lanes::new(program);
         let mut pumped_on_lanes = Vec::new();
         for (sender, message) in &counting.pumped {
-            let fact = steps.fact_id(&message.fact);
+            let fact = steps.intern_fact(&message.fact);
             // Only an unordered message has no sender, and its lane does not depend on one.
             let lane = lanes.lane(sender.unwrap_or_default(), message.fact.relation, fact);
             pumped_on_lanes.push((lane, message.node, fact));
@@ -134,8 +131,8 @@ impl<'p> Asynchronous<'p> {
 
         let is_serial = &program.delivery.serial;
         let traffic = match program.order {
-            Order::Any => Traffic::Any(UnorderedBuffers::new(counting.cap, is_serial, budget)),
-            Order::Fifo => {
+            DeliveryOrder::Any => Traffic::Unordered(UnorderedBuffers::new(counting.cap, is_serial, budget)),
+            DeliveryOrder::Fifo => {
                 let pumped = pumped_on_lanes.iter().copied().collect();
                 Traffic::Fifo(FifoBuffers::new(counting.cap, pumped, is_serial, budget), lanes)
             }
@@ -157,12 +154,12 @@ impl<'p> Asynchronous<'p> {
             message_numbers: PairNumbering::default(),
             output_numbers: PairNumbering::default(),
             output_scratch: Vec::new(),
-            observers: is_observed,
+            has_snapshots: is_observed,
             tests_every_snapshot: is_observed && snapshots::every_snapshot_matters(program),
             histories: if has_history { Some(HistoryTable::new()) } else { None },
             contradiction_memo: ContradictionMemo::default(),
             budget: budget.clone(),
-            observing: 0,
+            observer_work: 0,
         }
     }
 
@@ -195,7 +192,7 @@ impl<'p> Asynchronous<'p> {
     }
 }
 
-impl System for Asynchronous<'_> {
+impl System for AsynchronousSystem<'_> {
     fn width(&self) -> usize {
         let mut width = self.snapshot_range().end;
         if self.histories.is_some() {
@@ -214,9 +211,9 @@ impl System for Asynchronous<'_> {
     fn initial(&mut self, state: &mut Vec<u32>) {
         state.clear();
         for node in self.program.node_ids() {
-            state.extend([self.steps.initial(node).0, EMPTY.0]);
+            state.extend([self.steps.initial(node).0, EMPTY_BUFFER.0]);
         }
-        if self.observers {
+        if self.has_snapshots {
             for node in self.program.node_ids() {
                 // This fails only if the budget is exhausted, and then the search ends at its first
                 // step.
@@ -232,7 +229,7 @@ impl System for Asynchronous<'_> {
         }
     }
 
-    fn enabled(&mut self, state: &[u32], choices: &mut Vec<Choice>) -> Result<(), Stop> {
+    fn enabled(&mut self, state: &[u32], choices: &mut Vec<TransitionChoice>) -> Result<(), TransitionError> {
         choices.clear();
         for node in self.program.node_ids() {
             let is_buffer_known = self.add_choices(state, node, choices)?;
@@ -245,7 +242,7 @@ impl System for Asynchronous<'_> {
         Ok(())
     }
 
-    fn step(&mut self, state: &[u32], choice: Choice, next: &mut Vec<u32>) -> Result<bool, Stop> {
+    fn step(&mut self, state: &[u32], choice: TransitionChoice, next: &mut Vec<u32>) -> Result<bool, TransitionError> {
         let transition = self.local_step(state, choice)?;
         self.write_successor(state, choice, transition, next)
     }
@@ -254,12 +251,12 @@ impl System for Asynchronous<'_> {
         self.traffic.limit_deliveries(max.map_or(MAX_DELIVERIES, |max| max as u64));
     }
 
-    fn violated_invariants(&mut self, state: &[u32], choice: Choice) -> Result<Vec<u32>, Stop> {
+    fn violated_invariants(&mut self, state: &[u32], choice: TransitionChoice) -> Result<Vec<u32>, TransitionError> {
         let node = choice.node;
         let delivered = self.traffic.inbox(choice.inbox).to_vec();
-        let mut violated = self.own_violated_invariants(node, local(state, node), &delivered)?;
+        let mut violated = self.local_violations(node, local(state, node), &delivered)?;
 
-        if self.observers {
+        if self.has_snapshots {
             let mut next = Vec::new();
             self.step(state, choice, &mut next)?;
             violated.extend(self.observed_violations(&next)?);
@@ -269,7 +266,7 @@ impl System for Asynchronous<'_> {
     }
 }
 
-impl Stored for Asynchronous<'_> {
+impl SystemTables for AsynchronousSystem<'_> {
     fn release_caches(&mut self) {
         self.caches = TransitionCaches::default();
         self.steps.release_caches();
@@ -280,7 +277,7 @@ impl Stored for Asynchronous<'_> {
         self.steps.growth() + self.traffic.growth() + histories
     }
 
-    fn save(&self, writer: &mut Writer) -> io::Result<()> {
+    fn save(&self, writer: &mut CheckpointWriter) -> io::Result<()> {
         self.steps.save(writer)?;
         self.traffic.save(writer)?;
         if let Some(histories) = &self.histories {
@@ -292,7 +289,7 @@ impl Stored for Asynchronous<'_> {
         Ok(())
     }
 
-    fn restore(&mut self, reader: &mut Reader) -> io::Result<()> {
+    fn restore(&mut self, reader: &mut CheckpointReader) -> io::Result<()> {
         self.steps.restore(reader)?;
         self.traffic.restore(reader)?;
         if let Some(histories) = &mut self.histories {
@@ -305,4 +302,4 @@ impl Stored for Asynchronous<'_> {
     }
 }
 
-impl Explorable for Asynchronous<'_> {}
+impl Explorable for AsynchronousSystem<'_> {}

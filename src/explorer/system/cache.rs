@@ -8,21 +8,20 @@ const MAX_SLOTS: usize = 1 << 18;
 /// A direct-mapped cache for keys of a few words: each key has one possible slot, from which it
 /// evicts any other key. The cache doubles while evictions are frequent, up to a fixed size.
 #[derive(Debug, Clone)]
-// RENAME: DirectMappedCache
-pub struct Cache<K, V> {
+pub struct DirectMappedCache<K, V> {
     /// The length is a power of two.
     slots: Vec<Option<(K, V)>>,
     /// How many entries were overwritten since the cache last grew.
     evictions: usize,
 }
 
-impl<K: Copy + Eq + Hash, V: Copy> Default for Cache<K, V> {
+impl<K: Copy + Eq + Hash, V: Copy> Default for DirectMappedCache<K, V> {
     fn default() -> Self {
         Self::with_slots(INITIAL_SLOTS)
     }
 }
 
-impl<K: Copy + Eq + Hash, V: Copy> Cache<K, V> {
+impl<K: Copy + Eq + Hash, V: Copy> DirectMappedCache<K, V> {
     fn with_slots(count: usize) -> Self {
         Self { slots: vec![None; count], evictions: 0 }
     }

@@ -7,25 +7,25 @@
 //! Nodes interact only through messages, so there are far fewer local steps than global
 //! transitions. Most are needed many times, which is why their results are cached.
 //!
-//! Other crates see only [`LocalId`] and [`Observation`].
+//! Other crates see only [`LocalId`] and [`ObservedRelations`].
 
 mod observation;
 mod outputs;
 mod states;
 
-pub use observation::Observation;
+pub use observation::ObservedRelations;
 pub(crate) use observation::{EMPTY_SNAPSHOT, UNDEFINED_SNAPSHOT};
 
-use super::cache::Cache;
-use super::network::{Addressed, EMPTY_INBOX};
-use crate::eval::seminaive::{SemiNaive, StepIds};
+use super::cache::DirectMappedCache;
+use super::network::{AddressedFact, EMPTY_INBOX};
+use crate::eval::seminaive::{SemiNaive, InternedStepResult};
 use crate::eval::store::FactId;
 use dedalus::program::{Fact, NodeId, Program, RelationId, RuleId, Value};
 use outputs::OutputTables;
 use rustc_hash::FxHashMap;
-use search::checkpoint::{Reader, Writer};
-use search::system::Stop;
-use search::words::Lists;
+use search::checkpoint::{CheckpointReader, CheckpointWriter};
+use search::system::TransitionError;
+use search::words::ListInterner;
 use semantics::budget::Budget;
 use semantics::eval::RuntimeError;
 use states::LocalStateTable;
@@ -36,7 +36,7 @@ dedalus::define_id! {
     pub struct LocalId;
 }
 
-/// The value of [`Moved::sent`] for a step that sends nothing.
+/// The value of [`LocalTransition::sent`] for a step that sends nothing.
 pub(crate) const NOTHING_SENT: u32 = 0;
 
 /// What determines a local step.
@@ -50,8 +50,7 @@ pub(crate) struct StepKey {
 
 /// The effects of a local step on the rest of the system.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-// RENAME: LocalTransition
-pub(crate) struct Moved {
+pub(crate) struct LocalTransition {
     /// The node's next local state.
     pub next: LocalId,
     /// The sent facts, as a number for [`LocalSteps::sent`].
@@ -68,7 +67,7 @@ pub(crate) struct Moved {
 #[derive(Debug, Default)]
 struct EvaluatedStep {
     next: LocalId,
-    sent: Vec<Addressed>,
+    sent: Vec<AddressedFact>,
     violates_invariant: bool,
     /// The facts that global properties or history rules read.
     observed: Vec<FactId>,
@@ -95,28 +94,28 @@ pub(crate) struct LocalSteps {
     /// Indexed by relation.
     relation_uses: Vec<RelationUses>,
     /// Reads no relation if the program has no global property.
-    observation: Observation,
+    observation: ObservedRelations,
     /// The timers that might be set at another node, each with the rule to blame for that error.
     misplaced_timers: Vec<(RelationId, RuleId)>,
 
     /// Indexed by node.
     states: Vec<LocalStateTable>,
-    sent_sets: Lists<Addressed>,
+    sent_sets: ListInterner<AddressedFact>,
     /// The sets of facts that snapshots show or history rules read.
-    observed_sets: Lists<FactId>,
+    observed_sets: ListInterner<FactId>,
     output_tables: OutputTables,
 
     /// The results of [`Self::moved`].
-    transitions: Cache<StepKey, Moved>,
+    transitions: DirectMappedCache<StepKey, LocalTransition>,
     /// The results of [`Self::idle_snapshot`].
-    idle_snapshots: Cache<(NodeId, LocalId), u32>,
+    idle_snapshots: DirectMappedCache<(NodeId, LocalId), u32>,
     /// Idle steps that were recently evaluated for a snapshot. A search is about to take them.
     prefetched_idle_steps: FxHashMap<(NodeId, LocalId), EvaluatedStep>,
 
     /// The input of the latest call of [`Self::run_evaluator`].
     input: Vec<FactId>,
     /// Its result.
-    result: StepIds,
+    result: InternedStepResult,
     /// The step of the latest call of [`Self::moved_anew`].
     latest_step: EvaluatedStep,
     /// See [`Self::work`].
@@ -125,7 +124,7 @@ pub(crate) struct LocalSteps {
 
 impl LocalSteps {
     pub fn new(program: &Program, budget: &Budget) -> Self {
-        let observation = Observation::of(program).unwrap_or_default();
+        let observation = ObservedRelations::for_program(program).unwrap_or_default();
         let mut evaluator = SemiNaive::new(program, budget.clone());
         let states = LocalStateTable::for_all_nodes(program, evaluator.facts_mut());
 
@@ -143,14 +142,14 @@ impl LocalSteps {
             observation,
             misplaced_timers,
             states,
-            sent_sets: Lists::default(),
-            observed_sets: Lists::default(),
+            sent_sets: ListInterner::default(),
+            observed_sets: ListInterner::default(),
             output_tables: OutputTables::new(program),
-            transitions: Cache::default(),
-            idle_snapshots: Cache::default(),
+            transitions: DirectMappedCache::default(),
+            idle_snapshots: DirectMappedCache::default(),
             prefetched_idle_steps: FxHashMap::default(),
             input: Vec::new(),
-            result: StepIds::default(),
+            result: InternedStepResult::default(),
             latest_step: EvaluatedStep::default(),
             work: 0,
         }
@@ -164,37 +163,35 @@ impl LocalSteps {
     /// # Errors
     /// Fails if a rule raises a runtime error, or at a limit.
     #[inline(always)]
-    // RENAME: step
-    pub fn moved(
+    pub fn step(
         &mut self,
         node: NodeId,
         local: LocalId,
         inbox: u32,
         delivered: &[FactId],
-    ) -> Result<Moved, Stop> {
+    ) -> Result<LocalTransition, TransitionError> {
         let key = StepKey { node, local, inbox };
         if let Some(transition) = self.transitions.get(key) {
             return Ok(transition);
         }
-        let transition = self.moved_anew(node, local, delivered)?;
+        let transition = self.step_uncached(node, local, delivered)?;
         Ok(self.transitions.put(key, transition))
     }
 
     /// Like [`Self::moved`], with an empty inbox.
     #[inline(always)]
-    pub fn idle_step(&mut self, node: NodeId, local: LocalId) -> Result<Moved, Stop> {
-        self.moved(node, local, EMPTY_INBOX, &[])
+    pub fn idle_step(&mut self, node: NodeId, local: LocalId) -> Result<LocalTransition, TransitionError> {
+        self.step(node, local, EMPTY_INBOX, &[])
     }
 
     /// Like [`Self::moved`], but neither reads nor fills its cache.
     #[inline(always)]
-    // RENAME: step_uncached
-    pub fn moved_anew(
+    pub fn step_uncached(
         &mut self,
         node: NodeId,
         local: LocalId,
         delivered: &[FactId],
-    ) -> Result<Moved, Stop> {
+    ) -> Result<LocalTransition, TransitionError> {
         if delivered.is_empty()
             && let Some(idle_step) = self.prefetched_idle_steps.remove(&(node, local))
         {
@@ -208,11 +205,11 @@ impl LocalSteps {
         }
 
         let step = &self.latest_step;
-        let mut transition = Moved {
+        let mut transition = LocalTransition {
             next: step.next,
             sent: NOTHING_SENT,
             violates_invariant: step.violates_invariant,
-            ..Moved::default()
+            ..LocalTransition::default()
         };
         if !step.sent.is_empty() {
             transition.sent = self.sent_sets.intern(&step.sent);
@@ -233,7 +230,7 @@ impl LocalSteps {
         node: NodeId,
         local: LocalId,
         delivered: &[FactId],
-    ) -> Result<Vec<FactId>, Stop> {
+    ) -> Result<Vec<FactId>, TransitionError> {
         self.run_evaluator(node, local, delivered)?;
         Ok(self.result.derived.clone())
     }
@@ -245,11 +242,11 @@ impl LocalSteps {
         local: LocalId,
         delivered: &[FactId],
         mut step: EvaluatedStep,
-    ) -> Result<EvaluatedStep, Stop> {
+    ) -> Result<EvaluatedStep, TransitionError> {
         self.run_evaluator(node, local, delivered)?;
         step.next = self.states[node].successor(local, &self.result.next)?;
         step.sent.clear();
-        step.sent.extend(self.result.sent.iter().map(|&(to, fact)| Addressed { to, fact }));
+        step.sent.extend(self.result.sent.iter().map(|&(to, fact)| AddressedFact { to, fact }));
 
         step.violates_invariant = false;
         step.outputs.clear();
@@ -275,7 +272,7 @@ impl LocalSteps {
         node: NodeId,
         local: LocalId,
         delivered: &[FactId],
-    ) -> Result<(), Stop> {
+    ) -> Result<(), TransitionError> {
         self.states[node].write_input(local, &mut self.input);
         self.input.extend_from_slice(delivered);
         self.evaluator.step_into(node, &self.input, &mut self.result)?;
@@ -284,20 +281,19 @@ impl LocalSteps {
     }
 
     /// Fails if the latest step, which `node` took, sets a timer at another node.
-    fn check_timers(&self, node: NodeId) -> Result<(), Stop> {
+    fn check_timers(&self, node: NodeId) -> Result<(), TransitionError> {
         for message in self.latest_step.sent.iter().filter(|message| message.to != node) {
             let relation = self.relation_of(message.fact);
             for &(timer, rule) in &self.misplaced_timers {
                 if relation == timer {
-                    return Err(Stop::RuntimeError { rule, error: RuntimeError::TimerElsewhere });
+                    return Err(TransitionError::RuntimeError { rule, error: RuntimeError::TimerElsewhere });
                 }
             }
         }
         Ok(())
     }
 
-    // RENAME: intern_fact
-    pub fn fact_id(&mut self, fact: &Fact) -> FactId {
+    pub fn intern_fact(&mut self, fact: &Fact) -> FactId {
         self.evaluator.facts_mut().intern(fact)
     }
 
@@ -311,12 +307,12 @@ impl LocalSteps {
     }
 
     /// Returns a number for a set of sent facts, which must be sorted.
-    pub fn intern_sent(&mut self, messages: &[Addressed]) -> u32 {
+    pub fn intern_sent(&mut self, messages: &[AddressedFact]) -> u32 {
         self.sent_sets.intern(messages)
     }
 
     /// The set of sent facts with this number, sorted by addressee and then by fact.
-    pub fn sent(&self, sent: u32) -> &[Addressed] {
+    pub fn sent(&self, sent: u32) -> &[AddressedFact] {
         self.sent_sets.get(sent)
     }
 
@@ -334,12 +330,12 @@ impl LocalSteps {
 
     /// Frees the cached steps. They are evaluated again if they are needed.
     pub fn release_caches(&mut self) {
-        self.transitions = Cache::default();
-        self.idle_snapshots = Cache::default();
+        self.transitions = DirectMappedCache::default();
+        self.idle_snapshots = DirectMappedCache::default();
     }
 
     /// Writes the tables to which states refer into a checkpoint.
-    pub fn save(&self, writer: &mut Writer) -> io::Result<()> {
+    pub fn save(&self, writer: &mut CheckpointWriter) -> io::Result<()> {
         let fact_count = self.evaluator.facts().len();
         writer.put(&fact_count)?;
         for id in FactId::range(fact_count) {
@@ -353,12 +349,12 @@ impl LocalSteps {
     }
 
     /// Restores what [`Self::save`] wrote. `self` must be new, and belong to the same program.
-    pub fn restore(&mut self, reader: &mut Reader) -> io::Result<()> {
+    pub fn restore(&mut self, reader: &mut CheckpointReader) -> io::Result<()> {
         // Interning the facts in their original order gives them their original identifiers. The
         // first ones come from the program, and are already there.
         let fact_count: usize = reader.get()?;
         for _ in 0..fact_count {
-            self.fact_id(&read_fact(reader)?);
+            self.intern_fact(&read_fact(reader)?);
         }
 
         for table in &mut self.states {
@@ -369,7 +365,7 @@ impl LocalSteps {
     }
 }
 
-fn relation_uses(program: &Program, observation: &Observation) -> Vec<RelationUses> {
+fn relation_uses(program: &Program, observation: &ObservedRelations) -> Vec<RelationUses> {
     let mut uses = vec![RelationUses::default(); program.relations.len()];
     for &relation in &program.outputs {
         uses[relation.0 as usize].is_output = true;
@@ -377,7 +373,7 @@ fn relation_uses(program: &Program, observation: &Observation) -> Vec<RelationUs
     for (relation, is_observed) in observation.relations().into_iter().enumerate() {
         uses[relation].is_observed = is_observed;
     }
-    for relation in program.nevers() {
+    for relation in program.never_relations() {
         uses[relation.0 as usize].is_forbidden = !program.relation(relation).observer;
     }
     for &relation in &program.durable {
@@ -386,7 +382,7 @@ fn relation_uses(program: &Program, observation: &Observation) -> Vec<RelationUs
     uses
 }
 
-fn write_fact(writer: &mut Writer, fact: &Fact) -> io::Result<()> {
+fn write_fact(writer: &mut CheckpointWriter, fact: &Fact) -> io::Result<()> {
     let mut words = Vec::new();
     for value in &fact.values {
         value.encode(&mut words);
@@ -394,7 +390,7 @@ fn write_fact(writer: &mut Writer, fact: &Fact) -> io::Result<()> {
     writer.put(&(fact.relation.0, fact.values.len(), words))
 }
 
-fn read_fact(reader: &mut Reader) -> io::Result<Fact> {
+fn read_fact(reader: &mut CheckpointReader) -> io::Result<Fact> {
     let (relation, arity, words): (u32, usize, Vec<u64>) = reader.get()?;
     let mut words = words.into_iter();
     let values: Option<Box<[Value]>> = (0..arity).map(|_| Value::decode(&mut words)).collect();

@@ -30,8 +30,7 @@ use search::system::BufferId;
 pub const MAX_DELIVERIES: u64 = 1 << 20;
 
 /// The buffer without messages, on both kinds of network.
-// RENAME: EMPTY_BUFFER
-pub(crate) const EMPTY: BufferId = BufferId(0);
+pub(crate) const EMPTY_BUFFER: BufferId = BufferId(0);
 
 /// The inbox of an idle step, on both kinds of network.
 pub(crate) const EMPTY_INBOX: u32 = 0;
@@ -39,8 +38,7 @@ pub(crate) const EMPTY_INBOX: u32 = 0;
 /// An interned fact with its addressee. Sorting a list of these groups it by addressee.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Pod, Zeroable)]
 #[repr(C)]
-// RENAME: AddressedFact
-pub struct Addressed {
+pub struct AddressedFact {
     /// The node that gets the fact.
     pub to: NodeId,
     /// The payload.

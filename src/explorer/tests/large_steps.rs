@@ -73,7 +73,7 @@ fn joins_and_negation_on_a_hundred_thousand_edges() {
         .iter()
         .map(|&edge| evaluator.facts_mut().intern(&pair(&program, "e", edge)))
         .collect();
-    let outcome = evaluator.step_ids(NodeId(0), &input).expect("no errors");
+    let outcome = evaluator.step_interned(NodeId(0), &input).expect("no errors");
     let one_way = edges.iter().filter(|&&(from, to)| !edges.contains(&(to, from))).count();
     assert_eq!(outcome.derived.len(), edges.len() + one_way);
     let mut kept: BTreeSet<Fact> = BTreeSet::new();

@@ -50,9 +50,9 @@ mod trial;
 pub mod view;
 
 pub use aim::{Aim, KnownModels, PrintedModel};
-pub use limits::{Limits, LossRegression, limits};
-pub use price::{Measured, Price, Prices};
+pub use limits::{PlanRobustness, LossRegression, check_robustness};
+pub use price::{MeasuredRun, Price, Prices};
 pub use search::{
-    Answered, Coordinated, PlanAttempt, PlanResult, as_it_is, coordinate, everything, full,
+    CoordinateAnswer, Coordinated, PlanAttempt, PlanResult, check_without_plan, coordinate, seal_everything, check_full_rewrite,
 };
-pub use trial::{Failure, PlanCheck};
+pub use trial::{PlanFailure, PlanCheck};

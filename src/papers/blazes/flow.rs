@@ -1,9 +1,9 @@
 //! Finds where a graph of components needs coordination (`watershed flow`).
 //!
-//! A system is a [`Graph`] of *components*, connected by *streams*. Each *path* from an input of a
+//! A system is a [`FlowGraph`] of *components*, connected by *streams*. Each *path* from an input of a
 //! component to one of its outputs has an [`Annotation`], which says whether the path is sensitive
 //! to message order and whether it writes state. From these annotations, each stream gets a
-//! [`Label`] that describes its *contents*: the set of all facts that it ever carries. A label
+//! [`StreamLabel`] that describes its *contents*: the set of all facts that it ever carries. A label
 //! above `Async` is an *anomaly*, which means that the contents may depend on message order.
 //!
 //! [`question`] is the entry point, and the work has five stages:
@@ -34,19 +34,18 @@ pub mod strategy;
 pub mod view;
 mod yaml;
 
-pub use derive::{Derived, derive};
+pub use derive::{DerivedGraph, derive};
 pub use graph::{
-    Annotation, ColumnSet, Component, ComponentPath, Gate, Graph, PathId, Port, Stream,
+    Annotation, ColumnSet, FlowComponent, ComponentPath, PathGate, FlowGraph, PathId, Port, Stream,
 };
 pub use infer::{Coordination, DeliveryOrder, Labelling, infer};
-pub use label::Label;
+pub use label::StreamLabel;
 pub use read::{ParsedDescription, read};
 pub use strategy::{FlowPlan, plan};
 
 /// The labels of a graph, and the coordination that it needs.
 #[derive(Debug, Clone)]
-// RENAME: FlowAnalysis
-pub struct Answer {
+pub struct FlowAnalysis {
     /// The labels without further coordination, and their derivation.
     pub labelling: Labelling,
     /// The coordination that removes all anomalies.
@@ -70,8 +69,8 @@ pub struct Answer {
 /// assert_eq!(analysis.labelling.worst().unwrap().name(), "Run");
 /// assert!(!analysis.plan.after.is_anomalous());
 /// ```
-pub fn analyse(graph: &Graph) -> Answer {
-    let labelling = infer(graph, &Coordination::none(graph));
+pub fn analyse(graph: &FlowGraph) -> FlowAnalysis {
+    let labelling = infer(graph, &Coordination::declared(graph));
     let plan = plan(graph, &labelling);
-    Answer { labelling, plan }
+    FlowAnalysis { labelling, plan }
 }

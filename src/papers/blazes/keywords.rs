@@ -5,7 +5,7 @@ watershed::keywords! {
     /// The verdict of `coordinate`.
     CoordinateVerdict { Found = "found", Unneeded = "unneeded", Inconclusive = "inconclusive" }
     /// The verdict of `flow`.
-    FlowVerdict from crate::flow::question::Verdict {
+    FlowVerdict from crate::flow::question::AnomalyVerdict {
         NoAnomaly = "no-anomaly", Anomaly = "anomaly", Inconclusive = "inconclusive",
     }
     /// The coordination that `flow` proposes.

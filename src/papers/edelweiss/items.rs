@@ -5,7 +5,7 @@ use dedalus::program::Spelling;
 use dedalus::source::SourceMap;
 use dedalus::syntax::ast::{Comment, Item, ItemKind, Spacing};
 use dedalus::syntax::parser;
-use watershed::rewrite::comments;
+use watershed::rewrite::wrap_as_comments;
 
 /// A rule that a rewrite adds or changes.
 #[derive(Debug, Clone)]
@@ -29,7 +29,7 @@ impl NewRule {
             inherit_comments(&mut item, replaced);
         }
         if let Some(comment) = self.comment {
-            item.leading.extend(comments(&comment));
+            item.leading.extend(wrap_as_comments(&comment));
         }
         item
     }
@@ -64,7 +64,7 @@ fn parse_rule(text: &str) -> Item {
 fn inherit_comments(new: &mut Item, old: Item) {
     new.leading = old.leading;
     new.trailing = old.trailing;
-    new.spaced = old.spaced;
+    new.follows_empty_line = old.follows_empty_line;
     if let ItemKind::Rule(rule) = old.kind {
         let in_body = rule.body.into_iter().flat_map(|literal| literal.leading);
         for comment in in_body.chain(rule.closing_comments) {

@@ -3,7 +3,7 @@
 use crate::clause::TextAtom;
 use crate::keywords::{KeptReason, ReclaimVerdict};
 use crate::question::{ReclaimChecks, ReclaimedProgram};
-use crate::storage::Stored;
+use crate::storage::StorageUse;
 use crate::view::{KeptRelation, ReclaimCase};
 use dedalus::program::{Property, RuleKind};
 use schemars::JsonSchema;
@@ -208,7 +208,7 @@ fn storage_object(case: &ReclaimCase<'_>) -> Option<StorageObject> {
     if case.answer.written.plan.freed.is_empty() {
         return None;
     }
-    let object = |stored: &Stored| StoredObject {
+    let object = |stored: &StorageUse| StoredObject {
         end: stored.end,
         peak: stored.peak,
         peak_exact: stored.is_exact,

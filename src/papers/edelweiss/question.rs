@@ -6,42 +6,41 @@
 
 use crate::keywords::ReclaimVerdict;
 use crate::ranges;
-use crate::relations::Relations;
+use crate::relations::RelationTable;
 use crate::replaced::VersionedLogs;
 use crate::select::{ReclaimPlan, select_logs};
-use crate::storage::{Stored, stored};
-use crate::uses::Mutation;
+use crate::storage::{StorageUse, measure_storage};
+use crate::uses::ReclaimMutation;
 use crate::write::LogRewriter;
 use analysis::Analysis;
 use dedalus::plant_bug;
 use dedalus::program::{Program, resolve};
 use dedalus::syntax::ast::{Ast, Declaration, Item, ItemKind};
-use dedalus::syntax::load::Input;
+use dedalus::syntax::load::SourceInput;
 use dedalus::syntax::print::print;
 use itertools::Itertools;
-use search::explore::Progress;
+use search::explore::SearchProgress;
 use semantics::budget::{Bound, Budget};
 use verify::answer::ReplayedViolation;
 use verify::instance;
-use verify::plan::Until;
-use verify::read::{Model, Read, read_trees};
+use verify::plan::StopCondition;
+use verify::read::{Model, ReadResult, read_trees};
 use verify::{Basis, Problem, RuntimeFailure, decide};
-use watershed::equiv::question::{Comparison, Demand, Difference, compare_by};
-use watershed::rewrite::names::Names;
+use watershed::equiv::question::{OutcomeComparison, EquivRequirement, DistinguishingRun, compare_by};
+use watershed::rewrite::names::UsedNames;
 
 /// No omissions and no duplications.
 const NO_FAULTS: [u32; 2] = [0, 0];
 
 /// Options for `reclaim`.
 #[derive(Debug, Clone, Copy)]
-// RENAME: ReclaimOptions
-pub struct Options {
+pub struct ReclaimOptions {
     /// The numbers of omissions and duplications with which the programs are also compared.
     pub faults: [u32; 2],
     /// Options for the searches.
-    pub instance: instance::Options,
+    pub instance: instance::ExhaustiveOptions,
     /// A condition that is switched off, for tests.
-    pub mutation: Option<Mutation>,
+    pub mutation: Option<ReclaimMutation>,
 }
 
 /// A program in which logs lose entries.
@@ -58,7 +57,7 @@ pub struct ReclaimedProgram {
     /// The memories that are stored as ranges.
     pub ranges: Vec<String>,
     /// The rules and relations of the program before.
-    pub relations: Relations,
+    pub relations: RelationTable,
     /// The relations of the new program that only grow, besides outputs. If there is none, live
     /// data bounds the storage.
     pub grows: Vec<String>,
@@ -68,28 +67,27 @@ pub struct ReclaimedProgram {
 #[derive(Debug)]
 pub struct OutcomeComparison {
     /// Whether the outcomes agree.
-    pub comparison: Comparison,
+    pub comparison: OutcomeComparison,
     /// The number of ultimate models of the new program.
     pub models: usize,
 }
 
 /// The answer of `reclaim`.
 #[derive(Debug)]
-// RENAME: ReclaimAnswer
-pub struct Answer {
+pub struct ReclaimAnswer {
     /// The new program. It is the old one if no log can lose entries.
     pub written: ReclaimedProgram,
     /// The declared keys and seals that do not hold.
     pub broken: Vec<ReplayedViolation>,
     /// The storage before and after, if there is a new program and it could be measured.
-    pub storage: [Option<Stored>; 2],
+    pub storage: [Option<StorageUse>; 2],
     /// The checks of the new program. `None` if there is none, or if an earlier check was stopped.
     pub checks: Option<ReclaimChecks>,
     /// The limit that stopped a check.
     pub bound: Option<Bound>,
 }
 
-impl Answer {
+impl ReclaimAnswer {
     /// Returns the verdict: `derived`, `nothing`, `violated` or `inconclusive`.
     pub fn verdict(&self) -> ReclaimVerdict {
         if !self.broken.is_empty() {
@@ -110,16 +108,16 @@ impl Answer {
         match self.verdict() {
             ReclaimVerdict::Derived => Some(text.clone()),
             ReclaimVerdict::Inconclusive => {
-                Some(watershed::rewrite::laid_out(format!("// not fully checked\n{text}")))
+                Some(watershed::rewrite::format_rewritten(format!("// not fully checked\n{text}")))
             }
             _ => None,
         }
     }
 
     /// Returns an outcome that only one of the programs has. This is a bug of the rewrite.
-    pub fn difference(&self) -> Option<&Difference> {
+    pub fn difference(&self) -> Option<&DistinguishingRun> {
         self.checks.as_ref()?.comparisons().find_map(|comparison| match comparison {
-            Comparison::Different(difference) => Some(&**difference),
+            OutcomeComparison::Different(difference) => Some(&**difference),
             _ => None,
         })
     }
@@ -137,20 +135,20 @@ impl Answer {
 ///     inbox(#N, X)@async :- outbox(N, X);
 ///     inbox(X)@next :- inbox(X);
 /// ";
-/// let input = Input::Text { name: "example".to_string(), text: text.to_string() };
+/// let input = SourceInput::Text { name: "example".to_string(), text: text.to_string() };
 /// let (read, trees) = verify::read::read_trees(&[input], &Default::default());
 /// let (program, _) = read.program.unwrap();
 ///
 /// let reclaimed = edelweiss::question::write(&program, &trees, None);
 /// assert!(reclaimed.text.contains("notin inbox_acked(N, X)"));
 /// ```
-pub fn write(program: &Program, trees: &[Ast], mutation: Option<Mutation>) -> ReclaimedProgram {
-    let mut relations = Relations::read(program, trees);
-    plant_bug!(mutation, Mutation::Key, relations.identify_by_last_columns());
-    let names = Names::of(program, trees);
+pub fn write(program: &Program, trees: &[Ast], mutation: Option<ReclaimMutation>) -> ReclaimedProgram {
+    let mut relations = RelationTable::read(program, trees);
+    plant_bug!(mutation, ReclaimMutation::IgnoreKeys, relations.identify_by_last_columns());
+    let names = UsedNames::of(program, trees);
     let plan = select_logs(program, &relations, &names, mutation);
 
-    let mut items = watershed::rewrite::items(program, trees);
+    let mut items = watershed::rewrite::merged_items(program, trees);
     let rules_before = count_rules(&items);
     if !plan.freed.is_empty() {
         items = LogRewriter::new(&relations, &plan, &names, mutation).rewrite(items);
@@ -173,10 +171,10 @@ pub fn write(program: &Program, trees: &[Ast], mutation: Option<Mutation>) -> Re
 }
 
 impl ReclaimedProgram {
-    fn drop_replaced_versions(&mut self, original: &Program, mutation: Option<Mutation>) {
+    fn drop_replaced_versions(&mut self, original: &Program, mutation: Option<ReclaimMutation>) {
         loop {
             let (program, trees) = self.reread(original);
-            let relations = Relations::read(&program, &trees);
+            let relations = RelationTable::read(&program, &trees);
             let Some(versions) = VersionedLogs::find(&program, &relations, mutation) else {
                 return;
             };
@@ -185,8 +183,8 @@ impl ReclaimedProgram {
                 self.plan.kept.remove(log);
                 self.plan.freed.insert(log.to_string(), Vec::new());
             }
-            let items = watershed::rewrite::items(&program, &trees);
-            self.text = print_items(versions.rewrite(items, &Names::of(&program, &trees)));
+            let items = watershed::rewrite::merged_items(&program, &trees);
+            self.text = print_items(versions.rewrite(items, &UsedNames::of(&program, &trees)));
         }
     }
 
@@ -195,8 +193,8 @@ impl ReclaimedProgram {
         let mut tried: Vec<String> = Vec::new();
         loop {
             let (program, trees) = self.reread(original);
-            let relations = Relations::read(&program, &trees);
-            let items = watershed::rewrite::items(&program, &trees);
+            let relations = RelationTable::read(&program, &trees);
+            let items = watershed::rewrite::merged_items(&program, &trees);
             let mut untried = relations.all.keys().filter(|name| !tried.contains(name));
             let Some(memory) = untried.find(|name| ranges::can_compress(&relations, name)) else {
                 self.rules_after = count_rules(&items);
@@ -206,7 +204,7 @@ impl ReclaimedProgram {
             tried.push(memory.clone());
 
             // The program may now have a cycle through negation. Then the memory stays as it is.
-            let names = Names::of(&program, &trees);
+            let names = UsedNames::of(&program, &trees);
             let compressed = print_items(ranges::compress(&relations, items, memory, &names));
             let (read, _) = read_like(&compressed, original, NO_FAULTS);
             if read.program.is_some() {
@@ -229,7 +227,7 @@ impl ReclaimedProgram {
     }
 }
 
-fn growing_logs(relations: &Relations) -> Vec<String> {
+fn growing_logs(relations: &RelationTable) -> Vec<String> {
     let logs =
         relations.all.iter().filter(|(_, relation)| relation.is_memory && !relation.is_observed);
     logs.map(|(name, _)| name.clone()).collect()
@@ -240,7 +238,7 @@ fn count_rules(items: &[Item]) -> usize {
 }
 
 fn print_items(items: Vec<Item>) -> String {
-    watershed::rewrite::laid_out(print(&Ast { items, ..Ast::default() }))
+    watershed::rewrite::format_rewritten(print(&Ast { items, ..Ast::default() }))
 }
 
 /// Reads a program text with the delivery guarantees of `program`, which the command line may have
@@ -249,10 +247,10 @@ fn read_like(
     text: &str,
     program: &Program,
     [omissions, duplications]: [u32; 2],
-) -> (Read, Vec<Ast>) {
-    let input = Input::Text { name: "<reclaimed>".to_string(), text: text.to_string() };
-    let faults = resolve::Faults { omissions, duplications, ..resolve::Faults::default() };
-    read_trees(&[input], &resolve::Options { faults, ..watershed::rewrite::options_like(program) })
+) -> (ReadResult, Vec<Ast>) {
+    let input = SourceInput::Text { name: "<reclaimed>".to_string(), text: text.to_string() };
+    let faults = resolve::FaultOptions { omissions, duplications, ..resolve::FaultOptions::default() };
+    read_trees(&[input], &resolve::ResolveOptions { faults, ..watershed::rewrite::options_like(program) })
 }
 
 /// One side of the comparison: the old or the new program, without promises, lemmas and hints.
@@ -278,12 +276,12 @@ impl<'p> Side<'p> {
         Side { text: print_items(items), program }
     }
 
-    fn read(&self, faults: [u32; 2]) -> (Model, Relations) {
+    fn read(&self, faults: [u32; 2]) -> (Model, RelationTable) {
         let (read, trees) = read_like(&self.text, self.program, faults);
         let Some((program, analysis)) = read.program else {
             unreachable!("internal error: a program without its promises has errors");
         };
-        let relations = Relations::read(&program, &trees);
+        let relations = RelationTable::read(&program, &trees);
         (Model { sources: read.sources, program, analysis }, relations)
     }
 }
@@ -291,7 +289,7 @@ impl<'p> Side<'p> {
 /// Returns the program before, and the one with this text.
 fn both_sides<'p>(program: &'p Program, trees: &[Ast], text: &str) -> [Side<'p>; 2] {
     let (_, new_trees) = read_like(text, program, NO_FAULTS);
-    let old_items = watershed::rewrite::items(program, trees);
+    let old_items = watershed::rewrite::merged_items(program, trees);
     let new_items = new_trees.into_iter().flat_map(|tree| tree.items).collect();
     [Side::new(old_items, program), Side::new(new_items, program)]
 }
@@ -308,7 +306,7 @@ pub struct ReclaimChecks {
 }
 
 impl ReclaimChecks {
-    fn comparisons(&self) -> impl Iterator<Item = &Comparison> {
+    fn comparisons(&self) -> impl Iterator<Item = &OutcomeComparison> {
         let with_faults = self.faults.iter().map(|(_, compared)| &compared.comparison);
         std::iter::once(&self.outputs.comparison).chain(with_faults)
     }
@@ -316,7 +314,7 @@ impl ReclaimChecks {
     /// Returns the first limit that stopped a comparison.
     fn bound(&self) -> Option<Bound> {
         self.comparisons().find_map(|comparison| match comparison {
-            Comparison::Open(bound) => Some(*bound),
+            OutcomeComparison::Open(bound) => Some(*bound),
             _ => None,
         })
     }
@@ -330,9 +328,9 @@ pub fn recheck(
     program: &Program,
     trees: &[Ast],
     text: &str,
-    options: Options,
+    options: ReclaimOptions,
     budget: &Budget,
-    watch: &mut dyn FnMut(Progress),
+    watch: &mut dyn FnMut(SearchProgress),
 ) -> Result<ReclaimChecks, Box<RuntimeFailure>> {
     let sides = both_sides(program, trees, text);
     let mut compare =
@@ -345,8 +343,8 @@ pub fn recheck(
         };
 
     let mut checks =
-        ReclaimChecks { outputs: compare(NO_FAULTS, Demand::Same)?, faults: Vec::new() };
-    if !matches!(checks.outputs.comparison, Comparison::Same) {
+        ReclaimChecks { outputs: compare(NO_FAULTS, EquivRequirement::Same)?, faults: Vec::new() };
+    if !matches!(checks.outputs.comparison, OutcomeComparison::Same) {
         return Ok(checks);
     }
 
@@ -354,8 +352,8 @@ pub fn recheck(
     let [omissions, duplications] = options.faults;
     let attempts = [options.faults, [omissions, 0], [0, duplications]];
     for faults in attempts.into_iter().unique().filter(|&faults| faults != NO_FAULTS) {
-        let compared = compare(faults, Demand::Included)?;
-        let is_decided = !matches!(compared.comparison, Comparison::Open(_));
+        let compared = compare(faults, EquivRequirement::Included)?;
+        let is_decided = !matches!(compared.comparison, OutcomeComparison::Open(_));
         checks.faults.push((faults, compared));
         if is_decided {
             break;
@@ -377,11 +375,11 @@ pub fn reclaim(
     program: &Program,
     analysis: &Analysis,
     trees: &[Ast],
-    options: Options,
+    options: ReclaimOptions,
     budget: &Budget,
-    watch: &mut dyn FnMut(Progress),
-) -> Result<Answer, Box<RuntimeFailure>> {
-    let answer = attempt(program, analysis, trees, options, budget, watch)?;
+    watch: &mut dyn FnMut(SearchProgress),
+) -> Result<ReclaimAnswer, Box<RuntimeFailure>> {
+    let answer = reclaim_without_panic(program, analysis, trees, options, budget, watch)?;
     if let Some(difference) = answer.difference() {
         panic!("internal error: the new program has another outcome: {:?}", difference.model);
     }
@@ -392,31 +390,30 @@ pub fn reclaim(
 ///
 /// # Errors
 /// Returns the same errors as [`reclaim`].
-// RENAME: reclaim_without_panic
-pub fn attempt(
+pub fn reclaim_without_panic(
     program: &Program,
     analysis: &Analysis,
     trees: &[Ast],
-    options: Options,
+    options: ReclaimOptions,
     budget: &Budget,
-    watch: &mut dyn FnMut(Progress),
-) -> Result<Answer, Box<RuntimeFailure>> {
+    watch: &mut dyn FnMut(SearchProgress),
+) -> Result<ReclaimAnswer, Box<RuntimeFailure>> {
     let written = write(program, trees, options.mutation);
     let storage = if written.plan.freed.is_empty() {
         [None, None]
     } else {
         both_sides(program, trees, &written.text).map(|side| {
             let (model, relations) = side.read(NO_FAULTS);
-            stored(&model.program, &relations, budget)
+            measure_storage(&model.program, &relations, budget)
         })
     };
-    let mut answer = Answer { written, broken: Vec::new(), storage, checks: None, bound: None };
+    let mut answer = ReclaimAnswer { written, broken: Vec::new(), storage, checks: None, bound: None };
 
     if program.properties.iter().any(|property| property.promise.is_some()) {
         let promises = Problem::new(program, analysis)
             .without_outcome()
             .with_properties(|property| property.promise.is_some());
-        let plan = verify::Plan::CHECK.until(Until::AllDecided).searching(options.instance);
+        let plan = verify::Plan::CHECK.until(StopCondition::AllDecided).with_search_options(options.instance);
         let checked = decide(&promises, plan, budget, watch)?;
         answer.broken = checked.violations;
         if !answer.broken.is_empty() {

@@ -21,14 +21,14 @@
 
 use crate::clause::{Column, TextAtom, TextClause, TextFilter, TextLiteral, fresh_variable};
 use crate::items::{NewRule, commented, replace_item};
-use crate::relations::Relations;
+use crate::relations::RelationTable;
 use dedalus::program::RuleKind;
 use dedalus::syntax::ast::{Item, ItemKind};
 use std::collections::BTreeSet;
-use watershed::rewrite::names::Names;
+use watershed::rewrite::names::UsedNames;
 
 /// Returns whether a relation is a memory of integers that can be stored as ranges.
-pub fn can_compress(relations: &Relations, name: &str) -> bool {
+pub fn can_compress(relations: &RelationTable, name: &str) -> bool {
     let relation = relations.relation(name);
     let stores_integers = relation.is_memory && relation.integers.last() == Some(&true);
     let has_given_facts = relation.is_event || relation.is_static;
@@ -76,7 +76,7 @@ fn binding_atoms(clause: &TextClause, lookup: &TextAtom) -> Option<Vec<TextAtom>
 
 /// Returns the items of a program in which `memory` is stored as ranges. `names` are the names that
 /// the program uses.
-pub fn compress(relations: &Relations, items: Vec<Item>, memory: &str, names: &Names) -> Vec<Item> {
+pub fn compress(relations: &RelationTable, items: Vec<Item>, memory: &str, names: &UsedNames) -> Vec<Item> {
     let has_deductive_rule =
         relations.definitions(memory).any(|rule| rule.kind == RuleKind::Deductive);
     let mut compressor = Compressor { memory, names, has_deductive_rule, lookups: 0 };
@@ -96,7 +96,7 @@ pub fn compress(relations: &Relations, items: Vec<Item>, memory: &str, names: &N
 
 struct Compressor<'a> {
     memory: &'a str,
-    names: &'a Names,
+    names: &'a UsedNames,
     /// Whether a rule fills the memory within a step, so that `r_new` is needed.
     has_deductive_rule: bool,
     /// The number of atoms of the memory that were replaced so far.

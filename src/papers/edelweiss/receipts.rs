@@ -6,14 +6,14 @@
 //! event that the first one missed, so `a` has to keep sending.
 
 use crate::clause::{Column, TextAtom, TextClause};
-use crate::relations::Relations;
+use crate::relations::RelationTable;
 use crate::select::Auxiliary;
-use crate::uses::{Mutation, find_uses};
+use crate::uses::{ReclaimMutation, find_uses};
 use dedalus::plant_bug;
 use dedalus::program::{Program, RuleKind};
 use itertools::Itertools;
 use std::collections::BTreeSet;
-use watershed::rewrite::names::Names;
+use watershed::rewrite::names::UsedNames;
 
 /// Whether the messages of a rule can be acknowledged.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -35,12 +35,12 @@ pub struct Acknowledged {
     pub is_by_key: bool,
 }
 
-/// Returns the receipt of each rule in [`Relations::rules`].
+/// Returns the receipt of each rule in [`RelationTable::rules`].
 pub fn find_receipts(
     program: &Program,
-    relations: &Relations,
-    names: &Names,
-    mutation: Option<Mutation>,
+    relations: &RelationTable,
+    names: &UsedNames,
+    mutation: Option<ReclaimMutation>,
 ) -> Vec<Receipt> {
     let finder = ReceiptFinder { program, relations, names, mutation };
     let whole: Vec<Receipt> =
@@ -52,9 +52,9 @@ pub fn find_receipts(
 
 struct ReceiptFinder<'a> {
     program: &'a Program,
-    relations: &'a Relations,
-    names: &'a Names,
-    mutation: Option<Mutation>,
+    relations: &'a RelationTable,
+    names: &'a UsedNames,
+    mutation: Option<ReclaimMutation>,
 }
 
 impl ReceiptFinder<'_> {
@@ -143,7 +143,7 @@ impl ReceiptFinder<'_> {
 
     /// Returns whether further copies of a message change nothing.
     fn is_remembered(&self, message: &str) -> bool {
-        plant_bug!(self.mutation, Mutation::Forgotten, return true);
+        plant_bug!(self.mutation, ReclaimMutation::AcknowledgeForgotten, return true);
         let relation = self.relations.relation(message);
         if relation.is_memory {
             return true;

@@ -32,7 +32,7 @@ pub struct RelationInfo {
     pub is_memory: bool,
     /// Whether a rule derives its facts for the next step, so that they take space between steps.
     pub is_stored: bool,
-    /// Its carrier, as an index into [`Relations::rules`].
+    /// Its carrier, as an index into [`RelationTable::rules`].
     pub carrier: Option<usize>,
     /// Whether its facts are the same in all steps of all runs.
     pub is_constant: bool,
@@ -115,8 +115,7 @@ impl DeclaredSeal {
 
 /// The rules and relations of a program.
 #[derive(Debug, Clone)]
-// RENAME: RelationTable
-pub struct Relations {
+pub struct RelationTable {
     /// All rules, in the order of the text.
     pub rules: Vec<SpannedClause>,
     /// The relations by name.
@@ -127,12 +126,12 @@ pub struct Relations {
     pub spelling: Spelling,
 }
 
-impl Relations {
+impl RelationTable {
     /// Reads a program that was resolved from `trees`.
     pub fn read(program: &Program, trees: &[Ast]) -> Self {
         let spelling = program.spelling;
         let mut table =
-            Relations { rules: Vec::new(), all: BTreeMap::new(), seals: Vec::new(), spelling };
+            RelationTable { rules: Vec::new(), all: BTreeMap::new(), seals: Vec::new(), spelling };
         for relation in &program.relations {
             let integers = vec![relation.lattice.is_none(); relation.arity];
             let known = RelationInfo {

@@ -49,36 +49,36 @@ mod layout;
 
 use crate::clause::{Column, TextAtom, TextClause, TextFilter, TextLiteral};
 use crate::items::{NewRule, commented, replace_item};
-use crate::relations::Relations;
-use crate::uses::Mutation;
-use dedalus::program::{Order, Program, RuleKind};
+use crate::relations::RelationTable;
+use crate::uses::ReclaimMutation;
+use dedalus::program::{DeliveryOrder, Program, RuleKind};
 use dedalus::syntax::ast::{Item, ItemKind};
 use itertools::Itertools;
 use layout::{Later, Layout, Stamp, VersionComparison, suggest_layout};
 use std::collections::{BTreeMap, BTreeSet};
-use watershed::rewrite::names::Names;
+use watershed::rewrite::names::UsedNames;
 
 type Logs<'a> = BTreeSet<&'a str>;
 
 /// Relations with the same key and version, and the logs that cover each.
 #[derive(Debug)]
 pub struct VersionedLogs<'a> {
-    relations: &'a Relations,
+    relations: &'a RelationTable,
     later: Later,
     layouts: BTreeMap<&'a str, Layout>,
     /// For each relation with a layout, the logs that cover it.
     covers: BTreeMap<&'a str, Logs<'a>>,
     /// Whether the network restricts the order of deliveries.
     is_ordered: bool,
-    mutation: Option<Mutation>,
+    mutation: Option<ReclaimMutation>,
 }
 
 impl<'a> VersionedLogs<'a> {
     /// Tries the layouts that the rules suggest, until some log loses entries with one of them.
     pub fn find(
         program: &Program,
-        relations: &'a Relations,
-        mutation: Option<Mutation>,
+        relations: &'a RelationTable,
+        mutation: Option<ReclaimMutation>,
     ) -> Option<Self> {
         for rule in relations.clauses() {
             for later in [Later::Greater, Later::Smaller] {
@@ -88,7 +88,7 @@ impl<'a> VersionedLogs<'a> {
                     later,
                     layouts: BTreeMap::from([suggestion]),
                     covers: BTreeMap::new(),
-                    is_ordered: program.order != Order::Any,
+                    is_ordered: program.order != DeliveryOrder::Any,
                     mutation,
                 };
                 while let Some((relation, layout)) = versions.infer_layout(program) {
@@ -211,7 +211,7 @@ impl<'a> VersionedLogs<'a> {
 
     /// Returns the items of the program in which logs do not keep replaced entries. `names` are the
     /// names that the program uses.
-    pub fn rewrite(&self, items: Vec<Item>, names: &Names) -> Vec<Item> {
+    pub fn rewrite(&self, items: Vec<Item>, names: &UsedNames) -> Vec<Item> {
         let spelling = self.relations.spelling;
         let freed = self.freed_logs();
         let mut new_items = Vec::new();
@@ -234,7 +234,7 @@ impl<'a> VersionedLogs<'a> {
     /// write(K, X2, T)@next :- write(K, X2, T), notin write_replaced(K, T);
     /// write_replaced(K, T) :- write(K, _, T), write(K, _, Later), Later > T;
     /// ```
-    fn persistence_rules(&self, log: &str, names: &Names) -> Vec<NewRule> {
+    fn persistence_rules(&self, log: &str, names: &UsedNames) -> Vec<NewRule> {
         let entry = self.stamped_atom(log, "T", Column::numbered);
         let stamp = self.layouts[log].stamp(&entry);
         let replaced = TextAtom::new(

@@ -10,13 +10,13 @@
 
 use crate::clause::{TextAtom, TextClause, TextLiteral};
 use crate::receipts::{Acknowledged, Receipt, find_receipts};
-use crate::relations::Relations;
-use crate::uses::{Mutation, Reason, Use, find_uses};
+use crate::relations::RelationTable;
+use crate::uses::{ReclaimMutation, RetentionReason, EntryUse, find_uses};
 use dedalus::plant_bug;
 use dedalus::program::{Program, RuleKind};
 use itertools::Itertools;
 use std::collections::{BTreeMap, BTreeSet};
-use watershed::rewrite::names::Names;
+use watershed::rewrite::names::UsedNames;
 
 /// A relation that the rewrite adds for a log or a message relation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -35,7 +35,7 @@ pub enum Auxiliary {
 
 impl Auxiliary {
     /// Returns its name for `relation`, such as `post_seen`, avoiding the program's own `names`.
-    pub fn name(self, relation: &str, names: &Names) -> String {
+    pub fn name(self, relation: &str, names: &UsedNames) -> String {
         let suffix = match self {
             Auxiliary::Needed => "needed",
             Auxiliary::Seen => "seen",
@@ -51,23 +51,22 @@ impl Auxiliary {
 #[derive(Debug, Clone, Default)]
 pub struct ReclaimPlan {
     /// The logs that lose entries, with the conditions under which an entry stays.
-    pub freed: BTreeMap<String, Vec<Use>>,
+    pub freed: BTreeMap<String, Vec<EntryUse>>,
     /// The logs among them that must refuse entries that they have already had.
-    // RENAME: refusing
-    pub guarded: BTreeSet<String>,
+    pub refusing: BTreeSet<String>,
     /// The rules that send messages until these are acknowledged, as indexes into
-    /// [`Relations::rules`].
+    /// [`RelationTable::rules`].
     pub acknowledged: BTreeMap<usize, Acknowledged>,
     /// The relations that keep their facts, and why.
-    pub kept: BTreeMap<String, Reason>,
+    pub kept: BTreeMap<String, RetentionReason>,
 }
 
 /// Returns the plan in which as many logs as possible lose entries.
 pub fn select_logs(
     program: &Program,
-    relations: &Relations,
-    names: &Names,
-    mutation: Option<Mutation>,
+    relations: &RelationTable,
+    names: &UsedNames,
+    mutation: Option<ReclaimMutation>,
 ) -> ReclaimPlan {
     let mut selection = Selection {
         relations,
@@ -94,25 +93,25 @@ pub fn select_logs(
     let guarded = freed.keys().filter(|log| selection.must_refuse(log, &freed)).cloned().collect();
     ReclaimPlan {
         freed,
-        guarded,
+        refusing: guarded,
         acknowledged: selection.acknowledged_rules(),
         kept: selection.kept,
     }
 }
 
-type UsesByLog = BTreeMap<String, Vec<Use>>;
+type UsesByLog = BTreeMap<String, Vec<EntryUse>>;
 
 /// Relations that keep their facts, and why.
-type Rejections = BTreeMap<String, Reason>;
+type Rejections = BTreeMap<String, RetentionReason>;
 
 struct Selection<'a> {
-    relations: &'a Relations,
-    names: &'a Names,
+    relations: &'a RelationTable,
+    names: &'a UsedNames,
     /// The receipt of each rule.
     receipts: Vec<Receipt>,
     /// Whether the program restricts how messages are delivered, for example with `fifo`.
     is_restricted: bool,
-    mutation: Option<Mutation>,
+    mutation: Option<ReclaimMutation>,
     /// The logs that are still assumed to lose entries.
     candidates: BTreeSet<String>,
     kept: Rejections,
@@ -129,13 +128,13 @@ impl Selection<'_> {
             }
 
             if relation.is_output {
-                self.kept.insert(name.clone(), Reason::Output);
+                self.kept.insert(name.clone(), RetentionReason::Output);
             } else if relation.is_observed {
-                self.kept.insert(name.clone(), Reason::Property);
+                self.kept.insert(name.clone(), RetentionReason::Property);
             } else if relation.is_static {
-                self.kept.insert(name.clone(), Reason::Static);
+                self.kept.insert(name.clone(), RetentionReason::Static);
             } else if !relation.is_memory {
-                self.kept.insert(name.clone(), Reason::OwnRule);
+                self.kept.insert(name.clone(), RetentionReason::OwnRule);
             } else {
                 self.candidates.insert(name.clone());
             }
@@ -166,13 +165,13 @@ impl Selection<'_> {
             return Err(rejected);
         }
 
-        plant_bug!(self.mutation, Mutation::Uses, return Ok(uses));
+        plant_bug!(self.mutation, ReclaimMutation::IgnoreNegationInUses, return Ok(uses));
         self.add_uses_by_uses(&mut uses)?;
         Ok(uses)
     }
 
     /// Returns the uses of a log by the rules of the program.
-    fn uses_by_rules(&self, log: &str) -> Result<Vec<Use>, Reason> {
+    fn uses_by_rules(&self, log: &str) -> Result<Vec<EntryUse>, RetentionReason> {
         let mut uses = Vec::new();
         let mut reasons = Vec::new();
         for (rule, clause) in self.relations.rules_besides_carrier(log) {
@@ -186,7 +185,7 @@ impl Selection<'_> {
                         self.mutation,
                     ),
                     TextLiteral::Negative(atom) if atom.relation == log => {
-                        self.tombstone_uses(atom, clause.positive()).ok_or(Reason::Negated)
+                        self.tombstone_uses(atom, clause.positive()).ok_or(RetentionReason::Negated)
                     }
                     _ => continue,
                 };
@@ -194,7 +193,7 @@ impl Selection<'_> {
                     Ok(new_uses) => {
                         plant_bug!(
                             self.mutation,
-                            Mutation::OneReader,
+                            ReclaimMutation::OneReader,
                             if !uses.is_empty() {
                                 continue;
                             }
@@ -210,7 +209,7 @@ impl Selection<'_> {
             return Err(reason);
         }
         if self.is_refilled(log) && !self.can_refuse(log) {
-            return Err(Reason::Returns);
+            return Err(RetentionReason::Returns);
         }
         Ok(uses)
     }
@@ -218,7 +217,7 @@ impl Selection<'_> {
     /// Uses become rules of the new program, so the facts that they negate are tombstones too.
     /// Adds the uses of those, or rejects the first log whose tombstones are needed forever.
     fn add_uses_by_uses(&self, uses: &mut UsesByLog) -> Result<(), Rejections> {
-        let readers: Vec<Use> = uses.values().flatten().cloned().collect();
+        let readers: Vec<EntryUse> = uses.values().flatten().cloned().collect();
         for reader in &readers {
             for tombstone in
                 reader.negative().filter(|atom| self.candidates.contains(&atom.relation))
@@ -227,7 +226,7 @@ impl Selection<'_> {
                 let joins = reader.condition.iter().filter_map(TextLiteral::positive);
                 let positive = std::iter::once(&reader.entry).chain(joins);
                 let Some(new_uses) = self.tombstone_uses(tombstone, positive) else {
-                    let reason = if reader.is_sealed { Reason::Seal } else { Reason::Negated };
+                    let reason = if reader.is_sealed { RetentionReason::Seal } else { RetentionReason::Negated };
                     return Err(Rejections::from([(log, reason)]));
                 };
                 add_distinct(uses.entry(log).or_default(), new_uses);
@@ -243,10 +242,10 @@ impl Selection<'_> {
         &self,
         tombstone: &TextAtom,
         mut positive: impl Iterator<Item = &'b TextAtom>,
-    ) -> Option<Vec<Use>> {
+    ) -> Option<Vec<EntryUse>> {
         let hidden = positive.find(|entry| self.hides(tombstone, entry))?;
         let log = self.relations.relation(&hidden.relation);
-        let needed_while = |literal| Use {
+        let needed_while = |literal| EntryUse {
             entry: tombstone.with_named_columns(&BTreeSet::new()),
             condition: vec![literal],
             is_sealed: false,
@@ -257,7 +256,7 @@ impl Selection<'_> {
             log.key_columns(hidden),
         );
         let until_it_comes = needed_while(TextLiteral::Negative(seen));
-        plant_bug!(self.mutation, Mutation::Early, return Some(vec![until_it_comes]));
+        plant_bug!(self.mutation, ReclaimMutation::DropTombstonesEarly, return Some(vec![until_it_comes]));
 
         let present = hidden.clone().masked(&log.key()).with_location(None);
         Some(vec![until_it_comes, needed_while(TextLiteral::Positive(present))])
@@ -269,7 +268,7 @@ impl Selection<'_> {
         let log = self.relations.relation(&entry.relation);
         // Given facts pass through no rule that could refuse them.
         let has_given_facts = log.is_event;
-        plant_bug!(self.mutation, Mutation::Given, has_given_facts = false);
+        plant_bug!(self.mutation, ReclaimMutation::RefuseGivenFacts, has_given_facts = false);
         if !self.candidates.contains(&entry.relation)
             || has_given_facts
             || !self.can_refuse(&entry.relation)
@@ -299,7 +298,7 @@ impl Selection<'_> {
     fn must_refuse(&self, log: &str, uses: &UsesByLog) -> bool {
         let seen = Auxiliary::Seen.name(log, self.names);
         let loses_tombstones =
-            uses.values().flatten().flat_map(Use::negative).any(|atom| atom.relation == seen);
+            uses.values().flatten().flat_map(EntryUse::negative).any(|atom| atom.relation == seen);
         loses_tombstones || self.is_refilled(log)
     }
 
@@ -384,7 +383,7 @@ impl Selection<'_> {
 }
 
 /// Adds each new use, unless there is one that differs only in the names of its variables.
-fn add_distinct(uses: &mut Vec<Use>, new_uses: Vec<Use>) {
+fn add_distinct(uses: &mut Vec<EntryUse>, new_uses: Vec<EntryUse>) {
     for new_use in new_uses {
         if !uses.iter().any(|known| known.canonical() == new_use.canonical()) {
             uses.push(new_use);

@@ -2,16 +2,16 @@
 //!
 //! All runs count if the program has few states. Otherwise, some fair runs are simulated.
 
-use crate::relations::Relations;
+use crate::relations::RelationTable;
 use dedalus::program::{NodeId, Program, RelationId};
-use explorer::system::asynchronous::{Asynchronous, Counting};
-use search::explore::{Stopped, explore};
-use search::system::Outcomes as _;
-use search::ultimate::fairness::Region;
+use explorer::system::asynchronous::{AsynchronousSystem, CopyCounting};
+use search::explore::{ExplorationStop, explore};
+use search::system::SystemOutcomes as _;
+use search::ultimate::fairness::GraphRegion;
 use semantics::budget::Budget;
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
-use witness::run::{End, Policy, run};
+use witness::run::{SimulationEnd, SchedulingPolicy, run};
 
 /// The number of simulated runs: one in rounds, and the others at random.
 const RUNS: u64 = 9;
@@ -23,8 +23,7 @@ const MAX_RUN_TRANSITIONS: usize = 20_000;
 
 /// The number of stored facts over all nodes. Output relations and static relations do not count.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-// RENAME: StorageUse
-pub struct Stored {
+pub struct StorageUse {
     /// The greatest number in a state that a fair run visits infinitely often.
     pub end: usize,
     /// The greatest number in any state.
@@ -38,7 +37,7 @@ pub struct Stored {
 /// The stored facts of one node, by relation.
 type Counts = BTreeMap<RelationId, usize>;
 
-impl Stored {
+impl StorageUse {
     /// Takes a state into account. It is recurrent if a fair run visits it infinitely often.
     fn record_state(&mut self, program: &Program, nodes: &[&Counts], is_recurrent: bool) {
         let total = nodes.iter().flat_map(|counts| counts.values()).sum();
@@ -60,8 +59,7 @@ impl Stored {
 
 /// Counts the facts that the nodes of a program store: the facts of stored relations that hold in a
 /// step. Returns `None` if the program has too many states, and no simulated run repeats itself.
-// RENAME: measure_storage
-pub fn stored(program: &Program, relations: &Relations, budget: &Budget) -> Option<Stored> {
+pub fn measure_storage(program: &Program, relations: &RelationTable, budget: &Budget) -> Option<StorageUse> {
     let is_stored = |relation: &RelationId| {
         let known = relations.all.get(&program.relation(*relation).name);
         known.is_some_and(|known| known.is_stored) && !program.outputs.contains(relation)
@@ -76,7 +74,7 @@ pub fn stored(program: &Program, relations: &Relations, budget: &Budget) -> Opti
 }
 
 /// Counts the stored facts in all states. Returns `None` if a limit is reached.
-fn measure_all_states(program: &Program, stored: &[RelationId], budget: &Budget) -> Option<Stored> {
+fn measure_all_states(program: &Program, stored: &[RelationId], budget: &Budget) -> Option<StorageUse> {
     // The explorer reports only output facts, so the stored relations become the outputs.
     let program = &Program { outputs: stored.to_vec(), properties: Vec::new(), ..program.clone() };
     let budget = &Budget {
@@ -86,22 +84,22 @@ fn measure_all_states(program: &Program, stored: &[RelationId], budget: &Budget)
     };
 
     // The search starts over whenever it finds messages whose copies pile up without bound.
-    let mut counting = Counting { cap: 1, ..Counting::default() };
+    let mut counting = CopyCounting { cap: 1, ..CopyCounting::default() };
     let (mut system, exploration) = loop {
-        let mut system = Asynchronous::new(program, budget, &counting);
+        let mut system = AsynchronousSystem::new(program, budget, &counting);
         let exploration = explore(&mut system, budget);
         match &exploration.stopped {
-            Some(Stopped::Pumped(messages)) => {
+            Some(ExplorationStop::Pumped(messages)) => {
                 counting
                     .pumped
-                    .extend(messages.iter().map(|&message| system.sent_message(message)));
+                    .extend(messages.iter().map(|&message| system.sender_and_message(message)));
             }
             Some(_) => return None,
             None => break (system, exploration),
         }
     };
 
-    let mut region = Region::new(&exploration.graph, &mut system, None, budget);
+    let mut region = GraphRegion::new(&exploration.graph, &mut system, None, budget);
     let mut recurrent = BTreeSet::new();
     for states in region.strongly_connected() {
         let whole = region.component(states).ok()?;
@@ -111,7 +109,7 @@ fn measure_all_states(program: &Program, stored: &[RelationId], budget: &Budget)
     }
 
     let mut counts_by_local_state: BTreeMap<_, Counts> = BTreeMap::new();
-    let mut storage = Stored { is_exact: true, ..Stored::default() };
+    let mut storage = StorageUse { is_exact: true, ..StorageUse::default() };
     for state in 0..exploration.graph.states.len() as u32 {
         let words = exploration.graph.states.get(state);
         let nodes: Vec<_> =
@@ -144,16 +142,16 @@ fn measure_simulated_runs(
     program: &Program,
     stored: &[RelationId],
     budget: &Budget,
-) -> Option<Stored> {
+) -> Option<StorageUse> {
     let budget = Budget {
         max_states: MAX_RUN_STATES,
         max_transitions: MAX_RUN_TRANSITIONS,
         ..budget.clone()
     };
-    let mut measured: Option<Stored> = None;
+    let mut measured: Option<StorageUse> = None;
     for seed in 0..RUNS {
-        let policy = if seed == 0 { Policy::Fifo } else { Policy::Seeded(seed) };
-        let End::Closed(run) = run(program, policy, &budget).end else { continue };
+        let policy = if seed == 0 { SchedulingPolicy::Fifo } else { SchedulingPolicy::Seeded(seed) };
+        let SimulationEnd::Closed(run) = run(program, policy, &budget).end else { continue };
         let storage = measured.get_or_insert_default();
         let mut latest: BTreeMap<NodeId, Counts> = BTreeMap::new();
 

@@ -19,7 +19,7 @@
 
 use crate::clause::{Column, TextAtom, TextClause, TextLiteral};
 use crate::receipts::Receipt;
-use crate::relations::Relations;
+use crate::relations::RelationTable;
 use dedalus::plant_bug;
 use dedalus::program::RuleKind;
 use itertools::Itertools;
@@ -27,8 +27,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// Why a relation keeps its facts. The derived order says which of several reasons is reported.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-// RENAME: RetentionReason
-pub enum Reason {
+pub enum RetentionReason {
     /// Users read it.
     Output,
     /// A property or the specification (`pre` and `post`) is about it, or reads it.
@@ -55,11 +54,9 @@ pub enum Reason {
 
 /// A condition of the rewrite that tests switch off, to show that the checks notice it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-// RENAME: ReclaimMutation
-pub enum Mutation {
+pub enum ReclaimMutation {
     /// Joined relations count as complete from the start.
-    // RENAME: JoinsAreComplete
-    Complete,
+    JoinsAreComplete,
     /// A use may end with an atom that can become false again.
     Transient,
     /// Rules with aggregates do not need entries.
@@ -67,28 +64,22 @@ pub enum Mutation {
     /// Only the first rule that reads a log counts.
     OneReader,
     /// Messages are acknowledged even if the receiver does not remember them.
-    // RENAME: AcknowledgeForgotten
-    Forgotten,
+    AcknowledgeForgotten,
     /// A hidden entry need not be identified by the columns of the negated atom.
-    // RENAME: IgnoreKeys
-    Key,
+    IgnoreKeys,
     /// A log that has facts of its own may also refuse entries.
-    // RENAME: RefuseGivenFacts
-    Given,
+    RefuseGivenFacts,
     /// A fact that hides an entry goes as soon as the entry has come.
-    // RENAME: DropTombstonesEarly
-    Early,
+    DropTombstonesEarly,
     /// Logs take in again what they have lost.
     Returns,
     /// Uses do not count as rules that negate.
-    // RENAME: IgnoreNegationInUses
-    Uses,
+    IgnoreNegationInUses,
 }
 
 /// A condition under which an entry of a log is still needed.
 #[derive(Debug, Clone, PartialEq, Eq)]
-// RENAME: EntryUse
-pub struct Use {
+pub struct EntryUse {
     /// The entry. It has no `_`, so that it can be the head of a rule.
     pub entry: TextAtom,
     /// The entry is needed while these literals hold.
@@ -97,10 +88,10 @@ pub struct Use {
     pub is_sealed: bool,
 }
 
-impl Use {
+impl EntryUse {
     /// Returns the use with names for its variables that depend only on where they occur. A use
     /// with a comparison stays as it is.
-    pub fn canonical(&self) -> Use {
+    pub fn canonical(&self) -> EntryUse {
         let is_opaque =
             |literal: &TextLiteral| literal.can_fail() || matches!(literal, TextLiteral::Filter(_));
         if self.entry.is_computed() || self.condition.iter().any(is_opaque) {
@@ -128,7 +119,7 @@ impl Use {
             TextLiteral::Negative(atom) => TextLiteral::Negative(rename(atom)),
             TextLiteral::Filter(_) => literal.clone(),
         });
-        Use { entry: rename(&self.entry), condition: condition.collect(), is_sealed: false }
+        EntryUse { entry: rename(&self.entry), condition: condition.collect(), is_sealed: false }
     }
 
     /// Returns the negated atoms of the condition.
@@ -143,18 +134,18 @@ impl Use {
 /// # Errors
 /// Returns the reason if a use may never end.
 pub(crate) fn find_uses(
-    relations: &Relations,
+    relations: &RelationTable,
     clause: &TextClause,
     position: usize,
     receipt: &Receipt,
-    mutation: Option<Mutation>,
-) -> Result<Vec<Use>, Reason> {
+    mutation: Option<ReclaimMutation>,
+) -> Result<Vec<EntryUse>, RetentionReason> {
     let TextLiteral::Positive(atom) = &clause.body[position] else {
         unreachable!("internal error: a log is read in an atom")
     };
     if clause.is_aggregated || atom.exact {
-        plant_bug!(mutation, Mutation::Aggregated, return Ok(Vec::new()));
-        return Err(Reason::Aggregated);
+        plant_bug!(mutation, ReclaimMutation::Aggregated, return Ok(Vec::new()));
+        return Err(RetentionReason::Aggregated);
     }
 
     let entry =
@@ -176,13 +167,13 @@ pub(crate) fn find_uses(
         }
         if !body.can_end() {
             return Err(match receipt {
-                Receipt::Forgotten => Reason::Channel,
-                _ if body.omits_transient_negation => Reason::Transient,
-                _ => Reason::Join,
+                Receipt::Forgotten => RetentionReason::Channel,
+                _ if body.omits_transient_negation => RetentionReason::Transient,
+                _ => RetentionReason::Join,
             });
         }
         body.drop_existential_joins();
-        uses.push(Use { entry: entry.clone(), condition: body.literals(), is_sealed: false });
+        uses.push(EntryUse { entry: entry.clone(), condition: body.literals(), is_sealed: false });
     }
 
     // The entry is also needed while a join may get more matches.
@@ -192,7 +183,7 @@ pub(crate) fn find_uses(
             // The entry itself says that the other relation is complete.
             continue;
         }
-        uses.push(Use {
+        uses.push(EntryUse {
             entry: entry.clone(),
             condition: body.waiting_condition(index, completion),
             is_sealed: completion.relation != join.atom.relation,
@@ -211,8 +202,8 @@ struct Join<'a> {
 /// The literals of a rule that stay in the uses of an entry. Once the joins are complete, none of
 /// them can change from false to true.
 struct StableBody<'a> {
-    relations: &'a Relations,
-    mutation: Option<Mutation>,
+    relations: &'a RelationTable,
+    mutation: Option<ReclaimMutation>,
     /// The variables of the entry and its location.
     entry_variables: BTreeSet<String>,
     /// Those, and the variables of all joins that were added.
@@ -228,7 +219,7 @@ struct StableBody<'a> {
 }
 
 impl<'a> StableBody<'a> {
-    fn new(relations: &'a Relations, entry: &TextAtom, mutation: Option<Mutation>) -> Self {
+    fn new(relations: &'a RelationTable, entry: &TextAtom, mutation: Option<ReclaimMutation>) -> Self {
         let entry_variables: BTreeSet<String> = entry.all_variables().cloned().collect();
         StableBody {
             relations,
@@ -258,7 +249,7 @@ impl<'a> StableBody<'a> {
     fn take_join(&self, remaining: &mut Vec<&'a TextAtom>) -> Option<Join<'a>> {
         for (index, atom) in remaining.iter().enumerate() {
             let is_constant = self.relations.is_constant(atom);
-            plant_bug!(self.mutation, Mutation::Complete, is_constant = true);
+            plant_bug!(self.mutation, ReclaimMutation::JoinsAreComplete, is_constant = true);
             if is_constant && !atom.is_computed() {
                 return Some(Join { atom: remaining.remove(index), completion: None });
             }
@@ -279,7 +270,7 @@ impl<'a> StableBody<'a> {
                 TextLiteral::Negative(atom) => self.relations.grows(atom),
                 TextLiteral::Filter(_) => true,
             };
-            plant_bug!(self.mutation, Mutation::Transient, stays_false = true);
+            plant_bug!(self.mutation, ReclaimMutation::Transient, stays_false = true);
             if !stays_false {
                 self.omits_transient_negation = true;
             }

@@ -2,19 +2,19 @@
 
 use crate::clause::{TextAtom, TextClause};
 use crate::keywords::{KeptReason, ReclaimVerdict};
-use crate::question::{Answer, OutcomeComparison, ReclaimChecks};
-use crate::relations::Relations;
-use crate::storage::Stored;
-use crate::uses::Reason;
+use crate::question::{ReclaimAnswer, OutcomeComparison, ReclaimChecks};
+use crate::relations::RelationTable;
+use crate::storage::StorageUse;
+use crate::uses::RetentionReason;
 use dedalus::program::{Program, RuleKind};
 use dedalus::source::{SourceMap, Span};
 use itertools::Itertools;
-use report::document::{Document, Headline, Row};
+use report::document::{Document, Headline, LabeledRow};
 use report::style::{Style, Tone};
 use report::terminal;
 use report::words::{counted, listed};
 use std::fmt::Write as _;
-use watershed::equiv::question::Comparison;
+use watershed::equiv::question::OutcomeComparison;
 use watershed::view;
 use watershed::view::advice;
 
@@ -30,7 +30,7 @@ pub struct ReclaimCase<'a> {
     /// The program before.
     pub program: &'a Program,
     /// The answer.
-    pub answer: &'a Answer,
+    pub answer: &'a ReclaimAnswer,
 }
 
 /// A relation that keeps its facts.
@@ -39,7 +39,7 @@ pub struct KeptRelation<'a> {
     /// The relation.
     pub relation: &'a str,
     /// Why it keeps them.
-    pub reason: Reason,
+    pub reason: RetentionReason,
     /// The rule that carries its facts on.
     pub span: Span,
     /// The reason in words.
@@ -74,20 +74,20 @@ impl ReclaimCase<'_> {
     }
 }
 
-impl Reason {
+impl RetentionReason {
     /// Returns the name of the reason in JSON.
     pub fn keyword(self) -> KeptReason {
         match self {
-            Reason::Output | Reason::Property => KeptReason::Output,
-            Reason::Static => KeptReason::Static,
-            Reason::OwnRule => KeptReason::OwnRule,
-            Reason::Seal => KeptReason::Seal,
-            Reason::Aggregated => KeptReason::Aggregated,
-            Reason::Negated => KeptReason::Negated,
-            Reason::Channel => KeptReason::Channel,
-            Reason::Transient => KeptReason::Transient,
-            Reason::Join => KeptReason::Join,
-            Reason::Returns => KeptReason::Returns,
+            RetentionReason::Output | RetentionReason::Property => KeptReason::Output,
+            RetentionReason::Static => KeptReason::Static,
+            RetentionReason::OwnRule => KeptReason::OwnRule,
+            RetentionReason::Seal => KeptReason::Seal,
+            RetentionReason::Aggregated => KeptReason::Aggregated,
+            RetentionReason::Negated => KeptReason::Negated,
+            RetentionReason::Channel => KeptReason::Channel,
+            RetentionReason::Transient => KeptReason::Transient,
+            RetentionReason::Join => KeptReason::Join,
+            RetentionReason::Returns => KeptReason::Returns,
         }
     }
 }
@@ -109,30 +109,30 @@ impl Explanation {
 }
 
 /// Explains why the relation `name` keeps its facts.
-fn explain(relations: &Relations, name: &str, reason: Reason) -> Explanation {
+fn explain(relations: &RelationTable, name: &str, reason: RetentionReason) -> Explanation {
     let readers = relations
         .clauses()
         .filter(|clause| clause.reads_positively(name) && !clause.is_persistence());
     match reason {
-        Reason::Output => {
+        RetentionReason::Output => {
             Explanation::new("it is an output").help("declare as `output` only what users read")
         }
-        Reason::Property if matches!(name, "pre" | "post") => {
+        RetentionReason::Property if matches!(name, "pre" | "post") => {
             Explanation::new("`faults` reads it as the specification")
                 .help("rename it if it means something else")
         }
-        Reason::Property => {
+        RetentionReason::Property => {
             Explanation::new("a property, an assumption, `choice`, `pre` or `post` reads it")
         }
-        Reason::Static => {
+        RetentionReason::Static => {
             Explanation::new("facts without `@` hold in every step").help("give these facts `@1`")
         }
-        Reason::OwnRule => Explanation::new("it has its own persistence rule"),
-        Reason::Seal => Explanation::new("a seal reads it, and must stay true"),
-        Reason::Aggregated => Explanation::new("a rule aggregates over it")
+        RetentionReason::OwnRule => Explanation::new("it has its own persistence rule"),
+        RetentionReason::Seal => Explanation::new("a seal reads it, and must stay true"),
+        RetentionReason::Aggregated => Explanation::new("a rule aggregates over it")
             .help("store the result of the aggregate instead"),
-        Reason::Negated => explain_negation(relations, name),
-        Reason::Channel => {
+        RetentionReason::Negated => explain_negation(relations, name),
+        RetentionReason::Channel => {
             let senders = readers.filter(|clause| clause.kind == RuleKind::Async);
             let messages = senders.map(|clause| quoted_relation(&clause.head)).dedup();
             let messages = listed(&messages.collect_vec(), 4);
@@ -141,20 +141,20 @@ fn explain(relations: &Relations, name: &str, reason: Reason) -> Explanation {
             ))
             .help(format!("store {messages} with `keep`"))
         }
-        Reason::Transient => {
+        RetentionReason::Transient => {
             let negated = readers.flat_map(TextClause::negative);
             let transient = negated.filter(|atom| atom.relation != name && !relations.grows(atom));
             let transient = listed(&transient.map(quoted_relation).unique().collect_vec(), 4);
             Explanation::new(format!("{transient} can become false again"))
                 .help(format!("store {transient} with `keep`"))
         }
-        Reason::Join => {
+        RetentionReason::Join => {
             let joined = readers.flat_map(TextClause::positive);
             let varying =
                 joined.filter(|atom| atom.relation != name && !relations.is_constant(atom));
             explain_join(&varying.map(quoted_relation).unique().collect_vec())
         }
-        Reason::Returns => {
+        RetentionReason::Returns => {
             Explanation::new("its facts can recur, and tombstones would take as much space")
                 .help(format!("declare a `key` for `{name}`"))
         }
@@ -165,7 +165,7 @@ fn quoted_relation(atom: &TextAtom) -> String {
     format!("`{}`", atom.relation)
 }
 
-fn explain_negation(relations: &Relations, name: &str) -> Explanation {
+fn explain_negation(relations: &RelationTable, name: &str) -> Explanation {
     let explanation = Explanation::new("a rule negates it, and a matching fact may still arrive");
     let hides_a_memory = relations
         .clauses()
@@ -220,7 +220,7 @@ pub fn headline(case: &ReclaimCase<'_>) -> Headline {
 fn describe_freed_logs(case: &ReclaimCase<'_>) -> String {
     let freed: Vec<String> = case.answer.written.plan.freed.keys().cloned().collect();
     let is_log =
-        |kept: &KeptRelation<'_>| !matches!(kept.reason, Reason::Output | Reason::Property);
+        |kept: &KeptRelation<'_>| !matches!(kept.reason, RetentionReason::Output | RetentionReason::Property);
     let kept_logs = case.kept().into_iter().filter(is_log).count();
 
     let all_logs = counted((freed.len() + kept_logs) as u64, "log");
@@ -233,49 +233,49 @@ pub fn document<'a>(case: &'a ReclaimCase<'a>) -> Document<'a> {
     let answer = case.answer;
     let mut rows = Vec::new();
     if let [Some(before), Some(after)] = &answer.storage {
-        rows.push(Row::new("storage", describe_storage(before, after)));
+        rows.push(LabeledRow::new("storage", describe_storage(before, after)));
     }
     if let Some(checks) = &answer.checks {
         rows.extend(check_rows(checks));
     }
     if !answer.written.grows.is_empty() && !answer.written.plan.freed.is_empty() {
-        rows.push(Row::new("grows", listed(&answer.written.grows, 8)));
+        rows.push(LabeledRow::new("grows", listed(&answer.written.grows, 8)));
     }
     for kept in case.kept() {
-        let place = case.sources.place(kept.span);
+        let place = case.sources.file_and_line(kept.span);
         // The advice to declare outputs is useless if the author has done so.
-        let is_declared_output = kept.reason == Reason::Output && case.program.outputs_declared;
+        let is_declared_output = kept.reason == RetentionReason::Output && case.program.outputs_declared;
         let explanation = if is_declared_output { kept.why } else { kept.why_and_help() };
-        rows.push(Row::new("kept", format!("{} ({place}): {explanation}", kept.relation)));
+        rows.push(LabeledRow::new("kept", format!("{} ({place}): {explanation}", kept.relation)));
     }
 
     let mut parts = vec![view::rows("answer", rows)];
     if !answer.broken.is_empty() {
         let schedules: Vec<String> =
             answer.broken.iter().map(|violation| violation.schedule.show(case.program)).collect();
-        parts.push(view::next(view::replays(case.shell_words, None, &schedules), &[]));
+        parts.push(view::next(view::replay_commands(case.shell_words, None, &schedules), &[]));
     }
     Document { headline: headline(case), parts, ..Document::default() }
 }
 
-fn check_rows(checks: &ReclaimChecks) -> Vec<Row> {
+fn check_rows(checks: &ReclaimChecks) -> Vec<LabeledRow> {
     let outputs =
         describe_comparison(&checks.outputs, "the same outputs", "under every message order");
-    let mut rows = vec![Row::new("checked", outputs)];
+    let mut rows = vec![LabeledRow::new("checked", outputs)];
     for ([omissions, duplications], compared) in &checks.faults {
         let omissions = counted(u64::from(*omissions), "omission");
         let duplications = counted(u64::from(*duplications), "duplication");
         let scope = format!("with {omissions} and {duplications}");
-        rows.push(Row::new("faults", describe_comparison(compared, "no other outputs", &scope)));
+        rows.push(LabeledRow::new("faults", describe_comparison(compared, "no other outputs", &scope)));
     }
-    rows.push(Row::new(
+    rows.push(LabeledRow::new(
         "restarts",
         "not covered: a node that restarts may lose what others have dropped",
     ));
     rows
 }
 
-fn describe_storage(before: &Stored, after: &Stored) -> String {
+fn describe_storage(before: &StorageUse, after: &StorageUse) -> String {
     let sampled = if before.is_exact && after.is_exact { "" } else { " (in some simulated runs)" };
     let peak = format!("at most {} in any state ({} before)", after.peak, before.peak);
     format!(
@@ -287,13 +287,13 @@ fn describe_storage(before: &Stored, after: &Stored) -> String {
 
 fn describe_comparison(compared: &OutcomeComparison, success: &str, scope: &str) -> String {
     match &compared.comparison {
-        Comparison::Same => {
+        OutcomeComparison::Same => {
             format!("{success} {scope} ({})", counted(compared.models as u64, "ultimate model"))
         }
-        Comparison::Open(bound) => {
+        OutcomeComparison::Open(bound) => {
             format!("{scope}: no answer, because {}", advice::meaning(*bound))
         }
-        Comparison::Different(_) => format!("other outputs {scope}"),
+        OutcomeComparison::Different(_) => format!("other outputs {scope}"),
     }
 }
 

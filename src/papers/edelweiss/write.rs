@@ -6,22 +6,22 @@
 use crate::clause::{Column, TextAtom, TextClause, TextLiteral, fresh_variable};
 use crate::items::{NewRule, commented, replace_item};
 use crate::receipts::Acknowledged;
-use crate::relations::Relations;
+use crate::relations::RelationTable;
 use crate::select::{Auxiliary, ReclaimPlan};
-use crate::uses::{Mutation, Use};
+use crate::uses::{ReclaimMutation, EntryUse};
 use dedalus::plant_bug;
 use dedalus::program::RuleKind;
 use dedalus::syntax::ast::{Comment, Declaration, Item, ItemKind, Spacing};
 use itertools::Itertools;
 use std::collections::{BTreeMap, BTreeSet};
-use watershed::rewrite::names::Names;
+use watershed::rewrite::names::UsedNames;
 
 /// Applies a plan to a program.
 pub struct LogRewriter<'a> {
-    relations: &'a Relations,
+    relations: &'a RelationTable,
     plan: &'a ReclaimPlan,
-    names: &'a Names,
-    mutation: Option<Mutation>,
+    names: &'a UsedNames,
+    mutation: Option<ReclaimMutation>,
     /// The message relations `m` that travel as `m_from`, with their sender, so that the receiver
     /// can acknowledge or refuse them.
     wrapped: BTreeSet<&'a str>,
@@ -30,16 +30,16 @@ pub struct LogRewriter<'a> {
 impl<'a> LogRewriter<'a> {
     /// Prepares a rewrite. `names` are the names that the program uses.
     pub fn new(
-        relations: &'a Relations,
+        relations: &'a RelationTable,
         plan: &'a ReclaimPlan,
-        names: &'a Names,
-        mutation: Option<Mutation>,
+        names: &'a UsedNames,
+        mutation: Option<ReclaimMutation>,
     ) -> Self {
         let mut wrapped = BTreeSet::new();
         for (index, clause) in relations.clauses().enumerate() {
             let head = clause.head.relation.as_str();
             let needs_wrapping =
-                plan.acknowledged.contains_key(&index) || plan.guarded.contains(head);
+                plan.acknowledged.contains_key(&index) || plan.refusing.contains(head);
             if clause.kind == RuleKind::Async && needs_wrapping {
                 wrapped.insert(head);
             }
@@ -82,9 +82,9 @@ impl<'a> LogRewriter<'a> {
     }
 
     fn refuses(&self, log: &str) -> bool {
-        plant_bug!(self.mutation, Mutation::Returns, return false);
-        plant_bug!(self.mutation, Mutation::Key, return false);
-        self.plan.guarded.contains(log)
+        plant_bug!(self.mutation, ReclaimMutation::Returns, return false);
+        plant_bug!(self.mutation, ReclaimMutation::IgnoreKeys, return false);
+        self.plan.refusing.contains(log)
     }
 
     /// Returns the rules that replace a rule, or `None` if it stays as it is.
@@ -97,7 +97,7 @@ impl<'a> LogRewriter<'a> {
         if is_carrier && let Some(uses) = self.plan.freed.get(&head) {
             let mut rules =
                 commented(self.explain_dropping(&head, uses), self.persistence_rules(rule, uses));
-            if self.plan.guarded.contains(&head) {
+            if self.plan.refusing.contains(&head) {
                 rules.extend(self.seen_rules(&head));
             }
             return Some(rules);
@@ -122,7 +122,7 @@ impl<'a> LogRewriter<'a> {
     }
 
     /// Returns the rules that carry the entries of a log on while they are needed.
-    fn persistence_rules(&self, mut carrier: TextClause, uses: &[Use]) -> Vec<TextClause> {
+    fn persistence_rules(&self, mut carrier: TextClause, uses: &[EntryUse]) -> Vec<TextClause> {
         let Some(first_use) = uses.first() else { return Vec::new() };
         adopt_variable_names(&mut carrier, &first_use.entry);
 
@@ -141,7 +141,7 @@ impl<'a> LogRewriter<'a> {
         // log(X)@next :- log(X), log_needed(X);
         let needed = Auxiliary::Needed.name(&carrier.head.relation, self.names);
         let mut rules = Vec::new();
-        for Use { entry, condition, .. } in uses {
+        for EntryUse { entry, condition, .. } in uses {
             let mut rule = TextClause::copying(
                 entry.with_relation(&needed),
                 RuleKind::Deductive,
@@ -156,7 +156,7 @@ impl<'a> LogRewriter<'a> {
     }
 
     /// Returns a sentence that says when the entries of a log are dropped.
-    fn explain_dropping(&self, log: &str, uses: &[Use]) -> String {
+    fn explain_dropping(&self, log: &str, uses: &[EntryUse]) -> String {
         let mut meanings = BTreeMap::new();
         for log in self.plan.freed.keys() {
             meanings.insert(
@@ -350,7 +350,7 @@ fn adopt_variable_names(carrier: &mut TextClause, entry: &TextAtom) {
 
 /// Returns whether a use fits into the persistence rule: it applies to every entry, and only
 /// negates atoms over the variables of the entry.
-fn can_inline(Use { entry, condition, .. }: &Use) -> bool {
+fn can_inline(EntryUse { entry, condition, .. }: &EntryUse) -> bool {
     let is_about_entry = |atom: &TextAtom| {
         !atom.is_computed() && atom.variables().all(|name| entry.variables().contains(name))
     };

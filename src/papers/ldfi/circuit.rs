@@ -16,7 +16,7 @@
 //! hold. With this three-valued evaluation, the search checks that a set of switches really
 //! determines a gate.
 
-use dedalus::program::rule::{AggregateFunction, Behavior};
+use dedalus::program::rule::{AggregateFunction, AggregateBehavior};
 use dedalus::program::{NodeId, Value};
 use semantics::eval::scalar;
 use semantics::rounds::specification::{Crash, FaultSet, Omission};
@@ -67,18 +67,17 @@ impl Switch {
 
 /// A gate or its negation. The lowest bit is set for a negation, and the others are the gate.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
-// RENAME: GateLiteral
-pub struct Literal(u32);
+pub struct GateLiteral(u32);
 
-impl Literal {
+impl GateLiteral {
     /// Creates the literal that is true if the gate holds.
     pub fn positive(gate: GateId) -> Self {
-        Literal(gate << 1)
+        GateLiteral(gate << 1)
     }
 
     /// Creates the literal that is true if the gate does not hold.
     pub fn negative(gate: GateId) -> Self {
-        Literal(gate << 1 | 1)
+        GateLiteral(gate << 1 | 1)
     }
 
     /// Returns the gate of the literal.
@@ -93,11 +92,11 @@ impl Literal {
 
     /// Returns the literal of another gate with the same sign.
     fn with_gate(self, gate: GateId) -> Self {
-        if self.is_negative() { Literal::negative(gate) } else { Literal::positive(gate) }
+        if self.is_negative() { GateLiteral::negative(gate) } else { GateLiteral::positive(gate) }
     }
 
     /// Returns the bounds of the literal, given those of each gate.
-    pub(crate) fn bounds(self, known: &[Bounds]) -> Bounds {
+    pub(crate) fn bounds(self, known: &[TruthBounds]) -> TruthBounds {
         let bounds = known[self.gate() as usize];
         if self.is_negative() { bounds.negated() } else { bounds }
     }
@@ -105,37 +104,36 @@ impl Literal {
 
 /// The function that a gate computes.
 #[derive(Debug, Clone, PartialEq)]
-// RENAME: CircuitGate
-pub enum Gate {
+pub enum CircuitGate {
     /// An input of the circuit.
     Switch(Switch),
     /// Holds if all literals of at least one rule are true.
-    Rules(Vec<Vec<Literal>>),
+    Rules(Vec<Vec<GateLiteral>>),
     /// Holds if each aggregate of one group has the given value. Does not hold for an empty group.
-    Row(Vec<Aggregated>),
+    Row(Vec<AggregateCondition>),
 }
 
-impl Gate {
+impl CircuitGate {
     /// Iterates over the gates that this one reads, possibly with repetitions.
     pub(crate) fn inputs(&self) -> impl Iterator<Item = GateId> + '_ {
-        let (rules, row): (&[Vec<Literal>], &[Aggregated]) = match self {
-            Gate::Switch(_) => (&[], &[]),
-            Gate::Rules(rules) => (rules, &[]),
-            Gate::Row(row) => (&[], row),
+        let (rules, row): (&[Vec<GateLiteral>], &[AggregateCondition]) = match self {
+            CircuitGate::Switch(_) => (&[], &[]),
+            CircuitGate::Rules(rules) => (rules, &[]),
+            CircuitGate::Row(row) => (&[], row),
         };
         let rule_inputs = rules.iter().flatten().map(|literal| literal.gate());
-        rule_inputs.chain(row.iter().flat_map(Aggregated::gates))
+        rule_inputs.chain(row.iter().flat_map(AggregateCondition::gates))
     }
 
     fn renumber_inputs(&mut self, new_id: impl Fn(GateId) -> GateId) {
         match self {
-            Gate::Switch(_) => {}
-            Gate::Rules(rules) => {
+            CircuitGate::Switch(_) => {}
+            CircuitGate::Rules(rules) => {
                 for literal in rules.iter_mut().flatten() {
                     *literal = literal.with_gate(new_id(literal.gate()));
                 }
             }
-            Gate::Row(row) => {
+            CircuitGate::Row(row) => {
                 for (_, gate) in row.iter_mut().flat_map(|aggregate| &mut aggregate.members) {
                     *gate = new_id(*gate);
                 }
@@ -147,8 +145,7 @@ impl Gate {
 /// The condition that an aggregate over the members of a group has a given value, such as "the
 /// count of votes is 2".
 #[derive(Debug, Clone, PartialEq)]
-// RENAME: AggregateCondition
-pub struct Aggregated {
+pub struct AggregateCondition {
     /// The aggregate function.
     pub function: AggregateFunction,
     /// The value, or `None` if the aggregate fails with a runtime error.
@@ -160,8 +157,7 @@ pub struct Aggregated {
 
 /// Partial knowledge about the value of a gate.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-// RENAME: TruthBounds
-pub struct Bounds {
+pub struct TruthBounds {
     /// Whether the gate holds for all values of the unknown switches.
     pub certain: bool,
     /// Whether the gate may hold for some values of the unknown switches. This is an
@@ -169,27 +165,26 @@ pub struct Bounds {
     pub possible: bool,
 }
 
-impl Bounds {
+impl TruthBounds {
     /// Creates the bounds of a known value.
     pub fn known(holds: bool) -> Self {
-        Bounds { certain: holds, possible: holds }
+        TruthBounds { certain: holds, possible: holds }
     }
 
     /// The bounds of a gate about which nothing is known.
-    // RENAME: UNKNOWN
-    pub const OPEN: Bounds = Bounds { certain: false, possible: true };
+    pub const UNKNOWN: TruthBounds = TruthBounds { certain: false, possible: true };
 
     /// Returns the bounds of the negation.
     #[must_use]
     pub fn negated(self) -> Self {
-        Bounds { certain: !self.possible, possible: !self.certain }
+        TruthBounds { certain: !self.possible, possible: !self.certain }
     }
 }
 
 /// A circuit, with its gates in an order in which they can be evaluated.
 #[derive(Debug, Clone, Default)]
 pub struct Circuit {
-    gates: Vec<Gate>,
+    gates: Vec<CircuitGate>,
     /// The cycles: disjoint ranges of gates that must be evaluated together, in order.
     cycles: Vec<Range<GateId>>,
 }
@@ -206,21 +201,20 @@ impl Circuit {
     }
 
     /// Returns the function of a gate.
-    pub fn gate(&self, gate: GateId) -> &Gate {
+    pub fn gate(&self, gate: GateId) -> &CircuitGate {
         &self.gates[gate as usize]
     }
 
     /// Iterates over all switches with their gates.
     pub fn switches(&self) -> impl Iterator<Item = (GateId, Switch)> + '_ {
         (0..).zip(&self.gates).filter_map(|(id, gate)| {
-            if let Gate::Switch(switch) = gate { Some((id, *switch)) } else { None }
+            if let CircuitGate::Switch(switch) = gate { Some((id, *switch)) } else { None }
         })
     }
 
     /// Iterates over single gates and cycles in order of evaluation. The second value says whether
     /// the range is a cycle.
-    // RENAME: components
-    pub fn parts(&self) -> impl Iterator<Item = (Range<GateId>, bool)> + '_ {
+    pub fn components(&self) -> impl Iterator<Item = (Range<GateId>, bool)> + '_ {
         let mut cycles = self.cycles.iter().peekable();
         let mut next = 0;
         std::iter::from_fn(move || {
@@ -247,7 +241,7 @@ impl Circuit {
         }
 
         let mut order: Vec<Vec<GateId>> = Vec::new();
-        for (component, _) in self.parts() {
+        for (component, _) in self.components() {
             let kept: Vec<GateId> = component.filter(|&gate| needed[gate as usize]).collect();
             if !kept.is_empty() {
                 order.push(kept);
@@ -259,7 +253,7 @@ impl Circuit {
     /// Creates a circuit from some gates in the given order, where the gates of a cycle form one
     /// group. Also returns the new number of each gate.
     pub(crate) fn in_order(
-        gates: &[Gate],
+        gates: &[CircuitGate],
         order: &[Vec<GateId>],
     ) -> (Circuit, Vec<Option<GateId>>) {
         let mut new_ids = vec![None; gates.len()];
@@ -288,21 +282,21 @@ impl Circuit {
     /// Returns whether each gate holds for a fault set. The time is linear in the size of the
     /// circuit, multiplied by the depth of its cycles.
     pub fn evaluate(&self, faults: &FaultSet) -> Vec<bool> {
-        let bounds = self.bounds(&|_, switch| Bounds::known(switch.is_on(faults)));
+        let bounds = self.bounds(&|_, switch| TruthBounds::known(switch.is_on(faults)));
         bounds.into_iter().map(|bounds| bounds.certain).collect()
     }
 
     /// Returns the bounds of each gate, given bounds of the switches.
-    pub fn bounds(&self, switches: &dyn Fn(GateId, Switch) -> Bounds) -> Vec<Bounds> {
-        let mut known = vec![Bounds::known(false); self.gates.len()];
-        for (component, is_cycle) in self.parts() {
+    pub fn bounds(&self, switches: &dyn Fn(GateId, Switch) -> TruthBounds) -> Vec<TruthBounds> {
+        let mut known = vec![TruthBounds::known(false); self.gates.len()];
+        for (component, is_cycle) in self.components() {
             loop {
                 let mut changed = false;
                 for gate in component.clone() {
                     let bounds = match &self.gates[gate as usize] {
-                        Gate::Switch(switch) => switches(gate, *switch),
-                        Gate::Rules(rules) => rules_bounds(rules, &known),
-                        Gate::Row(row) => row_bounds(row, &known),
+                        CircuitGate::Switch(switch) => switches(gate, *switch),
+                        CircuitGate::Rules(rules) => rules_bounds(rules, &known),
+                        CircuitGate::Row(row) => row_bounds(row, &known),
                     };
                     if known[gate as usize] != bounds {
                         known[gate as usize] = bounds;
@@ -320,10 +314,10 @@ impl Circuit {
 
 /// Returns the bounds of a disjunction of rules. On a cycle, both bounds grow from false to the
 /// least fixpoint, because negated gates come before the cycle.
-pub fn rules_bounds(rules: &[Vec<Literal>], known: &[Bounds]) -> Bounds {
-    let mut any = Bounds::known(false);
+pub fn rules_bounds(rules: &[Vec<GateLiteral>], known: &[TruthBounds]) -> TruthBounds {
+    let mut any = TruthBounds::known(false);
     for rule in rules {
-        let mut all = Bounds::known(true);
+        let mut all = TruthBounds::known(true);
         for &literal in rule {
             let bounds = literal.bounds(known);
             all.certain &= bounds.certain;
@@ -342,8 +336,8 @@ pub fn rules_bounds(rules: &[Vec<Literal>], known: &[Bounds]) -> Bounds {
 }
 
 /// Returns the bounds of a row of aggregates.
-pub fn row_bounds(row: &[Aggregated], known: &[Bounds]) -> Bounds {
-    let mut all = Bounds::known(true);
+pub fn row_bounds(row: &[AggregateCondition], known: &[TruthBounds]) -> TruthBounds {
+    let mut all = TruthBounds::known(true);
     for aggregated in row {
         let bounds = aggregated.bounds(known);
         all.certain &= bounds.certain;
@@ -352,7 +346,7 @@ pub fn row_bounds(row: &[Aggregated], known: &[Bounds]) -> Bounds {
     all
 }
 
-impl Aggregated {
+impl AggregateCondition {
     /// Iterates over the gates of all members.
     pub(crate) fn gates(&self) -> impl Iterator<Item = GateId> + '_ {
         self.members.iter().map(|&(_, gate)| gate)
@@ -378,11 +372,11 @@ impl Aggregated {
         self.members.iter().filter(move |&&(_, gate)| is_selected(gate)).map(|&(value, _)| value)
     }
 
-    fn bounds(&self, known: &[Bounds]) -> Bounds {
+    fn bounds(&self, known: &[TruthBounds]) -> TruthBounds {
         let certain = || self.values_where(|gate| known[gate as usize].certain);
         let possible = || self.values_where(|gate| known[gate as usize].possible);
         if possible().next().is_none() {
-            return Bounds::known(false);
+            return TruthBounds::known(false);
         }
 
         let is_decided =
@@ -393,32 +387,32 @@ impl Aggregated {
                 Ok(result) => result.is_some() && result == self.value,
                 Err(_) => self.value.is_none(),
             };
-            return Bounds::known(has_value);
+            return TruthBounds::known(has_value);
         }
 
-        let Some(value) = self.value else { return Bounds::OPEN };
+        let Some(value) = self.value else { return TruthBounds::UNKNOWN };
         match self.function.behavior() {
-            Behavior::Count => {
-                let Some(wanted) = value.integer() else { return Bounds::known(false) };
+            AggregateBehavior::Count => {
+                let Some(wanted) = value.integer() else { return TruthBounds::known(false) };
                 let least = certain().count() as i64;
                 let most = possible().count() as i64;
-                Bounds {
+                TruthBounds {
                     certain: least == wanted && most == wanted,
                     possible: (least..=most).contains(&wanted) && wanted > 0,
                 }
             }
-            Behavior::Best(better) => {
+            AggregateBehavior::Best(better) => {
                 // The result lies between the best possible member and the best certain member.
                 let best = |a: Value, b: Value| if b.cmp(&a) == better { b } else { a };
                 let best_possible = possible().reduce(best);
                 let best_certain = certain().reduce(best);
                 let is_beaten = best_certain.is_some_and(|member| member.cmp(&value) == better);
-                Bounds {
+                TruthBounds {
                     certain: best_possible == Some(value) && best_certain == Some(value),
                     possible: !is_beaten && possible().any(|member| member == value),
                 }
             }
-            Behavior::Arithmetic => Bounds::OPEN,
+            AggregateBehavior::Arithmetic => TruthBounds::UNKNOWN,
         }
     }
 }

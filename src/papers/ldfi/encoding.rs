@@ -9,10 +9,10 @@
 //! the clauses allow a fault set, it is simulated like any other hypothesis, and its lineage
 //! excludes it.
 
-use crate::circuit::{Aggregated, Circuit, Gate, GateId, Literal};
+use crate::circuit::{AggregateCondition, Circuit, CircuitGate, GateId, GateLiteral};
 use crate::sat::{SatLiteral, SatSolver};
 use dedalus::program::Value;
-use dedalus::program::rule::Behavior;
+use dedalus::program::rule::AggregateBehavior;
 use std::cmp::Ordering;
 use std::collections::BTreeMap;
 
@@ -52,17 +52,17 @@ impl Encoder<'_> {
     }
 
     /// Makes `output` equivalent to the function of a gate.
-    fn define_gate(&mut self, output: SatLiteral, gate: &Gate) {
+    fn define_gate(&mut self, output: SatLiteral, gate: &CircuitGate) {
         match gate {
-            Gate::Switch(_) => {}
-            Gate::Rules(rules) => {
+            CircuitGate::Switch(_) => {}
+            CircuitGate::Rules(rules) => {
                 let bodies: Vec<_> = rules.iter().map(|body| self.encode_body(body)).collect();
                 for &body in &bodies {
                     self.sat.add_clause([!body, output]);
                 }
                 self.sat.add_clause(std::iter::once(!output).chain(bodies));
             }
-            Gate::Row(row) => {
+            CircuitGate::Row(row) => {
                 let aggregates: Vec<_> =
                     row.iter().map(|aggregate| self.encode_aggregate(aggregate)).collect();
                 let row = self.encode_conjunction(&aggregates);
@@ -72,7 +72,7 @@ impl Encoder<'_> {
         }
     }
 
-    fn encode_body(&mut self, body: &[Literal]) -> SatLiteral {
+    fn encode_body(&mut self, body: &[GateLiteral]) -> SatLiteral {
         let mut conjuncts = Vec::with_capacity(body.len());
         for literal in body {
             let holds = self.literal(literal.gate());
@@ -96,16 +96,16 @@ impl Encoder<'_> {
 
     /// Returns a literal that says whether an aggregate has its value. For arithmetic functions, it
     /// only implies that the group is not empty.
-    fn encode_aggregate(&mut self, aggregate: &Aggregated) -> SatLiteral {
+    fn encode_aggregate(&mut self, aggregate: &AggregateCondition) -> SatLiteral {
         let members = self.literals(aggregate.gates());
         let output = self.sat.new_variable();
         self.sat.add_clause(members.iter().copied().chain([!output]));
 
         match (aggregate.function.behavior(), aggregate.value) {
-            (Behavior::Count, Some(Value::Int(count))) => {
+            (AggregateBehavior::Count, Some(Value::Int(count))) => {
                 self.define_count(output, &members, count)
             }
-            (Behavior::Best(better), Some(value)) => {
+            (AggregateBehavior::Best(better), Some(value)) => {
                 let equal = self.literals(aggregate.gates_comparing(Ordering::Equal, value));
                 let better = self.literals(aggregate.gates_comparing(better, value));
                 self.define_extremum(output, &equal, &better);

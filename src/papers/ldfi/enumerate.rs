@@ -14,11 +14,11 @@
 //! which messages its round sends. So M without this omission has the same run, and is bad, too.
 //! This contradicts that M is minimal. So each step to M is taken, and no set on the way is bad.
 
-use crate::search::Failure;
+use crate::search::FailedRun;
 use dedalus::program::NodeId;
 use semantics::budget::{Bound, Budget};
-use semantics::rounds::specification::{Crash, Fault, FaultSet, Omission, Specification};
-use semantics::rounds::{Run, RunError};
+use semantics::rounds::specification::{Crash, RoundFault, FaultSet, Omission, Specification};
+use semantics::rounds::{SynchronousRun, RoundError};
 use std::collections::BTreeSet;
 
 /// The result of the enumeration.
@@ -43,10 +43,10 @@ pub fn minimal_bad_sets(
     specification: &Specification,
     nodes: usize,
     max_sets: usize,
-    run: &dyn Fn(&FaultSet) -> Result<Run, RunError>,
-    is_bad: &dyn Fn(&Run) -> bool,
+    run: &dyn Fn(&FaultSet) -> Result<SynchronousRun, RoundError>,
+    is_bad: &dyn Fn(&SynchronousRun) -> bool,
     budget: &Budget,
-) -> Result<Enumeration, Failure> {
+) -> Result<Enumeration, FailedRun> {
     let mut result = Enumeration { bad_sets: Vec::new(), runs: 0, bound: None };
     // Breadth first: all fault sets of a level have the same size.
     let mut level = vec![FaultSet::none()];
@@ -68,7 +68,7 @@ pub fn minimal_bad_sets(
             result.runs += 1;
             let simulated = match run(&faults) {
                 Ok(run) => run,
-                Err(error) => return Err(Failure { faults, error }),
+                Err(error) => return Err(FailedRun { faults, error }),
             };
             if is_bad(&simulated) {
                 result.bad_sets.push(faults);
@@ -93,8 +93,8 @@ fn possible_extensions(
     specification: &Specification,
     nodes: usize,
     faults: &FaultSet,
-    run: &Run,
-) -> Vec<Fault> {
+    run: &SynchronousRun,
+) -> Vec<RoundFault> {
     let last_omission = faults.omissions().last();
     let mut extensions = Vec::new();
     if last_omission.is_none() && faults.crashes().count() < specification.crashes {
@@ -102,7 +102,7 @@ fn possible_extensions(
         let first_node = faults.crashes().map(|crash| crash.node.0 + 1).max().unwrap_or(0);
         for node in (first_node..nodes as u32).map(NodeId) {
             extensions
-                .extend((1..specification.eot).map(|time| Fault::Crash(Crash { time, node })));
+                .extend((1..specification.eot).map(|time| RoundFault::Crash(Crash { time, node })));
         }
     }
 
@@ -112,7 +112,7 @@ fn possible_extensions(
             delivered.map(|sent| Omission { time, from: sent.from, to: sent.to }).collect();
         for omission in omissions {
             if last_omission.is_none_or(|last| omission > last) {
-                extensions.push(Fault::Omission(omission));
+                extensions.push(RoundFault::Omission(omission));
             }
         }
     }

@@ -17,7 +17,7 @@ use crate::encoding::{Counting, encode, sequential_counter};
 use crate::sat::{SatLiteral, SatSolver};
 use dedalus::program::NodeId;
 use semantics::budget::{Bound, Budget};
-use semantics::rounds::specification::{Crash, Fault, FaultSet, Specification};
+use semantics::rounds::specification::{Crash, RoundFault, FaultSet, Specification};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The fault sets that are not excluded yet.
@@ -25,7 +25,7 @@ use std::collections::{BTreeMap, BTreeSet};
 pub struct Hypotheses {
     sat: SatSolver,
     /// For each fault, the literal that says whether it happens.
-    faults: BTreeMap<Fault, SatLiteral>,
+    faults: BTreeMap<RoundFault, SatLiteral>,
     /// For the gate of each switch, the literal that says whether it is on.
     switches: BTreeMap<GateId, SatLiteral>,
     /// For each goal, the literal that says whether it is missed.
@@ -126,7 +126,7 @@ impl Hypotheses {
     /// # Errors
     /// Returns the limit that was reached.
     pub fn proper_subset(&mut self, whole: &FaultSet) -> Result<Option<FaultSet>, Bound> {
-        let members: BTreeSet<Fault> = whole.iter().collect();
+        let members: BTreeSet<RoundFault> = whole.iter().collect();
         // The solver cannot delete clauses, so an activation literal confines ours to this query.
         let active = self.sat.new_variable();
         let mut drops_a_member = vec![!active];
@@ -168,7 +168,7 @@ impl Hypotheses {
 
 /// The variables of the faults that can affect a circuit.
 struct FaultVariables {
-    faults: BTreeMap<Fault, SatLiteral>,
+    faults: BTreeMap<RoundFault, SatLiteral>,
     /// For a node and a round, whether the node crashes in that round or earlier.
     crashed: BTreeMap<Crash, SatLiteral>,
 }
@@ -183,7 +183,7 @@ impl FaultVariables {
             let last_round = last_rounds.entry(switch.node()).or_insert(0);
             *last_round = switch.round().max(*last_round);
             if let Switch::Lost(omission) = switch {
-                faults.entry(Fault::Omission(omission)).or_insert_with(|| sat.new_variable());
+                faults.entry(RoundFault::Omission(omission)).or_insert_with(|| sat.new_variable());
             }
         }
 
@@ -192,7 +192,7 @@ impl FaultVariables {
             for (node, last_round) in last_rounds {
                 for time in 1..=last_round.min(specification.eot - 1) {
                     let crash = Crash { time, node };
-                    faults.insert(Fault::Crash(crash), sat.new_variable());
+                    faults.insert(RoundFault::Crash(crash), sat.new_variable());
                     crashes.push(crash);
                 }
             }
@@ -221,7 +221,7 @@ impl FaultVariables {
         let mut before: Option<SatLiteral> = None;
         for &crash in crashes {
             // so_far ↔ before ∨ now, and ¬(before ∧ now)
-            let now = self.faults[&Fault::Crash(crash)];
+            let now = self.faults[&RoundFault::Crash(crash)];
             let so_far = sat.new_variable();
             sat.add_clause([!now, so_far]);
             if let Some(before) = before {
@@ -240,9 +240,9 @@ impl FaultVariables {
     fn encode_switch(&self, switch: Switch, sat: &mut SatSolver) -> SatLiteral {
         match switch {
             Switch::Crashed(crash) => self.crashed[&crash],
-            Switch::Crashes(crash) => self.faults[&Fault::Crash(crash)],
+            Switch::Crashes(crash) => self.faults[&RoundFault::Crash(crash)],
             Switch::Lost(omission) => {
-                let omitted = self.faults[&Fault::Omission(omission)];
+                let omitted = self.faults[&RoundFault::Omission(omission)];
                 let sender_crash = Crash { time: omission.time, node: omission.from };
                 let Some(&crashed) = self.crashed.get(&sender_crash) else { return omitted };
                 let lost = sat.new_variable();

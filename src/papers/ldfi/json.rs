@@ -5,7 +5,7 @@ pub mod why;
 use crate::json::why::WhyObject;
 use crate::judge::Tuple;
 use crate::keywords::{BadRun, CrashKind, FaultsVerdict, StageVerdict};
-use crate::{Answer, Counterexample, Question, Sweep};
+use crate::{FaultsAnswer, FaultCounterexample, FaultsQuestion, Sweep};
 use dedalus::program::{Fact, Program, RelationId};
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -123,8 +123,8 @@ impl FaultsObject {
     pub fn new(
         program: &Program,
         files: Vec<String>,
-        question: &Question,
-        answer: &Answer,
+        question: &FaultsQuestion,
+        answer: &FaultsAnswer,
         diagnostics: Vec<DiagnosticObject>,
         statistics: Statistics,
     ) -> Self {
@@ -150,16 +150,16 @@ impl FaultsObject {
                 crash: specification.crash_mode.into(),
                 verdict: question.rule.into(),
             },
-            runs: answer.effort.runs,
+            runs: answer.statistics.runs,
             counterexample: counterexamples.first().cloned(),
             diagnostics,
-            statistics: Statistics { solver_calls: answer.effort.solver_calls, ..statistics },
+            statistics: Statistics { solver_calls: answer.statistics.solver_calls, ..statistics },
             counterexamples,
             complete: answer.complete,
-            pre: show_tuples(program, answer.judgement.pre, answer.judgement.promised()),
-            post: show_tuples(program, answer.judgement.post, answer.judgement.fulfilled()),
-            lessons: answer.effort.lessons,
-            gates: answer.effort.gates,
+            pre: show_tuples(program, answer.criteria.pre, answer.criteria.failure_free_pre()),
+            post: show_tuples(program, answer.criteria.post, answer.criteria.failure_free_post()),
+            lessons: answer.statistics.learned_clauses,
+            gates: answer.statistics.gates,
             sweep: None,
             why: None,
         }
@@ -183,7 +183,7 @@ impl FaultsObject {
 }
 
 impl CounterexampleObject {
-    fn new(program: &Program, answer: &Answer, counterexample: &Counterexample) -> Self {
+    fn new(program: &Program, answer: &FaultsAnswer, counterexample: &FaultCounterexample) -> Self {
         let faults = &counterexample.faults;
         let name = |node| program.show_node(node);
         let omissions = faults
@@ -198,7 +198,7 @@ impl CounterexampleObject {
             .crashes()
             .map(|crash| CrashObject { node: name(crash.node), time: crash.time })
             .collect();
-        let lost = show_tuples(program, answer.judgement.post, &counterexample.lost);
+        let lost = show_tuples(program, answer.criteria.post, &counterexample.lost);
         CounterexampleObject { omissions, crashes, lost }
     }
 }

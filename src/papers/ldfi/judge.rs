@@ -2,7 +2,7 @@
 //! in `post` after the last round.
 
 use dedalus::program::{Program, RelationId, Value};
-use semantics::rounds::Run;
+use semantics::rounds::SynchronousRun;
 use std::collections::BTreeSet;
 
 /// A tuple of `pre` or `post`, including its location.
@@ -31,8 +31,7 @@ impl VerdictRule {
 
 /// The criteria by which the runs of a program are judged.
 #[derive(Debug, Clone)]
-// RENAME: RunCriteria
-pub struct Judgement {
+pub struct RunCriteria {
     /// The relation `pre`, if there is one.
     pub pre: Option<RelationId>,
     /// The relation `post`, if there is one.
@@ -42,12 +41,12 @@ pub struct Judgement {
     failure_free_post: BTreeSet<Tuple>,
 }
 
-impl Judgement {
+impl RunCriteria {
     /// Creates the criteria from a rule and the failure-free run.
-    pub fn new(program: &Program, rule: VerdictRule, failure_free: &Run) -> Self {
+    pub fn new(program: &Program, rule: VerdictRule, failure_free: &SynchronousRun) -> Self {
         let pre = program.relation_named("pre");
         let post = program.relation_named("post");
-        Judgement {
+        RunCriteria {
             pre,
             post,
             rule,
@@ -57,18 +56,16 @@ impl Judgement {
     }
 
     /// Returns the tuples of `pre` that are missing in `post`. The run is bad if there are any.
-    // RENAME: missing_tuples
-    pub fn lost(&self, run: &Run) -> BTreeSet<Tuple> {
+    pub fn missing_tuples(&self, run: &SynchronousRun) -> BTreeSet<Tuple> {
         let post = run.tuples(self.post);
         run.tuples(self.pre)
             .into_iter()
-            .filter(|tuple| self.concerns(tuple) && !post.contains(tuple))
+            .filter(|tuple| self.is_checked(tuple) && !post.contains(tuple))
             .collect()
     }
 
     /// Returns whether a run can be bad because this tuple is missing in `post`.
-    // RENAME: is_checked
-    pub fn concerns(&self, tuple: &Tuple) -> bool {
+    pub fn is_checked(&self, tuple: &Tuple) -> bool {
         self.rule == VerdictRule::Invariant || self.failure_free_post.contains(tuple)
     }
 
@@ -79,14 +76,12 @@ impl Judgement {
     }
 
     /// Returns the tuples of `pre` in the failure-free run.
-    // RENAME: failure_free_pre
-    pub fn promised(&self) -> &BTreeSet<Tuple> {
+    pub fn failure_free_pre(&self) -> &BTreeSet<Tuple> {
         &self.failure_free_pre
     }
 
     /// Returns the tuples of `post` in the failure-free run.
-    // RENAME: failure_free_post
-    pub fn fulfilled(&self) -> &BTreeSet<Tuple> {
+    pub fn failure_free_post(&self) -> &BTreeSet<Tuple> {
         &self.failure_free_post
     }
 }

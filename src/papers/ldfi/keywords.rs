@@ -3,7 +3,7 @@
 
 watershed::keywords! {
     /// The verdict of `faults`.
-    FaultsVerdict from crate::Verdict {
+    FaultsVerdict from crate::LdfiVerdict {
         Counterexample = "counterexample",
         Certified = "certified",
         Vacuous = "vacuous",
@@ -56,5 +56,5 @@ watershed::keywords! {
 }
 
 watershed::convert!(
-    crate::Verdict => StageVerdict { Counterexample, Certified, Vacuous, Inconclusive }
+    crate::LdfiVerdict => StageVerdict { Counterexample, Certified, Vacuous, Inconclusive }
 );

@@ -31,10 +31,10 @@ pub mod unroll;
 pub mod view;
 pub mod why;
 
-pub use judge::{Judgement, VerdictRule};
+pub use judge::{RunCriteria, VerdictRule};
 pub use search::{
-    Answer, Counterexample, Failure, MAX_LINEAGE_RUNS, Question, Verdict, investigate,
+    FaultsAnswer, FaultCounterexample, FailedRun, MAX_LINEAGE_RUNS, FaultsQuestion, LdfiVerdict, investigate,
 };
 pub use semantics::rounds::specification::{Crash, CrashMode, FaultSet, Omission, Specification};
-pub use semantics::rounds::{Run, RunError, run};
+pub use semantics::rounds::{SynchronousRun, RoundError, run};
 pub use sweep::{Sweep, sweep};

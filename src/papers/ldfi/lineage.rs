@@ -18,9 +18,9 @@
 //! them. The gates that do not hold are an unfounded set. A rule that needs another gate of this
 //! set fails because that gate does not hold. All gates of the set share one support.
 
-use crate::circuit::{Aggregated, Circuit, Gate, GateId, Literal};
+use crate::circuit::{AggregateCondition, Circuit, CircuitGate, GateId, GateLiteral};
 use dedalus::program::Value;
-use dedalus::program::rule::Behavior;
+use dedalus::program::rule::AggregateBehavior;
 use semantics::eval::scalar;
 use std::cmp::Ordering;
 use std::ops::Range;
@@ -54,26 +54,26 @@ impl<'c> Lineage<'c> {
             Lineage { circuit, values, switches, words, bits: vec![0; words * circuit.len()] };
 
         let mut next_switch = 0;
-        for (component, is_cycle) in circuit.parts() {
+        for (component, is_cycle) in circuit.components() {
             if is_cycle {
                 supports.compute_cycle(component);
                 continue;
             }
             let gate = component.start;
             let bits = match circuit.gate(gate) {
-                Gate::Switch(_) => {
+                CircuitGate::Switch(_) => {
                     let mut bits = supports.empty();
                     bits[next_switch / WORD_BITS] |= 1 << (next_switch % WORD_BITS);
                     next_switch += 1;
                     bits
                 }
-                Gate::Rules(rules) if values[gate as usize] => {
+                CircuitGate::Rules(rules) if values[gate as usize] => {
                     supports.derivation_support(rules, &|_| true).unwrap_or_default()
                 }
-                Gate::Rules(rules) => {
+                CircuitGate::Rules(rules) => {
                     supports.absence_support(gate..gate + 1, rules, supports.empty())
                 }
-                Gate::Row(row) => supports.row_support(row, values[gate as usize]),
+                CircuitGate::Row(row) => supports.row_support(row, values[gate as usize]),
             };
             supports.set(gate, &bits);
         }
@@ -100,7 +100,7 @@ impl<'c> Lineage<'c> {
         self.bits[gate as usize * words..][..words].copy_from_slice(bits);
     }
 
-    fn holds(&self, literal: Literal) -> bool {
+    fn holds(&self, literal: GateLiteral) -> bool {
         self.values[literal.gate() as usize] != literal.is_negative()
     }
 
@@ -119,10 +119,10 @@ impl<'c> Lineage<'c> {
     /// supports.
     fn derivation_support(
         &self,
-        rules: &[Vec<Literal>],
+        rules: &[Vec<GateLiteral>],
         has_support: &dyn Fn(GateId) -> bool,
     ) -> Option<SwitchSet> {
-        let is_usable = |&literal: &Literal| self.holds(literal) && has_support(literal.gate());
+        let is_usable = |&literal: &GateLiteral| self.holds(literal) && has_support(literal.gate());
         let supports = rules
             .iter()
             .filter(|rule| rule.iter().all(is_usable))
@@ -135,7 +135,7 @@ impl<'c> Lineage<'c> {
     fn absence_support(
         &self,
         component: Range<GateId>,
-        rules: &[Vec<Literal>],
+        rules: &[Vec<GateLiteral>],
         mut bits: SwitchSet,
     ) -> SwitchSet {
         for rule in rules {
@@ -154,7 +154,7 @@ impl<'c> Lineage<'c> {
 
     fn compute_cycle(&mut self, cycle: Range<GateId>) {
         let rules = |gate: GateId| match self.circuit.gate(gate) {
-            Gate::Rules(rules) => &rules[..],
+            CircuitGate::Rules(rules) => &rules[..],
             _ => unreachable!("internal error: a switch or a row on a cycle"),
         };
 
@@ -178,7 +178,7 @@ impl<'c> Lineage<'c> {
             for gate in cycle.clone() {
                 let has_support = |input: GateId| !cycle.contains(&input) || is_done[offset(input)];
                 if !is_done[offset(gate)]
-                    && let Gate::Rules(rules) = self.circuit.gate(gate)
+                    && let CircuitGate::Rules(rules) = self.circuit.gate(gate)
                     && let Some(bits) = self.derivation_support(rules, &has_support)
                 {
                     self.set(gate, &bits);
@@ -191,7 +191,7 @@ impl<'c> Lineage<'c> {
 
     /// A row that holds depends on all of its aggregates, and any other on one that has the wrong
     /// value.
-    fn row_support(&self, row: &[Aggregated], holds: bool) -> SwitchSet {
+    fn row_support(&self, row: &[AggregateCondition], holds: bool) -> SwitchSet {
         if holds {
             let mut bits = self.empty();
             for aggregate in row {
@@ -204,8 +204,8 @@ impl<'c> Lineage<'c> {
     }
 
     /// Adds the support of an aggregate that has its value.
-    fn add_aggregate_support(&self, bits: &mut SwitchSet, aggregate: &Aggregated) {
-        if let Behavior::Best(better) = aggregate.function.behavior()
+    fn add_aggregate_support(&self, bits: &mut SwitchSet, aggregate: &AggregateCondition) {
+        if let AggregateBehavior::Best(better) = aggregate.function.behavior()
             && let Some(value) = aggregate.value
         {
             // An extremum stays the same if all better members stay absent, and one with this value
@@ -227,10 +227,10 @@ impl<'c> Lineage<'c> {
     }
 
     /// Returns the support of an aggregate that does not have its value, or `None` if it has it.
-    fn mismatch_support(&self, aggregate: &Aggregated) -> Option<SwitchSet> {
+    fn mismatch_support(&self, aggregate: &AggregateCondition) -> Option<SwitchSet> {
         let is_present = |gate: GateId| self.values[gate as usize];
         match (aggregate.function.behavior(), aggregate.value) {
-            (Behavior::Count, Some(Value::Int(wanted))) => {
+            (AggregateBehavior::Count, Some(Value::Int(wanted))) => {
                 // Fix just enough members to keep the count too high, or too low.
                 let wanted = usize::try_from(wanted).unwrap_or(usize::MAX);
                 let (present, missing): (Vec<_>, Vec<_>) =
@@ -244,7 +244,7 @@ impl<'c> Lineage<'c> {
                     }
                 }
             }
-            (Behavior::Best(better), Some(wanted)) => {
+            (AggregateBehavior::Best(better), Some(wanted)) => {
                 let present_better: Vec<GateId> = aggregate
                     .gates_comparing(better, wanted)
                     .filter(|&gate| is_present(gate))

@@ -36,36 +36,34 @@
 //! A counterexample depends on none of them, because the reference evaluator simulates it before it
 //! is reported.
 
-use crate::circuit::{Bounds, Circuit, GateId};
+use crate::circuit::{TruthBounds, Circuit, GateId};
 use crate::enumerate::minimal_bad_sets;
 use crate::hypotheses::{Hypotheses, MAX_ORDERED_SIZE, NextHypothesis};
-use crate::judge::{Judgement, Tuple, VerdictRule};
+use crate::judge::{RunCriteria, Tuple, VerdictRule};
 use crate::lineage::Lineage;
-use crate::unroll::{Unrolled, unroll};
+use crate::unroll::{UnrolledProgram, unroll};
 use dedalus::program::{Program, RelationId};
 use semantics::budget::{Bound, Budget};
-use semantics::rounds::global::Global;
+use semantics::rounds::global::RoundProgram;
 use semantics::rounds::specification::{FaultSet, Specification};
-use semantics::rounds::{Run, RunError, run};
+use semantics::rounds::{SynchronousRun, RoundError, run};
 use std::collections::BTreeSet;
 
 /// A question about the fault tolerance of a program.
 #[derive(Debug, Clone, Copy)]
-// RENAME: FaultsQuestion
-pub struct Question {
+pub struct FaultsQuestion {
     /// The faults that may happen.
     pub specification: Specification,
     /// The rule that defines bad runs.
     pub rule: VerdictRule,
     /// Maximum number of minimal counterexamples to find.
-    // RENAME: max_counterexamples
-    pub most: usize,
+    pub max_counterexamples: usize,
     /// Number of runs after which the solver gets the circuit itself. [`MAX_LINEAGE_RUNS`] is a
     /// good value.
     pub max_lineage_runs: u64,
 }
 
-/// The recommended value of [`Question::max_lineage_runs`].
+/// The recommended value of [`FaultsQuestion::max_lineage_runs`].
 ///
 /// If lineage is sufficient, about ten runs are needed, and rarely a few hundred. But a protocol
 /// that sends everything again in each round can be good for more reasons than single runs can
@@ -74,8 +72,7 @@ pub const MAX_LINEAGE_RUNS: u64 = 400;
 
 /// The result of a search.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-// RENAME: LdfiVerdict
-pub enum Verdict {
+pub enum LdfiVerdict {
     /// Some fault set leads to a bad outcome.
     Counterexample,
     /// No fault set leads to a bad outcome.
@@ -86,26 +83,25 @@ pub enum Verdict {
     Inconclusive(Bound),
 }
 
-impl Verdict {
+impl LdfiVerdict {
     /// Returns the name that reports use.
     pub fn name(self) -> &'static str {
         match self {
-            Verdict::Counterexample => "counterexample",
-            Verdict::Certified => "certified",
-            Verdict::Vacuous => "vacuous",
-            Verdict::Inconclusive(_) => "inconclusive",
+            LdfiVerdict::Counterexample => "counterexample",
+            LdfiVerdict::Certified => "certified",
+            LdfiVerdict::Vacuous => "vacuous",
+            LdfiVerdict::Inconclusive(_) => "inconclusive",
         }
     }
 }
 
 /// A minimal bad fault set: no proper subset is bad.
 #[derive(Debug, Clone)]
-// RENAME: FaultCounterexample
-pub struct Counterexample {
+pub struct FaultCounterexample {
     /// The faults.
     pub faults: FaultSet,
     /// The run with these faults, simulated by the reference evaluator.
-    pub run: Run,
+    pub run: SynchronousRun,
     /// The tuples of `pre` that are missing in `post`.
     pub lost: BTreeSet<Tuple>,
 }
@@ -117,8 +113,7 @@ pub struct FaultSearchStatistics {
     pub runs: u64,
     /// The number of learned clauses. Each excludes fault sets that meet a goal for the same
     /// reason.
-    // RENAME: learned_clauses
-    pub lessons: u64,
+    pub learned_clauses: u64,
     /// The number of calls of the SAT solver.
     pub solver_calls: u64,
     /// The number of circuit gates on which the goals depend.
@@ -127,27 +122,24 @@ pub struct FaultSearchStatistics {
     pub switches: usize,
 }
 
-/// The answer to a [`Question`].
+/// The answer to a [`FaultsQuestion`].
 #[derive(Debug, Clone)]
-// RENAME: FaultsAnswer
-pub struct Answer {
+pub struct FaultsAnswer {
     /// The verdict.
-    pub verdict: Verdict,
+    pub verdict: LdfiVerdict,
     /// The failure-free run.
-    pub failure_free: Run,
+    pub failure_free: SynchronousRun,
     /// The criteria by which runs are judged.
-    // RENAME: criteria
-    pub judgement: Judgement,
-    /// The minimal counterexamples that were found, sorted. There are at most [`Question::most`].
-    pub counterexamples: Vec<Counterexample>,
+    pub criteria: RunCriteria,
+    /// The minimal counterexamples that were found, sorted. There are at most [`FaultsQuestion::most`].
+    pub counterexamples: Vec<FaultCounterexample>,
     /// Whether these are all minimal counterexamples.
     pub complete: bool,
     /// Search statistics.
-    // RENAME: statistics
-    pub effort: FaultSearchStatistics,
+    pub statistics: FaultSearchStatistics,
 }
 
-impl Answer {
+impl FaultsAnswer {
     /// Returns whether the run is bad even without faults.
     pub fn is_bad_without_faults(&self) -> bool {
         self.counterexamples.first().is_some_and(|first| first.faults.is_empty())
@@ -155,10 +147,10 @@ impl Answer {
 
     /// Ends the search after a run that failed. If it only reached a limit, the counterexamples so
     /// far stand. Any other failure is an error in the program.
-    fn interrupted_by(mut self, failure: Failure) -> Result<Self, Failure> {
+    fn interrupted_by(mut self, failure: FailedRun) -> Result<Self, FailedRun> {
         let Some(bound) = failure.error.bound() else { return Err(failure) };
         if self.counterexamples.is_empty() {
-            self.verdict = Verdict::Inconclusive(bound);
+            self.verdict = LdfiVerdict::Inconclusive(bound);
         }
         self.complete = false;
         Ok(self)
@@ -167,12 +159,11 @@ impl Answer {
 
 /// An error that prevents an answer.
 #[derive(Debug, Clone)]
-// RENAME: FailedRun
-pub struct Failure {
+pub struct FailedRun {
     /// The faults of the run that failed.
     pub faults: FaultSet,
     /// The error in that run.
-    pub error: RunError,
+    pub error: RoundError,
 }
 
 /// Answers a question about a program, which must be resolved for synchronous rounds.
@@ -215,15 +206,15 @@ pub struct Failure {
 /// ```
 pub fn investigate(
     program: &Program,
-    question: &Question,
+    question: &FaultsQuestion,
     budget: &Budget,
-) -> Result<Answer, Failure> {
-    let investigation = Investigation { program, global: Global::new(program), question, budget };
+) -> Result<FaultsAnswer, FailedRun> {
+    let investigation = Investigation { program, global: RoundProgram::new(program), question, budget };
     let failure_free = match investigation.simulate(&FaultSet::none()) {
         Ok(run) => run,
         Err(error) => {
-            let no_run = Run { rounds: Vec::new(), outcome: BTreeSet::new() };
-            let failure = Failure { faults: FaultSet::none(), error };
+            let no_run = SynchronousRun { rounds: Vec::new(), outcome: BTreeSet::new() };
+            let failure = FailedRun { faults: FaultSet::none(), error };
             return investigation.initial_answer(no_run).interrupted_by(failure);
         }
     };
@@ -238,8 +229,8 @@ pub fn investigate(
 /// The arguments of [`investigate`], with the translation of the program to rounds.
 struct Investigation<'a> {
     program: &'a Program,
-    global: Global,
-    question: &'a Question,
+    global: RoundProgram,
+    question: &'a FaultsQuestion,
     budget: &'a Budget,
 }
 
@@ -252,32 +243,32 @@ struct Candidates {
 
 impl Investigation<'_> {
     /// Simulates a fault set with the reference evaluator.
-    fn simulate(&self, faults: &FaultSet) -> Result<Run, RunError> {
+    fn simulate(&self, faults: &FaultSet) -> Result<SynchronousRun, RoundError> {
         run(self.program, &self.global, &self.question.specification, faults, self.budget)
     }
 
     /// Returns the answer before any search. Its verdict stands only if the run is indeed vacuous.
-    fn initial_answer(&self, failure_free: Run) -> Answer {
-        Answer {
-            verdict: Verdict::Vacuous,
-            judgement: Judgement::new(self.program, self.question.rule, &failure_free),
+    fn initial_answer(&self, failure_free: SynchronousRun) -> FaultsAnswer {
+        FaultsAnswer {
+            verdict: LdfiVerdict::Vacuous,
+            criteria: RunCriteria::new(self.program, self.question.rule, &failure_free),
             failure_free,
             counterexamples: Vec::new(),
             complete: true,
-            effort: FaultSearchStatistics { runs: 1, ..FaultSearchStatistics::default() },
+            statistics: FaultSearchStatistics { runs: 1, ..FaultSearchStatistics::default() },
         }
     }
 
     /// Fills in the verdict, the counterexamples and the statistics of an initial answer.
-    fn decide(&self, answer: &mut Answer) -> Result<(), Failure> {
-        if answer.judgement.is_vacuous() {
+    fn decide(&self, answer: &mut FaultsAnswer) -> Result<(), FailedRun> {
+        if answer.criteria.is_vacuous() {
             return Ok(());
         }
-        let lost = answer.judgement.lost(&answer.failure_free);
+        let lost = answer.criteria.missing_tuples(&answer.failure_free);
         if !lost.is_empty() {
             let run = answer.failure_free.clone();
-            answer.verdict = Verdict::Counterexample;
-            answer.counterexamples.push(Counterexample { faults: FaultSet::none(), run, lost });
+            answer.verdict = LdfiVerdict::Counterexample;
+            answer.counterexamples.push(FaultCounterexample { faults: FaultSet::none(), run, lost });
             return Ok(());
         }
 
@@ -285,24 +276,24 @@ impl Investigation<'_> {
         let budget = self.budget.search_share();
         let Candidates { mut bad_sets, bound } = if self.program.first_compound().is_some() {
             tracing::info!("enumerating fault sets, because circuits support no compound values");
-            self.enumerate(&answer.judgement, &budget, &mut answer.effort)?
+            self.enumerate(&answer.criteria, &budget, &mut answer.statistics)?
         } else {
-            self.search_circuit(&answer.judgement, &budget, &mut answer.effort)?
+            self.search_circuit(&answer.criteria, &budget, &mut answer.statistics)?
         };
-        answer.complete = bound.is_none() && bad_sets.len() < self.question.most;
+        answer.complete = bound.is_none() && bad_sets.len() < self.question.max_counterexamples;
         answer.verdict = if !bad_sets.is_empty() {
-            Verdict::Counterexample
+            LdfiVerdict::Counterexample
         } else if let Some(bound) = bound {
-            Verdict::Inconclusive(bound)
+            LdfiVerdict::Inconclusive(bound)
         } else {
-            Verdict::Certified
+            LdfiVerdict::Certified
         };
 
         bad_sets.sort();
         for faults in bad_sets {
             let counterexample = self
-                .confirm(&answer.judgement, &faults)
-                .map_err(|error| Failure { faults, error })?;
+                .confirm(&answer.criteria, &faults)
+                .map_err(|error| FailedRun { faults, error })?;
             answer.counterexamples.push(counterexample);
         }
         Ok(())
@@ -310,16 +301,16 @@ impl Investigation<'_> {
 
     fn enumerate(
         &self,
-        judgement: &Judgement,
+        judgement: &RunCriteria,
         budget: &Budget,
         statistics: &mut FaultSearchStatistics,
-    ) -> Result<Candidates, Failure> {
+    ) -> Result<Candidates, FailedRun> {
         let enumeration = minimal_bad_sets(
             &self.question.specification,
             self.program.nodes.len(),
-            self.question.most,
+            self.question.max_counterexamples,
             &|faults| self.simulate(faults),
-            &|run| !judgement.lost(run).is_empty(),
+            &|run| !judgement.missing_tuples(run).is_empty(),
             budget,
         )?;
         statistics.runs = enumeration.runs;
@@ -328,10 +319,10 @@ impl Investigation<'_> {
 
     fn search_circuit(
         &self,
-        judgement: &Judgement,
+        judgement: &RunCriteria,
         budget: &Budget,
         statistics: &mut FaultSearchStatistics,
-    ) -> Result<Candidates, Failure> {
+    ) -> Result<Candidates, FailedRun> {
         let specification = &self.question.specification;
         let mut bad_sets = Vec::new();
         let unrolled = match unroll(self.program, &self.global, specification, budget) {
@@ -347,7 +338,7 @@ impl Investigation<'_> {
             Ok(()) => Ok(Candidates { bad_sets, bound: None }),
             Err(Stop::Bound(bound)) => Ok(Candidates { bad_sets, bound: Some(bound) }),
             Err(Stop::RuntimeError(faults)) => match self.simulate(&faults) {
-                Err(error) => Err(Failure { faults, error }),
+                Err(error) => Err(FailedRun { faults, error }),
                 Ok(_) => panic!(
                     "internal error: a rule errs in the circuit and not by definition, \
                      under {faults:?}"
@@ -360,11 +351,11 @@ impl Investigation<'_> {
     /// run must be good without any one of its faults.
     fn confirm(
         &self,
-        judgement: &Judgement,
+        judgement: &RunCriteria,
         faults: &FaultSet,
-    ) -> Result<Counterexample, RunError> {
+    ) -> Result<FaultCounterexample, RoundError> {
         let run = self.simulate(faults)?;
-        let lost = judgement.lost(&run);
+        let lost = judgement.missing_tuples(&run);
         assert!(
             !lost.is_empty(),
             "internal error: a counterexample is good by definition: {faults:?}"
@@ -373,11 +364,11 @@ impl Investigation<'_> {
         for fault in faults.iter() {
             let run_without = self.simulate(&faults.without(fault))?;
             assert!(
-                judgement.lost(&run_without).is_empty(),
+                judgement.missing_tuples(&run_without).is_empty(),
                 "internal error: {faults:?} is bad without {fault:?} too"
             );
         }
-        Ok(Counterexample { faults: faults.clone(), run, lost })
+        Ok(FaultCounterexample { faults: faults.clone(), run, lost })
     }
 }
 
@@ -392,20 +383,20 @@ enum Goal {
 }
 
 /// Returns a goal for each tuple that may be in `pre`, and for each possible runtime error.
-fn goals(unrolled: &Unrolled, judgement: &Judgement) -> Vec<Goal> {
+fn goals(unrolled: &UnrolledProgram, judgement: &RunCriteria) -> Vec<Goal> {
     let facts_of = |relation: Option<RelationId>| {
         unrolled.outcome.iter().filter(move |(fact, _)| Some(fact.relation) == relation)
     };
     let mut goals = Vec::new();
     for (pre_fact, pre) in facts_of(judgement.pre) {
-        if judgement.concerns(&pre_fact.values) {
+        if judgement.is_checked(&pre_fact.values) {
             let post = facts_of(judgement.post)
                 .find(|(fact, _)| fact.values == pre_fact.values)
                 .map(|&(_, gate)| gate);
             goals.push(Goal::PreImpliesPost { pre: *pre, post });
         }
     }
-    goals.extend(unrolled.errs.iter().copied().map(Goal::NoError));
+    goals.extend(unrolled.error_gates.iter().copied().map(Goal::NoError));
     goals
 }
 
@@ -433,8 +424,8 @@ struct FaultSearch<'b> {
 
 impl<'b> FaultSearch<'b> {
     fn new(
-        unrolled: &Unrolled,
-        judgement: &Judgement,
+        unrolled: &UnrolledProgram,
+        judgement: &RunCriteria,
         specification: &Specification,
         budget: &'b Budget,
     ) -> Self {
@@ -468,7 +459,7 @@ impl<'b> FaultSearch<'b> {
 
     /// Adds minimal bad fault sets to `bad_sets`, until there are no more or the question asks for
     /// no more.
-    fn run(&mut self, question: &Question, bad_sets: &mut Vec<FaultSet>) -> Result<(), Stop> {
+    fn run(&mut self, question: &FaultsQuestion, bad_sets: &mut Vec<FaultSet>) -> Result<(), Stop> {
         let is_good = self.run_and_learn(&FaultSet::none())?;
         assert!(
             is_good,
@@ -477,7 +468,7 @@ impl<'b> FaultSearch<'b> {
 
         let mut size = 1;
         let mut is_encoded = false;
-        while bad_sets.len() < question.most {
+        while bad_sets.len() < question.max_counterexamples {
             if !is_encoded && self.statistics.runs >= question.max_lineage_runs {
                 tracing::info!(
                     runs = self.statistics.runs,
@@ -540,7 +531,7 @@ impl<'b> FaultSearch<'b> {
             };
             self.check_support(&support, gate, wanted, &values);
             self.hypotheses.learn(index, &support, &holds);
-            self.statistics.lessons += 1;
+            self.statistics.learned_clauses += 1;
         }
         Ok(is_good)
     }
@@ -549,13 +540,13 @@ impl<'b> FaultSearch<'b> {
     fn check_support(&self, support: &[GateId], gate: GateId, wanted: bool, values: &[bool]) {
         let bounds = self.circuit.bounds(&|switch, _| {
             if support.binary_search(&switch).is_ok() {
-                Bounds::known(values[switch as usize])
+                TruthBounds::known(values[switch as usize])
             } else {
-                Bounds::OPEN
+                TruthBounds::UNKNOWN
             }
         });
         assert!(
-            bounds[gate as usize] == Bounds::known(wanted),
+            bounds[gate as usize] == TruthBounds::known(wanted),
             "internal error: a reason that is none"
         );
     }

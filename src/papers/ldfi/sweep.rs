@@ -17,7 +17,7 @@
 //! bad or vacuous is ignored as long as EOT can still grow. Such a stage is *early*. At the last
 //! EOT, or once a failure-free run has been good, the run is reported.
 
-use crate::search::{Answer, Failure, Question, Verdict, investigate};
+use crate::search::{FaultsAnswer, FailedRun, FaultsQuestion, LdfiVerdict, investigate};
 use dedalus::program::Program;
 use semantics::budget::Budget;
 use semantics::rounds::specification::Specification;
@@ -29,7 +29,7 @@ pub struct SweepStage {
     pub specification: Specification,
     /// The verdict. If [`SweepStage::early`] is set, a counterexample without faults means that
     /// there were too few rounds.
-    pub verdict: Verdict,
+    pub verdict: LdfiVerdict,
     /// The number of simulated runs, including the failure-free run.
     pub runs: u64,
     /// Whether the failure-free run was bad or vacuous while EOT could still grow.
@@ -42,10 +42,10 @@ pub struct Sweep {
     /// The results for all specifications, in the order in which they were checked.
     pub stages: Vec<SweepStage>,
     /// The last question.
-    pub question: Question,
+    pub question: FaultsQuestion,
     /// The answer to the last question, which is also the answer of the sweep. If it is
     /// `Certified`, then so is every stage that is not early.
-    pub answer: Answer,
+    pub answer: FaultsAnswer,
 }
 
 impl Sweep {
@@ -66,17 +66,17 @@ impl SweepStage {
 ///
 /// # Errors
 /// Fails if a rule fails with a runtime error in some run.
-pub fn sweep(program: &Program, widest: &Question, budget: &Budget) -> Result<Sweep, Failure> {
+pub fn sweep(program: &Program, widest: &FaultsQuestion, budget: &Budget) -> Result<Sweep, FailedRun> {
     let limits = widest.specification;
     let mut stages = Vec::new();
     let mut has_enough_rounds = false;
-    let mut last: Option<(Question, Answer)> = None;
+    let mut last: Option<(FaultsQuestion, FaultsAnswer)> = None;
 
     'widening: for eot in 1..=limits.eot {
         let effs = std::iter::once(0).chain(2..=limits.eff.min(eot - 1));
         for eff in effs {
             for crashes in 0..=limits.crashes.min(program.nodes.len()) {
-                let question = Question {
+                let question = FaultsQuestion {
                     specification: Specification { eot, eff, crashes, ..limits },
                     ..*widest
                 };
@@ -84,12 +84,12 @@ pub fn sweep(program: &Program, widest: &Question, budget: &Budget) -> Result<Sw
 
                 let verdict = answer.verdict;
                 let fails_without_faults =
-                    answer.is_bad_without_faults() || verdict == Verdict::Vacuous;
+                    answer.is_bad_without_faults() || verdict == LdfiVerdict::Vacuous;
                 let early = fails_without_faults && !has_enough_rounds && eot < limits.eot;
                 stages.push(SweepStage {
                     specification: question.specification,
                     verdict,
-                    runs: answer.effort.runs,
+                    runs: answer.statistics.runs,
                     early,
                 });
                 last = Some((question, answer));
@@ -98,7 +98,7 @@ pub fn sweep(program: &Program, widest: &Question, budget: &Budget) -> Result<Sw
                     continue 'widening;
                 }
                 has_enough_rounds = true;
-                if verdict != Verdict::Certified {
+                if verdict != LdfiVerdict::Certified {
                     break 'widening;
                 }
             }

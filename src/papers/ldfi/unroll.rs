@@ -24,20 +24,19 @@ mod join;
 mod rows;
 mod table;
 
-use crate::circuit::{Circuit, GateId, Literal, Switch};
+use crate::circuit::{Circuit, GateId, GateLiteral, Switch};
 use builder::{ALWAYS, CircuitBuilder};
 use dedalus::program::{Fact, NodeId, Program, RelationId, Value};
 use semantics::budget::{Bound, Budget};
-use semantics::rounds::global::Global;
+use semantics::rounds::global::RoundProgram;
 use semantics::rounds::specification::{Crash, Omission, Specification};
-use semantics::rounds::{alone, given};
+use semantics::rounds::{unary_fact, given_facts};
 use std::collections::BTreeMap;
 use table::{PossibleFact, PossibleFacts};
 
 /// The rounds of a program as a circuit.
 #[derive(Debug, Clone)]
-// RENAME: UnrolledProgram
-pub struct Unrolled {
+pub struct UnrolledProgram {
     /// The circuit.
     pub circuit: Circuit,
     /// The facts that may hold in each round, with their gates. The first value of each fact is its
@@ -46,12 +45,11 @@ pub struct Unrolled {
     /// The facts that may be in the outcome, with their gates.
     pub outcome: Vec<(Fact, GateId)>,
     /// Gates that hold if a rule fails with a runtime error.
-    // RENAME: error_gates
-    pub errs: Vec<GateId>,
+    pub error_gates: Vec<GateId>,
 }
 
 /// A fact that a rule derives, with the literals on which it depends.
-type Consequence = (Fact, Vec<Literal>);
+type Consequence = (Fact, Vec<GateLiteral>);
 
 /// Unrolls the rounds of a program. `global` is its translation.
 ///
@@ -59,10 +57,10 @@ type Consequence = (Fact, Vec<Literal>);
 /// Returns the limit that was reached: facts, time, memory or an interrupt.
 pub fn unroll(
     program: &Program,
-    global: &Global,
+    global: &RoundProgram,
     specification: &Specification,
     budget: &Budget,
-) -> Result<Unrolled, Bound> {
+) -> Result<UnrolledProgram, Bound> {
     let mut unroller = Unroller {
         program,
         global,
@@ -95,7 +93,7 @@ pub fn unroll(
 
 struct Unroller<'p> {
     program: &'p Program,
-    global: &'p Global,
+    global: &'p RoundProgram,
     budget: &'p Budget,
     builder: CircuitBuilder,
     /// The facts of each finished round.
@@ -111,7 +109,7 @@ struct Unroller<'p> {
 }
 
 impl Unroller<'_> {
-    fn finish(mut self) -> Unrolled {
+    fn finish(mut self) -> UnrolledProgram {
         self.error_gates.retain(|&gate| self.builder.bounds(gate).possible);
         let (circuit, new_ids) = self.builder.finish();
         let renumber = |gate: GateId| {
@@ -122,11 +120,11 @@ impl Unroller<'_> {
                 .map(|entry| (entry.fact.clone(), renumber(entry.gate)))
                 .collect()
         };
-        Unrolled {
+        UnrolledProgram {
             circuit,
             rounds: self.rounds.iter().map(facts).collect(),
             outcome: self.snapshots.values().next_back().map(facts).unwrap_or_default(),
-            errs: self.error_gates.into_iter().map(renumber).collect(),
+            error_gates: self.error_gates.into_iter().map(renumber).collect(),
         }
     }
 
@@ -151,15 +149,15 @@ impl Unroller<'_> {
     }
 
     /// Creates the table of facts that hold before any rule of a round is applied: given, carried
-    /// and delivered facts, and the auxiliary relations of [`Global`].
+    /// and delivered facts, and the auxiliary relations of [`RoundProgram`].
     fn start_round(&mut self, time: u64, arriving: Vec<Consequence>) -> PossibleFacts {
         let mut table = PossibleFacts::new(self.global.round(time).relations.len());
-        let unconditional = given(self.program, time).into_iter().map(|fact| (fact, Vec::new()));
+        let unconditional = given_facts(self.program, time).into_iter().map(|fact| (fact, Vec::new()));
         for (fact, mut body) in unconditional.chain(arriving) {
             if let Some(node) = self.node_of(&fact)
                 && let Some(stopped) = self.stopped_gate(node, time)
             {
-                body.push(Literal::negative(stopped));
+                body.push(GateLiteral::negative(stopped));
             }
             self.derive(&mut table, fact, body);
         }
@@ -169,12 +167,12 @@ impl Unroller<'_> {
             let mut stepping = ALWAYS;
             if let Some(stopped) = self.stopped_gate(node, time) {
                 stepping = self.builder.add_disjunction();
-                self.builder.add_rule(stepping, vec![Literal::negative(stopped)]);
+                self.builder.add_rule(stepping, vec![GateLiteral::negative(stopped)]);
                 self.builder.settle(&[stepping]);
-                table.add(alone(self.global.stopped, value), stopped);
+                table.add(unary_fact(self.global.stopped, value), stopped);
             }
-            table.add(alone(self.global.stepping, value), stepping);
-            table.add(alone(self.global.network, value), ALWAYS);
+            table.add(unary_fact(self.global.stepping, value), stepping);
+            table.add(unary_fact(self.global.network, value), ALWAYS);
         }
 
         self.add_earlier_facts(&mut table, time);
@@ -222,8 +220,8 @@ impl Unroller<'_> {
             self.add_crash_facts(&mut table, relation, now);
         }
         for &node in &self.program.nodes {
-            table.add(alone(self.global.stepping, node), ALWAYS);
-            table.add(alone(self.global.network, node), ALWAYS);
+            table.add(unary_fact(self.global.stepping, node), ALWAYS);
+            table.add(unary_fact(self.global.network, node), ALWAYS);
         }
         self.add_earlier_facts(&mut table, now);
         table
@@ -234,7 +232,7 @@ impl Unroller<'_> {
     fn observe_current(&mut self, snapshot: &mut PossibleFacts, entry: &PossibleFact) {
         if self.builder.crashes_stop_nodes() || self.program.relation(entry.fact.relation).observer
         {
-            self.derive(snapshot, entry.fact.clone(), vec![Literal::positive(entry.gate)]);
+            self.derive(snapshot, entry.fact.clone(), vec![GateLiteral::positive(entry.gate)]);
         } else {
             snapshot.add(entry.fact.clone(), entry.gate);
         }
@@ -251,7 +249,7 @@ impl Unroller<'_> {
         if let Some(node) = self.node_of(&entry.fact)
             && let Some(crashes) = self.crash_gate(node, time + 1)
         {
-            let body = vec![Literal::positive(entry.gate), Literal::positive(crashes)];
+            let body = vec![GateLiteral::positive(entry.gate), GateLiteral::positive(crashes)];
             self.derive(snapshot, entry.fact.clone(), body);
         }
     }
@@ -292,11 +290,11 @@ impl Unroller<'_> {
             let Some(relation) = self.global.arriving(fact.relation) else { continue };
             let Some(from) = self.program.node_of(fact.values[0]) else { continue };
             let Some(to) = self.program.node_of(fact.values[1]) else { continue };
-            let mut body = vec![Literal::positive(gate)];
+            let mut body = vec![GateLiteral::positive(gate)];
             if from != to
                 && let Some(lost) = self.builder.switch(Switch::Lost(Omission { time, from, to }))
             {
-                body.push(Literal::negative(lost));
+                body.push(GateLiteral::negative(lost));
             }
             if self.builder.bounds(gate).possible {
                 arriving.push((Fact { relation, values: fact.values[1..].into() }, body));
@@ -306,20 +304,20 @@ impl Unroller<'_> {
     }
 
     /// Adds a rule for a fact, and creates the fact if necessary.
-    fn derive(&mut self, table: &mut PossibleFacts, fact: Fact, body: Vec<Literal>) {
+    fn derive(&mut self, table: &mut PossibleFacts, fact: Fact, body: Vec<GateLiteral>) {
         let id = match table.find(&fact) {
             Some(id) => id,
             None => table.add(fact, self.builder.add_disjunction()),
         };
         let gate = table.entry(id).gate;
         // A rule that needs its own head adds nothing to the least fixpoint.
-        if !body.contains(&Literal::positive(gate)) {
+        if !body.contains(&GateLiteral::positive(gate)) {
             self.builder.add_rule(gate, body);
         }
     }
 }
 
-/// Iterates over the possible facts of a table, without the auxiliary relations of [`Global`].
+/// Iterates over the possible facts of a table, without the auxiliary relations of [`RoundProgram`].
 fn program_facts<'t>(
     program: &Program,
     table: &'t PossibleFacts,

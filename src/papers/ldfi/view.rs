@@ -4,16 +4,16 @@ pub mod reasons;
 
 use crate::json::show_tuples;
 use crate::sweep::SweepStage;
-use crate::why::Why;
-use crate::{Answer, Counterexample, FaultSet, Question, Specification, Sweep, Verdict};
+use crate::why::RoundsExplanation;
+use crate::{FaultsAnswer, FaultCounterexample, FaultSet, FaultsQuestion, Specification, Sweep, LdfiVerdict};
 use dedalus::program::Program;
 use dedalus::source::SourceMap;
-use reasons::of_rounds;
-use report::document::{Block, Document, Headline, Part, Row, Shown, Text};
+use reasons::explanation_tree;
+use report::document::{Block, Document, Headline, DocumentPart, LabeledRow, PartVisibility, Text};
 use report::rounds::RecordedRounds;
 use report::style::Tone;
 use report::words::{counted, listed};
-use semantics::rounds::specification::Fault;
+use semantics::rounds::specification::RoundFault;
 use std::borrow::Cow;
 use watershed::view;
 use watershed::view::advice;
@@ -31,19 +31,19 @@ pub struct FaultsCase<'a> {
     /// The program.
     pub program: &'a Program,
     /// The question.
-    pub question: &'a Question,
+    pub question: &'a FaultsQuestion,
     /// The answer.
-    pub answer: &'a Answer,
+    pub answer: &'a FaultsAnswer,
     /// The specifications that were tried, if there were several.
     pub sweep: Option<&'a Sweep>,
     /// An explanation: the fact, whether it is about the counterexample, and the reasons.
-    pub why: Option<(&'a str, bool, &'a Why)>,
+    pub why: Option<(&'a str, bool, &'a RoundsExplanation)>,
 }
 
 /// Returns the first line of the answer.
-fn headline(program: &Program, question: &Question, answer: &Answer) -> Headline {
+fn headline(program: &Program, question: &FaultsQuestion, answer: &FaultsAnswer) -> Headline {
     let (tone, meaning) = match answer.verdict {
-        Verdict::Counterexample => {
+        LdfiVerdict::Counterexample => {
             let first = answer.counterexamples.first();
             (
                 Tone::Bad,
@@ -52,12 +52,12 @@ fn headline(program: &Program, question: &Question, answer: &Answer) -> Headline
                 }),
             )
         }
-        Verdict::Certified => {
+        LdfiVerdict::Certified => {
             let within = describe_limits(&question.specification);
             (Tone::Good, format!("no faults violate the specification within {within}"))
         }
-        Verdict::Vacuous => {
-            let which = if answer.judgement.promised().is_empty() { "pre" } else { "post" };
+        LdfiVerdict::Vacuous => {
+            let which = if answer.criteria.failure_free_pre().is_empty() { "pre" } else { "post" };
             (
                 Tone::Open,
                 format!(
@@ -65,7 +65,7 @@ fn headline(program: &Program, question: &Question, answer: &Answer) -> Headline
                 ),
             )
         }
-        Verdict::Inconclusive(bound) => {
+        LdfiVerdict::Inconclusive(bound) => {
             (Tone::Open, advice::no_answer(bound, advice::meaning(bound)))
         }
     };
@@ -90,10 +90,10 @@ fn describe_limits(specification: &Specification) -> String {
 /// Returns what a counterexample loses, and through which faults.
 fn describe_violation(
     program: &Program,
-    answer: &Answer,
-    counterexample: &Counterexample,
+    answer: &FaultsAnswer,
+    counterexample: &FaultCounterexample,
 ) -> String {
-    let lost = show_tuples(program, answer.judgement.post, &counterexample.lost);
+    let lost = show_tuples(program, answer.criteria.post, &counterexample.lost);
     let verb = if lost.len() == 1 { "is" } else { "are" };
     let missing = format!("{} {verb} missing", listed(&lost, MAX_FACTS));
     if counterexample.faults.is_empty() {
@@ -109,10 +109,10 @@ fn describe_violation(
 pub fn fault_list(program: &Program, faults: &FaultSet) -> Vec<String> {
     let name = |node| program.show_node(node);
     let words = |fault| match fault {
-        Fault::Omission(lost) => {
+        RoundFault::Omission(lost) => {
             format!("{} to {} lost in round {}", name(lost.from), name(lost.to), lost.time)
         }
-        Fault::Crash(crash) => format!("{} crashed in round {}", name(crash.node), crash.time),
+        RoundFault::Crash(crash) => format!("{} crashed in round {}", name(crash.node), crash.time),
     };
     faults.iter().map(words).collect()
 }
@@ -120,8 +120,8 @@ pub fn fault_list(program: &Program, faults: &FaultSet) -> Vec<String> {
 /// Returns all runs of an answer: the counterexamples, then the run without faults.
 pub fn runs<'a>(
     program: &Program,
-    question: &Question,
-    answer: &'a Answer,
+    question: &FaultsQuestion,
+    answer: &'a FaultsAnswer,
 ) -> Vec<RecordedRounds<'a>> {
     let crash_mode = question.specification.crash_mode;
     let failing = answer.counterexamples.iter().map(|counterexample| {
@@ -163,14 +163,14 @@ pub fn document<'a>(case: &FaultsCase<'a>) -> Document<'a> {
     parts.extend(case.sweep.map(sweep_table));
     parts.extend(explanation(case));
     parts.push(
-        Part::new("program", vec![Block::Program(case.sources, Vec::new())]).shown(Shown::OnPage),
+        DocumentPart::new("program", vec![Block::Program(case.sources, Vec::new())]).with_visibility(PartVisibility::OnPage),
     );
 
     let statistics = format!(
         "{}, {}, {}",
-        counted(answer.effort.runs, "run"),
-        counted(answer.effort.lessons, "learned clause"),
-        counted(answer.effort.gates as u64, "circuit gate")
+        counted(answer.statistics.runs, "run"),
+        counted(answer.statistics.learned_clauses, "learned clause"),
+        counted(answer.statistics.gates as u64, "circuit gate")
     );
     Document {
         headline: headline(program, question, answer),
@@ -180,7 +180,7 @@ pub fn document<'a>(case: &FaultsCase<'a>) -> Document<'a> {
     }
 }
 
-fn counterexample_list<'a>(program: &Program, answer: &Answer) -> Part<'a> {
+fn counterexample_list<'a>(program: &Program, answer: &FaultsAnswer) -> DocumentPart<'a> {
     let mut items: Vec<Text> = Vec::new();
     for counterexample in &answer.counterexamples {
         items.push(listed(&fault_list(program, &counterexample.faults), usize::MAX).into());
@@ -188,31 +188,31 @@ fn counterexample_list<'a>(program: &Program, answer: &Answer) -> Part<'a> {
     if !answer.complete {
         items.push("perhaps others".into());
     }
-    Part::new("counterexamples", vec![Block::List(items)]).heading("Minimal counterexamples")
+    DocumentPart::new("counterexamples", vec![Block::List(items)]).heading("Minimal counterexamples")
 }
 
 /// Returns the tree of reasons, if the case has an explanation.
-fn explanation<'a>(case: &FaultsCase<'a>) -> Option<Part<'a>> {
+fn explanation<'a>(case: &FaultsCase<'a>) -> Option<DocumentPart<'a>> {
     let (fact, in_counterexample, why) = case.why?;
     // The reasons link to the picture of their run. A run with faults is drawn first.
     let has_faulty_run =
         case.answer.counterexamples.first().is_some_and(|first| !first.faults.is_empty());
     let run_index = if has_faulty_run && !in_counterexample { 1 } else { 0 };
-    let reasons = of_rounds(case.program, case.sources, run_index, why);
+    let reasons = explanation_tree(case.program, case.sources, run_index, why);
 
     let holds = if why.holds() { "is true" } else { "is not true" };
     let run = if in_counterexample { "with these faults" } else { "without faults" };
-    Some(Part::new("why", vec![Block::Tree(reasons)]).heading(format!("Why {fact} {holds} {run}")))
+    Some(DocumentPart::new("why", vec![Block::Tree(reasons)]).heading(format!("Why {fact} {holds} {run}")))
 }
 
 /// Draws the first counterexample beside the run without faults. Only a web page shows further
 /// counterexamples.
-fn pictures<'a>(case: &FaultsCase<'a>) -> Vec<Part<'a>> {
+fn pictures<'a>(case: &FaultsCase<'a>) -> Vec<DocumentPart<'a>> {
     let FaultsCase { program, question, answer, .. } = *case;
     let runs = runs(program, question, answer);
-    let part = |runs| Part::new("runs", vec![Block::Rounds(program, runs)]);
+    let part = |runs| DocumentPart::new("runs", vec![Block::Rounds(program, runs)]);
     let Some(first) = answer.counterexamples.first() else {
-        return vec![part(runs).shown(Shown::OnPage)];
+        return vec![part(runs).with_visibility(PartVisibility::OnPage)];
     };
 
     let (failing, failure_free) = runs.split_at(answer.counterexamples.len());
@@ -224,13 +224,13 @@ fn pictures<'a>(case: &FaultsCase<'a>) -> Vec<Part<'a>> {
     let mut parts = vec![part(side_by_side)];
     for run in failing.iter().skip(1).take(MAX_DRAWN) {
         parts.push(
-            part(vec![run.clone()]).heading("Another minimal counterexample").shown(Shown::OnPage),
+            part(vec![run.clone()]).heading("Another minimal counterexample").with_visibility(PartVisibility::OnPage),
         );
     }
     parts
 }
 
-fn summary_rows(case: &FaultsCase<'_>) -> Vec<Row> {
+fn summary_rows(case: &FaultsCase<'_>) -> Vec<LabeledRow> {
     let FaultsCase { program, question, answer, .. } = *case;
     let specification = &question.specification;
     let limits = format!(
@@ -239,20 +239,20 @@ fn summary_rows(case: &FaultsCase<'_>) -> Vec<Row> {
         specification.eff,
         counted(specification.crashes as u64, "crash")
     );
-    let mut rows = vec![Row::new("limits", limits)];
+    let mut rows = vec![LabeledRow::new("limits", limits)];
     let outcome = describe_outcome(program, answer);
     if !outcome.is_empty() {
-        rows.push(Row::new("no faults", format!("the run without faults has {outcome}")));
+        rows.push(LabeledRow::new("no faults", format!("the run without faults has {outcome}")));
     }
     rows.extend(view::network(program));
     rows
 }
 
 /// Returns the `pre` and `post` facts of the run without faults.
-fn describe_outcome(program: &Program, answer: &Answer) -> String {
-    let judgement = &answer.judgement;
-    let pre = judgement.promised();
-    let post = judgement.fulfilled();
+fn describe_outcome(program: &Program, answer: &FaultsAnswer) -> String {
+    let judgement = &answer.criteria;
+    let pre = judgement.failure_free_pre();
+    let post = judgement.failure_free_post();
     let groups = [
         (judgement.pre, pre & post, "with the same `post` fact"),
         (judgement.pre, pre - post, "without the same `post` fact"),
@@ -271,14 +271,14 @@ fn describe_outcome(program: &Program, answer: &Answer) -> String {
 
 /// Returns the specifications that a sweep tried. Consecutive stages with the same EOT and result
 /// share a row.
-fn sweep_table<'a>(sweep: &Sweep) -> Part<'a> {
+fn sweep_table<'a>(sweep: &Sweep) -> DocumentPart<'a> {
     let rows = sweep
         .stages
         .chunk_by(|a, b| a.specification.eot == b.specification.eot && a.name() == b.name())
         .map(|stages| (Tone::Strong, sweep_row(stages)))
         .collect();
     let header = ["EOT", "EFF", "crashes", "runs", "result"].map(str::to_string).to_vec();
-    Part::new("limits", vec![Block::Table(header, rows)]).heading("Bounds tried")
+    DocumentPart::new("limits", vec![Block::Table(header, rows)]).heading("Bounds tried")
 }
 
 fn sweep_row(stages: &[SweepStage]) -> Vec<String> {

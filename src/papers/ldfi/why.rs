@@ -14,23 +14,22 @@
 
 mod moment;
 
-pub use witness::provenance::Pattern;
+pub use witness::provenance::FactPattern;
 
 use dedalus::program::{Fact, NodeId, Program, RelationId, Value};
 use dedalus::source::Span;
 use moment::Moments;
 use semantics::budget::Budget;
-use semantics::rounds::global::Global;
+use semantics::rounds::global::RoundProgram;
 use semantics::rounds::specification::{FaultSet, Specification};
-use semantics::rounds::{Run, RunError, Sent, given, located, run};
+use semantics::rounds::{SynchronousRun, RoundError, RoundMessage, given_facts, located, run};
 use std::collections::BTreeSet;
 use witness::provenance::rules::failures;
-use witness::provenance::{self, Failure, Firing, Moment, Reasons, Site};
+use witness::provenance::{self, RuleFailure, Firing, RankedMoment, ProvenanceGraph, RuleLocations};
 
 /// A point in a run to which a claim refers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
-// RENAME: RunPoint
-pub enum When {
+pub enum RunPoint {
     /// The round with this number.
     Round(u64),
     /// The snapshot that observer rules saw in an earlier round, which a rule names.
@@ -43,27 +42,25 @@ pub enum When {
 
 /// A claim that can be explained. Facts and patterns have their location as first value.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
-// RENAME: LineageClaim
-pub enum Claim {
+pub enum LineageClaim {
     /// The fact holds.
-    Holds(Fact, When),
+    Holds(Fact, RunPoint),
     /// No fact that matches the pattern holds.
-    Absent(Pattern, When),
+    Absent(FactPattern, RunPoint),
     /// The rule at this position derives no fact that matches the pattern.
-    Fails(Span, Pattern, When),
+    Fails(Span, FactPattern, RunPoint),
     /// A message that was sent in this round is lost.
-    Lost(Sent, u64),
+    Lost(RoundMessage, u64),
     /// The condition at this position does not hold.
     Condition(Span),
 }
 
 /// The kind of explanation of a claim.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-// RENAME: LineageCause
-pub enum How {
+pub enum LineageCause {
     /// The program text gives the fact.
     Given,
-    /// The rule at this position derives the fact. For a [`Claim::Fails`], this is the rule that
+    /// The rule at this position derives the fact. For a [`LineageClaim::Fails`], this is the rule that
     /// fails.
     Rule(Span),
     /// The fact was delivered. This node sent it in this round, by the rule at this position.
@@ -86,15 +83,13 @@ pub enum How {
 }
 
 /// A claim with its explanation.
-// RENAME: LineageReason
-pub type Reason = provenance::Reason<Claim, How>;
+pub type LineageReason = provenance::ProvenanceNode<LineageClaim, LineageCause>;
 
 /// A complete explanation. The first reason explains the requested fact.
 #[derive(Debug, Clone)]
-// RENAME: RoundsExplanation
-pub struct Why {
+pub struct RoundsExplanation {
     /// All reasons. They refer to each other by index.
-    pub reasons: Vec<Reason>,
+    pub reasons: Vec<LineageReason>,
 }
 
 /// Maximum number of claims in an explanation.
@@ -103,10 +98,10 @@ const MAX_REASONS: usize = 5_000;
 /// Maximum number of failures that are listed for one rule.
 const MAX_FAILURES: usize = 4;
 
-impl Why {
+impl RoundsExplanation {
     /// Returns whether the fact is in the outcome.
     pub fn holds(&self) -> bool {
-        matches!(self.reasons[0].claim, Claim::Holds(..))
+        matches!(self.reasons[0].claim, LineageClaim::Holds(..))
     }
 }
 
@@ -118,11 +113,11 @@ impl Why {
 pub fn why(
     program: &Program,
     specification: &Specification,
-    (explained, faults): (&Run, &FaultSet),
+    (explained, faults): (&SynchronousRun, &FaultSet),
     fact: &Fact,
     budget: &Budget,
-) -> Result<Why, RunError> {
-    let global = Global::new(program);
+) -> Result<RoundsExplanation, RoundError> {
+    let global = RoundProgram::new(program);
     let mut observed: Vec<BTreeSet<Fact>> = Vec::new();
     for &round in
         global.observed_rounds.iter().filter(|&&round| (1..=specification.eot).contains(&round))
@@ -138,115 +133,115 @@ pub fn why(
         Moments::new(program, &global, explained, faults, specification.crash_mode, &observed);
     let explainer = Explainer { program, global: &global, run: explained, moments };
     let claim = if explained.outcome.contains(fact) {
-        Claim::Holds(fact.clone(), When::End)
+        LineageClaim::Holds(fact.clone(), RunPoint::End)
     } else {
-        Claim::Absent(Pattern::of(fact), When::End)
+        LineageClaim::Absent(FactPattern::from_fact(fact), RunPoint::End)
     };
 
-    let mut reasons = Reasons::of(claim, How::Cut);
+    let mut reasons = ProvenanceGraph::new(claim, LineageCause::Cut);
     let mut index = 0;
-    // Claims that are not explained in time keep the explanation [`How::Cut`].
+    // Claims that are not explained in time keep the explanation [`LineageCause::Cut`].
     while index < reasons.len() && index < MAX_REASONS && budget.check().is_ok() {
         let (how, premises) = explainer.explain(reasons.claim(index));
         reasons.explain(index, how, premises);
         index += 1;
     }
-    Ok(Why { reasons: reasons.into_list() })
+    Ok(RoundsExplanation { reasons: reasons.into_list() })
 }
 
 struct Explainer<'g> {
     program: &'g Program,
-    global: &'g Global,
-    run: &'g Run,
+    global: &'g RoundProgram,
+    run: &'g SynchronousRun,
     moments: Moments<'g>,
 }
 
 /// Why a claim is true, and the claims from which it follows.
-type Justification = (How, Vec<Claim>);
+type Justification = (LineageCause, Vec<LineageClaim>);
 
 /// Returns whether a firing is like that of `p(X)@next :- p(X);`. It may read one more fact,
-/// because [`Global`] adds a guard to the body.
+/// because [`RoundProgram`] adds a guard to the body.
 fn only_persists(firing: &Firing, fact: &Fact) -> bool {
     firing.holding.len() <= 2 && firing.holding.contains(fact) && firing.absent.is_empty()
 }
 
 impl Explainer<'_> {
-    fn explain(&self, claim: &Claim) -> Justification {
+    fn explain(&self, claim: &LineageClaim) -> Justification {
         match claim {
-            Claim::Holds(_, When::Observed(_)) | Claim::Absent(_, When::Observed(_)) => {
-                (How::Observed, Vec::new())
+            LineageClaim::Holds(_, RunPoint::Observed(_)) | LineageClaim::Absent(_, RunPoint::Observed(_)) => {
+                (LineageCause::Observed, Vec::new())
             }
-            Claim::Absent(_, When::Later(_)) => (How::Nothing, Vec::new()),
-            Claim::Holds(fact, when) => self.explain_presence(fact, *when),
-            Claim::Absent(pattern, when) => self.explain_absence(pattern, *when),
-            Claim::Fails(span, pattern, when) => self.explain_failure(*span, pattern, *when),
-            Claim::Lost(..) => (How::Fault, Vec::new()),
-            Claim::Condition(_) => (How::Literal, Vec::new()),
+            LineageClaim::Absent(_, RunPoint::Later(_)) => (LineageCause::Nothing, Vec::new()),
+            LineageClaim::Holds(fact, when) => self.explain_presence(fact, *when),
+            LineageClaim::Absent(pattern, when) => self.explain_absence(pattern, *when),
+            LineageClaim::Fails(span, pattern, when) => self.explain_failure(*span, pattern, *when),
+            LineageClaim::Lost(..) => (LineageCause::Fault, Vec::new()),
+            LineageClaim::Condition(_) => (LineageCause::Literal, Vec::new()),
         }
     }
 
-    fn moment(&self, when: When) -> &Moment<'_> {
+    fn moment(&self, when: RunPoint) -> &RankedMoment<'_> {
         match when {
-            When::Round(round) => &self.moments.rounds[round as usize - 1],
-            When::Observed(_) | When::Later(_) | When::End => &self.moments.end,
+            RunPoint::Round(round) => &self.moments.rounds[round as usize - 1],
+            RunPoint::Observed(_) | RunPoint::Later(_) | RunPoint::End => &self.moments.end,
         }
     }
 
     /// Returns the round whose facts observer rules see for a location.
-    fn last_step_at(&self, location: Option<Value>) -> When {
+    fn last_step_at(&self, location: Option<Value>) -> RunPoint {
         let node = location.and_then(|value| self.program.node_of(value));
-        When::Round(self.moments.last_round(node).max(1) as u64)
+        RunPoint::Round(self.moments.last_round(node).max(1) as u64)
     }
 
-    fn explain_presence(&self, fact: &Fact, when: When) -> Justification {
+    fn explain_presence(&self, fact: &Fact, when: RunPoint) -> Justification {
         let moment = self.moment(when);
         let is_deduced = moment.rank_of(fact).is_some_and(|rank| rank > 0);
         if is_deduced {
             let Some((rule, firing)) = moment.derivation(fact) else {
-                return (How::Nothing, Vec::new());
+                return (LineageCause::Nothing, Vec::new());
             };
-            return (How::Rule(rule.span), self.premises(&firing, when));
+            return (LineageCause::Rule(rule.span), self.premises(&firing, when));
         }
         match when {
-            When::End if Some(fact.relation) == self.global.crash => (How::Fault, Vec::new()),
+            RunPoint::End if Some(fact.relation) == self.global.crash => (LineageCause::Fault, Vec::new()),
             // Observer rules see the facts of the node's last step.
-            When::End => {
+            RunPoint::End => {
                 self.explain_presence(fact, self.last_step_at(fact.values.first().copied()))
             }
-            When::Round(round) => self.explain_initial(fact, round),
-            When::Observed(_) | When::Later(_) => (How::Observed, Vec::new()),
+            RunPoint::Round(round) => self.explain_initial(fact, round),
+            RunPoint::Observed(_) | RunPoint::Later(_) => (LineageCause::Observed, Vec::new()),
         }
     }
 
     /// Explains a fact that holds before any rule of its round is applied.
     fn explain_initial(&self, fact: &Fact, round: u64) -> Justification {
-        if round == 1 || given(self.program, round).contains(fact) {
-            return (How::Given, Vec::new());
+        if round == 1 || given_facts(self.program, round).contains(fact) {
+            return (LineageCause::Given, Vec::new());
         }
         self.explain_carried(fact, round)
             .or_else(|| self.explain_delivered(fact, round))
-            .unwrap_or((How::Nothing, Vec::new()))
+            .unwrap_or((LineageCause::Nothing, Vec::new()))
     }
 
     /// Explains a fact by an `@next` rule, if one derives it. Consecutive rounds in which it merely
     /// persists become one step of the explanation.
     fn explain_carried(&self, fact: &Fact, round: u64) -> Option<Justification> {
-        let previous = When::Round(round - 1);
-        let (rule, firing) = self.moment(previous).consequence(fact)?;
+        let previous = RunPoint::Round(round - 1);
+        let (rule, firing) = self.moment(previous).temporal_derivation(fact)?;
         if !only_persists(&firing, fact) {
-            return Some((How::Rule(rule.span), self.premises(&firing, previous)));
+            return Some((LineageCause::Rule(rule.span), self.premises(&firing, previous)));
         }
 
         let mut since = round - 1;
         let mut span = rule.span;
         while since > 1
-            && let Some((rule, firing)) = self.moment(When::Round(since - 1)).consequence(fact)
+            && let Some((rule, firing)) = self.moment(RunPoint::Round(since - 1)).temporal_derivation(fact)
             && only_persists(&firing, fact)
         {
             span = rule.span;
             since -= 1;
         }
-        Some((How::Kept(since, span), vec![Claim::Holds(fact.clone(), When::Round(since))]))
+        Some((LineageCause::Kept(since, span), vec![LineageClaim::Holds(fact.clone(), RunPoint::Round(since))]))
     }
 
     /// Explains a fact by a message of the previous round, if one delivers it.
@@ -260,7 +255,7 @@ impl Explainer<'_> {
         })?;
 
         // `r(addressee, …)` was derived as `sent_r(sender, addressee, …)`.
-        let previous = When::Round(round - 1);
+        let previous = RunPoint::Round(round - 1);
         let moment = self.moment(previous);
         let relation = moment
             .deriving(false)
@@ -268,17 +263,17 @@ impl Explainer<'_> {
             .find(|&head| self.global.arriving(head) == Some(fact.relation))?;
         let sender = self.program.node_value(sent.from);
         let values = std::iter::once(sender).chain(fact.values.iter().copied()).collect();
-        let (rule, firing) = moment.consequence(&Fact { relation, values })?;
-        Some((How::Sent(sent.from, round - 1, rule.span), self.premises(&firing, previous)))
+        let (rule, firing) = moment.temporal_derivation(&Fact { relation, values })?;
+        Some((LineageCause::Sent(sent.from, round - 1, rule.span), self.premises(&firing, previous)))
     }
 
-    fn sent_in(&self, round: u64) -> &BTreeSet<Sent> {
+    fn sent_in(&self, round: u64) -> &BTreeSet<RoundMessage> {
         &self.run.rounds[round as usize - 1].sent
     }
 
     /// Returns the claims on which a derivation depends, without the auxiliary relations of
-    /// [`Global`].
-    fn premises(&self, firing: &Firing, when: When) -> Vec<Claim> {
+    /// [`RoundProgram`].
+    fn premises(&self, firing: &Firing, when: RunPoint) -> Vec<LineageClaim> {
         let mut premises = Vec::new();
         for fact in &firing.holding {
             if !self.is_guard(fact.relation) {
@@ -293,15 +288,15 @@ impl Explainer<'_> {
         premises
     }
 
-    fn claim_holds(&self, fact: &Fact, when: When) -> Claim {
+    fn claim_holds(&self, fact: &Fact, when: RunPoint) -> LineageClaim {
         let (relation, when) = self.origin(fact.relation, fact.values.first().copied(), when);
-        Claim::Holds(Fact { relation, values: fact.values.clone() }, when)
+        LineageClaim::Holds(Fact { relation, values: fact.values.clone() }, when)
     }
 
-    fn claim_absent(&self, pattern: &Pattern, when: When) -> Claim {
+    fn claim_absent(&self, pattern: &FactPattern, when: RunPoint) -> LineageClaim {
         let location = pattern.values.first().copied().flatten();
         let (relation, when) = self.origin(pattern.relation, location, when);
-        Claim::Absent(Pattern { relation, ..pattern.clone() }, when)
+        LineageClaim::Absent(FactPattern { relation, ..pattern.clone() }, when)
     }
 
     /// Returns the relation and the point of the run that a body atom really reads, if its rule is
@@ -310,12 +305,12 @@ impl Explainer<'_> {
         &self,
         relation: RelationId,
         location: Option<Value>,
-        when: When,
-    ) -> (RelationId, When) {
+        when: RunPoint,
+    ) -> (RelationId, RunPoint) {
         let copy = self.global.copies().find(|&(_, _, copy)| copy == relation);
         if let Some((original, round, _)) = copy {
             (original, self.numbered_round(original, round, when))
-        } else if when == When::End && self.is_node_relation(relation) {
+        } else if when == RunPoint::End && self.is_node_relation(relation) {
             (relation, self.last_step_at(location))
         } else {
             (relation, when)
@@ -330,30 +325,30 @@ impl Explainer<'_> {
     }
 
     /// Returns the point in the run that an atom such as `log(N, X)@2` refers to.
-    fn numbered_round(&self, relation: RelationId, round: u64, now: When) -> When {
-        let now = if let When::Round(now) = now { now } else { self.run.rounds.len() as u64 };
+    fn numbered_round(&self, relation: RelationId, round: u64, now: RunPoint) -> RunPoint {
+        let now = if let RunPoint::Round(now) = now { now } else { self.run.rounds.len() as u64 };
         if round >= now {
-            When::Later(round)
+            RunPoint::Later(round)
         } else if round == 0 {
-            When::Observed(0)
+            RunPoint::Observed(0)
         } else if self.program.relation(relation).observer {
-            When::Observed(round)
+            RunPoint::Observed(round)
         } else {
-            When::Round(round)
+            RunPoint::Round(round)
         }
     }
 
-    /// Returns whether [`Global`] added this relation to say which nodes exist and take steps.
+    /// Returns whether [`RoundProgram`] added this relation to say which nodes exist and take steps.
     fn is_guard(&self, relation: RelationId) -> bool {
         [self.global.stepping, self.global.network, self.global.stopped].contains(&relation)
     }
 
-    fn explain_absence(&self, pattern: &Pattern, when: When) -> Justification {
+    fn explain_absence(&self, pattern: &FactPattern, when: RunPoint) -> Justification {
         if self.is_guard(pattern.relation) || Some(pattern.relation) == self.global.crash {
-            return (How::Fault, Vec::new());
+            return (LineageCause::Fault, Vec::new());
         }
         // Observer rules see the facts of the node's last step.
-        if when == When::End && self.is_node_relation(pattern.relation) {
+        if when == RunPoint::End && self.is_node_relation(pattern.relation) {
             let location = pattern.values.first().copied().flatten();
             return self.explain_absence(pattern, self.last_step_at(location));
         }
@@ -361,10 +356,10 @@ impl Explainer<'_> {
         let mut premises = Vec::new();
         for rule in self.moment(when).deriving(true) {
             if rule.head.relation == pattern.relation {
-                premises.push(Claim::Fails(rule.span, pattern.clone(), when));
+                premises.push(LineageClaim::Fails(rule.span, pattern.clone(), when));
             }
         }
-        if let When::Round(round) = when
+        if let RunPoint::Round(round) = when
             && round > 1
         {
             premises.extend(self.missed_sources(pattern, round - 1));
@@ -373,63 +368,63 @@ impl Explainer<'_> {
         // Omit rules that do derive the fact, whose message was lost, and rules whose head can
         // never match.
         premises.retain(|premise| match premise {
-            Claim::Fails(span, pattern, when) => !self.failures(*span, pattern, *when).is_empty(),
+            LineageClaim::Fails(span, pattern, when) => !self.failures(*span, pattern, *when).is_empty(),
             _ => true,
         });
-        let how = if premises.is_empty() { How::Nothing } else { How::NoRule };
+        let how = if premises.is_empty() { LineageCause::Nothing } else { LineageCause::NoRule };
         (how, premises)
     }
 
     /// Returns a claim for each lost message and each rule of `round` that could have provided a
     /// matching fact for the next round.
-    fn missed_sources(&self, pattern: &Pattern, round: u64) -> Vec<Claim> {
+    fn missed_sources(&self, pattern: &FactPattern, round: u64) -> Vec<LineageClaim> {
         let mut claims = Vec::new();
         for sent in self.sent_in(round) {
             if sent.lost && pattern.matches(&located(self.program, sent.to, &sent.fact)) {
-                claims.push(Claim::Lost(sent.clone(), round));
+                claims.push(LineageClaim::Lost(sent.clone(), round));
             }
         }
 
-        let when = When::Round(round);
+        let when = RunPoint::Round(round);
         for rule in self.moment(when).deriving(false) {
             let head = rule.head.relation;
             if head == pattern.relation {
-                claims.push(Claim::Fails(rule.span, pattern.clone(), when));
+                claims.push(LineageClaim::Fails(rule.span, pattern.clone(), when));
             } else if self.global.arriving(head) == Some(pattern.relation) {
-                claims.push(Claim::Fails(rule.span, pattern.sent_as(head), when));
+                claims.push(LineageClaim::Fails(rule.span, pattern.sent_as(head), when));
             }
         }
         claims
     }
 
     /// Returns the ways in which the rule at `span` fails to derive a matching fact.
-    fn failures(&self, span: Span, pattern: &Pattern, when: When) -> Vec<Failure> {
+    fn failures(&self, span: Span, pattern: &FactPattern, when: RunPoint) -> Vec<RuleFailure> {
         let moment = self.moment(when);
         let rules = moment
             .rules
             .iter()
             .filter(|rule| rule.span == span && rule.head.relation == pattern.relation);
         rules
-            .flat_map(|rule| failures(rule, Site::default(), pattern, &moment.facts, MAX_FAILURES))
+            .flat_map(|rule| failures(rule, RuleLocations::default(), pattern, &moment.facts, MAX_FAILURES))
             .collect()
     }
 
-    fn explain_failure(&self, span: Span, pattern: &Pattern, when: When) -> Justification {
+    fn explain_failure(&self, span: Span, pattern: &FactPattern, when: RunPoint) -> Justification {
         let is_deductive = self.moment(when).deriving(true).any(|rule| rule.span == span);
         let rule_failures = self.failures(span, pattern, when).into_iter();
         let premises = rule_failures.map(|failure| match failure {
-            Failure::Missing(pattern) => self.claim_absent(&pattern, when),
-            Failure::Present(fact) => self.claim_holds(&fact, when),
-            Failure::Condition(span) => Claim::Condition(span),
+            RuleFailure::Missing(pattern) => self.claim_absent(&pattern, when),
+            RuleFailure::Present(fact) => self.claim_holds(&fact, when),
+            RuleFailure::Condition(span) => LineageClaim::Condition(span),
             // The rule derives another fact instead, such as a different count.
-            Failure::Other(fact) => match when {
-                When::Round(round) if !is_deductive && self.is_node_relation(fact.relation) => {
-                    Claim::Holds(fact, When::Round(round + 1))
+            RuleFailure::Other(fact) => match when {
+                RunPoint::Round(round) if !is_deductive && self.is_node_relation(fact.relation) => {
+                    LineageClaim::Holds(fact, RunPoint::Round(round + 1))
                 }
-                _ if is_deductive => Claim::Holds(fact, when),
-                _ => Claim::Condition(span),
+                _ if is_deductive => LineageClaim::Holds(fact, when),
+                _ => LineageClaim::Condition(span),
             },
         });
-        (How::Rule(span), premises.collect())
+        (LineageCause::Rule(span), premises.collect())
     }
 }

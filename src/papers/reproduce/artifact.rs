@@ -3,7 +3,7 @@
 
 mod load;
 
-pub use load::read;
+pub use load::read_artifact;
 
 use dedalus::files;
 use serde::Deserialize;
@@ -11,8 +11,7 @@ use std::path::{Path, PathBuf};
 
 /// Returns the name of the file that describes an artifact. `programs` is the clone with the
 /// authors' programs, if these are to be run. Their results have their own file.
-// RENAME: artifact_file_name
-pub fn file_name(programs: Option<&Path>) -> &'static str {
+pub fn artifact_file_name(programs: Option<&Path>) -> &'static str {
     if programs.is_some() { "authors.toml" } else { "published.toml" }
 }
 
@@ -29,7 +28,7 @@ pub struct Artifact {
     pub read: SourceMaterial,
     /// The rows in the order of the file, but with our own expectations after all published
     /// results.
-    pub rows: Vec<Row>,
+    pub rows: Vec<ArtifactRow>,
     /// The pictures that commands create.
     pub figures: Vec<Figure>,
     /// The bar charts that are created from rows.
@@ -52,8 +51,7 @@ pub enum SourceMaterial {
 
 /// A published verdict or number, with the command that computes it.
 #[derive(Debug, Clone)]
-// RENAME: ArtifactRow
-pub struct Row {
+pub struct ArtifactRow {
     /// The name, which is unique in the file.
     pub name: String,
     /// The document or repository in which the published result was read. Empty for our own
@@ -69,8 +67,7 @@ pub struct Row {
     pub command: Vec<String>,
     /// A JSON pointer to the result in the command's output, such as `/verdict`. The segment `/*`
     /// maps over a list.
-    // RENAME: pointer
-    pub value: String,
+    pub pointer: String,
     /// The required exit code, if there is one.
     pub exit: Option<u8>,
     /// The expected result.
@@ -81,7 +78,7 @@ pub struct Row {
     pub slow: bool,
 }
 
-impl Row {
+impl ArtifactRow {
     /// Returns whether the row is about a published result, and not about an expectation of our
     /// own.
     pub fn is_published(&self) -> bool {
@@ -167,8 +164,7 @@ pub struct Series {
 ///
 /// # Errors
 /// Returns an error if the directory cannot be read.
-// RENAME: find_artifacts
-pub fn find(directory: &Path, file: &str) -> std::io::Result<Vec<String>> {
+pub fn find_artifacts(directory: &Path, file: &str) -> std::io::Result<Vec<String>> {
     let folders = files::entries(directory)?.into_iter().filter(|path| path.join(file).is_file());
     Ok(folders
         .filter_map(|folder| Some(folder.file_name()?.to_string_lossy().into_owned()))

@@ -1,9 +1,9 @@
 //! The answer of `reproduce` as JSON. The doc comments of these types are published in the schema.
 
 use crate::keywords::{PaperSource, ReproduceVerdict, RowStatus};
-use crate::reproduced::Reproduced;
+use crate::reproduced::ArtifactResults;
 use crate::view::verdict;
-use crate::{Artifact, ExpectedResult, Row, RowResult, SourceMaterial, VERSION};
+use crate::{Artifact, ExpectedResult, ArtifactRow, RowResult, SourceMaterial, VERSION};
 use schemars::JsonSchema;
 use serde::Serialize;
 use watershed::json::{DiagnosticObject, Statistics};
@@ -74,14 +74,14 @@ pub struct RowObject {
 impl ReproduceObject {
     /// Creates the object for these results. After an interrupt, they are incomplete.
     pub fn new(
-        all: &[Reproduced],
+        all: &[ArtifactResults],
         is_interrupted: bool,
         diagnostics: Vec<DiagnosticObject>,
         statistics: Statistics,
     ) -> Self {
         let verdict =
             Some(if is_interrupted { ReproduceVerdict::Inconclusive } else { verdict(all).into() });
-        let object = |reproduced: &Reproduced| {
+        let object = |reproduced: &ArtifactResults| {
             let rows =
                 reproduced.rows().map(|(row, result)| RowObject::new(row, Some(result))).collect();
             ArtifactObject::new(&reproduced.artifact, Some(reproduced.verdict().into()), rows)
@@ -137,7 +137,7 @@ impl ArtifactObject {
 
 impl RowObject {
     /// `result` is `None` if the row was not run.
-    fn new(row: &Row, result: Option<&RowResult>) -> Self {
+    fn new(row: &ArtifactRow, result: Option<&RowResult>) -> Self {
         let reason = match (&row.expectation, result) {
             (ExpectedResult::Erratum { why, .. }, Some(result)) if result.reason.is_empty() => {
                 why.clone()

@@ -1,14 +1,13 @@
 //! Compares the output of a command with the expected result of its row.
 
-use crate::artifact::{ExpectedResult, Row};
+use crate::artifact::{ExpectedResult, ArtifactRow};
 use crate::rows::ProcessOutcome;
 use itertools::Itertools;
 use serde_json::Value;
 
 /// How the computed value of a row compares with the published one.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-// RENAME: ClaimStatus
-pub enum Status {
+pub enum ClaimStatus {
     /// The value is the published one.
     Agree,
     /// The published value is wrong. The command computed the correct value, with a witness.
@@ -25,27 +24,27 @@ pub enum Status {
     Disagree,
 }
 
-impl Status {
+impl ClaimStatus {
     /// The statuses of published results, in the order in which they are counted.
-    pub const PUBLISHED: [Status; 6] = [
-        Status::Agree,
-        Status::Erratum,
-        Status::Differs,
-        Status::Beside,
-        Status::NotYet,
-        Status::Disagree,
+    pub const PUBLISHED: [ClaimStatus; 6] = [
+        ClaimStatus::Agree,
+        ClaimStatus::Erratum,
+        ClaimStatus::Differs,
+        ClaimStatus::Beside,
+        ClaimStatus::NotYet,
+        ClaimStatus::Disagree,
     ];
 
     /// Returns the words for tables.
     pub fn in_words(self) -> &'static str {
         match self {
-            Status::Beside => "not comparable",
-            Status::Own => "as expected",
-            Status::Agree => "agree",
-            Status::Erratum => "erratum",
-            Status::Differs => "differs",
-            Status::NotYet => "not yet",
-            Status::Disagree => "disagree",
+            ClaimStatus::Beside => "not comparable",
+            ClaimStatus::Own => "as expected",
+            ClaimStatus::Agree => "agree",
+            ClaimStatus::Erratum => "erratum",
+            ClaimStatus::Differs => "differs",
+            ClaimStatus::NotYet => "not yet",
+            ClaimStatus::Disagree => "disagree",
         }
     }
 }
@@ -54,7 +53,7 @@ impl Status {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RowResult {
     /// Whether the row agrees.
-    pub status: Status,
+    pub status: ClaimStatus,
     /// The value that the command computed, as text, if there is one.
     pub here: Option<String>,
     /// The reason why the row disagrees, or what is missing. Otherwise empty.
@@ -63,20 +62,20 @@ pub struct RowResult {
 
 impl RowResult {
     fn disagree(here: Option<String>, reason: impl Into<String>) -> RowResult {
-        RowResult { status: Status::Disagree, here, reason: reason.into() }
+        RowResult { status: ClaimStatus::Disagree, here, reason: reason.into() }
     }
 }
 
 /// Compares a row with the output of its command. `outcome` is `None` if the row has no command.
-pub fn judge(row: &Row, outcome: Option<&ProcessOutcome>) -> RowResult {
+pub fn judge(row: &ArtifactRow, outcome: Option<&ProcessOutcome>) -> RowResult {
     let (expected, status) = match &row.expectation {
-        ExpectedResult::Published => (&row.published, Status::Agree),
-        ExpectedResult::Erratum { here, .. } => (here, Status::Erratum),
-        ExpectedResult::Differs { here } => (here, Status::Differs),
-        ExpectedResult::NotComparable { here } => (here, Status::Beside),
-        ExpectedResult::Own { here } => (here, Status::Own),
+        ExpectedResult::Published => (&row.published, ClaimStatus::Agree),
+        ExpectedResult::Erratum { here, .. } => (here, ClaimStatus::Erratum),
+        ExpectedResult::Differs { here } => (here, ClaimStatus::Differs),
+        ExpectedResult::NotComparable { here } => (here, ClaimStatus::Beside),
+        ExpectedResult::Own { here } => (here, ClaimStatus::Own),
         ExpectedResult::NotYet { reason } => {
-            return RowResult { status: Status::NotYet, here: None, reason: reason.clone() };
+            return RowResult { status: ClaimStatus::NotYet, here: None, reason: reason.clone() };
         }
     };
 
@@ -84,8 +83,8 @@ pub fn judge(row: &Row, outcome: Option<&ProcessOutcome>) -> RowResult {
         Ok(answer) => answer,
         Err(reason) => return RowResult::disagree(None, reason),
     };
-    let Some(value) = select(&answer.object, &row.value) else {
-        let reason = format!("the command's JSON output has no `{}`", row.value);
+    let Some(value) = select(&answer.object, &row.pointer) else {
+        let reason = format!("the command's JSON output has no `{}`", row.pointer);
         return RowResult::disagree(None, reason);
     };
     let here = Some(show_value(&value));
@@ -103,7 +102,7 @@ pub fn judge(row: &Row, outcome: Option<&ProcessOutcome>) -> RowResult {
     if here.as_ref() != Some(expected) {
         return RowResult::disagree(here, format!("expected {expected}"));
     }
-    if status == Status::Erratum && !has_witness(&answer.object) {
+    if status == ClaimStatus::Erratum && !has_witness(&answer.object) {
         return RowResult::disagree(
             here,
             "an erratum needs a witness, and the command printed none",
@@ -204,15 +203,15 @@ fn elements(list: &Value) -> impl Iterator<Item = &Value> {
 mod tests {
     use super::*;
 
-    fn row(expectation: ExpectedResult) -> Row {
-        Row {
+    fn row(expectation: ExpectedResult) -> ArtifactRow {
+        ArtifactRow {
             name: "a row".to_string(),
             source: String::new(),
             place: String::new(),
             claim: String::new(),
             published: "confluent".to_string(),
             command: vec!["check".to_string()],
-            value: "/verdict".to_string(),
+            pointer: "/verdict".to_string(),
             exit: None,
             expectation,
             note: String::new(),
@@ -234,24 +233,24 @@ mod tests {
             &erratum,
             Some(&ended(r#"{"verdict": "diffluent", "witness": null, "invariants": []}"#)),
         );
-        assert_eq!(without.status, Status::Disagree);
+        assert_eq!(without.status, ClaimStatus::Disagree);
         let with = judge(&erratum, Some(&ended(r#"{"verdict": "diffluent", "witness": {}}"#)));
-        assert_eq!(with.status, Status::Erratum);
+        assert_eq!(with.status, ClaimStatus::Erratum);
         let published = judge(&erratum, Some(&ended(r#"{"verdict": "confluent", "witness": {}}"#)));
-        assert_eq!(published.status, Status::Disagree);
+        assert_eq!(published.status, ClaimStatus::Disagree);
     }
 
     #[test]
     fn a_file_that_is_not_there_is_no_answer() {
-        let pinned = Row {
-            value: "/diagnostics/0/code".to_string(),
+        let pinned = ArtifactRow {
+            pointer: "/diagnostics/0/code".to_string(),
             ..row(ExpectedResult::Own { here: "E0601".to_string() })
         };
         let refused = r#"{
             "verdict": null,
             "diagnostics": [{"code": "E0601", "severity": "error", "message": "none"}]
         }"#;
-        assert_eq!(judge(&pinned, Some(&ended(refused))).status, Status::Disagree);
+        assert_eq!(judge(&pinned, Some(&ended(refused))).status, ClaimStatus::Disagree);
     }
 
     #[test]
@@ -259,20 +258,20 @@ mod tests {
         let verdict = row(ExpectedResult::Published);
         assert_eq!(
             judge(&verdict, Some(&ended(r#"{"verdict": "confluent"}"#))).status,
-            Status::Agree
+            ClaimStatus::Agree
         );
-        assert_eq!(judge(&verdict, Some(&ended("{}"))).status, Status::Disagree);
-        assert_eq!(judge(&verdict, Some(&ended("panicked"))).status, Status::Disagree);
-        assert_eq!(judge(&verdict, Some(&ProcessOutcome::TimedOut)).status, Status::Disagree);
+        assert_eq!(judge(&verdict, Some(&ended("{}"))).status, ClaimStatus::Disagree);
+        assert_eq!(judge(&verdict, Some(&ended("panicked"))).status, ClaimStatus::Disagree);
+        assert_eq!(judge(&verdict, Some(&ProcessOutcome::TimedOut)).status, ClaimStatus::Disagree);
         for code in [None, Some(101), Some(130)] {
             let crashed =
                 ProcessOutcome::Ended { code, output: r#"{"verdict": "confluent"}"#.to_string() };
-            assert_eq!(judge(&verdict, Some(&crashed)).status, Status::Disagree, "{code:?}");
+            assert_eq!(judge(&verdict, Some(&crashed)).status, ClaimStatus::Disagree, "{code:?}");
         }
-        let exit = Row { exit: Some(1), ..verdict };
+        let exit = ArtifactRow { exit: Some(1), ..verdict };
         assert_eq!(
             judge(&exit, Some(&ended(r#"{"verdict": "confluent"}"#))).status,
-            Status::Disagree
+            ClaimStatus::Disagree
         );
     }
 }

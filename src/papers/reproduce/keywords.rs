@@ -17,7 +17,7 @@ watershed::keywords! {
         Digest = "digest",
     }
     /// How a result compares with the published one.
-    RowStatus from crate::Status {
+    RowStatus from crate::ClaimStatus {
         Agree = "agree",
         Erratum = "erratum",
         Beside = "beside",
@@ -28,4 +28,4 @@ watershed::keywords! {
     }
 }
 
-watershed::convert!(crate::Verdict => ReproduceVerdict { Agree, Disagree, NotYet });
+watershed::convert!(crate::ArtifactVerdict => ReproduceVerdict { Agree, Disagree, NotYet });

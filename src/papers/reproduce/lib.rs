@@ -23,9 +23,9 @@ mod rows;
 pub mod view;
 
 pub use artifact::{
-    Artifact, Chart, ExpectedResult, Figure, Row, SourceMaterial, file_name, find, read,
+    Artifact, Chart, ExpectedResult, Figure, ArtifactRow, SourceMaterial, artifact_file_name, find_artifacts, read_artifact,
 };
-pub use judge::{RowResult, Status};
+pub use judge::{RowResult, ClaimStatus};
 pub use rows::{Executable, ProcessOutcome, run_figure, run_rows};
 
 /// The version of Watershed, which is printed with the results so that they can be cited.
@@ -33,8 +33,7 @@ pub const VERSION: &str = env!("CARGO_PKG_VERSION");
 
 /// The verdict on several rows, ordered from best to worst.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-// RENAME: ArtifactVerdict
-pub enum Verdict {
+pub enum ArtifactVerdict {
     /// Each row has the expected answer.
     Agree,
     /// Some row has no answer yet.
@@ -43,15 +42,15 @@ pub enum Verdict {
     Disagree,
 }
 
-impl Verdict {
+impl ArtifactVerdict {
     /// Returns the worst verdict among rows with these statuses, or `NotYet` if there are none.
-    pub fn from_statuses(statuses: impl IntoIterator<Item = Status>) -> Verdict {
+    pub fn from_statuses(statuses: impl IntoIterator<Item = ClaimStatus>) -> ArtifactVerdict {
         let verdicts = statuses.into_iter().map(|status| match status {
-            Status::Disagree => Verdict::Disagree,
-            Status::NotYet => Verdict::NotYet,
-            _ => Verdict::Agree,
+            ClaimStatus::Disagree => ArtifactVerdict::Disagree,
+            ClaimStatus::NotYet => ArtifactVerdict::NotYet,
+            _ => ArtifactVerdict::Agree,
         });
-        verdicts.max().unwrap_or(Verdict::NotYet)
+        verdicts.max().unwrap_or(ArtifactVerdict::NotYet)
     }
 
     /// Returns `agree`, `not-yet` or `disagree`.

@@ -1,42 +1,40 @@
 //! The results of an artifact, and the files that are generated from them: `results.md` and the
 //! charts. These contain no running times, so the same results always give the same bytes.
 
-use crate::{Artifact, Chart, ExpectedResult, Row, RowResult, SourceMaterial, Status, Verdict};
+use crate::{Artifact, Chart, ExpectedResult, ArtifactRow, RowResult, SourceMaterial, ClaimStatus, ArtifactVerdict};
 use dedalus::escape;
 use itertools::Itertools;
-use report::svg::bars::{Bars, draw};
+use report::svg::bars::{BarChart, draw};
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
 
 /// An artifact with the results of its rows.
 #[derive(Debug, Clone)]
-// RENAME: ArtifactResults
-pub struct Reproduced {
+pub struct ArtifactResults {
     /// The description of the rows.
     pub artifact: Artifact,
     /// The result of each row, or `None` if the row was not run.
-    // RENAME: results
-    pub judged: Vec<Option<RowResult>>,
+    pub results: Vec<Option<RowResult>>,
 }
 
-impl Reproduced {
+impl ArtifactResults {
     /// Returns the rows that were run, with their results.
-    pub fn rows(&self) -> impl Iterator<Item = (&Row, &RowResult)> {
+    pub fn rows(&self) -> impl Iterator<Item = (&ArtifactRow, &RowResult)> {
         self.artifact
             .rows
             .iter()
-            .zip(&self.judged)
+            .zip(&self.results)
             .filter_map(|(row, result)| Some((row, result.as_ref()?)))
     }
 
     /// Returns the published results that were run, with their results here.
-    fn published(&self) -> impl Iterator<Item = (&Row, &RowResult)> {
+    fn published(&self) -> impl Iterator<Item = (&ArtifactRow, &RowResult)> {
         self.rows().filter(|(row, _)| row.is_published())
     }
 
     /// Returns the verdict on the rows that were run.
-    pub fn verdict(&self) -> Verdict {
-        Verdict::from_statuses(self.rows().map(|(_, result)| result.status))
+    pub fn verdict(&self) -> ArtifactVerdict {
+        ArtifactVerdict::from_statuses(self.rows().map(|(_, result)| result.status))
     }
 
     /// Returns the sentence that lists the sources of the published results.
@@ -99,7 +97,7 @@ impl Reproduced {
         let mut table = format!("| row | source | place | claim | {published} | here | status |\n");
         table.push_str("|---|---|---|---|---|---|---|\n");
         for (row, result) in self.published() {
-            table.push_str(&line(row, result));
+            table.push_str(&markdown_row(row, result));
         }
         table
     }
@@ -130,7 +128,7 @@ impl Reproduced {
             let heights = bars.rows.iter().map(|name| self.bar_height(name)).try_collect()?;
             series.push((bars.name.as_str(), heights));
         }
-        Ok(draw(&Bars { title: &chart.title, unit: &chart.unit, groups: &chart.groups, series }))
+        Ok(draw(&BarChart { title: &chart.title, unit: &chart.unit, groups: &chart.groups, series }))
     }
 
     fn bar_height(&self, row_name: &str) -> Result<f64, String> {
@@ -153,18 +151,18 @@ fn markdown_image(title: &str, file: &str) -> String {
 /// Describes how many results agree, such as
 /// `3 of 5 published results agree (erratum: 1, not yet: 1)`. The total includes every published
 /// row, whatever its status. Our own expectations are counted separately.
-pub fn describe_counts<'r>(rows: impl Iterator<Item = (&'r Row, &'r RowResult)>) -> String {
+pub fn describe_counts<'r>(rows: impl Iterator<Item = (&'r ArtifactRow, &'r RowResult)>) -> String {
     let (published, own): (Vec<_>, Vec<_>) = rows.partition(|(row, _)| row.is_published());
-    let agreeing = count_with_status(&published, Status::Agree);
+    let agreeing = count_with_status(&published, ClaimStatus::Agree);
     let mut text = match published.len() {
         0 => "no published results".to_string(),
         total => format!("{agreeing} of {total} published results agree"),
     };
 
     let mut exceptions = Vec::new();
-    for status in Status::PUBLISHED {
+    for status in ClaimStatus::PUBLISHED {
         let count = count_with_status(&published, status);
-        if status != Status::Agree && count > 0 {
+        if status != ClaimStatus::Agree && count > 0 {
             exceptions.push(format!("{}: {count}", status.in_words()));
         }
     }
@@ -173,14 +171,14 @@ pub fn describe_counts<'r>(rows: impl Iterator<Item = (&'r Row, &'r RowResult)>)
     }
 
     if !own.is_empty() {
-        let holding = count_with_status(&own, Status::Own);
+        let holding = count_with_status(&own, ClaimStatus::Own);
         let _ = write!(text, "; {holding} of {} own expectations hold", own.len());
     }
     text
 }
 
 /// Returns the number of rows with this status.
-pub fn count_with_status(rows: &[(&Row, &RowResult)], status: Status) -> usize {
+pub fn count_with_status(rows: &[(&ArtifactRow, &RowResult)], status: ClaimStatus) -> usize {
     rows.iter().filter(|(_, result)| result.status == status).count()
 }
 
@@ -193,8 +191,7 @@ pub fn published_header(read: SourceMaterial) -> &'static str {
 }
 
 /// Returns the line of a row in the table of `results.md`.
-// RENAME: markdown_row
-pub fn line(row: &Row, result: &RowResult) -> String {
+pub fn markdown_row(row: &ArtifactRow, result: &RowResult) -> String {
     let here = result.here.as_deref().unwrap_or("");
     let cells = [
         &row.name,
@@ -214,17 +211,17 @@ pub struct TableRemark {
     /// The names of the rows to which the remark applies.
     pub rows: Vec<String>,
     /// The status of these rows.
-    pub status: Status,
+    pub status: ClaimStatus,
     /// Why the rows are errata, why they disagree, or what is missing, and their note.
     pub text: String,
 }
 
 /// Returns the remarks on these rows. Rows with the same remark share it.
-pub fn remarks<'r>(rows: impl Iterator<Item = (&'r Row, &'r RowResult)>) -> Vec<TableRemark> {
+pub fn remarks<'r>(rows: impl Iterator<Item = (&'r ArtifactRow, &'r RowResult)>) -> Vec<TableRemark> {
     let mut remarks: Vec<TableRemark> = Vec::new();
     for (row, result) in rows {
         let why = match (&row.expectation, result.status) {
-            (ExpectedResult::Erratum { why, .. }, Status::Erratum) => why.as_str(),
+            (ExpectedResult::Erratum { why, .. }, ClaimStatus::Erratum) => why.as_str(),
             _ => result.reason.as_str(),
         };
         let mut parts = [why, row.note.as_str()].into_iter().filter(|part| !part.is_empty());

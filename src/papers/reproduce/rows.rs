@@ -1,6 +1,6 @@
 //! Runs the commands of rows in separate processes, several at a time, with a time limit.
 
-use crate::artifact::{Artifact, Row};
+use crate::artifact::{Artifact, ArtifactRow};
 use crate::judge::{RowResult, describe_exit, is_normal_exit, judge};
 use std::io::Read as _;
 use std::path::Path;
@@ -18,13 +18,11 @@ pub struct Executable<'a> {
     /// The path of the executable.
     pub file: &'a Path,
     /// The commands with the option `--threads`. They run with one thread.
-    // RENAME: threaded_commands
-    pub threaded: &'a [&'a str],
+    pub threaded_commands: &'a [&'a str],
     /// The time limit for each row.
     pub timeout: Duration,
     /// The number of rows that run at the same time.
-    // RENAME: parallelism
-    pub at_a_time: usize,
+    pub parallelism: usize,
     /// Set when the user interrupts `reproduce`, which kills all processes.
     pub interrupted: &'a AtomicBool,
 }
@@ -57,7 +55,7 @@ pub enum ProcessOutcome {
 pub fn run_rows(
     artifact: &Artifact,
     executable: &Executable<'_>,
-    wanted: impl Fn(&Row) -> bool + Sync,
+    wanted: impl Fn(&ArtifactRow) -> bool + Sync,
 ) -> Option<Vec<Option<RowResult>>> {
     let results = Mutex::new(vec![None; artifact.rows.len()]);
     let next_index = AtomicUsize::new(0);
@@ -73,7 +71,7 @@ pub fn run_rows(
         }
     };
 
-    let workers = executable.at_a_time.min(artifact.rows.len()).max(1);
+    let workers = executable.parallelism.min(artifact.rows.len()).max(1);
     std::thread::scope(|scope| {
         for _ in 0..workers {
             scope.spawn(worker);
@@ -86,7 +84,7 @@ pub fn run_rows(
     Some(results.into_inner().expect("no thread panics while it holds the lock"))
 }
 
-fn run_row(folder: &Path, row: &Row, executable: &Executable<'_>) -> RowResult {
+fn run_row(folder: &Path, row: &ArtifactRow, executable: &Executable<'_>) -> RowResult {
     if row.command.is_empty() {
         return judge(row, None);
     }
@@ -96,12 +94,12 @@ fn run_row(folder: &Path, row: &Row, executable: &Executable<'_>) -> RowResult {
 
 /// Returns the arguments of a row, with options for JSON output and one thread. These come first,
 /// because `equiv` treats everything after `--` as files.
-fn json_arguments(row: &Row, executable: &Executable<'_>) -> Vec<String> {
+fn json_arguments(row: &ArtifactRow, executable: &Executable<'_>) -> Vec<String> {
     let (command, rest) = row.command.split_first().expect("a row that is run has a command");
     let mut arguments = vec![command.clone(), "--format".to_string(), "json".to_string()];
     let sets_threads =
         rest.iter().any(|argument| argument == "--threads" || argument.starts_with("--threads="));
-    if executable.threaded.contains(&command.as_str()) && !sets_threads {
+    if executable.threaded_commands.contains(&command.as_str()) && !sets_threads {
         arguments.extend(["--threads".to_string(), "1".to_string()]);
     }
     arguments.extend(rest.iter().cloned());

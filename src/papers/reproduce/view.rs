@@ -1,11 +1,11 @@
 //! The answer of `reproduce` as a document: a table for each artifact, and then a summary.
 
 use crate::reproduced::{
-    Reproduced, TableRemark, count_with_status, describe_counts, one_line, published_header,
+    ArtifactResults, TableRemark, count_with_status, describe_counts, one_line, published_header,
     remarks,
 };
-use crate::{Row, RowResult, Status, VERSION, Verdict};
-use report::document::{Block, Document, Headline, Part};
+use crate::{ArtifactRow, RowResult, ClaimStatus, VERSION, ArtifactVerdict};
+use report::document::{Block, Document, Headline, DocumentPart};
 use report::style::Tone;
 use report::wrap::shorten;
 
@@ -13,8 +13,8 @@ use report::wrap::shorten;
 const MAX_CELL_WIDTH: usize = 44;
 
 /// Returns the first line of the answer. `is_interrupted` says that not all artifacts were checked.
-pub fn headline(artifacts: &[Reproduced], is_interrupted: bool) -> Headline {
-    let counts = describe_counts(artifacts.iter().flat_map(Reproduced::rows));
+pub fn headline(artifacts: &[ArtifactResults], is_interrupted: bool) -> Headline {
+    let counts = describe_counts(artifacts.iter().flat_map(ArtifactResults::rows));
     if is_interrupted {
         return Headline::new("inconclusive", Tone::Open, format!("interrupted after {counts}"));
     }
@@ -23,10 +23,10 @@ pub fn headline(artifacts: &[Reproduced], is_interrupted: bool) -> Headline {
 }
 
 /// Returns the answer without the results of each artifact, which are printed when they are known.
-pub fn summary<'a>(artifacts: &[Reproduced], is_interrupted: bool) -> Document<'a> {
+pub fn summary<'a>(artifacts: &[ArtifactResults], is_interrupted: bool) -> Document<'a> {
     let mut parts = Vec::new();
     if artifacts.len() > 1 {
-        parts.push(Part::new("summary", vec![summary_table(artifacts)]));
+        parts.push(DocumentPart::new("summary", vec![summary_table(artifacts)]));
     }
 
     let mut summary = vec![format!("Computed by Watershed {VERSION}.").into()];
@@ -42,49 +42,49 @@ pub fn summary<'a>(artifacts: &[Reproduced], is_interrupted: bool) -> Document<'
 }
 
 /// Returns a table that counts the statuses in each artifact.
-fn summary_table<'a>(artifacts: &[Reproduced]) -> Block<'a> {
+fn summary_table<'a>(artifacts: &[ArtifactResults]) -> Block<'a> {
     let mut header = vec!["artifact".to_string()];
-    header.extend(Status::PUBLISHED.map(|status| status.in_words().to_string()));
+    header.extend(ClaimStatus::PUBLISHED.map(|status| status.in_words().to_string()));
 
     let mut body = Vec::new();
     for reproduced in artifacts {
         let rows: Vec<_> = reproduced.rows().collect();
         let mut cells = vec![reproduced.artifact.name.clone()];
-        cells.extend(Status::PUBLISHED.map(|status| count_with_status(&rows, status).to_string()));
+        cells.extend(ClaimStatus::PUBLISHED.map(|status| count_with_status(&rows, status).to_string()));
         body.push((tone_of_row(reproduced.verdict()), cells));
     }
     Block::Table(header, body)
 }
 
 /// Returns the verdict on all rows of all artifacts.
-pub fn verdict(artifacts: &[Reproduced]) -> Verdict {
-    Verdict::from_statuses(
-        artifacts.iter().flat_map(Reproduced::rows).map(|(_, result)| result.status),
+pub fn verdict(artifacts: &[ArtifactResults]) -> ArtifactVerdict {
+    ArtifactVerdict::from_statuses(
+        artifacts.iter().flat_map(ArtifactResults::rows).map(|(_, result)| result.status),
     )
 }
 
-fn tone(verdict: Verdict) -> Tone {
+fn tone(verdict: ArtifactVerdict) -> Tone {
     match verdict {
-        Verdict::Agree => Tone::Good,
-        Verdict::NotYet => Tone::Open,
-        Verdict::Disagree => Tone::Bad,
+        ArtifactVerdict::Agree => Tone::Good,
+        ArtifactVerdict::NotYet => Tone::Open,
+        ArtifactVerdict::Disagree => Tone::Bad,
     }
 }
 
 /// In a table, only the rows that need attention get the tone of their verdict.
-fn tone_of_row(verdict: Verdict) -> Tone {
-    if verdict == Verdict::Agree { Tone::Strong } else { tone(verdict) }
+fn tone_of_row(verdict: ArtifactVerdict) -> Tone {
+    if verdict == ArtifactVerdict::Agree { Tone::Strong } else { tone(verdict) }
 }
 
 /// Returns the rows of an artifact as a table, with remarks below it. Every row is listed, but the
 /// remarks on measurements that are not comparable need `is_verbose`.
-pub fn artifact<'a>(reproduced: &Reproduced, is_verbose: bool) -> Part<'a> {
+pub fn artifact<'a>(reproduced: &ArtifactResults, is_verbose: bool) -> DocumentPart<'a> {
     let header = ["row", "place", published_header(reproduced.artifact.read), "here", "status"];
     let body = reproduced.rows().map(|(row, result)| table_row(row, result)).collect();
     let table = Block::Table(header.map(str::to_string).to_vec(), body);
 
     let rows_to_explain =
-        reproduced.rows().filter(|(_, result)| is_verbose || result.status != Status::Beside);
+        reproduced.rows().filter(|(_, result)| is_verbose || result.status != ClaimStatus::Beside);
     let mut items = Vec::new();
     for TableRemark { rows, status, text } in remarks(rows_to_explain) {
         items.push(format!("{} ({}): {text}", rows.join("; "), status.in_words()).into());
@@ -92,13 +92,13 @@ pub fn artifact<'a>(reproduced: &Reproduced, is_verbose: bool) -> Part<'a> {
 
     let sources = Block::Text(format!("  {}", reproduced.describe_sources()).into());
     let blocks = vec![table, Block::List(items), sources];
-    Part::new("artifact", blocks).heading(&reproduced.artifact.name)
+    DocumentPart::new("artifact", blocks).heading(&reproduced.artifact.name)
 }
 
-fn table_row(row: &Row, result: &RowResult) -> (Tone, Vec<String>) {
+fn table_row(row: &ArtifactRow, result: &RowResult) -> (Tone, Vec<String>) {
     let tone = match result.status {
-        Status::Disagree => Tone::Bad,
-        Status::NotYet | Status::Differs => Tone::Open,
+        ClaimStatus::Disagree => Tone::Bad,
+        ClaimStatus::NotYet | ClaimStatus::Differs => Tone::Open,
         _ => Tone::Strong,
     };
     let published = if row.published.is_empty() { "-" } else { &row.published };

@@ -6,14 +6,14 @@
 //! the defined rows of helper predicates, of which the run knows nothing.
 //!
 //! What cannot be evaluated, such as a predicate that the axioms leave arbitrary, is `None`, and
-//! whatever reads it is not compared. Steps are identified by their `index` in [`Trace::steps`].
+//! whatever reads it is not compared. Steps are identified by their `index` in [`RandomRun::steps`].
 
 use super::evaluate::{ClauseEvaluator, Rows, TermValues};
-use crate::axioms::snapshots::ReadAt;
-use crate::instances::trace::{Trace, facts_of};
-use crate::smt::terms::Term;
+use crate::axioms::snapshots::SnapshotStep;
+use crate::instances::trace::{RandomRun, facts_of};
+use crate::smt::terms::SmtTerm;
 use crate::translate::rules::{
-    Arrival, Atom, Clause, Literal, Role, Rules, Statement, Structure, Time,
+    ArrivalKind, ClauseAtom, NormalClause, ClauseLiteral, PredicateKind, ClausalProgram, Statement, PredicateStructure, TimeDomain,
 };
 use dedalus::program::{Fact, Fault, NodeId, Program, RelationId, RuleKind, Value};
 use itertools::Itertools as _;
@@ -27,9 +27,9 @@ const MAX_STEPS: usize = 24;
 /// Returns the name of what the translation describes wrongly, if the run shows such a mistake.
 pub fn find_mistranslation(
     program: &Program,
-    rules: &Rules,
-    structure: &Structure,
-    trace: &Trace,
+    rules: &ClausalProgram,
+    structure: &PredicateStructure,
+    trace: &RandomRun,
 ) -> Option<String> {
     let mut model = RunModel { program, rules, structure, trace, cache: BTreeMap::new() };
     for index in 0..model.compared_steps().len() {
@@ -55,14 +55,14 @@ pub fn find_mistranslation(
 ///
 /// The axioms evaluate this clause in the step that takes the input, whereas its rule is about the
 /// idle step. So the clause for `may go() :- notin go();` must leave out `notin go()`.
-pub fn unstable_offer(rules: &Rules, structure: &Structure) -> Option<RelationId> {
-    let is_offer = |predicate: usize| rules.predicates[predicate].arrival == Some(Arrival::Offer);
-    let depends_on_input = |atom: &Atom| {
+pub fn unstable_offer(rules: &ClausalProgram, structure: &PredicateStructure) -> Option<RelationId> {
+    let is_offer = |predicate: usize| rules.predicates[predicate].arrival == Some(ArrivalKind::Offer);
+    let depends_on_input = |atom: &ClauseAtom| {
         structure.disturbances(rules, atom.predicate, false).into_iter().any(is_offer)
     };
 
     for clause in &rules.clauses {
-        let mut atoms = clause.body.iter().filter_map(Literal::atom);
+        let mut atoms = clause.body.iter().filter_map(ClauseLiteral::atom);
         if is_offer(clause.head.predicate) && atoms.any(depends_on_input) {
             return Some(RelationId(clause.head.predicate as u32));
         }
@@ -73,9 +73,9 @@ pub fn unstable_offer(rules: &Rules, structure: &Structure) -> Option<RelationId
 /// A run as an interpretation of the predicates.
 struct RunModel<'m> {
     program: &'m Program,
-    rules: &'m Rules,
-    structure: &'m Structure,
-    trace: &'m Trace,
+    rules: &'m ClausalProgram,
+    structure: &'m PredicateStructure,
+    trace: &'m RandomRun,
     /// The results of [`Self::rows`], by the predicate and the index of the step.
     cache: BTreeMap<(usize, usize), Option<Rc<Rows>>>,
 }
@@ -91,7 +91,7 @@ impl RunModel<'_> {
 
         // A step records only the facts of its own node.
         let declaration = &self.rules.predicates[predicate];
-        if declaration.time != Time::Global && declaration.is_located {
+        if declaration.time != TimeDomain::Global && declaration.is_located {
             let actor = self.actor(index);
             defined.retain(|row| row[0] == actor);
         }
@@ -99,13 +99,13 @@ impl RunModel<'_> {
     }
 
     fn sends_right_facts(&mut self, relation: usize, index: usize) -> Option<bool> {
-        let written = self.rules.written(relation);
+        let written = self.rules.head_predicate(relation);
         let arrival = self.rules.predicates[written].arrival?;
 
         let mut defined = Rows::new();
         for clause in self.rules.clauses_of(written) {
             if clause.kind == RuleKind::Async {
-                defined.extend(self.apply_clause(clause, Time::Local, index)?);
+                defined.extend(self.apply_clause(clause, TimeDomain::Local, index)?);
             }
         }
         // A message is dropped if its addressee is not a node.
@@ -122,9 +122,9 @@ impl RunModel<'_> {
             .collect();
 
         Some(match arrival {
-            Arrival::Message => recorded == defined,
+            ArrivalKind::Message => recorded == defined,
             // A step records only the timers that were not set before, and the input that it takes.
-            Arrival::Timer | Arrival::Offer => recorded.is_subset(&defined),
+            ArrivalKind::Timer | ArrivalKind::Offer => recorded.is_subset(&defined),
         })
     }
 
@@ -132,7 +132,7 @@ impl RunModel<'_> {
     /// it shows of the node by two steps: its latest one, and an idle one after that.
     fn has_right_snapshot(&self, predicate: usize, index: usize) -> Option<bool> {
         let RunModel { rules, structure, trace, .. } = *self;
-        if !self.is_recorded(predicate) || rules.predicates[predicate].time != Time::Local {
+        if !self.is_recorded(predicate) || rules.predicates[predicate].time != TimeDomain::Local {
             return None;
         }
         let mut snapshot = self.snapshot_rows(predicate, index)?;
@@ -146,17 +146,17 @@ impl RunModel<'_> {
         }
 
         // A node that has just started or restarted is read in its next step only.
-        let latest = match trace.latest(record.node, index) {
+        let latest = match trace.latest_step_of(record.node, index) {
             Some(latest) if !trace.steps[latest].faults.contains(&Fault::Restart) => latest,
             _ => index,
         };
         let during = self.recorded_rows(predicate, latest)?;
         let next = self.recorded_rows(predicate, index)?;
 
-        Some(match structure.read_at(rules, predicate, false) {
-            ReadAt::During => snapshot == during,
-            ReadAt::Next => snapshot == next,
-            ReadAt::Either => {
+        Some(match structure.snapshot_step(rules, predicate, false) {
+            SnapshotStep::During => snapshot == during,
+            SnapshotStep::Next => snapshot == next,
+            SnapshotStep::Either => {
                 let in_either_step = &during | &next;
                 let required =
                     if structure.is_monotonic[predicate] { next } else { &during & &next };
@@ -171,8 +171,8 @@ impl RunModel<'_> {
     fn satisfies(&mut self, statement: &Statement) -> Option<bool> {
         let steps = self.compared_steps();
         match statement {
-            Statement::Never(body) => Some(self.matches(body, Time::Static, 0)?.is_empty()),
-            Statement::Some(body) => Some(!self.matches(body, Time::Static, 0)?.is_empty()),
+            Statement::Never(body) => Some(self.matches(body, TimeDomain::Static, 0)?.is_empty()),
+            Statement::Exists(body) => Some(!self.matches(body, TimeDomain::Static, 0)?.is_empty()),
             Statement::Once(predicate) => {
                 let rows =
                     (0..steps.len()).filter_map(|index| self.recorded_rows(*predicate, index));
@@ -210,7 +210,7 @@ impl RunModel<'_> {
     }
 
     /// Whether these nodes, and those with these roles, receive at most one message in each step.
-    fn are_serial(&mut self, roles: &[usize], nodes: &[Term]) -> Option<bool> {
+    fn are_serial(&mut self, roles: &[usize], nodes: &[SmtTerm]) -> Option<bool> {
         let mut serial_nodes = self.evaluator().values(nodes, &TermValues::new())?;
         for &role in roles {
             serial_nodes.extend(self.rows(role, 0)?.iter().flatten());
@@ -238,7 +238,7 @@ impl<'m> RunModel<'m> {
         let Some(relation) = self.program.relations.get(predicate) else { return false };
         let id = RelationId(predicate as u32);
         let is_built_in =
-            relation.builtin || matches!(self.rules.predicates[predicate].role, Role::BuiltIn(_));
+            relation.builtin || matches!(self.rules.predicates[predicate].kind, PredicateKind::BuiltIn(_));
         let cancels_timer = self.program.cancellation(id).is_some();
         let is_lemma = self.rules.lemmas.iter().any(|(lemma, _)| *lemma == id);
         !is_built_in && !cancels_timer && !is_lemma
@@ -246,7 +246,7 @@ impl<'m> RunModel<'m> {
 
     /// Returns the rows of a relation in a step, or for an observer in the snapshot after it.
     fn recorded_rows(&self, predicate: usize, index: usize) -> Option<Rows> {
-        if self.rules.predicates[predicate].time == Time::Global {
+        if self.rules.predicates[predicate].time == TimeDomain::Global {
             return self.snapshot_rows(predicate, index + 1);
         }
         let record = &self.trace.steps[index];
@@ -258,7 +258,7 @@ impl<'m> RunModel<'m> {
     fn recorded_static_rows(&self, predicate: usize) -> Option<Rows> {
         let mut rows = Rows::new();
         for node in self.program.node_ids() {
-            let last_step = self.trace.latest(node, self.trace.steps.len())?;
+            let last_step = self.trace.latest_step_of(node, self.trace.steps.len())?;
             rows.extend(self.recorded_rows(predicate, last_step)?);
         }
         Some(rows)
@@ -297,7 +297,7 @@ impl<'m> RunModel<'m> {
 
     /// Returns the recorded rows of a relation, or the defined rows of a helper.
     fn rows(&mut self, predicate: usize, index: usize) -> Option<Rc<Rows>> {
-        let is_static = self.rules.predicates[predicate].time == Time::Static;
+        let is_static = self.rules.predicates[predicate].time == TimeDomain::Static;
         let key = if is_static { (predicate, 0) } else { (predicate, index) };
         if let Some(rows) = self.cache.get(&key) {
             return rows.clone();
@@ -323,29 +323,29 @@ impl<'m> RunModel<'m> {
         let evaluator = self.evaluator();
         let declaration = &self.rules.predicates[predicate];
         let actor_row = vec![self.actor(index)];
-        match declaration.role {
-            Role::BuiltIn("node") => {
+        match declaration.kind {
+            PredicateKind::BuiltIn("node") => {
                 Some(self.program.nodes.iter().map(|&node| vec![node]).collect())
             }
-            Role::BuiltIn("step") => Some(Rows::from([actor_row])),
-            Role::Aggregate(_, members) => {
+            PredicateKind::BuiltIn("step") => Some(Rows::from([actor_row])),
+            PredicateKind::Aggregate(_, members) => {
                 let members = self.rows(members, index)?;
                 evaluator.aggregate(predicate, &members)
             }
-            Role::Input if declaration.is_part => {
+            PredicateKind::Input if declaration.is_part => {
                 let relation = evaluator.relation(predicate)?;
                 let merged = self.rows(relation.0 as usize, index)?;
                 evaluator.split_into_parts(predicate, Rows::clone(&merged))
             }
-            Role::Input if declaration.time == Time::Static => {
+            PredicateKind::Input if declaration.time == TimeDomain::Static => {
                 self.rows(predicate, index).as_deref().cloned()
             }
-            Role::Arbitrary if self.rules.restarts == Some(predicate) => {
+            PredicateKind::Arbitrary if self.rules.restarts == Some(predicate) => {
                 let restarts = self.trace.steps[index].faults.contains(&Fault::Restart);
                 Some(if restarts { Rows::from([actor_row]) } else { Rows::new() })
             }
-            Role::Derived => self.derived_rows(predicate, index),
-            Role::BuiltIn(_) | Role::Input | Role::Arbitrary | Role::Subset => None,
+            PredicateKind::Derived => self.derived_rows(predicate, index),
+            PredicateKind::BuiltIn(_) | PredicateKind::Input | PredicateKind::Arbitrary | PredicateKind::Subset => None,
         }
     }
 
@@ -354,8 +354,8 @@ impl<'m> RunModel<'m> {
         let declaration = &self.rules.predicates[predicate];
         let record = &self.trace.steps[index];
         let previous = match declaration.time {
-            Time::Global => index.checked_sub(1),
-            Time::Local | Time::Static => self.trace.latest(record.node, index),
+            TimeDomain::Global => index.checked_sub(1),
+            TimeDomain::Local | TimeDomain::Static => self.trace.latest_step_of(record.node, index),
         };
 
         let mut rows = Rows::new();
@@ -375,21 +375,21 @@ impl<'m> RunModel<'m> {
                 (RuleKind::Inductive, Some(previous)) => previous,
                 _ => continue,
             };
-            let derives_history = declaration.time == Time::Global && clause.place.is_some();
-            let body_time = if derives_history { Time::Local } else { declaration.time };
+            let derives_history = declaration.time == TimeDomain::Global && clause.location.is_some();
+            let body_time = if derives_history { TimeDomain::Local } else { declaration.time };
             rows.extend(self.apply_clause(clause, body_time, body_index)?);
         }
         Some(rows)
     }
 
     /// Returns the head of a clause for each match of its body.
-    fn apply_clause(&mut self, clause: &Clause, body_time: Time, index: usize) -> Option<Rows> {
+    fn apply_clause(&mut self, clause: &NormalClause, body_time: TimeDomain, index: usize) -> Option<Rows> {
         let mut body = Vec::new();
-        if let Some(place) = &clause.place {
+        if let Some(place) = &clause.location {
             // A local body is evaluated at the node that takes the step, and others at all nodes.
             let predicate =
-                if body_time == Time::Local { self.rules.step } else { self.rules.node };
-            body.push(Literal::Positive(Atom { predicate, arguments: vec![place.clone()] }));
+                if body_time == TimeDomain::Local { self.rules.step } else { self.rules.node };
+            body.push(ClauseLiteral::Positive(ClauseAtom { predicate, arguments: vec![place.clone()] }));
         }
         body.extend_from_slice(&clause.body);
 
@@ -400,8 +400,8 @@ impl<'m> RunModel<'m> {
 
     fn matches(
         &mut self,
-        body: &[Literal],
-        body_time: Time,
+        body: &[ClauseLiteral],
+        body_time: TimeDomain,
         index: usize,
     ) -> Option<Vec<TermValues>> {
         let evaluator = self.evaluator();
@@ -413,21 +413,21 @@ impl<'m> RunModel<'m> {
     fn rows_in_body(
         &mut self,
         predicate: usize,
-        body_time: Time,
+        body_time: TimeDomain,
         index: usize,
     ) -> Option<Rc<Rows>> {
         let declaration = &self.rules.predicates[predicate];
         match (body_time, declaration.time) {
             // The atom means "at some time", which a prefix of a run does not decide.
-            (Time::Static, Time::Local | Time::Global) => None,
+            (TimeDomain::Static, TimeDomain::Local | TimeDomain::Global) => None,
             // A history rule reads the history from before its step.
-            (Time::Local, Time::Global) => self.rows(predicate, index.checked_sub(1)?),
+            (TimeDomain::Local, TimeDomain::Global) => self.rows(predicate, index.checked_sub(1)?),
             // An observer reads the snapshot, from which a projection must first be computed.
-            (Time::Global, Time::Local) if declaration.is_projection => {
+            (TimeDomain::Global, TimeDomain::Local) if declaration.is_projection => {
                 let clause = self.rules.clauses_of(predicate).next()?;
-                self.apply_clause(clause, Time::Global, index).map(Rc::new)
+                self.apply_clause(clause, TimeDomain::Global, index).map(Rc::new)
             }
-            (Time::Global, Time::Local) => self.snapshot_rows(predicate, index + 1).map(Rc::new),
+            (TimeDomain::Global, TimeDomain::Local) => self.snapshot_rows(predicate, index + 1).map(Rc::new),
             _ => self.rows(predicate, index),
         }
     }

@@ -15,7 +15,7 @@ use super::evaluate::{ClauseEvaluator, Rows};
 use super::firing::{CandidateStates, StateFinder};
 use super::model::{EncodingModel, IndexedEncoding};
 use super::states::TestState;
-use crate::induction::system::System;
+use crate::induction::system::SymbolicSystem;
 use dedalus::program::{Fact, Program, RelationId, Rule};
 use dedalus::source::Span;
 use encoder::SubjectEncoder;
@@ -44,7 +44,7 @@ pub struct RuleCoverage {
 /// Returns a sentence about the first difference.
 pub(super) fn examine(
     evaluator: ClauseEvaluator<'_>,
-    system: &System,
+    system: &SymbolicSystem,
     simulated: &[SimulatedInstance],
     budget: &Budget,
 ) -> Result<RuleCoverage, String> {
@@ -141,7 +141,7 @@ enum Translation {
 
 struct Examiner<'e> {
     evaluator: ClauseEvaluator<'e>,
-    system: &'e System,
+    system: &'e SymbolicSystem,
     definitions: IndexedEncoding,
     /// The predicate of each copy in [`SubjectEncoder::given`].
     originals: BTreeMap<usize, usize>,

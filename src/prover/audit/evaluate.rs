@@ -8,8 +8,8 @@
 //! Whatever cannot be evaluated is `None`, such as a variable that nothing binds or a function that
 //! fails. The audit does not compare anything that depends on it.
 
-use crate::smt::terms::{Head, Operator, Term};
-use crate::translate::rules::{Literal, Role, Rules, Summary};
+use crate::smt::terms::{TermHead, SmtOperator, SmtTerm};
+use crate::translate::rules::{ClauseLiteral, PredicateKind, ClausalProgram, AggregateKind};
 use dedalus::function::members;
 use dedalus::program::{Fact, Program, RelationId, Value};
 use semantics::eval::naive::of_relation;
@@ -28,13 +28,13 @@ pub type Rows = BTreeSet<Vec<Value>>;
 
 /// The values of variables, and of constants that only a query has, such as the node that takes the
 /// step.
-pub type TermValues = Vec<(Term, Value)>;
+pub type TermValues = Vec<(SmtTerm, Value)>;
 
 /// An interpreter for `rules`, which are the translation of `program`.
 #[derive(Clone, Copy)]
 pub struct ClauseEvaluator<'e> {
     pub program: &'e Program,
-    pub rules: &'e Rules,
+    pub rules: &'e ClausalProgram,
 }
 
 impl ClauseEvaluator<'_> {
@@ -43,7 +43,7 @@ impl ClauseEvaluator<'_> {
     pub fn relation(self, predicate: usize) -> Option<RelationId> {
         let mut relations = 0..self.program.relations.len();
         let index = if self.rules.predicates[predicate].is_part {
-            relations.find(|&relation| self.rules.written(relation) == predicate)?
+            relations.find(|&relation| self.rules.head_predicate(relation) == predicate)?
         } else if relations.contains(&predicate) {
             predicate
         } else {
@@ -71,7 +71,7 @@ impl ClauseEvaluator<'_> {
     /// the parts of a set column, where `(k, {1, 2})` becomes `(k, 1)` and `(k, 2)`.
     pub fn split_into_parts(self, predicate: usize, rows: Rows) -> Option<Rows> {
         let whole = self.relation(predicate)?.0 as usize;
-        if self.rules.predicates[whole].role != Role::Aggregate(Summary::Collection, predicate) {
+        if self.rules.predicates[whole].kind != PredicateKind::Aggregate(AggregateKind::Collection, predicate) {
             return Some(rows);
         }
 
@@ -87,7 +87,7 @@ impl ClauseEvaluator<'_> {
     /// returned unchanged.
     pub fn aggregate(self, predicate: usize, members: &Rows) -> Option<Rows> {
         let declaration = &self.rules.predicates[predicate];
-        let Role::Aggregate(summary, _) = declaration.role else { return Some(members.clone()) };
+        let PredicateKind::Aggregate(summary, _) = declaration.kind else { return Some(members.clone()) };
 
         let key_width = declaration.sorts.len() - 1;
         let mut groups: BTreeMap<&[Value], Vec<Value>> = BTreeMap::new();
@@ -104,21 +104,21 @@ impl ClauseEvaluator<'_> {
     }
 
     /// Returns the result for one group, whose values are sorted.
-    fn aggregate_group(self, summary: Summary, values: Vec<Value>) -> Option<Value> {
+    fn aggregate_group(self, summary: AggregateKind, values: Vec<Value>) -> Option<Value> {
         match summary {
-            Summary::Least => values.first().copied(),
-            Summary::Greatest => values.last().copied(),
-            Summary::Count => Some(Value::Int(values.len() as i64)),
-            Summary::Sum => {
+            AggregateKind::Least => values.first().copied(),
+            AggregateKind::Greatest => values.last().copied(),
+            AggregateKind::Count => Some(Value::Int(values.len() as i64)),
+            AggregateKind::Sum => {
                 let mut sum: i64 = 0;
                 for value in values {
                     sum = sum.checked_add(value.integer()?)?;
                 }
                 Some(Value::Int(sum))
             }
-            Summary::Join(relation) => {
+            AggregateKind::Join(relation) => {
                 let lattice = self.program.relations[relation].lattice.as_ref()?;
-                let admit = |value| lattice.admit(value).ok().flatten();
+                let admit = |value| lattice.normalize(value).ok().flatten();
                 let (&first, rest) = values.split_first()?;
                 let mut joined = admit(first)?;
                 for &value in rest {
@@ -126,7 +126,7 @@ impl ClauseEvaluator<'_> {
                 }
                 Some(joined)
             }
-            Summary::Collection => Value::set(values).ok(),
+            AggregateKind::Collection => Value::set(values).ok(),
         }
     }
 
@@ -134,12 +134,12 @@ impl ClauseEvaluator<'_> {
     /// predicate.
     pub fn matches(
         self,
-        body: &[Literal],
+        body: &[ClauseLiteral],
         start: TermValues,
         read: &mut dyn FnMut(usize) -> Option<Rc<Rows>>,
     ) -> Option<Vec<TermValues>> {
         // Positive atoms come first, because they bind the variables that the others read.
-        let is_positive = |literal: &&Literal| matches!(literal, Literal::Positive(_));
+        let is_positive = |literal: &&ClauseLiteral| matches!(literal, ClauseLiteral::Positive(_));
         let positive = body.iter().filter(is_positive);
         let others = body.iter().filter(|literal| !is_positive(literal));
 
@@ -165,30 +165,30 @@ impl ClauseEvaluator<'_> {
     /// Returns the extensions of a binding that make a literal true. `rows` are those of its atom.
     fn extensions(
         self,
-        literal: &Literal,
+        literal: &ClauseLiteral,
         rows: &Rows,
         binding: TermValues,
     ) -> Option<Vec<TermValues>> {
         let is_true = match literal {
-            Literal::Positive(atom) => {
+            ClauseLiteral::Positive(atom) => {
                 return self.unifiers(&atom.arguments, rows.iter().map(Vec::as_slice), binding);
             }
             // `value = tuple(X, Y)` binds the fields of a tuple.
-            Literal::Match(formula, pattern)
-                if matches!(formula.head(), Head::Operator(Operator::Equal)) =>
+            ClauseLiteral::Match(formula, pattern)
+                if matches!(formula.head(), TermHead::Operator(SmtOperator::Equal)) =>
             {
                 let fields = self.value(&formula.parts()[0], &binding)?.fields();
                 return self.unifiers(pattern.parts(), fields.into_iter(), binding);
             }
             // `in(X, set)` binds each element in turn.
-            Literal::Match(_, membership) => {
+            ClauseLiteral::Match(_, membership) => {
                 let pattern = &membership.parts()[..1];
                 let set = self.value(&membership.parts()[1], &binding)?;
                 let elements: Vec<Value> = members(set).ok()?.collect();
                 return self.unifiers(pattern, elements.iter().map(std::slice::from_ref), binding);
             }
-            Literal::Negative(atom) => !rows.contains(&self.values(&atom.arguments, &binding)?),
-            Literal::Test(formula) => self.value(formula, &binding)? == TRUE,
+            ClauseLiteral::Negative(atom) => !rows.contains(&self.values(&atom.arguments, &binding)?),
+            ClauseLiteral::Test(formula) => self.value(formula, &binding)? == TRUE,
         };
         Some(if is_true { vec![binding] } else { Vec::new() })
     }
@@ -196,7 +196,7 @@ impl ClauseEvaluator<'_> {
     /// Returns the extensions of a binding under which the terms are equal to one of the rows.
     fn unifiers<'r>(
         self,
-        terms: &[Term],
+        terms: &[SmtTerm],
         rows: impl Iterator<Item = &'r [Value]>,
         mut binding: TermValues,
     ) -> Option<Vec<TermValues>> {
@@ -217,30 +217,30 @@ impl ClauseEvaluator<'_> {
         Some(unifiers)
     }
 
-    pub fn values(self, terms: &[Term], binding: &TermValues) -> Option<Vec<Value>> {
+    pub fn values(self, terms: &[SmtTerm], binding: &TermValues) -> Option<Vec<Value>> {
         terms.iter().map(|term| self.value(term, binding)).collect()
     }
 
     /// Evaluates a term. The sort `Int` stands for all values in their order
     /// ([`crate::translate::sorts`]).
-    fn value(self, term: &Term, binding: &TermValues) -> Option<Value> {
+    fn value(self, term: &SmtTerm, binding: &TermValues) -> Option<Value> {
         match term.head() {
-            Head::Variable(..) => bound_value(term, binding),
-            Head::Integer(integer) => Some(Value::Int(*integer)),
-            Head::Operator(operator) => {
+            TermHead::Variable(..) => bound_value(term, binding),
+            TermHead::Integer(integer) => Some(Value::Int(*integer)),
+            TermHead::Operator(operator) => {
                 apply_operator(*operator, &self.values(term.parts(), binding)?)
             }
-            Head::Function(function) => {
+            TermHead::Function(function) => {
                 let arguments = self.values(term.parts(), binding)?;
                 bound_value(term, binding)
                     .or_else(|| self.apply(&function.name, arguments))
                     .or_else(|| self.constant_value(term))
             }
-            Head::Exists => None,
+            TermHead::Exists => None,
         }
     }
 
-    fn constant_value(self, term: &Term) -> Option<Value> {
+    fn constant_value(self, term: &SmtTerm) -> Option<Value> {
         let constant = self.rules.constants.iter().find(|constant| constant.term == *term)?;
         Some(constant.value)
     }
@@ -261,30 +261,30 @@ impl ClauseEvaluator<'_> {
             "function" => self.rules.functions[number?].apply(&arguments).ok(),
             "is-fact" => {
                 let lattice = self.program.relations[number?].lattice.as_ref()?;
-                Some(truth(lattice.admit(arguments[0]).ok()?.is_some()))
+                Some(truth(lattice.normalize(arguments[0]).ok()?.is_some()))
             }
             _ => None,
         }
     }
 }
 
-fn bound_value(term: &Term, binding: &TermValues) -> Option<Value> {
+fn bound_value(term: &SmtTerm, binding: &TermValues) -> Option<Value> {
     binding.iter().find(|(bound, _)| bound == term).map(|(_, value)| *value)
 }
 
-fn apply_operator(operator: Operator, operands: &[Value]) -> Option<Value> {
+fn apply_operator(operator: SmtOperator, operands: &[Value]) -> Option<Value> {
     match operator {
-        Operator::And => Some(truth(!operands.contains(&FALSE))),
-        Operator::Or => Some(truth(operands.contains(&TRUE))),
-        Operator::Not => Some(truth(operands[0] == FALSE)),
-        Operator::Equal => Some(truth(operands[0] == operands[1])),
-        Operator::AtMost => Some(truth(operands[0] <= operands[1])),
-        Operator::Add => on_integers(i64::checked_add, operands),
-        Operator::Subtract => on_integers(i64::checked_sub, operands),
-        Operator::Multiply => on_integers(i64::checked_mul, operands),
-        Operator::Divide => on_integers(i64::checked_div_euclid, operands),
-        Operator::IfThenElse => Some(if operands[0] == TRUE { operands[1] } else { operands[2] }),
-        Operator::Ask(_) => None,
+        SmtOperator::And => Some(truth(!operands.contains(&FALSE))),
+        SmtOperator::Or => Some(truth(operands.contains(&TRUE))),
+        SmtOperator::Not => Some(truth(operands[0] == FALSE)),
+        SmtOperator::Equal => Some(truth(operands[0] == operands[1])),
+        SmtOperator::AtMost => Some(truth(operands[0] <= operands[1])),
+        SmtOperator::Add => on_integers(i64::checked_add, operands),
+        SmtOperator::Subtract => on_integers(i64::checked_sub, operands),
+        SmtOperator::Multiply => on_integers(i64::checked_mul, operands),
+        SmtOperator::Divide => on_integers(i64::checked_div_euclid, operands),
+        SmtOperator::IfThenElse => Some(if operands[0] == TRUE { operands[1] } else { operands[2] }),
+        SmtOperator::Ask(_) => None,
     }
 }
 

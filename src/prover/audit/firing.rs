@@ -16,11 +16,11 @@ use super::states::TestState;
 use crate::smt::answer::Satisfiability;
 use crate::smt::ground::GroundSolver;
 use crate::smt::instantiation::arena::TermArena;
-use crate::smt::terms::Term;
+use crate::smt::terms::SmtTerm;
 use constraints::{BodyConstraints, FIRST_SYMBOL, SymbolicFact, SymbolicValue};
 use dedalus::function::Function;
 use dedalus::program::{Fact, Rule, SymbolId, Value};
-use dedalus::value::Shape;
+use dedalus::value::CompoundShape;
 use semantics::budget::Budget;
 use std::collections::BTreeSet;
 
@@ -137,8 +137,8 @@ impl<'f> StateFinder<'f> {
         state: &TestState,
     ) -> Vec<TestState> {
         let is_as_before =
-            |unknown: &Term| unknown.clone().equals(Term::integer(self.read_number(unknown)));
-        let unchanged: Vec<Term> = body.unknowns.iter().map(is_as_before).collect();
+            |unknown: &SmtTerm| unknown.clone().equals(SmtTerm::integer(self.read_number(unknown)));
+        let unchanged: Vec<SmtTerm> = body.unknowns.iter().map(is_as_before).collect();
 
         let mut states = Vec::new();
         for equation in &unchanged {
@@ -157,7 +157,7 @@ impl<'f> StateFinder<'f> {
 
     /// Looks for a model of some formulas. As far as they allow, the unknowns get different small
     /// numbers, so that a mix-up of two columns shows and arithmetic does not fail.
-    fn solve(&mut self, body: &BodyConstraints<'_>, mut formulas: Vec<Term>) -> Satisfiability {
+    fn solve(&mut self, body: &BodyConstraints<'_>, mut formulas: Vec<SmtTerm>) -> Satisfiability {
         let answer = self.check(&formulas);
         if answer != Satisfiability::Sat {
             return answer;
@@ -166,10 +166,10 @@ impl<'f> StateFinder<'f> {
         let mut small = Vec::new();
         let mut different = Vec::new();
         for (index, unknown) in (0..).zip(&body.unknowns) {
-            small.push(Term::integer(0).at_most(unknown.clone()));
-            small.push(unknown.clone().less(Term::integer(PREFERRED_BOUND)));
+            small.push(SmtTerm::integer(0).at_most(unknown.clone()));
+            small.push(unknown.clone().less(SmtTerm::integer(PREFERRED_BOUND)));
             let preferred = FIRST_PREFERRED_VALUE + PREFERRED_SPACING * index;
-            different.push(unknown.clone().equals(Term::integer(preferred)));
+            different.push(unknown.clone().equals(SmtTerm::integer(preferred)));
         }
         self.prefer(&mut formulas, &small);
         self.prefer(&mut formulas, &different);
@@ -178,7 +178,7 @@ impl<'f> StateFinder<'f> {
 
     /// Adds those of the `preferences` to the formulas that keep them satisfiable, greedily from
     /// the first one on.
-    fn prefer(&mut self, formulas: &mut Vec<Term>, preferences: &[Term]) {
+    fn prefer(&mut self, formulas: &mut Vec<SmtTerm>, preferences: &[SmtTerm]) {
         if self.check(&[formulas, preferences].concat()) == Satisfiability::Sat {
             formulas.extend_from_slice(preferences);
         } else if preferences.len() > 1 {
@@ -188,8 +188,8 @@ impl<'f> StateFinder<'f> {
         }
     }
 
-    fn check(&mut self, formulas: &[Term]) -> Satisfiability {
-        let formula = self.arena.add(&Term::all(formulas.iter().cloned()), &mut Vec::new());
+    fn check(&mut self, formulas: &[SmtTerm]) -> Satisfiability {
+        let formula = self.arena.add(&SmtTerm::all(formulas.iter().cloned()), &mut Vec::new());
         self.solver.check_with(&self.arena, formula, MAX_WORK, self.budget)
     }
 
@@ -206,7 +206,7 @@ impl<'f> StateFinder<'f> {
         Some(Fact { relation: atom.relation, values })
     }
 
-    fn read_number(&mut self, term: &Term) -> i64 {
+    fn read_number(&mut self, term: &SmtTerm) -> i64 {
         let id = self.arena.add(term, &mut Vec::new());
         self.solver.value(&self.arena, id)
     }
@@ -227,9 +227,9 @@ impl<'f> StateFinder<'f> {
                 let parts: Vec<Value> =
                     parts.iter().map(|part| self.read_value(part)).collect::<Option<_>>()?;
                 let constructor = match shape {
-                    Shape::Tuple => Function::Tuple,
-                    Shape::Set => Function::Set,
-                    Shape::Map => Function::Map,
+                    CompoundShape::Tuple => Function::Tuple,
+                    CompoundShape::Set => Function::Set,
+                    CompoundShape::Map => Function::Map,
                 };
                 constructor.apply(&parts).ok()
             }

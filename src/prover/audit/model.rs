@@ -5,8 +5,8 @@
 //! [`super::evaluate`], a result is `None` if it cannot be evaluated.
 
 use super::evaluate::{ClauseEvaluator, Rows, TermValues};
-use crate::induction::encoding::Definition;
-use crate::translate::rules::{Atom, Literal, Role, Rules};
+use crate::induction::encoding::CopyClause;
+use crate::translate::rules::{ClauseAtom, ClauseLiteral, PredicateKind, ClausalProgram};
 use dedalus::program::Program;
 use petgraph::algo::tarjan_scc;
 use petgraph::graphmap::DiGraphMap;
@@ -18,29 +18,29 @@ const MAX_ROUNDS: usize = 64;
 
 /// The clauses of an [encoding](crate::induction::encoding), indexed for evaluation.
 pub struct IndexedEncoding {
-    rules: Rules,
+    rules: ClausalProgram,
     /// The clauses of each predicate.
-    clauses: Vec<Vec<Definition>>,
+    clauses: Vec<Vec<CopyClause>>,
     /// For each recursive predicate, its strongly connected component.
     recursions: BTreeMap<usize, Vec<usize>>,
 }
 
 impl IndexedEncoding {
-    pub fn new(mut rules: Rules) -> Self {
+    pub fn new(mut rules: ClausalProgram) -> Self {
         let mut graph = DiGraphMap::<usize, ()>::new();
         let mut clauses = vec![Vec::new(); rules.predicates.len()];
         for mut clause in std::mem::take(&mut rules.clauses) {
-            if let Some(place) = clause.place {
-                let is_node = Atom { predicate: rules.node, arguments: vec![place] };
-                clause.body.insert(0, Literal::Positive(is_node));
+            if let Some(place) = clause.location {
+                let is_node = ClauseAtom { predicate: rules.node, arguments: vec![place] };
+                clause.body.insert(0, ClauseLiteral::Positive(is_node));
             }
-            for atom in clause.body.iter().filter_map(Literal::atom) {
+            for atom in clause.body.iter().filter_map(ClauseLiteral::atom) {
                 graph.add_edge(clause.head.predicate, atom.predicate, ());
             }
             clauses[clause.head.predicate].push((clause.head.arguments, clause.body));
         }
         for (predicate, declaration) in rules.predicates.iter().enumerate() {
-            if let Role::Aggregate(_, members) = declaration.role {
+            if let PredicateKind::Aggregate(_, members) = declaration.kind {
                 graph.add_edge(predicate, members, ());
             }
         }
@@ -86,7 +86,7 @@ impl<'m> EncodingModel<'m> {
     }
 
     /// Whether a body has a match.
-    pub fn has_match(&mut self, body: &[Literal]) -> Option<bool> {
+    pub fn has_match(&mut self, body: &[ClauseLiteral]) -> Option<bool> {
         Some(!self.matches(body)?.is_empty())
     }
 
@@ -94,7 +94,7 @@ impl<'m> EncodingModel<'m> {
         ClauseEvaluator { program: self.program, rules: &self.definitions.rules }
     }
 
-    fn matches(&mut self, body: &[Literal]) -> Option<Vec<TermValues>> {
+    fn matches(&mut self, body: &[ClauseLiteral]) -> Option<Vec<TermValues>> {
         let constants = self.constants.clone();
         self.evaluator().matches(body, constants, &mut |predicate| self.rows(predicate))
     }
@@ -143,8 +143,8 @@ impl<'m> EncodingModel<'m> {
     fn apply_definition(&mut self, predicate: usize) -> Option<Rows> {
         let IndexedEncoding { rules, clauses, .. } = self.definitions;
         let evaluator = self.evaluator();
-        match rules.predicates[predicate].role {
-            Role::Derived => {
+        match rules.predicates[predicate].kind {
+            PredicateKind::Derived => {
                 let mut rows = Rows::new();
                 for (head, body) in &clauses[predicate] {
                     for binding in self.matches(body)? {
@@ -153,11 +153,11 @@ impl<'m> EncodingModel<'m> {
                 }
                 Some(rows)
             }
-            Role::Aggregate(_, members) => evaluator.aggregate(predicate, &*self.rows(members)?),
-            Role::BuiltIn("node") => {
+            PredicateKind::Aggregate(_, members) => evaluator.aggregate(predicate, &*self.rows(members)?),
+            PredicateKind::BuiltIn("node") => {
                 Some(self.program.nodes.iter().map(|&node| vec![node]).collect())
             }
-            Role::BuiltIn(_) | Role::Input | Role::Arbitrary | Role::Subset => None,
+            PredicateKind::BuiltIn(_) | PredicateKind::Input | PredicateKind::Arbitrary | PredicateKind::Subset => None,
         }
     }
 }

@@ -7,11 +7,11 @@
 
 use super::clauses;
 use super::transitions::TransitionChecker;
-use crate::instances::trace::Trace;
-use crate::translate::rules::Structure;
+use crate::instances::trace::RandomRun;
+use crate::translate::rules::PredicateStructure;
 use crate::translate::translate;
 use dedalus::program::{
-    Atom, Destination, Expr, Fact, Head, HeadTerm, InitialFact, Kind, Premises, Program, Relation,
+    Atom, Destination, Expr, Fact, Head, HeadTerm, InitialFact, RelationKind, Premises, Program, Relation,
     RelationId, Rule, RuleKind, Term, Value, When,
 };
 use dedalus::source::Span;
@@ -40,12 +40,12 @@ pub fn find_mistranslation(instance: &Program, budget: &Budget) -> Option<String
 /// except in tests.
 pub fn compare(program: &Program, translated: &Program, budget: &Budget) -> Option<String> {
     let rules = translate(translated);
-    let structure = Structure::of(&rules);
+    let structure = PredicateStructure::new(&rules);
     let transitions = TransitionChecker::new(translated, &rules);
 
     let random = &mut ChaCha8Rng::seed_from_u64(0);
     let mut traces =
-        (0..RUNS).filter_map(|_| Trace::with_many_restarts(program, STEPS_PER_RUN, random, budget));
+        (0..RUNS).filter_map(|_| RandomRun::with_many_restarts(program, STEPS_PER_RUN, random, budget));
     traces.find_map(|trace| {
         clauses::find_mistranslation(program, &rules, &structure, &trace)
             .or_else(|| transitions.find_mistranslation(program, &trace, STEPS_PER_RUN))
@@ -70,7 +70,7 @@ pub fn with_random_traffic(instance: &Program) -> Option<Program> {
     };
     program.facts.retain(|given| instance.premises.roles.contains(&given.fact.relation));
     let trigger = program.add_relation(Relation {
-        kind: Kind::Event,
+        kind: RelationKind::Event,
         ..Relation::derived("trigger".to_string(), 1, span)
     });
 

@@ -5,16 +5,16 @@
 //! only tests do it.
 
 use super::MAX_RUN_WORK;
-use crate::axioms::{Run, Setting, integer, late, now};
-use crate::claims::{Prover, complete};
-use crate::instances::trace::{RANDOM_STEPS, Trace};
-use crate::smt::ground::afresh;
-use crate::smt::instantiation::{Effort, Refuted};
-use crate::smt::terms::{Axiom, Sort, Term, Theory, Trigger};
-use crate::translate::rules::{Atom, Role, Rules, Time};
+use crate::axioms::{SymbolicRun, RunSetting, integer_variable, late, now};
+use crate::claims::{Prover, with_background_axioms};
+use crate::instances::trace::{RANDOM_STEPS, RandomRun};
+use crate::smt::ground::with_fresh_context;
+use crate::smt::instantiation::{QueryLimits, QueryResult};
+use crate::smt::terms::{Axiom, Sort, SmtTerm, Theory, Trigger};
+use crate::translate::rules::{ClauseAtom, PredicateKind, ClausalProgram, TimeDomain};
 use crate::translate::sorts::overloaded;
-use crate::{Limits, Task, covers_fair_runs};
-use dedalus::program::{Fact, Feature, NodeId, Order, Program, Promise, RelationId, Value};
+use crate::{ProofLimits, ProofTask, covers_fair_runs};
+use dedalus::program::{Fact, Feature, NodeId, DeliveryOrder, Program, Promise, RelationId, Value};
 use rand::rngs::ChaCha8Rng;
 use rand::{RngExt as _, SeedableRng as _};
 use semantics::StepRecord;
@@ -42,21 +42,21 @@ const LATE_MARGIN: i64 = 3;
 ///
 /// # Errors
 /// Returns a script in SMT-LIB with the instances of axioms that contradict the run.
-pub fn check_run(task: Task<'_>, seed: u64, work: u64) -> Option<Result<(), String>> {
+pub fn check_run(task: ProofTask<'_>, seed: u64, work: u64) -> Option<Result<(), String>> {
     let budget = Budget { max_facts: MAX_FACTS, ..Budget::default() };
-    let program = Program { order: Order::Any, ..task.program.clone() };
+    let program = Program { order: DeliveryOrder::Any, ..task.program.clone() };
     let trace = simulate(&program, &mut ChaCha8Rng::seed_from_u64(seed), &budget)?;
 
     let fact_count: usize = trace.steps.iter().map(|record| record.derived.len()).sum();
     if fact_count > MAX_FACTS || program.has(Feature::Crashes) {
         return None;
     }
-    Some(afresh(|| check_trace(task, &trace, work, &budget)))
+    Some(with_fresh_context(|| check_trace(task, &trace, work, &budget)))
 }
 
-fn check_trace(task: Task<'_>, trace: &Trace, work: u64, budget: &Budget) -> Result<(), String> {
+fn check_trace(task: ProofTask<'_>, trace: &RandomRun, work: u64, budget: &Budget) -> Result<(), String> {
     let theory = Theory::read(task.theory);
-    let mut prover = Prover::new(task, &theory, Limits { work, ..Limits::FIRST }, budget);
+    let mut prover = Prover::new(task, &theory, ProofLimits { work, ..ProofLimits::FIRST }, budget);
 
     let mut axioms = axioms_with_trace(&prover, trace);
     for axiom in &mut axioms {
@@ -64,38 +64,38 @@ fn check_trace(task: Task<'_>, trace: &Trace, work: u64, budget: &Budget) -> Res
         axiom.cost /= COST_DIVISOR;
     }
 
-    match prover.refute(vec![(axioms, 1)], Effort { work, depth: MAX_COST }) {
-        Refuted::Unsatisfiable(mut refutation) => {
+    match prover.refute(vec![(axioms, 1)], QueryLimits { work, max_cost: MAX_COST }) {
+        QueryResult::Unsatisfiable(mut refutation) => {
             refutation.trim(work, budget);
             Err(refutation.script())
         }
-        Refuted::Saturated(_) | Refuted::Exhausted(_) => Ok(()),
+        QueryResult::Saturated(_) | QueryResult::Exhausted(_) => Ok(()),
     }
 }
 
 /// Returns the axioms about all predicates, together with those that describe a trace.
-fn axioms_with_trace(prover: &Prover<'_>, trace: &Trace) -> Vec<Axiom> {
+fn axioms_with_trace(prover: &Prover<'_>, trace: &RandomRun) -> Vec<Axiom> {
     let rules = &prover.rules;
-    let is_fair = trace.cycle.is_some();
+    let is_fair = trace.cycle_start.is_some();
     let setting = prover.setting((rules, &prover.structure), is_fair);
-    let run = Run::new(Setting { is_cut_off: !setting.is_fair, ..setting }, "");
+    let run = SymbolicRun::new(RunSetting { is_cut_off: !setting.is_fair, ..setting }, "");
 
     // Mentioning `ever` for a relation makes the run include the schemas about it.
     for (predicate, declaration) in rules.predicates.iter().enumerate() {
         if declaration.relation.is_some() {
-            run.ever(&rules.general(predicate, "X_"));
+            run.ever(&rules.generic_atom(predicate, "X_"));
         }
     }
 
     let description = TraceEncoder::new(prover.task.program, rules, &run, trace).into_axioms();
     let all_predicates: BTreeSet<usize> = (0..rules.predicates.len()).collect();
-    complete(description, &[run], &all_predicates)
+    with_background_axioms(description, &[run], &all_predicates)
 }
 
 /// Returns a fair run that ends with an idle step of each node, or else a prefix of a run.
-fn simulate(program: &Program, random: &mut ChaCha8Rng, budget: &Budget) -> Option<Trace> {
+fn simulate(program: &Program, random: &mut ChaCha8Rng, budget: &Budget) -> Option<RandomRun> {
     let mut trace =
-        Trace::simulate(program, DELIVERY_PROBABILITY, MAX_RUN_WORK, &|_| false, random, budget)?;
+        RandomRun::simulate(program, DELIVERY_PROBABILITY, MAX_RUN_WORK, &|_| false, random, budget)?;
 
     let is_idle = |record: &StepRecord| record.delivered.is_empty() && record.sent.is_empty();
     let is_quiescent = trace
@@ -112,20 +112,20 @@ fn simulate(program: &Program, random: &mut ChaCha8Rng, budget: &Budget) -> Opti
     let ends_early = random.random_bool(0.25);
     let length = if ends_early { random.random_range(..=max_length) } else { max_length };
     trace.steps.truncate(length);
-    trace.cycle = None;
+    trace.cycle_start = None;
     Some(trace)
 }
 
 /// Describes a trace by axioms.
 struct TraceEncoder<'e> {
     program: &'e Program,
-    rules: &'e Rules,
-    run: &'e Run<'e>,
-    trace: &'e Trace,
+    rules: &'e ClausalProgram,
+    run: &'e SymbolicRun<'e>,
+    trace: &'e RandomRun,
     /// The term for each value that has occurred, by its sort.
-    terms: BTreeMap<Sort, BTreeMap<Value, Term>>,
+    terms: BTreeMap<Sort, BTreeMap<Value, SmtTerm>>,
     /// Ground formulas that are true of the trace. Instantiation starts from these.
-    assertions: Vec<Term>,
+    assertions: Vec<SmtTerm>,
 }
 
 /// What one step of a trace says about a relation.
@@ -133,19 +133,19 @@ struct Observation<'t> {
     /// The facts of the step or its snapshot, including those of other relations.
     facts: &'t BTreeSet<Fact>,
     /// The time at which they were observed.
-    time: Term,
+    time: SmtTerm,
     /// The condition on [`any_time`] under which the relation has these same facts.
-    applies: Term,
+    applies: SmtTerm,
 }
 
 /// Returns the variable for the time in the axiom about a relation.
-fn any_time() -> Term {
-    integer("Time_")
+fn any_time() -> SmtTerm {
+    integer_variable("Time_")
 }
 
 impl<'e> TraceEncoder<'e> {
-    fn new(program: &'e Program, rules: &'e Rules, run: &'e Run<'e>, trace: &'e Trace) -> Self {
-        let mut terms: BTreeMap<Sort, BTreeMap<Value, Term>> = BTreeMap::new();
+    fn new(program: &'e Program, rules: &'e ClausalProgram, run: &'e SymbolicRun<'e>, trace: &'e RandomRun) -> Self {
+        let mut terms: BTreeMap<Sort, BTreeMap<Value, SmtTerm>> = BTreeMap::new();
         for constant in &rules.constants {
             let terms_of_sort = terms.entry(constant.term.sort()).or_default();
             terms_of_sort.insert(constant.value, constant.term.clone());
@@ -172,7 +172,7 @@ impl<'e> TraceEncoder<'e> {
         self.assert_schedule();
         axioms.push(self.describe_network());
         self.assert_distinct_values();
-        axioms.push(Axiom::fact("run", Term::all(self.assertions)));
+        axioms.push(Axiom::fact("run", SmtTerm::all(self.assertions)));
         axioms
     }
 
@@ -185,7 +185,7 @@ impl<'e> TraceEncoder<'e> {
         });
         let cancels_timer = program.cancellation(relation).is_some();
         let is_built_in =
-            program.relation(relation).builtin || matches!(declaration.role, Role::BuiltIn(_));
+            program.relation(relation).builtin || matches!(declaration.kind, PredicateKind::BuiltIn(_));
         let has_compounds =
             declaration.classes.iter().any(|class| rules.compounds.contains_key(class));
         !is_lemma && !cancels_timer && !is_built_in && !has_compounds
@@ -195,8 +195,8 @@ impl<'e> TraceEncoder<'e> {
     /// nodes and times that the trace covers.
     fn describe_relation(&mut self, relation: RelationId) -> Axiom {
         let declaration = &self.rules.predicates[relation.0 as usize];
-        let is_global = declaration.time == Time::Global;
-        let any_fact = self.rules.general(relation.0 as usize, "X_");
+        let is_global = declaration.time == TimeDomain::Global;
+        let any_fact = self.rules.generic_atom(relation.0 as usize, "X_");
 
         // Two disjunctions: that the trace covers `any_fact`, and that it contains it.
         let mut covered = BTreeSet::new();
@@ -210,7 +210,7 @@ impl<'e> TraceEncoder<'e> {
 
             if !is_global && declaration.is_located {
                 let is_at_node = any_fact.arguments[0].clone().equals(node);
-                covered.insert(Term::all([is_at_node, applies.clone()]));
+                covered.insert(SmtTerm::all([is_at_node, applies.clone()]));
             } else {
                 covered.insert(applies.clone());
             }
@@ -221,34 +221,34 @@ impl<'e> TraceEncoder<'e> {
                 } else {
                     self.atom(&located(self.program, record.node, fact))
                 };
-                let is_this_fact = Term::equal_rows(&any_fact.arguments, &atom.arguments);
-                contained.insert(Term::all([is_this_fact, applies.clone()]));
+                let is_this_fact = SmtTerm::equal_rows(&any_fact.arguments, &atom.arguments);
+                contained.insert(SmtTerm::all([is_this_fact, applies.clone()]));
                 self.assertions.push(self.run.holds(&atom, &time).asked(0));
             }
         }
 
         let holds = self.run.holds(&any_fact, &any_time());
-        let is_contained = Term::any(contained);
-        let equivalence = Term::all([
+        let is_contained = SmtTerm::any(contained);
+        let equivalence = SmtTerm::all([
             holds.clone().implies(is_contained.clone()),
             is_contained.implies(holds.clone()),
         ]);
         let name = format!("run.{}", declaration.name);
-        Axiom::new(name, vec![Trigger::Mentioned(holds)], Term::any(covered), equivalence)
+        Axiom::new(name, vec![Trigger::Mentioned(holds)], SmtTerm::any(covered), equivalence)
     }
 
     fn observation(&self, relation: RelationId, index: usize) -> Option<Observation<'e>> {
         let trace = self.trace;
         let record = &trace.steps[index];
-        let step = Term::integer(record.step as i64);
+        let step = SmtTerm::integer(record.step as i64);
         match self.rules.predicates[relation.0 as usize].time {
-            Time::Static => {
-                Some(Observation { facts: &record.derived, time: step, applies: Term::truth(true) })
+            TimeDomain::Static => {
+                Some(Observation { facts: &record.derived, time: step, applies: SmtTerm::truth(true) })
             }
-            Time::Local => {
+            TimeDomain::Local => {
                 let is_last =
                     trace.steps[index + 1..].iter().all(|later| later.node != record.node);
-                let repeats_forever = is_last && trace.cycle.is_some();
+                let repeats_forever = is_last && trace.cycle_start.is_some();
                 let applies = if repeats_forever {
                     step.clone().at_most(any_time())
                 } else {
@@ -256,37 +256,37 @@ impl<'e> TraceEncoder<'e> {
                 };
                 Some(Observation { facts: &record.derived, time: step, applies })
             }
-            Time::Global if self.program.is_history(relation) => {
+            TimeDomain::Global if self.program.is_history(relation) => {
                 let facts = trace.snapshots[index + 1].as_ref()?;
-                let position = Term::integer(index as i64 + 1);
+                let position = SmtTerm::integer(index as i64 + 1);
                 let applies = any_time().equals(position.clone());
                 Some(Observation { facts, time: position, applies })
             }
             // The axioms describe other observers only in the snapshot at `now`.
-            Time::Global => None,
+            TimeDomain::Global => None,
         }
     }
 
     /// Asserts the facts of a relation in the snapshot at `now`, and returns the axiom that there
     /// are no others.
     fn describe_snapshot(&mut self, relation: RelationId, snapshot: &BTreeSet<Fact>) -> Axiom {
-        let any_fact = self.rules.general(relation.0 as usize, "X_");
+        let any_fact = self.rules.generic_atom(relation.0 as usize, "X_");
         let mut alternatives = Vec::new();
         for fact in snapshot.iter().filter(|fact| fact.relation == relation) {
             let atom = self.atom(fact);
             self.assertions.push(self.is_in_snapshot(&atom).asked(0));
-            alternatives.push(Term::equal_rows(&any_fact.arguments, &atom.arguments));
+            alternatives.push(SmtTerm::equal_rows(&any_fact.arguments, &atom.arguments));
         }
 
         let name = format!("snapshot.{}", self.rules.predicates[any_fact.predicate].name);
         let premise = self.is_in_snapshot(&any_fact);
-        Axiom::new(name, vec![Trigger::Present(premise.clone())], premise, Term::any(alternatives))
+        Axiom::new(name, vec![Trigger::Present(premise.clone())], premise, SmtTerm::any(alternatives))
     }
 
-    fn is_in_snapshot(&self, atom: &Atom) -> Term {
+    fn is_in_snapshot(&self, atom: &ClauseAtom) -> SmtTerm {
         match self.rules.predicates[atom.predicate].time {
-            Time::Local => self.run.shows(atom, &now()),
-            Time::Static | Time::Global => self.run.holds(atom, &now()),
+            TimeDomain::Local => self.run.snapshot_shows(atom, &now()),
+            TimeDomain::Static | TimeDomain::Global => self.run.holds(atom, &now()),
         }
     }
 
@@ -294,36 +294,36 @@ impl<'e> TraceEncoder<'e> {
     fn assert_schedule(&mut self) {
         let TraceEncoder { program, run, trace, .. } = *self;
         let length = trace.steps.len() as i64;
-        self.assertions.push(now().equals(Term::integer(length)));
+        self.assertions.push(now().equals(SmtTerm::integer(length)));
         self.assertions.push(run.global("moment", [now()]));
 
         for id in program.node_ids() {
             let node = self.node(id);
-            let step_count = Term::integer(trace.steps_of(id).count() as i64);
+            let step_count = SmtTerm::integer(trace.steps_of(id).count() as i64);
             self.assertions.push(run.global("node", [node.clone()]));
             self.assertions.push(run.global("cut", [node, now()]).equals(step_count));
         }
 
         for (position, record) in (1..).zip(&trace.steps) {
             let node = self.node(record.node);
-            let step = Term::integer(record.step as i64);
+            let step = SmtTerm::integer(record.step as i64);
             self.assertions.push(run.is_step(&node, &step));
-            self.assertions.push(run.global("clock", [node, step]).equals(Term::integer(position)));
-            self.assertions.push(run.global("moment", [Term::integer(position)]));
+            self.assertions.push(run.global("clock", [node, step]).equals(SmtTerm::integer(position)));
+            self.assertions.push(run.global("moment", [SmtTerm::integer(position)]));
         }
 
-        if trace.cycle.is_some() {
-            self.assertions.push(late().equals(Term::integer(length + LATE_MARGIN)));
+        if trace.cycle_start.is_some() {
+            self.assertions.push(late().equals(SmtTerm::integer(length + LATE_MARGIN)));
         }
     }
 
     /// Returns the axiom that there are no other nodes than those of the instance.
     fn describe_network(&mut self) -> Axiom {
-        let any_node = Term::variable("N_", self.rules.node_sort());
+        let any_node = SmtTerm::variable("N_", self.rules.node_sort());
         let is_node = self.run.global("node", [any_node.clone()]);
         let alternatives = self.program.node_ids().map(|id| self.node(id).equals(any_node.clone()));
         let triggers = vec![Trigger::Mentioned(is_node.clone())];
-        Axiom::new("run.nodes", triggers, is_node, Term::any(alternatives))
+        Axiom::new("run.nodes", triggers, is_node, SmtTerm::any(alternatives))
     }
 
     /// Asserts that the terms for different values differ, and in the sort `Int` have their order.
@@ -342,27 +342,27 @@ impl<'e> TraceEncoder<'e> {
     }
 
     /// Returns the atom for a fact whose first value is its location.
-    fn atom(&mut self, fact: &Fact) -> Atom {
+    fn atom(&mut self, fact: &Fact) -> ClauseAtom {
         let predicate = fact.relation.0 as usize;
         let sorts = &self.rules.predicates[predicate].sorts;
         // Some predicates have no column for the location, so the columns are aligned at the end.
         let columns = fact.values.iter().rev().zip(sorts.iter().rev());
-        let mut arguments: Vec<Term> =
+        let mut arguments: Vec<SmtTerm> =
             columns.map(|(&value, sort)| self.term(value, sort)).collect();
         arguments.reverse();
-        Atom { predicate, arguments }
+        ClauseAtom { predicate, arguments }
     }
 
-    fn node(&mut self, node: NodeId) -> Term {
+    fn node(&mut self, node: NodeId) -> SmtTerm {
         self.term(self.program.node_value(node), &self.rules.node_sort())
     }
 
     /// Returns the literal or the constant for a value, and declares a new constant if needed.
-    fn term(&mut self, value: Value, sort: &Sort) -> Term {
+    fn term(&mut self, value: Value, sort: &Sort) -> SmtTerm {
         let terms = self.terms.entry(sort.clone()).or_default();
         let number = terms.len();
         let term = terms.entry(value).or_insert_with(|| match (value, sort) {
-            (Value::Int(integer), Sort::Int) => Term::integer(integer),
+            (Value::Int(integer), Sort::Int) => SmtTerm::integer(integer),
             _ => overloaded(&format!("value{number}"), Vec::new(), sort.clone()),
         });
         term.clone()

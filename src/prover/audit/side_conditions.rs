@@ -1,11 +1,11 @@
 //! Tests the *side conditions* of a proof: what it takes from the static analysis of the rules
 //! without proving it, such as that a relation never loses a fact.
 
-use crate::Task;
+use crate::ProofTask;
 use crate::axioms::confluence::trusts_polarity;
 use crate::claims::Prover;
-use crate::instances::trace::{MAX_ROUNDS, Trace, agree, facts_of};
-use analysis::polarity::Standing;
+use crate::instances::trace::{MAX_ROUNDS, RandomRun, agree, facts_of};
+use analysis::polarity::Settling;
 use dedalus::program::{Program, RelationId};
 use semantics::StepRecord;
 use std::collections::BTreeSet;
@@ -26,7 +26,7 @@ type SideConditions = BTreeSet<(RelationId, SideCondition)>;
 
 /// Returns the conditions that a proof of a task may rest on. `prover` is `None` if the proof uses
 /// the analysis alone.
-pub fn assumed_by(task: Task<'_>, prover: Option<&Prover<'_>>) -> SideConditions {
+pub fn assumed_by(task: ProofTask<'_>, prover: Option<&Prover<'_>>) -> SideConditions {
     let program = task.program;
     let mut conditions = SideConditions::new();
     if trusts_polarity(program, &task.analysis.polarity) {
@@ -52,7 +52,7 @@ pub fn assumed_by(task: Task<'_>, prover: Option<&Prover<'_>>) -> SideConditions
     conditions
 }
 
-fn add_from_analysis(Task { program, analysis, .. }: Task<'_>, conditions: &mut SideConditions) {
+fn add_from_analysis(ProofTask { program, analysis, .. }: ProofTask<'_>, conditions: &mut SideConditions) {
     let counting_rules =
         analysis.counters.iter().map(|counter| &program.rules[counter.rule.0 as usize]);
     let depends_on_counter =
@@ -70,7 +70,7 @@ fn add_from_analysis(Task { program, analysis, .. }: Task<'_>, conditions: &mut 
             (SideCondition::SameAtEachStep, flags.timed),
             (SideCondition::SameFactsOccur, flags.occurs && !has_lattice),
             (SideCondition::Settles, standing.settles()),
-            (SideCondition::EventuallyEmpty, *standing == Standing::Ends),
+            (SideCondition::EventuallyEmpty, *standing == Settling::Ends),
             (SideCondition::Finite, !depends_on_counter[relation.0 as usize]),
         ] {
             if is_claimed {
@@ -85,7 +85,7 @@ fn add_from_translation(prover: &Prover<'_>, conditions: &mut SideConditions) {
     for predicate in 0..prover.task.program.relations.len() {
         for (condition, is_claimed) in [
             (SideCondition::Grows, prover.structure.grows[predicate]),
-            (SideCondition::SameAtEachStep, prover.structure.is_common[predicate]),
+            (SideCondition::SameAtEachStep, prover.structure.is_deterministic[predicate]),
             (SideCondition::EventuallyEmpty, prover.rules.predicates[predicate].ends),
             (SideCondition::Finite, prover.structure.is_finite[predicate]),
         ] {
@@ -115,9 +115,9 @@ impl SideCondition {
         self,
         instance: &Program,
         relation: RelationId,
-        traces: &[Trace; 2],
+        traces: &[RandomRun; 2],
     ) -> bool {
-        let mut successive = traces.iter().flat_map(Trace::successive_steps);
+        let mut successive = traces.iter().flat_map(RandomRun::successive_steps);
         match self {
             Self::Grows => {
                 successive.all(|(earlier, later)| subsumes(instance, relation, later, earlier))
@@ -129,10 +129,10 @@ impl SideCondition {
                 let mut pairs = traces[0].steps_of(node).zip(traces[1].steps_of(node));
                 pairs.all(|(left, right)| facts_of(left, relation).eq(facts_of(right, relation)))
             }),
-            Self::SameFactsOccur => agree(traces, relation, Trace::occurring),
-            Self::Settles => agree(traces, relation, Trace::ultimate),
+            Self::SameFactsOccur => agree(traces, relation, RandomRun::occurring),
+            Self::Settles => agree(traces, relation, RandomRun::ultimate),
             Self::EventuallyEmpty => {
-                let mut steps_in_cycles = traces.iter().filter_map(Trace::repeated).flatten();
+                let mut steps_in_cycles = traces.iter().filter_map(RandomRun::repeated).flatten();
                 steps_in_cycles.all(|record| facts_of(record, relation).next().is_none())
             }
             Self::Finite => traces.iter().all(|trace| trace.growing != Some(relation)),

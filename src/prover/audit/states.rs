@@ -2,7 +2,7 @@
 //! the same in any state.
 
 use super::evaluate::ClauseEvaluator;
-use crate::instances::trace::Trace;
+use crate::instances::trace::RandomRun;
 use dedalus::program::environment::NOWHERE;
 use dedalus::program::{Fact, Program, RelationId, Value};
 use itertools::Itertools as _;
@@ -46,7 +46,7 @@ impl TestState {
 
     /// Returns the facts of a step of a run, together with what the snapshot after it shows of the
     /// rest of the network.
-    pub fn of_step(instance: &Program, trace: &Trace, index: usize) -> Self {
+    pub fn of_step(instance: &Program, trace: &RandomRun, index: usize) -> Self {
         let record = &trace.steps[index];
         let actor = instance.node_value(record.node);
 
@@ -111,11 +111,11 @@ impl TestState {
             if let Some(lattice) = &program.relation(fact.relation).lattice
                 && let Some(value) = fact.values.last_mut()
             {
-                *value = lattice.admit(*value).ok().flatten()?;
+                *value = lattice.normalize(*value).ok().flatten()?;
             }
             for location in self.locations_for(&fact, evaluator) {
                 let located = with_value(&fact, LOCATION, location);
-                semantics::eval::naive::add(program, &mut facts, located).ok()?;
+                semantics::eval::naive::add_fact(program, &mut facts, located).ok()?;
             }
         }
         Some(TestState { facts, ..self })

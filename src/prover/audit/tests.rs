@@ -1,15 +1,15 @@
 //! Plants mistakes in the translation of rules that no run of a small instance fires, and checks
 //! that the audit finds them.
 
-use super::{Audit, cross_examine, examine, network};
+use super::{Audit, audit_proof, examine, network};
 use crate::claims::Prover;
 use crate::smt::terms::Theory;
 use crate::theory::RUNS;
-use crate::translate::rules::{Clause, Structure};
-use crate::{Limits, Task};
-use analysis::analyse;
+use crate::translate::rules::{NormalClause, PredicateStructure};
+use crate::{ProofLimits, ProofTask};
+use analysis::analyze;
 use dedalus::program::{Program, RuleKind, resolve};
-use dedalus::syntax::load::{Input, load};
+use dedalus::syntax::load::{SourceInput, load};
 use semantics::budget::Budget;
 
 /// All rules depend on `heavy`, which needs a weight from 51 to 89. But random instances only have
@@ -31,9 +31,9 @@ const PROGRAM: &str = "
     split() :- crowned(N, W), vote(#M, N, V), M != N, V >= W;";
 
 fn read(text: &str) -> Program {
-    let loaded = load(&[Input::Text { name: "test.ded".to_string(), text: text.to_string() }]);
+    let loaded = load(&[SourceInput::Text { name: "test.ded".to_string(), text: text.to_string() }]);
     let (program, diagnostics) =
-        resolve::resolve(&loaded.sources, &loaded.trees, &resolve::Options::default());
+        resolve::resolve(&loaded.sources, &loaded.trees, &resolve::ResolveOptions::default());
     let mut program = program.unwrap_or_else(|| panic!("{diagnostics:?}"));
     program.faults.restarts = 1;
     program
@@ -44,17 +44,17 @@ fn read(text: &str) -> Program {
 fn audit(
     program: &Program,
     translated: &Program,
-    spoil: impl FnOnce(&mut Vec<Clause>),
+    spoil: impl FnOnce(&mut Vec<NormalClause>),
 ) -> Result<Audit, String> {
-    let analysis = analyse(program);
+    let analysis = analyze(program);
     let theory = Theory::read(RUNS);
     let budget = Budget::default();
-    let task = Task { program, analysis: &analysis, properties: &[], outcome: false, theory: RUNS };
+    let task = ProofTask { program, analysis: &analysis, properties: &[], outcome: false, theory: RUNS };
 
     let mut prover =
-        Prover::new(Task { program: translated, ..task }, &theory, Limits::FIRST, &budget);
+        Prover::new(ProofTask { program: translated, ..task }, &theory, ProofLimits::FIRST, &budget);
     spoil(&mut prover.rules.clauses);
-    prover.structure = Structure::of(&prover.rules);
+    prover.structure = PredicateStructure::new(&prover.rules);
     examine(task, Some(&prover), &budget)
 }
 
@@ -105,7 +105,7 @@ fn a_fact_that_misses_the_first_state_is_found() {
          token()@next :- token(), notin late(); late() :- token(), late();",
     );
     for step in [1, 500] {
-        let spoil = |clauses: &mut Vec<Clause>| clauses.retain(|clause| clause.step != Some(step));
+        let spoil = |clauses: &mut Vec<NormalClause>| clauses.retain(|clause| clause.step != Some(step));
         assert!(audit(&program, &program, spoil).is_err(), "{step}");
     }
 }
@@ -117,12 +117,12 @@ fn an_offer_that_its_own_input_disables_is_found() {
          may go() :- weight(W), 2 * W > 101, W < 90, notin go();",
     );
     // The clause of the offer must leave out `notin go()`, so put it back in.
-    let spoil = |clauses: &mut Vec<Clause>| {
+    let spoil = |clauses: &mut Vec<NormalClause>| {
         let guard = clauses.last().expect("the whole body of the `may` rule").clone();
         let offer =
             clauses.iter_mut().find(|clause| clause.kind == RuleKind::Async).expect("the offer");
         offer.head.arguments = guard.head.arguments;
-        offer.place = guard.place;
+        offer.location = guard.location;
         offer.body = guard.body;
     };
     assert!(
@@ -136,8 +136,8 @@ fn a_run_with_the_numbers_of_the_solver_refutes_a_false_conclusion() {
         "nodes a; never late; weight(#a, 10); heavy(W) :- weight(W);
         ping()@next :- heavy(W), 2 * W > 101, W < 90; late()@next :- ping();",
     );
-    let analysis = analyse(&program);
-    let task = Task {
+    let analysis = analyze(&program);
+    let task = ProofTask {
         program: &program,
         analysis: &analysis,
         properties: &[0],
@@ -146,7 +146,7 @@ fn a_run_with_the_numbers_of_the_solver_refutes_a_false_conclusion() {
     };
 
     let contradiction =
-        cross_examine(task, true, &Budget::default()).expect_err("a weight of 51 violates it");
+        audit_proof(task, true, &Budget::default()).expect_err("a weight of 51 violates it");
     assert!(contradiction.contains("it concluded `never late`"), "{contradiction}");
 }
 

@@ -12,10 +12,10 @@
 use super::evaluate::{ClauseEvaluator, Rows};
 use super::model::{EncodingModel, IndexedEncoding};
 use crate::axioms::now;
-use crate::induction::system::{AFTER, BEFORE, START, System};
-use crate::instances::trace::Trace;
-use crate::translate::rules::{Arrival, Role, Rules, Time};
-use dedalus::program::cube::{Aspect, Table};
+use crate::induction::system::{AFTER, BEFORE, START, SymbolicSystem};
+use crate::instances::trace::RandomRun;
+use crate::translate::rules::{ArrivalKind, PredicateKind, ClausalProgram, TimeDomain};
+use dedalus::program::cube::{Aspect, RelationAspect};
 use dedalus::program::{Fact, Fault, NodeId, Program, RelationId, Value, When};
 use semantics::StepRecord;
 use semantics::snapshot::located;
@@ -26,23 +26,23 @@ type GivenRows = BTreeMap<usize, Rows>;
 
 /// The transition system for all relations that can have one.
 pub struct TransitionChecker {
-    pub system: System,
+    pub system: SymbolicSystem,
     definitions: IndexedEncoding,
 }
 
 impl TransitionChecker {
-    pub fn new(program: &Program, rules: &Rules) -> Self {
-        let mut tables: Vec<Table> =
+    pub fn new(program: &Program, rules: &ClausalProgram) -> Self {
+        let mut tables: Vec<RelationAspect> =
             (0..program.relations.len()).map(|relation| (Aspect::Plain, relation)).collect();
-        let system = System::new(program, rules, &tables).or_else(|| {
+        let system = SymbolicSystem::new(program, rules, &tables).or_else(|| {
             // No system describes an observer that reads `crashed`, for example, so no proof has
             // used one.
             let is_global =
-                |&(_, predicate): &Table| rules.predicates[predicate].time == Time::Global;
+                |&(_, predicate): &RelationAspect| rules.predicates[predicate].time == TimeDomain::Global;
             tables.retain(|table| {
-                !is_global(table) || System::new(program, rules, &[*table]).is_some()
+                !is_global(table) || SymbolicSystem::new(program, rules, &[*table]).is_some()
             });
-            System::new(program, rules, &tables)
+            SymbolicSystem::new(program, rules, &tables)
         });
         let system = system.expect("internal error: the rules of nodes have no transition system");
         TransitionChecker {
@@ -56,7 +56,7 @@ impl TransitionChecker {
     pub fn find_mistranslation(
         &self,
         instance: &Program,
-        trace: &Trace,
+        trace: &RandomRun,
         max_steps: usize,
     ) -> Option<String> {
         let evaluator = ClauseEvaluator { program: instance, rules: &self.system.encoding.program };
@@ -70,7 +70,7 @@ impl TransitionChecker {
             .find_map(|index| self.wrong_in_step(evaluator, trace, index))
     }
 
-    fn copy(&self, table: Table, version: usize) -> Option<usize> {
+    fn copy(&self, table: RelationAspect, version: usize) -> Option<usize> {
         self.system.tables.get(&table)?[version]
     }
 
@@ -80,27 +80,27 @@ impl TransitionChecker {
         ClauseEvaluator { program, rules }: ClauseEvaluator<'_>,
     ) -> impl Iterator<Item = RelationId> {
         (0..program.relations.len() as u32).map(RelationId).filter(move |&relation| {
-            let written = rules.written(relation.0 as usize);
+            let written = rules.head_predicate(relation.0 as usize);
             let declaration = &rules.predicates[written];
-            let is_described = declaration.time == Time::Local
+            let is_described = declaration.time == TimeDomain::Local
                 || self.system.tables.contains_key(&(Aspect::Plain, written));
             let is_lemma = rules.lemmas.iter().any(|(lemma, _)| *lemma == relation);
             let is_recorded = !is_lemma
                 && !program.is_built_in(relation)
                 && program.cancellation(relation).is_none();
-            let changes = declaration.role == Role::Derived && declaration.time != Time::Static;
+            let changes = declaration.kind == PredicateKind::Derived && declaration.time != TimeDomain::Static;
             changes && is_described && is_recorded
         })
     }
 
     /// Returns a relation on which the initial state of the system and the first snapshot differ.
-    fn wrong_at_start(&self, evaluator: ClauseEvaluator<'_>, trace: &Trace) -> Option<RelationId> {
+    fn wrong_at_start(&self, evaluator: ClauseEvaluator<'_>, trace: &RandomRun) -> Option<RelationId> {
         let ClauseEvaluator { program, rules } = evaluator;
         let snapshot = trace.snapshots[0].as_ref()?;
 
         let mut given = static_rows(evaluator, snapshot);
         for (predicate, copy) in self.system.state(Aspect::Kept, START) {
-            if rules.predicates[predicate].role == Role::Input {
+            if rules.predicates[predicate].kind == PredicateKind::Input {
                 given.insert(copy, evaluator.rows_among(predicate, snapshot).unwrap_or_default());
             }
         }
@@ -109,9 +109,9 @@ impl TransitionChecker {
 
         self.compared_relations(evaluator).find(|&relation| {
             let predicate = relation.0 as usize;
-            let is_local = rules.predicates[predicate].time == Time::Local;
+            let is_local = rules.predicates[predicate].time == TimeDomain::Local;
             let table =
-                if is_local { self.system.idle(predicate) } else { (Aspect::Plain, predicate) };
+                if is_local { self.system.idle_table(predicate) } else { (Aspect::Plain, predicate) };
             let encoded = model.rows_of_copy(self.copy(table, START));
             differ(encoded, evaluator.rows_among(predicate, snapshot))
         })
@@ -121,7 +121,7 @@ impl TransitionChecker {
     fn wrong_in_step(
         &self,
         evaluator: ClauseEvaluator<'_>,
-        trace: &Trace,
+        trace: &RandomRun,
         index: usize,
     ) -> Option<String> {
         let program = evaluator.program;
@@ -133,7 +133,7 @@ impl TransitionChecker {
         self.add_messages(&inbox, &mut given);
         // All other choices of the system, such as which messages are lost, are empty.
         let is_choice =
-            |copy: usize| self.system.encoding.rules.predicates[copy].role == Role::Subset;
+            |copy: usize| self.system.encoding.rules.predicates[copy].kind == PredicateKind::Subset;
         let given_or_empty = |copy| match given.get(&copy) {
             None if is_choice(copy) => Some(Rows::new()),
             rows => rows.cloned(),
@@ -165,7 +165,7 @@ impl TransitionChecker {
     ) -> bool {
         let ClauseEvaluator { program, rules } = evaluator;
         let predicate = relation.0 as usize;
-        let written = rules.written(predicate);
+        let written = rules.head_predicate(predicate);
         let width = rules.predicates[written].sorts.len();
         let mut differs_from = |aspect: Aspect, facts: &BTreeSet<Fact>| {
             let Some(rows) = model.rows_of_copy(self.copy((aspect, written), AFTER)) else {
@@ -176,7 +176,7 @@ impl TransitionChecker {
             differ(evaluator.aggregate(predicate, &rows), evaluator.rows_among(predicate, facts))
         };
 
-        if rules.predicates[written].time == Time::Global {
+        if rules.predicates[written].time == TimeDomain::Global {
             return program.is_history(relation) && differs_from(Aspect::Plain, &expected.history);
         }
 
@@ -195,7 +195,7 @@ impl TransitionChecker {
     fn given_facts(
         &self,
         evaluator: ClauseEvaluator<'_>,
-        trace: &Trace,
+        trace: &RandomRun,
         index: usize,
         derived: &BTreeSet<Fact>,
     ) -> GivenRows {
@@ -218,13 +218,13 @@ impl TransitionChecker {
             };
 
             if rules.has_state(predicate) {
-                if declaration.time == Time::Global {
+                if declaration.time == TimeDomain::Global {
                     give(self.copy((Aspect::Plain, predicate), BEFORE), &history);
                 } else {
                     give(self.copy((Aspect::Kept, predicate), BEFORE), &stored);
                 }
             }
-            if declaration.arrival == Some(Arrival::Timer) {
+            if declaration.arrival == Some(ArrivalKind::Timer) {
                 give(self.copy((Aspect::Flying, predicate), BEFORE), &timers);
                 give(self.system.delivered.get(&predicate).copied(), &arriving);
             }
@@ -239,7 +239,7 @@ impl TransitionChecker {
     fn add_restarts(
         &self,
         ClauseEvaluator { program, rules }: ClauseEvaluator<'_>,
-        trace: &Trace,
+        trace: &RandomRun,
         index: usize,
         given: &mut GivenRows,
     ) {
@@ -254,7 +254,7 @@ impl TransitionChecker {
         }
         if let Some(restarted) = rules.restarted
             && let Some(copy) = self.copy((Aspect::Kept, restarted), BEFORE)
-            && trace.latest(node, index).is_some_and(ends_with_restart)
+            && trace.latest_step_of(node, index).is_some_and(ends_with_restart)
         {
             given.insert(copy, only_actor);
         }
@@ -296,7 +296,7 @@ struct StateAfter {
 }
 
 impl StateAfter {
-    fn new(program: &Program, trace: &Trace, index: usize, inbox: &Inbox) -> Self {
+    fn new(program: &Program, trace: &RandomRun, index: usize, inbox: &Inbox) -> Self {
         let record = &trace.steps[index];
         let pending_timers = record.waiting.difference(&record.cancelled);
         let sent = record.sent.iter().map(|message| located(program, message.node, &message.fact));
@@ -346,7 +346,7 @@ struct Inbox {
 impl Inbox {
     /// Replays the traffic to a node up to its step with this index. The result is empty if one of
     /// its messages was duplicated, because stamps cannot tell the duplicates apart.
-    fn for_step(program: &Program, trace: &Trace, index: usize) -> Inbox {
+    fn for_step(program: &Program, trace: &RandomRun, index: usize) -> Inbox {
         let node = trace.steps[index].node;
         let mut inbox = Inbox::default();
         for (sent_at, record) in trace.steps[..index].iter().enumerate() {
@@ -393,9 +393,9 @@ fn differ(left: Option<Rows>, right: Option<Rows>) -> bool {
 }
 
 /// Returns the facts that the actor carries into a step, or its initial facts in its first step.
-fn stored_before(program: &Program, trace: &Trace, index: usize) -> BTreeSet<Fact> {
+fn stored_before(program: &Program, trace: &RandomRun, index: usize) -> BTreeSet<Fact> {
     let node = trace.steps[index].node;
-    if let Some(previous) = trace.latest(node, index) {
+    if let Some(previous) = trace.latest_step_of(node, index) {
         return at_node(program, node, &trace.steps[previous].carried);
     }
     let initial =
@@ -413,14 +413,14 @@ fn at_node<'f>(
 }
 
 fn history_after(program: &Program, steps: &[StepRecord]) -> BTreeSet<Fact> {
-    program.joined(steps.iter().flat_map(|record| &record.recorded)).into_iter().collect()
+    program.join_cells(steps.iter().flat_map(|record| &record.recorded)).into_iter().collect()
 }
 
 /// Returns the rows of the static relations among some facts, by their predicates.
 fn static_rows(evaluator: ClauseEvaluator<'_>, facts: &BTreeSet<Fact>) -> GivenRows {
     let mut given = GivenRows::new();
     for (predicate, declaration) in evaluator.rules.predicates.iter().enumerate() {
-        if declaration.time == Time::Static
+        if declaration.time == TimeDomain::Static
             && let Some(rows) = evaluator.rows_among(predicate, facts)
         {
             given.insert(predicate, rows);

@@ -4,9 +4,9 @@
 //! implies p(n, X) in step t + 1. *Backward*, the clause is one possible cause of p(n, x) in step
 //! t, namely that q(n, x, Y) holds in step t − 1 for some Y.
 
-use super::{BodyFormula, BodyTime, Run, Setting, integer};
-use crate::smt::terms::{Axiom, Sort, Source, Term};
-use crate::translate::rules::{Clause, Literal, PredicateIndex, Role, Time};
+use super::{BodyFormula, BodyTime, SymbolicRun, RunSetting, integer_variable};
+use crate::smt::terms::{Axiom, Sort, AxiomSource, SmtTerm};
+use crate::translate::rules::{NormalClause, ClauseLiteral, PredicateIndex, PredicateKind, TimeDomain};
 use dedalus::program::RuleKind;
 use itertools::Itertools;
 use std::collections::BTreeSet;
@@ -23,28 +23,28 @@ enum Direction {
 }
 
 /// Returns the variable for the step or the position at which a body holds.
-fn body_time() -> Term {
-    integer("Time_")
+fn body_time() -> SmtTerm {
+    integer_variable("Time_")
 }
 
 /// Returns the variable for the position just before the step in which a body holds.
-fn position_before_step() -> Term {
-    integer("Moment_")
+fn position_before_step() -> SmtTerm {
+    integer_variable("Moment_")
 }
 
 /// When the head of a clause holds or is sent, in terms of a variable of its body.
 enum HeadTime {
-    At(Term),
-    OneAfter(Term),
+    At(SmtTerm),
+    OneAfter(SmtTerm),
 }
 
-impl Run<'_> {
+impl SymbolicRun<'_> {
     /// Returns the axiom that the head of a clause holds, or is sent, if its body does. `index`
     /// distinguishes it from those for other clauses of the predicate.
     ///
     /// Returns `None` if it would be false or useless, as for a message that may never arrive.
-    pub(super) fn forward_axiom(&self, index: usize, clause: &Clause) -> Option<Axiom> {
-        let Setting { rules, structure, .. } = self.setting;
+    pub(super) fn forward_axiom(&self, index: usize, clause: &NormalClause) -> Option<Axiom> {
+        let RunSetting { rules, structure, .. } = self.setting;
         let head = clause.head.predicate;
         let body = self.clause_body(clause, Direction::Forward);
         let time = match self.head_time(clause) {
@@ -52,30 +52,30 @@ impl Run<'_> {
             HeadTime::OneAfter(variable) => variable.plus(1),
         };
 
-        let conclusion = match (clause.kind, &clause.place) {
+        let conclusion = match (clause.kind, &clause.location) {
             (RuleKind::Async, Some(sender)) if self.is_always_delivered(head) => {
                 let arguments = [&clause.head.arguments[..], &[sender.clone(), time]].concat();
                 self.predicate_function("sends", head, arguments, Sort::Bool)
             }
             (RuleKind::Async, _) => return None,
-            _ if rules.predicates[head].role == Role::Subset => return None,
+            _ if rules.predicates[head].kind == PredicateKind::Subset => return None,
             _ => self.holds(&clause.head, &time),
         };
         let name = format!("rule{}.{}.{index}", self.suffix, rules.predicates[head].name);
         let mut axiom = body.implying(name, conclusion)?;
         axiom.is_lazy = true;
 
-        let is_recursive_or_negated = |literal: &Literal| match literal {
-            Literal::Positive(atom) => {
-                structure.within_step[atom.predicate] == structure.within_step[head]
+        let is_recursive_or_negated = |literal: &ClauseLiteral| match literal {
+            ClauseLiteral::Positive(atom) => {
+                structure.deductive_component[atom.predicate] == structure.deductive_component[head]
             }
-            Literal::Negative(_) => true,
-            Literal::Test(_) | Literal::Match(..) => false,
+            ClauseLiteral::Negative(_) => true,
+            ClauseLiteral::Test(_) | ClauseLiteral::Match(..) => false,
         };
         if clause.body.iter().any(is_recursive_or_negated) {
             axiom.cost = 1;
         }
-        Some(axiom.because(Source::Runs, source_comment([clause])))
+        Some(axiom.because(AxiomSource::Runs, source_comment([clause])))
     }
 
     /// Whether each fact of a predicate that is sent to a node also arrives.
@@ -90,15 +90,15 @@ impl Run<'_> {
     /// `@async` clause, it says that `sender` sends the row in its step `time`.
     pub(super) fn derives(
         &self,
-        clause: &Clause,
-        row: &[Term],
-        time: Option<&Term>,
-        sender: Option<&Term>,
-    ) -> Term {
+        clause: &NormalClause,
+        row: &[SmtTerm],
+        time: Option<&SmtTerm>,
+        sender: Option<&SmtTerm>,
+    ) -> SmtTerm {
         let body = self.clause_body(clause, Direction::Backward);
 
         let mut equations = Vec::new();
-        if let Some(location) = &clause.place
+        if let Some(location) = &clause.location
             && let Some(sender) = sender
         {
             equations.push((location.clone(), sender.clone()));
@@ -113,12 +113,12 @@ impl Run<'_> {
         has_match_where(&body.conjuncts, equations)
     }
 
-    fn derives_history(&self, clause: &Clause) -> bool {
+    fn derives_history(&self, clause: &NormalClause) -> bool {
         let head = &self.setting.rules.predicates[clause.head.predicate];
-        head.time == Time::Global && clause.place.is_some()
+        head.time == TimeDomain::Global && clause.location.is_some()
     }
 
-    fn head_time(&self, clause: &Clause) -> HeadTime {
+    fn head_time(&self, clause: &NormalClause) -> HeadTime {
         if self.derives_history(clause) {
             HeadTime::OneAfter(position_before_step())
         } else if clause.kind == RuleKind::Inductive {
@@ -129,31 +129,31 @@ impl Run<'_> {
     }
 
     /// Returns the formula that the body of a clause holds at [`body_time`].
-    fn clause_body(&self, clause: &Clause, direction: Direction) -> BodyFormula {
+    fn clause_body(&self, clause: &NormalClause, direction: Direction) -> BodyFormula {
         let time = body_time();
         let position_before = position_before_step();
         let mut body = BodyFormula::default();
 
         // The node and the time must exist.
         let when = match self.setting.rules.predicates[clause.head.predicate].time {
-            Time::Static => {
-                if let Some(node) = &clause.place {
+            TimeDomain::Static => {
+                if let Some(node) = &clause.location {
                     body.require(self.global("node", [node.clone()]));
                 }
                 BodyTime::Ever
             }
-            Time::Global if !self.derives_history(clause) => {
+            TimeDomain::Global if !self.derives_history(clause) => {
                 body.require(self.global("moment", [time.clone()]));
                 BodyTime::Snapshot(&time)
             }
-            Time::Local | Time::Global => {
+            TimeDomain::Local | TimeDomain::Global => {
                 self.require_step(&mut body, clause, direction);
                 BodyTime::Step { step: &time, position_before: &position_before }
             }
         };
 
         if let Some(step) = clause.step {
-            let step = Term::integer(step.try_into().unwrap_or(i64::MAX));
+            let step = SmtTerm::integer(step.try_into().unwrap_or(i64::MAX));
             body.conjuncts.push(time.clone().equals(step));
         }
         self.add_literals(&mut body, &clause.body, when, |read| self.cause_cost(clause, read));
@@ -162,14 +162,14 @@ impl Run<'_> {
 
     /// Adds that the node of a clause takes the step [`body_time`], and defines
     /// [`position_before_step`] if the clause needs it.
-    fn require_step(&self, body: &mut BodyFormula, clause: &Clause, direction: Direction) {
-        let Some(node) = &clause.place else { return };
+    fn require_step(&self, body: &mut BodyFormula, clause: &NormalClause, direction: Direction) {
+        let Some(node) = &clause.location else { return };
         match direction {
             Direction::Forward => body.require(self.global("step", [node.clone(), body_time()])),
             Direction::Backward => body.conjuncts.push(self.is_step(node, &body_time())),
         }
 
-        let is_global = |literal: &Literal| self.setting.rules.time_of(literal) == Time::Global;
+        let is_global = |literal: &ClauseLiteral| self.setting.rules.time_of(literal) == TimeDomain::Global;
         if self.derives_history(clause) || clause.body.iter().any(is_global) {
             let position = self.global("clock", [node.clone(), body_time()]);
             body.require(self.global("moment", [position_before_step()]));
@@ -179,17 +179,17 @@ impl Run<'_> {
 
     /// Returns the cost of going back from the head of a clause to the causes of `read`. A cycle
     /// over several steps is charged only at the clauses that lead to an earlier time.
-    fn cause_cost(&self, clause: &Clause, read: PredicateIndex) -> u8 {
+    fn cause_cost(&self, clause: &NormalClause, read: PredicateIndex) -> u8 {
         let structure = self.setting.structure;
         let reads_past = clause.kind != RuleKind::Deductive || self.derives_history(clause);
-        let component = if reads_past { &structure.component } else { &structure.within_step };
+        let component = if reads_past { &structure.component } else { &structure.deductive_component };
         if component[read] == component[clause.head.predicate] { CYCLE_COST } else { 0 }
     }
 }
 
 /// Returns the formula that a body has a match with `term == value` for each `(term, value)`. Only
 /// the variables of the values stay free.
-fn has_match_where(body: &[Term], equations: Vec<(Term, Term)>) -> Term {
+fn has_match_where(body: &[SmtTerm], equations: Vec<(SmtTerm, SmtTerm)>) -> SmtTerm {
     // The first equation for a variable is solved by substitution, which saves a quantifier.
     let mut substitution = Vec::new();
     let mut unsolved = Vec::new();
@@ -203,23 +203,23 @@ fn has_match_where(body: &[Term], equations: Vec<(Term, Term)>) -> Term {
 
     let mut quantified = Vec::new();
     for term in body.iter().chain(unsolved.iter().map(|(term, _)| term)) {
-        term.add_variables(&mut quantified);
+        term.collect_free_variables(&mut quantified);
     }
     quantified.retain(|variable| !replaces(&substitution, variable));
 
     let equalities =
         unsolved.into_iter().map(|(term, value)| term.replacing(&substitution).equals(value));
     let conjuncts = body.iter().map(|conjunct| conjunct.replacing(&substitution));
-    Term::all(equalities.chain(conjuncts)).for_some(quantified)
+    SmtTerm::all(equalities.chain(conjuncts)).for_some(quantified)
 }
 
-fn replaces(substitution: &[(Term, Term)], variable: &Term) -> bool {
+fn replaces(substitution: &[(SmtTerm, SmtTerm)], variable: &SmtTerm) -> bool {
     substitution.iter().any(|(replaced, _)| replaced == variable)
 }
 
 /// Returns a comment with `@file:offset` for the source of each clause. When a certificate is
 /// saved, these become file names and lines.
-pub(super) fn source_comment<'c>(clauses: impl IntoIterator<Item = &'c Clause>) -> String {
+pub(super) fn source_comment<'c>(clauses: impl IntoIterator<Item = &'c NormalClause>) -> String {
     let spans = clauses.into_iter().filter_map(|clause| clause.span);
     let starts: BTreeSet<_> = spans.map(|span| (span.file.0, span.start)).collect();
     starts.iter().map(|(file, offset)| format!("@{file}:{offset}")).join(" ")

@@ -5,9 +5,9 @@
 //! CSFW 2004). The division into small claims is our own. We take the predicates in the order of
 //! their dependencies, and prove as many of these claims as we can, for later queries to use:
 //!
-//! - [`Claim::Ever`]: both runs have the same facts at some time.
-//! - [`Claim::Late`]: both runs have the same facts in all late steps.
-//! - [`Claim::Stays`]: in one run, a fact that ever holds also holds in all late steps.
+//! - [`ProofClaim::Ever`]: both runs have the same facts at some time.
+//! - [`ProofClaim::Late`]: both runs have the same facts in all late steps.
+//! - [`ProofClaim::Stays`]: in one run, a fact that ever holds also holds in all late steps.
 //!
 //! **Outputs.** If two runs have the same facts in all late steps, the same facts become
 //! permanently true. If a relation only grows, it is enough that the same facts hold at some time.
@@ -32,12 +32,12 @@ mod arguments;
 
 pub use arguments::trusts_polarity;
 
-use crate::claims::{Claim, ClaimIndex, Lemma, Prover, Spreading};
+use crate::claims::{ProofClaim, ClaimIndex, Lemma, Prover, Spreading};
 use crate::commutativity::basis;
-use crate::instances::samples::Doubts;
-use crate::smt::instantiation::Effort;
-use crate::translate::rules::{Literal, PredicateIndex, Role};
-use crate::{Limits, covers_fair_runs};
+use crate::instances::samples::RefutedClaims;
+use crate::smt::instantiation::QueryLimits;
+use crate::translate::rules::{ClauseLiteral, PredicateIndex, PredicateKind};
+use crate::{ProofLimits, covers_fair_runs};
 use std::collections::BTreeSet;
 use std::mem::discriminant;
 
@@ -52,8 +52,8 @@ pub enum Agreement {
     Open(PredicateIndex),
 }
 
-/// A variant of [`Claim`] that is about one predicate, such as [`Claim::Ever`].
-type ClaimKind = fn(PredicateIndex) -> Claim;
+/// A variant of [`ProofClaim`] that is about one predicate, such as [`ProofClaim::Ever`].
+type ClaimKind = fn(PredicateIndex) -> ProofClaim;
 
 /// A proof of confluence goes over the predicates twice, so that a hard claim which it does not
 /// need cannot use up the work.
@@ -86,7 +86,7 @@ impl Prover<'_> {
         if self.task.outcome && axioms_apply { Some(self.prove_confluence()) } else { None }
     }
 
-    /// Tries a proof from updates that commute, and charges it to [`Limits::commuting`].
+    /// Tries a proof from updates that commute, and charges it to [`ProofLimits::commuting`].
     fn try_commuting(&mut self, claim: ClaimIndex) {
         let limits = self.limits;
         let work_before = self.work;
@@ -99,12 +99,12 @@ impl Prover<'_> {
             limits.commuting
         };
         let work_for_guesses = if limits.guesses { limits.commuting / 3 } else { 0 };
-        self.limits = Limits { work: work_before + available, query: limits.commuting, ..limits };
+        self.limits = ProofLimits { work: work_before + available, query: limits.commuting, ..limits };
         self.prove_commuting(claim, work_for_guesses);
 
         // `self.work` includes what was spent, so the general limit rises by the same amount.
         let spent = self.work - work_before;
-        self.limits = Limits {
+        self.limits = ProofLimits {
             work: limits.work + spent,
             commuting: limits.commuting.saturating_sub(spent),
             ..limits
@@ -126,7 +126,7 @@ impl Prover<'_> {
         // The predicates of a component depend on each other, so the first speaks for all.
         let mut components = self.structure.components.clone();
         components
-            .retain(|members| cone.contains(&members[0]) && !self.structure.is_common[members[0]]);
+            .retain(|members| cone.contains(&members[0]) && !self.structure.is_deterministic[members[0]]);
 
         for pass in [Pass::Quick, Pass::Thorough] {
             self.try_commuting_outputs(&components, pass);
@@ -156,14 +156,14 @@ impl Prover<'_> {
         Agreement::Open(first_open.unwrap_or(outputs[0]))
     }
 
-    fn pass_effort(&self, pass: Pass) -> Effort {
+    fn pass_effort(&self, pass: Pass) -> QueryLimits {
         // An attempt with guesses saves work for them.
         let saves_work = self.limits.guesses;
         match pass {
             Pass::Quick if saves_work => {
-                Effort { depth: QUICK_DEPTH, ..self.effort_divided_by(64) }
+                QueryLimits { max_cost: QUICK_DEPTH, ..self.effort_divided_by(64) }
             }
-            Pass::Quick => Effort { depth: QUICK_DEPTH, ..self.effort_divided_by(8) },
+            Pass::Quick => QueryLimits { max_cost: QUICK_DEPTH, ..self.effort_divided_by(8) },
             Pass::Thorough if saves_work => self.effort_divided_by(4),
             Pass::Thorough => self.full_effort(),
         }
@@ -191,13 +191,13 @@ impl Prover<'_> {
         let open = outputs.filter(|&output| self.outcome_agreement(output).is_none()).collect();
         let mut predicates = basis(&self.rules, &self.structure, &open, &BTreeSet::new(), false);
         predicates.retain(|&predicate| self.late_agreement(predicate).is_none());
-        self.find_or_add_claims(Claim::Late, predicates)
+        self.find_or_add_claims(ProofClaim::Late, predicates)
     }
 
     /// Tries `Stays`, `Ever` and `Late` for the predicates of a strongly connected component.
-    fn prove_component(&mut self, component: &[PredicateIndex], effort: Effort) {
+    fn prove_component(&mut self, component: &[PredicateIndex], effort: QueryLimits) {
         self.draw_conclusions(component);
-        if self.is_confluent() || self.rules.predicates[component[0]].role == Role::Arbitrary {
+        if self.is_confluent() || self.rules.predicates[component[0]].kind == PredicateKind::Arbitrary {
             return;
         }
         // `Ever` for the members of an aggregate says nothing about its result, unless they grow.
@@ -207,8 +207,8 @@ impl Prover<'_> {
 
         // Where `Late` is known, `Stays` gives `Ever` with a query about only one run.
         for &predicate in &candidates {
-            if self.proved_claim(Claim::Late, predicate).is_some()
-                && self.proved_claim(Claim::Ever, predicate).is_none()
+            if self.proved_claim(ProofClaim::Late, predicate).is_some()
+                && self.proved_claim(ProofClaim::Ever, predicate).is_none()
                 && !self.structure.grows[predicate]
             {
                 self.try_stays(predicate, effort);
@@ -219,7 +219,7 @@ impl Prover<'_> {
         let mut ever_claims = Vec::new();
         for predicate in candidates {
             if self.is_ever_claim_promising(predicate) {
-                ever_claims.push(self.find_or_add_claim(Claim::Ever, predicate));
+                ever_claims.push(self.find_or_add_claim(ProofClaim::Ever, predicate));
             }
         }
         if ever_claims.iter().any(|&claim| self.is_worth_trying(claim, effort)) {
@@ -229,7 +229,7 @@ impl Prover<'_> {
         for &predicate in component {
             self.draw_conclusions(component);
             if !self.structure.grows[predicate] {
-                self.try_claim(Claim::Late, predicate, effort);
+                self.try_claim(ProofClaim::Late, predicate, effort);
             }
         }
     }
@@ -246,26 +246,26 @@ impl Prover<'_> {
         // That a fact holds at some time says nothing about its negation, unless it stays.
         let literals = self.rules.clauses.iter().flat_map(|clause| &clause.body);
         let is_useful = self.structure.grows[predicate]
-            || literals.filter_map(Literal::positive_atom).any(|atom| atom.predicate == predicate);
-        is_useful && !self.simulation_refutes(Claim::Ever, predicate)
+            || literals.filter_map(ClauseLiteral::positive_atom).any(|atom| atom.predicate == predicate);
+        is_useful && !self.simulation_refutes(ProofClaim::Ever, predicate)
     }
 
     /// Tries to prove that the facts of a predicate stay. For an aggregate, it is enough that its
     /// groups never change.
-    fn try_stays(&mut self, predicate: PredicateIndex, effort: Effort) {
+    fn try_stays(&mut self, predicate: PredicateIndex, effort: QueryLimits) {
         if let Some(members) = self.rules.predicates[predicate].members()
-            && !self.simulation_refutes(Claim::Stays, predicate)
+            && !self.simulation_refutes(ProofClaim::Stays, predicate)
         {
-            self.try_claim(Claim::Stays, members, effort);
-            if self.proved_claim(Claim::Stays, members).is_some() {
-                self.try_claim(Claim::Complete, predicate, effort);
+            self.try_claim(ProofClaim::Stays, members, effort);
+            if self.proved_claim(ProofClaim::Stays, members).is_some() {
+                self.try_claim(ProofClaim::Complete, predicate, effort);
                 self.conclude_aggregate_stays(predicate);
             }
         }
-        self.try_claim(Claim::Stays, predicate, effort);
+        self.try_claim(ProofClaim::Stays, predicate, effort);
     }
 
-    fn try_claim(&mut self, kind: ClaimKind, predicate: PredicateIndex, effort: Effort) {
+    fn try_claim(&mut self, kind: ClaimKind, predicate: PredicateIndex, effort: QueryLimits) {
         let claim = self.find_or_add_claim(kind, predicate);
         if self.is_worth_trying(claim, effort) && !self.simulation_refutes(kind, predicate) {
             self.prove_together(&[claim], effort);
@@ -281,15 +281,15 @@ impl Prover<'_> {
     ) -> Option<Vec<ClaimIndex>> {
         if may_solve {
             let is_hopeless = predicates.iter().any(|&predicate| {
-                self.proved_claim(Claim::Ever, predicate).is_none()
-                    && self.simulation_refutes(Claim::Ever, predicate)
+                self.proved_claim(ProofClaim::Ever, predicate).is_none()
+                    && self.simulation_refutes(ProofClaim::Ever, predicate)
             });
             if !is_hopeless {
-                let claims = self.find_or_add_claims(Claim::Ever, predicates.iter().copied());
+                let claims = self.find_or_add_claims(ProofClaim::Ever, predicates.iter().copied());
                 self.prove_together(&claims, self.effort_divided_by(4));
             }
         }
-        predicates.iter().map(|&predicate| self.proved_claim(Claim::Ever, predicate)).collect()
+        predicates.iter().map(|&predicate| self.proved_claim(ProofClaim::Ever, predicate)).collect()
     }
 
     /// Returns the [`Spreading`] claims for some predicates, if all of them are proved. With
@@ -307,7 +307,7 @@ impl Prover<'_> {
                 self.entries.iter().position(|entry| entry.claim.spreading() == Some(spreading));
             claims.push(match existing {
                 Some(claim) => claim,
-                None => self.add_claim(Claim::Never(Lemma::from_spreading(&self.rules, spreading))),
+                None => self.add_claim(ProofClaim::Never(Lemma::from_spreading(&self.rules, spreading))),
             });
         }
 
@@ -320,7 +320,7 @@ impl Prover<'_> {
     /// Whether simulated runs suggest that a claim is false. The first call simulates them.
     fn simulation_refutes(&mut self, kind: ClaimKind, predicate: PredicateIndex) -> bool {
         if self.doubts.is_none() && self.limits.simulates {
-            let doubts = Doubts::simulate(self.task.program, &self.rules, self.budget);
+            let doubts = RefutedClaims::simulate(self.task.program, &self.rules, self.budget);
             self.work += doubts.work;
             self.doubts = Some(doubts);
         }
@@ -328,8 +328,8 @@ impl Prover<'_> {
 
         let predicate = self.view_of_aggregate(predicate).unwrap_or(predicate);
         match kind(predicate) {
-            Claim::Ever(_) => doubts.ever.contains(&predicate),
-            Claim::Late(_) => doubts.late.contains(&predicate),
+            ProofClaim::Ever(_) => doubts.ever.contains(&predicate),
+            ProofClaim::Late(_) => doubts.late.contains(&predicate),
             _ => doubts.stays.contains(&predicate),
         }
     }
@@ -354,15 +354,15 @@ impl Prover<'_> {
         if cone.iter().any(|&read| self.structure.is_carried[read]) {
             // For mutable state, updates that do not commute say more than a tree of causes.
             let failed_to_commute = self.entries.iter().position(|entry| {
-                matches!(entry.claim, Claim::Late(_))
+                matches!(entry.claim, ProofClaim::Late(_))
                     && entry.evidence.is_none()
-                    && entry.story.is_some()
+                    && entry.counterexample.is_some()
             });
             if failed_to_commute.is_some() {
                 return failed_to_commute;
             }
         }
-        let kind = if self.structure.grows[predicate] { Claim::Ever } else { Claim::Late };
+        let kind = if self.structure.grows[predicate] { ProofClaim::Ever } else { ProofClaim::Late };
         self.find_claim(kind, predicate)
     }
 

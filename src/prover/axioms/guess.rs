@@ -18,10 +18,10 @@
 //! **Variables.** Column c of the first atom is the variable c. Column c of the second atom is the
 //! variable w + c, where w is the width of the first, unless the atoms are joined on that column.
 
-use crate::induction::cubes::{self, Matcher, Test};
-use crate::instances::samples::Samples;
+use crate::induction::cubes::{self, CubeMatcher, CubeComparison};
+use crate::instances::samples::SampledRuns;
 use crate::translate::rules::{
-    PredicateIndex, Role, Rules, Structure, Time, predicate_of, with_location,
+    PredicateIndex, PredicateKind, ClausalProgram, PredicateStructure, TimeDomain, predicate_of, with_location,
 };
 use crate::translate::sorts::ClassIndex;
 use dedalus::program::cube::Operand::{self, Variable};
@@ -49,10 +49,10 @@ const MAX_JOINS: usize = 256;
 /// Returns the guesses about the predicates in `cone` that no sample refutes, simple ones first.
 pub fn guess_lemmas(
     program: &Program,
-    rules: &Rules,
-    structure: &Structure,
+    rules: &ClausalProgram,
+    structure: &PredicateStructure,
     cone: &BTreeSet<PredicateIndex>,
-    samples: &Samples,
+    samples: &SampledRuns,
     budget: &Budget,
 ) -> Vec<Cube> {
     let guesser = Guesser { program, rules, samples, budget };
@@ -93,8 +93,8 @@ struct BallotColumns {
 
 struct Guesser<'g> {
     program: &'g Program,
-    rules: &'g Rules,
-    samples: &'g Samples,
+    rules: &'g ClausalProgram,
+    samples: &'g SampledRuns,
     budget: &'g Budget,
 }
 
@@ -103,15 +103,15 @@ impl Guesser<'_> {
     fn is_worth_guessing(&self, predicate: PredicateIndex) -> bool {
         let predicate = &self.rules.predicates[predicate];
         predicate.relation.is_some_and(|id| self.program.relation(id).lattice.is_none())
-            && predicate.role == Role::Derived
-            && (predicate.time == Time::Local || predicate.is_kept)
+            && predicate.kind == PredicateKind::Derived
+            && (predicate.time == TimeDomain::Local || predicate.is_kept)
     }
 
     /// Whether no sampled run matches a guess. To rule out vacuous guesses, some run must match it
     /// without its last comparison.
     fn survives(&self, guess: &Cube) -> bool {
-        let has_match = |tests: &[Test]| {
-            let mut matcher = Matcher::new(&Cube { tests: tests.to_vec(), ..guess.clone() });
+        let has_match = |tests: &[CubeComparison]| {
+            let mut matcher = CubeMatcher::new(&Cube { tests: tests.to_vec(), ..guess.clone() });
             self.samples.runs.iter().any(|run| matcher.matches(run))
         };
         let all_but_last = &guess.tests[..guess.tests.len() - 1];
@@ -192,14 +192,14 @@ impl Guesser<'_> {
         &self,
         predicate: PredicateIndex,
         joined: &[usize],
-        tests: Vec<Test>,
+        tests: Vec<CubeComparison>,
     ) -> Cube {
         cubes::pair(self.rules, (Aspect::Plain, predicate), Aspect::Earlier, joined, tests)
     }
 
     /// Returns what a stable column might never do: change at all, change once it has left an
     /// initial value such as `none`, or decrease.
-    fn forbidden_changes(&self, predicate: PredicateIndex, column: usize) -> Vec<Vec<Test>> {
+    fn forbidden_changes(&self, predicate: PredicateIndex, column: usize) -> Vec<Vec<CubeComparison>> {
         let current = Variable(column);
         let earlier = Variable(self.width(predicate) + column);
         let differs = (Comparator::Ne, current, earlier);
@@ -316,8 +316,7 @@ fn candidate_keys(width: usize) -> Vec<Vec<usize>> {
 
 /// Returns bodies with an atom of each of two predicates. For each way to join them, these are
 /// `p(…), q(…)`, the same with one `!=` between their columns, and `p(…), notin q(…)`.
-// RENAME: two_atom_cubes
-pub fn pairs(rules: &Rules, first: PredicateIndex, second: PredicateIndex) -> Vec<Cube> {
+pub fn two_atom_cubes(rules: &ClausalProgram, first: PredicateIndex, second: PredicateIndex) -> Vec<Cube> {
     let first_classes = &rules.predicates[first].classes;
     let second_classes = &rules.predicates[second].classes;
     let only_first = cubes::any_fact(rules, (Aspect::Plain, first));

@@ -28,10 +28,10 @@
 
 use super::guess::guess_lemmas;
 use crate::claims::strengthen::Strengthening;
-use crate::claims::{Claim, ClaimIndex, Evidence, Prover, used_claims};
+use crate::claims::{ProofClaim, ClaimIndex, ClaimEvidence, Prover, used_claims};
 use crate::induction::cubes;
-use crate::instances::samples::Samples;
-use crate::smt::instantiation::{Effort, Refutation};
+use crate::instances::samples::SampledRuns;
+use crate::smt::instantiation::{QueryLimits, Refutation};
 use crate::translate::rules::PredicateIndex;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -66,7 +66,7 @@ enum Priority {
 
 impl Prover<'_> {
     /// Proves as many claims as possible, each under the induction hypotheses for all of them.
-    pub fn prove_together(&mut self, claims: &[ClaimIndex], effort: Effort) {
+    pub fn prove_together(&mut self, claims: &[ClaimIndex], effort: QueryLimits) {
         let mut candidates = self.unproved_among(claims);
         let mut conditional: BTreeMap<ClaimIndex, ConditionalProof> = BTreeMap::new();
         while let Some(&claim) = candidates.iter().find(|claim| !conditional.contains_key(claim)) {
@@ -84,7 +84,7 @@ impl Prover<'_> {
             let needs = self.open_hypotheses(claim, &refutation);
             if needs.is_empty() {
                 candidates.retain(|&candidate| candidate != claim);
-                self.entries[claim].evidence = Some(Evidence::Query(Box::new(refutation)));
+                self.entries[claim].evidence = Some(ClaimEvidence::Query(Box::new(refutation)));
             } else {
                 conditional.insert(claim, ConditionalProof { refutation, needs });
             }
@@ -92,7 +92,7 @@ impl Prover<'_> {
 
         // Every remaining candidate has a proof now, so they hold together.
         for (claim, proof) in conditional {
-            self.entries[claim].evidence = Some(Evidence::Query(Box::new(proof.refutation)));
+            self.entries[claim].evidence = Some(ClaimEvidence::Query(Box::new(proof.refutation)));
         }
     }
 
@@ -139,11 +139,11 @@ impl Prover<'_> {
     }
 
     /// Tries the stated claims one by one, and then the remaining lemmas together.
-    fn prove_stated(&mut self, until: Until<'_>, effort: Effort) {
+    fn prove_stated(&mut self, until: Until<'_>, effort: QueryLimits) {
         self.prove_one_by_one(until, effort);
 
         let mut lemmas = self.open_stated_claims();
-        lemmas.retain(|&claim| matches!(self.entries[claim].claim, Claim::Never(_)));
+        lemmas.retain(|&claim| matches!(self.entries[claim].claim, ProofClaim::Never(_)));
         if lemmas.len() > 1 && !self.can_stop(until) {
             self.prove_together(&lemmas, effort);
             self.prove_one_by_one(until, effort);
@@ -151,7 +151,7 @@ impl Prover<'_> {
     }
 
     /// Tries the stated claims in turn, and again whenever a new proof may help them.
-    fn prove_one_by_one(&mut self, until: Until<'_>, effort: Effort) {
+    fn prove_one_by_one(&mut self, until: Until<'_>, effort: QueryLimits) {
         loop {
             let least_recently_tried = self
                 .open_stated_claims()
@@ -159,7 +159,7 @@ impl Prover<'_> {
                 .filter(|&claim| self.is_worth_trying(claim, effort))
                 .min_by_key(|&claim| self.entries[claim].last_query.proved_claims);
             let Some(claim) = least_recently_tried else { return };
-            if self.is_spent() || self.can_stop(until) {
+            if self.is_out_of_budget() || self.can_stop(until) {
                 return;
             }
             self.prove_together(&[claim], effort);
@@ -249,9 +249,9 @@ impl Prover<'_> {
 
     /// Simulates runs against which to test guesses. Returns `None` if they show that a goal is
     /// false, unless [`crate::Limits::simulates`] is off.
-    fn sample_runs_unless_violated(&mut self, goals: &[ClaimIndex]) -> Option<Samples> {
+    fn sample_runs_unless_violated(&mut self, goals: &[ClaimIndex]) -> Option<SampledRuns> {
         let samples =
-            Samples::simulate(self.task.program, &self.rules, self.limits.work / 4, self.budget);
+            SampledRuns::simulate(self.task.program, &self.rules, self.limits.work / 4, self.budget);
         self.work += samples.work;
 
         let mut properties = goals.iter().filter_map(|&goal| self.entries[goal].property);
@@ -268,7 +268,7 @@ impl Prover<'_> {
     fn add_guesses(
         &mut self,
         cone: &BTreeSet<PredicateIndex>,
-        samples: &Samples,
+        samples: &SampledRuns,
     ) -> Vec<ClaimIndex> {
         let program = self.task.program;
         let guesses =
@@ -277,7 +277,7 @@ impl Prover<'_> {
         let mut claims = Vec::new();
         for guess in guesses {
             let Some(lemma) = cubes::lemma(&guess, &self.rules) else { continue };
-            let claim = self.add_claim(Claim::Never(lemma));
+            let claim = self.add_claim(ProofClaim::Never(lemma));
             self.entries[claim].guess = Some(guess);
             claims.push(claim);
         }
@@ -285,8 +285,8 @@ impl Prover<'_> {
         claims
     }
 
-    fn guess_effort_divided_by(&self, divisor: u64) -> Effort {
-        Effort { depth: GUESS_DEPTH, ..self.effort_divided_by(divisor) }
+    fn guess_effort_divided_by(&self, divisor: u64) -> QueryLimits {
+        QueryLimits { max_cost: GUESS_DEPTH, ..self.effort_divided_by(divisor) }
     }
 
     /// Proves the easy guesses, and then tries the stated claims with their help.
@@ -318,7 +318,7 @@ impl Prover<'_> {
 
     /// Tries the guesses whose subjects have the fewest columns first, and returns to the stated
     /// claims after each success.
-    fn try_promising_guesses(&mut self, guesses: &[ClaimIndex], until: Until<'_>, effort: Effort) {
+    fn try_promising_guesses(&mut self, guesses: &[ClaimIndex], until: Until<'_>, effort: QueryLimits) {
         let subject = |guess: ClaimIndex| self.entries[guess].claim.predicates()[0];
         let mut promising = guesses.to_vec();
         // A guess about a mere copy follows easily from the guess about the original.

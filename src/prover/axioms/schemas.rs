@@ -7,10 +7,10 @@
 
 use super::clauses::source_comment;
 use super::scope::PredicateScope;
-use super::snapshots::ReadAt;
-use super::{BodyFormula, Run, Setting, integer};
-use crate::smt::terms::{Axiom, Source, Term};
-use crate::translate::rules::{Arrival, PredicateIndex, Role, Statement, Summary, Time};
+use super::snapshots::SnapshotStep;
+use super::{BodyFormula, SymbolicRun, RunSetting, integer_variable};
+use crate::smt::terms::{Axiom, AxiomSource, SmtTerm};
+use crate::translate::rules::{ArrivalKind, PredicateIndex, PredicateKind, Statement, AggregateKind, TimeDomain};
 use dedalus::program::RuleKind;
 use std::collections::BTreeSet;
 
@@ -21,7 +21,7 @@ const CARRIED_CAUSE_COST: u8 = 10;
 /// The cost of explaining a projection of a carried fact by the whole row in the same step.
 const PROJECTED_CAUSE_COST: u8 = 2;
 
-impl Run<'_> {
+impl SymbolicRun<'_> {
     /// Returns the axioms about the predicates in `cone`, which must include all that they read.
     ///
     /// Call this last, because it covers only the uses of [`Self::ever`] and [`Self::shows`] so
@@ -37,7 +37,7 @@ impl Run<'_> {
         let mut axioms = PredicateScope::for_run(self).instantiate(&schemas, "");
         for index in 0..rules.assumptions.len() {
             for axiom in self.assumption_axioms(index, cone) {
-                axioms.push(Axiom { source: Source::Assumption(index), ..axiom });
+                axioms.push(Axiom { source: AxiomSource::Assumption(index), ..axiom });
             }
         }
         axioms.extend(predicate_axioms);
@@ -63,10 +63,10 @@ impl Run<'_> {
         cone: &BTreeSet<PredicateIndex>,
         reads_snapshot: bool,
     ) -> Vec<&'static str> {
-        let Setting { rules, is_fair, .. } = self.setting;
+        let RunSetting { rules, is_fair, .. } = self.setting;
         let mut predicates = cone.iter().map(|&index| &rules.predicates[index]);
         let has_history =
-            predicates.any(|predicate| predicate.time == Time::Global && predicate.is_kept);
+            predicates.any(|predicate| predicate.time == TimeDomain::Global && predicate.is_kept);
 
         let mut schemas = vec![
             "steps-have-nodes",
@@ -97,10 +97,10 @@ impl Run<'_> {
     fn predicate_axioms(&self, index: PredicateIndex) -> Vec<Axiom> {
         let rules = self.setting.rules;
         let predicate = &rules.predicates[index];
-        let schemas = match predicate.role {
-            Role::BuiltIn(_) => Vec::new(),
-            Role::Aggregate(..) if self.inherits(index) => Vec::new(),
-            Role::Aggregate(function, _) => self.aggregate_schemas(index, function),
+        let schemas = match predicate.kind {
+            PredicateKind::BuiltIn(_) => Vec::new(),
+            PredicateKind::Aggregate(..) if self.inherits(index) => Vec::new(),
+            PredicateKind::Aggregate(function, _) => self.aggregate_schemas(index, function),
             _ => [self.fact_schemas(index), self.arrival_schemas(index)].concat(),
         };
 
@@ -131,12 +131,12 @@ impl Run<'_> {
                 axiom.cost =
                     if predicate.is_projection { PROJECTED_CAUSE_COST } else { CARRIED_CAUSE_COST };
             }
-            "copies-arrive-once" if predicate.arrival == Some(Arrival::Message) => {
-                axiom.source = Source::NoDuplicates;
+            "copies-arrive-once" if predicate.arrival == Some(ArrivalKind::Message) => {
+                axiom.source = AxiomSource::NoDuplicates;
             }
             "one-input-in-all" => {
                 if let Some(assumption) = self.single_input_assumption(index) {
-                    axiom.source = Source::Assumption(assumption);
+                    axiom.source = AxiomSource::Assumption(assumption);
                 }
             }
             _ => {}
@@ -153,7 +153,7 @@ impl Run<'_> {
 
     /// Returns the schemas about how the facts of a predicate begin, last and end.
     fn fact_schemas(&self, index: PredicateIndex) -> Vec<&'static str> {
-        let Setting { rules, structure, is_fair, .. } = self.setting;
+        let RunSetting { rules, structure, is_fair, .. } = self.setting;
         let predicate = &rules.predicates[index];
         let grows = structure.grows[index];
 
@@ -176,7 +176,7 @@ impl Run<'_> {
         } else if grows {
             schemas.push("facts-stay");
         }
-        if is_fair && structure.is_finite[index] && grows && predicate.time == Time::Local {
+        if is_fair && structure.is_finite[index] && grows && predicate.time == TimeDomain::Local {
             schemas.push("growing-relations-settle");
         }
 
@@ -191,11 +191,11 @@ impl Run<'_> {
 
     /// Returns the further schemas for a message, a timer or an offered input.
     fn arrival_schemas(&self, index: PredicateIndex) -> Vec<&'static str> {
-        let Setting { rules, structure, is_fair, has_duplicates, .. } = self.setting;
+        let RunSetting { rules, structure, is_fair, has_duplicates, .. } = self.setting;
         let Some(arrival) = rules.predicates[index].arrival else { return Vec::new() };
         let mut schemas = vec!["arrivals-hold"];
 
-        if arrival == Arrival::Offer {
+        if arrival == ArrivalKind::Offer {
             schemas.push("inputs-were-offered");
             if self.single_input_assumption(index).is_some() {
                 schemas.push("one-input-in-all");
@@ -204,12 +204,12 @@ impl Run<'_> {
         }
 
         schemas.push("arrivals-were-sent");
-        if arrival == Arrival::Timer {
+        if arrival == ArrivalKind::Timer {
             schemas.extend(["copies-arrive-once", "timers-are-local"]);
         } else if !has_duplicates {
             schemas.push("copies-arrive-once");
         }
-        if rules.predicates.iter().any(|predicate| predicate.arrival == Some(Arrival::Offer)) {
+        if rules.predicates.iter().any(|predicate| predicate.arrival == Some(ArrivalKind::Offer)) {
             schemas.push("messages-exclude-inputs");
         }
 
@@ -225,9 +225,9 @@ impl Run<'_> {
         schemas
     }
 
-    fn aggregate_schemas(&self, index: PredicateIndex, function: Summary) -> Vec<&'static str> {
+    fn aggregate_schemas(&self, index: PredicateIndex, function: AggregateKind) -> Vec<&'static str> {
         match function {
-            Summary::Join(_) => vec![
+            AggregateKind::Join(_) => vec![
                 "groups-have-values",
                 "joins-are-facts",
                 "groups-are-not-empty",
@@ -235,17 +235,17 @@ impl Run<'_> {
                 "joins-are-ordered",
                 "joins-are-least",
             ],
-            Summary::Least | Summary::Greatest => {
+            AggregateKind::Least | AggregateKind::Greatest => {
                 vec!["groups-have-values", "the-best-is-a-member", "the-best-is-a-bound"]
             }
-            Summary::Count | Summary::Sum | Summary::Collection => {
+            AggregateKind::Count | AggregateKind::Sum | AggregateKind::Collection => {
                 self.group_schemas(index, function)
             }
         }
     }
 
     /// Returns the schemas for an aggregate whose groups the solver sees as finite sets.
-    fn group_schemas(&self, index: PredicateIndex, function: Summary) -> Vec<&'static str> {
+    fn group_schemas(&self, index: PredicateIndex, function: AggregateKind) -> Vec<&'static str> {
         let mut schemas = vec![
             "results-come-from-groups",
             "causes-matter",
@@ -253,8 +253,8 @@ impl Run<'_> {
             "members-are-in-groups",
             "groups-have-only-members",
         ];
-        if self.setting.rules.predicates[index].time == Time::Static {
-            if function == Summary::Collection {
+        if self.setting.rules.predicates[index].time == TimeDomain::Static {
+            if function == AggregateKind::Collection {
                 schemas.push("unions-are-sets");
             }
             schemas.extend(["groups-have-values", "static-groups-are-fixed"]);
@@ -269,7 +269,7 @@ impl Run<'_> {
 
     /// Returns the axioms about the snapshot at [`now`](super::now).
     fn snapshot_axioms(&self, cone: &BTreeSet<PredicateIndex>) -> Vec<Axiom> {
-        let Setting { rules, structure, is_fair, is_cut_off, .. } = self.setting;
+        let RunSetting { rules, structure, is_fair, is_cut_off, .. } = self.setting;
         let observed = self.used_in_snapshot.take();
 
         let mut axioms = Vec::new();
@@ -279,7 +279,7 @@ impl Run<'_> {
                 schemas.push("later-steps-are-idle");
             }
             if observed.contains(&predicate)
-                && structure.read_at(rules, predicate, is_fair) == ReadAt::Either
+                && structure.snapshot_step(rules, predicate, is_fair) == SnapshotStep::Either
             {
                 if structure.grows[predicate] {
                     schemas.push("growing-facts-are-shown");
@@ -297,20 +297,20 @@ impl Run<'_> {
 
     /// Returns the axioms that give [`Self::ever`] and [`Self::first_time`] their meaning.
     fn ever_axioms(&self, index: PredicateIndex) -> Vec<Axiom> {
-        let Setting { rules, structure, is_fair, .. } = self.setting;
+        let RunSetting { rules, structure, is_fair, .. } = self.setting;
         let predicate = &rules.predicates[index];
 
         let mut schemas = vec!["facts-hold-at-some-time"];
         if predicate.has_first_step() {
             schemas.extend(["facts-have-a-first-cause", "first-is-first"]);
-            if is_fair && structure.is_finite[index] && predicate.time == Time::Local {
+            if is_fair && structure.is_finite[index] && predicate.time == TimeDomain::Local {
                 schemas.push("facts-begin-early");
             }
         }
 
         let comment = source_comment(rules.clauses_of(index));
         let axioms = self.instantiate_for(index, &schemas);
-        axioms.into_iter().map(|axiom| axiom.because(Source::Runs, &comment)).collect()
+        axioms.into_iter().map(|axiom| axiom.because(AxiomSource::Runs, &comment)).collect()
     }
 
     fn assumption_axioms(&self, index: usize, cone: &BTreeSet<PredicateIndex>) -> Vec<Axiom> {
@@ -332,9 +332,9 @@ impl Run<'_> {
             // The rest is about the instance, which both runs share.
             _ if !self.is_first_run() => Vec::new(),
             Statement::Never(body) => {
-                Vec::from_iter(self.read_ever(body).implying(name, Term::truth(false)))
+                Vec::from_iter(self.untimed_body(body).implying(name, SmtTerm::truth(false)))
             }
-            Statement::Some(body) => vec![Axiom::fact(name, self.read_ever(body).matched())],
+            Statement::Exists(body) => vec![Axiom::fact(name, self.untimed_body(body).into_existential())],
             Statement::Once(predicate) => instantiate(*predicate, &["events-happen-once"]),
             Statement::Ring(predicate) => instantiate(*predicate, &self.ring_schemas(index)),
             Statement::Key(predicate, columns) => {
@@ -373,16 +373,16 @@ impl Run<'_> {
 
     /// Returns the axiom that two facts of one step are equal if they agree in the columns `key`.
     fn key_axiom(&self, name: String, predicate: PredicateIndex, key: &[usize]) -> Option<Axiom> {
-        let first = self.setting.rules.general(predicate, "X_");
-        let mut second = self.setting.rules.general(predicate, "Y_");
+        let first = self.setting.rules.generic_atom(predicate, "X_");
+        let mut second = self.setting.rules.generic_atom(predicate, "Y_");
         for &column in key {
             second.arguments[column] = first.arguments[column].clone();
         }
 
-        let time = integer("Time_");
+        let time = integer_variable("Time_");
         let mut body = BodyFormula::default();
         body.require(self.holds(&first, &time));
         body.require(self.holds(&second, &time));
-        body.implying(name, Term::equal_rows(&first.arguments, &second.arguments))
+        body.implying(name, SmtTerm::equal_rows(&first.arguments, &second.arguments))
     }
 }

@@ -4,15 +4,15 @@
 //! `Row` is two terms, so `(r x t)` becomes `(r.vote x!0 x!1 t)`. Arguments arrive here in this
 //! flattened form: a row begins with its location, and is followed by the time unless it is static.
 
-use super::{Run, Setting, late, now};
-use crate::smt::terms::{Axiom, Scope, Sort, Term};
-use crate::translate::rules::{Atom, Predicate, PredicateIndex, Role, Statement, Summary, Time};
+use super::{SymbolicRun, RunSetting, late, now};
+use crate::smt::terms::{Axiom, SchemaScope, Sort, SmtTerm};
+use crate::translate::rules::{ClauseAtom, Predicate, PredicateIndex, PredicateKind, Statement, AggregateKind, TimeDomain};
 use crate::translate::sorts::{overloaded, set_of};
 use dedalus::program::RuleKind;
 
 /// The meaning of the schemas for one predicate, or for one sort of sets.
 pub struct PredicateScope<'a, 's> {
-    run: &'a Run<'s>,
+    run: &'a SymbolicRun<'s>,
     /// The predicate for which `r` stands.
     index: PredicateIndex,
     /// For a timer, the index of the `delete` rule for which `cancels` stands.
@@ -28,20 +28,20 @@ struct SetSorts<'a> {
 }
 
 impl<'a, 's> PredicateScope<'a, 's> {
-    pub fn new(run: &'a Run<'s>, predicate: PredicateIndex) -> Self {
+    pub fn new(run: &'a SymbolicRun<'s>, predicate: PredicateIndex) -> Self {
         Self { run, index: predicate, cancellation: 0, sets: None }
     }
 
     /// Returns a scope for schemas that do not mention `r`, so that any predicate will do.
-    pub fn for_run(run: &'a Run<'s>) -> Self {
+    pub fn for_run(run: &'a SymbolicRun<'s>) -> Self {
         Self::new(run, run.setting.rules.node)
     }
 
-    pub fn for_cancellation(run: &'a Run<'s>, timer: PredicateIndex, cancellation: usize) -> Self {
+    pub fn for_cancellation(run: &'a SymbolicRun<'s>, timer: PredicateIndex, cancellation: usize) -> Self {
         Self { cancellation, ..Self::new(run, timer) }
     }
 
-    pub fn for_sets(run: &'a Run<'s>, set: &'a Sort, element: &'a [Sort]) -> Self {
+    pub fn for_sets(run: &'a SymbolicRun<'s>, set: &'a Sort, element: &'a [Sort]) -> Self {
         Self { sets: Some(SetSorts { set, element }), ..Self::for_run(run) }
     }
 
@@ -77,7 +77,7 @@ impl<'a, 's> PredicateScope<'a, 's> {
     fn set_sort(&self) -> Sort {
         if let Some(sets) = &self.sets {
             sets.set.clone()
-        } else if matches!(self.predicate().role, Role::Aggregate(Summary::Collection, _)) {
+        } else if matches!(self.predicate().kind, PredicateKind::Aggregate(AggregateKind::Collection, _)) {
             self.result_sort()
         } else {
             set_of(&self.element_sorts())
@@ -85,38 +85,38 @@ impl<'a, 's> PredicateScope<'a, 's> {
     }
 
     /// Returns the formula that a predicate has a row at a time.
-    fn holds(&self, predicate: PredicateIndex, row_and_time: &[Term]) -> Term {
+    fn holds(&self, predicate: PredicateIndex, row_and_time: &[SmtTerm]) -> SmtTerm {
         let width = self.run.setting.rules.predicates[predicate].sorts.len();
         let (row, time) = row_and_time.split_at(width);
         // A static predicate has no time, and ignores the one that it is given.
         let time = time.first().cloned().unwrap_or_else(late);
-        self.run.holds(&Atom { predicate, arguments: row.to_vec() }, &time)
+        self.run.holds(&ClauseAtom { predicate, arguments: row.to_vec() }, &time)
     }
 
     /// Returns the formula that the location and the time of a fact exist.
-    fn is_time(&self, row_and_time: &[Term]) -> Term {
+    fn is_time(&self, row_and_time: &[SmtTerm]) -> SmtTerm {
         let predicate = self.predicate();
         match predicate.time {
-            Time::Local => self.run.is_step(&row_and_time[0], &time_in(row_and_time)),
-            Time::Global => self.run.global("moment", [time_in(row_and_time)]),
-            Time::Static if predicate.is_located => {
+            TimeDomain::Local => self.run.is_step(&row_and_time[0], &time_in(row_and_time)),
+            TimeDomain::Global => self.run.global("moment", [time_in(row_and_time)]),
+            TimeDomain::Static if predicate.is_located => {
                 self.run.global("node", [row_and_time[0].clone()])
             }
-            Time::Static => Term::truth(true),
+            TimeDomain::Static => SmtTerm::truth(true),
         }
     }
 
     /// Returns the formula that a fact has a cause: it arrives, or a clause derives it.
-    fn caused(&self, row_and_time: &[Term]) -> Term {
+    fn caused(&self, row_and_time: &[SmtTerm]) -> SmtTerm {
         let predicate = self.predicate();
-        match predicate.role {
+        match predicate.kind {
             // Asking for the fact itself triggers the schemas about aggregates.
-            Role::Aggregate(..) => return self.holds(self.index, row_and_time).asked(0),
-            Role::Input | Role::Arbitrary | Role::BuiltIn(_) => return Term::truth(true),
-            Role::Derived | Role::Subset => {}
+            PredicateKind::Aggregate(..) => return self.holds(self.index, row_and_time).asked(0),
+            PredicateKind::Input | PredicateKind::Arbitrary | PredicateKind::BuiltIn(_) => return SmtTerm::truth(true),
+            PredicateKind::Derived | PredicateKind::Subset => {}
         }
         if self.run.inherits(self.index) {
-            return Term::truth(true);
+            return SmtTerm::truth(true);
         }
 
         let (row, time) = row_and_time.split_at(predicate.sorts.len());
@@ -128,99 +128,99 @@ impl<'a, 's> PredicateScope<'a, 's> {
         let derivations = clauses
             .filter(|clause| clause.kind != RuleKind::Async)
             .map(|clause| self.run.derives(clause, row, time.first(), None));
-        Term::any(arrivals.into_iter().chain(derivations))
+        SmtTerm::any(arrivals.into_iter().chain(derivations))
     }
 
-    fn received(&self, predicate: PredicateIndex, row_and_step: Vec<Term>) -> Term {
+    fn received(&self, predicate: PredicateIndex, row_and_step: Vec<SmtTerm>) -> SmtTerm {
         self.run.predicate_function("received", predicate, row_and_step, Sort::Bool).asked(0)
     }
 
     /// Returns the formula that an `@async` clause derives a row in a step of the sender.
-    fn is_sent(&self, arguments: &[Term]) -> Term {
+    fn is_sent(&self, arguments: &[SmtTerm]) -> SmtTerm {
         let [row @ .., sender, step] = arguments else {
             unreachable!("internal error: `is-sent` needs a sender and a step")
         };
         let clauses = self.run.setting.rules.clauses_of(self.index);
         let sending = clauses.filter(|clause| clause.kind == RuleKind::Async);
-        Term::any(sending.map(|clause| self.run.derives(clause, row, Some(step), Some(sender))))
+        SmtTerm::any(sending.map(|clause| self.run.derives(clause, row, Some(step), Some(sender))))
     }
 
     /// Returns the formula that the `delete` rule of this scope matches a timer in a step.
-    fn cancels(&self, row_and_step: &[Term]) -> Term {
+    fn cancels(&self, row_and_step: &[SmtTerm]) -> SmtTerm {
         let (helper, columns) = &self.predicate().cancellations[self.cancellation];
         let arguments = columns.iter().map(|&column| row_and_step[column].clone()).collect();
-        self.run.holds(&Atom { predicate: *helper, arguments }, &time_in(row_and_step))
+        self.run.holds(&ClauseAtom { predicate: *helper, arguments }, &time_in(row_and_step))
     }
 
     /// Returns the formula that the assumption `serial`, which must exist, covers a node.
-    fn is_serial(&self, node: &Term) -> Term {
+    fn is_serial(&self, node: &SmtTerm) -> SmtTerm {
         for (_, statement) in &self.run.setting.rules.assumptions {
             if let Statement::Serial(Some((roles, nodes))) = statement {
                 let has_role =
                     roles.iter().map(|&role| self.holds(role, std::slice::from_ref(node)));
                 let is_named = nodes.iter().map(|named| named.clone().equals(node.clone()));
-                return Term::any(has_role.chain(is_named));
+                return SmtTerm::any(has_role.chain(is_named));
             }
         }
-        Term::truth(true)
+        SmtTerm::truth(true)
     }
 
     /// Returns a formula that is true whenever the step after the snapshot differs from an idle one
     /// in this predicate.
-    fn is_disturbed(&self, node: &Term, step: &Term) -> Term {
-        let Setting { rules, structure, is_fair, .. } = self.run.setting;
+    fn is_disturbed(&self, node: &SmtTerm, step: &SmtTerm) -> SmtTerm {
+        let RunSetting { rules, structure, is_fair, .. } = self.run.setting;
         if !is_fair {
             // The run is cut off at the snapshot, so this step is idle.
-            return Term::truth(false);
+            return SmtTerm::truth(false);
         }
 
         let may_arrive = |source: PredicateIndex| {
-            if rules.predicates[source].role == Role::Arbitrary {
-                return Term::truth(true);
+            if rules.predicates[source].kind == PredicateKind::Arbitrary {
+                return SmtTerm::truth(true);
             }
             let payload =
-                rules.general(source, &format!("Arrival{source}_")).arguments.split_off(1);
+                rules.generic_atom(source, &format!("Arrival{source}_")).arguments.split_off(1);
             let arguments = itertools::chain!([node], &payload, [step]).cloned().collect();
             self.received(source, arguments).for_some(payload)
         };
-        Term::any(structure.disturbances(rules, self.index, is_fair).into_iter().map(may_arrive))
+        SmtTerm::any(structure.disturbances(rules, self.index, is_fair).into_iter().map(may_arrive))
     }
 
     /// Applies a function of the schemas about aggregates. Returns `None` for any other function,
     /// or if the predicate is not an aggregate.
-    fn apply_aggregate(&self, name: &str, arguments: Vec<Term>, result: Sort) -> Option<Term> {
-        let Role::Aggregate(function, members) = self.predicate().role else { return None };
+    fn apply_aggregate(&self, name: &str, arguments: Vec<SmtTerm>, result: Sort) -> Option<SmtTerm> {
+        let PredicateKind::Aggregate(function, members) = self.predicate().kind else { return None };
         let group = |arguments| {
             self.run.predicate_function("group", self.index, arguments, self.set_sort())
         };
         Some(match (name, function) {
             ("member" | "is-element", _) => self.holds(members, &arguments),
             ("result", _) => self.holds(self.index, &arguments),
-            ("is-as-good" | "is-fact", Summary::Join(lattice)) => {
+            ("is-as-good" | "is-fact", AggregateKind::Join(lattice)) => {
                 overloaded(&format!("{name}!{lattice}"), arguments, result)
             }
-            ("is-as-good", Summary::Least) => arguments[0].clone().at_most(arguments[1].clone()),
+            ("is-as-good", AggregateKind::Least) => arguments[0].clone().at_most(arguments[1].clone()),
             ("is-as-good", _) => arguments[1].clone().at_most(arguments[0].clone()),
-            ("group", _) | ("value", Summary::Collection) => group(arguments),
-            ("value", Summary::Count) => overloaded("size", vec![group(arguments)], result),
-            ("value", Summary::Sum) => overloaded("sum", vec![group(arguments)], result),
+            ("group", _) | ("value", AggregateKind::Collection) => group(arguments),
+            ("value", AggregateKind::Count) => overloaded("size", vec![group(arguments)], result),
+            ("value", AggregateKind::Sum) => overloaded("sum", vec![group(arguments)], result),
             ("value", _) => self.run.predicate_function("best", self.index, arguments, result),
             _ => return None,
         })
     }
 }
 
-fn time_in(arguments: &[Term]) -> Term {
+fn time_in(arguments: &[SmtTerm]) -> SmtTerm {
     arguments.last().expect("internal error: a schema gives no time").clone()
 }
 
-impl Scope for PredicateScope<'_, '_> {
+impl SchemaScope for PredicateScope<'_, '_> {
     fn sorts(&self, name: &str) -> Vec<Sort> {
         let predicate = self.predicate();
         match name {
             "Node" => vec![self.run.setting.rules.node_sort()],
             "Row" => predicate.sorts.clone(),
-            "Time" if predicate.time == Time::Static => Vec::new(),
+            "Time" if predicate.time == TimeDomain::Static => Vec::new(),
             "Time" => vec![Sort::Int],
             "Key" => predicate.sorts[..self.key_width()].to_vec(),
             "Element" => self.element_sorts(),
@@ -230,7 +230,7 @@ impl Scope for PredicateScope<'_, '_> {
         }
     }
 
-    fn apply(&self, name: &str, arguments: Vec<Term>, result: Sort) -> Term {
+    fn apply(&self, name: &str, arguments: Vec<SmtTerm>, result: Sort) -> SmtTerm {
         let Self { run, index, .. } = *self;
         let time = self.predicate().time;
         match name {
@@ -241,24 +241,24 @@ impl Scope for PredicateScope<'_, '_> {
             "now" => now(),
             "restarts" => match run.setting.rules.restarts {
                 Some(restarts) => self.holds(restarts, &arguments),
-                None => Term::truth(false),
+                None => SmtTerm::truth(false),
             },
             "is-serial" => self.is_serial(&arguments[0]),
 
             // The predicate and its facts.
-            "number" => Term::integer(index as i64),
+            "number" => SmtTerm::integer(index as i64),
             "r" | "successor" => self.holds(index, &arguments),
-            "ever" => run.ever(&Atom { predicate: index, arguments }),
+            "ever" => run.ever(&ClauseAtom { predicate: index, arguments }),
             "at" | "as-element" => arguments[0].clone(),
             "is-time" => self.is_time(&arguments),
-            "time" if time == Time::Local => {
+            "time" if time == TimeDomain::Local => {
                 run.global("step", [arguments[0].clone(), time_in(&arguments)])
             }
-            "time" if time == Time::Global => run.global("moment", [time_in(&arguments)]),
+            "time" if time == TimeDomain::Global => run.global("moment", [time_in(&arguments)]),
             "caused" => self.caused(&arguments),
             "is-sent" => self.is_sent(&arguments),
             "cancels" => self.cancels(&arguments),
-            "is-monotonic" => Term::truth(run.setting.structure.is_monotonic[index]),
+            "is-monotonic" => SmtTerm::truth(run.setting.structure.is_monotonic[index]),
             "is-disturbed" => self.is_disturbed(&arguments[0], &time_in(&arguments)),
 
             // Finite sets.

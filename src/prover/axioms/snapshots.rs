@@ -9,7 +9,7 @@
 //!   crashed ones. This is still a model of the axioms, and so of each proved lemma. It has the
 //!   same snapshot and history at `now`, and *after* is a real step.
 //! - For `finally`, the run must stay fair, so its next step may receive something. That step
-//!   agrees with *after* on a relation only if nothing [disturbs](Structure::disturbances) it. In
+//!   agrees with *after* on a relation only if nothing [disturbs](PredicateStructure::disturbances) it. In
 //!   return, there are no restarts, and `now` is as late as we like.
 //!
 //! For example, let node b receive `put(1)` from node a, with `value(X)@next :- put(X)`. The
@@ -20,14 +20,13 @@
 //! from the real snapshots. This is harmless, because history does not read them, and a claim about
 //! snapshots is never used as a lemma or a hypothesis.
 
-use crate::translate::rules::{PredicateIndex, Role, Rules, Structure, Summary, Time};
+use crate::translate::rules::{PredicateIndex, PredicateKind, ClausalProgram, PredicateStructure, AggregateKind, TimeDomain};
 use dedalus::program::RuleKind;
 use std::collections::BTreeSet;
 
 /// The step in which the snapshot of a counterexample reads a local predicate.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-// RENAME: SnapshotStep
-pub enum ReadAt {
+pub enum SnapshotStep {
     /// The node's latest step, or its next one if it has just started or restarted.
     During,
     /// The node's next step.
@@ -36,27 +35,26 @@ pub enum ReadAt {
     Either,
 }
 
-impl Structure {
+impl PredicateStructure {
     /// Returns the step in which a snapshot reads a predicate. If `is_fair`, the snapshot is a late
     /// one of a fair run, and otherwise the run is cut off there.
-    // RENAME: snapshot_step
-    pub fn read_at(&self, rules: &Rules, predicate: PredicateIndex, is_fair: bool) -> ReadAt {
+    pub fn snapshot_step(&self, rules: &ClausalProgram, predicate: PredicateIndex, is_fair: bool) -> SnapshotStep {
         if rules.predicates[predicate].is_event {
-            return ReadAt::During;
+            return SnapshotStep::During;
         }
         let is_next_step_idle = !is_fair;
         if (is_next_step_idle && self.accumulates(rules, predicate))
             || self.disturbances(rules, predicate, is_fair).is_empty()
         {
-            ReadAt::Next
+            SnapshotStep::Next
         } else {
-            ReadAt::Either
+            SnapshotStep::Either
         }
     }
 
     /// Whether *before* ≤ *during* ≤ *after*, so that a snapshot shows *after*. The order is that
     /// of sets of facts, or of the lattice if the relation has one.
-    fn accumulates(&self, rules: &Rules, predicate: PredicateIndex) -> bool {
+    fn accumulates(&self, rules: &ClausalProgram, predicate: PredicateIndex) -> bool {
         let derived = match rules.predicates[predicate].members() {
             Some(parts) if rules.predicates[parts].is_part => parts,
             _ => predicate,
@@ -72,7 +70,7 @@ impl Structure {
     /// steps have the same facts of it by then, and the idle step lies between them.
     pub fn disturbances(
         &self,
-        rules: &Rules,
+        rules: &ClausalProgram,
         predicate: PredicateIndex,
         is_late: bool,
     ) -> BTreeSet<PredicateIndex> {
@@ -80,7 +78,7 @@ impl Structure {
         let mut sources = BTreeSet::new();
         while let Some(source) = worklist.pop() {
             let has_settled = is_late && self.is_finite[source] && self.accumulates(rules, source);
-            let is_static = rules.predicates[source].time == Time::Static;
+            let is_static = rules.predicates[source].time == TimeDomain::Static;
             if has_settled || is_static || sources.contains(&source) {
                 continue;
             }
@@ -96,17 +94,17 @@ impl Structure {
 
         sources.retain(|&source| {
             let source = &rules.predicates[source];
-            source.arrival.is_some() || source.role == Role::Arbitrary
+            source.arrival.is_some() || source.kind == PredicateKind::Arbitrary
         });
         sources
     }
 
     /// Whether a snapshot may show a lattice value that no step has, as when it joins `{1}` from
     /// *during* with `{2}` from *after*.
-    pub fn shows_joins(&self, rules: &Rules, predicate: PredicateIndex) -> bool {
-        match rules.predicates[predicate].role {
-            Role::Aggregate(Summary::Collection | Summary::Join(_), parts) => !self.grows[parts],
-            Role::Arbitrary => true,
+    pub fn shows_joins(&self, rules: &ClausalProgram, predicate: PredicateIndex) -> bool {
+        match rules.predicates[predicate].kind {
+            PredicateKind::Aggregate(AggregateKind::Collection | AggregateKind::Join(_), parts) => !self.grows[parts],
+            PredicateKind::Arbitrary => true,
             _ => false,
         }
     }

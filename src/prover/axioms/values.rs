@@ -1,10 +1,10 @@
 //! The axioms about values: constants, remainders, tuples and finite sets. They are the same for
 //! all runs.
 
-use super::Run;
+use super::SymbolicRun;
 use super::scope::PredicateScope;
-use crate::smt::terms::{Axiom, Function, Head, Sort, Term, Trigger};
-use crate::translate::rules::Constant;
+use crate::smt::terms::{Axiom, FunctionSymbol, TermHead, Sort, SmtTerm, Trigger};
+use crate::translate::rules::ClauseConstant;
 use crate::translate::sorts::overloaded;
 use crate::translate::{arithmetic, precedes};
 use dedalus::program::Value;
@@ -30,7 +30,7 @@ const SET_SCHEMAS: [&str; 12] = [
     "proper-subsets-are-smaller",
 ];
 
-impl Run<'_> {
+impl SymbolicRun<'_> {
     /// Returns the axioms about the program's constants, and about the functions of values that
     /// occur in `query`.
     pub fn value_axioms(&self, query: &[Axiom]) -> Vec<Axiom> {
@@ -55,7 +55,7 @@ impl Run<'_> {
     }
 
     /// Returns the axioms about the sort of sets that a function `in` takes.
-    fn set_axioms(&self, membership: &Function, functions: &BTreeSet<Function>) -> Vec<Axiom> {
+    fn set_axioms(&self, membership: &FunctionSymbol, functions: &BTreeSet<FunctionSymbol>) -> Vec<Axiom> {
         let Some((set, element)) = membership.parameters.split_last() else { return Vec::new() };
         let is_summed = functions
             .iter()
@@ -71,20 +71,20 @@ impl Run<'_> {
 }
 
 /// If a function is [`overloaded`], returns its name without the sorts.
-fn base_name(function: &Function) -> Option<&str> {
+fn base_name(function: &FunctionSymbol) -> Option<&str> {
     function.name.split_once('/').map(|(name, _sorts)| name)
 }
 
 /// Returns the [`overloaded`] functions that occur in some axioms.
-fn value_functions(axioms: &[Axiom]) -> BTreeSet<Function> {
+fn value_functions(axioms: &[Axiom]) -> BTreeSet<FunctionSymbol> {
     let mut functions = BTreeSet::new();
     for formula in axioms.iter().flat_map(|axiom| [&axiom.premise, &axiom.conclusion]) {
         formula.visit(&mut |term| {
-            if let Head::Function(function) = term.head()
+            if let TermHead::Function(function) = term.head()
                 && base_name(function).is_some()
                 && !functions.contains(function.as_ref())
             {
-                functions.insert(Function::clone(function));
+                functions.insert(FunctionSymbol::clone(function));
             }
         });
     }
@@ -93,9 +93,9 @@ fn value_functions(axioms: &[Axiom]) -> BTreeSet<Function> {
 
 /// States that different symbols are different values. If their sort is ordered, they follow all
 /// integers of the program, in the order of their bytes.
-fn symbol_axioms(constants: &[Constant]) -> Vec<Axiom> {
-    let mut by_sort: BTreeMap<Sort, BTreeMap<Value, Term>> = BTreeMap::new();
-    for Constant { value, term, .. } in constants {
+fn symbol_axioms(constants: &[ClauseConstant]) -> Vec<Axiom> {
+    let mut by_sort: BTreeMap<Sort, BTreeMap<Value, SmtTerm>> = BTreeMap::new();
+    for ClauseConstant { value, term, .. } in constants {
         if value.symbol().is_some() {
             by_sort.entry(term.sort()).or_default().insert(*value, term.clone());
         }
@@ -104,10 +104,10 @@ fn symbol_axioms(constants: &[Constant]) -> Vec<Axiom> {
 
     let mut axioms = Vec::new();
     for (sort, symbols) in by_sort {
-        let mut terms: Vec<Term> = symbols.into_values().collect();
+        let mut terms: Vec<SmtTerm> = symbols.into_values().collect();
         let formula = if sort == Sort::Int {
             if let Some(integer) = greatest_integer {
-                terms.insert(0, Term::integer(integer));
+                terms.insert(0, SmtTerm::integer(integer));
             }
             ascending(&terms)
         } else {
@@ -118,39 +118,39 @@ fn symbol_axioms(constants: &[Constant]) -> Vec<Axiom> {
     axioms
 }
 
-fn ascending(terms: &[Term]) -> Term {
-    Term::all(terms.windows(2).map(|pair| pair[0].clone().less(pair[1].clone())))
+fn ascending(terms: &[SmtTerm]) -> SmtTerm {
+    SmtTerm::all(terms.windows(2).map(|pair| pair[0].clone().less(pair[1].clone())))
 }
 
-fn distinct(terms: &[Term]) -> Term {
+fn distinct(terms: &[SmtTerm]) -> SmtTerm {
     let mut inequalities = Vec::new();
     for (index, term) in terms.iter().enumerate() {
         for earlier in &terms[..index] {
             inequalities.push(term.clone().equals(earlier.clone()).negated());
         }
     }
-    Term::all(inequalities)
+    SmtTerm::all(inequalities)
 }
 
 /// Applies a function to the variables `{prefix}0`, `{prefix}1`, and so on.
-fn apply_to_variables(function: &Function, prefix: &str) -> Term {
+fn apply_to_variables(function: &FunctionSymbol, prefix: &str) -> SmtTerm {
     let sorts = function.parameters.iter().enumerate();
     let variables =
-        sorts.map(|(index, sort)| Term::variable(format!("{prefix}{index}"), sort.clone()));
-    Term::apply(&function.name, variables.collect(), function.result.clone())
+        sorts.map(|(index, sort)| SmtTerm::variable(format!("{prefix}{index}"), sort.clone()));
+    SmtTerm::apply(&function.name, variables.collect(), function.result.clone())
 }
 
 /// Returns an axiom without a premise, which is instantiated wherever all `triggers` occur.
-fn unconditional(name: String, triggers: &[&Term], formula: Term) -> Axiom {
+fn unconditional(name: String, triggers: &[&SmtTerm], formula: SmtTerm) -> Axiom {
     let triggers = triggers.iter().map(|&term| Trigger::Present(term.clone())).collect();
-    Axiom::new(name, triggers, Term::truth(true), formula)
+    Axiom::new(name, triggers, SmtTerm::truth(true), formula)
 }
 
 /// States that `x % divisor == x - divisor * (x / divisor)`, for a positive divisor.
 fn remainder_axiom(divisor: i64) -> Axiom {
     let name = format!("remainders.{divisor}");
-    let dividend = Term::variable("x", Sort::Int);
-    let divisor = Term::integer(divisor);
+    let dividend = SmtTerm::variable("x", Sort::Int);
+    let divisor = SmtTerm::integer(divisor);
 
     let remainder = overloaded("remainder", vec![dividend.clone(), divisor.clone()], Sort::Int);
     let quotient = arithmetic(Divide, dividend.clone(), divisor.clone());
@@ -160,35 +160,35 @@ fn remainder_axiom(divisor: i64) -> Axiom {
 }
 
 /// States that tuples are equal only if their fields are, and are ordered lexicographically.
-fn tuple_axiom(constructor: &Function) -> Axiom {
+fn tuple_axiom(constructor: &FunctionSymbol) -> Axiom {
     let left = apply_to_variables(constructor, "x");
     let right = apply_to_variables(constructor, "y");
 
-    let same_fields = Term::equal_rows(left.parts(), right.parts());
+    let same_fields = SmtTerm::equal_rows(left.parts(), right.parts());
     let mut laws = vec![left.clone().equals(right.clone()).implies(same_fields)];
     if constructor.parameters.iter().chain([&constructor.result]).all(|sort| *sort == Sort::Int) {
         laws.push(precedes(left.parts(), right.parts()).implies(left.clone().less(right.clone())));
     }
-    unconditional(format!("tuples-differ.{}", constructor.name), &[&left, &right], Term::all(laws))
+    unconditional(format!("tuples-differ.{}", constructor.name), &[&left, &right], SmtTerm::all(laws))
 }
 
 /// States that a set such as `{X, Y}` has the listed elements, and no others.
-fn set_literal_axioms(constructor: &Function) -> Vec<Axiom> {
+fn set_literal_axioms(constructor: &FunctionSymbol) -> Vec<Axiom> {
     let set = apply_to_variables(constructor, "x");
     let listed = set.parts();
     let contains =
-        |element: &Term| overloaded("in", vec![element.clone(), set.clone()], Sort::Bool);
+        |element: &SmtTerm| overloaded("in", vec![element.clone(), set.clone()], Sort::Bool);
 
     // The size is only bounded, because listed elements may be equal.
     let size = overloaded("size", vec![set.clone()], Sort::Int);
-    let size_bound = size.at_most(Term::integer(listed.len() as i64));
-    let has_listed = Term::all(listed.iter().map(contains).chain([size_bound]));
+    let size_bound = size.at_most(SmtTerm::integer(listed.len() as i64));
+    let has_listed = SmtTerm::all(listed.iter().map(contains).chain([size_bound]));
     let name = format!("lists-have-elements.{}", constructor.name);
     let mut axioms = vec![unconditional(name, &[&set], has_listed)];
 
     if let Some(sort) = constructor.parameters.first() {
-        let element = Term::variable("e", sort.clone());
-        let is_listed = Term::any(listed.iter().map(|term| term.clone().equals(element.clone())));
+        let element = SmtTerm::variable("e", sort.clone());
+        let is_listed = SmtTerm::any(listed.iter().map(|term| term.clone().equals(element.clone())));
         let name = format!("lists-have-no-others.{}", constructor.name);
         let triggers = vec![Trigger::Present(contains(&element))];
         axioms.push(Axiom::new(name, triggers, contains(&element), is_listed));

@@ -2,15 +2,15 @@
 //! on each other in a circle. [`super`] explains why this is enough.
 
 use super::parse::{Command, Section, parse_sections};
-use super::{Contents, Flaw, Header, Method, Origin, Query};
+use super::{CertificateContents, CertificateFlaw, Header, Method, Origin, CertificateQuery};
 use crate::claims::strengthen::Strengthening;
-use crate::claims::{Claim, ClaimIndex, Evidence, Lemma, Prover, QueryExtent, Spreading};
+use crate::claims::{ProofClaim, ClaimIndex, ClaimEvidence, Lemma, Prover, QueryExtent, Spreading};
 use crate::commutativity::is_role;
 use crate::induction::{Outline, cubes};
-use crate::smt::instantiation::definitions;
-use crate::smt::terms::{Axiom, Source, Theory};
-use crate::translate::rules::{PredicateIndex, Time};
-use crate::{Limits, Task, covers_fair_runs, is_provable};
+use crate::smt::instantiation::axiom_definitions;
+use crate::smt::terms::{Axiom, AxiomSource, Theory};
+use crate::translate::rules::{PredicateIndex, TimeDomain};
+use crate::{ProofLimits, ProofTask, covers_fair_runs, is_provable};
 use petgraph::algo::has_path_connecting;
 use petgraph::graphmap::DiGraphMap;
 use semantics::budget::Budget;
@@ -26,22 +26,22 @@ const MAX_CLAIMS: usize = 1 << 16;
 /// # Errors
 /// Returns the first flaw. If the budget ends, that is a flaw too, so callers should check it
 /// before they blame the certificate.
-pub fn read(task: Task<'_>, text: &str, budget: &Budget) -> Result<Contents, Flaw> {
+pub fn read(task: ProofTask<'_>, text: &str, budget: &Budget) -> Result<CertificateContents, CertificateFlaw> {
     let theory = Theory::read(task.theory);
     let sections = parse_sections(text)?;
 
-    let mut contents = Contents::default();
+    let mut contents = CertificateContents::default();
     for attempt in sections.chunk_by(|_, next| matches!(next.header, Header::Claim { .. })) {
         let start = &attempt[0];
         let Header::Attempt { confluence } = start.header else {
-            return Err(Flaw::at(start.line, "this claim belongs to no attempt"));
+            return Err(CertificateFlaw::in_line(start.line, "this claim belongs to no attempt"));
         };
         if !start.queries.is_empty() || !is_provable(task) {
-            return Err(Flaw::at(start.line, "this attempt does not fit the program"));
+            return Err(CertificateFlaw::in_line(start.line, "this attempt does not fit the program"));
         }
 
-        let task = Task { outcome: confluence, ..task };
-        let prover = Prover::new(task, &theory, Limits::FIRST, budget);
+        let task = ProofTask { outcome: confluence, ..task };
+        let prover = Prover::new(task, &theory, ProofLimits::FIRST, budget);
         let checker = AttemptChecker {
             stated_count: prover.entries.len(),
             prover,
@@ -68,14 +68,14 @@ struct AttemptChecker<'c> {
     prover: Prover<'c>,
     /// The number of claims that the program states, which have the first numbers.
     stated_count: usize,
-    contents: &'c mut Contents,
+    contents: &'c mut CertificateContents,
     /// The claims of the attempt, in ascending order.
     claims: Vec<ClaimIndex>,
     uses: Vec<ClaimUse>,
 }
 
 impl AttemptChecker<'_> {
-    fn check(mut self, sections: &[Section<'_>]) -> Result<(), Flaw> {
+    fn check(mut self, sections: &[Section<'_>]) -> Result<(), CertificateFlaw> {
         // All claims are declared first, because a proof can use later ones.
         for section in sections {
             if let Header::Claim { number, states, .. } = &section.header {
@@ -98,8 +98,8 @@ impl AttemptChecker<'_> {
         number: ClaimIndex,
         origin: &Origin,
         line: usize,
-    ) -> Result<(), Flaw> {
-        let no_such_claim = || Flaw::at(line, "the program has no such claim");
+    ) -> Result<(), CertificateFlaw> {
+        let no_such_claim = || CertificateFlaw::in_line(line, "the program has no such claim");
         let is_ascending = self.claims.last().is_none_or(|&previous| previous < number);
         if !is_ascending || number >= MAX_CLAIMS {
             return Err(no_such_claim());
@@ -109,7 +109,7 @@ impl AttemptChecker<'_> {
         // The numbers that the certificate skips get a placeholder. Nothing can use it, because it
         // is never assumed.
         while self.prover.entries.len() <= number {
-            self.prover.add_claim(Claim::Never(Lemma::new(&self.prover.rules, Vec::new())));
+            self.prover.add_claim(ProofClaim::Never(Lemma::new(&self.prover.rules, Vec::new())));
         }
         self.prover.entries[number].claim = claim;
         self.claims.push(number);
@@ -118,10 +118,10 @@ impl AttemptChecker<'_> {
 
     /// Returns the claim with this origin. Returns `None` if the prover would never make such a
     /// claim, because the queries for it might not mean what they should.
-    fn derive_claim(&self, number: ClaimIndex, origin: &Origin) -> Option<Claim> {
+    fn derive_claim(&self, number: ClaimIndex, origin: &Origin) -> Option<ProofClaim> {
         let rules = &self.prover.rules;
         let is_local = |index: PredicateIndex| {
-            rules.predicates.get(index).is_some_and(|predicate| predicate.time == Time::Local)
+            rules.predicates.get(index).is_some_and(|predicate| predicate.time == TimeDomain::Local)
         };
         let is_stated = |claim: ClaimIndex| claim < self.stated_count;
 
@@ -134,18 +134,18 @@ impl AttemptChecker<'_> {
 
             Origin::Stronger(goal, is_exact, index) if is_stated(goal) => {
                 let mode = if is_exact { Strengthening::Exact } else { Strengthening::Loose };
-                self.prover.strengthen(goal, mode).into_iter().nth(index).map(Claim::Never)
+                self.prover.strengthen(goal, mode).into_iter().nth(index).map(ProofClaim::Never)
             }
-            Origin::Guess(ref guess) => cubes::lemma(guess, rules).map(Claim::Never),
+            Origin::Guess(ref guess) => cubes::lemma(guess, rules).map(ProofClaim::Never),
             Origin::Spreads(predicate, among)
                 if among.is_none_or(|role| is_role(rules, role)) && is_local(predicate) =>
             {
-                Some(Claim::Never(Lemma::from_spreading(rules, Spreading { predicate, among })))
+                Some(ProofClaim::Never(Lemma::from_spreading(rules, Spreading { predicate, among })))
             }
-            Origin::Ever(predicate) if is_local(predicate) => Some(Claim::Ever(predicate)),
-            Origin::Late(predicate) if is_local(predicate) => Some(Claim::Late(predicate)),
-            Origin::Stays(predicate) if is_local(predicate) => Some(Claim::Stays(predicate)),
-            Origin::Complete(predicate) if is_local(predicate) => Some(Claim::Complete(predicate)),
+            Origin::Ever(predicate) if is_local(predicate) => Some(ProofClaim::Ever(predicate)),
+            Origin::Late(predicate) if is_local(predicate) => Some(ProofClaim::Late(predicate)),
+            Origin::Stays(predicate) if is_local(predicate) => Some(ProofClaim::Stays(predicate)),
+            Origin::Complete(predicate) if is_local(predicate) => Some(ProofClaim::Complete(predicate)),
             _ => None,
         }
     }
@@ -155,12 +155,12 @@ impl AttemptChecker<'_> {
         claim: ClaimIndex,
         method: &Method,
         section: &Section<'_>,
-    ) -> Result<(), Flaw> {
+    ) -> Result<(), CertificateFlaw> {
         let line = section.line;
         if let Err(bound) = self.prover.budget.check() {
-            return Err(Flaw::at(line, format!("the limit `{bound}` was reached")));
+            return Err(CertificateFlaw::in_line(line, format!("the limit `{bound}` was reached")));
         }
-        let flaw = |problem: &str| Flaw::at(line, format!("claim {claim} {problem}"));
+        let flaw = |problem: &str| CertificateFlaw::in_line(line, format!("claim {claim} {problem}"));
 
         match method {
             // A query may use any claim, and its assertions show which ones it does.
@@ -223,14 +223,14 @@ impl AttemptChecker<'_> {
         axioms: &[Axiom],
         commands: &[Command<'_>],
         header_line: usize,
-    ) -> Result<(), Flaw> {
-        let derived = definitions(axioms.iter(), |_| ());
+    ) -> Result<(), CertificateFlaw> {
+        let derived = axiom_definitions(axioms.iter(), |_| ());
         let derived_lines: BTreeSet<&str> = derived.lines().collect();
-        let sources: BTreeMap<&str, Source> =
+        let sources: BTreeMap<&str, AxiomSource> =
             axioms.iter().map(|axiom| (axiom.name.as_str(), axiom.source)).collect();
 
         let first_line = commands.first().map_or(header_line, |command| command.line);
-        let mut query = Query { line: first_line, script: String::new(), assertions: 0 };
+        let mut query = CertificateQuery { line: first_line, script: String::new(), assertions: 0 };
         for command in commands {
             let Command { line, text } = *command;
             if matches!(text, "(set-logic QF_UFLIA)" | "(check-sat)") {
@@ -242,7 +242,7 @@ impl AttemptChecker<'_> {
                 ["define-fun", name] if command.is_abbreviation(name) => {}
                 ["assert", name] if sources.contains_key(name) && command.is_simple() => {
                     query.assertions += 1;
-                    if let Source::Claim(used) = sources[name] {
+                    if let AxiomSource::Claim(used) = sources[name] {
                         let is_hypothesis = name.starts_with("hypothesis.");
                         self.uses.push(ClaimUse { user: claim, used, is_hypothesis, line });
                     }
@@ -256,12 +256,12 @@ impl AttemptChecker<'_> {
     }
 
     /// Checks that each cycle of uses consists of induction hypotheses only.
-    fn check_for_cycles(&self) -> Result<(), Flaw> {
+    fn check_for_cycles(&self) -> Result<(), CertificateFlaw> {
         let graph: DiGraphMap<ClaimIndex, ()> =
             self.uses.iter().map(|edge| (edge.user, edge.used)).collect();
         for &ClaimUse { user, used, is_hypothesis, line } in &self.uses {
             if !is_hypothesis && has_path_connecting(&graph, used, user, None) {
-                return Err(Flaw::at(line, format!("claim {user} depends on itself")));
+                return Err(CertificateFlaw::in_line(line, format!("claim {user} depends on itself")));
             }
         }
         Ok(())
@@ -292,20 +292,20 @@ impl AttemptChecker<'_> {
 fn assume_only(prover: &mut Prover<'_>, claims: &[ClaimIndex]) {
     for (claim, entry) in prover.entries.iter_mut().enumerate() {
         entry.evidence = if claims.contains(&claim) {
-            Some(Evidence::Argument { reason: "assumed", premises: Vec::new() })
+            Some(ClaimEvidence::Argument { reason: "assumed", premises: Vec::new() })
         } else {
             None
         };
     }
 }
 
-fn forbidden_command(command: &Command<'_>) -> Flaw {
+fn forbidden_command(command: &Command<'_>) -> CertificateFlaw {
     let line = command.line;
     match command.first_words()[..] {
         ["assert", ..] => {
-            Flaw::at(line, "this asserts something other than an instance of an axiom")
+            CertificateFlaw::in_line(line, "this asserts something other than an instance of an axiom")
         }
-        [_, name] => Flaw::at(line, format!("the program does not define `{name}` like this")),
-        _ => Flaw::at(line, "a query cannot have this line"),
+        [_, name] => CertificateFlaw::in_line(line, format!("the program does not define `{name}` like this")),
+        _ => CertificateFlaw::in_line(line, "a query cannot have this line"),
     }
 }

@@ -4,7 +4,7 @@
 //! checker cannot derive word for word must be so [simple](Command::is_simple) that a solver cannot
 //! read anything else into it.
 
-use super::{Flaw, HEADER_PREFIX, Header};
+use super::{CertificateFlaw, HEADER_PREFIX, Header};
 
 /// The maximum nesting of parentheses in a simple command.
 const MAX_NESTING: usize = 4;
@@ -28,8 +28,8 @@ pub struct Command<'t> {
 }
 
 /// Splits a certificate into sections, and drops its comments.
-pub fn parse_sections(certificate: &str) -> Result<Vec<Section<'_>>, Flaw> {
-    let misplaced = |line| Flaw::at(line, "this line is not part of a claim");
+pub fn parse_sections(certificate: &str) -> Result<Vec<Section<'_>>, CertificateFlaw> {
+    let misplaced = |line| CertificateFlaw::in_line(line, "this line is not part of a claim");
     let mut sections: Vec<Section<'_>> = Vec::new();
     let mut open_query = Vec::new();
 
@@ -39,7 +39,7 @@ pub fn parse_sections(certificate: &str) -> Result<Vec<Section<'_>>, Flaw> {
                 return Err(misplaced(line));
             }
             let header = serde_json::from_str(json)
-                .map_err(|_| Flaw::at(line, "this line describes no claim"))?;
+                .map_err(|_| CertificateFlaw::in_line(line, "this line describes no claim"))?;
             sections.push(Section { line, header, queries: Vec::new() });
         } else if !text.is_empty() && !text.starts_with(';') {
             let Some(section) = sections.last_mut() else { return Err(misplaced(line)) };
@@ -52,7 +52,7 @@ pub fn parse_sections(certificate: &str) -> Result<Vec<Section<'_>>, Flaw> {
     }
 
     match open_query.first() {
-        Some(command) => Err(Flaw::at(command.line, "this query does not end with `(reset)`")),
+        Some(command) => Err(CertificateFlaw::in_line(command.line, "this query does not end with `(reset)`")),
         None => Ok(sections),
     }
 }

@@ -5,9 +5,9 @@
 //! Most proofs follow only a few messages back, need one kind of law about sets, and need no
 //! history of a table about which a lemma says enough. Each [`Strategy`] is a bet of this kind.
 
-use super::{Claim, ClaimIndex, Prover};
+use super::{ProofClaim, ClaimIndex, Prover};
 use crate::smt::terms::Axiom;
-use crate::translate::rules::{PredicateIndex, Rules};
+use crate::translate::rules::{PredicateIndex, ClausalProgram};
 use itertools::Itertools;
 
 /// Some axioms, given by the prefixes of their names.
@@ -109,7 +109,7 @@ impl Prover<'_> {
 }
 
 /// Returns the predicate in a name such as `facts-have-causes.vote`.
-fn schema_predicate(axiom: &Axiom, rules: &Rules) -> Option<PredicateIndex> {
+fn schema_predicate(axiom: &Axiom, rules: &ClausalProgram) -> Option<PredicateIndex> {
     let (_schema, name) = axiom.name.split_once('.')?;
     rules.predicates.iter().position(|predicate| predicate.name == name)
 }
@@ -132,12 +132,12 @@ struct Selector<'a, 'p> {
 }
 
 impl<'a, 'p> Selector<'a, 'p> {
-    fn new(prover: &'a Prover<'p>, claim: &Claim) -> Self {
+    fn new(prover: &'a Prover<'p>, claim: &ProofClaim) -> Self {
         let mut in_lemmas = Vec::new();
         let mut subjects = Vec::new();
         let mut has_buffer = false;
         for entry in prover.proved_claims().map(|proved| &prover.entries[proved]) {
-            if matches!(entry.claim, Claim::Never(_)) {
+            if matches!(entry.claim, ProofClaim::Never(_)) {
                 in_lemmas.extend(entry.claim.predicates());
             }
             if entry.property.is_some() {

@@ -10,16 +10,16 @@
 //! | [hypothesis](hypothesis_axiom) | `bad` has no fact before `now`. |
 //! | [proved claim](proved_axioms) | `bad` has no fact at any time. |
 
-use super::{Claim, ClaimIndex, Lemma, Prover};
+use super::{ProofClaim, ClaimIndex, Lemma, Prover};
 use crate::axioms::{
-    BodyFormula, BodyTime, NEGATION_COST, Run, Setting, existential_closure, integer, late, now,
+    BodyFormula, BodyTime, NEGATION_COST, SymbolicRun, RunSetting, existential_closure, integer_variable, late, now,
 };
-use crate::smt::terms::{Axiom, Source, Term, Trigger};
-use crate::translate::rules::{Atom, Literal, PredicateIndex, Rules, Statement, Time};
+use crate::smt::terms::{Axiom, AxiomSource, SmtTerm, Trigger};
+use crate::translate::rules::{ClauseAtom, ClauseLiteral, PredicateIndex, ClausalProgram, Statement, TimeDomain};
 use dedalus::program::PropertyKind;
 use std::collections::BTreeSet;
 
-/// The cost of carrying a fact over to the other run by [`Claim::Ever`].
+/// The cost of carrying a fact over to the other run by [`ProofClaim::Ever`].
 const TRANSFER_COST: u8 = 2;
 
 /// In a safety query, the cost of bringing a node into the snapshot that no formula reads there.
@@ -49,12 +49,12 @@ impl Prover<'_> {
         let cone = self.structure.cone(goal.predicates());
         let mut axioms = counterexample_axioms(goal, &runs);
         let mut predicates = cone.clone();
-        predicates.extend(assumed(&self.rules));
+        predicates.extend(predicates_in_assumptions(&self.rules));
 
         let is_usable = |&index: &ClaimIndex| self.is_usable_for(goal, &cone, index);
         let mut assume = |index: ClaimIndex, axiom: Axiom| {
             predicates.extend(self.entries[index].claim.predicates());
-            axioms.push(axiom.because(Source::Claim(index), self.describe(index)));
+            axioms.push(axiom.because(AxiomSource::Claim(index), self.describe(index)));
         };
         for index in self.proved_claims().filter(is_usable) {
             for axiom in proved_axioms(&self.entries[index].claim, index, &runs) {
@@ -73,18 +73,18 @@ impl Prover<'_> {
                 request_all_ever_axioms(run);
             }
         }
-        complete(axioms, &runs, &self.structure.cone(predicates))
+        with_background_axioms(axioms, &runs, &self.structure.cone(predicates))
     }
 
     /// Returns the one or two runs that a counterexample to a claim consists of.
-    fn runs_for(&self, claim: &Claim) -> Vec<Run<'_>> {
-        let setting = Setting {
-            is_cut_off: matches!(claim, Claim::Snapshots(PropertyKind::Never, _)),
+    fn runs_for(&self, claim: &ProofClaim) -> Vec<SymbolicRun<'_>> {
+        let setting = RunSetting {
+            is_cut_off: matches!(claim, ProofClaim::Snapshots(PropertyKind::Never, _)),
             ..self.setting((&self.rules, &self.structure), claim.is_about_fair_runs())
         };
-        let mut runs = vec![Run::new(setting, "")];
-        if matches!(claim, Claim::Ever(_) | Claim::Late(_)) {
-            runs.push(Run::new(setting, "@2"));
+        let mut runs = vec![SymbolicRun::new(setting, "")];
+        if matches!(claim, ProofClaim::Ever(_) | ProofClaim::Late(_)) {
+            runs.push(SymbolicRun::new(setting, "@2"));
         }
         runs
     }
@@ -92,7 +92,7 @@ impl Prover<'_> {
     /// Whether the query for `goal`, which depends on the predicates in `cone`, gets another claim.
     fn is_usable_for(
         &self,
-        goal: &Claim,
+        goal: &ProofClaim,
         cone: &BTreeSet<PredicateIndex>,
         claim: ClaimIndex,
     ) -> bool {
@@ -114,22 +114,21 @@ impl Prover<'_> {
     }
 }
 
-/// Passes each relation to [`Run::ever`], so that the run has these axioms for all of them.
-fn request_all_ever_axioms(run: &Run<'_>) {
+/// Passes each relation to [`SymbolicRun::ever`], so that the run has these axioms for all of them.
+fn request_all_ever_axioms(run: &SymbolicRun<'_>) {
     let rules = run.setting.rules;
     for (index, predicate) in rules.predicates.iter().enumerate() {
         if predicate.relation.is_some() {
-            run.ever(&rules.general(index, "X_"));
+            run.ever(&rules.generic_atom(index, "X_"));
         }
     }
 }
 
 /// Iterates over the predicates in the bodies of assumptions, and those of rings.
-// RENAME: predicates_in_assumptions
-pub fn assumed(rules: &Rules) -> impl Iterator<Item = PredicateIndex> {
+pub fn predicates_in_assumptions(rules: &ClausalProgram) -> impl Iterator<Item = PredicateIndex> {
     rules.assumptions.iter().flat_map(|(_, statement)| match statement {
-        Statement::Never(body) | Statement::Some(body) => {
-            body.iter().filter_map(Literal::predicate).collect()
+        Statement::Never(body) | Statement::Exists(body) => {
+            body.iter().filter_map(ClauseLiteral::predicate).collect()
         }
         Statement::Ring(predicate) => vec![*predicate],
         _ => Vec::new(),
@@ -138,25 +137,24 @@ pub fn assumed(rules: &Rules) -> impl Iterator<Item = PredicateIndex> {
 
 /// Completes a query with the axioms about its runs, for the predicates in `cone`, and about
 /// values.
-// RENAME: with_background_axioms
-pub fn complete(
+pub fn with_background_axioms(
     mut axioms: Vec<Axiom>,
-    runs: &[Run<'_>],
+    runs: &[SymbolicRun<'_>],
     cone: &BTreeSet<PredicateIndex>,
 ) -> Vec<Axiom> {
     for run in runs {
         axioms.extend(run.axioms(cone));
     }
     if runs[0].setting.is_fair {
-        axioms.push(Axiom::fact("late-is-large", Term::integer(2).less(late())));
+        axioms.push(Axiom::fact("late-is-large", SmtTerm::integer(2).less(late())));
     }
     axioms.extend(runs[0].value_axioms(&axioms));
     axioms
 }
 
 /// Returns the variable for the time of the fact that a claim is about, such as a lemma's subject.
-fn fact_time() -> Term {
-    integer("Time_")
+fn fact_time() -> SmtTerm {
+    integer_variable("Time_")
 }
 
 /// How the violation of a lemma mentions its subject.
@@ -168,35 +166,35 @@ enum SubjectTime {
     Any,
 }
 
-fn subject_position(lemma: &Lemma, run: &Run<'_>) -> Option<Term> {
+fn subject_position(lemma: &Lemma, run: &SymbolicRun<'_>) -> Option<SmtTerm> {
     lemma.subject.as_ref().map(|subject| run.position(subject, &fact_time()))
 }
 
 /// Returns the body that a lemma forbids.
-fn violation(lemma: &Lemma, run: &Run<'_>, subject_time: SubjectTime) -> BodyFormula {
-    let Some(subject) = &lemma.subject else { return run.read_ever(&lemma.body) };
+fn violation(lemma: &Lemma, run: &SymbolicRun<'_>, subject_time: SubjectTime) -> BodyFormula {
+    let Some(subject) = &lemma.subject else { return run.untimed_body(&lemma.body) };
     let time = fact_time();
 
     let mut not_yet = Vec::new();
     let mut untimed = Vec::new();
     for literal in &lemma.body {
         match literal {
-            Literal::Negative(atom) if lemma.looks_back && is_tied_to_steps(atom, run) => {
+            ClauseLiteral::Negative(atom) if lemma.looks_back && is_tied_to_steps(atom, run) => {
                 not_yet.push(atom)
             }
             _ => untimed.push(literal.clone()),
         }
     }
-    let mut body = run.read_ever(&untimed);
+    let mut body = run.untimed_body(&untimed);
 
     for atom in &not_yet {
         let first_position = run.position(atom, &run.first_time(atom));
         let is_in_time = first_position.at_most(run.position(subject, &time));
-        let has_happened = Term::all([run.ever(atom).asked(NEGATION_COST), is_in_time]);
+        let has_happened = SmtTerm::all([run.ever(atom).asked(NEGATION_COST), is_in_time]);
         body.conjuncts.push(has_happened.negated());
     }
     for (index, atom) in lemma.earlier.iter().enumerate() {
-        let earlier_time = integer(&format!("Earlier{index}_"));
+        let earlier_time = integer_variable(&format!("Earlier{index}_"));
         prepend_atom(&mut body, run.holds(atom, &earlier_time));
         body.conjuncts.push(earlier_time.at_most(time.clone()));
     }
@@ -210,42 +208,42 @@ fn violation(lemma: &Lemma, run: &Run<'_>, subject_time: SubjectTime) -> BodyFor
 }
 
 /// Whether an atom is local, or reads the history of a projection of local facts.
-fn is_tied_to_steps(atom: &Atom, run: &Run<'_>) -> bool {
+fn is_tied_to_steps(atom: &ClauseAtom, run: &SymbolicRun<'_>) -> bool {
     let rules = run.setting.rules;
-    rules.predicates[atom.predicate].time == Time::Local
+    rules.predicates[atom.predicate].time == TimeDomain::Local
         || rules.histories.values().any(|&history| history == atom.predicate)
 }
 
 /// Makes an atom the first conjunct and the first trigger of a body, and asks for its causes.
-fn prepend_atom(body: &mut BodyFormula, atom: Term) {
+fn prepend_atom(body: &mut BodyFormula, atom: SmtTerm) {
     body.conjuncts.insert(0, atom.clone().asked(0));
     body.triggers.insert(0, Trigger::Present(atom));
 }
 
-/// Returns the formula that a fact holds at some time. Unlike [`Run::ever`], it names a step, to
+/// Returns the formula that a fact holds at some time. Unlike [`SymbolicRun::ever`], it names a step, to
 /// which the axioms about clauses can then apply.
-fn holds_in_some_step(run: &Run<'_>, atom: &Atom) -> Term {
+fn holds_in_some_step(run: &SymbolicRun<'_>, atom: &ClauseAtom) -> SmtTerm {
     let mut ever = run.ever(atom);
     // Only the cause of a choice says what it means for the rest of the run.
     if run.setting.rules.choices.contains(&atom.predicate) {
         ever = ever.asked(0);
     }
     let first = run.first_time(atom);
-    Term::all([ever, run.holds(atom, &first), run.is_step(atom.location(), &first)])
+    SmtTerm::all([ever, run.holds(atom, &first), run.is_step(atom.location(), &first)])
 }
 
 /// Returns the axiom that `conclusion` is true whenever `fact` holds at [`fact_time`] and meets
 /// `condition`.
 fn fact_implies(
     name: String,
-    run: &Run<'_>,
-    fact: &Atom,
-    condition: Option<Term>,
-    conclusion: Term,
+    run: &SymbolicRun<'_>,
+    fact: &ClauseAtom,
+    condition: Option<SmtTerm>,
+    conclusion: SmtTerm,
 ) -> Axiom {
     let holds = run.holds(fact, &fact_time());
     let triggers = vec![Trigger::Present(holds.clone())];
-    let premise = Term::all([holds].into_iter().chain(condition));
+    let premise = SmtTerm::all([holds].into_iter().chain(condition));
     Axiom::new(name, triggers, premise, conclusion)
 }
 
@@ -254,10 +252,10 @@ fn fact_implies(
 fn spreading_axiom(
     name: String,
     lemma: &Lemma,
-    run: &Run<'_>,
-    before: Option<Term>,
+    run: &SymbolicRun<'_>,
+    before: Option<SmtTerm>,
 ) -> Option<Axiom> {
-    let [rest @ .., Literal::Negative(elsewhere)] = &lemma.body[..] else { return None };
+    let [rest @ .., ClauseLiteral::Negative(elsewhere)] = &lemma.body[..] else { return None };
     let positive_part = Lemma { body: rest.to_vec(), ..lemma.clone() };
     let mut premise = violation(&positive_part, run, SubjectTime::Named);
 
@@ -269,7 +267,7 @@ fn spreading_axiom(
 }
 
 /// States a proved claim for each run. One that compares runs is stated in both directions.
-fn proved_axioms(claim: &Claim, index: ClaimIndex, runs: &[Run<'_>]) -> Vec<Axiom> {
+fn proved_axioms(claim: &ProofClaim, index: ClaimIndex, runs: &[SymbolicRun<'_>]) -> Vec<Axiom> {
     let mut axioms = Vec::new();
     for (run_index, run) in runs.iter().enumerate() {
         let other_run = runs.get(1 - run_index);
@@ -280,52 +278,52 @@ fn proved_axioms(claim: &Claim, index: ClaimIndex, runs: &[Run<'_>]) -> Vec<Axio
 
 fn proved_axiom(
     name: String,
-    claim: &Claim,
-    run: &Run<'_>,
-    other_run: Option<&Run<'_>>,
+    claim: &ProofClaim,
+    run: &SymbolicRun<'_>,
+    other_run: Option<&SymbolicRun<'_>>,
 ) -> Option<Axiom> {
     let rules = run.setting.rules;
     match claim {
-        Claim::Never(lemma) if lemma.spreading.is_some() => spreading_axiom(name, lemma, run, None),
-        Claim::Never(lemma) => {
-            violation(lemma, run, SubjectTime::Any).implying(name, Term::truth(false))
+        ProofClaim::Never(lemma) if lemma.spreading.is_some() => spreading_axiom(name, lemma, run, None),
+        ProofClaim::Never(lemma) => {
+            violation(lemma, run, SubjectTime::Any).implying(name, SmtTerm::truth(false))
         }
-        Claim::Ever(predicate) => {
-            let fact = rules.general(*predicate, "X_");
+        ProofClaim::Ever(predicate) => {
+            let fact = rules.generic_atom(*predicate, "X_");
             let axiom = fact_implies(name, run, &fact, None, holds_in_some_step(other_run?, &fact));
             Some(Axiom { cost: TRANSFER_COST, ..axiom })
         }
-        Claim::Late(predicate) => {
-            let fact = rules.general(*predicate, "X_");
+        ProofClaim::Late(predicate) => {
+            let fact = rules.generic_atom(*predicate, "X_");
             // This includes the step before `late`, which `@next` clauses read.
             let is_late = late().at_most(fact_time().plus(1));
             let holds_in_other_run = other_run?.holds(&fact, &fact_time());
             let axiom = fact_implies(name, run, &fact, Some(is_late), holds_in_other_run);
             Some(Axiom { is_lazy: true, ..axiom })
         }
-        Claim::Stays(predicate) => {
-            let fact = rules.general(*predicate, "X_");
+        ProofClaim::Stays(predicate) => {
+            let fact = rules.generic_atom(*predicate, "X_");
             let axiom = fact_implies(name, run, &fact, None, run.holds(&fact, &late()));
             Some(Axiom { is_lazy: true, ..axiom })
         }
-        Claim::Snapshots(..) | Claim::Complete(_) => None,
+        ProofClaim::Snapshots(..) | ProofClaim::Complete(_) => None,
     }
 }
 
 /// States that a claim has no counterexample before `now`, if it can take part in an induction over
 /// these runs.
-fn hypothesis_axiom(claim: &Claim, index: ClaimIndex, runs: &[Run<'_>]) -> Option<Axiom> {
+fn hypothesis_axiom(claim: &ProofClaim, index: ClaimIndex, runs: &[SymbolicRun<'_>]) -> Option<Axiom> {
     let name = format!("hypothesis.{index}");
     match (claim, runs) {
-        (Claim::Never(lemma), [run]) if lemma.spreading.is_some() => {
+        (ProofClaim::Never(lemma), [run]) if lemma.spreading.is_some() => {
             spreading_axiom(name, lemma, run, Some(now()))
         }
-        (Claim::Never(lemma), [run]) => {
+        (ProofClaim::Never(lemma), [run]) => {
             let body = violation(lemma, run, SubjectTime::Named);
             body.implying(name, now().at_most(subject_position(lemma, run)?))
         }
-        (Claim::Ever(predicate), [run, other_run]) => {
-            let fact = run.setting.rules.general(*predicate, "X_");
+        (ProofClaim::Ever(predicate), [run, other_run]) => {
+            let fact = run.setting.rules.generic_atom(*predicate, "X_");
             let is_earlier = run.position(&fact, &fact_time()).less(now());
             let holds_in_other_run = holds_in_some_step(other_run, &fact);
             let axiom = fact_implies(name, run, &fact, Some(is_earlier), holds_in_other_run);
@@ -337,24 +335,24 @@ fn hypothesis_axiom(claim: &Claim, index: ClaimIndex, runs: &[Run<'_>]) -> Optio
 
 /// Returns axioms that describe a counterexample to a claim. If the claim is proved by induction,
 /// the counterexample is at `now`.
-fn counterexample_axioms(claim: &Claim, runs: &[Run<'_>]) -> Vec<Axiom> {
+fn counterexample_axioms(claim: &ProofClaim, runs: &[SymbolicRun<'_>]) -> Vec<Axiom> {
     let run = &runs[0];
     let rules = run.setting.rules;
     let mut axioms = Vec::new();
 
     let conjuncts = match claim {
-        Claim::Never(lemma) => {
+        ProofClaim::Never(lemma) => {
             let mut conjuncts = violation(lemma, run, SubjectTime::Named).conjuncts;
             if let Some(position) = subject_position(lemma, run) {
                 conjuncts.push(position.equals(now()));
             }
             conjuncts
         }
-        Claim::Snapshots(kind, predicate) => {
+        ProofClaim::Snapshots(kind, predicate) => {
             violating_snapshot(run, *kind, *predicate, &mut axioms)
         }
-        Claim::Ever(predicate) => {
-            let fact = rules.general(*predicate, "X_");
+        ProofClaim::Ever(predicate) => {
+            let fact = rules.generic_atom(*predicate, "X_");
             let other_run = &runs[1];
             vec![
                 run.holds(&fact, &fact_time()).asked(0),
@@ -362,8 +360,8 @@ fn counterexample_axioms(claim: &Claim, runs: &[Run<'_>]) -> Vec<Axiom> {
                 run.position(&fact, &fact_time()).equals(now()),
             ]
         }
-        Claim::Late(predicate) => {
-            let fact = rules.general(*predicate, "X_");
+        ProofClaim::Late(predicate) => {
+            let fact = rules.generic_atom(*predicate, "X_");
             let other_run = &runs[1];
             vec![
                 run.holds(&fact, &late()).asked(0),
@@ -372,29 +370,29 @@ fn counterexample_axioms(claim: &Claim, runs: &[Run<'_>]) -> Vec<Axiom> {
                 other_run.is_step(fact.location(), &late()),
             ]
         }
-        Claim::Stays(predicate) => {
-            let fact = rules.general(*predicate, "X_");
+        ProofClaim::Stays(predicate) => {
+            let fact = rules.generic_atom(*predicate, "X_");
             vec![run.holds(&fact, &fact_time()).asked(0), run.holds(&fact, &late()).negated()]
         }
-        Claim::Complete(predicate) => {
+        ProofClaim::Complete(predicate) => {
             let Some(conjuncts) = incomplete_group(run, *predicate) else { return Vec::new() };
             conjuncts
         }
     };
 
-    axioms.push(Axiom::fact("counterexample", existential_closure(Term::all(conjuncts))));
-    axioms.into_iter().map(|axiom| axiom.because(Source::Goal, "")).collect()
+    axioms.push(Axiom::fact("counterexample", existential_closure(SmtTerm::all(conjuncts))));
+    axioms.into_iter().map(|axiom| axiom.because(AxiomSource::Goal, "")).collect()
 }
 
 /// Returns conjuncts which say that a group has one member, but lacks another that it has in late
 /// steps. Returns `None` if the predicate is not an aggregate.
-fn incomplete_group(run: &Run<'_>, aggregate: PredicateIndex) -> Option<Vec<Term>> {
+fn incomplete_group(run: &SymbolicRun<'_>, aggregate: PredicateIndex) -> Option<Vec<SmtTerm>> {
     let rules = run.setting.rules;
     let members = rules.predicates[aggregate].members()?;
     let key_width = rules.predicates[aggregate].sorts.len() - 1;
 
-    let present = rules.general(members, "X_");
-    let mut missing = rules.general(members, "Y_");
+    let present = rules.generic_atom(members, "X_");
+    let mut missing = rules.generic_atom(members, "Y_");
     missing.arguments[..key_width].clone_from_slice(&present.arguments[..key_width]);
     Some(vec![
         run.holds(&present, &fact_time()).asked(0),
@@ -406,21 +404,21 @@ fn incomplete_group(run: &Run<'_>, aggregate: PredicateIndex) -> Option<Vec<Term
 /// Says that the snapshot at `now` violates a property. Returns the existential conjuncts, and adds
 /// the universal statements to `axioms`.
 fn violating_snapshot(
-    run: &Run<'_>,
+    run: &SymbolicRun<'_>,
     kind: PropertyKind,
     predicate: PredicateIndex,
     axioms: &mut Vec<Axiom>,
-) -> Vec<Term> {
+) -> Vec<SmtTerm> {
     let rules = run.setting.rules;
-    let node = Term::variable("N_", rules.node_sort());
+    let node = SmtTerm::variable("N_", rules.node_sort());
     let is_node = run.global("node", [node.clone()]);
     let latest_step = run.global("cut", [node, now()]);
 
     // A run that violates a liveness property does so in infinitely many snapshots, so we may pick
     // one in which all nodes have reached `late`. The axiom is stated for two different triggers.
-    let min_steps = if kind == PropertyKind::Never { Term::integer(0) } else { late() };
+    let min_steps = if kind == PropertyKind::Never { SmtTerm::integer(0) } else { late() };
     let has_enough_steps = min_steps.at_most(latest_step.clone());
-    let bound_axiom = |name: &str, trigger: &Term| {
+    let bound_axiom = |name: &str, trigger: &SmtTerm| {
         let triggers = vec![Trigger::Present(trigger.clone())];
         Axiom::new(name, triggers, is_node.clone(), has_enough_steps.clone())
     };
@@ -428,14 +426,14 @@ fn violating_snapshot(
     let cost = if kind.is_eventual() { 0 } else { UNREAD_NODE_COST };
     axioms.push(Axiom { cost, ..bound_axiom("snapshots-have-all-nodes", &is_node) });
 
-    let any_fact = Literal::Positive(rules.general(predicate, "X_"));
+    let any_fact = ClauseLiteral::Positive(rules.generic_atom(predicate, "X_"));
     let mut has_fact = BodyFormula::default();
     run.add_literals(&mut has_fact, &[any_fact], BodyTime::Snapshot(&now()), |_| 0);
 
     // `finally` fails if the snapshot has no fact, and the other kinds fail if it has one.
     let is_position = run.global("moment", [now()]);
     if kind == PropertyKind::Finally {
-        axioms.extend(has_fact.implying("snapshot-has-no-fact".to_string(), Term::truth(false)));
+        axioms.extend(has_fact.implying("snapshot-has-no-fact".to_string(), SmtTerm::truth(false)));
         vec![is_position, is_node]
     } else {
         has_fact.conjuncts.push(is_position);

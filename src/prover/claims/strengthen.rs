@@ -11,8 +11,8 @@
 //! Soundness does not depend on these heuristics, because the property still needs a query of its
 //! own, which may use the lemmas once they are proved.
 
-use super::{Claim, ClaimIndex, Lemma, Prover};
-use crate::translate::rules::{Literal, Time};
+use super::{ProofClaim, ClaimIndex, Lemma, Prover};
+use crate::translate::rules::{ClauseLiteral, TimeDomain};
 use dedalus::program::PropertyKind;
 
 /// How much more than a property its lemmas may say.
@@ -42,10 +42,10 @@ impl Prover<'_> {
             return;
         }
 
-        let is_about_snapshots = matches!(self.entries[goal].claim, Claim::Snapshots(..));
+        let is_about_snapshots = matches!(self.entries[goal].claim, ProofClaim::Snapshots(..));
         for (index, lemma) in self.strengthen(goal, mode).into_iter().enumerate() {
             let says_the_same = mode == Strengthening::Exact && !lemma.looks_back;
-            let claim = self.add_claim(Claim::Never(lemma));
+            let claim = self.add_claim(ProofClaim::Never(lemma));
             self.entries[claim].strengthened_from = Some(StrengthenedFrom { goal, mode, index });
             if says_the_same && is_about_snapshots {
                 self.entries[goal].prerequisites.push(claim);
@@ -58,7 +58,7 @@ impl Prover<'_> {
     pub fn strengthen(&self, goal: ClaimIndex, mode: Strengthening) -> Vec<Lemma> {
         let is_exact = mode == Strengthening::Exact;
         match &self.entries[goal].claim {
-            Claim::Snapshots(PropertyKind::Never, predicate) => {
+            ProofClaim::Snapshots(PropertyKind::Never, predicate) => {
                 let mut lemmas = Vec::new();
                 for clause in self.rules.clauses_of(*predicate) {
                     if clause.body.iter().all(|literal| self.can_forget_snapshot(literal, mode)) {
@@ -70,30 +70,30 @@ impl Prover<'_> {
                 }
                 lemmas
             }
-            Claim::Never(lemma) if is_exact && self.can_look_back(lemma) => {
+            ProofClaim::Never(lemma) if is_exact && self.can_look_back(lemma) => {
                 vec![self.looking_back(lemma.clone())]
             }
             _ => Vec::new(),
         }
     }
 
-    fn can_forget_snapshot(&self, literal: &Literal, mode: Strengthening) -> bool {
-        let is_static = self.rules.time_of(literal) == Time::Static;
+    fn can_forget_snapshot(&self, literal: &ClauseLiteral, mode: Strengthening) -> bool {
+        let is_static = self.rules.time_of(literal) == TimeDomain::Static;
         match literal {
-            Literal::Positive(atom) => {
+            ClauseLiteral::Positive(atom) => {
                 let stays_true = is_static || self.structure.grows[atom.predicate];
                 self.rules.predicates[atom.predicate].has_first_step()
                     && (stays_true || mode == Strengthening::Loose)
             }
-            Literal::Negative(_) => is_static || self.negates_local_facts(literal),
-            Literal::Test(_) | Literal::Match(..) => true,
+            ClauseLiteral::Negative(_) => is_static || self.negates_local_facts(literal),
+            ClauseLiteral::Test(_) | ClauseLiteral::Match(..) => true,
         }
     }
 
     /// Whether a literal negates a local predicate, or a projection of one.
-    fn negates_local_facts(&self, literal: &Literal) -> bool {
-        let Literal::Negative(atom) = literal else { return false };
-        self.rules.time_of(literal) == Time::Local
+    fn negates_local_facts(&self, literal: &ClauseLiteral) -> bool {
+        let ClauseLiteral::Negative(atom) = literal else { return false };
+        self.rules.time_of(literal) == TimeDomain::Local
             || self.rules.histories.contains_key(&atom.predicate)
     }
 
@@ -105,7 +105,7 @@ impl Prover<'_> {
     fn looking_back(&self, mut lemma: Lemma) -> Lemma {
         lemma.looks_back = self.can_look_back(&lemma);
         for literal in &mut lemma.body {
-            if let Literal::Negative(atom) = literal
+            if let ClauseLiteral::Negative(atom) = literal
                 && let Some(&history) = self.rules.histories.get(&atom.predicate)
             {
                 atom.predicate = history;

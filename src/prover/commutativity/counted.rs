@@ -19,8 +19,8 @@
 use super::lemma::Pairs;
 use super::operations::Broadcasts;
 use super::{Attempt, LocalEcho, Unproved};
-use crate::smt::terms::Term;
-use crate::translate::rules::{Arrival, Literal};
+use crate::smt::terms::SmtTerm;
+use crate::translate::rules::{ArrivalKind, ClauseLiteral};
 use dedalus::plant_bug;
 use dedalus::program::{Feature, RelationId};
 use itertools::Itertools as _;
@@ -93,7 +93,7 @@ impl Attempt<'_, '_, '_> {
     fn are_updates_countable(&self) -> bool {
         let are_plain_messages = self.plan.updates.iter().all(|&update| {
             let update = &self.rules.predicates[update];
-            update.arrival == Some(Arrival::Message) && !update.is_part
+            update.arrival == Some(ArrivalKind::Message) && !update.is_part
         });
         let are_brief = self.plan.updates.is_subset(&self.plan.brief);
         let has_duplicates = self.program.has(Feature::Duplications);
@@ -135,7 +135,7 @@ impl Attempt<'_, '_, '_> {
                 |letter| [&row[..], &system.stamped_row(predicate, letter)[row.len()..]].concat();
             let first = with_stamp("X");
             let second = with_stamp("Y");
-            let stamps_differ = !Literal::Test(Term::equal_rows(&first, &second));
+            let stamps_differ = !ClauseLiteral::Test(SmtTerm::equal_rows(&first, &second));
             let is_received_again = vec![system.is_delivered(predicate, &second), stamps_differ];
 
             let name = self.names([predicate]);

@@ -27,11 +27,11 @@ use super::slices::{Views, basis_of, empty_without_other_arrivals};
 use super::{Attempt, LocalEcho, Side, Unproved};
 use crate::induction::Obligation;
 use crate::induction::encoding::{
-    Encoding, State, anywhere, equal, guarded, insert_copy, parameters, truth,
+    StepEncoding, EncodedFacts, anywhere, equal, guarded, insert_copy, parameters, truth,
 };
 use crate::induction::system::BEFORE;
-use crate::smt::terms::Term;
-use crate::translate::rules::{Arrival, Atom, Clause, Literal, Role, Summary};
+use crate::smt::terms::SmtTerm;
+use crate::translate::rules::{ArrivalKind, ClauseAtom, NormalClause, ClauseLiteral, PredicateKind, AggregateKind};
 use dedalus::plant_bug;
 use dedalus::program::cube::Aspect;
 use dedalus::program::{Feature, RuleKind};
@@ -84,13 +84,13 @@ impl Attempt<'_, '_, '_> {
         &mut self,
         views: &BTreeSet<usize>,
         query: &Obligation,
-        facts: &State,
+        facts: &EncodedFacts,
     ) -> BTreeSet<usize> {
         // Replicas may have reached the same join from different parts, so the joins are tried too.
         let mut candidates = Vec::from_iter(self.uniform_basis(views, &BTreeSet::new()));
         candidates.extend(self.plan.cone.iter().filter(|&&predicate| {
             let predicate = &self.rules.predicates[predicate];
-            predicate.is_located && matches!(predicate.role, Role::Aggregate(Summary::Join(_), _))
+            predicate.is_located && matches!(predicate.kind, PredicateKind::Aggregate(AggregateKind::Join(_), _))
         }));
 
         let mut agreed = BTreeSet::new();
@@ -114,7 +114,7 @@ impl Attempt<'_, '_, '_> {
         &mut self,
         predicate: usize,
         mut query: Obligation,
-        mut facts: State,
+        mut facts: EncodedFacts,
     ) -> Result<(), Unproved> {
         self.assume_two_replicas(&mut query);
         self.pad_with_zeros(&mut query.encoding, &mut facts, predicate);
@@ -127,19 +127,19 @@ impl Attempt<'_, '_, '_> {
     ///
     /// Replicas often start their own entry at 0, and send it only once it changes. One may then
     /// have {a: 0, b: 2} and the other just {b: 2}, which are equal only after padding.
-    fn pad_with_zeros(&self, encoding: &mut Encoding, facts: &mut State, members: usize) {
-        let sums_them = Role::Aggregate(Summary::Sum, members);
-        let Some(sum) = self.rules.predicates.iter().find(|sum| sum.role == sums_them) else {
+    fn pad_with_zeros(&self, encoding: &mut StepEncoding, facts: &mut EncodedFacts, members: usize) {
+        let sums_them = PredicateKind::Aggregate(AggregateKind::Sum, members);
+        let Some(sum) = self.rules.predicates.iter().find(|sum| sum.kind == sums_them) else {
             return;
         };
         // A member starts with the key of its group, which the summand follows.
         let key_width = sum.sorts.len() - 1;
         let row = encoding.row(members);
-        let any_row = self.rules.general(members, "Y.").arguments;
-        let is_member = |row: &[Term]| encoding.holds_in(facts, members, row);
+        let any_row = self.rules.generic_atom(members, "Y.").arguments;
+        let is_member = |row: &[SmtTerm]| encoding.holds_in(facts, members, row);
 
         let is_member_anywhere = is_member(&encoding.row_at(members, &any_row[0]));
-        let is_zero = equal(&row[key_width], &Term::integer(0));
+        let is_zero = equal(&row[key_width], &SmtTerm::integer(0));
         // An empty group has no sum at all, so it must stay empty.
         let has_group = is_member(&[&row[..key_width], &any_row[key_width..]].concat());
         plant_bug!(self.omitted, "has group", has_group = encoding.is_node(&row[0]));
@@ -149,7 +149,7 @@ impl Attempt<'_, '_, '_> {
     }
 
     /// Returns a query about a quiescent state, and the facts that the nodes have from then on.
-    fn quiescent_query(&mut self) -> (Obligation, State) {
+    fn quiescent_query(&mut self) -> (Obligation, EncodedFacts) {
         let steady = self.prove_steady();
         let mut absorbed_forever = BTreeSet::new();
         for &update in &self.plan.updates {
@@ -161,7 +161,7 @@ impl Attempt<'_, '_, '_> {
         // The state is late, and no idle step changes it.
         let mut query = Obligation { labels: Vec::new(), ..self.any_step_query() };
         let state = self.slice_of(&self.system.kept(BEFORE));
-        let everywhere = query.encoding.at(&anywhere(self.rules));
+        let everywhere = query.encoding.guard_at(&anywhere(self.rules));
         let idle = query.encoding.idle_step(&everywhere, &state, &self.plan.cone);
         self.assume_late(&mut query);
         self.assume_equal(&mut query, &everywhere, &state, &idle.carried);
@@ -192,17 +192,17 @@ impl Attempt<'_, '_, '_> {
     fn assume_absorbs_each(
         &self,
         query: &mut Obligation,
-        state: &State,
+        state: &EncodedFacts,
         predicate: usize,
         updates: usize,
     ) {
         // With `updates` as the guard, each update gets a step of its own, at its addressee.
         let mut row = vec![anywhere(self.rules)];
         row.extend(parameters(&self.rules.predicates[predicate].sorts[1..]));
-        let guard = Atom { predicate: updates, arguments: row.clone() };
+        let guard = ClauseAtom { predicate: updates, arguments: row.clone() };
         let clause = guarded(&guard, (row, Vec::new()));
-        let only_update = query.encoding.define(predicate, Role::Derived, [clause]);
-        let mut batch = State::new();
+        let only_update = query.encoding.define(predicate, PredicateKind::Derived, [clause]);
+        let mut batch = EncodedFacts::new();
         insert_copy(&mut batch, predicate, only_update);
 
         let after = self.apply_at(query, &guard, state, &batch);
@@ -216,7 +216,7 @@ impl Attempt<'_, '_, '_> {
     fn require_stays_absorbed(&mut self, predicate: usize) -> Result<(), Unproved> {
         let may_be_lost = self.program.has(Feature::Omissions);
         plant_bug!(self.omitted, "reliable", may_be_lost = false);
-        if may_be_lost || self.rules.predicates[predicate].arrival != Some(Arrival::Message) {
+        if may_be_lost || self.rules.predicates[predicate].arrival != Some(ArrivalKind::Message) {
             return Err(Unproved);
         }
         let mut query = self.real_step_query();
@@ -239,7 +239,7 @@ impl Attempt<'_, '_, '_> {
         &mut self,
         mut query: Obligation,
         predicate: usize,
-        update: &State,
+        update: &EncodedFacts,
     ) -> Result<(), Unproved> {
         let after = self.system.step.carried.clone();
         let updated = self.apply(&mut query, &after, update);
@@ -277,9 +277,9 @@ impl Attempt<'_, '_, '_> {
         for clause in &self.rules.clauses {
             let head = clause.head.predicate;
             let may_lead_to_sending = clause.kind == RuleKind::Async || triggers.contains(&head);
-            let may_fire_late = !clause.needs(&self.plan.brief);
+            let may_fire_late = !clause.needs_any(&self.plan.brief);
             if cone.contains(&head) && may_lead_to_sending && may_fire_late {
-                let atoms = clause.body.iter().filter_map(Literal::atom);
+                let atoms = clause.body.iter().filter_map(ClauseLiteral::atom);
                 read.extend(atoms.map(|atom| atom.predicate));
             }
         }
@@ -294,10 +294,10 @@ impl Attempt<'_, '_, '_> {
     /// step: a timer that is set will fire, which will send a request, which will get a reply.
     fn sure_arrivals(
         &self,
-        encoding: &mut Encoding,
+        encoding: &mut StepEncoding,
         steady: &BTreeSet<usize>,
-        idle_facts: &State,
-    ) -> State {
+        idle_facts: &EncodedFacts,
+    ) -> EncodedFacts {
         let cone = || self.plan.cone.iter().copied();
         let unsteady = cone().filter(|&predicate| self.is_unsteady(predicate, steady));
         let will_hold = declare_copies(encoding, unsteady);
@@ -316,10 +316,10 @@ impl Attempt<'_, '_, '_> {
                     encoding.has(flying.get(&predicate), &self.system.stamped_row(predicate, "X"))
                 }
             };
-            encoding.derive(arriving, (row.clone(), vec![is_pending]));
+            encoding.add_clause(arriving, (row.clone(), vec![is_pending]));
             if let Some(&holding) = will_hold.get(&predicate) {
                 let arrives = encoding.has(Some(&arriving), &row);
-                encoding.derive(holding, (row, vec![arrives]));
+                encoding.add_clause(holding, (row, vec![arrives]));
             }
         }
 
@@ -328,7 +328,7 @@ impl Attempt<'_, '_, '_> {
         facts.extend(&will_hold);
         for clause in self.rules.clauses.iter().filter(|clause| clause.step.is_none()) {
             let head = clause.head.predicate;
-            let is_offer = self.rules.predicates[head].arrival == Some(Arrival::Offer);
+            let is_offer = self.rules.predicates[head].arrival == Some(ArrivalKind::Offer);
             if is_offer || !self.has_single_trigger(clause, steady) {
                 continue;
             }
@@ -336,7 +336,7 @@ impl Attempt<'_, '_, '_> {
             if let Some(&copy) = effects.get(&head) {
                 let (row, mut body) = encoding.instantiate(clause, &anywhere(self.rules), &facts);
                 body.push(encoding.is_node(&row[0]));
-                encoding.derive(copy, (row, body));
+                encoding.add_clause(copy, (row, body));
             }
         }
         will_arrive
@@ -349,13 +349,13 @@ impl Attempt<'_, '_, '_> {
     /// Whether all literals of a clause are steady, except for at most one positive atom. It is
     /// then sure to fire if those are true and that atom is sure to hold, whereas two such atoms
     /// might never hold in the same step.
-    fn has_single_trigger(&self, clause: &Clause, steady: &BTreeSet<usize>) -> bool {
+    fn has_single_trigger(&self, clause: &NormalClause, steady: &BTreeSet<usize>) -> bool {
         plant_bug!(self.omitted, "one event", return true);
-        let is_unsteady = |literal: &&Literal| {
+        let is_unsteady = |literal: &&ClauseLiteral| {
             literal.atom().is_some_and(|atom| self.is_unsteady(atom.predicate, steady))
         };
-        let unsteady: Vec<&Literal> = clause.body.iter().filter(is_unsteady).collect();
-        matches!(unsteady[..], [] | [Literal::Positive(_)])
+        let unsteady: Vec<&ClauseLiteral> = clause.body.iter().filter(is_unsteady).collect();
+        matches!(unsteady[..], [] | [ClauseLiteral::Positive(_)])
     }
 
     /// Whether fairness forces a pending fact of a predicate to arrive in late steps. An input
@@ -363,12 +363,12 @@ impl Attempt<'_, '_, '_> {
     fn is_eventually_delivered(&self, predicate: usize) -> bool {
         match self.rules.predicates[predicate].arrival {
             None => false,
-            Some(Arrival::Offer) => {
+            Some(ArrivalKind::Offer) => {
                 plant_bug!(self.omitted, "must", return true);
                 let mut inputs = self.program.environment.inputs.iter();
                 inputs.any(|rule| rule.offer.0 as usize == predicate && rule.is_fair)
             }
-            Some(Arrival::Message | Arrival::Timer) => {
+            Some(ArrivalKind::Message | ArrivalKind::Timer) => {
                 plant_bug!(self.omitted, "cancelled", return true);
                 let mut cancellations = self.rules.predicates[predicate].cancellations.iter();
                 cancellations.all(|(deletion, _)| self.plan.brief.contains(deletion))
@@ -378,11 +378,11 @@ impl Attempt<'_, '_, '_> {
 }
 
 /// Declares a copy of each predicate, so far without clauses.
-fn declare_copies(encoding: &mut Encoding, predicates: impl Iterator<Item = usize>) -> State {
-    let mut copies = State::new();
+fn declare_copies(encoding: &mut StepEncoding, predicates: impl Iterator<Item = usize>) -> EncodedFacts {
+    let mut copies = EncodedFacts::new();
     for predicate in predicates {
         let row = encoding.row(predicate);
-        copies.insert(predicate, encoding.declare(predicate, Role::Derived, &row));
+        copies.insert(predicate, encoding.declare(predicate, PredicateKind::Derived, &row));
     }
     copies
 }

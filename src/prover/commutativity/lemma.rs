@@ -35,11 +35,11 @@
 use super::plans::Dissemination;
 use super::slices::are_finite;
 use super::{Attempt, LocalEcho, Side, Unproved};
-use crate::induction::encoding::{State, insert_copy};
+use crate::induction::encoding::{EncodedFacts, insert_copy};
 use crate::induction::system::{BEFORE, START};
 use crate::induction::{AfterUpdate, Obligation};
-use crate::smt::terms::Source;
-use crate::translate::rules::Literal;
+use crate::smt::terms::AxiomSource;
+use crate::translate::rules::ClauseLiteral;
 use std::collections::BTreeSet;
 
 /// The pairs of updates that must commute.
@@ -76,8 +76,8 @@ impl Attempt<'_, '_, '_> {
         Ok(())
     }
 
-    fn require_idle_in(&mut self, mut query: Obligation, state: State) -> Result<(), Unproved> {
-        let later = self.apply(&mut query, &state, &State::new());
+    fn require_idle_in(&mut self, mut query: Obligation, state: EncodedFacts) -> Result<(), Unproved> {
+        let later = self.apply(&mut query, &state, &EncodedFacts::new());
         let sides = [
             Side { label: "an idle step removes", state },
             Side { label: "an idle step adds", state: later },
@@ -106,14 +106,14 @@ impl Attempt<'_, '_, '_> {
     }
 
     /// Returns a query about a real step that the lemma covers, and the updates that it applies.
-    fn applying_step_query(&self, echo: LocalEcho) -> (Obligation, State) {
+    fn applying_step_query(&self, echo: LocalEcho) -> (Obligation, EncodedFacts) {
         let mut query = if self.plan.dissemination == Dissemination::Gossip {
             self.late_step_query()
         } else {
             self.real_step_query()
         };
 
-        let mut applied = State::new();
+        let mut applied = EncodedFacts::new();
         for &predicate in &self.plan.updates {
             let received = self.system.batch.get(&predicate);
             let copy = if echo == LocalEcho::None {
@@ -154,7 +154,7 @@ impl Attempt<'_, '_, '_> {
         {
             let same_sender = a_sender.clone().equals(b_sender.clone());
             let same_step = a_sent_at.clone().equals(b_sent_at.clone());
-            query.encoding.given.push(Literal::Test(same_sender.implies(same_step)));
+            query.encoding.given.push(ClauseLiteral::Test(same_sender.implies(same_step)));
         }
 
         let after_a = self.apply(&mut query, &state, &a.batch);
@@ -213,8 +213,8 @@ impl Attempt<'_, '_, '_> {
 
         // `others` is B, any subset of what the step applies beside a. `whole_batch` is B ∪ {a}.
         let encoding = &mut query.encoding;
-        let mut others = State::new();
-        let mut whole_batch = State::new();
+        let mut others = EncodedFacts::new();
+        let mut whole_batch = EncodedFacts::new();
         for (&predicate, copy) in &applied {
             let row = encoding.row_at(predicate, &self.system.actor);
             let is_applied = encoding.has(Some(copy), &row);
@@ -269,7 +269,7 @@ impl Attempt<'_, '_, '_> {
         let before = self.system.kept(BEFORE);
         let after = self.slice_of(&self.system.step.carried);
         self.assume_similar(&mut query, &before, &after);
-        let after_idle_step = self.apply(&mut query, &before, &State::new());
+        let after_idle_step = self.apply(&mut query, &before, &EncodedFacts::new());
 
         let title = "a redundant update has no transient effect either";
         let sides = [
@@ -300,7 +300,7 @@ impl Attempt<'_, '_, '_> {
         for (&predicate, copy) in &self.system.batch {
             if self.rules.predicates[predicate].arrival.is_some() {
                 let arrives = query.encoding.has(Some(copy), &query.encoding.row(predicate));
-                query.encoding.forbid(Source::Goal, vec![arrives]);
+                query.encoding.forbid(AxiomSource::Goal, vec![arrives]);
             }
         }
         self.require_idle_facts("snapshot", query, idle.facts, &self.plan.basis)
@@ -311,7 +311,7 @@ impl Attempt<'_, '_, '_> {
         &mut self,
         name: &str,
         query: Obligation,
-        idle_facts: State,
+        idle_facts: EncodedFacts,
         predicates: &BTreeSet<usize>,
     ) -> Result<(), Unproved> {
         let names = self.names(predicates.clone());

@@ -22,10 +22,10 @@
 
 use super::counted::Repetitions;
 use super::{Attempt, LocalEcho, Unproved};
-use crate::induction::encoding::{Encoding, equal, truth};
+use crate::induction::encoding::{StepEncoding, equal, truth};
 use crate::induction::system::{BEFORE, START};
-use crate::smt::terms::Term;
-use crate::translate::rules::Literal;
+use crate::smt::terms::SmtTerm;
+use crate::translate::rules::ClauseLiteral;
 use dedalus::plant_bug;
 use dedalus::program::cube::Aspect;
 
@@ -105,7 +105,7 @@ impl Attempt<'_, '_, '_> {
     }
 
     /// Returns the literal that an earlier step has sent the same payload to some replica.
-    fn is_retransmission(&self, encoding: &mut Encoding, predicate: usize) -> Literal {
+    fn is_retransmission(&self, encoding: &mut StepEncoding, predicate: usize) -> ClauseLiteral {
         let row = encoding.row(predicate);
         let payload = &row[1..];
         let sent = self.system.state(Aspect::Sent, BEFORE);
@@ -129,8 +129,8 @@ impl Attempt<'_, '_, '_> {
         let actor = &self.system.actor;
         let (mut query, state) = self.reordered_query();
         let update = self.add_update_of_run(&mut query, predicate, "update");
-        let mut result_at = |node: &Term| {
-            let guard = query.encoding.at(node);
+        let mut result_at = |node: &SmtTerm| {
+            let guard = query.encoding.guard_at(node);
             let state = query.encoding.relocate(&state, actor, node, &self.plan.slice);
             let batch = query.encoding.relocate(&update.batch, actor, node, &self.plan.updates);
             self.apply_at(&mut query, &guard, &state, &batch)
@@ -146,8 +146,8 @@ impl Attempt<'_, '_, '_> {
     fn require_alike_in_view(&mut self) -> Result<(), Unproved> {
         let actor = &self.system.actor;
         let (mut query, state) = self.reordered_query();
-        let mut view_at = |node: &Term| {
-            let guard = query.encoding.at(node);
+        let mut view_at = |node: &SmtTerm| {
+            let guard = query.encoding.guard_at(node);
             let state = query.encoding.relocate(&state, actor, node, &self.plan.slice);
             let settled = self.settle_at(&mut query, &guard, &state);
             query.encoding.idle_step(&guard, &settled, &self.plan.cone).facts

@@ -4,14 +4,14 @@
 //! A certificate names its plan by its index in this list, so the order is part of that format.
 
 use super::slices::{
-    Views, basis_of, brief, empty_without_other_arrivals, global_cone, is_role, local_cone,
+    Views, basis_of, brief_predicates, empty_without_other_arrivals, global_cone, is_role, local_cone,
     propagate_emptiness,
 };
-use crate::claims::Claim;
+use crate::claims::ProofClaim;
 use crate::covers_fair_runs;
 use crate::induction::Induction;
-use crate::induction::system::System;
-use crate::translate::rules::{Arrival, Role, Rules};
+use crate::induction::system::SymbolicSystem;
+use crate::translate::rules::{ArrivalKind, PredicateKind, ClausalProgram};
 use dedalus::plant_bug;
 use dedalus::program::{Feature, PropertyKind, RuleKind};
 use std::collections::BTreeSet;
@@ -81,19 +81,19 @@ pub(super) fn for_claim(induction: &Induction<'_, '_>, claim: usize) -> Vec<Upda
     let program = induction.prover.task.program;
     let claim = &induction.prover.entries[claim].claim;
     let (goal, disseminations) = match *claim {
-        Claim::Snapshots(kind, goal) if kind.is_eventual() => (goal, vec![Operations, Gossip]),
-        Claim::Late(goal) if covers_fair_runs(program) => (goal, vec![Runs]),
+        ProofClaim::Snapshots(kind, goal) if kind.is_eventual() => (goal, vec![Operations, Gossip]),
+        ProofClaim::Late(goal) if covers_fair_runs(program) => (goal, vec![Runs]),
         _ => return Vec::new(),
     };
-    let goal_needs_fact = matches!(claim, Claim::Snapshots(PropertyKind::Finally, _));
+    let goal_needs_fact = matches!(claim, ProofClaim::Snapshots(PropertyKind::Finally, _));
     let Some(planner) = Planner::new(&induction.system, goal, goal_needs_fact) else {
         return Vec::new();
     };
 
     let mut plans = Vec::new();
     for dissemination in disseminations {
-        let is_supported = program.is_within(|feature| dissemination.supports(feature));
-        plant_bug!(induction.prover.limits.without, "faults", is_supported = true);
+        let is_supported = program.is_supported_by(|feature| dissemination.supports(feature));
+        plant_bug!(induction.prover.limits.skipped_obligation, "faults", is_supported = true);
         if is_supported {
             for plan in planner.plans_without_lag(dissemination) {
                 plans.extend((0..=MAX_LAG).map(|lag| UpdatePlan { lag, ..plan.clone() }));
@@ -114,8 +114,8 @@ pub(super) fn for_claim(induction: &Induction<'_, '_>, claim: usize) -> Vec<Upda
 
 /// What all plans for a claim have in common. Most fields are those of [`UpdatePlan`].
 struct Planner<'s> {
-    system: &'s System,
-    rules: &'s Rules,
+    system: &'s SymbolicSystem,
+    rules: &'s ClausalProgram,
     goal: usize,
     goal_needs_fact: bool,
     role: Option<usize>,
@@ -129,7 +129,7 @@ struct Planner<'s> {
 
 impl<'s> Planner<'s> {
     /// Returns `None` if the goal depends on history, about which the lemma says nothing.
-    fn new(system: &'s System, goal: usize, goal_needs_fact: bool) -> Option<Self> {
+    fn new(system: &'s SymbolicSystem, goal: usize, goal_needs_fact: bool) -> Option<Self> {
         let rules = &*system.encoding.program;
         let structure = &system.encoding.structure;
         let goal_cone = structure.cone([goal]);
@@ -151,7 +151,7 @@ impl<'s> Planner<'s> {
             goal_needs_fact,
             role: read.into_iter().find(|&predicate| is_role(rules, predicate)),
             observed,
-            brief: brief(rules),
+            brief: brief_predicates(rules),
             arrivals: arrivals_among(system, &cone),
             filters: cone.into_iter().filter(|&predicate| is_filter(rules, predicate)).collect(),
         })
@@ -231,24 +231,24 @@ impl<'s> Planner<'s> {
     /// Whether some rule sends an update without needing a brief fact.
     fn may_send_forever(&self, plan: &UpdatePlan) -> bool {
         let mut clauses = plan.updates.iter().flat_map(|&update| self.rules.clauses_of(update));
-        clauses.any(|clause| clause.kind == RuleKind::Async && !clause.needs(&self.brief))
+        clauses.any(|clause| clause.kind == RuleKind::Async && !clause.needs_any(&self.brief))
     }
 }
 
 /// Returns the messages, timers, inputs and events among some predicates.
-fn arrivals_among(system: &System, predicates: &BTreeSet<usize>) -> BTreeSet<usize> {
+fn arrivals_among(system: &SymbolicSystem, predicates: &BTreeSet<usize>) -> BTreeSet<usize> {
     let arrives = |&predicate: &usize| {
         let predicate = &system.encoding.program.predicates[predicate];
-        predicate.arrival.is_some() || predicate.role == Role::Input
+        predicate.arrival.is_some() || predicate.kind == PredicateKind::Input
     };
     predicates.intersection(&system.local).copied().filter(arrives).collect()
 }
 
 /// Returns the sets of messages among `arrivals` that may be the updates of replicas, the most
 /// likely first.
-fn likely_operations(rules: &Rules, arrivals: &BTreeSet<usize>) -> Vec<BTreeSet<usize>> {
+fn likely_operations(rules: &ClausalProgram, arrivals: &BTreeSet<usize>) -> Vec<BTreeSet<usize>> {
     let mut messages = arrivals.clone();
-    messages.retain(|&arrival| rules.predicates[arrival].arrival == Some(Arrival::Message));
+    messages.retain(|&arrival| rules.predicates[arrival].arrival == Some(ArrivalKind::Message));
 
     // A request that makes a node send updates is probably a local operation, and not an update
     // itself.
@@ -262,7 +262,7 @@ fn likely_operations(rules: &Rules, arrivals: &BTreeSet<usize>) -> Vec<BTreeSet<
 }
 
 /// Whether some rule sends another one of the `messages` only in response to `request`.
-fn triggers_another(rules: &Rules, request: usize, messages: &BTreeSet<usize>) -> bool {
+fn triggers_another(rules: &ClausalProgram, request: usize, messages: &BTreeSet<usize>) -> bool {
     let mut transient = BTreeSet::new();
     if !rules.has_state(request) {
         transient.insert(request);
@@ -271,13 +271,13 @@ fn triggers_another(rules: &Rules, request: usize, messages: &BTreeSet<usize>) -
 
     let responses = messages.iter().filter(|&&message| message != request);
     let mut clauses = responses.flat_map(|&response| rules.clauses_of(response));
-    clauses.any(|clause| clause.kind == RuleKind::Async && clause.needs(&empty_without_request))
+    clauses.any(|clause| clause.kind == RuleKind::Async && clause.needs_any(&empty_without_request))
 }
 
 /// Whether a predicate is a growing set that no rule reads positively, like `seen` in
 /// `fresh(Id) :- op(Id), notin seen(Id);`.
-fn is_filter(rules: &Rules, predicate: usize) -> bool {
+fn is_filter(rules: &ClausalProgram, predicate: usize) -> bool {
     rules.predicates[predicate].is_kept
         && !rules.predicates[predicate].is_part
-        && !rules.clauses.iter().any(|clause| clause.needs(&[predicate].into()))
+        && !rules.clauses.iter().any(|clause| clause.needs_any(&[predicate].into()))
 }

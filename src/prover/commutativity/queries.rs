@@ -7,21 +7,21 @@
 
 use super::plans::Dissemination;
 use super::{Attempt, LocalEcho};
-use crate::induction::encoding::{State, equal, insert_copy, truth};
-use crate::induction::system::{BEFORE, System};
+use crate::induction::encoding::{EncodedFacts, equal, insert_copy, truth};
+use crate::induction::system::{BEFORE, SymbolicSystem};
 use crate::induction::{AfterUpdate, Obligation};
-use crate::smt::terms::{Source, Term};
-use crate::translate::rules::{Atom, Literal};
+use crate::smt::terms::{AxiomSource, SmtTerm};
+use crate::translate::rules::{ClauseAtom, ClauseLiteral};
 use dedalus::program::cube::Aspect;
 
 /// An update for the actor, whose columns the solver chooses.
 pub(super) struct SingleUpdate {
     /// A batch with this update alone.
-    pub batch: State,
-    pub row: Vec<Term>,
+    pub batch: EncodedFacts,
+    pub row: Vec<SmtTerm>,
     /// Its sender and the position of the sending step, if it is known to be a message of the run.
     /// Otherwise empty.
-    pub stamp: Vec<Term>,
+    pub stamp: Vec<SmtTerm>,
 }
 
 impl Attempt<'_, '_, '_> {
@@ -56,7 +56,7 @@ impl Attempt<'_, '_, '_> {
 
     /// Returns a query about a reordered state, and that state. The reachable state of the query is
     /// a later one, which only serves to say which updates have been sent.
-    pub(super) fn reordered_query(&self) -> (Obligation, State) {
+    pub(super) fn reordered_query(&self) -> (Obligation, EncodedFacts) {
         let mut query =
             Obligation { aspects: &[Aspect::Sent], labels: Vec::new(), ..self.lemma_query() };
         let state = self.add_reordered_state(&mut query);
@@ -64,8 +64,8 @@ impl Attempt<'_, '_, '_> {
     }
 
     /// Adds a reordered state of the actor to a query, and returns it.
-    pub(super) fn add_reordered_state(&self, query: &mut Obligation) -> State {
-        let mut state = State::new();
+    pub(super) fn add_reordered_state(&self, query: &mut Obligation) -> EncodedFacts {
+        let mut state = EncodedFacts::new();
         for &predicate in &self.plan.slice {
             let row = query.encoding.row_at(predicate, &self.system.actor);
             insert_copy(&mut state, predicate, query.encoding.subset(predicate, &row, Vec::new()));
@@ -85,10 +85,10 @@ impl Attempt<'_, '_, '_> {
         let encoding = &mut query.encoding;
         let mut row = vec![self.system.actor.clone()];
         row.extend(encoding.fresh_constants(&encoding.row(predicate)[1..]));
-        let copy = encoding.select(predicate, &row, vec![Literal::Positive(self.at_actor.clone())]);
+        let copy = encoding.select(predicate, &row, vec![ClauseLiteral::Positive(self.at_actor.clone())]);
         encoding.given.push(encoding.has(copy.as_ref(), &row));
 
-        let mut batch = State::new();
+        let mut batch = EncodedFacts::new();
         insert_copy(&mut batch, predicate, copy);
         query.labels.push((label, batch.clone()));
         SingleUpdate { batch, row, stamp: Vec::new() }
@@ -128,14 +128,14 @@ impl Attempt<'_, '_, '_> {
     }
 
     /// Returns the part of a state that is in the slice.
-    pub(super) fn slice_of(&self, state: &State) -> State {
+    pub(super) fn slice_of(&self, state: &EncodedFacts) -> EncodedFacts {
         let mut slice = state.clone();
         slice.retain(|predicate, _| self.plan.slice.contains(predicate));
         slice
     }
 
     /// Returns F(state, batch) at the actor.
-    pub(super) fn apply(&self, query: &mut Obligation, state: &State, batch: &State) -> State {
+    pub(super) fn apply(&self, query: &mut Obligation, state: &EncodedFacts, batch: &EncodedFacts) -> EncodedFacts {
         self.apply_at(query, &self.at_actor, state, batch)
     }
 
@@ -143,29 +143,29 @@ impl Attempt<'_, '_, '_> {
     pub(super) fn apply_at(
         &self,
         query: &mut Obligation,
-        guard: &Atom,
-        state: &State,
-        batch: &State,
-    ) -> State {
+        guard: &ClauseAtom,
+        state: &EncodedFacts,
+        batch: &EncodedFacts,
+    ) -> EncodedFacts {
         query.encoding.step(guard, &self.slice_of(state), batch, &self.plan.cone).carried
     }
 
     /// Returns N(state) at the actor.
-    pub(super) fn settle(&self, query: &mut Obligation, state: &State) -> State {
+    pub(super) fn settle(&self, query: &mut Obligation, state: &EncodedFacts) -> EncodedFacts {
         self.settle_at(query, &self.at_actor, state)
     }
 
     /// Returns N(state) for each match of a guard.
-    pub(super) fn settle_at(&self, query: &mut Obligation, guard: &Atom, state: &State) -> State {
+    pub(super) fn settle_at(&self, query: &mut Obligation, guard: &ClauseAtom, state: &EncodedFacts) -> EncodedFacts {
         let mut state = self.slice_of(state);
         for _ in 0..self.plan.lag {
-            state = self.apply_at(query, guard, &state, &State::new());
+            state = self.apply_at(query, guard, &state, &EncodedFacts::new());
         }
         state
     }
 
     /// Returns the literals that a value is a replica.
-    pub(super) fn is_replica(&self, node: &Term) -> Vec<Literal> {
+    pub(super) fn is_replica(&self, node: &SmtTerm) -> Vec<ClauseLiteral> {
         let encoding = &self.system.encoding;
         let mut literals = vec![encoding.is_node(node)];
         if let Some(role) = self.plan.role {
@@ -176,13 +176,13 @@ impl Attempt<'_, '_, '_> {
 
     /// Returns the literal that the real step sends an update to a node. Its payload has the same
     /// variables in each call, so two such literals are about the same update.
-    pub(super) fn sends(&self, predicate: usize, addressee: &Term) -> Literal {
-        let System { encoding, step, .. } = self.system;
+    pub(super) fn sends(&self, predicate: usize, addressee: &SmtTerm) -> ClauseLiteral {
+        let SymbolicSystem { encoding, step, .. } = self.system;
         encoding.has(step.sent.get(&predicate), &encoding.row_at(predicate, addressee))
     }
 
     /// Returns the literals that the real step applies an update because it sends it.
-    pub(super) fn is_echoed(&self, predicate: usize, echo: LocalEcho) -> Vec<Literal> {
+    pub(super) fn is_echoed(&self, predicate: usize, echo: LocalEcho) -> Vec<ClauseLiteral> {
         match echo {
             LocalEcho::None => vec![truth(false)],
             LocalEcho::UnlessSentToSelf => {
@@ -204,28 +204,28 @@ impl Attempt<'_, '_, '_> {
     pub(super) fn assume_equal(
         &self,
         query: &mut Obligation,
-        guard: &Atom,
-        left: &State,
-        right: &State,
+        guard: &ClauseAtom,
+        left: &EncodedFacts,
+        right: &EncodedFacts,
     ) {
         let encoding = &mut query.encoding;
         let only_left = encoding.difference(guard, left, right, &self.plan.slice);
         let only_right = encoding.difference(guard, right, left, &self.plan.slice);
         let differ = encoding.has_any_fact(&[&only_left, &only_right]);
-        encoding.forbid(Source::Goal, vec![differ]);
+        encoding.forbid(AxiomSource::Goal, vec![differ]);
     }
 
     /// Assumes left ≈ right at the actor.
-    pub(super) fn assume_similar(&self, query: &mut Obligation, left: &State, right: &State) {
+    pub(super) fn assume_similar(&self, query: &mut Obligation, left: &EncodedFacts, right: &EncodedFacts) {
         let left = self.settle(query, left);
         let right = self.settle(query, right);
         self.assume_equal(query, &self.at_actor, &left, &right);
     }
 
     /// Assumes F(state, ∅) ≈ state at the actor.
-    fn assume_idle(&self, query: &mut Obligation, state: &State) {
+    fn assume_idle(&self, query: &mut Obligation, state: &EncodedFacts) {
         let settled = self.settle(query, state);
-        let later = self.apply(query, &settled, &State::new());
+        let later = self.apply(query, &settled, &EncodedFacts::new());
         self.assume_equal(query, &self.at_actor, &settled, &later);
     }
 
@@ -236,7 +236,7 @@ impl Attempt<'_, '_, '_> {
         let flying = self.system.state(Aspect::Flying, BEFORE);
         for (predicate, copy) in kept.iter().chain(&flying).chain(&self.system.batch) {
             if self.plan.brief.contains(predicate) {
-                encoding.forbid(Source::Goal, vec![encoding.has(Some(copy), &encoding.row(*copy))]);
+                encoding.forbid(AxiomSource::Goal, vec![encoding.has(Some(copy), &encoding.row(*copy))]);
             }
         }
 
@@ -244,7 +244,7 @@ impl Attempt<'_, '_, '_> {
             let row = encoding.row(event);
             let ever_happens = encoding.has(Some(&event), &row);
             let has_happened = encoding.has(Some(&happened), &row);
-            encoding.forbid(Source::Goal, vec![ever_happens, !has_happened]);
+            encoding.forbid(AxiomSource::Goal, vec![ever_happens, !has_happened]);
         }
     }
 }

@@ -20,7 +20,7 @@
 
 use super::counted::Repetitions;
 use super::{Attempt, LocalEcho, Unproved};
-use crate::translate::rules::{Arrival, Literal};
+use crate::translate::rules::{ArrivalKind, ClauseLiteral};
 use dedalus::plant_bug;
 use dedalus::program::RuleKind;
 
@@ -47,12 +47,12 @@ impl Attempt<'_, '_, '_> {
     /// Whether an update is an event of the instance, or a message whose rules read only facts that
     /// hold in the same steps of every run.
     fn is_predetermined(&self, update: usize) -> bool {
-        if matches!(self.rules.predicates[update].arrival, Some(Arrival::Timer | Arrival::Offer)) {
+        if matches!(self.rules.predicates[update].arrival, Some(ArrivalKind::Timer | ArrivalKind::Offer)) {
             return false;
         }
         let sending = self.rules.clauses_of(update).filter(|clause| clause.kind == RuleKind::Async);
-        let mut atoms = sending.flat_map(|clause| &clause.body).filter_map(Literal::atom);
-        atoms.all(|atom| self.system.encoding.structure.is_common[atom.predicate])
+        let mut atoms = sending.flat_map(|clause| &clause.body).filter_map(ClauseLiteral::atom);
+        atoms.all(|atom| self.system.encoding.structure.is_deterministic[atom.predicate])
     }
 
     /// Requires that a node gets the same facts of some updates in all fair runs.

@@ -1,51 +1,51 @@
 //! The analyses behind a slice, which read only the form of the rules: which predicates are empty,
 //! brief or finite, and which are just views of others.
 
-use crate::induction::encoding::Encoding;
-use crate::translate::rules::{Arrival, Clause, Literal, Role, Rules, Structure, Summary, Time};
+use crate::induction::encoding::StepEncoding;
+use crate::translate::rules::{ArrivalKind, NormalClause, ClauseLiteral, PredicateKind, ClausalProgram, PredicateStructure, AggregateKind, TimeDomain};
 use dedalus::program::RuleKind;
 use std::collections::BTreeSet;
 
 /// Returns `roots` and all that a node reads to compute them, if the predicates in `empty` have no
 /// facts. It stops at what arrives.
 pub fn local_cone(
-    rules: &Rules,
+    rules: &ClausalProgram,
     roots: &BTreeSet<usize>,
     empty: &BTreeSet<usize>,
 ) -> BTreeSet<usize> {
     let follows_arrivals = false;
-    rules.needed(roots.clone(), empty, follows_arrivals)
+    rules.dependencies(roots.clone(), empty, follows_arrivals)
 }
 
 /// Like [`local_cone`], but goes on to what decides whether something is sent, cancelled or
 /// offered.
 pub fn global_cone(
-    rules: &Rules,
+    rules: &ClausalProgram,
     roots: &BTreeSet<usize>,
     empty: &BTreeSet<usize>,
 ) -> BTreeSet<usize> {
     let follows_arrivals = true;
-    rules.needed(roots.clone(), empty, follows_arrivals)
+    rules.dependencies(roots.clone(), empty, follows_arrivals)
 }
 
 /// Extends the predicates in `empty` by the local ones that have no facts without them, because
 /// each of their clauses needs an empty predicate or `is_disabled`.
 pub fn propagate_emptiness(
-    rules: &Rules,
+    rules: &ClausalProgram,
     mut empty: BTreeSet<usize>,
-    is_disabled: &dyn Fn(&Clause) -> bool,
+    is_disabled: &dyn Fn(&NormalClause) -> bool,
 ) -> BTreeSet<usize> {
     loop {
         let count_before = empty.len();
         for (predicate, declaration) in rules.predicates.iter().enumerate() {
-            if declaration.time != Time::Local || empty.contains(&predicate) {
+            if declaration.time != TimeDomain::Local || empty.contains(&predicate) {
                 continue;
             }
-            let is_empty = match declaration.role {
-                Role::Aggregate(_, members) => empty.contains(&members),
-                Role::Derived if !declaration.is_kept => {
+            let is_empty = match declaration.kind {
+                PredicateKind::Aggregate(_, members) => empty.contains(&members),
+                PredicateKind::Derived if !declaration.is_kept => {
                     let mut clauses = rules.clauses_of(predicate);
-                    clauses.all(|clause| is_disabled(clause) || clause.needs(&empty))
+                    clauses.all(|clause| is_disabled(clause) || clause.needs_any(&empty))
                 }
                 _ => false,
             };
@@ -60,10 +60,10 @@ pub fn propagate_emptiness(
 }
 
 /// Returns the predicates that have no facts if only `updates` arrive, and no node restarts.
-pub fn empty_without_other_arrivals(rules: &Rules, updates: &BTreeSet<usize>) -> BTreeSet<usize> {
+pub fn empty_without_other_arrivals(rules: &ClausalProgram, updates: &BTreeSet<usize>) -> BTreeSet<usize> {
     let mut empty = BTreeSet::from_iter(rules.restarts);
     for (predicate, declaration) in rules.predicates.iter().enumerate() {
-        let is_event = declaration.time == Time::Local && declaration.role == Role::Input;
+        let is_event = declaration.time == TimeDomain::Local && declaration.kind == PredicateKind::Input;
         if is_event && !updates.contains(&predicate) {
             empty.insert(predicate);
         }
@@ -72,15 +72,14 @@ pub fn empty_without_other_arrivals(rules: &Rules, updates: &BTreeSet<usize>) ->
     // Disable all `@async` rules, and let the updates come from outside instead.
     let mut rules = rules.clone();
     for &update in updates {
-        rules.predicates[update].role = Role::Input;
+        rules.predicates[update].kind = PredicateKind::Input;
     }
     propagate_emptiness(&rules, empty, &|clause| clause.kind == RuleKind::Async)
 }
 
 /// Returns the predicates that have facts in finitely many steps only, such as input events and the
 /// messages that only these trigger.
-// RENAME: brief_predicates
-pub fn brief(rules: &Rules) -> BTreeSet<usize> {
+pub fn brief_predicates(rules: &ClausalProgram) -> BTreeSet<usize> {
     let ending = (0..rules.predicates.len()).filter(|&predicate| rules.predicates[predicate].ends);
     let eventually_empty = ending.chain(rules.restarts).collect();
     propagate_emptiness(rules, eventually_empty, &|clause| clause.step.is_some())
@@ -88,21 +87,21 @@ pub fn brief(rules: &Rules) -> BTreeSet<usize> {
 
 /// Returns whether a run has finitely many different facts of some predicates. A rule with a brief
 /// atom is no obstacle, because it passes on only finitely many of the values that it reads.
-pub fn are_finite(rules: &Rules, predicates: &BTreeSet<usize>, brief: &BTreeSet<usize>) -> bool {
+pub fn are_finite(rules: &ClausalProgram, predicates: &BTreeSet<usize>, brief: &BTreeSet<usize>) -> bool {
     global_cone(rules, predicates, brief).into_iter().all(|source| {
         let source = &rules.predicates[source];
         // If the body of its `may` rule is not translated, an input could have any values.
-        let is_unknown_input = source.arrival == Some(Arrival::Offer) && source.enabled.is_none();
+        let is_unknown_input = source.arrival == Some(ArrivalKind::Offer) && source.enabled.is_none();
         !source.is_endless && !is_unknown_input
     })
 }
 
 /// Whether a predicate exists and is a static input whose only column is a node, like `replica`
 /// after `nodes replica[3];`.
-pub fn is_role(rules: &Rules, predicate: usize) -> bool {
+pub fn is_role(rules: &ClausalProgram, predicate: usize) -> bool {
     rules.predicates.get(predicate).is_some_and(|predicate| {
-        predicate.time == Time::Static
-            && predicate.role == Role::Input
+        predicate.time == TimeDomain::Static
+            && predicate.kind == PredicateKind::Input
             && predicate.classes == [rules.node_class]
     })
 }
@@ -116,12 +115,12 @@ pub(super) enum Views {
 }
 
 /// Whether a predicate is a *view*: each step computes it afresh, with deductive rules alone.
-pub(super) fn is_view(rules: &Rules, predicate: usize, views: Views) -> bool {
+pub(super) fn is_view(rules: &ClausalProgram, predicate: usize, views: Views) -> bool {
     let declaration = &rules.predicates[predicate];
-    let is_computed = declaration.time == Time::Local
+    let is_computed = declaration.time == TimeDomain::Local
         && !declaration.is_kept
-        && matches!(declaration.role, Role::Derived | Role::Aggregate(..));
-    let is_view_clause = |clause: &Clause| {
+        && matches!(declaration.kind, PredicateKind::Derived | PredicateKind::Aggregate(..));
+    let is_view_clause = |clause: &NormalClause| {
         let is_deductive = clause.kind == RuleKind::Deductive && clause.step.is_none();
         is_deductive && (views == Views::All || is_uniform(rules, clause))
     };
@@ -129,9 +128,9 @@ pub(super) fn is_view(rules: &Rules, predicate: usize, views: Views) -> bool {
 }
 
 /// Whether a clause applies at every node, and uses that node only as the location of atoms.
-fn is_uniform(rules: &Rules, clause: &Clause) -> bool {
-    let Some(node) = &clause.place else { return false };
-    let head = Literal::Positive(clause.head.clone());
+fn is_uniform(rules: &ClausalProgram, clause: &NormalClause) -> bool {
+    let Some(node) = &clause.location else { return false };
+    let head = ClauseLiteral::Positive(clause.head.clone());
 
     let mut used_as_data = Vec::new();
     for mut literal in clause.body.iter().cloned().chain([head]) {
@@ -141,7 +140,7 @@ fn is_uniform(rules: &Rules, clause: &Clause) -> bool {
         let terms = literal.terms_mut();
         let data = if is_at_node { &terms[1..] } else { &terms[..] };
         for term in data {
-            term.add_variables(&mut used_as_data);
+            term.collect_free_variables(&mut used_as_data);
         }
     }
     node.is_variable() && !used_as_data.contains(node)
@@ -154,8 +153,8 @@ fn is_uniform(rules: &Rules, clause: &Clause) -> bool {
 /// agree on its members. With `is_uniform`, only [uniform](Views::Uniform) views are replaced, as
 /// is necessary when different nodes are compared.
 pub fn basis(
-    rules: &Rules,
-    structure: &Structure,
+    rules: &ClausalProgram,
+    structure: &PredicateStructure,
     wanted: &BTreeSet<usize>,
     known: &BTreeSet<usize>,
     is_uniform: bool,
@@ -176,7 +175,7 @@ pub fn basis(
 
 /// Returns the [`basis`] in the program of an encoding.
 pub(super) fn basis_of(
-    encoding: &Encoding,
+    encoding: &StepEncoding,
     wanted: &BTreeSet<usize>,
     known: &BTreeSet<usize>,
     views: Views,
@@ -185,10 +184,10 @@ pub(super) fn basis_of(
 }
 
 /// Whether the solver may fail to see that equal inputs give a predicate equal facts.
-fn is_opaque(rules: &Rules, structure: &Structure, predicate: usize) -> bool {
+fn is_opaque(rules: &ClausalProgram, structure: &PredicateStructure, predicate: usize) -> bool {
     let is_opaque_aggregate = matches!(
-        rules.predicates[predicate].role,
-        Role::Aggregate(Summary::Count | Summary::Sum | Summary::Collection | Summary::Join(_), _)
+        rules.predicates[predicate].kind,
+        PredicateKind::Aggregate(AggregateKind::Count | AggregateKind::Sum | AggregateKind::Collection | AggregateKind::Join(_), _)
     );
     is_opaque_aggregate || structure.is_recursive[predicate]
 }
@@ -196,8 +195,8 @@ fn is_opaque(rules: &Rules, structure: &Structure, predicate: usize) -> bool {
 /// Returns the located predicates that are left of `wanted` if `views` are replaced by what they
 /// read.
 pub fn unfold_views(
-    rules: &Rules,
-    structure: &Structure,
+    rules: &ClausalProgram,
+    structure: &PredicateStructure,
     wanted: &BTreeSet<usize>,
     views: &BTreeSet<usize>,
 ) -> BTreeSet<usize> {

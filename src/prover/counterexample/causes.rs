@@ -10,9 +10,9 @@
 //! explored, or that would take too many lines.
 
 use super::printer::ModelPrinter;
-use super::{Line, MAX_LINES, Story, symbol_and_predicate};
-use crate::smt::instantiation::{Picture, Shown};
-use crate::translate::rules::{Role, Rules};
+use super::{CounterexampleLine, MAX_LINES, CandidateCounterexample, symbol_and_predicate};
+use crate::smt::instantiation::{PartialModel, ModelFact};
+use crate::translate::rules::{PredicateKind, ClausalProgram};
 use dedalus::program::Program;
 
 const MORE_CAUSES: &str = " ← …";
@@ -24,9 +24,9 @@ const MAX_CHAIN_LENGTH: usize = 80;
 const ROOT: usize = 0;
 
 /// Returns the causes of the violation in a model of the axioms about runs.
-pub fn from_run(program: &Program, rules: &Rules, model: &Picture) -> Story {
+pub fn from_run(program: &Program, rules: &ClausalProgram, model: &PartialModel) -> CandidateCounterexample {
     let lines = CauseTree::new(program, rules, model).lines();
-    Story { lines, obligation: None, candidate: None, is_reached: None }
+    CandidateCounterexample { lines, obligation: None, suggested_lemma: None, is_reached: None }
 }
 
 #[derive(Default)]
@@ -41,7 +41,7 @@ struct Node {
 
 impl Node {
     /// Returns the node for a fact of a relation, or `None` for anything else in a model.
-    fn new(fact: &Shown, rules: &Rules, printer: &mut ModelPrinter<'_>) -> Option<Node> {
+    fn new(fact: &ModelFact, rules: &ClausalProgram, printer: &mut ModelPrinter<'_>) -> Option<Node> {
         let (symbol, predicate) = symbol_and_predicate(rules, fact)?;
         let which_run = match symbol {
             "r" | "ever" => "",
@@ -50,7 +50,7 @@ impl Node {
         };
         Some(Node {
             fact: printer.show_fact(predicate, &fact.arguments)? + which_run,
-            is_unexplained: !fact.is_explained && rules.predicates[predicate].role != Role::Input,
+            is_unexplained: !fact.is_explained && rules.predicates[predicate].kind != PredicateKind::Input,
             causes: Vec::new(),
         })
     }
@@ -66,7 +66,7 @@ struct CauseTree {
 }
 
 impl CauseTree {
-    fn new(program: &Program, rules: &Rules, model: &Picture) -> Self {
+    fn new(program: &Program, rules: &ClausalProgram, model: &PartialModel) -> Self {
         let mut printer = ModelPrinter::new(program, rules, model);
         let mut tree = CauseTree { nodes: vec![Node::default()] };
         let mut node_of_fact = vec![None; model.facts.len()];
@@ -99,7 +99,7 @@ impl CauseTree {
     }
 
     /// Prints the tree depth first, with as many levels as fit into about [`MAX_LINES`].
-    fn lines(&self) -> Vec<Line> {
+    fn lines(&self) -> Vec<CounterexampleLine> {
         let fitting =
             (1..MAX_LINES).take_while(|&depth| self.estimate_lines(ROOT, depth + 1) <= MAX_LINES);
         let max_depth = fitting.last().unwrap_or(1);
@@ -117,7 +117,7 @@ impl CauseTree {
             } else {
                 text.push_str(MORE_CAUSES);
             }
-            lines.push(Line { depth, text });
+            lines.push(CounterexampleLine { depth, text });
 
             // The estimate can be too low, and even the first level can be too long.
             if lines.len() == 2 * MAX_LINES {
@@ -157,6 +157,6 @@ impl CauseTree {
 
 /// Iterates over the index of the fact that `fact` causes, of the one that this causes, and so on.
 /// The length is bounded in case they form a cycle.
-fn effects(model: &Picture, fact: &Shown) -> impl Iterator<Item = usize> {
+fn effects(model: &PartialModel, fact: &ModelFact) -> impl Iterator<Item = usize> {
     std::iter::successors(fact.effect, |&effect| model.facts[effect].effect).take(model.facts.len())
 }

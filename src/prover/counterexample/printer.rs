@@ -4,13 +4,13 @@
 //! as such. Other nodes are named `n1`, `n2`, …, and other values `v1`, `v2`, …, at their first
 //! use.
 
-use super::relation;
-use crate::induction::cubes::{self, Facts};
-use crate::smt::instantiation::{Picture, Shown};
-use crate::smt::terms::{Head, Sort};
-use crate::translate::rules::{PredicateIndex, Role, Rules, STAMP, Summary, predicate_of};
+use super::user_relation;
+use crate::induction::cubes::{self, NumericFacts};
+use crate::smt::instantiation::{PartialModel, ModelFact};
+use crate::smt::terms::{TermHead, Sort};
+use crate::translate::rules::{PredicateIndex, PredicateKind, ClausalProgram, STAMP, AggregateKind, predicate_of};
 use crate::translate::sorts::{ClassIndex, InnerClasses, SET_ELEMENTS};
-use dedalus::program::cube::Table;
+use dedalus::program::cube::RelationAspect;
 use dedalus::program::{Feature, Program, Spelling};
 use std::collections::BTreeMap;
 
@@ -19,17 +19,17 @@ const TRUE: i64 = 1;
 
 pub struct ModelPrinter<'m> {
     program: &'m Program,
-    rules: &'m Rules,
-    model: &'m Picture,
+    rules: &'m ClausalProgram,
+    model: &'m PartialModel,
     /// The names so far, by class and value.
     names: BTreeMap<(ClassIndex, i64), String>,
 }
 
 impl<'m> ModelPrinter<'m> {
-    pub fn new(program: &'m Program, rules: &'m Rules, model: &'m Picture) -> Self {
+    pub fn new(program: &'m Program, rules: &'m ClausalProgram, model: &'m PartialModel) -> Self {
         let mut names = BTreeMap::new();
         for constant in &rules.constants {
-            if let Head::Function(function) = constant.term.head()
+            if let TermHead::Function(function) = constant.term.head()
                 && let Some(fact) = model.facts.iter().find(|fact| fact.function == *function)
             {
                 names.insert((constant.class, fact.value), program.show_value(constant.value));
@@ -78,14 +78,14 @@ impl<'m> ModelPrinter<'m> {
 
     /// Prints a row of one of the tables in `facts`, or returns `None` if users do not know its
     /// predicate.
-    pub fn show_row(&mut self, table: Table, values: &[i64], facts: &Facts) -> Option<String> {
+    pub fn show_row(&mut self, table: RelationAspect, values: &[i64], facts: &NumericFacts) -> Option<String> {
         let (aspect, predicate) = table;
-        let known_as = predicate_of(relation(self.program, self.rules, predicate)?);
+        let known_as = predicate_of(user_relation(self.program, self.rules, predicate)?);
         let width = self.rules.predicates[predicate].sorts.len();
 
         // The row of a message continues with its sender and its position. The position matters
         // only for `fifo`, and to tell copies apart.
-        let copies = facts.of(table).iter().filter(|row| row.values.starts_with(&values[..width]));
+        let copies = facts.rows_of(table).iter().filter(|row| row.values.starts_with(&values[..width]));
         let mut columns = self.rules.columns(table);
         if copies.count() <= 1 && !self.program.has(Feature::Fifo) {
             columns.truncate(width + 1);
@@ -95,7 +95,7 @@ impl<'m> ModelPrinter<'m> {
             columns.map(|((class, _), &value)| self.name_value(class, value)).collect();
 
         // A part of a set is printed as a singleton.
-        if self.rules.predicates[known_as].role == Role::Aggregate(Summary::Collection, predicate) {
+        if self.rules.predicates[known_as].kind == PredicateKind::Aggregate(AggregateKind::Collection, predicate) {
             names[width - 1] = format!("{{{}}}", names[width - 1]);
         }
         Some(cubes::show_atom(self.program, self.rules, (aspect, known_as), names))
@@ -136,20 +136,20 @@ impl<'m> ModelPrinter<'m> {
 }
 
 /// Returns the sort of a class, if some column has this class.
-fn column_sort(rules: &Rules, class: ClassIndex) -> Option<&Sort> {
+fn column_sort(rules: &ClausalProgram, class: ClassIndex) -> Option<&Sort> {
     rules.predicates.iter().find_map(|predicate| {
         let column = predicate.classes.iter().position(|&candidate| candidate == class)?;
         predicate.sorts.get(column)
     })
 }
 
-fn is_membership_in(fact: &Shown, set: i64, sort: &Sort) -> bool {
+fn is_membership_in(fact: &ModelFact, set: i64, sort: &Sort) -> bool {
     fact.function.name.starts_with("in/")
         && fact.value == TRUE
         && fact.arguments[1..] == [set]
         && fact.function.parameters.last() == Some(sort)
 }
 
-fn constructs_tuple(fact: &Shown, tuple: i64, sort: &Sort) -> bool {
+fn constructs_tuple(fact: &ModelFact, tuple: i64, sort: &Sort) -> bool {
     fact.function.name.starts_with("tuple/") && fact.value == tuple && fact.function.result == *sort
 }

@@ -5,15 +5,15 @@
 //! one for each label of the obligation, such as what a node receives or stores.
 
 use super::printer::ModelPrinter;
-use super::{Line, MAX_LINES, Story, symbol_and_predicate};
-use crate::induction::cubes::{self, Facts};
+use super::{CounterexampleLine, MAX_LINES, CandidateCounterexample, symbol_and_predicate};
+use crate::induction::cubes::{self, NumericFacts};
 use crate::induction::{Induction, Obligation};
-use crate::smt::instantiation::{Picture, Shown};
+use crate::smt::instantiation::{PartialModel, ModelFact};
 use crate::smt::terms::Sort;
-use crate::translate::rules::{Role, Rules};
+use crate::translate::rules::{PredicateKind, ClausalProgram};
 use crate::translate::sorts::ClassIndex;
 use dedalus::program::Comparator;
-use dedalus::program::cube::{Aspect, Cube, Operand, Table};
+use dedalus::program::cube::{Aspect, Cube, Operand, RelationAspect};
 use std::cmp::Ordering;
 use std::collections::BTreeSet;
 
@@ -30,11 +30,11 @@ const NOTE_ON_COUNTS: &str =
 
 struct Section {
     label: &'static str,
-    facts: Facts,
+    facts: NumericFacts,
 }
 
 impl Section {
-    fn rows(&self) -> impl Iterator<Item = (Table, &[i64])> {
+    fn rows(&self) -> impl Iterator<Item = (RelationAspect, &[i64])> {
         let tables = self.facts.rows.iter();
         tables.flat_map(|(&table, rows)| rows.iter().map(move |row| (table, &row.values[..])))
     }
@@ -50,13 +50,12 @@ struct PrintedSection {
 }
 
 /// Describes a model in which an obligation fails. `lemma` is a body that would exclude it.
-// RENAME: from_obligation
-pub fn of_step(
+pub fn from_obligation(
     induction: &mut Induction<'_, '_>,
     obligation: &Obligation,
-    model: &Picture,
+    model: &PartialModel,
     lemma: Option<&Cube>,
-) -> Story {
+) -> CandidateCounterexample {
     let program = induction.prover.task.program;
     let rules = &*obligation.encoding.program;
     let sections = read_sections(induction, obligation, model);
@@ -85,54 +84,54 @@ pub fn of_step(
         is_reached = Some(induction.is_sampled(&diagram(rules, &sections, addressees)));
     }
 
-    Story {
+    CandidateCounterexample {
         lines,
         obligation: Some(obligation.title.clone()),
-        candidate: lemma.map(|cube| cubes::show(cube, program, rules)),
+        suggested_lemma: lemma.map(|cube| cubes::show(cube, program, rules)),
         is_reached,
     }
 }
 
-fn has_function(model: &Picture, prefix: &str) -> bool {
+fn has_function(model: &PartialModel, prefix: &str) -> bool {
     model.facts.iter().any(|fact| fact.function.name.starts_with(prefix))
 }
 
 fn read_sections(
     induction: &Induction<'_, '_>,
     obligation: &Obligation,
-    model: &Picture,
+    model: &PartialModel,
 ) -> Vec<Section> {
     let encoding = &obligation.encoding;
     let relevant = model.facts.iter().filter(|fact| is_relevant(fact, &encoding.program));
-    let model = Picture { facts: relevant.cloned().collect() };
+    let model = PartialModel { facts: relevant.cloned().collect() };
 
     // Tables are ordered by their aspect, and the aspects from `Kept` on describe a state.
-    let tables = induction.readable(obligation.aspects, obligation.reordered.as_ref());
-    let mut given = Facts::in_model(&encoding.rules, &tables, &model);
-    let state = Facts { rows: given.rows.split_off(&(Aspect::Kept, 0)), ..Facts::default() };
+    let tables = induction.visible_tables(obligation.aspects, obligation.reordered.as_ref());
+    let mut given = NumericFacts::in_model(&encoding.rules, &tables, &model);
+    let state = NumericFacts { rows: given.rows.split_off(&(Aspect::Kept, 0)), ..NumericFacts::default() };
 
     let mut sections =
         vec![Section { label: "given", facts: given }, Section { label: "state", facts: state }];
     for (label, copies) in &obligation.labels {
         let tables = copies.iter().map(|(&predicate, &copy)| ((Aspect::Plain, predicate), copy));
-        let facts = Facts::in_model(&encoding.rules, &tables.collect(), &model);
+        let facts = NumericFacts::in_model(&encoding.rules, &tables.collect(), &model);
         sections.push(Section { label, facts });
     }
     sections
 }
 
 /// Whether a fact is a cause of the failure, an input, or the value of a term.
-fn is_relevant(fact: &Shown, rules: &Rules) -> bool {
+fn is_relevant(fact: &ModelFact, rules: &ClausalProgram) -> bool {
     if fact.is_asked || fact.function.result != Sort::Bool {
         return true;
     }
     symbol_and_predicate(rules, fact)
-        .is_some_and(|(_, predicate)| rules.predicates[predicate].role == Role::Input)
+        .is_some_and(|(_, predicate)| rules.predicates[predicate].kind == PredicateKind::Input)
 }
 
 fn print_sections(
     sections: &[Section],
-    rules: &Rules,
+    rules: &ClausalProgram,
     printer: &mut ModelPrinter<'_>,
 ) -> Vec<PrintedSection> {
     // Name the values in ascending order, because their order may be what matters.
@@ -161,7 +160,7 @@ fn print_sections(
 }
 
 /// Returns the sections as aligned lines, or nothing if they are too many to read.
-fn tabulate(mut sections: Vec<PrintedSection>) -> Vec<Line> {
+fn tabulate(mut sections: Vec<PrintedSection>) -> Vec<CounterexampleLine> {
     sections.retain(|section| !section.texts.is_empty());
     let width = sections.iter().map(|section| section.label.len()).max().unwrap_or(0);
 
@@ -169,7 +168,7 @@ fn tabulate(mut sections: Vec<PrintedSection>) -> Vec<Line> {
     for section in sections {
         for (index, facts) in section.texts.chunks(FACTS_PER_LINE).enumerate() {
             let label = if index == 0 { section.label } else { "" };
-            lines.push(Line { depth: 0, text: format!("{label:width$}  {}", facts.join(", ")) });
+            lines.push(CounterexampleLine { depth: 0, text: format!("{label:width$}  {}", facts.join(", ")) });
         }
     }
     if lines.len() > MAX_LINES { Vec::new() } else { lines }
@@ -193,7 +192,7 @@ struct DiagramVariable {
 
 /// Returns the *diagram* of the state, with the updates in flight. As in model theory, this is the
 /// cube that matches the same facts with any values that compare in the same way.
-fn diagram(rules: &Rules, sections: &[Section], addressees: Addressees) -> Cube {
+fn diagram(rules: &ClausalProgram, sections: &[Section], addressees: Addressees) -> Cube {
     let updates = sections.iter().filter(|section| section.lists_updates()).flat_map(Section::rows);
     let in_flight = updates.map(|((_, predicate), row)| ((Aspect::Flying, predicate), row));
 

@@ -2,33 +2,32 @@
 //!
 //! A [`Cube`] is a conjunction of literals, such as `kept vote(#N, X), notin sent ask(#N, X)`. Each
 //! atom reads a *table*: an aspect, such as `kept` or `sent`, of a relation. In the prover, tables
-//! have the numbers and the columns of the predicates in [`Rules`].
+//! have the numbers and the columns of the predicates in [`ClausalProgram`].
 
 mod matching;
 mod print;
 
-pub use matching::{Facts, Matcher, Row};
+pub use matching::{NumericFacts, CubeMatcher, NumericRow};
 pub use print::{is_writable, show, show_atom};
 
 use crate::claims::Lemma;
-use crate::smt::terms::{Sort, Term};
+use crate::smt::terms::{Sort, SmtTerm};
 use crate::translate::compare;
-use crate::translate::rules::{Atom, Literal, Rules};
+use crate::translate::rules::{ClauseAtom, ClauseLiteral, ClausalProgram};
 use crate::translate::sorts::overloaded;
 use dedalus::program::cube::Operand::{Constant, Plus, Remainder, Variable};
-use dedalus::program::cube::{Aspect, Cube, Operand, Table};
+use dedalus::program::cube::{Aspect, Cube, Operand, RelationAspect};
 use dedalus::program::{Comparator, Program, Value};
 use std::collections::BTreeMap;
 
 /// A comparison of a cube, with its left and its right side.
-// RENAME: CubeComparison
-pub type Test = (Comparator, Operand, Operand);
+pub type CubeComparison = (Comparator, Operand, Operand);
 
-/// The [class](crate::translate::sorts) and the sort of a column, as in [`Rules::columns`].
+/// The [class](crate::translate::sorts) and the sort of a column, as in [`ClausalProgram::columns`].
 pub(super) type Column = (usize, Sort);
 
 /// Iterates over the tables of all atoms of a cube.
-pub fn tables(cube: &Cube) -> impl Iterator<Item = Table> {
+pub fn tables(cube: &Cube) -> impl Iterator<Item = RelationAspect> {
     cube.atoms().map(|(table, _)| *table)
 }
 
@@ -89,7 +88,7 @@ fn remove_equation(cube: &mut Cube) -> Option<(usize, usize)> {
 }
 
 /// Returns the cube that any fact of a table matches. Column c is the variable c.
-pub fn any_fact(rules: &Rules, table: Table) -> Cube {
+pub fn any_fact(rules: &ClausalProgram, table: RelationAspect) -> Cube {
     let row = (0..rules.columns(table).len()).map(Variable).collect();
     Cube { present: vec![(table, row)], ..Cube::default() }
 }
@@ -98,11 +97,11 @@ pub fn any_fact(rules: &Rules, table: Table) -> Cube {
 /// `tests`, column c of the first atom is the variable c, and an unshared column c of the second
 /// atom is the variable `width + c`.
 pub fn pair(
-    rules: &Rules,
-    first: Table,
+    rules: &ClausalProgram,
+    first: RelationAspect,
     second: Aspect,
     shared: &[usize],
-    tests: Vec<Test>,
+    tests: Vec<CubeComparison>,
 ) -> Cube {
     let (_, predicate) = first;
     let width = rules.columns(first).len();
@@ -117,8 +116,7 @@ pub fn pair(
 
 /// Returns the cubes that violate the keys of the relations that nodes carry, one for each column
 /// outside a key. For `table t(k -> v)`, this is `kept t(#N, K, V), kept t(#N, K, W), V != W`.
-// RENAME: key_violations
-pub fn keys(program: &Program, rules: &Rules) -> Vec<Cube> {
+pub fn key_violations(program: &Program, rules: &ClausalProgram) -> Vec<Cube> {
     let mut cubes = Vec::new();
     for key in &program.keys {
         let predicate = key.relation.0 as usize;
@@ -141,7 +139,7 @@ pub fn keys(program: &Program, rules: &Rules) -> Vec<Cube> {
 
 /// Returns the lemma for a cube about whole runs, if it is one that induction on the time of its
 /// first atom can prove. The cube may come from a certificate, so it is not trusted.
-pub fn lemma(cube: &Cube, rules: &Rules) -> Option<Lemma> {
+pub fn lemma(cube: &Cube, rules: &ClausalProgram) -> Option<Lemma> {
     let &((first_aspect, _), _) = cube.present.first()?;
     if first_aspect != Aspect::Plain || !cube.absent.is_empty() || cube.is_about_states() {
         return None;
@@ -156,11 +154,11 @@ pub fn lemma(cube: &Cube, rules: &Rules) -> Option<Lemma> {
     let mut body = Vec::new();
     let mut earlier = Vec::new();
     for ((aspect, predicate), arguments) in tables(cube).zip(rows) {
-        let atom = Atom { predicate, arguments };
+        let atom = ClauseAtom { predicate, arguments };
         if aspect == Aspect::Earlier {
             earlier.push(atom);
         } else {
-            body.push(Literal::Positive(atom));
+            body.push(ClauseLiteral::Positive(atom));
         }
     }
     body.extend(comparisons);
@@ -170,13 +168,13 @@ pub fn lemma(cube: &Cube, rules: &Rules) -> Option<Lemma> {
 /// A cube in the terms of the solver.
 pub struct CubeTerms {
     /// The arguments of each atom, in the order of [`Cube::atoms`].
-    pub rows: Vec<Vec<Term>>,
-    pub comparisons: Vec<Literal>,
+    pub rows: Vec<Vec<SmtTerm>>,
+    pub comparisons: Vec<ClauseLiteral>,
 }
 
 /// Translates a cube, with variables whose names start with `prefix`. Returns `None` if columns or
 /// sorts do not fit, or if a comparison has an unbound variable.
-pub fn terms(cube: &Cube, rules: &Rules, prefix: &str) -> Option<CubeTerms> {
+pub fn terms(cube: &Cube, rules: &ClausalProgram, prefix: &str) -> Option<CubeTerms> {
     let translator = Translator { cube, rules, prefix };
     let rows = cube.atoms().map(|(table, operands)| translator.row(*table, operands));
     let comparisons = cube.tests.iter().map(|&test| translator.comparison(test));
@@ -189,12 +187,12 @@ pub fn terms(cube: &Cube, rules: &Rules, prefix: &str) -> Option<CubeTerms> {
 /// The arguments of [`terms`].
 struct Translator<'t> {
     cube: &'t Cube,
-    rules: &'t Rules,
+    rules: &'t ClausalProgram,
     prefix: &'t str,
 }
 
 impl Translator<'_> {
-    fn row(&self, table: Table, operands: &[Operand]) -> Option<Vec<Term>> {
+    fn row(&self, table: RelationAspect, operands: &[Operand]) -> Option<Vec<SmtTerm>> {
         let columns = self.rules.columns(table);
         let are_plain = operands.iter().all(|operand| matches!(operand, Variable(_) | Constant(_)));
         if operands.len() != columns.len() || !are_plain {
@@ -207,7 +205,7 @@ impl Translator<'_> {
             .collect()
     }
 
-    fn comparison(&self, (comparator, left, right): Test) -> Option<Literal> {
+    fn comparison(&self, (comparator, left, right): CubeComparison) -> Option<ClauseLiteral> {
         if !is_bound(self.cube, left) || !is_bound(self.cube, right) {
             return None;
         }
@@ -216,15 +214,15 @@ impl Translator<'_> {
         if needs_order && sort != Sort::Int {
             return None;
         }
-        Some(Literal::Test(compare(comparator, self.term(left, &sort)?, self.term(right, &sort)?)))
+        Some(ClauseLiteral::Test(compare(comparator, self.term(left, &sort)?, self.term(right, &sort)?)))
     }
 
     /// Returns an operand as a term, if it can have this sort.
-    fn term(&self, operand: Operand, sort: &Sort) -> Option<Term> {
-        let variable = |number| Term::variable(format!("{}_{number}", self.prefix), sort.clone());
+    fn term(&self, operand: Operand, sort: &Sort) -> Option<SmtTerm> {
+        let variable = |number| SmtTerm::variable(format!("{}_{number}", self.prefix), sort.clone());
         let term = match operand {
             Variable(number) => variable(number),
-            Constant(Value::Int(integer)) => Term::integer(integer),
+            Constant(Value::Int(integer)) => SmtTerm::integer(integer),
             Constant(value) => {
                 let mut constants = self.rules.constants.iter();
                 let constant = constants
@@ -234,7 +232,7 @@ impl Translator<'_> {
             Plus(number, offset) => variable(number).plus(offset),
             Remainder(_, divisor) if divisor <= 0 => return None,
             Remainder(number, divisor) => {
-                overloaded("remainder", vec![variable(number), Term::integer(divisor)], Sort::Int)
+                overloaded("remainder", vec![variable(number), SmtTerm::integer(divisor)], Sort::Int)
             }
         };
 

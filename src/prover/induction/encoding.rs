@@ -9,7 +9,7 @@
 //! ```
 //!
 //! A copy is the number of a new predicate, or `None` if it is known to be empty. What a query
-//! leaves open, here `seen0`, `add0` and `add1`, is an arbitrary [subset](Encoding::subset). Copies
+//! leaves open, here `seen0`, `add0` and `add1`, is an arbitrary [subset](StepEncoding::subset). Copies
 //! with the same definition are shared, so many obligations hold without a solver, because they
 //! compare a predicate with itself.
 //!
@@ -20,80 +20,77 @@
 
 mod step;
 
-pub use step::Step;
+pub use step::EncodedStep;
 
-use crate::smt::terms::{Sort, Source, Term};
-use crate::translate::rules::{Atom, Clause, Literal, Role, Rules, Structure, Time};
+use crate::smt::terms::{Sort, AxiomSource, SmtTerm};
+use crate::translate::rules::{ClauseAtom, NormalClause, ClauseLiteral, PredicateKind, ClausalProgram, PredicateStructure, TimeDomain};
 use dedalus::program::RuleKind;
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
 /// A symbolic set of facts, such as a state or a batch of messages. It maps predicates of the
 /// program to their copies, and the other predicates that change are empty.
-// RENAME: EncodedFacts
-pub type State = BTreeMap<usize, usize>;
+pub type EncodedFacts = BTreeMap<usize, usize>;
 
 /// A clause for a copy: the arguments of its head, and its body.
-// RENAME: CopyClause
-pub type Definition = (Vec<Term>, Vec<Literal>);
+pub type CopyClause = (Vec<SmtTerm>, Vec<ClauseLiteral>);
 
 /// A query under construction. In a model of it, `given` has a match and nothing `forbidden` does.
 #[derive(Clone)]
-// RENAME: StepEncoding
-pub struct Encoding {
+pub struct StepEncoding {
     /// The rules of the program.
-    pub program: Rc<Rules>,
+    pub program: Rc<ClausalProgram>,
     /// The dependencies among the predicates of `program`.
-    pub structure: Rc<Structure>,
+    pub structure: Rc<PredicateStructure>,
     /// The rules of the query: the static clauses of the program, and those of all copies. The
     /// predicates of the program keep their numbers.
-    pub rules: Rules,
+    pub rules: ClausalProgram,
     /// Bodies that have no match, each with the reason why this may be assumed.
-    pub forbidden: Vec<(Source, Vec<Literal>)>,
+    pub forbidden: Vec<(AxiomSource, Vec<ClauseLiteral>)>,
     /// A body that has a match.
-    pub given: Vec<Literal>,
+    pub given: Vec<ClauseLiteral>,
     /// Predicates that a counterexample should describe, even if the query does not read them.
     pub also_reported: Vec<usize>,
-    copies_by_definition: BTreeMap<(Role, Vec<Definition>), usize>,
+    copies_by_definition: BTreeMap<(PredicateKind, Vec<CopyClause>), usize>,
     constant_count: usize,
 }
 
 /// Gives a predicate a copy in a state, unless that copy is empty.
-pub fn insert_copy(state: &mut State, predicate: usize, copy: Option<usize>) {
+pub fn insert_copy(state: &mut EncodedFacts, predicate: usize, copy: Option<usize>) {
     if let Some(copy) = copy {
         state.insert(predicate, copy);
     }
 }
 
 /// Returns the variable for the location of a step that all nodes take.
-pub fn anywhere(rules: &Rules) -> Term {
-    Term::variable("Here_", rules.node_sort())
+pub fn anywhere(rules: &ClausalProgram) -> SmtTerm {
+    SmtTerm::variable("Here_", rules.node_sort())
 }
 
 /// Returns the variables for the parameters of a guard, which have these sorts.
-pub fn parameters(sorts: &[Sort]) -> Vec<Term> {
+pub fn parameters(sorts: &[Sort]) -> Vec<SmtTerm> {
     let sorts = sorts.iter().cloned().enumerate();
-    sorts.map(|(index, sort)| Term::variable(format!("P{index}_"), sort)).collect()
+    sorts.map(|(index, sort)| SmtTerm::variable(format!("P{index}_"), sort)).collect()
 }
 
 /// Adds a guard to the body of a clause, and puts its parameters in front of the head.
-pub fn guarded(guard: &Atom, (row, mut body): Definition) -> Definition {
-    body.insert(0, Literal::Positive(guard.clone()));
+pub fn guarded(guard: &ClauseAtom, (row, mut body): CopyClause) -> CopyClause {
+    body.insert(0, ClauseLiteral::Positive(guard.clone()));
     ([&guard.arguments[1..], &row].concat(), body)
 }
 
 /// Returns the literal `left == right`.
-pub fn equal(left: &Term, right: &Term) -> Literal {
-    Literal::Test(left.clone().equals(right.clone()))
+pub fn equal(left: &SmtTerm, right: &SmtTerm) -> ClauseLiteral {
+    ClauseLiteral::Test(left.clone().equals(right.clone()))
 }
 
 /// Returns the literal `true` or `false`.
-pub fn truth(value: bool) -> Literal {
-    Literal::Test(Term::truth(value))
+pub fn truth(value: bool) -> ClauseLiteral {
+    ClauseLiteral::Test(SmtTerm::truth(value))
 }
 
 /// Returns a body without the literal `true`, or `None` if it has the literal `false`.
-pub fn simplified(mut body: Vec<Literal>) -> Option<Vec<Literal>> {
+pub fn simplified(mut body: Vec<ClauseLiteral>) -> Option<Vec<ClauseLiteral>> {
     if body.contains(&truth(false)) {
         return None;
     }
@@ -102,29 +99,29 @@ pub fn simplified(mut body: Vec<Literal>) -> Option<Vec<Literal>> {
 }
 
 /// Simplifies the bodies of clauses, and drops those that are trivially false.
-fn simplified_clauses(clauses: impl IntoIterator<Item = Definition>) -> Vec<Definition> {
+fn simplified_clauses(clauses: impl IntoIterator<Item = CopyClause>) -> Vec<CopyClause> {
     clauses.into_iter().filter_map(|(row, body)| Some((row, simplified(body)?))).collect()
 }
 
-impl Encoding {
+impl StepEncoding {
     /// Starts with the static clauses of a program. Its other predicates become static inputs, so
     /// an event now means "at some time", which is how assumptions read it.
-    pub fn new(program: Rules) -> Encoding {
+    pub fn new(program: ClausalProgram) -> StepEncoding {
         let mut rules = program.clone();
-        let is_static = |predicate: usize| program.predicates[predicate].time == Time::Static;
+        let is_static = |predicate: usize| program.predicates[predicate].time == TimeDomain::Static;
         rules.clauses.retain(|clause| is_static(clause.head.predicate));
         for predicate in &mut rules.predicates {
-            if predicate.time != Time::Static {
-                predicate.time = Time::Static;
-                predicate.role = Role::Input;
+            if predicate.time != TimeDomain::Static {
+                predicate.time = TimeDomain::Static;
+                predicate.kind = PredicateKind::Input;
                 predicate.is_kept = false;
                 predicate.arrival = None;
                 predicate.cancellations.clear();
             }
         }
 
-        Encoding {
-            structure: Rc::new(Structure::of(&program)),
+        StepEncoding {
+            structure: Rc::new(PredicateStructure::new(&program)),
             program: Rc::new(program),
             rules,
             forbidden: Vec::new(),
@@ -137,50 +134,50 @@ impl Encoding {
 
     /// Whether a predicate of the program never changes, so that it needs no copies.
     pub fn is_static(&self, predicate: usize) -> bool {
-        self.program.predicates[predicate].time == Time::Static
+        self.program.predicates[predicate].time == TimeDomain::Static
     }
 
     /// Whether a predicate of the program records history.
     pub fn is_history(&self, predicate: usize) -> bool {
         let predicate = &self.program.predicates[predicate];
-        predicate.time == Time::Global && predicate.is_kept
+        predicate.time == TimeDomain::Global && predicate.is_kept
     }
 
     /// Returns the variables `X.0`, `X.1`, … for the columns of a predicate. They are the same in
     /// each call, so two literals with such rows are about the same values.
-    pub fn row(&self, predicate: usize) -> Vec<Term> {
-        self.rules.general(predicate, "X.").arguments
+    pub fn row(&self, predicate: usize) -> Vec<SmtTerm> {
+        self.rules.generic_atom(predicate, "X.").arguments
     }
 
     /// Like [`Self::row`], with a given location.
-    pub fn row_at(&self, predicate: usize, node: &Term) -> Vec<Term> {
+    pub fn row_at(&self, predicate: usize, node: &SmtTerm) -> Vec<SmtTerm> {
         let mut row = self.row(predicate);
         row[0] = node.clone();
         row
     }
 
     /// Returns a new constant, about which nothing is known.
-    pub fn fresh_constant(&mut self, sort: Sort) -> Term {
+    pub fn fresh_constant(&mut self, sort: Sort) -> SmtTerm {
         self.constant_count += 1;
-        Term::apply(format!("some!{}", self.constant_count), Vec::new(), sort)
+        SmtTerm::apply(format!("some!{}", self.constant_count), Vec::new(), sort)
     }
 
     /// Returns a new constant for each column of a row.
-    pub fn fresh_constants(&mut self, row: &[Term]) -> Vec<Term> {
+    pub fn fresh_constants(&mut self, row: &[SmtTerm]) -> Vec<SmtTerm> {
         row.iter().map(|column| self.fresh_constant(column.sort())).collect()
     }
 
     /// Returns the literal that a copy has a row, which is `false` for an empty copy. The
     /// parameters of the copy are filled in if the row lacks them.
-    pub fn has(&self, copy: Option<&usize>, row: &[Term]) -> Literal {
+    pub fn has(&self, copy: Option<&usize>, row: &[SmtTerm]) -> ClauseLiteral {
         let Some(&predicate) = copy else { return truth(false) };
         let arguments = [&self.parameters_of(predicate, row.len()), row].concat();
-        Literal::Positive(Atom { predicate, arguments })
+        ClauseLiteral::Positive(ClauseAtom { predicate, arguments })
     }
 
     /// Returns the literal that a predicate of the program, which may be static, has a row in a
     /// state.
-    pub fn holds_in(&self, state: &State, predicate: usize, row: &[Term]) -> Literal {
+    pub fn holds_in(&self, state: &EncodedFacts, predicate: usize, row: &[SmtTerm]) -> ClauseLiteral {
         match state.get(&predicate) {
             None if self.is_static(predicate) => self.has(Some(&predicate), row),
             copy => self.has(copy, row),
@@ -188,50 +185,48 @@ impl Encoding {
     }
 
     /// Returns the parameters of a copy whose original has `width` columns.
-    fn parameters_of(&self, copy: usize, width: usize) -> Vec<Term> {
+    fn parameters_of(&self, copy: usize, width: usize) -> Vec<SmtTerm> {
         let sorts = &self.rules.predicates[copy].sorts;
         parameters(&sorts[..sorts.len() - width])
     }
 
     /// Returns the guard for a step of a node, or with [`anywhere`] for a step of each node.
-    // RENAME: guard_at
-    pub fn at(&self, node: &Term) -> Atom {
-        Atom { predicate: self.rules.node, arguments: vec![node.clone()] }
+    pub fn guard_at(&self, node: &SmtTerm) -> ClauseAtom {
+        ClauseAtom { predicate: self.rules.node, arguments: vec![node.clone()] }
     }
 
     /// Returns the literal that a value is a node of the network.
-    pub fn is_node(&self, node: &Term) -> Literal {
-        Literal::Positive(self.at(node))
+    pub fn is_node(&self, node: &SmtTerm) -> ClauseLiteral {
+        ClauseLiteral::Positive(self.guard_at(node))
     }
 
     /// Assumes that a body has no match.
-    pub fn forbid(&mut self, source: Source, body: Vec<Literal>) {
+    pub fn forbid(&mut self, source: AxiomSource, body: Vec<ClauseLiteral>) {
         if let Some(body) = simplified(body) {
             self.forbidden.push((source, body));
         }
     }
 
     /// Adds a predicate without clauses. It has the sorts of `row`, and is named after `original`.
-    pub fn declare(&mut self, original: usize, role: Role, row: &[Term]) -> usize {
+    pub fn declare(&mut self, original: usize, role: PredicateKind, row: &[SmtTerm]) -> usize {
         let program = self.program.clone();
         self.declare_named(&program.predicates[original].name, role, row)
     }
 
-    fn declare_named(&mut self, name: &str, role: Role, row: &[Term]) -> usize {
+    fn declare_named(&mut self, name: &str, role: PredicateKind, row: &[SmtTerm]) -> usize {
         let is_located = false;
         let classes = Vec::new();
-        let sorts = row.iter().map(Term::sort).collect();
-        self.rules.add(name, Time::Static, is_located, role, (classes, sorts))
+        let sorts = row.iter().map(SmtTerm::sort).collect();
+        self.rules.add_predicate(name, TimeDomain::Static, is_located, role, (classes, sorts))
     }
 
     /// Adds a clause for a declared predicate.
-    // RENAME: add_clause
-    pub fn derive(&mut self, predicate: usize, (arguments, body): Definition) {
+    pub fn add_clause(&mut self, predicate: usize, (arguments, body): CopyClause) {
         let Some(body) = simplified(body) else { return };
-        self.rules.clauses.push(Clause {
-            head: Atom { predicate, arguments },
+        self.rules.clauses.push(NormalClause {
+            head: ClauseAtom { predicate, arguments },
             kind: RuleKind::Deductive,
-            place: None,
+            location: None,
             step: None,
             body,
             span: None,
@@ -243,12 +238,12 @@ impl Encoding {
     pub fn define(
         &mut self,
         original: usize,
-        role: Role,
-        clauses: impl IntoIterator<Item = Definition>,
+        role: PredicateKind,
+        clauses: impl IntoIterator<Item = CopyClause>,
     ) -> Option<usize> {
         let definition = (role, simplified_clauses(clauses));
         // Two subsets of the same rows may differ, so they are never shared.
-        if role != Role::Subset
+        if role != PredicateKind::Subset
             && let Some(&copy) = self.copies_by_definition.get(&definition)
         {
             return Some(copy);
@@ -257,9 +252,9 @@ impl Encoding {
         let (_, clauses) = &definition;
         let (first_row, _) = clauses.first()?;
         let copy = self.declare(original, role, first_row);
-        if !matches!(role, Role::Aggregate(..)) {
+        if !matches!(role, PredicateKind::Aggregate(..)) {
             for clause in clauses {
-                self.derive(copy, clause.clone());
+                self.add_clause(copy, clause.clone());
             }
         }
         self.copies_by_definition.insert(definition, copy);
@@ -270,27 +265,27 @@ impl Encoding {
     pub fn union<const N: usize>(
         &mut self,
         original: usize,
-        row: &[Term],
-        bodies: [Vec<Literal>; N],
+        row: &[SmtTerm],
+        bodies: [Vec<ClauseLiteral>; N],
     ) -> Option<usize> {
-        self.define(original, Role::Derived, bodies.map(|body| (row.to_vec(), body)))
+        self.define(original, PredicateKind::Derived, bodies.map(|body| (row.to_vec(), body)))
     }
 
     /// Returns a copy with the rows that match a body.
-    pub fn select(&mut self, original: usize, row: &[Term], body: Vec<Literal>) -> Option<usize> {
+    pub fn select(&mut self, original: usize, row: &[SmtTerm], body: Vec<ClauseLiteral>) -> Option<usize> {
         self.union(original, row, [body])
     }
 
     /// Returns a copy with any subset of the rows that match a body. The solver chooses which.
-    pub fn subset(&mut self, original: usize, row: &[Term], body: Vec<Literal>) -> Option<usize> {
-        self.define(original, Role::Subset, [(row.to_vec(), body)])
+    pub fn subset(&mut self, original: usize, row: &[SmtTerm], body: Vec<ClauseLiteral>) -> Option<usize> {
+        self.define(original, PredicateKind::Subset, [(row.to_vec(), body)])
     }
 
     /// Defines the predicate `name` as the projection of an atom to some columns, and returns the
     /// literal that it has these columns.
-    pub fn project(&mut self, name: &str, atom: Literal, columns: &[Term]) -> Literal {
-        let projection = self.declare_named(name, Role::Derived, columns);
-        self.derive(projection, (columns.to_vec(), vec![atom]));
+    pub fn project(&mut self, name: &str, atom: ClauseLiteral, columns: &[SmtTerm]) -> ClauseLiteral {
+        let projection = self.declare_named(name, PredicateKind::Derived, columns);
+        self.add_clause(projection, (columns.to_vec(), vec![atom]));
         self.has(Some(&projection), columns)
     }
 
@@ -298,19 +293,19 @@ impl Encoding {
     /// lacks.
     pub fn difference(
         &mut self,
-        guard: &Atom,
-        left: &State,
-        right: &State,
+        guard: &ClauseAtom,
+        left: &EncodedFacts,
+        right: &EncodedFacts,
         predicates: &BTreeSet<usize>,
-    ) -> State {
-        let mut difference = State::new();
+    ) -> EncodedFacts {
+        let mut difference = EncodedFacts::new();
         for &predicate in predicates {
             if left.get(&predicate) == right.get(&predicate) {
                 continue;
             }
             let row = self.row_at(predicate, &guard.arguments[0]);
             let body = vec![
-                Literal::Positive(guard.clone()),
+                ClauseLiteral::Positive(guard.clone()),
                 self.holds_in(left, predicate, &row),
                 !self.holds_in(right, predicate, &row),
             ];
@@ -322,12 +317,12 @@ impl Encoding {
     /// Returns the facts of some predicates that a state has at `from`, as facts of the node `to`.
     pub fn relocate(
         &mut self,
-        state: &State,
-        from: &Term,
-        to: &Term,
+        state: &EncodedFacts,
+        from: &SmtTerm,
+        to: &SmtTerm,
         predicates: &BTreeSet<usize>,
-    ) -> State {
-        let mut relocated = State::new();
+    ) -> EncodedFacts {
+        let mut relocated = EncodedFacts::new();
         for &predicate in predicates {
             let body = vec![self.holds_in(state, predicate, &self.row_at(predicate, from))];
             let copy = self.select(predicate, &self.row_at(predicate, to), body);
@@ -337,12 +332,12 @@ impl Encoding {
     }
 
     /// Returns the literal that one of the states has a fact.
-    pub fn has_any_fact(&mut self, states: &[&State]) -> Literal {
+    pub fn has_any_fact(&mut self, states: &[&EncodedFacts]) -> ClauseLiteral {
         let copies = states.iter().flat_map(|state| state.values());
-        let clauses: Vec<Definition> =
+        let clauses: Vec<CopyClause> =
             copies.map(|copy| (Vec::new(), vec![self.has(Some(copy), &self.row(*copy))])).collect();
         // The flag is no copy of anything, so it borrows the name of a built-in predicate.
-        let flag = self.define(self.rules.step, Role::Derived, clauses);
+        let flag = self.define(self.rules.step, PredicateKind::Derived, clauses);
         self.has(flag.as_ref(), &[])
     }
 
@@ -351,7 +346,7 @@ impl Encoding {
     pub fn negatively_read(&self) -> BTreeSet<usize> {
         let mut stack = Vec::from_iter(occurrences(&self.given, Polarity::Positive));
         for (source, body) in &self.forbidden {
-            if *source == Source::Goal {
+            if *source == AxiomSource::Goal {
                 stack.extend(occurrences(body, Polarity::Negative));
             }
         }
@@ -361,12 +356,12 @@ impl Encoding {
             if !visited.insert((predicate, polarity)) {
                 continue;
             }
-            match self.rules.predicates[predicate].role {
-                Role::Aggregate(_, members) => {
+            match self.rules.predicates[predicate].kind {
+                PredicateKind::Aggregate(_, members) => {
                     stack.extend([(members, Polarity::Positive), (members, Polarity::Negative)]);
                 }
                 // A subset can lack a fact no matter what its clauses derive.
-                Role::Subset if polarity == Polarity::Negative => {}
+                PredicateKind::Subset if polarity == Polarity::Negative => {}
                 _ => {
                     for clause in self.rules.clauses_of(predicate) {
                         stack.extend(occurrences(&clause.body, polarity));
@@ -388,14 +383,14 @@ enum Polarity {
 }
 
 /// Iterates over the predicates of a body with their polarities, given that of the body itself.
-fn occurrences(body: &[Literal], polarity: Polarity) -> impl Iterator<Item = (usize, Polarity)> {
+fn occurrences(body: &[ClauseLiteral], polarity: Polarity) -> impl Iterator<Item = (usize, Polarity)> {
     let opposite = match polarity {
         Polarity::Positive => Polarity::Negative,
         Polarity::Negative => Polarity::Positive,
     };
     body.iter().filter_map(move |literal| match literal {
-        Literal::Positive(atom) => Some((atom.predicate, polarity)),
-        Literal::Negative(atom) => Some((atom.predicate, opposite)),
-        Literal::Test(_) | Literal::Match(..) => None,
+        ClauseLiteral::Positive(atom) => Some((atom.predicate, polarity)),
+        ClauseLiteral::Negative(atom) => Some((atom.predicate, opposite)),
+        ClauseLiteral::Test(_) | ClauseLiteral::Match(..) => None,
     })
 }

@@ -1,13 +1,13 @@
 //! Explains why no inductive invariant was found. The search meets many counterexamples, of which
 //! the user sees one, if possible with a suggested lemma that would exclude it.
 
-use super::cubes::{self, Matcher};
+use super::cubes::{self, CubeMatcher};
 use super::search::{MAX_WORK, SmallNumbers};
 use super::system::BEFORE;
 use super::{Induction, Obligation, ProofPart};
 use crate::counterexample;
-use crate::instances::samples::Batch;
-use crate::smt::instantiation::Picture;
+use crate::instances::samples::SampleSet;
+use crate::smt::instantiation::PartialModel;
 use dedalus::program::cube::{Aspect, Cube};
 use std::collections::BTreeSet;
 
@@ -15,7 +15,7 @@ use std::collections::BTreeSet;
 pub(super) struct Failure {
     pub obligation: Obligation,
     /// The model of the solver, which is empty if the work ran out.
-    pub picture: Picture,
+    pub picture: PartialModel,
     /// The invariant at that time, which the counterexample satisfies.
     pub assumed: BTreeSet<ProofPart>,
     /// The number of a cube that would exclude it.
@@ -93,14 +93,14 @@ impl Induction<'_, '_> {
         if resembles_hint || !cubes::is_writable(cube, &self.system.encoding.program) {
             return false;
         }
-        !Matcher::new(cube).matches_any(&self.prover.sampled_states(Batch::HeldOut), 8 * MAX_WORK)
+        !CubeMatcher::new(cube).matches_any(&self.prover.sampled_states(SampleSet::HeldOut), 8 * MAX_WORK)
     }
 
     fn report(&mut self, failure: Failure) {
         let smaller = if self.allowance > 0 { self.shrink(&failure) } else { None };
         let candidate = failure.guess.map(|number| self.outline.cubes[&number].clone());
         let stories = smaller.iter().chain([&failure.picture]).map(|picture| {
-            counterexample::of_step(self, &failure.obligation, picture, candidate.as_ref())
+            counterexample::from_obligation(self, &failure.obligation, picture, candidate.as_ref())
         });
 
         // Prefer a state that a simulation reaches, then one that has something to show, and then
@@ -110,7 +110,7 @@ impl Induction<'_, '_> {
     }
 
     /// Looks for a small counterexample to the same obligation that the same guess excludes.
-    fn shrink(&mut self, failure: &Failure) -> Option<Picture> {
+    fn shrink(&mut self, failure: &Failure) -> Option<PartialModel> {
         let mut query = failure.obligation.clone();
         if let Some(number) = failure.guess {
             let reordered = self.reordered_state_for(number, &failure.obligation);

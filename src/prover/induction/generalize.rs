@@ -15,12 +15,12 @@
 
 mod conditions;
 
-use super::cubes::{self, Facts, Matcher};
-use super::encoding::State;
+use super::cubes::{self, NumericFacts, CubeMatcher};
+use super::encoding::EncodedFacts;
 use crate::commutativity::is_role;
-use crate::translate::rules::{Rules, Time};
+use crate::translate::rules::{ClausalProgram, TimeDomain};
 use conditions::Condition;
-use dedalus::program::cube::{Aspect, Cube, Operand, Table};
+use dedalus::program::cube::{Aspect, Cube, Operand, RelationAspect};
 use itertools::Itertools as _;
 use semantics::budget::Budget;
 use std::collections::BTreeSet;
@@ -57,17 +57,17 @@ pub fn max_cost_to_support(supported: &Cube) -> usize {
 
 /// A state of a counterexample, which a cube should exclude.
 pub struct BadState<'o> {
-    pub facts: Facts,
+    pub facts: NumericFacts,
     /// The tables whose missing facts may be what makes it a counterexample.
-    pub absence_matters: BTreeSet<Table>,
+    pub absence_matters: BTreeSet<RelationAspect>,
     /// Its copies, if it is the reordered state of the obligation instead of the reachable one.
-    pub reordered: Option<&'o State>,
+    pub reordered: Option<&'o EncodedFacts>,
 }
 
 /// A fact of a [`BadState`].
 #[derive(Clone, Copy)]
 struct BadFact<'b> {
-    table: Table,
+    table: RelationAspect,
     values: &'b [i64],
 }
 
@@ -89,7 +89,7 @@ struct Skeleton<'b> {
 }
 
 impl<'b> Skeleton<'b> {
-    fn new(rules: &Rules, state: &'b BadState<'b>, facts: &[BadFact<'_>]) -> Self {
+    fn new(rules: &ClausalProgram, state: &'b BadState<'b>, facts: &[BadFact<'_>]) -> Self {
         let mut atoms = Cube::default();
         let mut binding = Vec::new();
         for fact in facts {
@@ -120,7 +120,7 @@ impl<'b> Skeleton<'b> {
     }
 }
 
-fn cost_of_atoms(rules: &Rules, atoms: &Cube) -> usize {
+fn cost_of_atoms(rules: &ClausalProgram, atoms: &Cube) -> usize {
     let mut cost = 0;
     let mut has_role = false;
     for (aspect, predicate) in cubes::tables(atoms) {
@@ -137,7 +137,7 @@ fn cost_of_atoms(rules: &Rules, atoms: &Cube) -> usize {
     cost
 }
 
-fn skeletons<'b>(rules: &Rules, state: &'b BadState<'b>) -> Vec<Skeleton<'b>> {
+fn skeletons<'b>(rules: &ClausalProgram, state: &'b BadState<'b>) -> Vec<Skeleton<'b>> {
     let facts = state.facts.rows.iter().rev().flat_map(|(&table, rows)| {
         rows.iter().map(move |row| BadFact { table, values: &row.values })
     });
@@ -158,7 +158,7 @@ fn skeletons<'b>(rules: &Rules, state: &'b BadState<'b>) -> Vec<Skeleton<'b>> {
 }
 
 /// Whether each of three facts shares a value with another one, in columns of the same class.
-fn are_connected(rules: &Rules, facts: [BadFact<'_>; 3]) -> bool {
+fn are_connected(rules: &ClausalProgram, facts: [BadFact<'_>; 3]) -> bool {
     let [a, b, c] = &facts.map(|fact| {
         let classes = rules.columns(fact.table).into_iter().map(|(class, _)| class);
         BTreeSet::from_iter(classes.zip(fact.values))
@@ -177,10 +177,10 @@ struct Selection {
 
 /// The search for one cube.
 pub struct Generalizer<'g> {
-    rules: &'g Rules,
+    rules: &'g ClausalProgram,
     /// The simulated states. One that has refuted a cube moves to the front, since it will probably
     /// refute more.
-    samples: Vec<&'g Facts>,
+    samples: Vec<&'g NumericFacts>,
     is_wanted: &'g dyn Fn(&Cube, &BadState<'_>) -> bool,
     visits: u64,
 }
@@ -189,8 +189,8 @@ impl<'g> Generalizer<'g> {
     /// Prepares a search for a cube that none of the `samples` matches, and that `is_wanted`
     /// accepts for the bad state that it comes from.
     pub fn new(
-        rules: &'g Rules,
-        samples: Vec<&'g Facts>,
+        rules: &'g ClausalProgram,
+        samples: Vec<&'g NumericFacts>,
         is_wanted: &'g dyn Fn(&Cube, &BadState<'_>) -> bool,
     ) -> Self {
         Generalizer { rules, samples, is_wanted, visits: 0 }
@@ -280,7 +280,7 @@ impl<'g> Generalizer<'g> {
     /// Returns the cube with the chosen conditions, if it is wanted and no sample matches it.
     fn try_cube(&mut self, skeleton: &mut Skeleton<'_>, chosen: &[usize]) -> Option<Cube> {
         let cube = skeleton.cube_with(chosen);
-        let mut matcher = Matcher::new(&cube);
+        let mut matcher = CubeMatcher::new(&cube);
         let matching = self.samples.iter().position(|sample| matcher.matches(sample));
         self.visits += 64 + matcher.visits;
         if let Some(index) = matching {
@@ -291,7 +291,7 @@ impl<'g> Generalizer<'g> {
 
         // An instance may combine static facts in ways that no sample does.
         let is_static =
-            |(_, predicate): Table| self.rules.predicates[predicate].time == Time::Static;
+            |(_, predicate): RelationAspect| self.rules.predicates[predicate].time == TimeDomain::Static;
         if cubes::tables(&cube).all(is_static) {
             return None;
         }
@@ -300,7 +300,7 @@ impl<'g> Generalizer<'g> {
     }
 
     /// Notes that each cube with this skeleton needs a condition that a simulated match violates.
-    fn learn_from_match(&mut self, skeleton: &mut Skeleton<'_>, sample: &Facts, binding: &[i64]) {
+    fn learn_from_match(&mut self, skeleton: &mut Skeleton<'_>, sample: &NumericFacts, binding: &[i64]) {
         self.visits += 4 * skeleton.conditions.len() as u64;
         let is_violated = |condition: &Condition| !sample.satisfies(&condition.literal, binding);
         let violated: Vec<usize> = skeleton.conditions.iter().positions(is_violated).collect();

@@ -1,22 +1,22 @@
 //! Derives the obligations of each cube of an invariant, and turns an obligation into axioms for
 //! the solver. The check of a certificate derives its queries with the same code.
 
-use super::encoding::{Encoding, State, equal, insert_copy, simplified};
-use super::system::{AFTER, BEFORE, START, System, Version};
+use super::encoding::{StepEncoding, EncodedFacts, equal, insert_copy, simplified};
+use super::system::{AFTER, BEFORE, START, SymbolicSystem, Version};
 use super::{AfterUpdate, Induction, Obligation, ProofPart, cubes};
-use crate::axioms::Run;
-use crate::claims::{assumed, complete};
+use crate::axioms::SymbolicRun;
+use crate::claims::{predicates_in_assumptions, with_background_axioms};
 use crate::counterexample::STORES;
-use crate::smt::terms::{Axiom, Head, Source, Term};
-use crate::translate::rules::{Literal, Role, Structure, Summary};
-use dedalus::program::cube::{Aspect, Cube, Table};
+use crate::smt::terms::{Axiom, TermHead, AxiomSource, SmtTerm};
+use crate::translate::rules::{ClauseLiteral, PredicateKind, PredicateStructure, AggregateKind};
+use dedalus::program::cube::{Aspect, Cube, RelationAspect};
 use std::collections::BTreeMap;
 
 /// A body that has no match, with the name and the source of the axiom that says so.
 struct Constraint {
     name: String,
-    source: Source,
-    body: Vec<Literal>,
+    source: AxiomSource,
+    body: Vec<ClauseLiteral>,
 }
 
 impl Induction<'_, '_> {
@@ -50,13 +50,13 @@ impl Induction<'_, '_> {
 
     /// Returns the obligation that no step leads to a match of the cube with this number.
     fn consecution(&self, number: usize) -> Option<Obligation> {
-        let System { batch, step, .. } = &*self.system;
+        let SymbolicSystem { batch, step, .. } = &*self.system;
         let mut derived = step.facts.clone();
         derived.retain(|&predicate, &mut copy| {
             let has_arrived = batch.get(&predicate) == Some(&copy);
             !has_arrived && self.system.copy_of((Aspect::Kept, predicate), BEFORE) != Some(copy)
         });
-        let mut violation = State::new();
+        let mut violation = EncodedFacts::new();
         for &((aspect, predicate), _) in &self.outline.cubes[&number].present {
             insert_copy(&mut violation, predicate, self.system.copy_of((aspect, predicate), AFTER));
         }
@@ -72,7 +72,7 @@ impl Induction<'_, '_> {
     }
 
     /// Returns a query that so far has only the transition system.
-    pub fn new_query(&self, title: &str, labels: Vec<(&'static str, State)>) -> Obligation {
+    pub fn new_query(&self, title: &str, labels: Vec<(&'static str, EncodedFacts)>) -> Obligation {
         Obligation {
             title: title.to_string(),
             encoding: self.system.encoding.clone(),
@@ -89,7 +89,7 @@ impl Induction<'_, '_> {
         mut query: Obligation,
         number: usize,
         version: Version,
-        reordered: Option<&State>,
+        reordered: Option<&EncodedFacts>,
     ) -> Option<Obligation> {
         let body = self.encode_cube(&mut query.encoding, number, version, reordered);
         query.encoding.given.extend(simplified(body)?);
@@ -104,11 +104,11 @@ impl Induction<'_, '_> {
     /// `reordered`, its `kept` atoms read that state of the actor instead.
     pub(super) fn encode_cube(
         &self,
-        encoding: &mut Encoding,
+        encoding: &mut StepEncoding,
         number: usize,
         version: Version,
-        reordered: Option<&State>,
-    ) -> Vec<Literal> {
+        reordered: Option<&EncodedFacts>,
+    ) -> Vec<ClauseLiteral> {
         let cube = &self.outline.cubes[&number];
         let terms = cubes::terms(cube, &encoding.program, &format!("G{number}"))
             .expect("internal error: a cube that does not fit");
@@ -125,7 +125,7 @@ impl Induction<'_, '_> {
             let mut atom = encoding.has(copy.as_ref(), &row);
 
             // A literal cannot have wildcards, so `notin r(X, _)` negates a projection of `r`.
-            let bound_columns: Vec<Term> = std::iter::zip(operands, row)
+            let bound_columns: Vec<SmtTerm> = std::iter::zip(operands, row)
                 .filter(|(operand, _)| cubes::is_bound(cube, **operand))
                 .map(|(_, term)| term)
                 .collect();
@@ -147,13 +147,13 @@ impl Induction<'_, '_> {
         &self,
         number: usize,
         query: &'q Obligation,
-    ) -> Option<&'q State> {
+    ) -> Option<&'q EncodedFacts> {
         query.reordered.as_ref().filter(|state| self.is_local(&self.outline.cubes[&number], state))
     }
 
     /// Whether a cube reads nothing but static facts and what a single node keeps in `state`. Only
     /// such a cube applies to a reordered state, which has no network and no other nodes.
-    pub(super) fn is_local(&self, cube: &Cube, state: &State) -> bool {
+    pub(super) fn is_local(&self, cube: &Cube, state: &EncodedFacts) -> bool {
         let encoding = &self.system.encoding;
         let mut changing =
             cube.atoms().filter(|((_, predicate), _)| !encoding.is_static(*predicate)).peekable();
@@ -168,12 +168,11 @@ impl Induction<'_, '_> {
 
     /// Returns the tables of a counterexample that guesses may read and users get to see. Each
     /// comes with its copy in `reordered`, or without that in the reachable state before the step.
-    // RENAME: visible_tables
-    pub fn readable(
+    pub fn visible_tables(
         &self,
         aspects: &[Aspect],
-        reordered: Option<&State>,
-    ) -> BTreeMap<Table, usize> {
+        reordered: Option<&EncodedFacts>,
+    ) -> BTreeMap<RelationAspect, usize> {
         let tables = self.system.tables.keys().filter(|&&table| self.is_simulated(table));
         tables
             .filter_map(|&table| Some((table, self.visible_copy(table, aspects, reordered)?)))
@@ -182,9 +181,9 @@ impl Induction<'_, '_> {
 
     fn visible_copy(
         &self,
-        table: Table,
+        table: RelationAspect,
         aspects: &[Aspect],
-        reordered: Option<&State>,
+        reordered: Option<&EncodedFacts>,
     ) -> Option<usize> {
         let system = &self.system;
         let (aspect, predicate) = table;
@@ -207,9 +206,9 @@ impl Induction<'_, '_> {
 
     /// Whether simulated states list the facts of a table. They lack most of the helpers that the
     /// translation adds, so no guess about those could be tested.
-    fn is_simulated(&self, (aspect, predicate): Table) -> bool {
+    fn is_simulated(&self, (aspect, predicate): RelationAspect) -> bool {
         let rules = &self.system.encoding.program;
-        if rules.predicates[predicate].role == Role::Arbitrary {
+        if rules.predicates[predicate].kind == PredicateKind::Arbitrary {
             return false;
         }
         if rules.predicates[predicate].relation.is_some() {
@@ -218,8 +217,8 @@ impl Induction<'_, '_> {
 
         let is_stored = aspect == Aspect::Kept && rules.has_state(predicate);
         let is_generated_relation = predicate < self.prover.task.program.relations.len();
-        let collects_it = Role::Aggregate(Summary::Collection, predicate);
-        let has_set_elements = rules.predicates.iter().any(|set| set.role == collects_it);
+        let collects_it = PredicateKind::Aggregate(AggregateKind::Collection, predicate);
+        let has_set_elements = rules.predicates.iter().any(|set| set.kind == collects_it);
         is_stored && (is_generated_relation || has_set_elements)
     }
 
@@ -237,25 +236,25 @@ impl Induction<'_, '_> {
         }
 
         // All predicates of an encoding are static, so "at some time" just reads their facts.
-        let structure = Structure::of(&encoding.rules);
+        let structure = PredicateStructure::new(&encoding.rules);
         let is_fair = false;
-        let run = Run::new(self.prover.setting((&encoding.rules, &structure), is_fair), "");
-        let has_match = run.read_ever(&encoding.given).matched();
-        let mut axioms = vec![Axiom::fact("counterexample", has_match).because(Source::Goal, "")];
+        let run = SymbolicRun::new(self.prover.setting((&encoding.rules, &structure), is_fair), "");
+        let has_match = run.untimed_body(&encoding.given).into_existential();
+        let mut axioms = vec![Axiom::fact("counterexample", has_match).because(AxiomSource::Goal, "")];
         for Constraint { name, source, body } in &constraints {
-            if let Some(axiom) = run.read_ever(body).implying(name.clone(), Term::truth(false)) {
+            if let Some(axiom) = run.untimed_body(body).implying(name.clone(), SmtTerm::truth(false)) {
                 axioms.push(axiom.because(*source, ""));
             }
         }
 
         let relevant = self.relevant_predicates(&encoding, &constraints, obligation.aspects);
-        let mut axioms = complete(axioms, &[run], &structure.cone(relevant));
+        let mut axioms = with_background_axioms(axioms, &[run], &structure.cone(relevant));
         tune_instantiation(&mut axioms);
         axioms
     }
 
     /// Returns the induction hypothesis: no cube of the invariant has a match before the step.
-    fn encode_invariant(&self, encoding: &mut Encoding, query: &Obligation) -> Vec<Constraint> {
+    fn encode_invariant(&self, encoding: &mut StepEncoding, query: &Obligation) -> Vec<Constraint> {
         let mut constraints = Vec::new();
         for (index, &part) in self.outline.parts.iter().enumerate() {
             let (prefix, number, reordered) = match part {
@@ -268,7 +267,7 @@ impl Induction<'_, '_> {
             };
             if let Some(body) = simplified(self.encode_cube(encoding, number, BEFORE, reordered)) {
                 let name = format!("{prefix}.{number}");
-                constraints.push(Constraint { name, source: Source::Invariant(index), body });
+                constraints.push(Constraint { name, source: AxiomSource::Invariant(index), body });
             }
         }
         constraints
@@ -277,7 +276,7 @@ impl Induction<'_, '_> {
     /// Returns the predicates that a query reads, or that its counterexample should show.
     fn relevant_predicates(
         &self,
-        encoding: &Encoding,
+        encoding: &StepEncoding,
         constraints: &[Constraint],
         aspects: &[Aspect],
     ) -> Vec<usize> {
@@ -288,11 +287,11 @@ impl Induction<'_, '_> {
         }
 
         let forbidden = constraints.iter().flat_map(|constraint| &constraint.body);
-        let atoms = forbidden.chain(&encoding.given).filter_map(Literal::atom);
+        let atoms = forbidden.chain(&encoding.given).filter_map(ClauseLiteral::atom);
         let mut predicates: Vec<usize> = atoms.map(|atom| atom.predicate).collect();
-        predicates.extend(self.readable(aspects, None).into_values());
+        predicates.extend(self.visible_tables(aspects, None).into_values());
         predicates.extend(&encoding.also_reported);
-        predicates.extend(assumed(&encoding.rules));
+        predicates.extend(predicates_in_assumptions(&encoding.rules));
         predicates
     }
 }
@@ -315,10 +314,10 @@ fn tune_instantiation(axioms: &mut Vec<Axiom>) {
     axioms.retain(|axiom| !axiom.name.starts_with("all-sets-matter"));
 }
 
-fn has_count_or_sum(formula: &Term) -> bool {
+fn has_count_or_sum(formula: &SmtTerm) -> bool {
     let mut has_any = false;
     formula.visit(&mut |term| {
-        if let Head::Function(function) = term.head()
+        if let TermHead::Function(function) = term.head()
             && (function.name.starts_with("size/") || function.name.starts_with("sum/"))
         {
             has_any = true;

@@ -1,17 +1,17 @@
 //! The search for an inductive invariant, which alternates between asking the solver and guessing
 //! cubes. The check of a certificate needs none of it.
 
-use super::cubes::{Column, Facts, Matcher};
-use super::encoding::State;
+use super::cubes::{Column, NumericFacts, CubeMatcher};
+use super::encoding::EncodedFacts;
 use super::failure::Failure;
 use super::generalize::{self, BadState, Generalizer};
 use super::system::{AFTER, START};
 use super::{Induction, Obligation, PartProof, ProofPart};
-use crate::instances::samples::Batch;
-use crate::smt::instantiation::{Effort, Picture, Refuted};
-use crate::smt::terms::{Source, Term};
-use crate::translate::rules::{Literal, Rules, STAMP};
-use dedalus::program::cube::{Aspect, Cube, Table};
+use crate::instances::samples::SampleSet;
+use crate::smt::instantiation::{QueryLimits, PartialModel, QueryResult};
+use crate::smt::terms::{AxiomSource, SmtTerm};
+use crate::translate::rules::{ClauseLiteral, ClausalProgram, STAMP};
+use dedalus::program::cube::{Aspect, Cube, RelationAspect};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A part is given up after this many counterexamples.
@@ -30,7 +30,7 @@ const FEW_VALUES: usize = 3;
 struct OpenObligation {
     obligation: Obligation,
     /// The counterexample, unless the solver ran out of work.
-    picture: Option<Picture>,
+    picture: Option<PartialModel>,
 }
 
 /// Which numbers a small counterexample may have.
@@ -51,7 +51,7 @@ impl Induction<'_, '_> {
         let mut failure_counts = BTreeMap::<ProofPart, usize>::new();
         let mut failures = Vec::new();
 
-        while !self.dropped.contains(&root) && !self.prover.is_spent() {
+        while !self.dropped.contains(&root) && !self.prover.is_out_of_budget() {
             let Some(part) = self.first_unproved(root) else { return true };
             attempted.insert(part);
             let Some(open) = self.prove_part(part) else { continue };
@@ -98,17 +98,17 @@ impl Induction<'_, '_> {
 
         for obligation in self.obligations(part) {
             let mut refutation = match self.decide(&obligation) {
-                Refuted::Unsatisfiable(refutation) => refutation,
-                Refuted::Saturated(picture) => {
+                QueryResult::Unsatisfiable(refutation) => refutation,
+                QueryResult::Saturated(picture) => {
                     return Some(OpenObligation { obligation, picture: Some(picture) });
                 }
-                Refuted::Exhausted(_) => return Some(OpenObligation { obligation, picture: None }),
+                QueryResult::Exhausted(_) => return Some(OpenObligation { obligation, picture: None }),
             };
 
             // Only the cubes in the unsatisfiable core need proofs of their own.
             self.prover.work += refutation.trim(MAX_WORK, self.prover.budget);
             for source in refutation.sources() {
-                if let Source::Invariant(index) = source {
+                if let AxiomSource::Invariant(index) = source {
                     proof.needs.insert(assumed[index]);
                 }
             }
@@ -144,7 +144,7 @@ impl Induction<'_, '_> {
 
     /// Whether a bounded search finds a simulated state that matches a cube.
     pub fn is_sampled(&mut self, cube: &Cube) -> bool {
-        Matcher::new(cube).matches_any(&self.prover.sampled_states(Batch::Training), MAX_WORK)
+        CubeMatcher::new(cube).matches_any(&self.prover.sampled_states(SampleSet::Training), MAX_WORK)
     }
 
     /// Tries to add a cube that excludes the counterexample to `part`, which `root` rests on.
@@ -176,14 +176,14 @@ impl Induction<'_, '_> {
     fn guess_cube(
         &mut self,
         obligation: &Obligation,
-        picture: &Picture,
+        picture: &PartialModel,
         max_cost: usize,
     ) -> Option<usize> {
         // The first state is reachable, so no invariant excludes it.
         if obligation.is_about_first_state() {
             return None;
         }
-        let simulated = self.prover.sampled_states(Batch::Training);
+        let simulated = self.prover.sampled_states(SampleSet::Training);
         let samples = self.presumed_reachable.iter().chain(&*simulated).collect();
         let bad_states = self.bad_states(obligation, picture);
 
@@ -215,16 +215,16 @@ impl Induction<'_, '_> {
 
     /// Returns the reachable state of a counterexample, and its reordered state if it has one.
     /// Excluding either of them excludes the counterexample.
-    fn bad_states<'o>(&self, obligation: &'o Obligation, picture: &Picture) -> Vec<BadState<'o>> {
+    fn bad_states<'o>(&self, obligation: &'o Obligation, picture: &PartialModel) -> Vec<BadState<'o>> {
         let negated = obligation.encoding.negatively_read();
-        let read_state = |reordered: Option<&'o State>| {
-            let copies = self.readable(obligation.aspects, reordered);
+        let read_state = |reordered: Option<&'o EncodedFacts>| {
+            let copies = self.visible_tables(obligation.aspects, reordered);
             let absence_matters = copies
                 .iter()
                 .filter(|((aspect, _), copy)| negated.contains(copy) || *aspect == Aspect::Happened)
                 .map(|(table, _)| *table)
                 .collect();
-            let facts = Facts::in_model(&obligation.encoding.rules, &copies, picture);
+            let facts = NumericFacts::in_model(&obligation.encoding.rules, &copies, picture);
             BadState { facts, absence_matters, reordered }
         };
 
@@ -239,30 +239,30 @@ impl Induction<'_, '_> {
     /// cube excludes the way to it, so it is probably reachable.
     fn presume_reachable(&mut self, mut obligation: Obligation) {
         let version = if obligation.is_about_first_state() { START } else { AFTER };
-        let copies: BTreeMap<Table, usize> = self
-            .readable(self.aspects, None)
+        let copies: BTreeMap<RelationAspect, usize> = self
+            .visible_tables(self.aspects, None)
             .into_keys()
             .filter_map(|table| Some((table, self.system.copy_of(table, version)?)))
             .collect();
 
         obligation.encoding.also_reported.extend(copies.values());
-        if let Refuted::Saturated(picture) = self.decide(&obligation) {
-            let state = Facts::in_model(&obligation.encoding.rules, &copies, &picture);
+        if let QueryResult::Saturated(picture) = self.decide(&obligation) {
+            let state = NumericFacts::in_model(&obligation.encoding.rules, &copies, &picture);
             self.presumed_reachable.push(state);
         }
     }
 
     /// Refutes an obligation or finds a counterexample, unless the work runs out.
-    fn decide(&mut self, obligation: &Obligation) -> Refuted {
+    fn decide(&mut self, obligation: &Obligation) -> QueryResult {
         let quick_answer = self.solve(obligation, QUICK_WORK);
-        if !matches!(quick_answer, Refuted::Exhausted(_)) {
+        if !matches!(quick_answer, QueryResult::Exhausted(_)) {
             return quick_answer;
         }
 
         // The solver may be unfolding causes forever, so try a small model before it gets more
         // work.
         if let Some(picture) = self.small_counterexample(obligation.clone(), SmallNumbers::Few) {
-            return Refuted::Saturated(picture);
+            return QueryResult::Saturated(picture);
         }
 
         // A query that reorders updates encodes several steps instead of one.
@@ -276,9 +276,9 @@ impl Induction<'_, '_> {
         &mut self,
         mut obligation: Obligation,
         numbers: SmallNumbers,
-    ) -> Option<Picture> {
-        let reachable = self.readable(self.aspects, None);
-        let reordered = self.readable(self.aspects, obligation.reordered.as_ref());
+    ) -> Option<PartialModel> {
+        let reachable = self.visible_tables(self.aspects, None);
+        let reordered = self.visible_tables(self.aspects, obligation.reordered.as_ref());
         let encoding = &mut obligation.encoding;
         let rules = encoding.program.clone();
 
@@ -290,36 +290,36 @@ impl Induction<'_, '_> {
             let row = encoding.row(copy);
             let columns = row.iter().zip(rules.columns((aspect, predicate)));
             let bounds = columns.map(|(value, column)| is_small(&rules, value, column, numbers));
-            let is_large = !Literal::Test(Term::all(bounds));
-            encoding.forbid(Source::Goal, vec![encoding.has(Some(&copy), &row), is_large]);
+            let is_large = !ClauseLiteral::Test(SmtTerm::all(bounds));
+            encoding.forbid(AxiomSource::Goal, vec![encoding.has(Some(&copy), &row), is_large]);
         }
 
         match self.solve(&obligation, MAX_WORK / 6) {
-            Refuted::Saturated(picture) => Some(picture),
-            Refuted::Unsatisfiable(_) | Refuted::Exhausted(_) => None,
+            QueryResult::Saturated(picture) => Some(picture),
+            QueryResult::Unsatisfiable(_) | QueryResult::Exhausted(_) => None,
         }
     }
 
-    fn solve(&mut self, obligation: &Obligation, max_work: u64) -> Refuted {
-        let effort = Effort { depth: u32::MAX, work: self.prover.limits.query.min(max_work) };
+    fn solve(&mut self, obligation: &Obligation, max_work: u64) -> QueryResult {
+        let effort = QueryLimits { max_cost: u32::MAX, work: self.prover.limits.query.min(max_work) };
         self.prover.refute(vec![(self.axioms(obligation), 1)], effort)
     }
 }
 
 /// Returns the formula that a value of a column may occur in a small counterexample.
-fn is_small(rules: &Rules, value: &Term, (class, sort): Column, numbers: SmallNumbers) -> Term {
+fn is_small(rules: &ClausalProgram, value: &SmtTerm, (class, sort): Column, numbers: SmallNumbers) -> SmtTerm {
     let is_number = class == STAMP || rules.numbers.contains(&class);
     if is_number && numbers == SmallNumbers::SingleDigit {
-        return Term::all([
-            Term::integer(0).at_most(value.clone()),
-            value.clone().at_most(Term::integer(9)),
+        return SmtTerm::all([
+            SmtTerm::integer(0).at_most(value.clone()),
+            value.clone().at_most(SmtTerm::integer(9)),
         ]);
     }
 
-    let mut allowed: Vec<Term> = (0..FEW_VALUES)
-        .map(|index| Term::apply(format!("few!{class}!{index}"), Vec::new(), sort.clone()))
+    let mut allowed: Vec<SmtTerm> = (0..FEW_VALUES)
+        .map(|index| SmtTerm::apply(format!("few!{class}!{index}"), Vec::new(), sort.clone()))
         .collect();
     let constants = rules.constants.iter().filter(|constant| constant.class == class);
     allowed.extend(constants.map(|constant| constant.term.clone()));
-    Term::any(allowed.into_iter().map(|allowed| allowed.equals(value.clone())))
+    SmtTerm::any(allowed.into_iter().map(|allowed| allowed.equals(value.clone())))
 }

@@ -16,13 +16,13 @@ mod network;
 mod snapshots;
 
 use super::cubes;
-use super::encoding::{Encoding, State, Step, anywhere, equal, insert_copy};
+use super::encoding::{StepEncoding, EncodedFacts, EncodedStep, anywhere, equal, insert_copy};
 use crate::commutativity::basis;
-use crate::smt::terms::{Operator, Term};
-use crate::translate::rules::{Arrival, Atom, Literal, Role, Rules, Summary, Time};
+use crate::smt::terms::{SmtOperator, SmtTerm};
+use crate::translate::rules::{ArrivalKind, ClauseAtom, ClauseLiteral, PredicateKind, ClausalProgram, AggregateKind, TimeDomain};
 use crate::translate::sorts::overloaded;
 use dedalus::program::Program;
-use dedalus::program::cube::{Aspect, Cube, Table};
+use dedalus::program::cube::{Aspect, Cube, RelationAspect};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// [`BEFORE`], [`AFTER`] or [`START`].
@@ -39,12 +39,11 @@ pub const START: Version = 2;
 type Versions<T> = [T; 3];
 
 /// The transition system for a part of a program.
-// RENAME: SymbolicSystem
-pub struct System {
+pub struct SymbolicSystem {
     /// The clauses and constraints, from which each query starts.
-    pub encoding: Encoding,
+    pub encoding: StepEncoding,
     /// The node that takes the step.
-    pub actor: Term,
+    pub actor: SmtTerm,
     /// The predicates of nodes that the system describes.
     pub local: BTreeSet<usize>,
     /// The predicates of observers that it describes, without history.
@@ -53,36 +52,36 @@ pub struct System {
     /// that are cheap to compute.
     pub guessable: BTreeSet<usize>,
     /// The copies of each table.
-    pub tables: BTreeMap<Table, Versions<Option<usize>>>,
+    pub tables: BTreeMap<RelationAspect, Versions<Option<usize>>>,
     /// What arrives in the step, including its events.
-    pub batch: State,
+    pub batch: EncodedFacts,
     /// The timers and messages that arrive in the step, the latter with their stamps.
-    pub delivered: State,
+    pub delivered: EncodedFacts,
     /// What the step derives.
-    pub step: Step,
+    pub step: EncodedStep,
     /// The snapshot before the step: history, and the local predicates that observers or goals
     /// read.
-    pub snapshot: State,
+    pub snapshot: EncodedFacts,
     /// The events, messages, timers and offered inputs of the run so far.
-    pub past: State,
+    pub past: EncodedFacts,
 }
 
-impl System {
+impl SymbolicSystem {
     /// Returns the system for all that some tables depend on, or `None` if that includes `crashed`,
     /// or an aggregate over history in a history rule.
-    pub fn new(program: &Program, rules: &Rules, wanted: &[Table]) -> Option<System> {
-        let encoding = Encoding::new(without_step_numbers(rules.clone()));
+    pub fn new(program: &Program, rules: &ClausalProgram, wanted: &[RelationAspect]) -> Option<SymbolicSystem> {
+        let encoding = StepEncoding::new(without_step_numbers(rules.clone()));
         let wanted: BTreeSet<usize> = wanted.iter().map(|&(_, predicate)| predicate).collect();
         let roots = wanted.iter().copied().chain(rules.restarts);
         let follows_arrivals = true;
-        let cone = encoding.program.needed(roots, &BTreeSet::new(), follows_arrivals);
+        let cone = encoding.program.dependencies(roots, &BTreeSet::new(), follows_arrivals);
         if !cone.iter().all(|&predicate| is_supported(&encoding, &cone, predicate)) {
             return None;
         }
         let history: BTreeSet<usize> =
             cone.iter().copied().filter(|&predicate| encoding.is_history(predicate)).collect();
 
-        let mut system = System::with_static_tables(encoding, &cone);
+        let mut system = SymbolicSystem::with_static_tables(encoding, &cone);
         let next_events = system.add_node_states();
         system.add_past();
         system.add_idle_steps(&next_events, BEFORE);
@@ -98,8 +97,8 @@ impl System {
     }
 
     /// Returns the copies for one aspect of a state.
-    pub fn state(&self, aspect: Aspect, version: Version) -> State {
-        let mut state = State::new();
+    pub fn state(&self, aspect: Aspect, version: Version) -> EncodedFacts {
+        let mut state = EncodedFacts::new();
         for (&(table_aspect, predicate), versions) in &self.tables {
             if table_aspect == aspect {
                 insert_copy(&mut state, predicate, versions[version]);
@@ -109,7 +108,7 @@ impl System {
     }
 
     /// Returns what the nodes carry, without the views of it.
-    pub fn kept(&self, version: Version) -> State {
+    pub fn kept(&self, version: Version) -> EncodedFacts {
         let mut state = self.state(Aspect::Kept, version);
         state.retain(|&predicate, _| self.encoding.program.has_state(predicate));
         state
@@ -118,8 +117,7 @@ impl System {
     /// Returns the table with the facts of a predicate in the next idle step. For a view, this is
     /// what `kept` means. A carried predicate needs that aspect for its stored facts, so it uses
     /// [`Aspect::Plain`].
-    // RENAME: idle_table
-    pub fn idle(&self, predicate: usize) -> Table {
+    pub fn idle_table(&self, predicate: usize) -> RelationAspect {
         if self.encoding.program.has_state(predicate) {
             (Aspect::Plain, predicate)
         } else {
@@ -135,30 +133,30 @@ impl System {
     }
 
     /// Returns a version of a table, or `None` if it is empty. The system must have this table.
-    pub fn copy_of(&self, table: Table, version: Version) -> Option<usize> {
+    pub fn copy_of(&self, table: RelationAspect, version: Version) -> Option<usize> {
         self.tables[&table][version]
     }
 
-    fn set_copy(&mut self, table: Table, version: Version, copy: Option<usize>) {
+    fn set_copy(&mut self, table: RelationAspect, version: Version, copy: Option<usize>) {
         self.tables.entry(table).or_default()[version] = copy;
     }
 
     /// Returns the literal that a table has a row before the step.
-    fn had(&self, table: Table, row: &[Term]) -> Literal {
+    fn had(&self, table: RelationAspect, row: &[SmtTerm]) -> ClauseLiteral {
         self.encoding.has(self.copy_of(table, BEFORE).as_ref(), row)
     }
 
     /// Starts a system for the predicates in `cone`.
-    fn with_static_tables(mut encoding: Encoding, cone: &BTreeSet<usize>) -> System {
+    fn with_static_tables(mut encoding: StepEncoding, cone: &BTreeSet<usize>) -> SymbolicSystem {
         let rules = encoding.program.clone();
-        let actor = Term::apply("actor", Vec::new(), rules.node_sort());
+        let actor = SmtTerm::apply("actor", Vec::new(), rules.node_sort());
         encoding.given.push(encoding.is_node(&actor));
 
         // A counterexample shows the value of a constant only if the query mentions it, so add
         // `c == c`, in a way that is not simplified.
         for constant in &rules.constants {
             let sides = [constant.term.clone(), constant.term.clone()];
-            encoding.given.push(Literal::Test(Term::operation(Operator::Equal, sides)));
+            encoding.given.push(ClauseLiteral::Test(SmtTerm::operation(SmtOperator::Equal, sides)));
         }
 
         let mut tables = BTreeMap::new();
@@ -167,35 +165,35 @@ impl System {
         for &predicate in cone {
             if encoding.is_static(predicate) {
                 tables.insert((Aspect::Plain, predicate), [Some(predicate); 3]);
-            } else if rules.predicates[predicate].time == Time::Local {
+            } else if rules.predicates[predicate].time == TimeDomain::Local {
                 local.insert(predicate);
             } else if !encoding.is_history(predicate) {
                 observers.insert(predicate);
             }
         }
 
-        System {
+        SymbolicSystem {
             guessable: guessable_predicates(&encoding, &local),
             encoding,
             actor,
             local,
             observers,
             tables,
-            batch: State::new(),
-            delivered: State::new(),
-            step: Step::default(),
-            snapshot: State::new(),
-            past: State::new(),
+            batch: EncodedFacts::new(),
+            delivered: EncodedFacts::new(),
+            step: EncodedStep::default(),
+            snapshot: EncodedFacts::new(),
+            past: EncodedFacts::new(),
         }
     }
 
     /// Adds what the nodes have before the step and in the first state. Returns the events of each
     /// node's next step.
-    fn add_node_states(&mut self) -> Versions<State> {
-        let mut next_events = Versions::<State>::default();
+    fn add_node_states(&mut self) -> Versions<EncodedFacts> {
+        let mut next_events = Versions::<EncodedFacts>::default();
         for predicate in self.local.clone() {
-            let role = self.encoding.program.predicates[predicate].role;
-            if matches!(role, Role::Input | Role::Arbitrary) {
+            let role = self.encoding.program.predicates[predicate].kind;
+            if matches!(role, PredicateKind::Input | PredicateKind::Arbitrary) {
                 insert_versions(&mut next_events, predicate, self.arbitrary_versions(predicate));
             }
             if self.encoding.program.has_state(predicate) {
@@ -204,7 +202,7 @@ impl System {
                 self.set_copy((Aspect::Kept, predicate), BEFORE, before);
                 self.set_copy((Aspect::Kept, predicate), START, start);
             }
-            if role == Role::Input {
+            if role == PredicateKind::Input {
                 let happened = self.arbitrary_facts(predicate);
                 self.set_copy((Aspect::Happened, predicate), BEFORE, happened);
             }
@@ -218,31 +216,31 @@ impl System {
         let clauses: Vec<_> = rules
             .clauses_of(predicate)
             .filter(|clause| clause.step.is_some())
-            .map(|clause| self.encoding.instantiate(clause, &anywhere(rules), &State::new()))
+            .map(|clause| self.encoding.instantiate(clause, &anywhere(rules), &EncodedFacts::new()))
             .collect();
-        self.encoding.define(predicate, Role::Derived, clauses)
+        self.encoding.define(predicate, PredicateKind::Derived, clauses)
     }
 
     /// Adds the next idle step of each node to a version of the state.
-    fn add_idle_steps(&mut self, next_events: &Versions<State>, version: Version) {
-        let everywhere = self.encoding.at(&anywhere(&self.encoding.rules));
+    fn add_idle_steps(&mut self, next_events: &Versions<EncodedFacts>, version: Version) {
+        let everywhere = self.encoding.guard_at(&anywhere(&self.encoding.rules));
         let kept = self.kept(version);
         let idle = self.encoding.step(&everywhere, &kept, &next_events[version], &self.local);
         for predicate in self.local.clone() {
-            self.set_copy(self.idle(predicate), version, idle.facts.get(&predicate).copied());
+            self.set_copy(self.idle_table(predicate), version, idle.facts.get(&predicate).copied());
         }
     }
 
     /// Adds the actor's step, and its effects on the nodes and the network.
     fn add_step(&mut self, program: &Program) {
-        let guard = self.encoding.at(&self.actor);
+        let guard = self.encoding.guard_at(&self.actor);
         self.step = self.encoding.step(&guard, &self.kept(BEFORE), &self.batch, &self.local);
         for predicate in self.local.clone() {
             self.update_node_state(predicate);
             match self.encoding.program.predicates[predicate].arrival {
-                Some(Arrival::Message) => self.update_messages(program, predicate),
-                Some(Arrival::Timer) => self.update_timers(program, predicate),
-                Some(Arrival::Offer) | None => {}
+                Some(ArrivalKind::Message) => self.update_messages(program, predicate),
+                Some(ArrivalKind::Timer) => self.update_timers(program, predicate),
+                Some(ArrivalKind::Offer) | None => {}
             }
         }
     }
@@ -259,7 +257,7 @@ impl System {
             self.update_at_actor((Aspect::Kept, predicate), carried);
         }
 
-        if self.encoding.program.predicates[predicate].role == Role::Input {
+        if self.encoding.program.predicates[predicate].kind == PredicateKind::Input {
             let happened = (Aspect::Happened, predicate);
             let row = self.encoding.row(predicate);
             let earlier = vec![self.had(happened, &row)];
@@ -271,7 +269,7 @@ impl System {
     }
 
     /// Defines a table after the step, like `table' = [table EXCEPT ![actor] = new]` in TLA+.
-    fn update_at_actor(&mut self, table: Table, new: Option<usize>) {
+    fn update_at_actor(&mut self, table: RelationAspect, new: Option<usize>) {
         let (_, predicate) = table;
         let after = self.except_at_actor(predicate, self.copy_of(table, BEFORE), new);
         self.set_copy(table, AFTER, after);
@@ -304,7 +302,7 @@ impl System {
     /// instance gives at some time.
     fn arbitrary_facts(&mut self, predicate: usize) -> Option<usize> {
         let row = self.encoding.row(predicate);
-        let is_event = self.encoding.program.predicates[predicate].role == Role::Input;
+        let is_event = self.encoding.program.predicates[predicate].kind == PredicateKind::Input;
         let mut body = if is_event {
             vec![self.encoding.has(Some(&predicate), &row)]
         } else {
@@ -323,7 +321,7 @@ impl System {
 
 /// Like [`insert_copy`], for each version.
 fn insert_versions(
-    states: &mut Versions<State>,
+    states: &mut Versions<EncodedFacts>,
     predicate: usize,
     copies: Versions<Option<usize>>,
 ) {
@@ -335,19 +333,19 @@ fn insert_versions(
 /// Replaces each fact for a later step, such as `r()@3`, by `r() :- due()` with a new event,
 /// because the system does not count steps. The real timing is one of those that the event can
 /// have, so whatever holds for all timings is true of the program.
-fn without_step_numbers(mut rules: Rules) -> Rules {
+fn without_step_numbers(mut rules: ClausalProgram) -> ClausalProgram {
     for index in 0..rules.clauses.len() {
         if !matches!(rules.clauses[index].step, Some(2..)) {
             continue;
         }
         let is_located = true;
         let columns = (vec![rules.node_class], vec![rules.node_sort()]);
-        let due = rules.add("due", Time::Local, is_located, Role::Input, columns);
+        let due = rules.add_predicate("due", TimeDomain::Local, is_located, PredicateKind::Input, columns);
         rules.predicates[due].ends = true;
 
         let clause = &mut rules.clauses[index];
-        let arguments = Vec::from_iter(clause.place.clone());
-        clause.body.push(Literal::Positive(Atom { predicate: due, arguments }));
+        let arguments = Vec::from_iter(clause.location.clone());
+        clause.body.push(ClauseLiteral::Positive(ClauseAtom { predicate: due, arguments }));
         clause.step = None;
     }
     rules
@@ -355,22 +353,22 @@ fn without_step_numbers(mut rules: Rules) -> Rules {
 
 /// Whether a system for `cone` can describe a predicate. It has no arbitrary global facts, such as
 /// `crashed`, and a local predicate cannot read a global one.
-fn is_supported(encoding: &Encoding, cone: &BTreeSet<usize>, predicate: usize) -> bool {
+fn is_supported(encoding: &StepEncoding, cone: &BTreeSet<usize>, predicate: usize) -> bool {
     let predicates = &encoding.program.predicates;
     match predicates[predicate].time {
-        Time::Static => true,
-        Time::Global => predicates[predicate].role != Role::Arbitrary,
-        Time::Local => {
+        TimeDomain::Static => true,
+        TimeDomain::Global => predicates[predicate].kind != PredicateKind::Arbitrary,
+        TimeDomain::Local => {
             let mut reads = encoding.structure.reads(predicate).intersection(cone);
-            reads.all(|&read| predicates[read].time != Time::Global)
+            reads.all(|&read| predicates[read].time != TimeDomain::Global)
         }
     }
 }
 
-/// Returns [`System::guessable`]. A view is cheap if it is in its own [`basis`], which means that
+/// Returns [`SymbolicSystem::guessable`]. A view is cheap if it is in its own [`basis`], which means that
 /// it needs no sum, join or recursion.
-fn guessable_predicates(encoding: &Encoding, local: &BTreeSet<usize>) -> BTreeSet<usize> {
-    let Encoding { program: rules, structure, .. } = encoding;
+fn guessable_predicates(encoding: &StepEncoding, local: &BTreeSet<usize>) -> BTreeSet<usize> {
+    let StepEncoding { program: rules, structure, .. } = encoding;
     let carried: BTreeSet<usize> =
         local.iter().copied().filter(|&predicate| rules.has_state(predicate)).collect();
 
@@ -385,10 +383,10 @@ fn guessable_predicates(encoding: &Encoding, local: &BTreeSet<usize>) -> BTreeSe
 }
 
 /// Whether a predicate has the values that rules merge into a `max` or `min` column.
-fn is_merged_by_max_or_min(rules: &Rules, predicate: usize) -> bool {
+fn is_merged_by_max_or_min(rules: &ClausalProgram, predicate: usize) -> bool {
     let merging_roles =
-        [Role::Aggregate(Summary::Least, predicate), Role::Aggregate(Summary::Greatest, predicate)];
+        [PredicateKind::Aggregate(AggregateKind::Least, predicate), PredicateKind::Aggregate(AggregateKind::Greatest, predicate)];
     rules.predicates[predicate].is_part
-        && rules.predicates[predicate].role == Role::Derived
-        && rules.predicates.iter().any(|merged| merging_roles.contains(&merged.role))
+        && rules.predicates[predicate].kind == PredicateKind::Derived
+        && rules.predicates.iter().any(|merged| merging_roles.contains(&merged.kind))
 }

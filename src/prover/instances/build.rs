@@ -1,25 +1,25 @@
 //! Turns nodes and input facts into a program, and checks that this is a valid instance.
 
-use super::{Generator, InputFact, Instance, roles_of};
-use dedalus::program::resolve::ambiguous;
+use super::{InstanceGenerator, InputFact, GeneratedInstance, roles_of};
+use dedalus::program::resolve::ambiguous_locations;
 use dedalus::program::{Delivery, Fact, InitialFact, Program, Value, When};
 use semantics::assumptions::{apply_to_inputs, is_excluded};
 use std::collections::BTreeSet;
 
-impl Generator {
+impl InstanceGenerator {
     /// Returns the instance with these nodes and inputs, if it satisfies the assumptions.
     pub(super) fn build(
         &self,
         nodes: &BTreeSet<Value>,
         inputs: BTreeSet<InputFact>,
-    ) -> Option<Instance> {
+    ) -> Option<GeneratedInstance> {
         let program = self.program_with(nodes, &inputs)?;
         // An observer may leave out the location only of facts that all nodes have.
-        let has_ambiguous_atom = !ambiguous(&program, &[]).is_empty();
+        let has_ambiguous_atom = !ambiguous_locations(&program, &[]).is_empty();
         if has_ambiguous_atom || !self.keeps_roles(&program) || is_excluded(&program) {
             return None;
         }
-        Some(Instance { inputs, program })
+        Some(GeneratedInstance { inputs, program })
     }
 
     /// Whether an instance has all roles of the program, with the same fixed nodes in each.
@@ -93,7 +93,7 @@ fn initial_fact(program: &Program, input: &InputFact) -> Option<InitialFact> {
     let relation = program.relation(input.fact.relation);
     if let Some(lattice) = &relation.lattice
         && let Some(&value) = input.fact.values.last()
-        && lattice.admit(value) != Ok(Some(value))
+        && lattice.normalize(value) != Ok(Some(value))
     {
         return None;
     }

@@ -6,7 +6,7 @@
 //! fire the rule.
 
 use super::inputs::{Domain, classes_from_end};
-use super::{Generator, Instance};
+use super::{InstanceGenerator, GeneratedInstance};
 use dedalus::program::{Fact, Value};
 use rand::rngs::ChaCha8Rng;
 use rand::seq::IndexedRandom as _;
@@ -22,13 +22,13 @@ const REPLACEMENT_RATE: f64 = 0.8;
 /// Integers for some classes of columns.
 type Numbers = BTreeMap<usize, Vec<Value>>;
 
-impl Generator {
+impl InstanceGenerator {
     /// Iterates over instances whose inputs take numbers from `solutions`, which are sets of facts
     /// with their locations. There are none if no input can pass on such a number.
     pub(crate) fn directed(
         &self,
         solutions: &BTreeSet<BTreeSet<Fact>>,
-    ) -> impl Iterator<Item = Instance> {
+    ) -> impl Iterator<Item = GeneratedInstance> {
         let mut candidates: Vec<Numbers> =
             solutions.iter().map(|facts| self.numbers_for_inputs(facts)).collect();
         candidates.retain(|numbers| !numbers.is_empty());
@@ -44,7 +44,7 @@ impl Generator {
             for (class, values) in shuffled.flatten() {
                 numbers.entry(*class).or_insert_with(|| values.clone());
             }
-            self.with_numbers(&numbers, seed, random).filter(Instance::is_small)
+            self.with_numbers(&numbers, seed, random).filter(GeneratedInstance::is_small)
         })
     }
 
@@ -85,7 +85,7 @@ impl Generator {
         numbers: &Numbers,
         seed: u64,
         random: &mut ChaCha8Rng,
-    ) -> Option<Instance> {
+    ) -> Option<GeneratedInstance> {
         let base = self.original_or_random(seed)?;
         let nodes = base.nodes();
         let mut inputs = base.inputs;

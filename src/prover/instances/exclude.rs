@@ -2,29 +2,28 @@
 //! counterexample often has inputs that the author never intended, such as two leaders.
 
 use super::samples::encode_fact;
-use super::{Generator, Instance};
-use crate::axioms::guess::pairs;
-use crate::induction::cubes::{self, Facts, Matcher};
+use super::{InstanceGenerator, GeneratedInstance};
+use crate::axioms::guess::two_atom_cubes;
+use crate::induction::cubes::{self, NumericFacts, CubeMatcher};
 use dedalus::program::cube::{Aspect, Cube};
-use dedalus::program::{Kind, Program, RelationId};
+use dedalus::program::{RelationKind, Program, RelationId};
 use itertools::Itertools as _;
-use semantics::assumptions::{repeated, unshared};
+use semantics::assumptions::{why_not_once, why_not_shared};
 
 /// Says how an instance violates an assumption about a relation, if it does.
 type FindViolation = fn(&Program, RelationId) -> Option<String>;
 
-impl Generator {
+impl InstanceGenerator {
     /// Returns a declaration that excludes an instance, such as
     /// `assume never leader(#N), leader(#N2), N != N2;`.
-    // RENAME: assumption_excluding
-    pub fn excluding(&self, instance: &Instance) -> Option<String> {
+    pub fn assumption_excluding(&self, instance: &GeneratedInstance) -> Option<String> {
         let unwanted = &instance.program;
-        if let Some(event) = self.separating_relation(unwanted, Kind::Event, repeated) {
+        if let Some(event) = self.separating_relation(unwanted, RelationKind::Event, why_not_once) {
             return Some(format!("assume once {event};"));
         }
         // A single node shares everything, which says nothing about the author's intent.
         if self.program.nodes.len() > 1
-            && let Some(relation) = self.separating_relation(unwanted, Kind::Static, unshared)
+            && let Some(relation) = self.separating_relation(unwanted, RelationKind::Static, why_not_shared)
         {
             return Some(format!("assume shared {relation};"));
         }
@@ -37,7 +36,7 @@ impl Generator {
     fn separating_relation(
         &self,
         unwanted: &Program,
-        kind: Kind,
+        kind: RelationKind,
         find_violation: FindViolation,
     ) -> Option<&str> {
         let program = &self.program;
@@ -59,19 +58,19 @@ impl Generator {
             predicates().map(|predicate| cubes::any_fact(rules, (Aspect::Plain, predicate)));
         let with_two_atoms = predicates()
             .cartesian_product(predicates())
-            .flat_map(|(first, second)| pairs(rules, first, second))
+            .flat_map(|(first, second)| two_atom_cubes(rules, first, second))
             .sorted_by_key(rank);
 
         let allowed = self.given_facts(&self.program);
         let excluded = self.given_facts(unwanted);
         with_one_atom.chain(with_two_atoms).find(|cube| {
-            let mut matcher = Matcher::new(cube);
+            let mut matcher = CubeMatcher::new(cube);
             matcher.matches(&excluded) && !matcher.matches(&allowed)
         })
     }
 
-    fn given_facts(&self, instance: &Program) -> Facts {
-        let mut facts = Facts::default();
+    fn given_facts(&self, instance: &Program) -> NumericFacts {
+        let mut facts = NumericFacts::default();
         for given in &instance.facts {
             let (predicate, values) =
                 encode_fact(instance, &self.rules, Some(given.node), &given.fact);

@@ -2,7 +2,7 @@
 //! assumptions, and leaves those to [`super::repair`].
 
 use super::inputs::InputRelation;
-use super::{Generator, InputFact, Instance, MAX_NODES};
+use super::{InstanceGenerator, InputFact, GeneratedInstance, MAX_NODES};
 use dedalus::program::{Fact, Value};
 use rand::rngs::ChaCha8Rng;
 use rand::seq::{IndexedRandom as _, SliceRandom as _};
@@ -22,10 +22,10 @@ struct OddValue<'g> {
     value: Value,
 }
 
-impl Generator {
+impl InstanceGenerator {
     /// Returns an instance that satisfies the assumptions, unless this seed fails. Seed 0 gives the
     /// program's own instance, every third seed a new one, and the others change the program's own.
-    pub fn instance(&self, seed: u64) -> Option<Instance> {
+    pub fn instance(&self, seed: u64) -> Option<GeneratedInstance> {
         let random = &mut ChaCha8Rng::seed_from_u64(seed);
         if seed > 0 && seed.is_multiple_of(SCRATCH_PERIOD) {
             return self.scratch_instance(seed, random);
@@ -55,7 +55,7 @@ impl Generator {
         self.repair(&nodes, inputs, random)
     }
 
-    fn scratch_instance(&self, seed: u64, random: &mut ChaCha8Rng) -> Option<Instance> {
+    fn scratch_instance(&self, seed: u64, random: &mut ChaCha8Rng) -> Option<GeneratedInstance> {
         let max_size = MAX_NODES.min(2 + seed as usize / SEEDS_PER_NODE);
         let nodes = self.network(random.random_range(1..=max_size));
         let inputs = self.random_inputs(&nodes, random);
@@ -86,7 +86,7 @@ impl Generator {
 
     /// Returns an instance with only one or two nodes of each role, apart from those that the
     /// program names, unless this seed fails. Its inputs are random, or some of the program's own.
-    pub fn tiny(&self, seed: u64) -> Option<Instance> {
+    pub fn tiny(&self, seed: u64) -> Option<GeneratedInstance> {
         let random = &mut ChaCha8Rng::seed_from_u64(seed);
         let size = if seed.is_multiple_of(3) { 2 } else { 1 };
         let mut nodes =
@@ -113,7 +113,7 @@ impl Generator {
     /// repetitions. The first ones are the program's own, and the smallest network without and with
     /// facts. Then random ones alternate with ones in which a fact has a value of an unexpected
     /// kind, such as a symbol or a set where the program has integers.
-    pub fn varied(&self) -> impl Iterator<Item = Instance> {
+    pub fn varied(&self) -> impl Iterator<Item = GeneratedInstance> {
         const SEEDS: u64 = 128;
         let random = &mut ChaCha8Rng::seed_from_u64(0);
         let smallest = self.network(1);
@@ -130,10 +130,10 @@ impl Generator {
             let odd = odd_values.pop().and_then(|odd| self.odd_instance(seed, odd));
             [odd, self.instance(seed)]
         });
-        let generated = first.into_iter().chain(alternating).flatten().filter(Instance::is_small);
+        let generated = first.into_iter().chain(alternating).flatten().filter(GeneratedInstance::is_small);
 
         // The assumptions may allow hardly any instance but the program's own, so repeat that.
-        let repeated = (0..SEEDS).map_while(|_| self.instance(0).filter(Instance::is_small));
+        let repeated = (0..SEEDS).map_while(|_| self.instance(0).filter(GeneratedInstance::is_small));
         generated.chain(repeated)
     }
 
@@ -157,7 +157,7 @@ impl Generator {
     }
 
     /// Returns the program's own instance or a random one, with an odd value in one fact.
-    fn odd_instance(&self, seed: u64, odd: OddValue<'_>) -> Option<Instance> {
+    fn odd_instance(&self, seed: u64, odd: OddValue<'_>) -> Option<GeneratedInstance> {
         let random = &mut ChaCha8Rng::seed_from_u64(seed);
         let base = self.original_or_random(seed)?;
         let nodes = base.nodes();
@@ -174,18 +174,18 @@ impl Generator {
     }
 
     /// Returns the program's own instance, or one from scratch if that is large or excluded.
-    pub(super) fn original_or_random(&self, seed: u64) -> Option<Instance> {
-        self.instance(0).filter(Instance::is_small).or_else(|| self.instance(SCRATCH_PERIOD * seed))
+    pub(super) fn original_or_random(&self, seed: u64) -> Option<GeneratedInstance> {
+        self.instance(0).filter(GeneratedInstance::is_small).or_else(|| self.instance(SCRATCH_PERIOD * seed))
     }
 
     /// Adds many inputs to an instance, and a node if there is room. With `is_outsider`, that node
     /// gets no role.
     pub(super) fn enrich(
         &mut self,
-        instance: &Instance,
+        instance: &GeneratedInstance,
         is_outsider: bool,
         random: &mut ChaCha8Rng,
-    ) -> Option<Instance> {
+    ) -> Option<GeneratedInstance> {
         // An integer comes before all names, so that guesses cannot rely on the order of the
         // program's own nodes.
         let new_node =

@@ -3,9 +3,9 @@
 //! Each column draws from a small *domain*, so that joins have a chance to match. It has the values
 //! that the program uses in the column's [class](crate::translate::sorts), and a few new ones.
 
-use super::{Generator, InputFact, MAX_FACTS};
-use crate::translate::rules::Rules;
-use dedalus::program::{Fact, Kind, Program, RelationId, Value, When};
+use super::{InstanceGenerator, InputFact, MAX_FACTS};
+use crate::translate::rules::ClausalProgram;
+use dedalus::program::{Fact, RelationKind, Program, RelationId, Value, When};
 use rand::RngExt as _;
 use rand::rngs::ChaCha8Rng;
 use rand::seq::IndexedRandom as _;
@@ -31,7 +31,7 @@ pub(super) struct InputRelation {
 /// Returns the input relations that some rule reads. Their domains may use the `new_values`.
 pub(super) fn input_relations(
     program: &Program,
-    rules: &Rules,
+    rules: &ClausalProgram,
     new_values: &[Value],
 ) -> Vec<InputRelation> {
     let used_values = values_by_class(program, rules);
@@ -56,7 +56,7 @@ pub(super) fn input_relations(
 
 /// Iterates over the classes of a relation's columns, from the last one because only some
 /// predicates start with a location.
-pub(super) fn classes_from_end(rules: &Rules, relation: RelationId) -> impl Iterator<Item = usize> {
+pub(super) fn classes_from_end(rules: &ClausalProgram, relation: RelationId) -> impl Iterator<Item = usize> {
     rules.predicates[relation.0 as usize].classes.iter().rev().copied()
 }
 
@@ -69,7 +69,7 @@ fn is_read(program: &Program, relation: RelationId) -> bool {
 }
 
 /// Returns the values in the rules of a program and in its first facts.
-fn values_by_class(program: &Program, rules: &Rules) -> BTreeMap<usize, BTreeSet<Value>> {
+fn values_by_class(program: &Program, rules: &ClausalProgram) -> BTreeMap<usize, BTreeSet<Value>> {
     let mut values = BTreeMap::<usize, BTreeSet<Value>>::new();
     for constant in &rules.constants {
         values.entry(constant.class).or_default().insert(constant.value);
@@ -85,7 +85,7 @@ fn values_by_class(program: &Program, rules: &Rules) -> BTreeMap<usize, BTreeSet
 
 /// Returns the domain of a class, given the `values` that the program uses in it.
 fn domain(
-    rules: &Rules,
+    rules: &ClausalProgram,
     class: usize,
     mut values: BTreeSet<Value>,
     new_values: &[Value],
@@ -106,7 +106,7 @@ fn domain(
     Domain::Values(values.into_iter().collect())
 }
 
-impl Generator {
+impl InstanceGenerator {
     /// Returns the input facts of the program's own instance.
     pub(super) fn original_inputs(&self) -> BTreeSet<InputFact> {
         let mut inputs = BTreeSet::new();
@@ -166,7 +166,7 @@ impl Generator {
             values.push(*candidates.choose(random)?);
         }
 
-        let is_event = self.program.relation(relation.id).kind == Kind::Event;
+        let is_event = self.program.relation(relation.id).kind == RelationKind::Event;
         let when = if is_event { When::Step(*EVENT_STEPS.choose(random)?) } else { When::Always };
         let node = *nodes.choose(random)?;
         Some(InputFact { node, when, fact: Fact { relation: relation.id, values: values.into() } })

@@ -1,7 +1,7 @@
 //! A random scheduler for the reference evaluator. It chooses which node takes a step, what that
 //! node receives, and which faults occur.
 
-use dedalus::program::{Affected, Fault, Feature, NodeId, Program};
+use dedalus::program::{AffectedMessages, Fault, Feature, NodeId, Program};
 use dedalus::schedule::{Delivered, ScheduledStep};
 use rand::rngs::ChaCha8Rng;
 use rand::{RngExt as _, SeedableRng as _};
@@ -39,7 +39,7 @@ pub(super) fn random_step(
     let program = simulation.program();
     let offers = simulation.offers(node).unwrap_or_default();
     if !offers.is_empty() && random.random_bool(INPUT_RATE) {
-        return ScheduledStep::of(node, []).with_input(Some(pick(&offers, random)));
+        return ScheduledStep::new(node, []).with_input(Some(pick(&offers, random)));
     }
 
     let mut arriving = deliverable(simulation, node);
@@ -50,7 +50,7 @@ pub(super) fn random_step(
     if program.is_serial(node) && !arriving.is_empty() {
         arriving = vec![Delivered { copies: 1, ..pick(&arriving, random) }];
     }
-    ScheduledStep::of(node, arriving).with_faults(random_faults(program, node, random))
+    ScheduledStep::new(node, arriving).with_faults(random_faults(program, node, random))
 }
 
 fn random_faults(program: &Program, node: NodeId, random: &mut ChaCha8Rng) -> Vec<Fault> {
@@ -60,9 +60,9 @@ fn random_faults(program: &Program, node: NodeId, random: &mut ChaCha8Rng) -> Ve
     }
     for addressee in program.node_ids().filter(|&addressee| addressee != node) {
         if program.has(Feature::Omissions) && random.random_bool(MESSAGE_FAULT_RATE) {
-            faults.push(Fault::Omission(addressee, Affected::All));
+            faults.push(Fault::Omission(addressee, AffectedMessages::All));
         } else if program.has(Feature::Duplications) && random.random_bool(MESSAGE_FAULT_RATE) {
-            faults.push(Fault::Duplication(addressee, Affected::All));
+            faults.push(Fault::Duplication(addressee, AffectedMessages::All));
         }
     }
     faults

@@ -1,7 +1,7 @@
 //! Changes random inputs so that they are likely to satisfy the program's assumptions, since few
 //! would do so by chance. This is only a heuristic, whose result [`super::build`] checks.
 
-use super::{Generator, InputFact, Instance};
+use super::{InstanceGenerator, InputFact, GeneratedInstance};
 use dedalus::program::{
     Atom, Fact, HeadTerm, Premise, Program, RelationId, Rule, Term, Value, VariableId, When,
 };
@@ -13,14 +13,14 @@ use std::collections::BTreeSet;
 /// Removing an input can cause new violations of `assume never`, so this is repeated a few times.
 const MAX_ROUNDS: usize = 4;
 
-impl Generator {
+impl InstanceGenerator {
     /// Returns an instance with these nodes and with similar inputs, unless the repair fails.
     pub(super) fn repair(
         &self,
         nodes: &BTreeSet<Value>,
         mut inputs: BTreeSet<InputFact>,
         random: &mut ChaCha8Rng,
-    ) -> Option<Instance> {
+    ) -> Option<GeneratedInstance> {
         let mut shuffled: Vec<Value> = nodes.iter().copied().collect();
         shuffled.shuffle(random);
         if self.has_roles() {

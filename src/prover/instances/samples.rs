@@ -1,19 +1,19 @@
 //! Simulates random runs of random instances, so that the prover wastes no work on false guesses.
 //! Samples only discard guesses, so no proof depends on them.
 //!
-//! [`Samples`] has the facts of whole runs, for lemmas. [`reachable`] collects single states, for
+//! [`SampledRuns`] has the facts of whole runs, for lemmas. [`reachable`] collects single states, for
 //! inductive invariants, and [`fair_runs`] compares runs with each other, for confluence.
 
 mod fair_runs;
 mod reachable;
 
-pub use fair_runs::Doubts;
-pub use reachable::{Batch, states};
+pub use fair_runs::RefutedClaims;
+pub use reachable::{SampleSet, sample_states};
 
-use super::Generator;
+use super::InstanceGenerator;
 use super::random_steps::{STEPS_PER_NODE, Scheduler};
-use crate::induction::cubes::Facts;
-use crate::translate::rules::Rules;
+use crate::induction::cubes::NumericFacts;
+use crate::translate::rules::ClausalProgram;
 use dedalus::program::cube::Aspect;
 use dedalus::program::{Fact, NodeId, Program, PropertyKind};
 use semantics::Simulation;
@@ -36,38 +36,37 @@ const MAX_FACTS_PER_STEP: usize = 4096;
 
 /// What some random runs have derived.
 #[derive(Debug, Default)]
-// RENAME: SampledRuns
-pub struct Samples {
+pub struct SampledRuns {
     /// All facts of each run.
-    pub runs: Vec<Facts>,
+    pub runs: Vec<NumericFacts>,
     /// The indices of the `never` properties that some run violates.
     pub violated: BTreeSet<usize>,
     /// The work that the runs took.
     pub work: u64,
 }
 
-impl Samples {
+impl SampledRuns {
     /// Simulates a few hundred runs, or as many as start within `max_work`.
-    pub fn simulate(program: &Program, rules: &Rules, max_work: u64, budget: &Budget) -> Samples {
-        let generator = Generator::with_rules(program, rules);
+    pub fn simulate(program: &Program, rules: &ClausalProgram, max_work: u64, budget: &Budget) -> SampledRuns {
+        let generator = InstanceGenerator::with_rules(program, rules);
         let max_work = max_work.min(MAX_WORK);
         let budget =
             Budget { max_facts: budget.max_facts.min(MAX_FACTS_PER_STEP), ..budget.clone() };
 
-        let mut samples = Samples::default();
+        let mut samples = SampledRuns::default();
         for seed in 0..INSTANCES {
             if samples.work >= max_work || budget.check().is_err() {
                 break;
             }
             let Some(instance) = generator.instance(seed) else { continue };
-            let mut simulation = Simulation::remembering(&instance.program, &budget);
+            let mut simulation = Simulation::memoizing(&instance.program, &budget);
             let runs = if seed == 0 { RUNS_OF_ORIGINAL } else { RUNS_PER_INSTANCE };
             for run in 0..runs {
                 if samples.work >= max_work {
                     break;
                 }
                 let unique_seed = 256 * seed + run;
-                simulation.restart();
+                simulation.reset();
                 samples.add_run(&mut simulation, rules, unique_seed);
             }
         }
@@ -75,9 +74,9 @@ impl Samples {
         samples
     }
 
-    fn add_run(&mut self, simulation: &mut Simulation<'_>, rules: &Rules, seed: u64) {
+    fn add_run(&mut self, simulation: &mut Simulation<'_>, rules: &ClausalProgram, seed: u64) {
         let program = simulation.program();
-        let mut facts = Facts::default();
+        let mut facts = NumericFacts::default();
         let mut scheduler = Scheduler::new(program, STEPS_PER_NODE, seed);
         while let Some(record) = scheduler.take_step(simulation) {
             self.work += WORK_PER_FACT * record.derived.len() as u64;
@@ -94,7 +93,7 @@ impl Samples {
         // Observers are evaluated only at the end of the run.
         let snapshot = simulation.whole_snapshot(false).ok().flatten().unwrap_or_default();
         for (index, property) in program.properties.iter().enumerate() {
-            let is_derived = !facts.of((Aspect::Plain, property.relation.0 as usize)).is_empty();
+            let is_derived = !facts.rows_of((Aspect::Plain, property.relation.0 as usize)).is_empty();
             let is_observed = snapshot.iter().any(|fact| fact.relation == property.relation);
             if property.kind == PropertyKind::Never && (is_derived || is_observed) {
                 self.violated.insert(index);
@@ -108,13 +107,13 @@ impl Samples {
 /// fact, or `None` for history, whose values already include it.
 pub(super) fn encode_fact(
     program: &Program,
-    rules: &Rules,
+    rules: &ClausalProgram,
     node: Option<NodeId>,
     fact: &Fact,
 ) -> (usize, Vec<i64>) {
     let location = node.map(|node| program.node_value(node));
     let mut values: Vec<i64> =
-        location.iter().chain(&fact.values).copied().map(Facts::encode).collect();
+        location.iter().chain(&fact.values).copied().map(NumericFacts::encode).collect();
 
     // Drop the location if the predicate has none.
     let predicate = fact.relation.0 as usize;

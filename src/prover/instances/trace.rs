@@ -29,19 +29,16 @@ const MAX_WORK_WHILE_GROWING: usize = 1 << 17;
 const MAX_FACTS_PER_STEP: usize = 800;
 
 /// Facts with their nodes.
-// RENAME: FactsAtNodes
-pub type Located<'t> = BTreeSet<(NodeId, &'t Fact)>;
+pub type FactsAtNodes<'t> = BTreeSet<(NodeId, &'t Fact)>;
 
 /// A simulated run of an instance.
 #[derive(Default)]
-// RENAME: RandomRun
-pub struct Trace {
+pub struct RandomRun {
     pub steps: Vec<StepRecord>,
     /// The initial snapshot and the one after each step, if the program has properties.
     pub snapshots: Vec<Option<BTreeSet<Fact>>>,
     /// The index from which the steps can repeat forever, if the run is a fair lasso.
-    // RENAME: cycle_start
-    pub cycle: Option<usize>,
+    pub cycle_start: Option<usize>,
     /// A watched relation that still gets new values after [`MAX_ROUNDS`].
     pub growing: Option<RelationId>,
     /// The number of rules and facts that its steps have evaluated.
@@ -81,7 +78,7 @@ impl Growth {
     }
 }
 
-impl Trace {
+impl RandomRun {
     /// Takes random steps, in which a message arrives with the probability `delivery_rate`, and
     /// then rounds, until the run repeats itself or has evaluated `max_work` rules and facts. It
     /// may go on for longer while a relation that `is_watched` grows. Returns `None` if a rule
@@ -93,10 +90,10 @@ impl Trace {
         is_watched: &dyn Fn(RelationId) -> bool,
         random: &mut ChaCha8Rng,
         budget: &Budget,
-    ) -> Option<Trace> {
+    ) -> Option<RandomRun> {
         let budget = Budget { max_facts: MAX_FACTS_PER_STEP, ..budget.clone() };
-        let mut simulation = Simulation::remembering(program, &budget);
-        let mut trace = Trace::default();
+        let mut simulation = Simulation::memoizing(program, &budget);
+        let mut trace = RandomRun::default();
         trace.record_snapshot(&mut simulation)?;
 
         while trace.steps.len() < RANDOM_STEPS * program.nodes.len() && trace.work < max_work / 2 {
@@ -112,7 +109,7 @@ impl Trace {
         simulation: &mut Simulation<'_>,
         max_work: usize,
         is_watched: &dyn Fn(RelationId) -> bool,
-    ) -> Option<Trace> {
+    ) -> Option<RandomRun> {
         let mut round_starts = BTreeMap::new();
         let mut growth = Growth::default();
         for round in 0..MAX_ROUNDS {
@@ -120,7 +117,7 @@ impl Trace {
             if let Some(state) = simulation.settled() {
                 let earlier_start = round_starts.insert(state, start);
                 if earlier_start.is_some() {
-                    self.cycle = earlier_start;
+                    self.cycle_start = earlier_start;
                     return Some(self);
                 }
             }
@@ -151,10 +148,10 @@ impl Trace {
         steps: usize,
         random: &mut ChaCha8Rng,
         budget: &Budget,
-    ) -> Option<Trace> {
+    ) -> Option<RandomRun> {
         const DELIVERY_RATE: f64 = 0.4;
         let mut simulation = Simulation::new(program, budget);
-        let mut trace = Trace::default();
+        let mut trace = RandomRun::default();
         trace.record_snapshot(&mut simulation)?;
 
         for index in 1..=steps {
@@ -196,7 +193,7 @@ impl Trace {
 
             let waiting = simulation.in_flight_to(node);
             if waiting.is_empty() || !simulation.program().is_serial(node) {
-                self.take_step(simulation, &ScheduledStep::of(node, waiting))?;
+                self.take_step(simulation, &ScheduledStep::new(node, waiting))?;
                 continue;
             }
             for message in &waiting {
@@ -205,7 +202,7 @@ impl Trace {
                         return Some(RoundEnd::OutOfWork);
                     }
                     let batch = Vec::from_iter(next_in_place_of(simulation, node, message));
-                    self.take_step(simulation, &ScheduledStep::of(node, batch))?;
+                    self.take_step(simulation, &ScheduledStep::new(node, batch))?;
                 }
             }
         }
@@ -216,7 +213,7 @@ impl Trace {
         for offer in simulation.obligations(node).ok()? {
             // An earlier `must` step may have disabled this one.
             if simulation.obligations(node).ok()?.contains(&offer) {
-                let step = ScheduledStep { input: Some(offer), ..ScheduledStep::of(node, []) };
+                let step = ScheduledStep { input: Some(offer), ..ScheduledStep::new(node, []) };
                 self.take_step(simulation, &step)?;
             }
         }
@@ -229,32 +226,31 @@ impl Trace {
     }
 
     /// Returns the index of the latest step of a node among the first `count` steps.
-    // RENAME: latest_step_of
-    pub fn latest(&self, node: NodeId, count: usize) -> Option<usize> {
+    pub fn latest_step_of(&self, node: NodeId, count: usize) -> Option<usize> {
         self.steps[..count].iter().rposition(|record| record.node == node)
     }
 
     /// Iterates over the pairs of a step and the next one of the same node.
     pub fn successive_steps(&self) -> impl Iterator<Item = (&StepRecord, &StepRecord)> {
         self.steps.iter().enumerate().filter_map(|(index, record)| {
-            let previous = self.latest(record.node, index)?;
+            let previous = self.latest_step_of(record.node, index)?;
             Some((&self.steps[previous], record))
         })
     }
 
     /// Returns the steps that repeat forever, if the run is fair.
     pub fn repeated(&self) -> Option<&[StepRecord]> {
-        Some(&self.steps[self.cycle?..])
+        Some(&self.steps[self.cycle_start?..])
     }
 
     /// Returns the facts of a relation that hold at some time, if the run is fair.
-    pub fn occurring(&self, relation: RelationId) -> Option<Located<'_>> {
-        let is_fair = self.cycle.is_some();
+    pub fn occurring(&self, relation: RelationId) -> Option<FactsAtNodes<'_>> {
+        let is_fair = self.cycle_start.is_some();
         if is_fair { Some(located(&self.steps, relation).collect()) } else { None }
     }
 
     /// Returns the facts of a relation that become permanently true, if the run is fair.
-    pub fn ultimate(&self, relation: RelationId) -> Option<Located<'_>> {
+    pub fn ultimate(&self, relation: RelationId) -> Option<FactsAtNodes<'_>> {
         let repeated = self.repeated()?;
         let stays = |(node, fact): &(NodeId, &Fact)| {
             let mut its_steps = repeated.iter().filter(|record| record.node == *node);
@@ -285,11 +281,11 @@ fn next_in_place_of(
 }
 
 /// Whether all fair runs among `traces` have the same `summary` of a relation, which is
-/// [`Trace::occurring`] or [`Trace::ultimate`].
+/// [`RandomRun::occurring`] or [`RandomRun::ultimate`].
 pub fn agree(
-    traces: &[Trace],
+    traces: &[RandomRun],
     relation: RelationId,
-    summary: fn(&Trace, RelationId) -> Option<Located<'_>>,
+    summary: fn(&RandomRun, RelationId) -> Option<FactsAtNodes<'_>>,
 ) -> bool {
     traces.iter().filter_map(|trace| summary(trace, relation)).all_equal()
 }

@@ -5,7 +5,7 @@
 //! `assume shared` and `assume once` depend only on which facts are equal, and `assume ring` only
 //! on which node each successor is.
 
-use crate::path_conditions::oracle::{Halt, Oracle};
+use crate::path_conditions::oracle::{SymbolicHalt, CaseOracle};
 use crate::path_conditions::possible::decide_relations;
 use dedalus::program::{InitialFact, Premise, Program, Rule};
 use semantics::assumptions::program_for;
@@ -16,14 +16,14 @@ use semantics::budget::Bound;
 ///
 /// # Errors
 /// Returns the first question with two possible answers, or the limit that was reached.
-pub fn decide_conditions(program: &Program, oracle: &mut Oracle<'_>) -> Result<(), Halt> {
+pub fn decide_conditions(program: &Program, oracle: &mut CaseOracle<'_>) -> Result<(), SymbolicHalt> {
     // A limit in one assumption must not keep the others from splitting the case.
     let mut first_limit = None;
     for (premise, _) in &program.premises.assumptions {
         match decide_premise(program, premise, oracle) {
             Ok(()) => {}
-            Err(Halt::Open(question)) => return Err(Halt::Open(question)),
-            Err(limit @ Halt::Stopped(_)) => first_limit = first_limit.or(Some(limit)),
+            Err(SymbolicHalt::Open(question)) => return Err(SymbolicHalt::Open(question)),
+            Err(limit @ SymbolicHalt::Stopped(_)) => first_limit = first_limit.or(Some(limit)),
         }
     }
     match first_limit {
@@ -35,13 +35,13 @@ pub fn decide_conditions(program: &Program, oracle: &mut Oracle<'_>) -> Result<(
 fn decide_premise(
     program: &Program,
     premise: &Premise,
-    oracle: &mut Oracle<'_>,
-) -> Result<(), Halt> {
+    oracle: &mut CaseOracle<'_>,
+) -> Result<(), SymbolicHalt> {
     let is_read = program.cone_of_influence(premise.reads().into_iter());
     let facts: Vec<&InitialFact> =
         program.facts.iter().filter(|given| is_read[given.fact.relation.0 as usize]).collect();
     let mut values = facts.iter().flat_map(|given| &given.fact.values);
-    let reads_unknown = values.any(|&value| oracle.line().unknown(value).is_some());
+    let reads_unknown = values.any(|&value| oracle.encoding().unknown(value).is_some());
     if !reads_unknown {
         return Ok(());
     }
@@ -55,11 +55,11 @@ fn decide_premise(
     }
 }
 
-fn decide_never(program: &Program, rule: &Rule, oracle: &mut Oracle<'_>) -> Result<(), Halt> {
+fn decide_never(program: &Program, rule: &Rule, oracle: &mut CaseOracle<'_>) -> Result<(), SymbolicHalt> {
     let observing_program = program_for(program, rule);
     // Symbolic terms cannot express tuples, sets or maps.
     if observing_program.first_compound().is_some() {
-        return Err(Halt::Stopped(Bound::Solver));
+        return Err(SymbolicHalt::Stopped(Bound::Solver));
     }
     let relevant = observing_program.cone_of_influence([rule.head.relation].into_iter());
     decide_relations(&observing_program, &relevant, oracle)
@@ -69,8 +69,8 @@ fn decide_never(program: &Program, rule: &Rule, oracle: &mut Oracle<'_>) -> Resu
 fn compare_pairs(
     facts: &[&InitialFact],
     matters: fn(&InitialFact, &InitialFact) -> bool,
-    oracle: &mut Oracle<'_>,
-) -> Result<(), Halt> {
+    oracle: &mut CaseOracle<'_>,
+) -> Result<(), SymbolicHalt> {
     for (index, later) in facts.iter().enumerate() {
         oracle.check_budget()?;
         for earlier in facts[..index].iter().filter(|earlier| matters(later, earlier)) {
@@ -87,8 +87,8 @@ fn compare_pairs(
 fn compare_with_nodes(
     program: &Program,
     facts: &[&InitialFact],
-    oracle: &mut Oracle<'_>,
-) -> Result<(), Halt> {
+    oracle: &mut CaseOracle<'_>,
+) -> Result<(), SymbolicHalt> {
     for given in facts {
         let successor = oracle.term(given.fact.values[0]);
         oracle.find_node(program, successor)?;

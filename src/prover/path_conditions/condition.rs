@@ -49,8 +49,7 @@ pub struct BranchCondition {
 
 /// The encoding of values as integers: a constant for each unknown, and a place for each symbol.
 #[derive(Debug, Clone)]
-// RENAME: ValueEncoding
-pub struct Line {
+pub struct ValueEncoding {
     /// The names of the unknowns, without the question mark. The number of an unknown is its index
     /// here.
     pub names: Vec<String>,
@@ -67,11 +66,11 @@ pub struct Line {
     pub(super) base_assertions: Vec<String>,
 }
 
-impl Line {
+impl ValueEncoding {
     /// Assigns places to the symbols of `program`. `stand_ins` contains the symbols that stand for
     /// `unknowns`.
     pub fn new(program: &Program, unknowns: &Unknowns, stand_ins: &Valuation) -> Self {
-        let mut encoding = Line {
+        let mut encoding = ValueEncoding {
             names: unknowns.constants.iter().map(|(name, _)| name.clone()).collect(),
             stand_ins: Vec::new(),
             places: Vec::with_capacity(program.symbols.len()),
@@ -120,7 +119,7 @@ impl Line {
     }
 
     fn declare_unknowns(&mut self, program: &Program) {
-        for (number, is_integer) in self.integers(program).into_iter().enumerate() {
+        for (number, is_integer) in self.must_be_integers(program).into_iter().enumerate() {
             let constant = unknown_constant(number);
             let end = if is_integer { FIRST_SYMBOL_PLACE } else { self.end };
             let _ = write!(self.declarations, "(declare-const {constant} Int)");
@@ -149,8 +148,7 @@ impl Line {
     }
 
     /// Returns for each unknown whether rules expect an integer in a column that contains it.
-    // RENAME: must_be_integers
-    pub fn integers(&self, program: &Program) -> Vec<bool> {
+    pub fn must_be_integers(&self, program: &Program) -> Vec<bool> {
         let mut integers = vec![false; self.names.len()];
         for given in &program.facts {
             for (column, &value) in given.fact.values.iter().enumerate() {
@@ -186,7 +184,7 @@ impl Line {
     fn encode_expr(&self, program: &Program, expr: &ast::Expr, guards: &mut Vec<String>) -> String {
         match &expr.kind {
             ExprKind::Term(term) => self.encode_leaf(program, term),
-            ExprKind::Apply(..) => dedalus::program::rule::refused_before(),
+            ExprKind::Apply(..) => dedalus::program::rule::unreachable_compound(),
             ExprKind::Negate(inner) => {
                 format!("(- {})", self.encode_operand(program, inner, guards))
             }
@@ -256,8 +254,7 @@ impl Line {
 }
 
 /// Describes a condition for users, such as `?y >= ?x`. `names` has the names of the unknowns.
-// RENAME: show_condition
-pub fn show(
+pub fn show_condition(
     condition: BranchCondition,
     terms: &TermTable,
     program: &Program,

@@ -5,7 +5,7 @@
 //! the question stays open, and the case must be split.
 
 use crate::path_conditions::condition::{
-    BranchCondition, Line, ValueQuestion, encode_integer, unknown_constant,
+    BranchCondition, ValueEncoding, ValueQuestion, encode_integer, unknown_constant,
 };
 use crate::path_conditions::term::{SymbolicTerm, TermId, TermTable};
 use crate::smt::answer::Satisfiability;
@@ -16,8 +16,7 @@ use semantics::budget::{Bound, Budget};
 
 /// How many questions were answered in which way.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-// RENAME: OracleStatistics
-pub struct Counts {
+pub struct OracleStatistics {
     /// The number of path conditions that the solver checked.
     pub solved: u64,
     /// The number of these path conditions that are unsatisfiable, so that their branches were cut.
@@ -28,9 +27,9 @@ pub struct Counts {
     pub split: u64,
 }
 
-impl Counts {
+impl OracleStatistics {
     /// Adds the counts of another oracle.
-    pub fn add(&mut self, more: Counts) {
+    pub fn add(&mut self, more: OracleStatistics) {
         self.solved += more.solved;
         self.cut += more.cut;
         self.cached += more.cached;
@@ -40,8 +39,7 @@ impl Counts {
 
 /// The reason why an evaluation ended early.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-// RENAME: SymbolicHalt
-pub enum Halt {
+pub enum SymbolicHalt {
     /// Both answers to this question are possible, so the case must be split.
     Open(ValueQuestion),
     /// A limit was reached.
@@ -50,18 +48,17 @@ pub enum Halt {
 
 /// A case: a set of valuations that agree on some questions.
 #[derive(Debug, Clone, Default)]
-// RENAME: PathCondition
-pub struct Case {
+pub struct PathCondition {
     /// The conditions that define the case, in the order in which cases were split.
     pub path: Vec<BranchCondition>,
     /// The answers on the path, and those that the solver has shown to follow from them.
     answers: FxHashMap<ValueQuestion, bool>,
 }
 
-impl Case {
+impl PathCondition {
     /// Returns the part of the case in which the question has this answer.
     #[must_use]
-    pub fn with(&self, question: ValueQuestion, answer: bool) -> Case {
+    pub fn with(&self, question: ValueQuestion, answer: bool) -> PathCondition {
         let mut part = self.clone();
         part.path.push(BranchCondition { question, answer });
         part.answers.insert(question, answer);
@@ -91,27 +88,26 @@ impl Case {
 
 /// Answers questions about the current case.
 #[derive(Debug)]
-// RENAME: CaseOracle
-pub struct Oracle<'l> {
+pub struct CaseOracle<'l> {
     /// The terms of all questions.
     pub terms: TermTable,
     /// The current case.
-    pub case: Case,
+    pub case: PathCondition,
     /// How questions were answered, in all cases together.
-    pub counts: Counts,
-    encoding: &'l Line,
+    pub counts: OracleStatistics,
+    encoding: &'l ValueEncoding,
     budget: &'l Budget,
     solver: StackSolver,
 }
 
-impl<'l> Oracle<'l> {
+impl<'l> CaseOracle<'l> {
     /// Creates an oracle for the unknowns of `encoding`. Its first case contains all valuations.
-    pub fn new(encoding: &'l Line, budget: &'l Budget) -> Self {
+    pub fn new(encoding: &'l ValueEncoding, budget: &'l Budget) -> Self {
         let solver = StackSolver::new(encoding.declarations.clone());
-        Oracle {
+        CaseOracle {
             terms: TermTable::default(),
-            case: Case::default(),
-            counts: Counts::default(),
+            case: PathCondition::default(),
+            counts: OracleStatistics::default(),
             encoding,
             budget,
             solver,
@@ -119,8 +115,7 @@ impl<'l> Oracle<'l> {
     }
 
     /// Returns the unknowns, and the encoding of their values.
-    // RENAME: encoding
-    pub fn line(&self) -> &'l Line {
+    pub fn encoding(&self) -> &'l ValueEncoding {
         self.encoding
     }
 
@@ -133,8 +128,8 @@ impl<'l> Oracle<'l> {
     ///
     /// # Errors
     /// Returns the limit that was reached.
-    pub fn check_budget(&self) -> Result<(), Halt> {
-        self.budget.check().map_err(Halt::Stopped)
+    pub fn check_budget(&self) -> Result<(), SymbolicHalt> {
+        self.budget.check().map_err(SymbolicHalt::Stopped)
     }
 
     /// Returns the term for a value of the program, which may stand for an unknown.
@@ -164,7 +159,7 @@ impl<'l> Oracle<'l> {
     ///
     /// # Errors
     /// Returns an error if the solver finds no answer.
-    pub fn is_possible(&mut self, more: &[BranchCondition]) -> Result<bool, Halt> {
+    pub fn is_possible(&mut self, more: &[BranchCondition]) -> Result<bool, SymbolicHalt> {
         self.counts.solved += 1;
         match self.solver.check(&self.assertions(more), self.budget) {
             Satisfiability::Sat => Ok(true),
@@ -174,7 +169,7 @@ impl<'l> Oracle<'l> {
             }
             Satisfiability::Unknown => {
                 self.check_budget()?;
-                Err(Halt::Stopped(Bound::Solver))
+                Err(SymbolicHalt::Stopped(Bound::Solver))
             }
         }
     }
@@ -184,8 +179,7 @@ impl<'l> Oracle<'l> {
     ///
     /// # Errors
     /// Returns an error if the solver finds no valuation.
-    // RENAME: sample
-    pub fn places(&mut self) -> Result<Vec<i128>, Halt> {
+    pub fn sample(&mut self) -> Result<Vec<i128>, SymbolicHalt> {
         let mut assertions = self.assertions(&[]);
         let mut places = Vec::new();
         for number in 0..self.encoding.names.len() {
@@ -195,7 +189,7 @@ impl<'l> Oracle<'l> {
     }
 
     /// Chooses a place for an unknown that the assertions allow, and appends this choice to them.
-    fn fix_unknown(&self, number: usize, assertions: &mut Vec<String>) -> Result<i128, Halt> {
+    fn fix_unknown(&self, number: usize, assertions: &mut Vec<String>) -> Result<i128, SymbolicHalt> {
         let constant = unknown_constant(number);
         for candidate in 1..=self.encoding.names.len() as i128 {
             assertions.push(format!("(= {constant} {candidate})"));
@@ -206,7 +200,7 @@ impl<'l> Oracle<'l> {
         }
 
         let Some(place) = self.solver.value(assertions, &constant, self.budget) else {
-            return Err(Halt::Stopped(Bound::Solver));
+            return Err(SymbolicHalt::Stopped(Bound::Solver));
         };
         assertions.push(format!("(= {constant} {})", encode_integer(place)));
         Ok(place)
@@ -214,11 +208,10 @@ impl<'l> Oracle<'l> {
 
     /// Returns at most `count` further [valuations](Self::places) of the current case. To get each,
     /// it rules out the latest value of one unknown, taking the unknowns in turn.
-    // RENAME: further_samples
-    pub fn other_places(&mut self, count: usize) -> Vec<Vec<i128>> {
+    pub fn further_samples(&mut self, count: usize) -> Vec<Vec<i128>> {
         let original_case = self.case.clone();
         let mut samples = Vec::new();
-        let Ok(mut latest) = self.places() else { return samples };
+        let Ok(mut latest) = self.sample() else { return samples };
 
         for number in (0..latest.len()).cycle().take(count) {
             // Only integers are ruled out, because a new symbol has no term.
@@ -228,7 +221,7 @@ impl<'l> Oracle<'l> {
             let is_unchanged = ValueQuestion::equal(unknown, value);
             if self.allows_answer(is_unchanged, false) == Ok(true) {
                 self.case = self.case.with(is_unchanged, false);
-                let Ok(places) = self.places() else { break };
+                let Ok(places) = self.sample() else { break };
                 latest.clone_from(&places);
                 samples.push(places);
             }
@@ -238,7 +231,7 @@ impl<'l> Oracle<'l> {
         samples
     }
 
-    fn allows_answer(&mut self, question: ValueQuestion, answer: bool) -> Result<bool, Halt> {
+    fn allows_answer(&mut self, question: ValueQuestion, answer: bool) -> Result<bool, SymbolicHalt> {
         self.is_possible(&[BranchCondition { question, answer }])
     }
 
@@ -272,7 +265,7 @@ impl<'l> Oracle<'l> {
     ///
     /// # Errors
     /// Returns an error if both answers are possible, or if a limit is reached.
-    pub fn ask(&mut self, question: ValueQuestion) -> Result<bool, Halt> {
+    pub fn ask(&mut self, question: ValueQuestion) -> Result<bool, SymbolicHalt> {
         if let Some(answer) = self.answer_without_solver(question) {
             return Ok(answer);
         }
@@ -282,7 +275,7 @@ impl<'l> Oracle<'l> {
         } else if !self.allows_answer(question, false)? {
             true
         } else {
-            return Err(Halt::Open(question));
+            return Err(SymbolicHalt::Open(question));
         };
         self.case.answers.insert(question, answer);
         Ok(answer)
@@ -291,24 +284,24 @@ impl<'l> Oracle<'l> {
     /// Returns whether two terms are equal.
     ///
     /// # Errors
-    /// Returns the same errors as [`Oracle::ask`].
-    pub fn equal(&mut self, left: TermId, right: TermId) -> Result<bool, Halt> {
+    /// Returns the same errors as [`CaseOracle::ask`].
+    pub fn equal(&mut self, left: TermId, right: TermId) -> Result<bool, SymbolicHalt> {
         self.ask(ValueQuestion::equal(left, right))
     }
 
     /// Returns whether the first term is less than the second one.
     ///
     /// # Errors
-    /// Returns the same errors as [`Oracle::ask`].
-    pub fn less(&mut self, left: TermId, right: TermId) -> Result<bool, Halt> {
+    /// Returns the same errors as [`CaseOracle::ask`].
+    pub fn less(&mut self, left: TermId, right: TermId) -> Result<bool, SymbolicHalt> {
         self.ask(ValueQuestion::Less(left, right))
     }
 
     /// Returns whether the terms of each pair are equal.
     ///
     /// # Errors
-    /// Returns the same errors as [`Oracle::ask`].
-    pub fn all_equal(&mut self, pairs: &[(TermId, TermId)]) -> Result<bool, Halt> {
+    /// Returns the same errors as [`CaseOracle::ask`].
+    pub fn all_equal(&mut self, pairs: &[(TermId, TermId)]) -> Result<bool, SymbolicHalt> {
         // If one pair is known to differ, asking about the others would split the case needlessly.
         for &(left, right) in pairs {
             if self.answer_without_solver(ValueQuestion::equal(left, right)) == Some(false) {
@@ -325,7 +318,7 @@ impl<'l> Oracle<'l> {
     }
 
     /// Like [`Self::all_equal`], for the columns of two rows.
-    pub(super) fn equal_rows(&mut self, left: &[TermId], right: &[TermId]) -> Result<bool, Halt> {
+    pub(super) fn equal_rows(&mut self, left: &[TermId], right: &[TermId]) -> Result<bool, SymbolicHalt> {
         let pairs: Vec<_> = left.iter().copied().zip(right.iter().copied()).collect();
         self.all_equal(&pairs)
     }
@@ -335,7 +328,7 @@ impl<'l> Oracle<'l> {
         &mut self,
         program: &Program,
         term: TermId,
-    ) -> Result<Option<NodeId>, Halt> {
+    ) -> Result<Option<NodeId>, SymbolicHalt> {
         for node in program.node_ids() {
             let name = self.term(program.node_value(node));
             if self.equal(term, name)? {

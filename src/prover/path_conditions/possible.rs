@@ -10,10 +10,10 @@
 mod aggregates;
 mod body;
 
-use crate::path_conditions::oracle::{Halt, Oracle};
+use crate::path_conditions::oracle::{SymbolicHalt, CaseOracle};
 use crate::path_conditions::term::TermId;
 use dedalus::program::{
-    Destination, Feature, HeadTerm, Kind, NodeId, Program, RelationId, Rule, RuleKind, When,
+    Destination, Feature, HeadTerm, RelationKind, NodeId, Program, RelationId, Rule, RuleKind, When,
 };
 use rustc_hash::FxHashSet;
 use semantics::budget::Bound;
@@ -40,8 +40,8 @@ type Binding = Vec<Option<TermId>>;
 ///
 /// # Errors
 /// Returns the first question with two possible answers, or the limit that was reached.
-pub fn decide_conditions(program: &Program, oracle: &mut Oracle<'_>) -> Result<(), Halt> {
-    decide_relations(program, &relevant(program), oracle)
+pub fn decide_conditions(program: &Program, oracle: &mut CaseOracle<'_>) -> Result<(), SymbolicHalt> {
+    decide_relations(program, &relevant_relations(program), oracle)
 }
 
 /// Like [`decide_conditions`], for the relations that `is_relevant` marks. They must include all
@@ -49,8 +49,8 @@ pub fn decide_conditions(program: &Program, oracle: &mut Oracle<'_>) -> Result<(
 pub(super) fn decide_relations(
     program: &Program,
     is_relevant: &[bool],
-    oracle: &mut Oracle<'_>,
-) -> Result<(), Halt> {
+    oracle: &mut CaseOracle<'_>,
+) -> Result<(), SymbolicHalt> {
     let mut evaluator = SymbolicEvaluator::new(program, oracle, is_relevant, Mode::AllRuns);
     evaluator.add_given_facts()?;
     evaluator.add_node_facts()?;
@@ -87,11 +87,11 @@ pub(super) struct SymbolicStep {
 /// Returns the same errors as [`decide_conditions`].
 pub(super) fn local_step(
     program: &Program,
-    oracle: &mut Oracle<'_>,
+    oracle: &mut CaseOracle<'_>,
     is_relevant: &[bool],
     node: NodeId,
     input: Vec<TermFact>,
-) -> Result<SymbolicStep, Halt> {
+) -> Result<SymbolicStep, SymbolicHalt> {
     let mut evaluator = SymbolicEvaluator::new(program, oracle, is_relevant, Mode::OneStep);
     evaluator.add_node_facts()?;
     for TermFact { relation, row } in input {
@@ -112,8 +112,7 @@ pub(super) fn local_step(
 
 /// Returns for each relation whether an output, a property, a declared race or a runtime error
 /// depends on it.
-// RENAME: relevant_relations
-pub fn relevant(program: &Program) -> Vec<bool> {
+pub fn relevant_relations(program: &Program) -> Vec<bool> {
     // With these features, even a relation that nothing reads affects the schedule. With `timely`,
     // any rule can keep the system busy. With `serial`, any message takes up a step, and so does
     // any `must` rule.
@@ -149,7 +148,7 @@ pub fn relevant(program: &Program) -> Vec<bool> {
 /// Returns for each relation whether it only has given facts that hold at every step.
 fn constant_relations(program: &Program) -> Vec<bool> {
     let mut is_constant: Vec<bool> =
-        program.relations.iter().map(|relation| relation.kind == Kind::Static).collect();
+        program.relations.iter().map(|relation| relation.kind == RelationKind::Static).collect();
     for rule in program.rules.iter().chain(&program.observers) {
         is_constant[rule.head.relation.0 as usize] = false;
     }
@@ -189,7 +188,7 @@ struct Table {
 impl Table {
     /// Adds a row, unless the oracle says that it is equal to an existing one. Returns whether the
     /// row was added.
-    fn insert(&mut self, row: &TermRow, oracle: &mut Oracle<'_>) -> Result<bool, Halt> {
+    fn insert(&mut self, row: &TermRow, oracle: &mut CaseOracle<'_>) -> Result<bool, SymbolicHalt> {
         if self.row_set.contains(row) {
             return Ok(false);
         }
@@ -242,7 +241,7 @@ impl Tables {
 /// A naive Datalog evaluator over terms, which asks the oracle whenever it compares two of them.
 struct SymbolicEvaluator<'e, 'l> {
     program: &'e Program,
-    oracle: &'e mut Oracle<'l>,
+    oracle: &'e mut CaseOracle<'l>,
     mode: Mode,
     /// For each relation, whether it is evaluated at all.
     is_relevant: &'e [bool],
@@ -260,7 +259,7 @@ struct SymbolicEvaluator<'e, 'l> {
 impl<'e, 'l> SymbolicEvaluator<'e, 'l> {
     fn new(
         program: &'e Program,
-        oracle: &'e mut Oracle<'l>,
+        oracle: &'e mut CaseOracle<'l>,
         is_relevant: &'e [bool],
         mode: Mode,
     ) -> Self {
@@ -278,7 +277,7 @@ impl<'e, 'l> SymbolicEvaluator<'e, 'l> {
     }
 
     /// Adds the facts of the instance, whichever step they are for.
-    fn add_given_facts(&mut self) -> Result<(), Halt> {
+    fn add_given_facts(&mut self) -> Result<(), SymbolicHalt> {
         for given in &self.program.facts {
             if self.is_relevant[given.fact.relation.0 as usize] {
                 let row = self.oracle.row(&given.fact.values);
@@ -289,7 +288,7 @@ impl<'e, 'l> SymbolicEvaluator<'e, 'l> {
     }
 
     /// Adds the facts of the built-in relation `node`, by which each node knows all nodes.
-    fn add_node_facts(&mut self) -> Result<(), Halt> {
+    fn add_node_facts(&mut self) -> Result<(), SymbolicHalt> {
         let program = self.program;
         for (id, relation) in (0..).map(RelationId).zip(&program.relations) {
             if !relation.builtin {
@@ -306,7 +305,7 @@ impl<'e, 'l> SymbolicEvaluator<'e, 'l> {
     }
 
     /// Computes the fixpoint of the deductive rules at a node, stratum by stratum.
-    fn apply_deductive_rules(&mut self, node: NodeId) -> Result<(), Halt> {
+    fn apply_deductive_rules(&mut self, node: NodeId) -> Result<(), SymbolicHalt> {
         let Program { rules, strata, .. } = self.program;
         let last_stratum = strata.iter().copied().max().unwrap_or(0);
         for stratum in 0..=last_stratum {
@@ -331,7 +330,7 @@ impl<'e, 'l> SymbolicEvaluator<'e, 'l> {
         &mut self,
         kind: RuleKind,
         node: NodeId,
-    ) -> Result<Vec<(NodeId, TermFact)>, Halt> {
+    ) -> Result<Vec<(NodeId, TermFact)>, SymbolicHalt> {
         self.outbox = Some(Vec::new());
         for rule in self.program.rules.iter().filter(|rule| rule.kind == kind) {
             self.apply_rule(rule, Site::Node(node))?;
@@ -340,7 +339,7 @@ impl<'e, 'l> SymbolicEvaluator<'e, 'l> {
     }
 
     /// Adds what a rule may derive at a site, if its head is relevant.
-    fn apply_rule(&mut self, rule: &Rule, site: Site) -> Result<(), Halt> {
+    fn apply_rule(&mut self, rule: &Rule, site: Site) -> Result<(), SymbolicHalt> {
         if !self.is_relevant[rule.head.relation.0 as usize] {
             return Ok(());
         }
@@ -364,7 +363,7 @@ impl<'e, 'l> SymbolicEvaluator<'e, 'l> {
         &mut self,
         rule: &Rule,
         binding: &Binding,
-    ) -> Result<Option<Vec<TermId>>, Halt> {
+    ) -> Result<Option<Vec<TermId>>, SymbolicHalt> {
         let mut columns = Vec::new();
         for term in &rule.head.terms {
             if let HeadTerm::Expr(expr) = term {
@@ -381,7 +380,7 @@ impl<'e, 'l> SymbolicEvaluator<'e, 'l> {
         rule: &Rule,
         site: Site,
         binding: &Binding,
-    ) -> Result<Vec<Site>, Halt> {
+    ) -> Result<Vec<Site>, SymbolicHalt> {
         match &rule.head.destination {
             Destination::Here => Ok(vec![site]),
             Destination::Everywhere => Ok(self.program.node_ids().map(Site::Node).collect()),
@@ -394,7 +393,7 @@ impl<'e, 'l> SymbolicEvaluator<'e, 'l> {
         }
     }
 
-    fn insert(&mut self, site: Site, relation: RelationId, row: TermRow) -> Result<(), Halt> {
+    fn insert(&mut self, site: Site, relation: RelationId, row: TermRow) -> Result<(), SymbolicHalt> {
         if let Some(outbox) = &mut self.outbox
             && let Site::Node(node) = site
         {
@@ -408,7 +407,7 @@ impl<'e, 'l> SymbolicEvaluator<'e, 'l> {
         }
         self.fact_count += 1;
         if self.fact_count > MAX_FACTS.min(self.oracle.budget().max_facts) {
-            return Err(Halt::Stopped(Bound::Facts));
+            return Err(SymbolicHalt::Stopped(Bound::Facts));
         }
 
         // Observers may see any fact of a node.

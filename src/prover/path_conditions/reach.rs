@@ -10,8 +10,8 @@
 //! most one copy of each message, and taking one from many leaves many. This adds steps, and leaves
 //! none out.
 
-use crate::path_conditions::oracle::{Halt, Oracle};
-use crate::path_conditions::possible::{TermFact, TermRow, local_step, relevant};
+use crate::path_conditions::oracle::{SymbolicHalt, CaseOracle};
+use crate::path_conditions::possible::{TermFact, TermRow, local_step, relevant_relations};
 use dedalus::program::{NodeId, Program, RelationId, When};
 use rustc_hash::{FxHashMap, FxHashSet};
 use semantics::budget::Bound;
@@ -65,14 +65,14 @@ struct StepOutput {
 /// # Errors
 /// Returns the first question with two possible answers, or the limit that was reached. Observer
 /// rules are not supported, and are reported as a limit so that the caller tries the other method.
-pub fn decide_conditions(program: &Program, oracle: &mut Oracle<'_>) -> Result<(), Halt> {
+pub fn decide_conditions(program: &Program, oracle: &mut CaseOracle<'_>) -> Result<(), SymbolicHalt> {
     if !program.observers.is_empty() {
-        return Err(Halt::Stopped(Bound::Facts));
+        return Err(SymbolicHalt::Stopped(Bound::Facts));
     }
     let mut search = SymbolicSearch {
         program,
         oracle,
-        is_relevant: relevant(program),
+        is_relevant: relevant_relations(program),
         representatives: FxHashMap::default(),
         step_cache: FxHashMap::default(),
     };
@@ -81,7 +81,7 @@ pub fn decide_conditions(program: &Program, oracle: &mut Oracle<'_>) -> Result<(
 
 struct SymbolicSearch<'s, 'l> {
     program: &'s Program,
-    oracle: &'s mut Oracle<'l>,
+    oracle: &'s mut CaseOracle<'l>,
     is_relevant: Vec<bool>,
     /// The rows that have occurred in any step, of which no two are equal in the current case.
     representatives: FxHashMap<(NodeId, RelationId), Vec<TermRow>>,
@@ -89,7 +89,7 @@ struct SymbolicSearch<'s, 'l> {
 }
 
 impl SymbolicSearch<'_, '_> {
-    fn run(&mut self) -> Result<(), Halt> {
+    fn run(&mut self) -> Result<(), SymbolicHalt> {
         let max_states = MAX_STATES.min(self.oracle.budget().max_states);
         let node_count = self.program.nodes.len();
         let initial = GlobalState {
@@ -103,7 +103,7 @@ impl SymbolicSearch<'_, '_> {
             for node in self.program.node_ids() {
                 let inbox = &state.in_flight[node];
                 if inbox.len() > MAX_IN_FLIGHT {
-                    return Err(Halt::Stopped(Bound::Transitions));
+                    return Err(SymbolicHalt::Stopped(Bound::Transitions));
                 }
 
                 for delivered in subsets(inbox) {
@@ -111,7 +111,7 @@ impl SymbolicSearch<'_, '_> {
                     let successor = self.successor(&state, node, delivered)?;
                     if seen.insert(successor.clone()) {
                         if seen.len() > max_states {
-                            return Err(Halt::Stopped(Bound::States));
+                            return Err(SymbolicHalt::Stopped(Bound::States));
                         }
                         queue.push_back(successor);
                     }
@@ -126,7 +126,7 @@ impl SymbolicSearch<'_, '_> {
         state: &GlobalState,
         node: NodeId,
         delivered: BTreeSet<TermFact>,
-    ) -> Result<GlobalState, Halt> {
+    ) -> Result<GlobalState, SymbolicHalt> {
         let mut successor = state.clone();
         let inbox = &mut successor.in_flight[node];
         for message in &delivered {
@@ -150,7 +150,7 @@ impl SymbolicSearch<'_, '_> {
     }
 
     /// Evaluates a local step (semantics §2).
-    fn step(&mut self, input: StepInput) -> Result<StepOutput, Halt> {
+    fn step(&mut self, input: StepInput) -> Result<StepOutput, SymbolicHalt> {
         if let Some(output) = self.step_cache.get(&input) {
             return Ok(output.clone());
         }
@@ -193,7 +193,7 @@ impl SymbolicSearch<'_, '_> {
 
     /// Returns the first fact at this node that was equal to `fact`. In a case with `?x == ?y`, for
     /// example, `r(?y)` becomes `r(?x)` if that has occurred before.
-    fn canonicalize(&mut self, node: NodeId, fact: TermFact) -> Result<TermFact, Halt> {
+    fn canonicalize(&mut self, node: NodeId, fact: TermFact) -> Result<TermFact, SymbolicHalt> {
         let representatives = self.representatives.entry((node, fact.relation)).or_default();
         if representatives.contains(&fact.row) {
             return Ok(fact);

@@ -3,7 +3,7 @@
 //! An integer is its own place. A place between two symbols of the program needs a new name that
 //! sorts between them, such as `xa` between `x` and `y`.
 
-use crate::path_conditions::condition::{FIRST_SYMBOL_PLACE, Line};
+use crate::path_conditions::condition::{FIRST_SYMBOL_PLACE, ValueEncoding};
 use dedalus::program::Program;
 use dedalus::syntax::ast::TermKind;
 use std::collections::{BTreeMap, BTreeSet};
@@ -16,8 +16,7 @@ struct Gap<'p> {
 }
 
 /// Returns the value at each of `places`.
-// RENAME: values_at
-pub fn values(program: &Program, line: &Line, places: &[i128]) -> Vec<TermKind> {
+pub fn values_at(program: &Program, line: &ValueEncoding, places: &[i128]) -> Vec<TermKind> {
     let symbols = name_symbols(program, line, places);
     let value_at = |place: &i128| match i64::try_from(*place) {
         Ok(integer) => integer.into(),
@@ -27,7 +26,7 @@ pub fn values(program: &Program, line: &Line, places: &[i128]) -> Vec<TermKind> 
 }
 
 /// Returns a symbol for each of the places that is not an integer.
-fn name_symbols(program: &Program, line: &Line, places: &[i128]) -> BTreeMap<i128, String> {
+fn name_symbols(program: &Program, line: &ValueEncoding, places: &[i128]) -> BTreeMap<i128, String> {
     let existing: BTreeMap<i128, &str> =
         line.symbols().map(|(id, place)| (place, program.symbols.name(id))).collect();
 

@@ -12,8 +12,7 @@ pub enum Satisfiability {
 
 /// The answer of a solver to a script in SMT-LIB.
 #[derive(Debug, Clone, PartialEq, Eq)]
-// RENAME: ScriptAnswer
-pub enum Answer {
+pub enum ScriptAnswer {
     /// The assertions have no model.
     Unsatisfiable,
     /// The assertions have a model. The text shows it, or is empty if the solver gave none.

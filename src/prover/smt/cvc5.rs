@@ -1,7 +1,7 @@
 //! Asks cvc5 for a second opinion. It runs in a child process: the `cvc5` command if that is
 //! installed, and otherwise its Python package.
 
-use super::script::Answer;
+use super::script::ScriptAnswer;
 use semantics::budget::Budget;
 use std::io::{Read as _, Write as _};
 use std::process::{Command, Stdio};
@@ -27,7 +27,7 @@ for query in sys.stdin.read().split('\\n(reset)\\n'):
 ///
 /// A script consists of declarations and assertions in the logic `QF_UFLIA`. Its answer includes no
 /// model, and is unknown if cvc5 fails, needs more than a minute, or outlasts the budget.
-pub fn satisfiable(scripts: &[&str], budget: &Budget) -> Option<Vec<Answer>> {
+pub fn satisfiable(scripts: &[&str], budget: &Budget) -> Option<Vec<ScriptAnswer>> {
     let input: String = scripts
         .iter()
         .map(|script| format!("(set-logic QF_UFLIA)\n{script}(check-sat)\n(reset)\n"))
@@ -38,9 +38,9 @@ pub fn satisfiable(scripts: &[&str], budget: &Budget) -> Option<Vec<Answer>> {
     let mut answers = Vec::new();
     for _ in scripts {
         answers.push(match lines.next().unwrap_or_default() {
-            "unsat" => Answer::Unsatisfiable,
-            "sat" => Answer::Satisfiable(String::new()),
-            reason => Answer::Unknown(reason.to_string()),
+            "unsat" => ScriptAnswer::Unsatisfiable,
+            "sat" => ScriptAnswer::Satisfiable(String::new()),
+            reason => ScriptAnswer::Unknown(reason.to_string()),
         });
     }
     Some(answers)

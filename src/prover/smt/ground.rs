@@ -3,7 +3,7 @@
 
 use crate::smt::answer::Satisfiability;
 use crate::smt::instantiation::arena::{FunctionId, InternedHead, TermArena, TermRef};
-use crate::smt::terms::{Operator, Sort};
+use crate::smt::terms::{SmtOperator, Sort};
 use rustc_hash::{FxHashMap, FxHashSet};
 use semantics::budget::Budget;
 use std::time::Instant;
@@ -24,8 +24,7 @@ const FIRST_OPAQUE_VALUE: i64 = i64::MAX / 2;
 
 /// Calls `body` in a new Z3 context, so that earlier queries of this thread cannot affect its
 /// result.
-// RENAME: with_fresh_context
-pub fn afresh<T: Send + Sync>(body: impl FnOnce() -> T + Send + Sync) -> T {
+pub fn with_fresh_context<T: Send + Sync>(body: impl FnOnce() -> T + Send + Sync) -> T {
     z3::with_z3_config(&Config::new(), body)
 }
 
@@ -216,21 +215,21 @@ impl GroundSolver {
     }
 }
 
-fn apply_operator(operator: Operator, operands: &[Dynamic]) -> Dynamic {
+fn apply_operator(operator: SmtOperator, operands: &[Dynamic]) -> Dynamic {
     let formulas = || operands.iter().map(expect_bool).collect::<Vec<_>>();
     let int_at = |index: usize| expect_int(&operands[index]);
     match operator {
-        Operator::And => Bool::and(&formulas()).into(),
-        Operator::Or => Bool::or(&formulas()).into(),
-        Operator::Not => expect_bool(&operands[0]).not().into(),
-        Operator::Equal => operands[0].eq(&operands[1]).into(),
-        Operator::AtMost => int_at(0).le(int_at(1)).into(),
-        Operator::Add => Int::add(&[int_at(0), int_at(1)]).into(),
-        Operator::Subtract => Int::sub(&[int_at(0), int_at(1)]).into(),
-        Operator::Multiply => Int::mul(&[int_at(0), int_at(1)]).into(),
-        Operator::Divide => int_at(0).div(int_at(1)).into(),
-        Operator::IfThenElse => expect_bool(&operands[0]).ite(&int_at(1), &int_at(2)).into(),
-        Operator::Ask(_) => operands[0].clone(),
+        SmtOperator::And => Bool::and(&formulas()).into(),
+        SmtOperator::Or => Bool::or(&formulas()).into(),
+        SmtOperator::Not => expect_bool(&operands[0]).not().into(),
+        SmtOperator::Equal => operands[0].eq(&operands[1]).into(),
+        SmtOperator::AtMost => int_at(0).le(int_at(1)).into(),
+        SmtOperator::Add => Int::add(&[int_at(0), int_at(1)]).into(),
+        SmtOperator::Subtract => Int::sub(&[int_at(0), int_at(1)]).into(),
+        SmtOperator::Multiply => Int::mul(&[int_at(0), int_at(1)]).into(),
+        SmtOperator::Divide => int_at(0).div(int_at(1)).into(),
+        SmtOperator::IfThenElse => expect_bool(&operands[0]).ite(&int_at(1), &int_at(2)).into(),
+        SmtOperator::Ask(_) => operands[0].clone(),
     }
 }
 

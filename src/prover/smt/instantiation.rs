@@ -38,8 +38,8 @@ mod refutation;
 mod round;
 mod table;
 
-pub use refutation::{Refutation, definitions};
-pub use round::{Picture, Shown};
+pub use refutation::{Refutation, axiom_definitions};
+pub use round::{PartialModel, ModelFact};
 
 use crate::smt::answer::Satisfiability;
 use crate::smt::ground::GroundSolver;
@@ -54,33 +54,30 @@ const HEAD_START: u64 = 8_000;
 
 /// The limits of one query.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-// RENAME: QueryLimits
-pub struct Effort {
+pub struct QueryLimits {
     /// The maximum work. About two million units take a second.
     pub work: u64,
     /// The maximum [cost](self) of an instance, or `u32::MAX` for no limit.
-    // RENAME: max_cost
-    pub depth: u32,
+    pub max_cost: u32,
 }
 
-impl Effort {
+impl QueryLimits {
     /// Whether instances of any cost are allowed. Such a query is about a few steps only, and its
     /// last model should be a real counterexample, so rounds take fewer shortcuts.
     fn wants_exact_model(self) -> bool {
-        self.depth == u32::MAX
+        self.max_cost == u32::MAX
     }
 }
 
 /// The result of [`refute`].
 #[derive(Debug)]
-// RENAME: QueryResult
-pub enum Refuted {
+pub enum QueryResult {
     /// The axioms have no model.
     Unsatisfiable(Refutation),
     /// This model triggers no further instance up to the maximum cost.
-    Saturated(Picture),
+    Saturated(PartialModel),
     /// A limit was reached. This is the last model, if there was one.
-    Exhausted(Option<Picture>),
+    Exhausted(Option<PartialModel>),
 }
 
 /// Tries to refute some axioms, and returns the result together with the work that it took.
@@ -90,9 +87,9 @@ pub enum Refuted {
 /// its share of the work.
 pub fn refute(
     portfolio: Vec<(Vec<Axiom>, u64)>,
-    limits: Effort,
+    limits: QueryLimits,
     budget: &Budget,
-) -> (Refuted, u64) {
+) -> (QueryResult, u64) {
     let mut contenders = Vec::new();
     for (rank, (axioms, weight)) in (0..).zip(portfolio) {
         contenders.push(Contender { axioms, weight, start_time: rank * HEAD_START, attempt: None });
@@ -109,16 +106,16 @@ pub fn refute(
         let contender = contenders.remove(index);
         let work_before = contender.work();
         let mut attempt = contender.attempt.unwrap_or_else(|| Attempt::new(&contender.axioms));
-        let result = attempt.run_round(Effort { work: limits.work - work, ..limits }, budget);
+        let result = attempt.run_round(QueryLimits { work: limits.work - work, ..limits }, budget);
         work += attempt.work() - work_before;
 
         match result {
             RoundResult::Unsatisfiable => {
                 let refutation = Refutation::new(contender.axioms, attempt.table);
-                return (Refuted::Unsatisfiable(refutation), work);
+                return (QueryResult::Unsatisfiable(refutation), work);
             }
             RoundResult::Saturated(model) if has_all_axioms => {
-                return (Refuted::Saturated(model), work);
+                return (QueryResult::Saturated(model), work);
             }
             // This subset is too weak, so it leaves the portfolio.
             RoundResult::Saturated(_) => {}
@@ -131,7 +128,7 @@ pub fn refute(
             RoundResult::SolverGaveUp => break,
         }
     }
-    (Refuted::Exhausted(best_model), work)
+    (QueryResult::Exhausted(best_model), work)
 }
 
 /// An entry of a portfolio.
@@ -157,9 +154,9 @@ impl Contender {
 enum RoundResult {
     Unsatisfiable,
     /// The model needs no further instance.
-    Saturated(Picture),
+    Saturated(PartialModel),
     /// The round has found new instances, or has run out of work while reading the model.
-    Unfinished(Picture),
+    Unfinished(PartialModel),
     SolverGaveUp,
 }
 
@@ -193,7 +190,7 @@ impl Attempt {
     }
 
     /// Gives the solver the newly selected instances, and selects further ones from its model.
-    fn run_round(&mut self, limits: Effort, budget: &Budget) -> RoundResult {
+    fn run_round(&mut self, limits: QueryLimits, budget: &Budget) -> RoundResult {
         let Attempt { table, solver, .. } = self;
         for &instance in &table.selected[self.asserted_count..] {
             solver.assert(&table.arena, table.instances[instance].formula);
@@ -207,7 +204,7 @@ impl Attempt {
             Satisfiability::Sat => {}
         }
 
-        let cumulative_limits = Effort { work: table.work + limits.work, ..limits };
+        let cumulative_limits = QueryLimits { work: table.work + limits.work, ..limits };
         let mut round = InstantiationRound::new(table, solver, self.round_count, cumulative_limits);
         round.run(&self.roots);
         if round.is_saturated() {

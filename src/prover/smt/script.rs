@@ -3,14 +3,13 @@
 //! Each thread has one solver, which is reset between queries. Z3 stops after a fixed amount of
 //! [work](super), so an answer depends on the speed of the machine only if time runs out first.
 
-pub use crate::smt::answer::Answer;
+pub use crate::smt::answer::ScriptAnswer;
 use semantics::budget::Budget;
 use std::time::{Duration, Instant};
 use z3::{Params, SatResult, Solver};
 
 /// The default work limit of a query, in Z3's unit (`rlimit`). It corresponds to a few seconds.
-// RENAME: DEFAULT_WORK_LIMIT
-pub const WORK: u32 = 20_000_000;
+pub const DEFAULT_WORK_LIMIT: u32 = 20_000_000;
 
 const MAX_QUERY_TIME: Duration = Duration::from_secs(20);
 
@@ -43,7 +42,7 @@ pub(super) fn query_params(work: u32, budget: &Budget) -> Option<Params> {
 /// # Panics
 /// Panics if Z3 cannot read the whole script. This is an internal error, because scripts are
 /// generated.
-pub fn satisfiable(script: &str, assertions: usize, work: u32, budget: &Budget) -> Answer {
+pub fn satisfiable(script: &str, assertions: usize, work: u32, budget: &Budget) -> ScriptAnswer {
     try_satisfiable(script, assertions, work, budget)
         .expect("internal error: Z3 cannot read a script")
 }
@@ -55,9 +54,9 @@ pub fn try_satisfiable(
     assertions: usize,
     work: u32,
     budget: &Budget,
-) -> Option<Answer> {
+) -> Option<ScriptAnswer> {
     let Some(params) = query_params(work, budget) else {
-        return Some(Answer::Unknown("a bound was hit".to_string()));
+        return Some(ScriptAnswer::Unknown("a bound was hit".to_string()));
     };
     SOLVER.with(|solver| {
         solver.reset();
@@ -68,11 +67,11 @@ pub fn try_satisfiable(
         }
 
         let answer = match solver.check() {
-            SatResult::Unsat => Answer::Unsatisfiable,
-            SatResult::Sat => Answer::Satisfiable(
+            SatResult::Unsat => ScriptAnswer::Unsatisfiable,
+            SatResult::Sat => ScriptAnswer::Satisfiable(
                 solver.get_model().map(|model| model.to_string()).unwrap_or_default(),
             ),
-            SatResult::Unknown => Answer::Unknown(
+            SatResult::Unknown => ScriptAnswer::Unknown(
                 solver.get_reason_unknown().unwrap_or_else(|| "unknown".to_string()),
             ),
         };
@@ -92,9 +91,9 @@ mod tests {
     fn queries_do_not_see_each_other() {
         let budget = Budget::default();
         let irreflexive = format!("{ORDER}(declare-const a V)(assert (not (le a a)))");
-        assert_eq!(satisfiable(&irreflexive, 2, WORK, &budget), Answer::Unsatisfiable);
-        assert!(matches!(satisfiable(ORDER, 1, WORK, &budget), Answer::Satisfiable(_)));
-        assert_eq!(satisfiable(&irreflexive, 2, WORK, &budget), Answer::Unsatisfiable);
+        assert_eq!(satisfiable(&irreflexive, 2, DEFAULT_WORK_LIMIT, &budget), ScriptAnswer::Unsatisfiable);
+        assert!(matches!(satisfiable(ORDER, 1, DEFAULT_WORK_LIMIT, &budget), ScriptAnswer::Satisfiable(_)));
+        assert_eq!(satisfiable(&irreflexive, 2, DEFAULT_WORK_LIMIT, &budget), ScriptAnswer::Unsatisfiable);
     }
 
     #[test]
@@ -106,10 +105,10 @@ mod tests {
             ..Budget::default()
         };
         let start = Instant::now();
-        assert!(matches!(satisfiable(hard, 1, WORK, &budget), Answer::Unknown(_)));
+        assert!(matches!(satisfiable(hard, 1, DEFAULT_WORK_LIMIT, &budget), ScriptAnswer::Unknown(_)));
         assert!(start.elapsed() < Duration::from_secs(10));
         assert!(
-            matches!(satisfiable(hard, 1, WORK, &budget), Answer::Unknown(_)),
+            matches!(satisfiable(hard, 1, DEFAULT_WORK_LIMIT, &budget), ScriptAnswer::Unknown(_)),
             "after the deadline"
         );
     }
@@ -117,6 +116,6 @@ mod tests {
     #[test]
     #[should_panic(expected = "internal error: Z3 cannot read")]
     fn a_script_with_a_mistake_is_no_answer() {
-        satisfiable("(assert (undeclared))", 1, WORK, &Budget::default());
+        satisfiable("(assert (undeclared))", 1, DEFAULT_WORK_LIMIT, &Budget::default());
     }
 }

@@ -5,7 +5,7 @@
 //! keeps the prefix that it has in common with the previous one, and pops the rest.
 
 use crate::smt::answer::Satisfiability;
-use crate::smt::script::{WORK, query_params};
+use crate::smt::script::{DEFAULT_WORK_LIMIT, query_params};
 use rustc_hash::FxHashMap;
 use semantics::budget::Budget;
 use std::cell::RefCell;
@@ -88,7 +88,7 @@ impl AssertionStack {
         assertions: &[String],
         budget: &Budget,
     ) -> Satisfiability {
-        let Some(params) = query_params(WORK, budget) else { return Satisfiability::Unknown };
+        let Some(params) = query_params(DEFAULT_WORK_LIMIT, budget) else { return Satisfiability::Unknown };
         if self.declarations != declarations {
             self.solver.reset();
             self.assertions.clear();

@@ -6,17 +6,17 @@
 //! ```
 //! use prover::smt::terms::{Sort, Term};
 //!
-//! let ballot = Term::variable("b", Sort::Int);
-//! let is_promised = Term::apply("promised", vec![ballot.clone()], Sort::Bool);
-//! let formula = is_promised.implies(Term::integer(0).less(ballot));
+//! let ballot = SmtTerm::variable("b", Sort::Int);
+//! let is_promised = SmtTerm::apply("promised", vec![ballot.clone()], Sort::Bool);
+//! let formula = is_promised.implies(SmtTerm::integer(0).less(ballot));
 //! assert_eq!(formula.to_string(), "(or (not (promised b)) (not (<= b 0)))");
 //! ```
 
 mod axiom;
 mod schema;
 
-pub use axiom::{Axiom, Source, Trigger};
-pub use schema::{Scope, Theory};
+pub use axiom::{Axiom, AxiomSource, Trigger};
+pub use schema::{SchemaScope, Theory};
 
 use itertools::Itertools as _;
 use std::fmt;
@@ -35,8 +35,7 @@ pub enum Sort {
 
 /// An uninterpreted function, predicate or constant, which only axioms give a meaning.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
-// RENAME: FunctionSymbol
-pub struct Function {
+pub struct FunctionSymbol {
     /// Its name, which must be a simple symbol of SMT-LIB.
     pub name: String,
     /// The sorts of its arguments.
@@ -47,8 +46,7 @@ pub struct Function {
 
 /// A function that is built into the logic.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
-// RENAME: SmtOperator
-pub enum Operator {
+pub enum SmtOperator {
     /// Conjunction. Without operands, it is the constant `true`.
     And,
     /// Disjunction. Without operands, it is the constant `false`.
@@ -77,191 +75,189 @@ pub enum Operator {
 
 /// The symbol at the root of a term.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
-// RENAME: TermHead
-pub enum Head {
-    /// A variable, which an axiom or [`Head::Exists`] binds.
+pub enum TermHead {
+    /// A variable, which an axiom or [`TermHead::Exists`] binds.
     Variable(String, Sort),
     /// An integer literal.
     Integer(i64),
     /// The parts are the arguments.
-    Function(Rc<Function>),
+    Function(Rc<FunctionSymbol>),
     /// The parts are the operands.
-    Operator(Operator),
+    Operator(SmtOperator),
     /// An existential quantifier. The parts are the bound variables, followed by the body.
     Exists,
 }
 
 /// A term or a formula. Clones share their parts.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
-// RENAME: SmtTerm
-pub struct Term(Rc<TermNode>);
+pub struct SmtTerm(Rc<TermNode>);
 
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 struct TermNode {
-    head: Head,
-    parts: Vec<Term>,
+    head: TermHead,
+    parts: Vec<SmtTerm>,
 }
 
-impl Term {
+impl SmtTerm {
     /// Creates a term from its head and its parts.
-    pub fn new(head: Head, parts: Vec<Term>) -> Term {
-        Term(Rc::new(TermNode { head, parts }))
+    pub fn new(head: TermHead, parts: Vec<SmtTerm>) -> SmtTerm {
+        SmtTerm(Rc::new(TermNode { head, parts }))
     }
 
     /// Returns the symbol at the root.
-    pub fn head(&self) -> &Head {
+    pub fn head(&self) -> &TermHead {
         &self.0.head
     }
 
     /// Returns the direct subterms, such as arguments or operands.
-    pub fn parts(&self) -> &[Term] {
+    pub fn parts(&self) -> &[SmtTerm] {
         &self.0.parts
     }
 
     /// Creates a variable.
-    pub fn variable(name: impl Into<String>, sort: Sort) -> Term {
-        Term::new(Head::Variable(name.into(), sort), Vec::new())
+    pub fn variable(name: impl Into<String>, sort: Sort) -> SmtTerm {
+        SmtTerm::new(TermHead::Variable(name.into(), sort), Vec::new())
     }
 
     /// Creates an integer literal.
-    pub fn integer(value: i64) -> Term {
-        Term::new(Head::Integer(value), Vec::new())
+    pub fn integer(value: i64) -> SmtTerm {
+        SmtTerm::new(TermHead::Integer(value), Vec::new())
     }
 
     /// Applies an uninterpreted function, whose parameter sorts are inferred from the arguments.
-    pub fn apply(name: impl Into<String>, arguments: Vec<Term>, result: Sort) -> Term {
-        let function = Function {
+    pub fn apply(name: impl Into<String>, arguments: Vec<SmtTerm>, result: Sort) -> SmtTerm {
+        let function = FunctionSymbol {
             name: name.into(),
-            parameters: arguments.iter().map(Term::sort).collect(),
+            parameters: arguments.iter().map(SmtTerm::sort).collect(),
             result,
         };
-        Term::new(Head::Function(Rc::new(function)), arguments)
+        SmtTerm::new(TermHead::Function(Rc::new(function)), arguments)
     }
 
     /// Applies an operator.
-    pub fn operation(operator: Operator, operands: impl Into<Vec<Term>>) -> Term {
-        Term::new(Head::Operator(operator), operands.into())
+    pub fn operation(operator: SmtOperator, operands: impl Into<Vec<SmtTerm>>) -> SmtTerm {
+        SmtTerm::new(TermHead::Operator(operator), operands.into())
     }
 
     /// Applies `and` or `or`, flattening nested uses of it and simplifying `true` and `false`.
-    fn connect(operator: Operator, operands: impl IntoIterator<Item = Term>) -> Term {
+    fn connect(operator: SmtOperator, operands: impl IntoIterator<Item = SmtTerm>) -> SmtTerm {
         let mut flat = Vec::new();
         for operand in operands {
             match operand.head() {
-                Head::Operator(inner) if *inner == operator => {
+                TermHead::Operator(inner) if *inner == operator => {
                     flat.extend_from_slice(operand.parts())
                 }
                 // This is `false` in a conjunction, or `true` in a disjunction.
-                Head::Operator(Operator::And | Operator::Or) if operand.parts().is_empty() => {
+                TermHead::Operator(SmtOperator::And | SmtOperator::Or) if operand.parts().is_empty() => {
                     return operand;
                 }
                 _ => flat.push(operand),
             }
         }
-        if flat.len() == 1 { flat.swap_remove(0) } else { Term::operation(operator, flat) }
+        if flat.len() == 1 { flat.swap_remove(0) } else { SmtTerm::operation(operator, flat) }
     }
 
     /// Returns the conjunction.
-    pub fn all(formulas: impl IntoIterator<Item = Term>) -> Term {
-        Term::connect(Operator::And, formulas)
+    pub fn all(formulas: impl IntoIterator<Item = SmtTerm>) -> SmtTerm {
+        SmtTerm::connect(SmtOperator::And, formulas)
     }
 
     /// Returns the disjunction.
-    pub fn any(formulas: impl IntoIterator<Item = Term>) -> Term {
-        Term::connect(Operator::Or, formulas)
+    pub fn any(formulas: impl IntoIterator<Item = SmtTerm>) -> SmtTerm {
+        SmtTerm::connect(SmtOperator::Or, formulas)
     }
 
     /// Returns the constant `true` or `false`.
-    pub fn truth(value: bool) -> Term {
-        if value { Term::all([]) } else { Term::any([]) }
+    pub fn truth(value: bool) -> SmtTerm {
+        if value { SmtTerm::all([]) } else { SmtTerm::any([]) }
     }
 
     /// Returns the negation.
     #[must_use]
-    pub fn negated(self) -> Term {
+    pub fn negated(self) -> SmtTerm {
         match (self.head(), self.parts()) {
-            (Head::Operator(Operator::Not), [inner]) => inner.clone(),
-            (Head::Operator(Operator::And), []) => Term::truth(false),
-            (Head::Operator(Operator::Or), []) => Term::truth(true),
-            _ => Term::operation(Operator::Not, [self]),
+            (TermHead::Operator(SmtOperator::Not), [inner]) => inner.clone(),
+            (TermHead::Operator(SmtOperator::And), []) => SmtTerm::truth(false),
+            (TermHead::Operator(SmtOperator::Or), []) => SmtTerm::truth(true),
+            _ => SmtTerm::operation(SmtOperator::Not, [self]),
         }
     }
 
     /// Returns `self → conclusion`.
     #[must_use]
-    pub fn implies(self, conclusion: Term) -> Term {
-        Term::any([self.negated(), conclusion])
+    pub fn implies(self, conclusion: SmtTerm) -> SmtTerm {
+        SmtTerm::any([self.negated(), conclusion])
     }
 
     /// Returns `self = other`.
     #[must_use]
-    pub fn equals(self, other: Term) -> Term {
+    pub fn equals(self, other: SmtTerm) -> SmtTerm {
         if self == other {
-            Term::truth(true)
+            SmtTerm::truth(true)
         } else {
-            Term::operation(Operator::Equal, [self, other])
+            SmtTerm::operation(SmtOperator::Equal, [self, other])
         }
     }
 
     /// Returns the formula that two lists of terms are equal, position by position.
-    pub fn equal_rows(left: &[Term], right: &[Term]) -> Term {
-        Term::all(left.iter().zip(right).map(|(left, right)| left.clone().equals(right.clone())))
+    pub fn equal_rows(left: &[SmtTerm], right: &[SmtTerm]) -> SmtTerm {
+        SmtTerm::all(left.iter().zip(right).map(|(left, right)| left.clone().equals(right.clone())))
     }
 
     /// Returns `self <= other`.
     #[must_use]
-    pub fn at_most(self, other: Term) -> Term {
-        Term::operation(Operator::AtMost, [self, other])
+    pub fn at_most(self, other: SmtTerm) -> SmtTerm {
+        SmtTerm::operation(SmtOperator::AtMost, [self, other])
     }
 
     /// Returns `self < other`.
     #[must_use]
-    pub fn less(self, other: Term) -> Term {
+    pub fn less(self, other: SmtTerm) -> SmtTerm {
         other.at_most(self).negated()
     }
 
     /// Returns `self + offset`.
     #[must_use]
-    pub fn plus(self, offset: i64) -> Term {
-        Term::operation(Operator::Add, [self, Term::integer(offset)])
+    pub fn plus(self, offset: i64) -> SmtTerm {
+        SmtTerm::operation(SmtOperator::Add, [self, SmtTerm::integer(offset)])
     }
 
-    /// Marks this atom as one whose causes the prover should look for ([`Operator::Ask`]).
+    /// Marks this atom as one whose causes the prover should look for ([`SmtOperator::Ask`]).
     #[must_use]
-    pub fn asked(self, cost: u8) -> Term {
-        Term::operation(Operator::Ask(cost), [self])
+    pub fn asked(self, cost: u8) -> SmtTerm {
+        SmtTerm::operation(SmtOperator::Ask(cost), [self])
     }
 
     /// Returns `∃ variables. self`.
     #[must_use]
-    pub fn for_some(self, mut variables: Vec<Term>) -> Term {
+    pub fn for_some(self, mut variables: Vec<SmtTerm>) -> SmtTerm {
         if variables.is_empty() {
             return self;
         }
         variables.push(self);
-        Term::new(Head::Exists, variables)
+        SmtTerm::new(TermHead::Exists, variables)
     }
 
     /// Returns the sort.
     pub fn sort(&self) -> Sort {
-        use Operator::*;
+        use SmtOperator::*;
         match self.head() {
-            Head::Variable(_, sort) => sort.clone(),
-            Head::Function(function) => function.result.clone(),
-            Head::Integer(_) | Head::Operator(Add | Subtract | Multiply | Divide | IfThenElse) => {
+            TermHead::Variable(_, sort) => sort.clone(),
+            TermHead::Function(function) => function.result.clone(),
+            TermHead::Integer(_) | TermHead::Operator(Add | Subtract | Multiply | Divide | IfThenElse) => {
                 Sort::Int
             }
-            Head::Exists | Head::Operator(And | Or | Not | Equal | AtMost | Ask(_)) => Sort::Bool,
+            TermHead::Exists | TermHead::Operator(And | Or | Not | Equal | AtMost | Ask(_)) => Sort::Bool,
         }
     }
 
     /// Whether this is a variable.
     pub fn is_variable(&self) -> bool {
-        matches!(self.head(), Head::Variable(..))
+        matches!(self.head(), TermHead::Variable(..))
     }
 
     /// Calls `visit` for the term and all its subterms, in preorder.
-    pub fn visit(&self, visit: &mut impl FnMut(&Term)) {
+    pub fn visit(&self, visit: &mut impl FnMut(&SmtTerm)) {
         visit(self);
         for part in self.parts() {
             part.visit(visit);
@@ -269,9 +265,8 @@ impl Term {
     }
 
     /// Appends the free variables that are not in the list yet.
-    // RENAME: collect_free_variables
-    pub fn add_variables(&self, variables: &mut Vec<Term>) {
-        if let (Head::Exists, [bound @ .., body]) = (self.head(), self.parts()) {
+    pub fn collect_free_variables(&self, variables: &mut Vec<SmtTerm>) {
+        if let (TermHead::Exists, [bound @ .., body]) = (self.head(), self.parts()) {
             // While the bound variables are in the list, the body does not append them.
             let start = variables.len();
             variables.extend_from_slice(bound);
@@ -289,7 +284,7 @@ impl Term {
     /// Applies a substitution, which is a list of pairs `(old, new)`. Bound variables are not
     /// renamed, so they must not occur in it.
     #[must_use]
-    pub fn replacing(&self, substitution: &[(Term, Term)]) -> Term {
+    pub fn replacing(&self, substitution: &[(SmtTerm, SmtTerm)]) -> SmtTerm {
         if let Some((_, new)) = substitution.iter().find(|(old, _)| old == self) {
             return new.clone();
         }
@@ -297,25 +292,25 @@ impl Term {
             return self.clone();
         }
         let parts = self.parts().iter().map(|part| part.replacing(substitution)).collect();
-        Term::new(self.head().clone(), parts)
+        SmtTerm::new(self.head().clone(), parts)
     }
 }
 
-impl Operator {
-    /// Returns its name in SMT-LIB. [`Operator::Ask`] has none.
+impl SmtOperator {
+    /// Returns its name in SMT-LIB. [`SmtOperator::Ask`] has none.
     pub fn name(self) -> Option<&'static str> {
         Some(match self {
-            Operator::And => "and",
-            Operator::Or => "or",
-            Operator::Not => "not",
-            Operator::Equal => "=",
-            Operator::AtMost => "<=",
-            Operator::Add => "+",
-            Operator::Subtract => "-",
-            Operator::Multiply => "*",
-            Operator::Divide => "div",
-            Operator::IfThenElse => "ite",
-            Operator::Ask(_) => return None,
+            SmtOperator::And => "and",
+            SmtOperator::Or => "or",
+            SmtOperator::Not => "not",
+            SmtOperator::Equal => "=",
+            SmtOperator::AtMost => "<=",
+            SmtOperator::Add => "+",
+            SmtOperator::Subtract => "-",
+            SmtOperator::Multiply => "*",
+            SmtOperator::Divide => "div",
+            SmtOperator::IfThenElse => "ite",
+            SmtOperator::Ask(_) => return None,
         })
     }
 }
@@ -331,33 +326,33 @@ impl fmt::Display for Sort {
 }
 
 /// Formats variables as a quantifier or a definition binds them, such as `((n Node) (t Int))`.
-pub fn binders(variables: &[Term]) -> String {
+pub fn binders(variables: &[SmtTerm]) -> String {
     let mut pairs = variables.iter().map(|variable| format!("({variable} {})", variable.sort()));
     format!("({})", pairs.join(" "))
 }
 
-impl fmt::Display for Term {
+impl fmt::Display for SmtTerm {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match (self.head(), self.parts()) {
-            (Head::Integer(value), _) if *value < 0 => write!(f, "(- {})", value.unsigned_abs()),
-            (Head::Integer(value), _) => write!(f, "{value}"),
-            (Head::Variable(name, _), _) => f.write_str(name),
-            (Head::Function(function), arguments) => {
+            (TermHead::Integer(value), _) if *value < 0 => write!(f, "(- {})", value.unsigned_abs()),
+            (TermHead::Integer(value), _) => write!(f, "{value}"),
+            (TermHead::Variable(name, _), _) => f.write_str(name),
+            (TermHead::Function(function), arguments) => {
                 write_application(f, &function.name, arguments)
             }
-            (Head::Operator(Operator::And), []) => f.write_str("true"),
-            (Head::Operator(Operator::Or), []) => f.write_str("false"),
-            (Head::Operator(operator), operands) => match operator.name() {
+            (TermHead::Operator(SmtOperator::And), []) => f.write_str("true"),
+            (TermHead::Operator(SmtOperator::Or), []) => f.write_str("false"),
+            (TermHead::Operator(operator), operands) => match operator.name() {
                 Some(name) => write_application(f, name, operands),
                 None => operands[0].fmt(f),
             },
-            (Head::Exists, [bound @ .., body]) => write!(f, "(exists {} {body})", binders(bound)),
-            (Head::Exists, []) => unreachable!("internal error: a quantifier without a formula"),
+            (TermHead::Exists, [bound @ .., body]) => write!(f, "(exists {} {body})", binders(bound)),
+            (TermHead::Exists, []) => unreachable!("internal error: a quantifier without a formula"),
         }
     }
 }
 
-fn write_application(f: &mut fmt::Formatter<'_>, name: &str, arguments: &[Term]) -> fmt::Result {
+fn write_application(f: &mut fmt::Formatter<'_>, name: &str, arguments: &[SmtTerm]) -> fmt::Result {
     if arguments.is_empty() {
         return f.write_str(name);
     }

@@ -2,30 +2,30 @@
 //! from it.
 #![cfg(feature = "z3")]
 
-use prover::smt::script::{Answer, WORK, satisfiable};
+use prover::smt::script::{ScriptAnswer, DEFAULT_WORK_LIMIT, satisfiable};
 use semantics::budget::Budget;
 
 const SEMILATTICE: &str = include_str!("../../../theories/semilattice.smt2");
 
-fn ask(theories: &[&str], more: &[&str]) -> Answer {
+fn ask(theories: &[&str], more: &[&str]) -> ScriptAnswer {
     let mut text = theories.join("\n");
     let mut count: usize = theories.iter().map(|theory| theory.matches("\n(assert").count()).sum();
     for line in more {
         text.push_str(line);
         count += line.matches("(assert").count();
     }
-    satisfiable(&text, count, WORK, &Budget::default())
+    satisfiable(&text, count, DEFAULT_WORK_LIMIT, &Budget::default())
 }
 
 fn follows(theories: &[&str], declarations: &str, claim: &str) {
     let negated = format!("(assert (not {claim}))");
-    assert_eq!(ask(theories, &[declarations, &negated]), Answer::Unsatisfiable, "{claim}");
+    assert_eq!(ask(theories, &[declarations, &negated]), ScriptAnswer::Unsatisfiable, "{claim}");
 }
 
 #[test]
 fn each_theory_has_a_model() {
     let three = "(declare-const p Element)(declare-const q Element)(assert (distinct p q bottom (join p q)))";
-    assert!(matches!(ask(&[SEMILATTICE], &[three]), Answer::Satisfiable(_)));
+    assert!(matches!(ask(&[SEMILATTICE], &[three]), ScriptAnswer::Satisfiable(_)));
 }
 
 #[test]

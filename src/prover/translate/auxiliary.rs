@@ -1,9 +1,9 @@
 //! Adds auxiliary predicates, about which the prover can state useful claims. Like auxiliary
 //! variables in TLA+, they do not change the facts of any other predicate.
 
-use super::rules::{Clause, Literal, PredicateIndex, Role, Rules, Structure, Time};
+use super::rules::{NormalClause, ClauseLiteral, PredicateIndex, PredicateKind, ClausalProgram, PredicateStructure, TimeDomain};
 
-impl Rules {
+impl ClausalProgram {
     /// Gives the condition of each latch a predicate of its own.
     ///
     /// A *latch* is a kept predicate that remembers a condition which can become false again. For
@@ -17,7 +17,7 @@ impl Rules {
     /// Often, a condition that holds once also holds in all late steps. That helps to prove
     /// confluence, and is a claim about only one run.
     pub fn separate_latches(&mut self) {
-        let structure = Structure::of(self);
+        let structure = PredicateStructure::new(self);
         for predicate in 0..self.predicates.len() {
             if self.is_latch(predicate, &structure) {
                 self.separate_latch(predicate);
@@ -25,19 +25,19 @@ impl Rules {
         }
     }
 
-    fn is_latch(&self, predicate: PredicateIndex, structure: &Structure) -> bool {
-        if !self.predicates[predicate].is_kept || self.predicates[predicate].time != Time::Local {
+    fn is_latch(&self, predicate: PredicateIndex, structure: &PredicateStructure) -> bool {
+        if !self.predicates[predicate].is_kept || self.predicates[predicate].time != TimeDomain::Local {
             return false;
         }
-        let conditions: Vec<&Literal> = self
+        let conditions: Vec<&ClauseLiteral> = self
             .clauses_of(predicate)
             .filter(|clause| clause.is_deductive_in_every_step())
             .flat_map(|clause| &clause.body)
-            .filter(|literal| self.time_of(literal) == Time::Local)
+            .filter(|literal| self.time_of(literal) == TimeDomain::Local)
             .collect();
 
         let can_become_false = conditions.iter().any(|literal| match literal {
-            Literal::Positive(atom) => !structure.grows[atom.predicate],
+            ClauseLiteral::Positive(atom) => !structure.grows[atom.predicate],
             _ => true,
         });
         // A body that needs an event cannot be expected to hold in all late steps.
@@ -53,7 +53,7 @@ impl Rules {
         let original = self.predicates[latch].clone();
         let name = format!("{}.now", original.name);
         let columns = (original.classes, original.sorts);
-        let condition = self.add(&name, Time::Local, true, Role::Derived, columns);
+        let condition = self.add_predicate(&name, TimeDomain::Local, true, PredicateKind::Derived, columns);
         self.predicates[condition].is_endless = original.is_endless;
 
         for clause in &mut self.clauses {
@@ -62,10 +62,10 @@ impl Rules {
             }
         }
 
-        let head = self.general(latch, "X_");
+        let head = self.generic_atom(latch, "X_");
         let location = head.location().clone();
-        let body = vec![Literal::Positive(self.general(condition, "X_"))];
-        self.clauses.push(Clause::deductive(head, Some(location), body));
+        let body = vec![ClauseLiteral::Positive(self.generic_atom(condition, "X_"))];
+        self.clauses.push(NormalClause::deductive(head, Some(location), body));
     }
 
     /// Adds a history predicate for each projection that reads local facts without being local
@@ -76,20 +76,20 @@ impl Rules {
     pub fn add_histories(&mut self) {
         for mut clause in self.clauses.clone() {
             let head = self.predicates[clause.head.predicate].clone();
-            let [Literal::Positive(source)] = &clause.body[..] else { continue };
-            let reads_steps = self.predicates[source.predicate].time == Time::Local;
-            if !head.is_projection || head.time == Time::Local || !reads_steps {
+            let [ClauseLiteral::Positive(source)] = &clause.body[..] else { continue };
+            let reads_steps = self.predicates[source.predicate].time == TimeDomain::Local;
+            if !head.is_projection || head.time == TimeDomain::Local || !reads_steps {
                 continue;
             }
 
             let name = format!("{}.ever", head.name);
             let columns = (head.classes, head.sorts);
-            let history = self.add(&name, Time::Global, false, Role::Derived, columns);
+            let history = self.add_predicate(&name, TimeDomain::Global, false, PredicateKind::Derived, columns);
             self.predicates[history].is_kept = true;
             self.histories.insert(clause.head.predicate, history);
 
             clause.head.predicate = history;
-            clause.place = source.arguments.first().cloned();
+            clause.location = source.arguments.first().cloned();
             self.clauses.push(clause);
         }
     }

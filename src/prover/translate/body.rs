@@ -11,10 +11,10 @@ mod projection;
 pub use projection::ProjectionKey;
 
 use super::Translator;
-use super::rules::{Atom, Literal, PredicateIndex, Time, predicate_of};
+use super::rules::{ClauseAtom, ClauseLiteral, PredicateIndex, TimeDomain, predicate_of};
 use super::sorts::{ClassIndex, Classes, NODES};
-use crate::obstacle::Unsupported;
-use crate::smt::terms::Term;
+use crate::obstacle::TranslationError;
+use crate::smt::terms::SmtTerm;
 use dedalus::program::{
     self as source, NegatedAtom, NegatedTerm, RelationId, Rule, RuleKind, VariableId, Visibility,
 };
@@ -34,7 +34,7 @@ pub enum Viewpoint {
 /// A term with the class of its values.
 #[derive(Clone)]
 struct TypedTerm {
-    term: Term,
+    term: SmtTerm,
     class: ClassIndex,
 }
 
@@ -43,24 +43,24 @@ pub struct ClauseBuilder<'b, 'p> {
     translator: &'b mut Translator<'p>,
     rule: &'b Rule,
     /// Whether the body is read in a step, in a snapshot, or without regard to time.
-    time: Time,
+    time: TimeDomain,
     viewpoint: Viewpoint,
     /// The node that evaluates the body. Of the observers, only history rules start with one.
-    location: Option<Term>,
+    location: Option<SmtTerm>,
     /// What each variable of the rule stands for.
     variables: Vec<TypedTerm>,
     /// The body so far.
-    pub literals: Vec<Literal>,
+    pub literals: Vec<ClauseLiteral>,
     /// The literal that the node does not restart. It is separate from the others because it does
     /// not restrict the groups of aggregates.
-    restart_guard: Option<Literal>,
+    restart_guard: Option<ClauseLiteral>,
 }
 
 impl<'b, 'p> ClauseBuilder<'b, 'p> {
     pub fn new(
         translator: &'b mut Translator<'p>,
         rule: &'b Rule,
-        time: Time,
+        time: TimeDomain,
         viewpoint: Viewpoint,
     ) -> Self {
         let variables =
@@ -75,7 +75,7 @@ impl<'b, 'p> ClauseBuilder<'b, 'p> {
             literals: Vec::new(),
             restart_guard: None,
         };
-        if viewpoint == Viewpoint::Node || time == Time::Local {
+        if viewpoint == Viewpoint::Node || time == TimeDomain::Local {
             let location = rule.location.unwrap_or(source::Term::Anonymous);
             builder.location = Some(builder.term(location, NODES));
         }
@@ -83,21 +83,21 @@ impl<'b, 'p> ClauseBuilder<'b, 'p> {
     }
 
     /// Translates the body into [`Self::literals`].
-    pub fn read_body(&mut self) -> Result<(), Unsupported> {
+    pub fn read_body(&mut self) -> Result<(), TranslationError> {
         self.read_body_without(&BTreeSet::new())
     }
 
     /// Like [`Self::read_body`], but weakens the body by skipping the atoms of some relations.
-    pub fn read_body_without(&mut self, ignored: &BTreeSet<RelationId>) -> Result<(), Unsupported> {
+    pub fn read_body_without(&mut self, ignored: &BTreeSet<RelationId>) -> Result<(), TranslationError> {
         let rule = self.rule;
         if rule.positive.iter().any(|atom| atom.time.is_some())
             || rule.negative.iter().any(|atom| atom.time.is_some())
         {
-            return Err(Unsupported::NumberedStep);
+            return Err(TranslationError::NumberedStep);
         }
         // Under an aggregate, a weaker body would give different results instead of more.
         if rule.head.is_aggregated() && rule.reads().any(|relation| ignored.contains(&relation)) {
-            return Err(Unsupported::AggregateOfInputs);
+            return Err(TranslationError::AggregateOfInputs);
         }
 
         for atom in rule.positive.iter().filter(|atom| !ignored.contains(&atom.relation)) {
@@ -117,17 +117,17 @@ impl<'b, 'p> ClauseBuilder<'b, 'p> {
         if let Some(restarts) = self.translator.rules.restarts
             && let Some(node) = self.location.clone()
         {
-            let atom = Atom { predicate: restarts, arguments: vec![node] };
-            self.restart_guard = Some(Literal::Negative(atom));
+            let atom = ClauseAtom { predicate: restarts, arguments: vec![node] };
+            self.restart_guard = Some(ClauseLiteral::Negative(atom));
         }
     }
 
-    fn add_positive_atom(&mut self, atom: &source::Atom) -> Result<(), Unsupported> {
+    fn add_positive_atom(&mut self, atom: &source::Atom) -> Result<(), TranslationError> {
         // If a join breaks a law, a rule can fire on an intermediate lattice value and not on the
         // final one, which is all that a clause reads.
         let lattice = &self.translator.program.relation(atom.relation).lattice;
         if !atom.exact && lattice.as_ref().is_some_and(|lattice| !lattice.is_proved()) {
-            return Err(Unsupported::UnprovedLaw);
+            return Err(TranslationError::UnprovedLaw);
         }
 
         let mut terms = Vec::new();
@@ -139,7 +139,7 @@ impl<'b, 'p> ClauseBuilder<'b, 'p> {
         if let Some(node) = self.only_visible_node(atom.relation) {
             let written_location = std::mem::replace(&mut terms[0], node.clone());
             if !is_wildcard[0] {
-                self.literals.push(Literal::Test(written_location.equals(node)));
+                self.literals.push(ClauseLiteral::Test(written_location.equals(node)));
             }
             is_wildcard[0] = false;
         }
@@ -153,7 +153,7 @@ impl<'b, 'p> ClauseBuilder<'b, 'p> {
                 }
             });
             let projected = self.project(atom.relation, arguments.collect());
-            self.literals.push(Literal::Positive(projected));
+            self.literals.push(ClauseLiteral::Positive(projected));
         } else {
             let literals = self.atom_literals(atom.relation, terms);
             self.literals.extend(literals);
@@ -177,7 +177,7 @@ impl<'b, 'p> ClauseBuilder<'b, 'p> {
             && !is_at_any_node
     }
 
-    fn add_negated_atom(&mut self, atom: &NegatedAtom) -> Result<(), Unsupported> {
+    fn add_negated_atom(&mut self, atom: &NegatedAtom) -> Result<(), TranslationError> {
         let mut arguments = Vec::new();
         for (term, class) in atom.terms.iter().zip(self.term_classes(atom.relation)) {
             arguments.push(match term {
@@ -192,26 +192,26 @@ impl<'b, 'p> ClauseBuilder<'b, 'p> {
                 wildcard @ Argument::Any(_) => !arguments[1..].contains(wildcard),
             };
             if !can_use_node {
-                return Err(Unsupported::NegationElsewhere);
+                return Err(TranslationError::NegationElsewhere);
             }
             arguments[0] = Argument::Given(node);
         }
 
         // A clause can only negate a single atom without wildcards. Anything else needs a helper.
-        let terms: Option<Vec<Term>> = arguments.iter().map(Argument::term).collect();
+        let terms: Option<Vec<SmtTerm>> = arguments.iter().map(Argument::term).collect();
         let literals = terms.map(|terms| self.atom_literals(atom.relation, terms));
         let negated = match literals.as_deref() {
-            Some([Literal::Positive(single)]) => single.clone(),
+            Some([ClauseLiteral::Positive(single)]) => single.clone(),
             _ => self.project(atom.relation, arguments),
         };
-        self.literals.push(Literal::Negative(negated));
+        self.literals.push(ClauseLiteral::Negative(negated));
         Ok(())
     }
 
     /// Returns the literals for a positive atom that the rule writes with these terms.
-    fn atom_literals(&self, relation: RelationId, terms: Vec<Term>) -> Vec<Literal> {
+    fn atom_literals(&self, relation: RelationId, terms: Vec<SmtTerm>) -> Vec<ClauseLiteral> {
         let Translator { program, rules, .. } = &*self.translator;
-        let mut arguments: Vec<Term> = self.implicit_location().into_iter().chain(terms).collect();
+        let mut arguments: Vec<SmtTerm> = self.implicit_location().into_iter().chain(terms).collect();
         let location = arguments[0].clone();
 
         let read = self.predicate_to_read(relation);
@@ -220,11 +220,11 @@ impl<'b, 'p> ClauseBuilder<'b, 'p> {
             arguments.remove(0);
         }
         let predicate = if lists_nodes { rules.node } else { read };
-        let mut literals = vec![Literal::Positive(Atom { predicate, arguments })];
+        let mut literals = vec![ClauseLiteral::Positive(ClauseAtom { predicate, arguments })];
 
         // A shared predicate loses its location later, and then no longer says that this is a node.
         let may_be_shared =
-            rules.predicates[read].time == Time::Static && rules.predicates[read].is_located;
+            rules.predicates[read].time == TimeDomain::Static && rules.predicates[read].is_located;
         if self.viewpoint == Viewpoint::Observer && may_be_shared {
             literals.push(self.translator.node_literal(&location));
         }
@@ -237,7 +237,7 @@ impl<'b, 'p> ClauseBuilder<'b, 'p> {
     fn predicate_to_read(&self, relation: RelationId) -> PredicateIndex {
         let remembered = &self.translator.program.premises.seen;
         match remembered.iter().find(|(helper, _)| *helper == relation) {
-            Some(&(_, original)) if self.time == Time::Static => predicate_of(original),
+            Some(&(_, original)) if self.time == TimeDomain::Static => predicate_of(original),
             _ => predicate_of(relation),
         }
     }
@@ -261,7 +261,7 @@ impl<'b, 'p> ClauseBuilder<'b, 'p> {
     }
 
     /// Returns the location of all atoms, unless each has its own.
-    fn implicit_location(&self) -> Option<Term> {
+    fn implicit_location(&self) -> Option<SmtTerm> {
         match self.viewpoint {
             Viewpoint::Node => self.location.clone(),
             Viewpoint::Observer => None,
@@ -270,7 +270,7 @@ impl<'b, 'p> ClauseBuilder<'b, 'p> {
 
     /// A history rule sees the relations of nodes only at the node that takes the step. Returns
     /// that node, or `None` for other rules and relations.
-    fn only_visible_node(&self, relation: RelationId) -> Option<Term> {
+    fn only_visible_node(&self, relation: RelationId) -> Option<SmtTerm> {
         let belongs_to_nodes = !self.translator.program.relation(relation).observer;
         if self.viewpoint == Viewpoint::Observer && belongs_to_nodes {
             self.location.clone()
@@ -286,14 +286,14 @@ impl<'b, 'p> ClauseBuilder<'b, 'p> {
     /// although both steps have one.
     fn reads_single_step(&self, relation: RelationId) -> bool {
         match self.time {
-            Time::Static => false,
-            Time::Local => true,
-            Time::Global => self.translator.visibility[predicate_of(relation)] != Visibility::Mixed,
+            TimeDomain::Static => false,
+            TimeDomain::Local => true,
+            TimeDomain::Global => self.translator.visibility[predicate_of(relation)] != Visibility::Mixed,
         }
     }
 
     /// Translates a term that stands in a column of this class.
-    fn term(&mut self, term: source::Term, class: ClassIndex) -> Term {
+    fn term(&mut self, term: source::Term, class: ClassIndex) -> SmtTerm {
         match term {
             source::Term::Constant(value) => self.translator.constant(value, class),
             source::Term::Anonymous => self.fresh_variable("V", class),
@@ -309,7 +309,7 @@ impl<'b, 'p> ClauseBuilder<'b, 'p> {
         &mut self.variables[variable.0 as usize]
     }
 
-    fn fresh_variable(&mut self, name: &str, class: ClassIndex) -> Term {
+    fn fresh_variable(&mut self, name: &str, class: ClassIndex) -> SmtTerm {
         let variable = new_variable(name, &mut self.translator.classes);
         self.translator.classes.unify(variable.class, class);
         variable.term
@@ -321,10 +321,10 @@ fn new_variable(name: &str, classes: &mut Classes) -> TypedTerm {
     let class = classes.fresh();
     let letters: String = name.chars().filter(char::is_ascii_alphabetic).collect();
     let prefix = if letters.is_empty() { "V" } else { &letters };
-    let term = Term::variable(format!("{prefix}_{class}"), Classes::placeholder(class));
+    let term = SmtTerm::variable(format!("{prefix}_{class}"), Classes::placeholder(class));
     TypedTerm { term, class }
 }
 
-fn split_terms_and_classes(row: Vec<TypedTerm>) -> (Vec<Term>, Vec<ClassIndex>) {
+fn split_terms_and_classes(row: Vec<TypedTerm>) -> (Vec<SmtTerm>, Vec<ClassIndex>) {
     row.into_iter().map(|column| (column.term, column.class)).unzip()
 }

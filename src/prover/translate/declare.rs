@@ -3,12 +3,12 @@
 
 use super::Translator;
 use super::rules::{
-    Clause, Literal, PredicateIndex, Role, Summary, Time, escaped, predicate_of, with_location,
+    NormalClause, ClauseLiteral, PredicateIndex, PredicateKind, AggregateKind, TimeDomain, escaped, predicate_of, with_location,
 };
 use super::sorts::{ClassIndex, NODES};
-use crate::obstacle::Unsupported;
+use crate::obstacle::TranslationError;
 use dedalus::lattice::Lattice;
-use dedalus::program::{Feature, Kind, RelationId, RuleKind};
+use dedalus::program::{Feature, RelationKind, RelationId, RuleKind};
 
 impl Translator<'_> {
     pub fn declare_predicates(&mut self) {
@@ -18,17 +18,17 @@ impl Translator<'_> {
         // The relations come first, so that their predicates have the same indices.
         for ((id, relation), is_static) in relations().zip(program.static_relations()) {
             let time = if relation.observer {
-                Time::Global
+                TimeDomain::Global
             } else if is_static {
-                Time::Static
+                TimeDomain::Static
             } else {
-                Time::Local
+                TimeDomain::Local
             };
             self.declare_relation(id, time);
         }
         self.rules.node =
-            self.add_predicate("node", Time::Static, false, Role::BuiltIn("node"), vec![NODES]);
-        self.rules.step = self.declare_step_flag("step", Role::BuiltIn("step"));
+            self.add_predicate("node", TimeDomain::Static, false, PredicateKind::BuiltIn("node"), vec![NODES]);
+        self.rules.step = self.declare_step_flag("step", PredicateKind::BuiltIn("step"));
 
         for (id, relation) in relations() {
             if let Some(lattice) = &relation.lattice {
@@ -44,7 +44,7 @@ impl Translator<'_> {
         self.declare_cancellations();
     }
 
-    fn declare_relation(&mut self, id: RelationId, time: Time) {
+    fn declare_relation(&mut self, id: RelationId, time: TimeDomain) {
         let program = self.program;
         let relation = program.relation(id);
 
@@ -59,13 +59,13 @@ impl Translator<'_> {
         }
 
         let kind = if Some(id) == program.environment.crashed && program.has(Feature::Crashes) {
-            Role::Arbitrary
+            PredicateKind::Arbitrary
         } else if program.is_built_in(id) || relation.observer {
-            Role::Derived
+            PredicateKind::Derived
         } else {
             match relation.kind {
-                Kind::Idb => Role::Derived,
-                Kind::Static | Kind::Event => Role::Input,
+                RelationKind::Idb => PredicateKind::Derived,
+                RelationKind::Static | RelationKind::Event => PredicateKind::Input,
             }
         };
 
@@ -77,30 +77,30 @@ impl Translator<'_> {
         predicate.is_kept = program.is_history(id);
         predicate.is_event = program.is_event(id);
         // An instance has finitely many events, but some event relations have static facts too.
-        let is_input_event = kind == Role::Input && time == Time::Local;
+        let is_input_event = kind == PredicateKind::Input && time == TimeDomain::Local;
         predicate.ends = is_input_event && !program.premises.lasting.contains(&id);
     }
 
     /// Adds a local predicate whose only column is its location.
-    fn declare_step_flag(&mut self, name: &str, kind: Role) -> PredicateIndex {
-        self.add_predicate(name, Time::Local, true, kind, vec![NODES])
+    fn declare_step_flag(&mut self, name: &str, kind: PredicateKind) -> PredicateIndex {
+        self.add_predicate(name, TimeDomain::Local, true, kind, vec![NODES])
     }
 
     /// Turns a lattice relation `r` into an aggregate over a new predicate `r.part`.
     fn declare_parts(&mut self, relation: RelationId, lattice: &Lattice) {
         let function = match lattice {
             Lattice::Bool(_) => return,
-            Lattice::Max => Summary::Greatest,
-            Lattice::Min => Summary::Least,
-            Lattice::Set => Summary::Collection,
+            Lattice::Max => AggregateKind::Greatest,
+            Lattice::Min => AggregateKind::Least,
+            Lattice::Set => AggregateKind::Collection,
             _ if lattice.is_proved() => {
                 let mut relations = self.program.relations.iter();
                 let first_user = relations.position(|user| user.lattice.as_ref() == Some(lattice));
-                Summary::Join(first_user.expect("internal error: a lattice without a relation"))
+                AggregateKind::Join(first_user.expect("internal error: a lattice without a relation"))
             }
             _ => {
                 let span = self.program.relation(relation).span;
-                self.leave_out(relation, span, Unsupported::UnprovedLaw);
+                self.leave_out(relation, span, TranslationError::UnprovedLaw);
                 return;
             }
         };
@@ -109,21 +109,21 @@ impl Translator<'_> {
         let mut classes = original.classes;
         let last = classes.len() - 1;
         match function {
-            Summary::Collection => classes[last] = self.classes.elements(classes[last]),
-            Summary::Join(_) => {}
+            AggregateKind::Collection => classes[last] = self.classes.elements(classes[last]),
+            AggregateKind::Join(_) => {}
             _ => self.classes.mark_ordered(classes[last]),
         }
 
         // The parts take the place of the relation as what is given, derived and kept.
         let name = format!("{}.part", original.name);
         let parts =
-            self.add_predicate(&name, original.time, original.is_located, original.role, classes);
+            self.add_predicate(&name, original.time, original.is_located, original.kind, classes);
         self.rules.predicates[parts].ends = original.ends;
         self.rules.predicates[parts].is_kept = original.is_kept;
         self.rules.predicates[parts].is_part = true;
 
         let merged = &mut self.rules.predicates[predicate_of(relation)];
-        merged.role = Role::Aggregate(function, parts);
+        merged.kind = PredicateKind::Aggregate(function, parts);
         merged.ends = false;
         merged.is_kept = false;
     }
@@ -131,8 +131,8 @@ impl Translator<'_> {
     /// Lets the axioms about rings define `between`, in place of its rules.
     fn declare_between(&mut self, between: RelationId) {
         let predicate = &mut self.rules.predicates[predicate_of(between)];
-        predicate.role = Role::BuiltIn("between");
-        predicate.time = Time::Static;
+        predicate.kind = PredicateKind::BuiltIn("between");
+        predicate.time = TimeDomain::Static;
         for &class in &predicate.classes {
             self.classes.unify(class, NODES);
         }
@@ -140,18 +140,18 @@ impl Translator<'_> {
 
     /// Adds the arbitrary predicate `restarts`, and the clause `restarted()@next :- restarts()`.
     fn declare_restarts(&mut self) {
-        let restarts = self.declare_step_flag("restarts", Role::Arbitrary);
+        let restarts = self.declare_step_flag("restarts", PredicateKind::Arbitrary);
         let restarted = match self.program.environment.restarted {
             Some(relation) => predicate_of(relation),
-            None => self.declare_step_flag("restarted", Role::Derived),
+            None => self.declare_step_flag("restarted", PredicateKind::Derived),
         };
         self.rules.restarts = Some(restarts);
         self.rules.restarted = Some(restarted);
 
-        let head = self.rules.general(restarted, "N_");
-        let body = vec![Literal::Positive(self.rules.general(restarts, "N_"))];
-        self.rules.clauses.push(Clause {
-            place: Some(head.location().clone()),
+        let head = self.rules.generic_atom(restarted, "N_");
+        let body = vec![ClauseLiteral::Positive(self.rules.generic_atom(restarts, "N_"))];
+        self.rules.clauses.push(NormalClause {
+            location: Some(head.location().clone()),
             head,
             kind: RuleKind::Inductive,
             step: None,

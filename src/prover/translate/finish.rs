@@ -1,14 +1,14 @@
 //! The last phase of the translation. All [classes](super::sorts) of columns are known by now, so
 //! terms get their final sorts.
 
-use super::rules::{Literal, Role, Rules, Statement};
+use super::rules::{ClauseLiteral, PredicateKind, ClausalProgram, Statement};
 use super::sorts::{ClassIndex, Classes, NODES};
 use super::{Translator, shared};
-use crate::smt::terms::Term;
+use crate::smt::terms::SmtTerm;
 use std::collections::BTreeMap;
 
 impl Translator<'_> {
-    pub fn finish(self) -> Rules {
+    pub fn finish(self) -> ClausalProgram {
         let Translator { mut rules, mut classes, functions, .. } = self;
         rules.functions = functions.into_iter().map(|entry| entry.function).collect();
         shared::drop_locations(&mut rules);
@@ -24,16 +24,16 @@ impl Translator<'_> {
 
 /// If one item of a relation was left out, the axioms must say nothing about the relation. So this
 /// removes what its other items have added.
-fn unconstrain_arbitrary_predicates(rules: &mut Rules) {
-    rules.clauses.retain(|clause| match rules.predicates[clause.head.predicate].role {
-        Role::Derived => true,
-        Role::Arbitrary => false,
-        Role::Input | Role::Subset | Role::Aggregate(..) | Role::BuiltIn(_) => {
+fn unconstrain_arbitrary_predicates(rules: &mut ClausalProgram) {
+    rules.clauses.retain(|clause| match rules.predicates[clause.head.predicate].kind {
+        PredicateKind::Derived => true,
+        PredicateKind::Arbitrary => false,
+        PredicateKind::Input | PredicateKind::Subset | PredicateKind::Aggregate(..) | PredicateKind::BuiltIn(_) => {
             unreachable!("internal error: a clause for a predicate whose axioms would ignore it")
         }
     });
     for predicate in &mut rules.predicates {
-        if predicate.role == Role::Arbitrary {
+        if predicate.kind == PredicateKind::Arbitrary {
             predicate.arrival = None;
             predicate.is_kept = false;
             predicate.ends = false;
@@ -42,7 +42,7 @@ fn unconstrain_arbitrary_predicates(rules: &mut Rules) {
 }
 
 /// Gives unified classes the same index, so that users of the result can compare them with `==`.
-fn replace_classes_by_roots(rules: &mut Rules, classes: &Classes) {
+fn replace_classes_by_roots(rules: &mut ClausalProgram, classes: &Classes) {
     let columns = rules.predicates.iter_mut().flat_map(|predicate| &mut predicate.classes);
     let constants = rules.constants.iter_mut().map(|constant| &mut constant.class);
     let dividends = rules.divisors.iter_mut().map(|(class, _)| class);
@@ -55,9 +55,9 @@ fn replace_classes_by_roots(rules: &mut Rules, classes: &Classes) {
     rules.constants.dedup_by_key(|constant| (constant.class, constant.value));
 }
 
-/// Fills in [`Rules::numbers`] for the columns and the classes directly inside them, and
-/// [`Rules::compounds`] at any depth.
-fn record_numbers_and_compounds(rules: &mut Rules, classes: &Classes) {
+/// Fills in [`ClausalProgram::numbers`] for the columns and the classes directly inside them, and
+/// [`ClausalProgram::compounds`] at any depth.
+fn record_numbers_and_compounds(rules: &mut ClausalProgram, classes: &Classes) {
     for &class in rules.predicates.iter().flat_map(|predicate| &predicate.classes) {
         if classes.is_number(class) {
             rules.numbers.insert(class);
@@ -80,13 +80,13 @@ fn record_numbers_and_compounds(rules: &mut Rules, classes: &Classes) {
     }
 }
 
-fn assign_sorts(rules: &mut Rules, classes: &Classes) {
+fn assign_sorts(rules: &mut ClausalProgram, classes: &Classes) {
     rules.node_sort = Some(classes.sort(NODES));
     for predicate in &mut rules.predicates {
         predicate.sorts = predicate.classes.iter().map(|&class| classes.sort(class)).collect();
     }
 
-    for term in rules.literals_mut().flat_map(Literal::terms_mut) {
+    for term in rules.literals_mut().flat_map(ClauseLiteral::terms_mut) {
         *term = classes.with_final_sorts(term);
     }
     for term in terms_outside_bodies(rules) {
@@ -94,11 +94,11 @@ fn assign_sorts(rules: &mut Rules, classes: &Classes) {
     }
 }
 
-fn terms_outside_bodies(rules: &mut Rules) -> Vec<&mut Term> {
+fn terms_outside_bodies(rules: &mut ClausalProgram) -> Vec<&mut SmtTerm> {
     let mut terms: Vec<_> = rules.constants.iter_mut().map(|constant| &mut constant.term).collect();
     for clause in &mut rules.clauses {
         terms.extend(&mut clause.head.arguments);
-        terms.extend(&mut clause.place);
+        terms.extend(&mut clause.location);
     }
     for (_, statement) in &mut rules.assumptions {
         if let Statement::Serial(Some((_, nodes))) = statement {

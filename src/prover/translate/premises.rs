@@ -11,15 +11,15 @@
 
 use super::Translator;
 use super::body::{ClauseBuilder, Viewpoint};
-use super::rules::{Assumption, Atom, Literal, Statement, Time, predicate_of, with_location};
+use super::rules::{ProofAssumption, ClauseAtom, ClauseLiteral, Statement, TimeDomain, predicate_of, with_location};
 use super::sorts::{ClassIndex, NODES};
-use crate::obstacle::{Unsupported, Untranslated};
-use crate::smt::terms::Term;
+use crate::obstacle::{TranslationError, UntranslatedItem};
+use crate::smt::terms::SmtTerm;
 use dedalus::program::cube::{Cube, Operand};
 use dedalus::program::{
-    Comparator, Destination, Expr, Feature, Kind, Premise, Program, RelationId, Rule, Value,
+    Comparator, Destination, Expr, Feature, RelationKind, Premise, Program, RelationId, Rule, Value,
 };
-use semantics::assumptions::unshared;
+use semantics::assumptions::why_not_shared;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Returns each role, such as `acceptor` in `nodes acceptor[3]`, with its nodes.
@@ -38,10 +38,10 @@ pub fn roles(program: &Program) -> Vec<(RelationId, BTreeSet<Value>)> {
         let members: BTreeSet<Value> =
             facts.filter_map(|given| given.fact.values.first().copied()).collect();
 
-        let is_valid = relation.kind == Kind::Static
+        let is_valid = relation.kind == RelationKind::Static
             && relation.lattice.is_none()
             && !members.is_empty()
-            && unshared(program, role).is_none()
+            && why_not_shared(program, role).is_none()
             && members.iter().all(|&member| program.node_of(member).is_some())
             && members.is_disjoint(&nodes_with_role);
         if !is_valid {
@@ -54,10 +54,10 @@ pub fn roles(program: &Program) -> Vec<(RelationId, BTreeSet<Value>)> {
 }
 
 /// Returns the literal that a node has a role.
-fn has_role(role: RelationId, node: &Term) -> Literal {
+fn has_role(role: RelationId, node: &SmtTerm) -> ClauseLiteral {
     // Any location will do, because roles are shared and so lose their location later.
     let arguments = vec![node.clone(), node.clone()];
-    Literal::Positive(Atom { predicate: predicate_of(role), arguments })
+    ClauseLiteral::Positive(ClauseAtom { predicate: predicate_of(role), arguments })
 }
 
 impl Translator<'_> {
@@ -78,38 +78,38 @@ impl Translator<'_> {
         self.assume_non_nodes();
 
         if program.has(Feature::Fifo) {
-            self.assume(Assumption::Fifo, Statement::Fifo);
+            self.assume(ProofAssumption::Fifo, Statement::Fifo);
         }
         for (index, rule) in program.environment.inputs.iter().enumerate() {
             if rule.limit == Some(1) {
                 let offer = predicate_of(rule.offer);
-                self.assume(Assumption::InputLimit(index), Statement::OneInput(offer));
+                self.assume(ProofAssumption::InputLimit(index), Statement::OneInput(offer));
             }
         }
     }
 
     /// Returns the literal that a term is a node of the network.
-    pub fn node_literal(&self, term: &Term) -> Literal {
-        Literal::Positive(Atom { predicate: self.rules.node, arguments: vec![term.clone()] })
+    pub fn node_literal(&self, term: &SmtTerm) -> ClauseLiteral {
+        ClauseLiteral::Positive(ClauseAtom { predicate: self.rules.node, arguments: vec![term.clone()] })
     }
 
-    fn assume(&mut self, assumption: Assumption, statement: Statement) {
+    fn assume(&mut self, assumption: ProofAssumption, statement: Statement) {
         self.rules.assumptions.push((assumption, statement));
     }
 
     fn assume_declarations(&mut self) {
         for (index, (premise, span)) in self.program.premises.assumptions.iter().enumerate() {
             match self.translate_premise(premise) {
-                Ok(statement) => self.assume(Assumption::Declared(index), statement),
+                Ok(statement) => self.assume(ProofAssumption::Declared(index), statement),
                 Err(reason) => {
-                    let item = Untranslated { span: *span, reason, relation: None };
+                    let item = UntranslatedItem { span: *span, reason, relation: None };
                     self.rules.untranslated.push(item);
                 }
             }
         }
     }
 
-    fn translate_premise(&mut self, premise: &Premise) -> Result<Statement, Unsupported> {
+    fn translate_premise(&mut self, premise: &Premise) -> Result<Statement, TranslationError> {
         Ok(match *premise {
             Premise::Never(ref rule) => Statement::Never(self.translate_forbidden_body(rule)?),
             Premise::Shared(relation) => Statement::Shared(predicate_of(relation)),
@@ -120,14 +120,14 @@ impl Translator<'_> {
             }
             Premise::Node(node) => {
                 let node = self.constant(node, NODES);
-                Statement::Some(vec![self.node_literal(&node)])
+                Statement::Exists(vec![self.node_literal(&node)])
             }
         })
     }
 
     /// Translates the body of `assume never` or `lemma never`, whose atoms mean "at some time".
-    fn translate_forbidden_body(&mut self, rule: &Rule) -> Result<Vec<Literal>, Unsupported> {
-        let mut builder = ClauseBuilder::new(self, rule, Time::Static, Viewpoint::Observer);
+    fn translate_forbidden_body(&mut self, rule: &Rule) -> Result<Vec<ClauseLiteral>, TranslationError> {
+        let mut builder = ClauseBuilder::new(self, rule, TimeDomain::Static, Viewpoint::Observer);
         builder.read_body()?;
         Ok(builder.literals)
     }
@@ -142,7 +142,7 @@ impl Translator<'_> {
             if self.program.relation(key.relation).is_edb() {
                 let statement =
                     Statement::Key(predicate_of(key.relation), with_location(&key.columns));
-                self.assume(Assumption::Key(index), statement);
+                self.assume(ProofAssumption::Key(index), statement);
             }
         }
     }
@@ -215,12 +215,12 @@ impl Translator<'_> {
         let mut statements = Vec::new();
 
         // Each role is shared, has a member, contains only nodes, and is disjoint from the others.
-        let member = self.rules.general(self.rules.node, "N_").arguments.remove(0);
+        let member = self.rules.generic_atom(self.rules.node, "N_").arguments.remove(0);
         for (index, &(role, _)) in roles.iter().enumerate() {
             self.mark_as_set_of_nodes(role);
             let is_member = has_role(role, &member);
             statements.push(Statement::Shared(predicate_of(role)));
-            statements.push(Statement::Some(vec![is_member.clone()]));
+            statements.push(Statement::Exists(vec![is_member.clone()]));
             statements.push(Statement::Never(vec![is_member.clone(), !self.node_literal(&member)]));
             for &(earlier_role, _) in &roles[..index] {
                 let has_both = vec![is_member.clone(), has_role(earlier_role, &member)];
@@ -233,7 +233,7 @@ impl Translator<'_> {
             let is_in_role = roles.iter().any(|(_, members)| members.contains(&value));
             if self.program.node_of(value).is_some() && !is_in_role {
                 let node = self.constant(value, NODES);
-                statements.push(Statement::Some(vec![self.node_literal(&node)]));
+                statements.push(Statement::Exists(vec![self.node_literal(&node)]));
                 for &(role, _) in roles {
                     statements.push(Statement::Never(vec![has_role(role, &node)]));
                 }
@@ -241,7 +241,7 @@ impl Translator<'_> {
         }
 
         for statement in statements {
-            self.assume(Assumption::Roles, statement);
+            self.assume(ProofAssumption::Roles, statement);
         }
     }
 
@@ -258,7 +258,7 @@ impl Translator<'_> {
             return;
         }
         if serial.len() == program.nodes.len() {
-            self.assume(Assumption::Serial(Vec::new(), Vec::new()), Statement::Serial(None));
+            self.assume(ProofAssumption::Serial(Vec::new(), Vec::new()), Statement::Serial(None));
             return;
         }
 
@@ -274,7 +274,7 @@ impl Translator<'_> {
         let predicates = serial_roles.iter().copied().map(predicate_of).collect();
         let terms = single_nodes.iter().map(|&node| self.constant(node, NODES)).collect();
         let statement = Statement::Serial(Some((predicates, terms)));
-        self.assume(Assumption::Serial(serial_roles, single_nodes), statement);
+        self.assume(ProofAssumption::Serial(serial_roles, single_nodes), statement);
     }
 
     /// Assumes that a constant such as `none` in `leader(none)` is not a node, unless the instance
@@ -299,7 +299,7 @@ impl Translator<'_> {
             if program.node_of(value).is_none() {
                 let term = self.constant(value, NODES);
                 let statement = Statement::Never(vec![self.node_literal(&term)]);
-                self.assume(Assumption::NoNode(value), statement);
+                self.assume(ProofAssumption::NoNode(value), statement);
             }
         }
     }

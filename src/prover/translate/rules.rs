@@ -8,18 +8,18 @@
 //! There are two ways to tell time. Each node numbers its own *steps* from 1, and the *position* of
 //! a step is its place among the steps of all nodes in a run.
 
-pub use super::structure::Structure;
+pub use super::structure::PredicateStructure;
 
 use super::sorts::{ClassIndex, InnerClasses};
-use crate::obstacle::Untranslated;
-use crate::smt::terms::{Sort, Term};
+use crate::obstacle::UntranslatedItem;
+use crate::smt::terms::{Sort, SmtTerm};
 use dedalus::function::Function;
-use dedalus::program::cube::{Aspect, Cube, Table};
+use dedalus::program::cube::{Aspect, Cube, RelationAspect};
 use dedalus::program::{RelationId, RuleKind, Value};
 use dedalus::source::Span;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// An index into [`Rules::predicates`].
+/// An index into [`ClausalProgram::predicates`].
 pub type PredicateIndex = usize;
 
 /// Returns the predicate that stands for a relation.
@@ -38,8 +38,7 @@ pub const STAMP: ClassIndex = usize::MAX;
 
 /// The kind of time with which the facts of a predicate vary.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-// RENAME: TimeDomain
-pub enum Time {
+pub enum TimeDomain {
     /// They never change. In a clause for such a predicate, other atoms mean "at some time".
     Static,
     /// The step of the node in the first column.
@@ -51,8 +50,7 @@ pub enum Time {
 
 /// How an aggregate combines the members of a group.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-// RENAME: AggregateKind
-pub enum Summary {
+pub enum AggregateKind {
     Least,
     Greatest,
     Count,
@@ -65,8 +63,7 @@ pub enum Summary {
 
 /// Where the facts of a predicate come from.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-// RENAME: PredicateKind
-pub enum Role {
+pub enum PredicateKind {
     /// They are exactly those that its local clauses derive, that it keeps, and that arrive.
     Derived,
     /// They are some of those that its clauses derive.
@@ -77,15 +74,14 @@ pub enum Role {
     Arbitrary,
     /// There is one for each group of facts of another predicate, the *members*. The last column is
     /// the result. The others are the key of the group, with which its members also begin.
-    Aggregate(Summary, PredicateIndex),
+    Aggregate(AggregateKind, PredicateIndex),
     /// The predicate is the function of `theories/runs.smt2` with this name.
     BuiltIn(&'static str),
 }
 
 /// What the `@async` clauses of a predicate do.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-// RENAME: ArrivalKind
-pub enum Arrival {
+pub enum ArrivalKind {
     /// They send a message.
     Message,
     /// They set a timer.
@@ -105,14 +101,13 @@ pub struct Predicate {
     pub classes: Vec<ClassIndex>,
     /// The sort of each column.
     pub sorts: Vec<Sort>,
-    pub time: Time,
+    pub time: TimeDomain,
     /// Whether the first column is the node that has the fact. Facts that all nodes share have no
     /// location.
     pub is_located: bool,
-    // RENAME: kind
-    pub role: Role,
+    pub kind: PredicateKind,
     /// `None` if it has no `@async` clauses.
-    pub arrival: Option<Arrival>,
+    pub arrival: Option<ArrivalKind>,
     /// For an offered input: the helper with the whole body of its rule, which must hold in the
     /// idle step.
     pub enabled: Option<PredicateIndex>,
@@ -140,68 +135,66 @@ impl Predicate {
     /// for observers other than history: positions range over all integers, and an observer can
     /// have a fact at all of those before the run.
     pub fn has_first_step(&self) -> bool {
-        self.time != Time::Global || self.is_kept
+        self.time != TimeDomain::Global || self.is_kept
     }
 
     /// If this is an aggregate, returns the predicate that it aggregates.
     pub fn members(&self) -> Option<PredicateIndex> {
-        if let Role::Aggregate(_, members) = self.role { Some(members) } else { None }
+        if let PredicateKind::Aggregate(_, members) = self.kind { Some(members) } else { None }
     }
 
     pub fn is_message_or_timer(&self) -> bool {
-        matches!(self.arrival, Some(Arrival::Message | Arrival::Timer))
+        matches!(self.arrival, Some(ArrivalKind::Message | ArrivalKind::Timer))
     }
 }
 
 /// A predicate with a term for each column, including the location but not the time.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-// RENAME: ClauseAtom
-pub struct Atom {
+pub struct ClauseAtom {
     pub predicate: PredicateIndex,
-    pub arguments: Vec<Term>,
+    pub arguments: Vec<SmtTerm>,
 }
 
-impl Atom {
+impl ClauseAtom {
     /// Returns the node that has the fact. The predicate must be located.
-    pub fn location(&self) -> &Term {
+    pub fn location(&self) -> &SmtTerm {
         &self.arguments[0]
     }
 }
 
 /// A conjunct of a body.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-// RENAME: ClauseLiteral
-pub enum Literal {
-    Positive(Atom),
+pub enum ClauseLiteral {
+    Positive(ClauseAtom),
     /// A negated atom, all of whose variables occur in other literals.
-    Negative(Atom),
+    Negative(ClauseAtom),
     /// A formula that binds no variables, such as a comparison.
-    Test(Term),
+    Test(SmtTerm),
     /// A formula that takes a tuple or a set apart, and the subterm that binds variables. For
     /// `P == (X, Y)`, that is the tuple.
-    Match(Term, Term),
+    Match(SmtTerm, SmtTerm),
 }
 
-impl std::ops::Not for Literal {
-    type Output = Literal;
+impl std::ops::Not for ClauseLiteral {
+    type Output = ClauseLiteral;
 
-    fn not(self) -> Literal {
+    fn not(self) -> ClauseLiteral {
         match self {
-            Literal::Positive(atom) => Literal::Negative(atom),
-            Literal::Negative(atom) => Literal::Positive(atom),
-            Literal::Test(formula) | Literal::Match(formula, _) => Literal::Test(formula.negated()),
+            ClauseLiteral::Positive(atom) => ClauseLiteral::Negative(atom),
+            ClauseLiteral::Negative(atom) => ClauseLiteral::Positive(atom),
+            ClauseLiteral::Test(formula) | ClauseLiteral::Match(formula, _) => ClauseLiteral::Test(formula.negated()),
         }
     }
 }
 
-impl Literal {
+impl ClauseLiteral {
     /// Returns its atom, whether or not that is negated.
-    pub fn atom(&self) -> Option<&Atom> {
-        if let Literal::Positive(atom) | Literal::Negative(atom) = self { Some(atom) } else { None }
+    pub fn atom(&self) -> Option<&ClauseAtom> {
+        if let ClauseLiteral::Positive(atom) | ClauseLiteral::Negative(atom) = self { Some(atom) } else { None }
     }
 
-    pub fn positive_atom(&self) -> Option<&Atom> {
-        if let Literal::Positive(atom) = self { Some(atom) } else { None }
+    pub fn positive_atom(&self) -> Option<&ClauseAtom> {
+        if let ClauseLiteral::Positive(atom) = self { Some(atom) } else { None }
     }
 
     /// Returns the predicate of its atom, whether or not that is negated.
@@ -209,46 +202,44 @@ impl Literal {
         self.atom().map(|atom| atom.predicate)
     }
 
-    pub fn terms(&self) -> Vec<&Term> {
+    pub fn terms(&self) -> Vec<&SmtTerm> {
         match self {
-            Literal::Positive(atom) | Literal::Negative(atom) => atom.arguments.iter().collect(),
-            Literal::Test(formula) => vec![formula],
-            Literal::Match(formula, pattern) => vec![formula, pattern],
+            ClauseLiteral::Positive(atom) | ClauseLiteral::Negative(atom) => atom.arguments.iter().collect(),
+            ClauseLiteral::Test(formula) => vec![formula],
+            ClauseLiteral::Match(formula, pattern) => vec![formula, pattern],
         }
     }
 
-    pub fn terms_mut(&mut self) -> Vec<&mut Term> {
+    pub fn terms_mut(&mut self) -> Vec<&mut SmtTerm> {
         match self {
-            Literal::Positive(atom) | Literal::Negative(atom) => {
+            ClauseLiteral::Positive(atom) | ClauseLiteral::Negative(atom) => {
                 atom.arguments.iter_mut().collect()
             }
-            Literal::Test(formula) => vec![formula],
-            Literal::Match(formula, pattern) => vec![formula, pattern],
+            ClauseLiteral::Test(formula) => vec![formula],
+            ClauseLiteral::Match(formula, pattern) => vec![formula, pattern],
         }
     }
 }
 
 /// A rule without aggregates or wildcards, which logic programming calls a normal clause.
 #[derive(Debug, Clone)]
-// RENAME: NormalClause
-pub struct Clause {
-    pub head: Atom,
+pub struct NormalClause {
+    pub head: ClauseAtom,
     pub kind: RuleKind,
     /// The node that evaluates the body, or `None` for observers and shared predicates. A clause
     /// with such a node and a global head derives history.
-    // RENAME: location
-    pub place: Option<Term>,
+    pub location: Option<SmtTerm>,
     /// The only step in which the clause applies, as for a fact with `@1`.
     pub step: Option<u64>,
-    pub body: Vec<Literal>,
+    pub body: Vec<ClauseLiteral>,
     /// The rule or the fact that it comes from.
     pub span: Option<Span>,
 }
 
-impl Clause {
+impl NormalClause {
     /// Creates a deductive clause that applies in every step, and has no span.
-    pub(super) fn deductive(head: Atom, node: Option<Term>, body: Vec<Literal>) -> Clause {
-        Clause { head, kind: RuleKind::Deductive, place: node, step: None, body, span: None }
+    pub(super) fn deductive(head: ClauseAtom, node: Option<SmtTerm>, body: Vec<ClauseLiteral>) -> NormalClause {
+        NormalClause { head, kind: RuleKind::Deductive, location: node, step: None, body, span: None }
     }
 
     pub(super) fn is_deductive_in_every_step(&self) -> bool {
@@ -257,21 +248,19 @@ impl Clause {
 
     /// Iterates over the predicates of the body, including the negated ones.
     pub fn body_predicates(&self) -> impl Iterator<Item = PredicateIndex> {
-        self.body.iter().filter_map(Literal::predicate)
+        self.body.iter().filter_map(ClauseLiteral::predicate)
     }
 
     /// Whether the body has a positive atom of one of these predicates.
-    // RENAME: needs_any
-    pub fn needs(&self, predicates: &BTreeSet<PredicateIndex>) -> bool {
-        let mut atoms = self.body.iter().filter_map(Literal::positive_atom);
+    pub fn needs_any(&self, predicates: &BTreeSet<PredicateIndex>) -> bool {
+        let mut atoms = self.body.iter().filter_map(ClauseLiteral::positive_atom);
         atoms.any(|atom| predicates.contains(&atom.predicate))
     }
 }
 
 /// An assumption that a proof can use.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-// RENAME: ProofAssumption
-pub enum Assumption {
+pub enum ProofAssumption {
     /// The entry with this index in [`dedalus::program::Premises::assumptions`].
     Declared(usize),
     /// The key of an input, by its index in [`dedalus::program::Program::keys`].
@@ -297,7 +286,7 @@ pub enum Assumption {
 #[derive(Debug, Clone)]
 pub enum Statement {
     /// The body has no match. Its atoms mean "at some time".
-    Never(Vec<Literal>),
+    Never(Vec<ClauseLiteral>),
     /// All nodes have the same facts of the predicate, so it needs no location.
     Shared(PredicateIndex),
     /// Each fact of the predicate holds in at most one step.
@@ -307,11 +296,10 @@ pub enum Statement {
     /// Facts of the predicate in one step are equal if they agree in these columns.
     Key(PredicateIndex, Vec<usize>),
     /// The body has a match.
-    // RENAME: Exists
-    Some(Vec<Literal>),
+    Exists(Vec<ClauseLiteral>),
     /// The members of these roles, and these further nodes, receive one message at a time. With
     /// `None`, all nodes do.
-    Serial(Option<(Vec<PredicateIndex>, Vec<Term>)>),
+    Serial(Option<(Vec<PredicateIndex>, Vec<SmtTerm>)>),
     /// Messages arrive in order.
     Fifo,
     /// A run takes at most one of the inputs that this predicate offers.
@@ -320,30 +308,28 @@ pub enum Statement {
 
 /// A constant that the program uses in some class of columns, with the term that stands for it.
 #[derive(Debug, Clone)]
-// RENAME: ClauseConstant
-pub struct Constant {
+pub struct ClauseConstant {
     pub class: ClassIndex,
     pub value: Value,
-    pub term: Term,
+    pub term: SmtTerm,
 }
 
 /// The translation of a program.
 #[derive(Debug, Clone, Default)]
-// RENAME: ClausalProgram
-pub struct Rules {
+pub struct ClausalProgram {
     pub predicates: Vec<Predicate>,
-    pub clauses: Vec<Clause>,
+    pub clauses: Vec<NormalClause>,
     /// Each assumption with what it says. One assumption can have several entries.
-    pub assumptions: Vec<(Assumption, Statement)>,
+    pub assumptions: Vec<(ProofAssumption, Statement)>,
     /// For each lemma, the relation of its property and the body that it forbids.
-    pub lemmas: Vec<(RelationId, Vec<Literal>)>,
+    pub lemmas: Vec<(RelationId, Vec<ClauseLiteral>)>,
     /// The cubes of [`dedalus::program::Premises::hints`].
     pub hints: Vec<Cube>,
     /// Maps projections to their history predicates (see [`Self::add_histories`]).
     pub histories: BTreeMap<PredicateIndex, PredicateIndex>,
     /// The predicates of `choice` declarations, if confluence is a goal.
     pub choices: Vec<PredicateIndex>,
-    pub constants: Vec<Constant>,
+    pub constants: Vec<ClauseConstant>,
     /// For each expression such as `X % 3`, the class of `X` and the positive divisor.
     pub divisors: Vec<(ClassIndex, i64)>,
     pub node_class: ClassIndex,
@@ -364,7 +350,7 @@ pub struct Rules {
     /// The uninterpreted functions, which the solver knows as `function!0`, `function!1`, etc.
     pub functions: Vec<Function>,
     /// The items of the program that are left out.
-    pub untranslated: Vec<Untranslated>,
+    pub untranslated: Vec<UntranslatedItem>,
 }
 
 /// Escapes a text of the program for use in a name for the solver. Different texts give different
@@ -380,20 +366,19 @@ pub fn escaped(text: &str) -> String {
     text.chars().map(escape).collect()
 }
 
-impl Rules {
+impl ClausalProgram {
     pub fn node_sort(&self) -> Sort {
         self.node_sort.clone().unwrap_or(Sort::Int)
     }
 
     /// Returns the predicate in the heads of the clauses for a relation. That is its own, except
     /// for a lattice relation, whose clauses derive its parts.
-    // RENAME: head_predicate
-    pub fn written(&self, relation: PredicateIndex) -> PredicateIndex {
+    pub fn head_predicate(&self, relation: PredicateIndex) -> PredicateIndex {
         self.predicates[relation].members().unwrap_or(relation)
     }
 
     /// Iterates over the clauses with this predicate in their head.
-    pub fn clauses_of(&self, predicate: PredicateIndex) -> impl Iterator<Item = &Clause> {
+    pub fn clauses_of(&self, predicate: PredicateIndex) -> impl Iterator<Item = &NormalClause> {
         self.clauses.iter().filter(move |clause| clause.head.predicate == predicate)
     }
 
@@ -402,17 +387,17 @@ impl Rules {
     }
 
     /// Returns the kind of time with which a literal varies. One without an atom is static.
-    pub fn time_of(&self, literal: &Literal) -> Time {
-        literal.predicate().map_or(Time::Static, |predicate| self.predicates[predicate].time)
+    pub fn time_of(&self, literal: &ClauseLiteral) -> TimeDomain {
+        literal.predicate().map_or(TimeDomain::Static, |predicate| self.predicates[predicate].time)
     }
 
     /// Iterates over the literals of all clauses, lemmas and assumptions.
-    pub(super) fn literals_mut(&mut self) -> impl Iterator<Item = &mut Literal> {
+    pub(super) fn literals_mut(&mut self) -> impl Iterator<Item = &mut ClauseLiteral> {
         let clauses = self.clauses.iter_mut().map(|clause| &mut clause.body);
         let lemmas = self.lemmas.iter_mut().map(|(_, body)| body);
         let assumptions =
             self.assumptions.iter_mut().filter_map(|(_, statement)| match statement {
-                Statement::Never(body) | Statement::Some(body) => Some(body),
+                Statement::Never(body) | Statement::Exists(body) => Some(body),
                 _ => None,
             });
         clauses.chain(lemmas).chain(assumptions).flatten()
@@ -421,16 +406,16 @@ impl Rules {
     /// Whether a node may have facts of a predicate between two steps, or before its first one.
     pub fn has_state(&self, predicate: PredicateIndex) -> bool {
         let stores_facts =
-            |clause: &Clause| clause.kind == RuleKind::Inductive || clause.step == Some(1);
+            |clause: &NormalClause| clause.kind == RuleKind::Inductive || clause.step == Some(1);
         self.predicates[predicate].is_kept || self.clauses_of(predicate).any(stores_facts)
     }
 
     /// Returns the class and the sort of each column of a table. Messages that are in flight or
     /// were sent have two extra columns: the sender, and the position at which it sent them.
-    pub fn columns(&self, (aspect, predicate): Table) -> Vec<(ClassIndex, Sort)> {
+    pub fn columns(&self, (aspect, predicate): RelationAspect) -> Vec<(ClassIndex, Sort)> {
         let Predicate { classes, sorts, arrival, .. } = &self.predicates[predicate];
         let mut columns: Vec<_> = classes.iter().copied().zip(sorts.iter().cloned()).collect();
-        if matches!(aspect, Aspect::Flying | Aspect::Sent) && *arrival == Some(Arrival::Message) {
+        if matches!(aspect, Aspect::Flying | Aspect::Sent) && *arrival == Some(ArrivalKind::Message) {
             columns.extend([(self.node_class, self.node_sort()), (STAMP, Sort::Int)]);
         }
         columns
@@ -439,8 +424,7 @@ impl Rules {
     /// Returns `roots` and all predicates that they depend on, given that those in `empty` have no
     /// facts. With `follows_arrivals`, this includes what decides whether something is sent,
     /// canceled or offered.
-    // RENAME: dependencies
-    pub fn needed(
+    pub fn dependencies(
         &self,
         roots: impl IntoIterator<Item = PredicateIndex>,
         empty: &BTreeSet<PredicateIndex>,
@@ -455,7 +439,7 @@ impl Rules {
             reached.insert(index);
 
             for clause in self.clauses_of(index) {
-                let can_fire = !clause.needs(empty);
+                let can_fire = !clause.needs_any(empty);
                 if can_fire && (follows_arrivals || clause.kind != RuleKind::Async) {
                     worklist.extend(clause.body_predicates());
                 }
@@ -473,30 +457,29 @@ impl Rules {
     /// Whether a predicate counts, sums or collects facts that change, as a quorum of votes does.
     pub fn is_counting(&self, predicate: PredicateIndex) -> bool {
         let predicate = &self.predicates[predicate];
-        let Role::Aggregate(function, _) = predicate.role else { return false };
-        predicate.time != Time::Static
-            && matches!(function, Summary::Count | Summary::Sum | Summary::Collection)
+        let PredicateKind::Aggregate(function, _) = predicate.kind else { return false };
+        predicate.time != TimeDomain::Static
+            && matches!(function, AggregateKind::Count | AggregateKind::Sum | AggregateKind::Collection)
     }
 
     /// Whether each clause of a predicate reads at most one atom that changes, and does not negate
     /// it, as in `log(V) :- commit(V)`.
     pub fn is_copy(&self, predicate: PredicateIndex) -> bool {
         self.clauses_of(predicate).all(|clause| {
-            let changes = |literal: &&Literal| self.time_of(literal) != Time::Static;
-            let changing: Vec<&Literal> = clause.body.iter().filter(changes).collect();
-            matches!(changing[..], [] | [Literal::Positive(_)])
+            let changes = |literal: &&ClauseLiteral| self.time_of(literal) != TimeDomain::Static;
+            let changing: Vec<&ClauseLiteral> = clause.body.iter().filter(changes).collect();
+            matches!(changing[..], [] | [ClauseLiteral::Positive(_)])
         })
     }
 
     /// Adds a predicate. If its name is taken, a number is appended. Any part of the name that
     /// comes from the program must be [`escaped`].
-    // RENAME: add_predicate
-    pub fn add(
+    pub fn add_predicate(
         &mut self,
         name: &str,
-        time: Time,
+        time: TimeDomain,
         is_located: bool,
-        kind: Role,
+        kind: PredicateKind,
         (classes, sorts): (Vec<ClassIndex>, Vec<Sort>),
     ) -> PredicateIndex {
         let index = self.predicates.len();
@@ -508,7 +491,7 @@ impl Rules {
             sorts,
             time,
             is_located,
-            role: kind,
+            kind: kind,
             arrival: None,
             enabled: None,
             cancellations: Vec::new(),
@@ -523,11 +506,10 @@ impl Rules {
     }
 
     /// Returns an atom whose arguments are the variables `{prefix}0`, `{prefix}1`, and so on.
-    // RENAME: generic_atom
-    pub fn general(&self, predicate: PredicateIndex, prefix: &str) -> Atom {
+    pub fn generic_atom(&self, predicate: PredicateIndex, prefix: &str) -> ClauseAtom {
         let sorts = self.predicates[predicate].sorts.iter().enumerate();
         let variables =
-            sorts.map(|(column, sort)| Term::variable(format!("{prefix}{column}"), sort.clone()));
-        Atom { predicate, arguments: variables.collect() }
+            sorts.map(|(column, sort)| SmtTerm::variable(format!("{prefix}{column}"), sort.clone()));
+        ClauseAtom { predicate, arguments: variables.collect() }
     }
 }

@@ -8,12 +8,12 @@
 //! **Soundness.** An atom with a location also says that this location is a node. That is not lost,
 //! because each atom whose location might not be a node already has a `node` literal beside it.
 
-use super::rules::{Clause, Literal, PredicateIndex, Role, Rules, Statement, Time};
+use super::rules::{NormalClause, ClauseLiteral, PredicateIndex, PredicateKind, ClausalProgram, Statement, TimeDomain};
 use dedalus::program::cube::{Aspect, Cube, Operand};
 use std::collections::BTreeSet;
 
 /// Removes the first column of each shared predicate, wherever the predicate occurs.
-pub fn drop_locations(rules: &mut Rules) {
+pub fn drop_locations(rules: &mut ClausalProgram) {
     let shared = shared_predicates(rules);
     for &predicate in &shared {
         rules.predicates[predicate].classes.remove(0);
@@ -22,12 +22,12 @@ pub fn drop_locations(rules: &mut Rules) {
 
     for clause in &mut rules.clauses {
         if shared.contains(&clause.head.predicate) {
-            clause.place = None;
+            clause.location = None;
             clause.head.arguments.remove(0);
         }
     }
     for literal in rules.literals_mut() {
-        if let Literal::Positive(atom) | Literal::Negative(atom) = literal
+        if let ClauseLiteral::Positive(atom) | ClauseLiteral::Negative(atom) = literal
             && shared.contains(&atom.predicate)
         {
             atom.arguments.remove(0);
@@ -47,7 +47,7 @@ pub fn drop_locations(rules: &mut Rules) {
 }
 
 /// Returns the greatest set of candidates that are derived in the same way at each node.
-fn shared_predicates(rules: &Rules) -> BTreeSet<PredicateIndex> {
+fn shared_predicates(rules: &ClausalProgram) -> BTreeSet<PredicateIndex> {
     let mut shared = candidates(rules);
     loop {
         let stays_shared = |&index: &PredicateIndex| match rules.predicates[index].members() {
@@ -63,11 +63,11 @@ fn shared_predicates(rules: &Rules) -> BTreeSet<PredicateIndex> {
 }
 
 /// Returns the predicates that are static and derived, or assumed to be shared.
-fn candidates(rules: &Rules) -> BTreeSet<PredicateIndex> {
+fn candidates(rules: &ClausalProgram) -> BTreeSet<PredicateIndex> {
     let mut candidates = BTreeSet::new();
     for (index, predicate) in rules.predicates.iter().enumerate() {
-        let is_derived = !matches!(predicate.role, Role::Input | Role::Arbitrary);
-        if predicate.time == Time::Static && predicate.is_located && is_derived {
+        let is_derived = !matches!(predicate.kind, PredicateKind::Input | PredicateKind::Arbitrary);
+        if predicate.time == TimeDomain::Static && predicate.is_located && is_derived {
             candidates.insert(index);
         }
     }
@@ -88,7 +88,7 @@ fn candidates(rules: &Rules) -> BTreeSet<PredicateIndex> {
 
 /// Whether the node of a clause is a variable that occurs only as the location of the head and of
 /// shared atoms.
-fn ignores_location(clause: &Clause, shared: &BTreeSet<PredicateIndex>) -> bool {
+fn ignores_location(clause: &NormalClause, shared: &BTreeSet<PredicateIndex>) -> bool {
     let mut terms = Vec::from_iter(&clause.head.arguments[1..]);
     for literal in &clause.body {
         match literal.atom() {
@@ -101,9 +101,9 @@ fn ignores_location(clause: &Clause, shared: &BTreeSet<PredicateIndex>) -> bool 
 
     let mut used = Vec::new();
     for term in terms {
-        term.add_variables(&mut used);
+        term.collect_free_variables(&mut used);
     }
-    clause.place.as_ref().is_some_and(|node| node.is_variable() && !used.contains(node))
+    clause.location.as_ref().is_some_and(|node| node.is_variable() && !used.contains(node))
 }
 
 /// Drops the location of each shared atom, unless the hint could lose a match by that. Such an atom

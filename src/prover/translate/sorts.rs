@@ -10,7 +10,7 @@
 //! their order. Such a model of arithmetic satisfies the same formulas as the integers. Arithmetic
 //! on these values is a runtime error, and proofs say nothing about instances with such errors.
 
-use crate::smt::terms::{Function, Head, Sort, Term};
+use crate::smt::terms::{FunctionSymbol, TermHead, Sort, SmtTerm};
 use petgraph::unionfind::UnionFind;
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -174,15 +174,15 @@ impl Classes {
     }
 
     /// Replaces the placeholders in a term by final sorts.
-    pub fn with_final_sorts(&self, term: &Term) -> Term {
-        let parts: Vec<Term> =
+    pub fn with_final_sorts(&self, term: &SmtTerm) -> SmtTerm {
+        let parts: Vec<SmtTerm> =
             term.parts().iter().map(|part| self.with_final_sorts(part)).collect();
         match term.head() {
-            Head::Variable(name, sort) => Term::variable(name, self.resolve_placeholder(sort)),
-            Head::Function(function) => {
+            TermHead::Variable(name, sort) => SmtTerm::variable(name, self.resolve_placeholder(sort)),
+            TermHead::Function(function) => {
                 overloaded(&function.name, parts, self.resolve_placeholder(&function.result))
             }
-            head => Term::new(head.clone(), parts),
+            head => SmtTerm::new(head.clone(), parts),
         }
     }
 
@@ -205,9 +205,9 @@ pub fn set_of(fields: &[Sort]) -> Sort {
 
 /// Applies a function that exists for many sorts. The solver tells functions apart by name, so the
 /// sorts are appended to it, as in `size/Set-Node/Int`.
-pub fn overloaded(name: &str, arguments: Vec<Term>, result: Sort) -> Term {
-    let parameters: Vec<Sort> = arguments.iter().map(Term::sort).collect();
+pub fn overloaded(name: &str, arguments: Vec<SmtTerm>, result: Sort) -> SmtTerm {
+    let parameters: Vec<Sort> = arguments.iter().map(SmtTerm::sort).collect();
     let sorts = parameters.iter().chain([&result]).filter(|sort| **sort != Sort::Bool);
     let name = sorts.fold(name.to_string(), |name, sort| format!("{name}/{sort}"));
-    Term::new(Head::Function(Rc::new(Function { name, parameters, result })), arguments)
+    SmtTerm::new(TermHead::Function(Rc::new(FunctionSymbol { name, parameters, result })), arguments)
 }

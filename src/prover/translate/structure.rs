@@ -1,9 +1,9 @@
 //! The dependency graph of the predicates, and what it says about how their facts change.
 //!
 //! Several of these properties are side conditions of axioms. For example, `facts-stay` is stated
-//! only for a predicate that [grows](Structure::grows).
+//! only for a predicate that [grows](PredicateStructure::grows).
 
-use super::rules::{Clause, Literal, Predicate, PredicateIndex, Role, Rules, Time};
+use super::rules::{NormalClause, ClauseLiteral, Predicate, PredicateIndex, PredicateKind, ClausalProgram, TimeDomain};
 use dedalus::program::RuleKind::{self, Async, Deductive, Inductive};
 use petgraph::algo::tarjan_scc;
 use petgraph::graphmap::DiGraphMap;
@@ -11,16 +11,14 @@ use std::collections::BTreeSet;
 
 /// How the predicates depend on each other. All vectors but `components` are indexed by predicate.
 #[derive(Debug, Clone)]
-// RENAME: PredicateStructure
-pub struct Structure {
+pub struct PredicateStructure {
     reads: Vec<BTreeSet<PredicateIndex>>,
     /// The strongly connected components. Each reads only itself and earlier ones.
     pub components: Vec<Vec<PredicateIndex>>,
     /// The index of the predicate's entry in `components`.
     pub component: Vec<usize>,
     /// The index of its component if only deductive clauses count.
-    // RENAME: deductive_component
-    pub within_step: Vec<usize>,
+    pub deductive_component: Vec<usize>,
     /// Whether it depends on itself within a step.
     pub is_recursive: Vec<bool>,
     /// Whether its facts stay forever.
@@ -28,18 +26,16 @@ pub struct Structure {
     /// Whether it is mutable state: a node carries its facts from step to step, and can lose them.
     pub is_carried: Vec<bool>,
     /// Whether it has the same facts at the same steps in all runs of an instance.
-    // RENAME: is_deterministic
-    pub is_common: Vec<bool>,
+    pub is_deterministic: Vec<bool>,
     /// Whether each run has finitely many different facts of it.
     pub is_finite: Vec<bool>,
     /// Whether an arrival can only add facts of it, compared to the idle step from the same state.
     pub is_monotonic: Vec<bool>,
 }
 
-impl Structure {
+impl PredicateStructure {
     /// Analyzes the clauses. The result does not cover predicates or clauses that are added later.
-    // RENAME: new
-    pub fn of(rules: &Rules) -> Self {
+    pub fn new(rules: &ClausalProgram) -> Self {
         let graph = Graph::new(rules);
         let all = graph.components(&[Deductive, Inductive, Async]);
         let deductive = graph.components(&[Deductive]);
@@ -54,15 +50,15 @@ impl Structure {
         }
 
         let grows = graph.growing();
-        Structure {
+        PredicateStructure {
             reads,
             components: all.members,
             component: all.index_of,
-            within_step: deductive.index_of,
+            deductive_component: deductive.index_of,
             is_recursive,
             is_carried: graph.carried(&grows),
             grows,
-            is_common: graph.deterministic(),
+            is_deterministic: graph.deterministic(),
             is_finite: graph.finite(),
             is_monotonic: graph.monotonic(),
         }
@@ -101,7 +97,7 @@ impl Structure {
     }
 }
 
-impl Rules {
+impl ClausalProgram {
     /// Returns, for each predicate, the fewest `@async` hops by which it influences one of
     /// `targets`. The number of predicates stands for infinity.
     pub fn message_distances(&self, targets: &[PredicateIndex]) -> Vec<usize> {
@@ -152,20 +148,20 @@ impl Components {
     }
 }
 
-/// The edges from which the fields of [`Structure`] are computed.
+/// The edges from which the fields of [`PredicateStructure`] are computed.
 struct Graph<'r> {
-    rules: &'r Rules,
+    rules: &'r ClausalProgram,
     edges: Vec<Edge>,
 }
 
 impl<'r> Graph<'r> {
-    fn new(rules: &'r Rules) -> Self {
+    fn new(rules: &'r ClausalProgram) -> Self {
         let mut edges = Vec::new();
         for clause in &rules.clauses {
             let head = clause.head.predicate;
             for literal in &clause.body {
                 let Some(read) = literal.predicate() else { continue };
-                let is_positive = matches!(literal, Literal::Positive(_));
+                let is_positive = matches!(literal, ClauseLiteral::Positive(_));
                 edges.push(Edge { head, read, kind: clause.kind, is_positive });
             }
         }
@@ -223,15 +219,15 @@ impl<'r> Graph<'r> {
     fn growing(&self) -> Vec<bool> {
         let predicates = &self.rules.predicates;
         let is_view = |index: PredicateIndex| {
-            predicates[index].role == Role::Derived
-                && predicates[index].time == Time::Local
-                && self.rules.clauses_of(index).all(Clause::is_deductive_in_every_step)
+            predicates[index].kind == PredicateKind::Derived
+                && predicates[index].time == TimeDomain::Local
+                && self.rules.clauses_of(index).all(NormalClause::is_deductive_in_every_step)
         };
         let candidates =
             (0..predicates.len()).map(|index| predicates[index].is_kept || is_view(index));
         self.greatest_fixpoint(candidates, |edge, grows| {
             predicates[edge.head].is_kept
-                || predicates[edge.read].time == Time::Static
+                || predicates[edge.read].time == TimeDomain::Static
                 || (edge.is_positive && grows[edge.read])
         })
     }
@@ -250,7 +246,7 @@ impl<'r> Graph<'r> {
 
         for edge in &self.edges {
             let head = &self.rules.predicates[edge.head];
-            if head.is_projection && head.time == Time::Local && is_carried[edge.read] {
+            if head.is_projection && head.time == TimeDomain::Local && is_carried[edge.read] {
                 is_carried[edge.head] = true;
             }
         }
@@ -260,7 +256,7 @@ impl<'r> Graph<'r> {
     fn deterministic(&self) -> Vec<bool> {
         let predicates = self.rules.predicates.iter();
         let candidates = predicates
-            .map(|predicate| !is_chosen_by_run(predicate) && predicate.time != Time::Global);
+            .map(|predicate| !is_chosen_by_run(predicate) && predicate.time != TimeDomain::Global);
         self.greatest_fixpoint(candidates, |edge, is_deterministic| is_deterministic[edge.read])
     }
 
@@ -269,7 +265,7 @@ impl<'r> Graph<'r> {
         // counters does not read them.
         let predicates = self.rules.predicates.iter();
         let candidates =
-            predicates.map(|predicate| !predicate.is_endless && predicate.time != Time::Global);
+            predicates.map(|predicate| !predicate.is_endless && predicate.time != TimeDomain::Global);
         self.greatest_fixpoint(candidates, |edge, is_finite| is_finite[edge.read])
     }
 
@@ -281,7 +277,7 @@ impl<'r> Graph<'r> {
             edge.kind != Deductive || ignores_arrivals[edge.read]
         });
 
-        let candidates = predicates.iter().map(|predicate| predicate.role != Role::Arbitrary);
+        let candidates = predicates.iter().map(|predicate| predicate.kind != PredicateKind::Arbitrary);
         self.greatest_fixpoint(candidates, |edge, is_monotonic| {
             edge.kind != Deductive
                 || ignores_arrivals[edge.read]
@@ -292,6 +288,6 @@ impl<'r> Graph<'r> {
 
 /// Whether a predicate is itself a source of nondeterminism, whatever it reads.
 fn is_chosen_by_run(predicate: &Predicate) -> bool {
-    predicate.time != Time::Static
-        && (predicate.role == Role::Arbitrary || predicate.arrival.is_some())
+    predicate.time != TimeDomain::Static
+        && (predicate.kind == PredicateKind::Arbitrary || predicate.arrival.is_some())
 }

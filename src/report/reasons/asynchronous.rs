@@ -4,7 +4,7 @@ use crate::reasons::show_pattern;
 use dedalus::program::Program;
 use dedalus::source::SourceMap;
 use semantics::StepRecord;
-use witness::why::{Claim, How};
+use witness::why::{StepClaim, StepJustification};
 
 /// Describes the last step in the derivation of a fact, as in
 /// `rule vote.ded:7, from ballot(a), no veto(a)`.
@@ -12,38 +12,38 @@ pub fn brief(
     program: &Program,
     sources: &SourceMap,
     records: &[StepRecord],
-    how: How,
-    premises: &[Claim],
+    how: StepJustification,
+    premises: &[StepClaim],
 ) -> String {
     let show_step =
         |step: usize| format!("step {} at {}", step + 1, program.show_node(records[step].node));
-    let show_rule = |span| format!("rule {}", sources.place(span));
+    let show_rule = |span| format!("rule {}", sources.file_and_line(span));
 
     match how {
-        How::Given => "given".to_string(),
-        How::Rule(rule) => show_rule(rule) + &show_premises(program, premises),
-        How::Sent(step, rule) => {
+        StepJustification::Given => "given".to_string(),
+        StepJustification::Rule(rule) => show_rule(rule) + &show_premises(program, premises),
+        StepJustification::Sent(step, rule) => {
             let premises = show_premises(program, premises);
             format!("sent in {} by {}{premises}", show_step(step), show_rule(rule))
         }
-        How::Input(rule) => format!("an input, {}", show_rule(rule)),
-        How::Kept(since, rule) => format!("kept since {}, {}", show_step(since), show_rule(rule)),
-        How::Nothing | How::Cut => String::new(),
+        StepJustification::Input(rule) => format!("an input, {}", show_rule(rule)),
+        StepJustification::Kept(since, rule) => format!("kept since {}, {}", show_step(since), show_rule(rule)),
+        StepJustification::Nothing | StepJustification::Cut => String::new(),
     }
 }
 
 /// Lists the premises about the user's own relations after `, from`, if there are any.
-fn show_premises(program: &Program, premises: &[Claim]) -> String {
+fn show_premises(program: &Program, premises: &[StepClaim]) -> String {
     let is_user_defined =
         |relation| !program.relation(relation).builtin && !program.helpers.contains(&relation);
 
     let mut texts = Vec::new();
     for premise in premises {
         match premise {
-            Claim::Holds(fact, _) if is_user_defined(fact.relation) => {
+            StepClaim::Holds(fact, _) if is_user_defined(fact.relation) => {
                 texts.push(program.show_global_fact(fact));
             }
-            Claim::Absent(pattern, _) if is_user_defined(pattern.relation) => {
+            StepClaim::Absent(pattern, _) if is_user_defined(pattern.relation) => {
                 if let Some(pattern) = show_pattern(program, pattern) {
                     texts.push(format!("no {pattern}"));
                 }

@@ -6,8 +6,7 @@ use maud::{Markup, PreEscaped, html};
 
 /// A bar chart.
 #[derive(Debug, Clone)]
-// RENAME: BarChart
-pub struct Bars<'a> {
+pub struct BarChart<'a> {
     /// The title above the chart.
     pub title: &'a str,
     /// The unit of the values.
@@ -47,7 +46,7 @@ const STYLE: &str = "\
     .a{fill:#7fb2e8}.b{fill:#f0b26b}.c{fill:#9fd08a}.d{fill:#c9a6dc}}";
 
 /// Returns the chart as an SVG file. The same values give the same bytes.
-pub fn draw(chart: &Bars<'_>) -> String {
+pub fn draw(chart: &BarChart<'_>) -> String {
     let title = format!("{} ({})", chart.title, chart.unit);
     let title_width = title.chars().count() * TITLE_CHARACTER_WIDTH;
     let plot_width = chart.groups.len() * chart.group_width();
@@ -69,7 +68,7 @@ pub fn draw(chart: &Bars<'_>) -> String {
     })
 }
 
-impl Bars<'_> {
+impl BarChart<'_> {
     fn group_width(&self) -> usize {
         let widest_label = self.groups.iter().map(|name| label_width(name)).max().unwrap_or(0);
         (self.series.len() * BAR_PITCH).max(widest_label) + GROUP_GAP
@@ -132,7 +131,7 @@ mod tests {
     #[test]
     fn names_are_escaped() {
         let groups = ["<script>alert(1)</script>".to_string(), "two & three".to_string()];
-        let bars = Bars {
+        let bars = BarChart {
             title: "a \"b\"",
             unit: "runs",
             groups: &groups,
@@ -147,7 +146,7 @@ mod tests {
     #[test]
     fn bars_are_as_tall_as_their_values() {
         let groups = ["one".to_string()];
-        let svg = draw(&Bars {
+        let svg = draw(&BarChart {
             title: "t",
             unit: "u",
             groups: &groups,

@@ -10,7 +10,7 @@
 use super::MAX_STEPS;
 use maud::{Markup, html};
 use std::collections::{BTreeMap, BTreeSet};
-use witness::trace::{Effect, Row, Trace};
+use witness::trace::{StepEffectKind, TraceRow, Trace};
 
 /// The vertical position of the circle that stands for a step.
 const STEP_Y: u32 = 20;
@@ -81,7 +81,7 @@ impl<'t> Diagram<'t> {
         diagram
     }
 
-    fn row(&self, position: RowPosition) -> &'t Row {
+    fn row(&self, position: RowPosition) -> &'t TraceRow {
         &self.trace.sections[position.section].rows[position.row]
     }
 
@@ -118,7 +118,7 @@ impl<'t> Diagram<'t> {
     pub fn step_slice(&self, position: RowPosition) -> Markup {
         let row = self.row(position);
         let x = self.percentage(lifeline(row.node));
-        let is_failing = row.effects.iter().any(|(effect, _)| *effect != Effect::Plain);
+        let is_failing = row.effects.iter().any(|(effect, _)| *effect != StepEffectKind::Plain);
         let passing = self
             .arrows_in(position.section)
             .filter(|arrow| arrow.sent < position && position < arrow.received);

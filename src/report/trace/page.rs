@@ -9,7 +9,7 @@ use crate::trace::MAX_STEPS;
 use dedalus::escape;
 use dedalus::source::SourceMap;
 use maud::{Markup, html};
-use witness::trace::{Cell, Effect, Quote, Reason, Row, Trace};
+use witness::trace::{StateCell, StepEffectKind, RuleQuote, TraceReason, TraceRow, Trace};
 
 /// With more nodes than this, their names are written vertically to save space.
 const MAX_HORIZONTAL_NAMES: usize = 5;
@@ -53,7 +53,7 @@ fn claim(trace: &Trace, sources: &SourceMap) -> Markup {
     }
 }
 
-fn reason_item(reason: &Reason, sources: &SourceMap, trace_index: usize) -> Markup {
+fn reason_item(reason: &TraceReason, sources: &SourceMap, trace_index: usize) -> Markup {
     html! {
         div .reason {
             @if reason.step.is_some() {
@@ -83,11 +83,11 @@ fn final_state(trace: &Trace) -> Markup {
     }
 }
 
-fn link(rule: &Quote, sources: &SourceMap) -> Markup {
-    text(&Text::linked(rule.place.clone(), sources, rule.span))
+fn link(rule: &RuleQuote, sources: &SourceMap) -> Markup {
+    text(&Text::linked(rule.line.clone(), sources, rule.span))
 }
 
-fn quote(rule: &Quote, sources: &SourceMap) -> Markup {
+fn quote(rule: &RuleQuote, sources: &SourceMap) -> Markup {
     html! { p .rule { (link(rule, sources)) " " code { (escape::lines(&rule.text)) } } }
 }
 
@@ -185,7 +185,7 @@ impl StepTable<'_> {
         }
     }
 
-    fn step_row(&self, position: RowPosition, row: &Row) -> Markup {
+    fn step_row(&self, position: RowPosition, row: &TraceRow) -> Markup {
         let id = anchor(self.trace_index, &row.label);
         let node = &self.trace.nodes[row.node];
         html! {
@@ -209,7 +209,7 @@ impl StepTable<'_> {
         }
     }
 
-    fn state_cells(&self, cells: &[Cell]) -> Markup {
+    fn state_cells(&self, cells: &[StateCell]) -> Markup {
         html! {
             @for (column, cell) in cells.iter().enumerate() {
                 td .state .first[self.is_first_of_node(column)] .marked[cell.is_marked] {
@@ -226,11 +226,11 @@ impl StepTable<'_> {
     }
 }
 
-fn effects(row: &Row) -> Markup {
+fn effects(row: &TraceRow) -> Markup {
     html! {
         @for (index, (effect, words)) in row.effects.iter().enumerate() {
             @if index > 0 { "; " }
-            span .refusal[*effect == Effect::Refusal] .fault[*effect == Effect::Fault] {
+            span .refusal[*effect == StepEffectKind::Refusal] .fault[*effect == StepEffectKind::Fault] {
                 (escape::lines(words))
             }
         }

@@ -9,7 +9,7 @@
 //! contents are values in the format of `postcard`. They are streamed directly to disk, so writing
 //! needs very little memory.
 
-use super::Refused;
+use super::CheckpointError;
 use dedalus::files::File;
 use hmac::{Hmac, KeyInit as _, Mac as _};
 use rustc_hash::FxHasher;
@@ -106,7 +106,7 @@ fn executable_hash() -> io::Result<[u8; 8]> {
 }
 
 /// Checks all seals of a file of `size` bytes, and returns the positions of its segments.
-pub fn read_segments(file: File, size: u64, key: &SealKey) -> Result<Vec<Segment>, Refused> {
+pub fn read_segments(file: File, size: u64, key: &SealKey) -> Result<Vec<Segment>, CheckpointError> {
     let mut input = BufReader::with_capacity(BUFFER_BYTES, file);
     check_file_header(&mut input, key)?;
 
@@ -117,34 +117,34 @@ pub fn read_segments(file: File, size: u64, key: &SealKey) -> Result<Vec<Segment
         let length = u64::from_le_bytes(read_array(&mut input)?);
         let seal: Seal = read_array(&mut input)?;
         let start = offset + SEGMENT_HEADER_BYTES;
-        let end = start.checked_add(length).ok_or(Refused::Damaged)?;
+        let end = start.checked_add(length).ok_or(CheckpointError::Damaged)?;
         if end > size {
-            return Err(Refused::Damaged);
+            return Err(CheckpointError::Damaged);
         }
 
         let mac = read_into_mac(&mut input, length, key)?;
         if seal != seal_segment(mac, search, length) {
-            return Err(Refused::Damaged);
+            return Err(CheckpointError::Damaged);
         }
         segments.push(Segment { search, start, length });
         offset = end;
     }
 
-    if segments.is_empty() { Err(Refused::Damaged) } else { Ok(segments) }
+    if segments.is_empty() { Err(CheckpointError::Damaged) } else { Ok(segments) }
 }
 
-fn check_file_header(input: &mut impl Read, key: &SealKey) -> Result<(), Refused> {
+fn check_file_header(input: &mut impl Read, key: &SealKey) -> Result<(), CheckpointError> {
     let [expected_name @ .., expected_version] = *MAGIC;
     let [name @ .., version]: [u8; MAGIC.len()] = read_array(input)?;
     if name != expected_name {
-        return Err(Refused::Damaged);
+        return Err(CheckpointError::Damaged);
     }
     if version != expected_version {
-        return Err(Refused::Foreign);
+        return Err(CheckpointError::Foreign);
     }
 
-    let seal: Seal = read_array(input).map_err(|_| Refused::Foreign)?;
-    if seal == key.seal(MAGIC) { Ok(()) } else { Err(Refused::Foreign) }
+    let seal: Seal = read_array(input).map_err(|_| CheckpointError::Foreign)?;
+    if seal == key.seal(MAGIC) { Ok(()) } else { Err(CheckpointError::Foreign) }
 }
 
 /// Feeds the next `length` bytes of `input` to a new MAC.
@@ -152,7 +152,7 @@ fn read_into_mac(
     input: &mut impl Read,
     length: u64,
     key: &SealKey,
-) -> Result<Hmac<Sha256>, Refused> {
+) -> Result<Hmac<Sha256>, CheckpointError> {
     let mut mac = key.start_mac();
     let mut buffer = vec![0; BUFFER_BYTES];
     let mut remaining = length;
@@ -165,17 +165,17 @@ fn read_into_mac(
     Ok(mac)
 }
 
-fn read_array<const N: usize>(input: &mut impl Read) -> Result<[u8; N], Refused> {
+fn read_array<const N: usize>(input: &mut impl Read) -> Result<[u8; N], CheckpointError> {
     let mut bytes = [0; N];
     read_exactly(input, &mut bytes)?;
     Ok(bytes)
 }
 
 /// Fills `bytes`. If the file ends too early, it is damaged.
-fn read_exactly(input: &mut impl Read, bytes: &mut [u8]) -> Result<(), Refused> {
+fn read_exactly(input: &mut impl Read, bytes: &mut [u8]) -> Result<(), CheckpointError> {
     input.read_exact(bytes).map_err(|error| match error.kind() {
-        ErrorKind::UnexpectedEof => Refused::Damaged,
-        _ => Refused::Unreadable(error),
+        ErrorKind::UnexpectedEof => CheckpointError::Damaged,
+        _ => CheckpointError::Unreadable(error),
     })
 }
 
@@ -215,13 +215,13 @@ impl<'f> FileBuilder<'f> {
     pub fn finish_with(
         mut self,
         search: u64,
-        write_contents: impl FnOnce(&mut Writer<'_>) -> io::Result<()>,
+        write_contents: impl FnOnce(&mut CheckpointWriter<'_>) -> io::Result<()>,
     ) -> io::Result<Vec<Segment>> {
         // The header depends on the contents, so leave room for it.
         self.file.write_all(&[0; SEGMENT_HEADER_BYTES as usize])?;
 
         let output = SegmentOutput { file: self.file, mac: self.key.start_mac(), length: 0 };
-        let mut writer = Writer { output: BufWriter::with_capacity(BUFFER_BYTES, output) };
+        let mut writer = CheckpointWriter { output: BufWriter::with_capacity(BUFFER_BYTES, output) };
         write_contents(&mut writer)?;
         let SegmentOutput { file, mac, length } =
             writer.output.into_inner().map_err(io::IntoInnerError::into_error)?;
@@ -259,12 +259,11 @@ impl Write for SegmentOutput<'_> {
 
 /// Writes the values of a segment.
 #[derive(Debug)]
-// RENAME: CheckpointWriter
-pub struct Writer<'f> {
+pub struct CheckpointWriter<'f> {
     output: BufWriter<SegmentOutput<'f>>,
 }
 
-impl Writer<'_> {
+impl CheckpointWriter<'_> {
     /// Appends a value to the segment.
     ///
     /// # Errors
@@ -277,8 +276,7 @@ impl Writer<'_> {
 
 /// Reads the values of a segment, in the order in which they were written.
 #[derive(Debug)]
-// RENAME: CheckpointReader
-pub struct Reader {
+pub struct CheckpointReader {
     input: BufReader<SegmentInput>,
     scratch: Vec<u8>,
 }
@@ -301,12 +299,12 @@ impl Read for SegmentInput {
     }
 }
 
-impl Reader {
+impl CheckpointReader {
     pub(super) fn open(path: &Path, segment: Segment) -> io::Result<Self> {
         let mut file = File::open(path)?;
         file.seek(SeekFrom::Start(segment.start))?;
         let input = SegmentInput { remaining: file.take(segment.length), error: None };
-        Ok(Reader { input: BufReader::new(input), scratch: vec![0; SCRATCH_BYTES] })
+        Ok(CheckpointReader { input: BufReader::new(input), scratch: vec![0; SCRATCH_BYTES] })
     }
 
     /// Reads the next value.

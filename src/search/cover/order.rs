@@ -5,7 +5,7 @@
 //! buffer. The system may number several *kinds* of multisets independently, so it takes a kind,
 //! which is a small integer, and a word to identify one.
 
-use super::Monotone;
+use super::MonotoneSystem;
 use super::index::Signature;
 use crate::words::{growth_of, number};
 use itertools::izip;
@@ -14,8 +14,7 @@ use serde::{Deserialize, Serialize};
 /// How a word of a state compares with the same word of a state that it covers. The argument of a
 /// variant is the kind of multiset that the word stands for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-// RENAME: WordOrder
-pub enum Word {
+pub enum WordOrder {
     /// The words are equal.
     Equal,
     /// The multiset of the covering state includes that of the covered state.
@@ -28,23 +27,22 @@ pub enum Word {
     Ignored,
 }
 
-impl Word {
+impl WordOrder {
     fn multiset_kind(self) -> Option<u32> {
         match self {
-            Word::More(kind) | Word::Joined(kind) | Word::Fewer(kind) => Some(kind),
-            Word::Equal | Word::Ignored => None,
+            WordOrder::More(kind) | WordOrder::Joined(kind) | WordOrder::Fewer(kind) => Some(kind),
+            WordOrder::Equal | WordOrder::Ignored => None,
         }
     }
 }
 
-/// A summary of a state, which rules out most pairs before [`Order::covers`] compares them. If a
+/// A summary of a state, which rules out most pairs before [`CoverOrder::covers`] compares them. If a
 /// state covers another, both have the same class, and its signature includes that of the other.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-// RENAME: StateDigest
-pub struct Digest {
+pub struct StateDigest {
     /// A hash of the words that must be equal.
     pub class: u64,
-    /// A Bloom filter of the members of the [`Word::More`] and [`Word::Joined`] multisets.
+    /// A Bloom filter of the members of the [`WordOrder::More`] and [`WordOrder::Joined`] multisets.
     pub signature: Signature,
 }
 
@@ -121,21 +119,20 @@ const UNKNOWN: u32 = u32::MAX;
 
 /// The covering order of a system: how each word is compared, and the multisets seen so far.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
-// RENAME: CoverOrder
-pub struct Order {
-    word_orders: Vec<Word>,
+pub struct CoverOrder {
+    word_orders: Vec<WordOrder>,
     /// For each kind and word, where its multiset starts in `definitions`.
     starts: Vec<Vec<u32>>,
     /// The [`Definition`]s of all multisets, concatenated.
     definitions: Vec<u32>,
 }
 
-impl Order {
-    /// Creates the order for the result of [`Monotone::words`]. It knows no multiset yet.
-    pub fn new(word_orders: Vec<Word>) -> Self {
+impl CoverOrder {
+    /// Creates the order for the result of [`MonotoneSystem::words`]. It knows no multiset yet.
+    pub fn new(word_orders: Vec<WordOrder>) -> Self {
         let max_kind = word_orders.iter().filter_map(|order| order.multiset_kind()).max();
         let kinds = max_kind.map_or(0, |kind| kind as usize + 1);
-        Order { word_orders, starts: vec![Vec::new(); kinds], definitions: Vec::new() }
+        CoverOrder { word_orders, starts: vec![Vec::new(); kinds], definitions: Vec::new() }
     }
 
     /// The number of words of a state.
@@ -144,8 +141,7 @@ impl Order {
     }
 
     /// How each word of a state is compared.
-    // RENAME: word_orders
-    pub fn kinds(&self) -> &[Word] {
+    pub fn word_orders(&self) -> &[WordOrder] {
         &self.word_orders
     }
 
@@ -185,7 +181,7 @@ impl Order {
     }
 
     /// Asks `system` for the unknown multisets of a state, and returns the digest of the state.
-    pub fn learn(&mut self, system: &dyn Monotone, state: &[u32]) -> Digest {
+    pub fn learn(&mut self, system: &dyn MonotoneSystem, state: &[u32]) -> StateDigest {
         for (position, &word) in state.iter().enumerate() {
             if let Some(kind) = self.word_orders[position].multiset_kind()
                 && self.definition(kind, word).is_none()
@@ -199,24 +195,24 @@ impl Order {
 
     /// Returns the digest of a state, or `None` if one of its multisets is unknown.
     #[inline]
-    pub fn digest(&self, state: &[u32]) -> Option<Digest> {
+    pub fn digest(&self, state: &[u32]) -> Option<StateDigest> {
         let mut class = 0;
         let mut signature = 0u128;
         for (&word, order) in state.iter().zip(&self.word_orders) {
             match *order {
-                Word::Equal => class = mix(class, word),
-                Word::Ignored => {}
-                Word::Fewer(kind) => {
+                WordOrder::Equal => class = mix(class, word),
+                WordOrder::Ignored => {}
+                WordOrder::Fewer(kind) => {
                     // It adds nothing to the digest, but `covers` will need its definition.
                     self.definition(kind, word)?;
                 }
-                Word::More(kind) | Word::Joined(kind) => {
+                WordOrder::More(kind) | WordOrder::Joined(kind) => {
                     let multiset = self.definition(kind, word)?;
                     signature = signature.rotate_left(ROTATION) | multiset.signature();
                 }
             }
         }
-        Some(Digest { class, signature: [signature as u64, (signature >> 64) as u64] })
+        Some(StateDigest { class, signature: [signature as u64, (signature >> 64) as u64] })
     }
 
     /// Whether the state `greater` covers the state `lesser`. Each state covers itself.
@@ -230,10 +226,10 @@ impl Order {
                 return true;
             }
             match order {
-                Word::Equal => false,
-                Word::More(kind) | Word::Joined(kind) => self.includes(kind, greater, lesser),
-                Word::Fewer(kind) => self.includes(kind, lesser, greater),
-                Word::Ignored => true,
+                WordOrder::Equal => false,
+                WordOrder::More(kind) | WordOrder::Joined(kind) => self.includes(kind, greater, lesser),
+                WordOrder::Fewer(kind) => self.includes(kind, lesser, greater),
+                WordOrder::Ignored => true,
             }
         })
     }
@@ -259,13 +255,13 @@ impl Order {
 
     /// Whether states are ever joined.
     pub fn has_joins(&self) -> bool {
-        self.word_orders.iter().any(|order| matches!(order, Word::Joined(_)))
+        self.word_orders.iter().any(|order| matches!(order, WordOrder::Joined(_)))
     }
 
     /// Whether two states differ only in words that are joined or ignored.
     pub fn can_join(&self, left: &[u32], right: &[u32]) -> bool {
         izip!(left, right, &self.word_orders).all(|(left, right, order)| {
-            left == right || matches!(order, Word::Joined(_) | Word::Ignored)
+            left == right || matches!(order, WordOrder::Joined(_) | WordOrder::Ignored)
         })
     }
 }

@@ -1,13 +1,13 @@
 //! Stores the states of a search, and finds those that others cover.
 //!
-//! Only states of the same class ([`Digest::class`]) can cover each other. So the classes are
+//! Only states of the same class ([`StateDigest::class`]) can cover each other. So the classes are
 //! divided among *workers*, which can be in other processes, and each worker divides its classes
 //! among *shards*, which threads update in parallel. A covered state is flagged but not deleted,
 //! because it may lie on the path to a violation.
 
 use super::index::{NO_BITS, SignatureTree};
 use super::nth_state;
-use super::order::{Digest, Order};
+use super::order::{StateDigest, CoverOrder};
 use crate::sorting::SharedSort;
 use crate::words::{growth_of, map_growth, number};
 use rustc_hash::FxHashMap;
@@ -17,8 +17,7 @@ use std::borrow::Cow;
 
 /// Where a state is stored.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-// RENAME: StateAddress
-pub struct Address {
+pub struct StateAddress {
     /// The upper half of the hash of its class. It selects the worker and the shard.
     pub class: u32,
     /// Its index in the shard.
@@ -27,38 +26,34 @@ pub struct Address {
 
 /// States to be stored one after another, unless a stored state covers them.
 #[derive(Debug, Serialize, Deserialize)]
-// RENAME: OfferedBatch
-pub struct Offer<'c> {
+pub struct OfferedBatch<'c> {
     /// The words of the states.
     pub words: Cow<'c, [u32]>,
     /// The digest of each state.
-    pub digests: Cow<'c, [Digest]>,
+    pub digests: Cow<'c, [StateDigest]>,
     /// The number of states that were stored before.
-    // RENAME: stored_before
-    pub known: u32,
+    pub stored_before: u32,
     /// If this is false, a state that nothing covers is the error [`Bound::States`].
     pub may_add: bool,
 }
 
 /// A state of an offer that nothing covers.
 #[derive(Debug, Clone, Copy, Serialize, Deserialize)]
-// RENAME: AcceptedState
-pub struct Added {
+pub struct AcceptedState {
     /// Its index in the offer.
     pub index: u32,
     /// Whether it was not stored, because it can be joined with a stored state.
     pub is_joinable: bool,
     /// Where it was stored. If it is joinable, this is the address of the state to join it with.
-    pub address: Address,
+    pub address: StateAddress,
     /// A lower bound on the numbers of the states in its class. A search for ancestors in the class
     /// can stop there.
     pub class_start: u32,
 }
 
-/// The states that [`Store::fetch`] was asked for, in the same order.
+/// The states that [`StateStore::fetch`] was asked for, in the same order.
 #[derive(Debug, Default, Serialize, Deserialize)]
-// RENAME: FetchedBatch
-pub struct Fetched {
+pub struct FetchedBatch {
     /// Their words, one state after another.
     pub words: Vec<u32>,
     /// For each state, whether a later one covers it.
@@ -66,8 +61,7 @@ pub struct Fetched {
 }
 
 /// Holds the states of a search, in this process or across several.
-// RENAME: StateStore
-pub trait Store {
+pub trait StateStore {
     /// Returns the offered states that nothing covers, in the order of the offer, and stores those
     /// that are not joinable.
     ///
@@ -75,16 +69,16 @@ pub trait Store {
     /// Returns an error if a limit is reached. A store in this process is then unchanged.
     fn offer(
         &mut self,
-        order: &Order,
-        offer: &Offer<'_>,
+        order: &CoverOrder,
+        offer: &OfferedBatch<'_>,
         budget: &Budget,
-    ) -> Result<Vec<Added>, Bound>;
+    ) -> Result<Vec<AcceptedState>, Bound>;
 
     /// Returns the states at some addresses.
     ///
     /// # Errors
     /// Returns an error if another process does not reply.
-    fn fetch(&mut self, order: &Order, addresses: &[Address]) -> Result<Fetched, Bound>;
+    fn fetch(&mut self, order: &CoverOrder, addresses: &[StateAddress]) -> Result<FetchedBatch, Bound>;
 
     /// Drops all states. The next call may use another covering order.
     fn clear(&mut self);
@@ -118,22 +112,21 @@ struct Shard {
     offered: Vec<u32>,
     /// Those of them that nothing covers.
     #[serde(skip)]
-    added: Vec<Added>,
+    added: Vec<AcceptedState>,
 }
 
 /// The states that one worker stores. By default, it is the only worker.
 #[derive(Debug, Serialize, Deserialize)]
-// RENAME: ShardedStore
-pub struct Shards {
+pub struct ShardedStore {
     shards: Vec<Shard>,
     /// The index of this worker.
     worker: usize,
     worker_count: usize,
 }
 
-impl Address {
-    fn new(digest: Digest, slot: u32) -> Self {
-        Address { class: (digest.class >> 32) as u32, slot }
+impl StateAddress {
+    fn new(digest: StateDigest, slot: u32) -> Self {
+        StateAddress { class: (digest.class >> 32) as u32, slot }
     }
 
     fn shard(self) -> usize {
@@ -148,7 +141,7 @@ impl Address {
 
 impl Shard {
     /// Whether some stored state covers `state`.
-    fn covers(&self, order: &Order, state: &[u32], digest: Digest) -> bool {
+    fn covers(&self, order: &CoverOrder, state: &[u32], digest: StateDigest) -> bool {
         let Some(class) = self.classes.get(&digest.class) else { return false };
         let stored = |slot: u32| nth_state(&self.words, state.len(), slot as usize);
         let covers_state = |slot| order.covers(stored(slot), state);
@@ -156,14 +149,14 @@ impl Shard {
     }
 
     /// Stores the offered state with this index, unless it is covered or can be joined.
-    fn add_if_uncovered(&mut self, order: &Order, offer: &Offer<'_>, index: u32) {
+    fn add_if_uncovered(&mut self, order: &CoverOrder, offer: &OfferedBatch<'_>, index: u32) {
         let state = nth_state(&offer.words, order.width(), index as usize);
         let digest = offer.digests[index as usize];
         if self.covers(order, state, digest) {
             return;
         }
 
-        let new_class = || Antichain { class_start: offer.known, members: SignatureTree::new() };
+        let new_class = || Antichain { class_start: offer.stored_before, members: SignatureTree::new() };
         let class = self.classes.entry(digest.class).or_insert_with(new_class);
         let class_start = class.class_start;
         let stored = |slot: u32| nth_state(&self.words, state.len(), slot as usize);
@@ -174,8 +167,8 @@ impl Shard {
         if order.has_joins()
             && let Some(partner) = class.members.find_superset(NO_BITS, &is_partner)
         {
-            let address = Address::new(digest, partner);
-            self.added.push(Added { index, is_joinable: true, address, class_start });
+            let address = StateAddress::new(digest, partner);
+            self.added.push(AcceptedState { index, is_joinable: true, address, class_start });
             return;
         }
 
@@ -186,11 +179,11 @@ impl Shard {
             is_covered
         });
 
-        let address = Address::new(digest, number(self.is_covered.len()));
+        let address = StateAddress::new(digest, number(self.is_covered.len()));
         class.members.insert(digest.signature, address.slot);
         self.words.extend_from_slice(state);
         self.is_covered.push(false);
-        self.added.push(Added { index, is_joinable: false, address, class_start });
+        self.added.push(AcceptedState { index, is_joinable: false, address, class_start });
     }
 
     fn growth(&self) -> usize {
@@ -198,28 +191,27 @@ impl Shard {
     }
 }
 
-impl Shards {
+impl ShardedStore {
     /// Creates the empty store of one among several workers. It ignores the states of the others.
-    // RENAME: for_worker
-    pub fn of(worker: usize, worker_count: usize) -> Self {
+    pub fn for_worker(worker: usize, worker_count: usize) -> Self {
         let shards = (0..SHARDS).map(|_| Shard::default()).collect();
-        Shards { shards, worker, worker_count }
+        ShardedStore { shards, worker, worker_count }
     }
 
-    fn owns(&self, address: Address) -> bool {
+    fn owns(&self, address: StateAddress) -> bool {
         self.worker_count == 1 || address.worker(self.worker_count) == self.worker
     }
 
     /// Assigns the offered states to their shards. If the offer may not add states, this only
     /// checks that all of them are covered.
-    fn distribute(&mut self, order: &Order, offer: &Offer<'_>) -> Result<(), Bound> {
+    fn distribute(&mut self, order: &CoverOrder, offer: &OfferedBatch<'_>) -> Result<(), Bound> {
         for shard in &mut self.shards {
             shard.offered.clear();
         }
 
         for (index, &digest) in offer.digests.iter().enumerate() {
             // The worker and the shard do not depend on the slot.
-            let address = Address::new(digest, 0);
+            let address = StateAddress::new(digest, 0);
             if !self.owns(address) {
                 continue;
             }
@@ -235,19 +227,19 @@ impl Shards {
     }
 }
 
-impl Default for Shards {
+impl Default for ShardedStore {
     fn default() -> Self {
-        Shards::of(0, 1)
+        ShardedStore::for_worker(0, 1)
     }
 }
 
-impl Store for Shards {
+impl StateStore for ShardedStore {
     fn offer(
         &mut self,
-        order: &Order,
-        offer: &Offer<'_>,
+        order: &CoverOrder,
+        offer: &OfferedBatch<'_>,
         budget: &Budget,
-    ) -> Result<Vec<Added>, Bound> {
+    ) -> Result<Vec<AcceptedState>, Bound> {
         // Measuring every shard is not worth it for a small offer.
         if offer.digests.len() >= SHARDS {
             budget.check_growth(self.shards.iter().map(Shard::growth).sum())?;
@@ -269,8 +261,8 @@ impl Store for Shards {
         Ok(added)
     }
 
-    fn fetch(&mut self, order: &Order, addresses: &[Address]) -> Result<Fetched, Bound> {
-        let mut fetched = Fetched::default();
+    fn fetch(&mut self, order: &CoverOrder, addresses: &[StateAddress]) -> Result<FetchedBatch, Bound> {
+        let mut fetched = FetchedBatch::default();
         for address in addresses.iter().filter(|&&address| self.owns(address)) {
             let shard = &self.shards[address.shard()];
             let slot = address.slot as usize;
@@ -281,6 +273,6 @@ impl Store for Shards {
     }
 
     fn clear(&mut self) {
-        *self = Shards::of(self.worker, self.worker_count);
+        *self = ShardedStore::for_worker(self.worker, self.worker_count);
     }
 }

@@ -6,17 +6,16 @@
 
 use super::components::components;
 use super::label::StateLabel;
-use crate::words::{Slices, growth_of};
+use crate::words::{SliceInterner, growth_of};
 use bitvec::vec::BitVec;
 use serde::{Deserialize, Serialize};
 use std::sync::OnceLock;
 
 /// The states and transitions of a transition system that were explored so far.
 #[derive(Debug, Default, Serialize, Deserialize)]
-// RENAME: StateGraph
-pub struct Graph {
+pub struct StateGraph {
     /// The words of each state.
-    pub states: Slices,
+    pub states: SliceInterner,
     /// For each state, the state from which it was discovered.
     parents: Vec<u32>,
     /// The label of each expanded state.
@@ -29,9 +28,9 @@ pub struct Graph {
     cycles: OnceLock<BitVec>,
 }
 
-impl Graph {
+impl StateGraph {
     pub(super) fn new(initial: &[u32]) -> Self {
-        let mut graph = Graph::default();
+        let mut graph = StateGraph::default();
         graph.discover(initial, 0);
         graph
     }

@@ -1,7 +1,7 @@
 //! Flags that the search records when it expands a state. Computing them later would mean listing
 //! the choices of every state a second time.
 
-use crate::system::{Choice, Explorable};
+use crate::system::{TransitionChoice, Explorable};
 use serde::{Deserialize, Serialize};
 
 /// The flags of an expanded state.
@@ -20,7 +20,7 @@ impl StateLabel {
     pub fn new(
         system: &dyn Explorable,
         state: &[u32],
-        choices: &[Choice],
+        choices: &[TransitionChoice],
         is_self_loop: impl Iterator<Item = bool>,
         violates_invariant: bool,
     ) -> StateLabel {

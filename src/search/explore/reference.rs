@@ -16,9 +16,9 @@
 //! each step of `a` is such a loop, and pumps `ping`.
 
 use super::label::StateLabel;
-use super::{Exploration, Graph, Progress, Slot, Statistics, Stopped};
-use crate::checkpoint::{Reader, Writer};
-use crate::system::{Explorable, Stop};
+use super::{Exploration, StateGraph, SearchProgress, CheckpointSlot, ExplorationStatistics, ExplorationStop};
+use crate::checkpoint::{CheckpointReader, CheckpointWriter};
+use crate::system::{Explorable, TransitionError};
 use semantics::budget::{Bound, Budget};
 use std::io;
 
@@ -36,22 +36,22 @@ pub fn explore(system: &mut dyn Explorable, budget: &Budget) -> Exploration {
 #[derive(Debug)]
 pub struct ReferenceSearch {
     budget: Budget,
-    graph: Graph,
-    statistics: Statistics,
-    stopped: Option<Stopped>,
-    slot: Option<Slot>,
+    graph: StateGraph,
+    statistics: ExplorationStatistics,
+    stopped: Option<ExplorationStop>,
+    slot: Option<CheckpointSlot>,
 }
 
 impl ReferenceSearch {
     /// Prepares a search. Given a slot, it resumes from the checkpoint there, if any, and saves new
     /// ones. If the checkpoint cannot be read, the search ends as if it had been interrupted.
-    pub fn new(system: &mut dyn Explorable, budget: Budget, slot: Option<Slot>) -> Self {
+    pub fn new(system: &mut dyn Explorable, budget: Budget, slot: Option<CheckpointSlot>) -> Self {
         let mut initial = Vec::new();
         system.initial(&mut initial);
-        let statistics = Statistics { states: 1, ..Statistics::default() };
+        let statistics = ExplorationStatistics { states: 1, ..ExplorationStatistics::default() };
         let mut search = ReferenceSearch {
             budget,
-            graph: Graph::new(&initial),
+            graph: StateGraph::new(&initial),
             statistics,
             stopped: None,
             slot: None,
@@ -62,16 +62,16 @@ impl ReferenceSearch {
             if is_intact {
                 search.slot = Some(slot);
             } else {
-                search.stopped = Some(Stopped::At { stop: Bound::Interrupt.into(), state: 0 });
+                search.stopped = Some(ExplorationStop::At { stop: Bound::Interrupt.into(), state: 0 });
             }
         }
         search
     }
 
     /// Returns the size of the search so far.
-    pub fn progress(&self) -> Progress {
-        let Statistics { states, expanded, transitions, violates_exactly, .. } = self.statistics;
-        Progress { states, expanded, transitions, violates_invariant: violates_exactly }
+    pub fn progress(&self) -> SearchProgress {
+        let ExplorationStatistics { states, expanded, transitions, violates_with_exact_counts: violates_exactly, .. } = self.statistics;
+        SearchProgress { states, expanded, transitions, violates_invariant: violates_exactly }
     }
 
     fn can_continue(&self) -> bool {
@@ -101,24 +101,24 @@ impl ReferenceSearch {
     /// Returns the result. A search that could go on counts as dismissed.
     pub fn finish(self, system: &dyn Explorable) -> Exploration {
         let bound = match self.stopped {
-            Some(Stopped::At { stop: Stop::Bound(bound), .. }) => Some(bound),
+            Some(ExplorationStop::At { stop: TransitionError::Bound(bound), .. }) => Some(bound),
             _ => None,
         };
         if let Some(slot) = &self.slot {
-            let should_save = slot.keeps_ended(bound);
+            let should_save = slot.should_save_at_end(bound);
             if should_save {
                 slot.save(|writer| self.save(system, writer));
             }
         }
 
-        let stopped = if self.can_continue() { Some(Stopped::Dismissed) } else { self.stopped };
+        let stopped = if self.can_continue() { Some(ExplorationStop::Dismissed) } else { self.stopped };
         tracing::debug!(states = self.statistics.states, ?stopped, "the reference search ended");
         Exploration { graph: self.graph, stopped, statistics: self.statistics }
     }
 
     /// Adds the transitions of `state` to the graph. After an error, the state remains unexpanded.
-    fn expand(&mut self, system: &mut dyn Explorable, state: u32) -> Result<(), Stopped> {
-        let stop_here = |stop: Stop| Stopped::At { stop, state };
+    fn expand(&mut self, system: &mut dyn Explorable, state: u32) -> Result<(), ExplorationStop> {
+        let stop_here = |stop: TransitionError| ExplorationStop::At { stop, state };
         let words = self.graph.states.get(state).to_vec();
         let mut choices = Vec::new();
         system.enabled(&words, &mut choices).map_err(stop_here)?;
@@ -154,7 +154,7 @@ impl ReferenceSearch {
         if violates_invariant {
             self.statistics.violates_invariant = true;
             if !system.saturated(&words) {
-                self.statistics.violates_exactly = true;
+                self.statistics.violates_with_exact_counts = true;
             }
         }
         Ok(())
@@ -167,15 +167,15 @@ impl ReferenceSearch {
         system: &mut dyn Explorable,
         parent: u32,
         next: &[u32],
-    ) -> Result<u32, Stopped> {
+    ) -> Result<u32, ExplorationStop> {
         if self.statistics.states >= self.budget.max_states {
-            return Err(Stopped::At { stop: Bound::States.into(), state: parent });
+            return Err(ExplorationStop::At { stop: Bound::States.into(), state: parent });
         }
 
         if system.grew(self.graph.states.get(parent), next) {
             let pumped = |earlier| system.pumped(self.graph.states.get(earlier), next);
             if let Some(messages) = self.graph.ancestors(parent).find_map(pumped) {
-                return Err(Stopped::Pumped(messages));
+                return Err(ExplorationStop::Pumped(messages));
             }
         }
 
@@ -183,13 +183,13 @@ impl ReferenceSearch {
         Ok(self.graph.discover(next, parent))
     }
 
-    fn save(&self, system: &dyn Explorable, writer: &mut Writer) -> io::Result<()> {
+    fn save(&self, system: &dyn Explorable, writer: &mut CheckpointWriter) -> io::Result<()> {
         writer.put(&self.graph)?;
         writer.put(&self.statistics)?;
         system.save(writer)
     }
 
-    fn restore(&mut self, system: &mut dyn Explorable, reader: &mut Reader) -> io::Result<()> {
+    fn restore(&mut self, system: &mut dyn Explorable, reader: &mut CheckpointReader) -> io::Result<()> {
         let graph = reader.get()?;
         let statistics = reader.get()?;
         system.restore(reader)?;

@@ -1,6 +1,6 @@
 //! The slot of one search among those that share a checkpoint file ([`crate::checkpoint`]).
 
-use crate::checkpoint::{Checkpoints, Reader, Writer};
+use crate::checkpoint::{Checkpoints, CheckpointReader, CheckpointWriter};
 use semantics::budget::Bound;
 use std::fmt::Debug;
 use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
@@ -8,8 +8,7 @@ use std::io;
 
 /// Where one search is saved.
 #[derive(Debug)]
-// RENAME: CheckpointSlot
-pub struct Slot {
+pub struct CheckpointSlot {
     checkpoints: Checkpoints,
     /// The position of the search among those of the answer.
     number: u64,
@@ -17,28 +16,28 @@ pub struct Slot {
     identity: u64,
 }
 
-impl Slot {
+impl CheckpointSlot {
     /// Starts the next search. It resumes only from the checkpoint of a search with the same
     /// identity.
-    pub fn next(checkpoints: &Checkpoints, identity: &dyn Debug) -> Slot {
+    pub fn next(checkpoints: &Checkpoints, identity: &dyn Debug) -> CheckpointSlot {
         let identity = BuildHasherDefault::<DefaultHasher>::new().hash_one(format!("{identity:?}"));
-        Slot { checkpoints: checkpoints.clone(), number: checkpoints.begin(), identity }
+        CheckpointSlot { checkpoints: checkpoints.clone(), number: checkpoints.begin_search(), identity }
     }
 
     /// Calls `restore` if this search was saved. Returns `false` if that fails. The search is then
     /// only partly restored, and cannot continue. The caller of the search reports the error.
-    pub fn resume(&self, restore: impl FnOnce(&mut Reader) -> io::Result<()>) -> bool {
+    pub fn resume(&self, restore: impl FnOnce(&mut CheckpointReader) -> io::Result<()>) -> bool {
         match self.try_resume(restore) {
             Ok(()) => true,
             Err(error) => {
                 tracing::info!(search = self.number, %error, "cannot resume from the checkpoint");
-                self.checkpoints.give_up(error);
+                self.checkpoints.set_resume_error(error);
                 false
             }
         }
     }
 
-    fn try_resume(&self, restore: impl FnOnce(&mut Reader) -> io::Result<()>) -> io::Result<()> {
+    fn try_resume(&self, restore: impl FnOnce(&mut CheckpointReader) -> io::Result<()>) -> io::Result<()> {
         let search = self.number;
         let Some(mut reader) = self.checkpoints.load(search)? else { return Ok(()) };
         let saved_identity: u64 = reader.get()?;
@@ -58,17 +57,16 @@ impl Slot {
 
     /// Records that the search has ended, at `bound` if any, and returns whether to save it. If the
     /// same command may get further next time, this also keeps the file from being deleted.
-    // RENAME: should_save_at_end
-    pub fn keeps_ended(&self, bound: Option<Bound>) -> bool {
+    pub fn should_save_at_end(&self, bound: Option<Bound>) -> bool {
         if matches!(bound, Some(Bound::Time | Bound::Memory | Bound::Interrupt)) {
-            self.checkpoints.note_cut();
+            self.checkpoints.mark_incomplete();
         }
-        bound.is_some() || self.checkpoints.is_worth_keeping()
+        bound.is_some() || self.checkpoints.is_worth_saving()
     }
 
     /// Saves the search with `save`.
-    pub fn save(&self, save: impl FnOnce(&mut Writer<'_>) -> io::Result<()>) {
-        self.checkpoints.keep(self.number, |writer| {
+    pub fn save(&self, save: impl FnOnce(&mut CheckpointWriter<'_>) -> io::Result<()>) {
+        self.checkpoints.save(self.number, |writer| {
             writer.put(&self.identity)?;
             save(writer)
         });

@@ -33,11 +33,11 @@
 use super::adjacency::EdgeOffsets;
 use super::rates;
 use super::timely::WaitingParts;
-use crate::explore::Graph;
+use crate::explore::StateGraph;
 use crate::explore::components::components;
 use crate::sorting::SharedSort;
-use crate::system::{Choice, Copies, Effect, Explorable, Message, NodeId, OMEGA, OutputSet, Stop};
-use crate::words::Sets;
+use crate::system::{TransitionChoice, CopyCount, TransitionEffect, Explorable, MessageNumber, NodeId, OMEGA, OutputSet, TransitionError};
+use crate::words::SetInterner;
 use bitvec::vec::BitVec;
 use rustc_hash::FxHashMap;
 use semantics::budget::Budget;
@@ -54,10 +54,10 @@ pub struct ComponentEdge {
     /// The target, as an index into the component's states.
     pub to: u32,
     /// The choice that leads from the source to the target.
-    pub choice: Choice,
-    /// The messages delivered, as a set in [`Region::message_sets`].
+    pub choice: TransitionChoice,
+    /// The messages delivered, as a set in [`GraphRegion::message_sets`].
     pub delivered: u32,
-    /// The messages sent, as a set in [`Region::message_sets`].
+    /// The messages sent, as a set in [`GraphRegion::message_sets`].
     pub sent: u32,
     /// The set of output facts that hold in the step.
     pub outputs: OutputSet,
@@ -65,15 +65,14 @@ pub struct ComponentEdge {
 
 /// A part of the graph: some states, and some of the transitions between them.
 #[derive(Debug, Clone)]
-// RENAME: GraphComponent
-pub struct Component {
+pub struct GraphComponent {
     /// The numbers of the states, sorted.
     pub states: Vec<u32>,
     /// The transitions, ordered by source.
     pub edges: Vec<ComponentEdge>,
 }
 
-impl Component {
+impl GraphComponent {
     /// The number that the source of `edge` has in the whole graph.
     pub(super) fn source(&self, edge: &ComponentEdge) -> u32 {
         self.states[edge.from as usize]
@@ -85,10 +84,9 @@ impl Component {
 }
 
 /// The part of a graph in which to look for fair components.
-// RENAME: GraphRegion
-pub struct Region<'a> {
+pub struct GraphRegion<'a> {
     /// The explored graph.
-    pub graph: &'a Graph,
+    pub graph: &'a StateGraph,
     /// The system that was explored.
     pub system: &'a mut dyn Explorable,
     /// The states that belong to the region, or `None` for all expanded states. In a graph with ω,
@@ -97,28 +95,28 @@ pub struct Region<'a> {
     /// The limits of the analysis.
     pub budget: &'a Budget,
     /// The sets of messages of the transitions analyzed so far.
-    pub message_sets: Sets,
+    pub message_sets: SetInterner,
     /// The weakly fair steps of the states analyzed so far, if they have any.
-    obligations: FxHashMap<u32, Vec<Message>>,
+    obligations: FxHashMap<u32, Vec<MessageNumber>>,
     /// The waiting parts of the whole region, once a system with history has needed them.
     pub(super) waiting: Option<Rc<WaitingParts>>,
 }
 
-impl<'a> Region<'a> {
+impl<'a> GraphRegion<'a> {
     /// Creates the region of `graph` with the states `within`, or with all expanded states if
     /// `within` is `None`.
     pub fn new(
-        graph: &'a Graph,
+        graph: &'a StateGraph,
         system: &'a mut dyn Explorable,
         within: Option<&'a BitVec>,
         budget: &'a Budget,
     ) -> Self {
-        Region {
+        GraphRegion {
             graph,
             system,
             within,
             budget,
-            message_sets: Sets::default(),
+            message_sets: SetInterner::default(),
             obligations: FxHashMap::default(),
             waiting: None,
         }
@@ -185,7 +183,7 @@ impl<'a> Region<'a> {
     ///
     /// # Errors
     /// Returns an error if a limit is reached or a local step fails.
-    pub fn component(&mut self, states: Vec<u32>) -> Result<Component, Stop> {
+    pub fn component(&mut self, states: Vec<u32>) -> Result<GraphComponent, TransitionError> {
         let (mut component, mut early) = self.transitions(states)?;
         if !early.is_empty() {
             let waiting = WaitingParts::new(self, &component)?;
@@ -201,11 +199,11 @@ impl<'a> Region<'a> {
     pub(super) fn transitions(
         &mut self,
         states: Vec<u32>,
-    ) -> Result<(Component, Vec<ComponentEdge>), Stop> {
+    ) -> Result<(GraphComponent, Vec<ComponentEdge>), TransitionError> {
         let mut edges = Vec::new();
         let mut early = Vec::new();
         let mut choices = Vec::new();
-        let mut effect = Effect::default();
+        let mut effect = TransitionEffect::default();
         for (from, &state) in (0u32..).zip(&states) {
             if (from + 1).is_multiple_of(CHECK_EVERY) {
                 self.budget.check()?;
@@ -237,12 +235,12 @@ impl<'a> Region<'a> {
                 }
             }
         }
-        Ok((Component { states, edges }, early))
+        Ok((GraphComponent { states, edges }, early))
     }
 
     /// Writes the messages, timers and weakly fair steps that wait in a state of a component into
     /// `messages`, sorted.
-    pub(super) fn pending(&mut self, state: u32, messages: &mut Vec<(Message, Copies)>) {
+    pub(super) fn pending(&mut self, state: u32, messages: &mut Vec<(MessageNumber, CopyCount)>) {
         self.system.in_flight(self.graph.states.get(state), messages);
         if let Some(obligations) = self.obligations.get(&state) {
             messages.extend(obligations.iter().map(|&obligation| (obligation, 1)));
@@ -254,16 +252,16 @@ impl<'a> Region<'a> {
     ///
     /// # Errors
     /// Returns an error if a limit is reached.
-    pub fn fair_parts(&mut self, component: Component) -> Result<Vec<Component>, Stop> {
+    pub fn fair_parts(&mut self, component: GraphComponent) -> Result<Vec<GraphComponent>, TransitionError> {
         self.parts_fair_to(component, |_, _| true)
     }
 
     /// Like [`Self::fair_parts`], but only the messages that `must_arrive` accepts have to arrive.
     pub(super) fn parts_fair_to(
         &mut self,
-        component: Component,
-        must_arrive: fn(&dyn Explorable, Message) -> bool,
-    ) -> Result<Vec<Component>, Stop> {
+        component: GraphComponent,
+        must_arrive: fn(&dyn Explorable, MessageNumber) -> bool,
+    ) -> Result<Vec<GraphComponent>, TransitionError> {
         let mut fair = Vec::new();
         let mut worklist = vec![component];
         while let Some(subgraph) = worklist.pop() {
@@ -278,7 +276,7 @@ impl<'a> Region<'a> {
                         rates::prune(&part, &in_flight, &self.message_sets, self.budget)?
                 {
                     // What remains need not be strongly connected, so it is split again.
-                    worklist.push(Component { states: part.states, edges });
+                    worklist.push(GraphComponent { states: part.states, edges });
                 } else if self.is_fair_to_nodes(&part)
                     && self.is_fair_to_messages(&part, &in_flight)
                 {
@@ -292,8 +290,8 @@ impl<'a> Region<'a> {
     }
 
     /// Returns all messages that are in flight in some state of the part, sorted.
-    fn in_flight(&mut self, part: &Component) -> Vec<(Message, MessagePresence)> {
-        let mut presences: FxHashMap<Message, MessagePresence> = FxHashMap::default();
+    fn in_flight(&mut self, part: &GraphComponent) -> Vec<(MessageNumber, MessagePresence)> {
+        let mut presences: FxHashMap<MessageNumber, MessagePresence> = FxHashMap::default();
         let mut pending = Vec::new();
         for &state in &part.states {
             self.pending(state, &mut pending);
@@ -313,7 +311,7 @@ impl<'a> Region<'a> {
 
     /// For each node, whether it still runs in a strongly connected part. Stopping is permanent, so
     /// all states of the part agree on that.
-    pub(super) fn running_nodes(&self, part: &Component) -> Vec<bool> {
+    pub(super) fn running_nodes(&self, part: &GraphComponent) -> Vec<bool> {
         let state = self.graph.states.get(part.states[0]);
         NodeId::range(self.system.nodes())
             .map(|node| !self.system.has_stopped(state, node))
@@ -321,7 +319,7 @@ impl<'a> Region<'a> {
     }
 
     /// Whether each running node takes a step in `part`.
-    fn is_fair_to_nodes(&self, part: &Component) -> bool {
+    fn is_fair_to_nodes(&self, part: &GraphComponent) -> bool {
         let mut needs_step = self.running_nodes(part);
         for edge in &part.edges {
             needs_step[edge.choice.node] = false;
@@ -332,8 +330,8 @@ impl<'a> Region<'a> {
     /// Whether `part` delivers each message that is in flight in all its states.
     fn is_fair_to_messages(
         &self,
-        part: &Component,
-        in_flight: &[(Message, MessagePresence)],
+        part: &GraphComponent,
+        in_flight: &[(MessageNumber, MessagePresence)],
     ) -> bool {
         let mut delivered_sets: Vec<u32> = part.edges.iter().map(|edge| edge.delivered).collect();
         delivered_sets.sort_unstable();
@@ -341,7 +339,7 @@ impl<'a> Region<'a> {
 
         let mut delivered = Vec::new();
         for set in delivered_sets {
-            self.message_sets.read(set, &mut delivered);
+            self.message_sets.append_members(set, &mut delivered);
         }
         delivered.sort_unstable();
 
@@ -363,7 +361,7 @@ pub(super) struct MessagePresence {
 
 /// Returns the strongly connected components of `whole` that have a transition, with the
 /// transitions inside them.
-pub(super) fn split(whole: &Component) -> Vec<Component> {
+pub(super) fn split(whole: &GraphComponent) -> Vec<GraphComponent> {
     /// The part in which a state ends up, and its index among the states of that part.
     #[derive(Clone, Copy, Default)]
     struct Position {
@@ -377,13 +375,13 @@ pub(super) fn split(whole: &Component) -> Vec<Component> {
     let successors = |state| &targets[offsets.outgoing(state)];
 
     let mut positions = vec![Position::default(); count];
-    let mut parts: Vec<Component> = Vec::new();
+    let mut parts: Vec<GraphComponent> = Vec::new();
     let add_part = |members: &[u32]| {
         for (index, &member) in (0u32..).zip(members) {
             positions[member as usize] = Position { part: parts.len() as u32, index };
         }
         let states = members.iter().map(|&member| whole.states[member as usize]).collect();
-        parts.push(Component { states, edges: Vec::new() });
+        parts.push(GraphComponent { states, edges: Vec::new() });
     };
     components(count, 0..count as u32, successors, |_| true, add_part);
 

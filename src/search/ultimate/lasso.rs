@@ -7,33 +7,31 @@
 //!
 //! - for each node, a step of the node;
 //! - for each message, a state without the message, or a delivery of it;
-//! - for [`Claim::Lacks`], a step of the fact's node in which the fact does not hold;
-//! - for [`Claim::Exactly`], a step of each node for each set of facts that its steps have.
+//! - for [`LoopClaim::Lacks`], a step of the fact's node in which the fact does not hold;
+//! - for [`LoopClaim::Exactly`], a step of each node for each set of facts that its steps have.
 //!
 //! The walk reaches each goal by a shortest path from its current state, and takes the nearest goal
 //! first. Unnecessary parts of the walk are removed later, when the lasso is replayed.
 
 use super::adjacency::EdgeOffsets;
-use super::fairness::{Component, ComponentEdge, Region};
+use super::fairness::{GraphComponent, ComponentEdge, GraphRegion};
 use super::set_contains;
-use crate::explore::Graph;
-use crate::system::{Choice, Explorable, Message, NodeId, Output, OutputSet};
+use crate::explore::StateGraph;
+use crate::system::{TransitionChoice, Explorable, MessageNumber, NodeId, OutputNumber, OutputSet};
 use bitvec::vec::BitVec;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 /// A path: transitions in order, each as its source state and the choice.
-// RENAME: ChoicePath
-pub type Path = Vec<(u32, Choice)>;
+pub type ChoicePath = Vec<(u32, TransitionChoice)>;
 
 /// What a lasso must show about a fact.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-// RENAME: LoopClaim
-pub enum Claim {
+pub enum LoopClaim {
     /// The fact holds in every step of its node in the loop. The component must already ensure
     /// this, so any fair walk will do.
     Holds,
     /// The fact does not hold in some step of its node in the loop.
-    Lacks(Output),
+    Lacks(OutputNumber),
     /// The facts that become permanently true are exactly those that hold in all steps of their
     /// node in the component.
     Exactly,
@@ -43,13 +41,13 @@ pub enum Claim {
 /// that state. The path uses only the states `within`, or all states if `within` is `None`. Returns
 /// `None` if there is no such path.
 pub fn stem(
-    graph: &Graph,
+    graph: &StateGraph,
     system: &mut dyn Explorable,
     within: Option<&BitVec>,
     goal: impl Fn(u32) -> bool,
-) -> Option<(Path, u32)> {
+) -> Option<(ChoicePath, u32)> {
     if let Some(within) = within {
-        let tree = reach(graph, |state| within[state as usize]);
+        let tree = breadth_first_tree(graph, |state| within[state as usize]);
         let end = *tree.order.iter().find(|&&state| goal(state))?;
         let path = path_to(graph, system, |state| tree.parents[state as usize], end);
         Some((path, end))
@@ -71,8 +69,7 @@ pub struct BreadthFirstTree {
 
 /// Searches the explored graph breadth-first from the initial state. Visits only states for which
 /// `keep` returns true.
-// RENAME: breadth_first_tree
-pub fn reach(graph: &Graph, keep: impl Fn(u32) -> bool) -> BreadthFirstTree {
+pub fn breadth_first_tree(graph: &StateGraph, keep: impl Fn(u32) -> bool) -> BreadthFirstTree {
     const UNREACHED: u32 = u32::MAX;
     let mut parents = vec![UNREACHED; graph.states.len()];
     let mut order = Vec::new();
@@ -97,11 +94,11 @@ pub fn reach(graph: &Graph, keep: impl Fn(u32) -> bool) -> BreadthFirstTree {
 
 /// Returns the path from the initial state to `end` that follows the parents of the states.
 pub fn path_to(
-    graph: &Graph,
+    graph: &StateGraph,
     system: &mut dyn Explorable,
     parent: impl Fn(u32) -> u32,
     end: u32,
-) -> Path {
+) -> ChoicePath {
     let mut path = Vec::new();
     let mut choices = Vec::new();
     let mut state = end;
@@ -123,11 +120,11 @@ pub fn path_to(
 
 /// Returns a closed walk in `component` that is fair and shows the claim. It starts at `start`,
 /// which must be a state of `component`. `component` must be a fair component with exact counts.
-/// For [`Claim::Lacks`], it must have a step of the fact's node in which the fact does not hold.
+/// For [`LoopClaim::Lacks`], it must have a step of the fact's node in which the fact does not hold.
 ///
 /// # Panics
 /// Panics if `start` is not in `component`, or if `component` is not strongly connected.
-pub fn cycle(region: &mut Region<'_>, component: &Component, start: u32, claim: Claim) -> Path {
+pub fn cycle(region: &mut GraphRegion<'_>, component: &GraphComponent, start: u32, claim: LoopClaim) -> ChoicePath {
     let start_index = component
         .states
         .binary_search(&start)
@@ -152,13 +149,13 @@ pub fn cycle(region: &mut Region<'_>, component: &Component, start: u32, claim: 
 fn claim_goals(
     system: &mut dyn Explorable,
     edges: &[ComponentEdge],
-    claim: Claim,
+    claim: LoopClaim,
 ) -> Vec<Option<u32>> {
     let mut goals = vec![None; edges.len()];
     match claim {
-        Claim::Holds => {}
+        LoopClaim::Holds => {}
         // A single goal, which any step of the node without the fact reaches.
-        Claim::Lacks(fact) => {
+        LoopClaim::Lacks(fact) => {
             let node = system.output_node(fact);
             for (edge, goal) in edges.iter().zip(&mut goals) {
                 if edge.choice.node == node && !set_contains(system, node, edge.outputs, fact) {
@@ -167,7 +164,7 @@ fn claim_goals(
             }
         }
         // One goal for each node and each set of facts that holds in one of its steps.
-        Claim::Exactly => {
+        LoopClaim::Exactly => {
             let mut numbers: BTreeMap<(NodeId, OutputSet), u32> = BTreeMap::new();
             for (edge, goal) in edges.iter().zip(&mut goals) {
                 let next = numbers.len() as u32;
@@ -181,29 +178,29 @@ fn claim_goals(
 /// A walk under construction, and the goals that it has not reached yet. Except in `path`, states
 /// and transitions are indices into the lists of the component.
 struct Walk<'c> {
-    component: &'c Component,
+    component: &'c GraphComponent,
     offsets: EdgeOffsets,
     /// For each state, the messages in flight, sorted.
-    in_flight: Vec<Vec<Message>>,
+    in_flight: Vec<Vec<MessageNumber>>,
     /// For each transition, the messages that it delivers, sorted.
-    delivered: Vec<Vec<Message>>,
+    delivered: Vec<Vec<MessageNumber>>,
     /// For each transition, the goal of the claim that it reaches, if any.
     claim_goals: Vec<Option<u32>>,
 
     /// For each node, whether it still has to take a step.
     needs_step: Vec<bool>,
     /// The messages that were in flight in all states so far, and were never delivered.
-    starved: Vec<Message>,
+    starved: Vec<MessageNumber>,
     open_claim_goals: BTreeSet<u32>,
 
-    path: Path,
+    path: ChoicePath,
     /// The state in which `path` ends.
     current: u32,
 }
 
 impl<'c> Walk<'c> {
-    fn new(region: &mut Region<'_>, component: &'c Component, start: u32, claim: Claim) -> Self {
-        let mut in_flight: Vec<Vec<Message>> = Vec::with_capacity(component.states.len());
+    fn new(region: &mut GraphRegion<'_>, component: &'c GraphComponent, start: u32, claim: LoopClaim) -> Self {
+        let mut in_flight: Vec<Vec<MessageNumber>> = Vec::with_capacity(component.states.len());
         let mut pending = Vec::new();
         for &state in &component.states {
             region.pending(state, &mut pending);
@@ -229,7 +226,7 @@ impl<'c> Walk<'c> {
     }
 
     /// Whether a transition delivers `message`, or leads to a state without it.
-    fn is_fair_to(&self, edge: usize, message: Message) -> bool {
+    fn is_fair_to(&self, edge: usize, message: MessageNumber) -> bool {
         let target = self.component.edges[edge].to;
         self.delivered[edge].binary_search(&message).is_ok()
             || self.in_flight[target as usize].binary_search(&message).is_err()

@@ -64,9 +64,9 @@ mod quotient;
 #[cfg(test)]
 mod tests;
 
-use super::fairness::{Component, ComponentEdge, MessagePresence};
-use crate::system::Message;
-use crate::words::Sets;
+use super::fairness::{GraphComponent, ComponentEdge, MessagePresence};
+use crate::system::MessageNumber;
+use crate::words::SetInterner;
 use heights::HeightsResult;
 use prices::Simplex;
 use quotient::Quotient;
@@ -79,12 +79,12 @@ use semantics::budget::{Bound, Budget};
 /// # Errors
 /// Returns an error if a limit is reached.
 pub fn prune(
-    part: &Component,
-    in_flight: &[(Message, MessagePresence)],
-    message_sets: &Sets,
+    part: &GraphComponent,
+    in_flight: &[(MessageNumber, MessagePresence)],
+    message_sets: &SetInterner,
     budget: &Budget,
 ) -> Result<Option<Vec<ComponentEdge>>, Bound> {
-    let omega: Vec<Message> = in_flight
+    let omega: Vec<MessageNumber> = in_flight
         .iter()
         .filter(|(_, presence)| presence.has_omega)
         .map(|&(message, _)| message)
@@ -106,7 +106,7 @@ pub fn prune(
 /// A proof that no balanced circulation uses certain transitions.
 struct Certificate {
     /// The prices λ, sorted by message. The price of every other message is 0.
-    prices: Vec<(Message, i64)>,
+    prices: Vec<(MessageNumber, i64)>,
     /// The heights h, by state.
     heights: Vec<i64>,
 }
@@ -122,7 +122,7 @@ impl Certificate {
 
     /// For each transition, returns whether it is *tight*, which means that (1) holds with
     /// equality. Returns `None` if the certificate is invalid.
-    fn tight(&self, part: &Component, message_sets: &Sets) -> Option<Vec<bool>> {
+    fn tight(&self, part: &GraphComponent, message_sets: &SetInterner) -> Option<Vec<bool>> {
         let has_negative_price = self.prices.iter().any(|&(_, price)| price < 0);
         if has_negative_price || self.heights.len() != part.states.len() {
             return None;
@@ -149,7 +149,7 @@ impl Certificate {
         i128::from(self.heights[state as usize])
     }
 
-    fn total_price(&self, messages: &[Message]) -> i128 {
+    fn total_price(&self, messages: &[MessageNumber]) -> i128 {
         let mut total = 0;
         for message in messages {
             if let Ok(index) = self.prices.binary_search_by_key(message, |&(priced, _)| priced) {

@@ -33,9 +33,9 @@
 //! **Approximated counts.** A graph with ω contains every waiting loop of the program, so it keeps
 //! all timely runs. Its part without ω has only real loops, so its runs are timely.
 
-use super::fairness::{Component, ComponentEdge, Region};
-use super::lasso::{Claim, Path, cycle};
-use crate::system::{Choice, Message, Stop};
+use super::fairness::{GraphComponent, ComponentEdge, GraphRegion};
+use super::lasso::{LoopClaim, ChoicePath, cycle};
+use crate::system::{TransitionChoice, MessageNumber, TransitionError};
 use rustc_hash::FxHashMap;
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -52,14 +52,14 @@ pub(super) struct LoopStart {
 /// The waiting parts of some strongly connected components.
 #[derive(Default)]
 pub(super) struct WaitingParts {
-    parts: Vec<Component>,
+    parts: Vec<GraphComponent>,
     /// For each state without its snapshot and history, the timers for which it has a waiting loop.
-    starts: FxHashMap<Vec<u32>, BTreeMap<Message, LoopStart>>,
+    starts: FxHashMap<Vec<u32>, BTreeMap<MessageNumber, LoopStart>>,
 }
 
 impl WaitingParts {
     /// Returns the waiting parts that can justify the early transitions of `component`.
-    pub fn new(region: &mut Region<'_>, component: &Component) -> Result<Rc<Self>, Stop> {
+    pub fn new(region: &mut GraphRegion<'_>, component: &GraphComponent) -> Result<Rc<Self>, TransitionError> {
         if let Some(cached) = &region.waiting {
             return Ok(Rc::clone(cached));
         }
@@ -83,9 +83,9 @@ impl WaitingParts {
     /// Adds the waiting parts among the transitions of a component.
     fn add_component(
         &mut self,
-        region: &mut Region<'_>,
-        mut component: Component,
-    ) -> Result<(), Stop> {
+        region: &mut GraphRegion<'_>,
+        mut component: GraphComponent,
+    ) -> Result<(), TransitionError> {
         component.edges.retain(|edge| fired_timers(region, edge).next().is_none());
         for part in fair_apart_from_timers(region, component)? {
             for (timer, is_set) in pending_timers(region, &part) {
@@ -100,7 +100,7 @@ impl WaitingParts {
     }
 
     /// Records that each state of `part` has a waiting loop for `timer`.
-    fn add_part(&mut self, region: &Region<'_>, timer: Message, part: Component) {
+    fn add_part(&mut self, region: &GraphRegion<'_>, timer: MessageNumber, part: GraphComponent) {
         for &state in &part.states {
             let key = region.system.without_observations(region.graph.states.get(state));
             let starts = self.starts.entry(key).or_default();
@@ -113,7 +113,7 @@ impl WaitingParts {
     /// if some timer has no such loop.
     pub fn loop_starts(
         &self,
-        region: &Region<'_>,
+        region: &GraphRegion<'_>,
         state: u32,
         edge: &ComponentEdge,
     ) -> Option<Vec<LoopStart>> {
@@ -125,20 +125,20 @@ impl WaitingParts {
 
 /// Returns the maximal parts of `component` that are fair, except that timers need not fire.
 fn fair_apart_from_timers(
-    region: &mut Region<'_>,
-    component: Component,
-) -> Result<Vec<Component>, Stop> {
+    region: &mut GraphRegion<'_>,
+    component: GraphComponent,
+) -> Result<Vec<GraphComponent>, TransitionError> {
     region.parts_fair_to(component, |system, message| !system.is_timeout(message))
 }
 
 /// Iterates over the timers that a transition fires.
-fn fired_timers(region: &Region<'_>, edge: &ComponentEdge) -> impl Iterator<Item = Message> {
+fn fired_timers(region: &GraphRegion<'_>, edge: &ComponentEdge) -> impl Iterator<Item = MessageNumber> {
     let delivered = region.message_sets.members(edge.delivered);
     delivered.into_iter().filter(|&message| region.system.is_timeout(message))
 }
 
 /// Returns the timers of a component, and for each of its states whether the timer is set there.
-fn pending_timers(region: &mut Region<'_>, component: &Component) -> BTreeMap<Message, Vec<bool>> {
+fn pending_timers(region: &mut GraphRegion<'_>, component: &GraphComponent) -> BTreeMap<MessageNumber, Vec<bool>> {
     let mut timers = BTreeMap::new();
     let mut pending = Vec::new();
     for (index, &state) in component.states.iter().enumerate() {
@@ -160,9 +160,9 @@ fn pending_timers(region: &mut Region<'_>, component: &Component) -> BTreeMap<Me
 /// # Errors
 /// Returns an error if a limit is reached or a local step fails.
 pub fn waiting_loops(
-    region: &mut Region<'_>,
-    walk: &[(u32, Choice)],
-) -> Result<Vec<(usize, Path)>, Stop> {
+    region: &mut GraphRegion<'_>,
+    walk: &[(u32, TransitionChoice)],
+) -> Result<Vec<(usize, ChoicePath)>, TransitionError> {
     let (first_state, _) = walk[0];
     let (component, early) = region.transitions(region.strongly_connected_with(first_state))?;
     let waiting = WaitingParts::new(region, &component)?;
@@ -173,7 +173,7 @@ pub fn waiting_loops(
             early.iter().find(|edge| edge.choice == choice && component.source(edge) == state);
         let Some(edge) = early_edge else { continue };
         for start in waiting.loop_starts(region, state, edge).unwrap_or_default() {
-            let path = cycle(region, &waiting.parts[start.part], start.state, Claim::Holds);
+            let path = cycle(region, &waiting.parts[start.part], start.state, LoopClaim::Holds);
             loops.push((index, path));
         }
     }

@@ -1,6 +1,6 @@
-//! A typed view of [`Slices`].
+//! A typed view of [`SliceInterner`].
 
-use super::Slices;
+use super::SliceInterner;
 use bytemuck::{Pod, cast, cast_slice};
 use serde::{Deserialize, Serialize};
 use std::marker::PhantomData;
@@ -9,19 +9,18 @@ use std::marker::PhantomData;
 ///
 /// `Id` must be one word, and `T` must consist of words.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-// RENAME: ListInterner
-pub struct Lists<T, Id = u32> {
-    slices: Slices,
+pub struct ListInterner<T, Id = u32> {
+    slices: SliceInterner,
     types: PhantomData<(T, Id)>,
 }
 
-impl<T, Id> Default for Lists<T, Id> {
+impl<T, Id> Default for ListInterner<T, Id> {
     fn default() -> Self {
-        Lists { slices: Slices::starting_with(&[]), types: PhantomData }
+        ListInterner { slices: SliceInterner::starting_with(&[]), types: PhantomData }
     }
 }
 
-impl<T: Pod, Id: Pod> Lists<T, Id> {
+impl<T: Pod, Id: Pod> ListInterner<T, Id> {
     /// Returns the identifier of a list. A new list is stored.
     #[inline]
     pub fn intern(&mut self, list: &[T]) -> Id {

@@ -51,13 +51,11 @@ type Rows = BTreeSet<(Addressee, Vec<Value>)>;
 
 /// Identifies a group of bindings: the addressee, and the columns of the head that are not
 /// aggregates.
-// RENAME: GroupKey
-pub type Key = (Addressee, Vec<Value>);
+pub type GroupKey = (Addressee, Vec<Value>);
 
 /// For each aggregate in a head, the distinct tuples that it aggregates. Empty if the head has no
 /// aggregates.
-// RENAME: GroupMembers
-pub type Members = Vec<BTreeSet<Vec<Value>>>;
+pub type GroupMembers = Vec<BTreeSet<Vec<Value>>>;
 
 type RuntimeErrors = BTreeSet<(RuleId, RuntimeError)>;
 
@@ -116,7 +114,7 @@ impl<'p> Naive<'p> {
                 continue;
             }
             for (_, values) in self.rows(id, rule, Some(node), facts, &mut errors)? {
-                if let Err(error) = add(program, history, head_fact(rule, values)) {
+                if let Err(error) = add_fact(program, history, head_fact(rule, values)) {
                     errors.insert((id, error));
                 }
             }
@@ -159,7 +157,7 @@ impl<'p> Naive<'p> {
                 let mut errors = RuntimeErrors::new();
                 for (id, rule) in RuleId::enumerate(rules).filter(|(_, rule)| is_in_stratum(rule)) {
                     for (_, values) in self.rows(id, rule, node, facts, &mut errors)? {
-                        match add(self.program, facts, head_fact(rule, values)) {
+                        match add_fact(self.program, facts, head_fact(rule, values)) {
                             Ok(true) => changes += 1,
                             Ok(false) => {}
                             Err(error) => {
@@ -190,9 +188,9 @@ impl<'p> Naive<'p> {
         facts: &BTreeSet<Fact>,
         errors: &mut RuntimeErrors,
     ) -> Result<Rows, EvalError> {
-        let mut groups: BTreeMap<Key, Members> = BTreeMap::new();
+        let mut groups: BTreeMap<GroupKey, GroupMembers> = BTreeMap::new();
         for binding in self.bindings(id, rule, node, facts, errors)? {
-            match key(rule, &binding) {
+            match group_key(rule, &binding) {
                 Ok(key) => add_member(rule, &binding, groups.entry(key).or_default()),
                 Err(error) => {
                     errors.insert((id, error));
@@ -203,7 +201,7 @@ impl<'p> Naive<'p> {
         let mut rows = Rows::new();
         for ((addressee, plain), members) in groups {
             let merged =
-                row(rule, &plain, &members).and_then(|values| admitted(self.program, rule, values));
+                row_of_group(rule, &plain, &members).and_then(|values| admitted(self.program, rule, values));
             match merged {
                 Ok(Some(values)) => {
                     rows.insert((addressee, values));
@@ -300,7 +298,7 @@ impl LocalStep for Naive<'_> {
             for (addressee, values) in self.rows(id, rule, Some(node), &derived, &mut errors)? {
                 let fact = head_fact(rule, values);
                 let mut add_to = |facts: &mut BTreeSet<Fact>, fact| {
-                    if let Err(error) = add(program, facts, fact) {
+                    if let Err(error) = add_fact(program, facts, fact) {
                         errors.insert((id, error));
                     }
                 };
@@ -379,8 +377,7 @@ pub fn matches_term(term: Term, value: Value, binding: &mut Binding) -> bool {
 ///
 /// # Errors
 /// Fails if the joined value is too large.
-// RENAME: add_fact
-pub fn add(
+pub fn add_fact(
     program: &Program,
     facts: &mut BTreeSet<Fact>,
     mut fact: Fact,
@@ -419,7 +416,7 @@ fn joined(
     for fact in facts {
         // The delivered facts together are too large. No rule caused that, so the first rule is
         // reported.
-        add(program, &mut all, fact)
+        add_fact(program, &mut all, fact)
             .map_err(|error| EvalError::RuntimeError { rule: RuleId(0), error })?;
     }
     Ok(all)
@@ -437,7 +434,7 @@ pub fn admitted(
 ) -> Result<Option<Vec<Value>>, RuntimeError> {
     let lattice = &program.relation(rule.head.relation).lattice;
     if let (Some(lattice), Some(last)) = (lattice, values.last_mut()) {
-        let Some(value) = lattice.admit(*last)? else { return Ok(None) };
+        let Some(value) = lattice.normalize(*last)? else { return Ok(None) };
         *last = value;
     }
     Ok(Some(values))
@@ -510,8 +507,7 @@ fn some_fact_matches(
 ///
 /// # Errors
 /// Returns an error if an expression fails.
-// RENAME: group_key
-pub fn key(rule: &Rule, binding: &Binding) -> Result<Key, RuntimeError> {
+pub fn group_key(rule: &Rule, binding: &Binding) -> Result<GroupKey, RuntimeError> {
     let value = |variable| value_of(binding, variable);
     let addressee = match &rule.head.destination {
         Destination::Here => Addressee::Here,
@@ -528,7 +524,7 @@ pub fn key(rule: &Rule, binding: &Binding) -> Result<Key, RuntimeError> {
 }
 
 /// Adds the values of the aggregated variables to the group of `binding`.
-pub fn add_member(rule: &Rule, binding: &Binding, members: &mut Members) {
+pub fn add_member(rule: &Rule, binding: &Binding, members: &mut GroupMembers) {
     let aggregates = rule.head.terms.iter().filter_map(|term| match term {
         HeadTerm::Aggregate(aggregate) => Some(aggregate),
         HeadTerm::Expr(_) => None,
@@ -547,8 +543,7 @@ pub fn add_member(rule: &Rule, binding: &Binding, members: &mut Members) {
 ///
 /// # Errors
 /// Returns an error if an aggregate fails. If several fail, returns the smallest error.
-// RENAME: row_of_group
-pub fn row(
+pub fn row_of_group(
     rule: &Rule,
     plain: &[Value],
     members: &[BTreeSet<Vec<Value>>],

@@ -2,7 +2,7 @@
 
 use crate::budget::Bound;
 use crate::eval::EvalError;
-use crate::simulate::Impossible;
+use crate::simulate::StepError;
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::{
     Fact, Fault, LocatedFact, NodeId, Program, Property, PropertyKind, RelationId, Rule,
@@ -19,7 +19,7 @@ pub struct ImpossibleStep {
     /// initial state.
     pub step: u64,
     /// The reason.
-    pub why: Impossible,
+    pub why: StepError,
 }
 
 impl ImpossibleStep {
@@ -35,7 +35,7 @@ impl ImpossibleStep {
         };
 
         match &self.why {
-            Impossible::NotInFlight { fact, wanted, in_flight } => {
+            StepError::NotInFlight { fact, wanted, in_flight } => {
                 let copies =
                     |n: u64| if n == 1 { "1 copy".to_string() } else { format!("{n} copies") };
                 let fact = program.show_fact(self.node, fact);
@@ -43,7 +43,7 @@ impl ImpossibleStep {
                     if *in_flight == 0 { "none is".into() } else { format!("only {in_flight}") };
                 format!("{place} delivers {} of {fact}, but {there} in flight", copies(*wanted))
             }
-            Impossible::OutOfOrder { fact, earlier, from } => {
+            StepError::OutOfOrder { fact, earlier, from } => {
                 let [fact, earlier] =
                     [fact, earlier].map(|fact| program.show_fact(self.node, fact));
                 let from = program.show_node(*from);
@@ -51,35 +51,35 @@ impl ImpossibleStep {
                     "{place} delivers {fact} before {earlier}, which {from} sent in an earlier step"
                 )
             }
-            Impossible::SeveralSenders { fact } => {
+            StepError::SeveralSenders { fact } => {
                 let fact = program.show_fact(self.node, fact);
                 format!(
                     "{place} does not name the sender of {fact}, but several nodes have sent \
                      this message"
                 )
             }
-            Impossible::NotOffered { fact } => {
+            StepError::NotOffered { fact } => {
                 format!(
                     "{place} takes the input {}, but no `may` or `must` rule allows that",
                     program.show_fact(self.node, fact)
                 )
             }
-            Impossible::Crashed => format!("{place} is impossible, because the node has crashed"),
-            Impossible::FaultBesideCrash => {
+            StepError::Crashed => format!("{place} is impossible, because the node has crashed"),
+            StepError::FaultBesideCrash => {
                 format!("{place} has a crash, so it cannot have another fault")
             }
-            Impossible::SeveralMessages => {
+            StepError::SeveralMessages => {
                 format!(
                     "{place} delivers several messages, but the node receives one at a time \
                      (`serial`)"
                 )
             }
-            Impossible::TooFarAhead { drift } => {
+            StepError::TooFarAhead { drift } => {
                 format!(
                     "{place} is too early: another node is {drift} steps behind (`drift {drift}`)"
                 )
             }
-            Impossible::Eval(error) | Impossible::Observe(error) => {
+            StepError::Eval(error) | StepError::Observe(error) => {
                 format!("{place} fails: {}", self.describe_error(program, error))
             }
         }
@@ -97,10 +97,10 @@ impl ImpossibleStep {
     /// Returns the rule that fails with a runtime error in the step, if that is the reason.
     pub fn failing_rule<'p>(&self, program: &'p Program) -> Option<&'p Rule> {
         match &self.why {
-            Impossible::Eval(EvalError::RuntimeError { rule, .. }) => {
+            StepError::Eval(EvalError::RuntimeError { rule, .. }) => {
                 program.rules.get(rule.index())
             }
-            Impossible::Observe(EvalError::RuntimeError { rule, .. }) => {
+            StepError::Observe(EvalError::RuntimeError { rule, .. }) => {
                 program.observers.get(rule.index())
             }
             _ => None,
@@ -112,27 +112,27 @@ impl ImpossibleStep {
     pub fn diagnostic(&self, program: &Program) -> Diagnostic {
         let error = |code| Diagnostic::new(code, self.describe(program));
         match &self.why {
-            Impossible::NotInFlight { .. } => error(codes::IMPOSSIBLE_DELIVERY).help(
+            StepError::NotInFlight { .. } => error(codes::IMPOSSIBLE_DELIVERY).help(
                 "a message can be delivered only once, and only in a later step than the one \
                  that sends it",
             ),
-            Impossible::OutOfOrder { .. } => error(codes::OVERTAKING_DELIVERY).help(
+            StepError::OutOfOrder { .. } => error(codes::OVERTAKING_DELIVERY).help(
                 "deliver the earlier message first, or use `--network any`, which allows any order",
             ),
-            Impossible::SeveralSenders { .. } => error(codes::SENDER_NOT_NAMED).help(
+            StepError::SeveralSenders { .. } => error(codes::SENDER_NOT_NAMED).help(
                 "name the sender: `s{m(#s, a) from n1}`; in a witness file `\"from\": [\"n1\"]`",
             ),
-            Impossible::FaultBesideCrash => error(codes::IMPOSSIBLE_STEP).help(
+            StepError::FaultBesideCrash => error(codes::IMPOSSIBLE_STEP).help(
                 "move the other fault to an earlier step; `crash{m(#b)}` says which messages the \
                  crash loses",
             ),
-            Impossible::NotOffered { .. }
-            | Impossible::Crashed
-            | Impossible::SeveralMessages
-            | Impossible::TooFarAhead { .. } => error(codes::IMPOSSIBLE_STEP)
+            StepError::NotOffered { .. }
+            | StepError::Crashed
+            | StepError::SeveralMessages
+            | StepError::TooFarAhead { .. } => error(codes::IMPOSSIBLE_STEP)
                 .help("take another step first, or change the schedule"),
-            Impossible::Eval(_) | Impossible::Observe(_) => match self.failing_rule(program) {
-                Some(rule) => error(codes::SCHEDULE_LEADS_TO_FAULT).with(rule.span, "this rule"),
+            StepError::Eval(_) | StepError::Observe(_) => match self.failing_rule(program) {
+                Some(rule) => error(codes::SCHEDULE_LEADS_TO_FAULT).with_label(rule.span, "this rule"),
                 None => error(codes::SCHEDULE_LEADS_TO_FAULT),
             },
         }
@@ -340,8 +340,7 @@ pub enum ClaimError {
     /// The schedule is not a fair run.
     Lasso(LassoError),
     /// The fact becomes permanently true although the claim says that it does not, or the reverse.
-    // RENAME: WrongOutcome
-    Otherwise {
+    WrongOutcome {
         /// The fact.
         fact: LocatedFact,
         /// Whether the claim says that it becomes permanently true.
@@ -383,7 +382,7 @@ impl ClaimError {
     pub fn describe(&self, program: &Program) -> String {
         match self {
             ClaimError::Lasso(error) => error.describe(program),
-            ClaimError::Otherwise { fact, claimed } => {
+            ClaimError::WrongOutcome { fact, claimed } => {
                 let fact = program.show_fact(fact.node, &fact.fact);
                 let (claim, truth) =
                     if *claimed { ("does", "does not become") } else { ("does not", "becomes") };

@@ -25,8 +25,7 @@ use std::collections::{BTreeMap, BTreeSet};
 /// A program translated for a single node. Relations keep their numbers, and new relations follow
 /// them.
 #[derive(Debug, Clone)]
-// RENAME: RoundProgram
-pub struct Global {
+pub struct RoundProgram {
     operational: RulesByRound,
     /// The observer rules, as deductive rules.
     observers: RulesByRound,
@@ -63,10 +62,9 @@ impl RulesByRound {
 }
 
 /// The identifier of the single node.
-// RENAME: SINGLE_NODE
-pub const BIG_NODE: dedalus::program::NodeId = dedalus::program::NodeId(0);
+pub const SINGLE_NODE: dedalus::program::NodeId = dedalus::program::NodeId(0);
 
-impl Global {
+impl RoundProgram {
     /// Translates a program. The time is linear in the size of the program, multiplied by the
     /// number of rounds that atoms name.
     pub fn new(program: &Program) -> Self {
@@ -89,7 +87,7 @@ impl Global {
             .map(|(_, time)| time)
             .collect();
 
-        Global {
+        RoundProgram {
             operational: translator.rules_by_round(&operational, &program.strata),
             observers: translator.rules_by_round(&program.observers, &program.observer_strata),
             stepping: translator.stepping,

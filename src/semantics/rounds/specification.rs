@@ -60,8 +60,7 @@ pub struct Crash {
 
 /// A single fault. Omissions are ordered before crashes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
-// RENAME: RoundFault
-pub enum Fault {
+pub enum RoundFault {
     /// Messages are lost.
     Omission(Omission),
     /// A node crashes.
@@ -71,12 +70,12 @@ pub enum Fault {
 /// Faults that happen in the same run. Each node crashes at most once.
 #[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct FaultSet {
-    faults: BTreeSet<Fault>,
+    faults: BTreeSet<RoundFault>,
 }
 
 impl Specification {
     /// Returns all single faults that the specification allows, in order.
-    pub fn faults(&self, nodes: usize) -> Vec<Fault> {
+    pub fn faults(&self, nodes: usize) -> Vec<RoundFault> {
         let nodes = || (0..nodes as u32).map(NodeId);
         let mut faults = Vec::new();
         for time in 1..self.eff {
@@ -84,13 +83,13 @@ impl Specification {
                 faults.extend(
                     nodes()
                         .filter(|&to| to != from)
-                        .map(|to| Fault::Omission(Omission { time, from, to })),
+                        .map(|to| RoundFault::Omission(Omission { time, from, to })),
                 );
             }
         }
         if self.crashes > 0 {
             for time in 1..self.eot {
-                faults.extend(nodes().map(|node| Fault::Crash(Crash { time, node })));
+                faults.extend(nodes().map(|node| RoundFault::Crash(Crash { time, node })));
             }
         }
         faults
@@ -98,7 +97,7 @@ impl Specification {
 
     /// Returns whether the specification allows a fault set.
     pub fn allows(&self, faults: &FaultSet, nodes: usize) -> bool {
-        let allowed: BTreeSet<Fault> = self.faults(nodes).into_iter().collect();
+        let allowed: BTreeSet<RoundFault> = self.faults(nodes).into_iter().collect();
         let crashed: Vec<NodeId> = faults.crashes().map(|crash| crash.node).collect();
         let distinct: BTreeSet<NodeId> = crashed.iter().copied().collect();
         faults.faults.is_subset(&allowed)
@@ -109,7 +108,7 @@ impl Specification {
 
 impl FaultSet {
     /// Creates a set of faults.
-    pub fn new(faults: impl IntoIterator<Item = Fault>) -> Self {
+    pub fn new(faults: impl IntoIterator<Item = RoundFault>) -> Self {
         FaultSet { faults: faults.into_iter().collect() }
     }
 
@@ -119,7 +118,7 @@ impl FaultSet {
     }
 
     /// Iterates over the faults in order.
-    pub fn iter(&self) -> impl Iterator<Item = Fault> + '_ {
+    pub fn iter(&self) -> impl Iterator<Item = RoundFault> + '_ {
         self.faults.iter().copied()
     }
 
@@ -140,21 +139,21 @@ impl FaultSet {
 
     /// Returns a copy without one fault.
     #[must_use]
-    pub fn without(&self, fault: Fault) -> FaultSet {
+    pub fn without(&self, fault: RoundFault) -> FaultSet {
         FaultSet::new(self.iter().filter(|&other| other != fault))
     }
 
     /// Iterates over the omissions in order.
     pub fn omissions(&self) -> impl Iterator<Item = Omission> + '_ {
         self.iter().filter_map(|fault| {
-            if let Fault::Omission(omission) = fault { Some(omission) } else { None }
+            if let RoundFault::Omission(omission) = fault { Some(omission) } else { None }
         })
     }
 
     /// Iterates over the crashes in order.
     pub fn crashes(&self) -> impl Iterator<Item = Crash> + '_ {
         self.iter()
-            .filter_map(|fault| if let Fault::Crash(crash) = fault { Some(crash) } else { None })
+            .filter_map(|fault| if let RoundFault::Crash(crash) = fault { Some(crash) } else { None })
     }
 
     /// Returns whether `node` crashes in round `time` or earlier.
@@ -167,6 +166,6 @@ impl FaultSet {
     pub fn loses(&self, from: NodeId, to: NodeId, time: u64) -> bool {
         from != to
             && (self.crashed(from, time)
-                || self.faults.contains(&Fault::Omission(Omission { time, from, to })))
+                || self.faults.contains(&RoundFault::Omission(Omission { time, from, to })))
     }
 }

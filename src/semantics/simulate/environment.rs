@@ -1,6 +1,6 @@
 //! Timers, inputs and history in a simulation (semantics §2 and §3).
 
-use super::{Impossible, Simulation};
+use super::{StepError, Simulation};
 use crate::eval::{EvalError, RuntimeError, StepResult};
 use crate::snapshot::{self, Snapshot};
 use dedalus::program::{Fact, Feature, LocatedFact, NodeId, Program, RelationId};
@@ -128,14 +128,14 @@ impl Simulation<'_> {
     }
 
     /// Checks the input of a step, if it has one.
-    pub(super) fn check_input(&mut self, step: &ScheduledStep) -> Result<(), Impossible> {
+    pub(super) fn check_input(&mut self, step: &ScheduledStep) -> Result<(), StepError> {
         let Some(offer) = &step.input else { return Ok(()) };
         let is_offered = step.deliver.is_empty()
-            && self.offers(step.node).map_err(Impossible::Eval)?.contains(offer);
+            && self.offers(step.node).map_err(StepError::Eval)?.contains(offer);
         if is_offered {
             Ok(())
         } else {
-            Err(Impossible::NotOffered { fact: self.program.input_of(offer) })
+            Err(StepError::NotOffered { fact: self.program.input_of(offer) })
         }
     }
 

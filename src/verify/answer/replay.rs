@@ -4,7 +4,7 @@
 //! reduction cannot lead to a false counterexample. An infinite run is given as a *lasso*: a finite
 //! stem, followed by a loop that repeats forever.
 
-use crate::knowledge::{Divergence, StopReason};
+use crate::knowledge::{DivergentRuns, StopReason};
 use dedalus::program::{Feature, LocatedFact, Program, Property};
 use dedalus::schedule::Schedule;
 use semantics::budget::{Bound, Budget};
@@ -12,12 +12,11 @@ use semantics::divergence::{check_divergence, check_faults};
 use semantics::replay::{ClaimError, HISTORY, LassoError, LassoRun, check_claim, check_lasso};
 use semantics::violation::{Violation, check_violation};
 use witness::reorder::{are_close, neighbors};
-use witness::shrink::{Claim, shrink_loop};
+use witness::shrink::{ScheduleClaim, shrink_schedule};
 
 /// Two replayed fair runs with different outcomes, which refute confluence.
 #[derive(Debug, Clone)]
-// RENAME: ReplayedDivergence
-pub struct Witness {
+pub struct ReplayedDivergence {
     /// The fact that becomes permanently true in the first run, but not in the second.
     pub fact: LocatedFact,
     /// The shortened schedules of the runs.
@@ -49,7 +48,7 @@ pub(crate) fn replay_violation(
     budget: &Budget,
 ) -> Result<ReplayedViolation, StopReason> {
     let property = program.properties[index].as_searched();
-    let schedule = shrink_loop(program, schedule, &Claim::Violation(property), &budget.half());
+    let schedule = shrink_schedule(program, schedule, &ScheduleClaim::Violation(property), &budget.with_half_the_time());
 
     let explain = |error| explain_failed_replay(program, &schedule, &error);
     check_faults(program, &schedule).map_err(explain)?;
@@ -64,10 +63,10 @@ pub(crate) fn replay_violation(
 /// Returns the limit or the runtime error that ended the replay.
 pub(super) fn replay_divergence(
     program: &Program,
-    divergence: &Divergence,
+    divergence: &DivergentRuns,
     budget: &Budget,
-) -> Result<Witness, StopReason> {
-    let Divergence { fact, holds, lacks } = divergence;
+) -> Result<ReplayedDivergence, StopReason> {
+    let DivergentRuns { fact, holds, lacks } = divergence;
     let holds = settle_history(program, holds, budget)?;
     let lacks = settle_history(program, lacks, budget)?;
 
@@ -78,7 +77,7 @@ pub(super) fn replay_divergence(
         .map_err(|error| explain_failed_replay(program, &holds, &error))?;
 
     let witness =
-        Witness { fact: fact.clone(), schedules: [holds, lacks], runs: [holding_run, lacking_run] };
+        ReplayedDivergence { fact: fact.clone(), schedules: [holds, lacks], runs: [holding_run, lacking_run] };
     Ok(replayer.find_closer_runs(&witness).unwrap_or(witness))
 }
 
@@ -92,7 +91,7 @@ enum Side {
 }
 
 impl Side {
-    /// Returns the position of this run in the arrays of a [`Witness`].
+    /// Returns the position of this run in the arrays of a [`ReplayedDivergence`].
     fn index(self) -> usize {
         match self {
             Side::Holds => 0,
@@ -121,30 +120,30 @@ impl DivergenceReplayer<'_> {
     fn shorten(&self, schedule: &Schedule, side: Side) -> Result<(Schedule, LassoRun), StopReason> {
         let Self { program, fact, budget } = *self;
         let preserved = if program.choices.is_empty() {
-            Claim::Lasso { fact: fact.clone(), holds: side == Side::Holds }
+            ScheduleClaim::Lasso { fact: fact.clone(), holds: side == Side::Holds }
         } else {
             // A shorter run with the same fact might make another choice, which would excuse the
             // difference. So it has to keep its whole outcome.
             let relations = [&program.outputs[..], &program.choices].concat();
             let facts = self.replay(schedule, side)?.ultimate_of(&relations);
-            Claim::Model { facts, relations }
+            ScheduleClaim::Model { facts, relations }
         };
 
-        let shortened = shrink_loop(program, schedule, &preserved, &budget.half());
+        let shortened = shrink_schedule(program, schedule, &preserved, &budget.with_half_the_time());
         let run = self.replay(&shortened, side)?;
         Ok((shortened, run))
     }
 
     /// Tries to replace one run by a small variation of the other, because two runs that differ in
     /// a single delivery show the race and nothing else.
-    fn find_closer_runs(&self, witness: &Witness) -> Option<Witness> {
+    fn find_closer_runs(&self, witness: &ReplayedDivergence) -> Option<ReplayedDivergence> {
         if self.are_easy_to_compare(witness) {
             return None;
         }
 
         for (kept, replaced) in [(Side::Holds, Side::Lacks), (Side::Lacks, Side::Holds)] {
             let kept_run = &witness.runs[kept.index()];
-            for variation in neighbors(self.program, kept_run, &self.budget.half()) {
+            for variation in neighbors(self.program, kept_run, &self.budget.with_half_the_time()) {
                 if let Some(closer) = self.replace_run(witness, replaced, &variation) {
                     return Some(closer);
                 }
@@ -153,7 +152,7 @@ impl DivergenceReplayer<'_> {
         None
     }
 
-    fn are_easy_to_compare(&self, witness: &Witness) -> bool {
+    fn are_easy_to_compare(&self, witness: &ReplayedDivergence) -> bool {
         let [holds, lacks] = &witness.schedules;
         let has_faults = |schedule: &Schedule| schedule.steps().any(|step| !step.faults.is_empty());
         match (has_faults(holds), has_faults(lacks)) {
@@ -165,7 +164,7 @@ impl DivergenceReplayer<'_> {
     }
 
     /// Returns `witness` with another schedule for one side, if that is still a divergence.
-    fn replace_run(&self, witness: &Witness, side: Side, schedule: &Schedule) -> Option<Witness> {
+    fn replace_run(&self, witness: &ReplayedDivergence, side: Side, schedule: &Schedule) -> Option<ReplayedDivergence> {
         let Self { program, fact, budget } = *self;
         let run = check_claim(program, schedule, fact, side == Side::Holds, budget).ok()?;
 

@@ -1,6 +1,6 @@
 //! Verdicts, and [`judge`], the only function that turns knowledge into one.
 
-use crate::knowledge::{ErrorFree, Evidence, Reason, Status};
+use crate::knowledge::{ErrorFree, Evidence, HoldsBy, KnownStatus};
 use crate::problem::{InputDomain, Problem};
 use analysis::Theorem;
 use schemars::JsonSchema;
@@ -197,7 +197,7 @@ fn judge_this_instance(problem: &Problem<'_>, known: &Evidence, budget: &Budget)
 }
 
 fn has_complete_search(known: &Evidence) -> bool {
-    known.cut.is_none() && known.statistics.searches > 0
+    known.stop_reason.is_none() && known.statistics.searches > 0
 }
 
 fn has_open_goal(problem: &Problem<'_>, known: &Evidence) -> bool {
@@ -223,7 +223,7 @@ fn limit_to_blame(problem: &Problem<'_>, known: &Evidence, budget: &Budget) -> O
     // between finding a contested fact and finding the two runs for it.
     let lacks_divergence =
         problem.goals.outcome && known.outcome.is_open() && !known.contested.is_empty();
-    if known.cut.is_some() || lacks_divergence {
+    if known.stop_reason.is_some() || lacks_divergence {
         return Some(budget.check().err().unwrap_or(Bound::Time));
     }
     None
@@ -237,7 +237,7 @@ fn may_rest_on_assumptions(problem: &Problem<'_>, known: &Evidence) -> bool {
         goals.iter().any(|goal| known.status(goal).theorem() == Some(prover::THEOREM));
     let is_plain_confluence =
         goals.properties.is_empty() && program.choices.is_empty() && !program.compares_inputs();
-    let is_unconditional = known.findings.last().is_some_and(prover::Findings::is_unconditional);
+    let is_unconditional = known.findings.last().is_some_and(prover::ProverReport::is_unconditional);
     uses_prover && !(is_plain_confluence && is_unconditional)
 }
 
@@ -251,10 +251,10 @@ fn theorem_for_all_goals(problem: &Problem<'_>, known: &Evidence) -> Option<Theo
         let is_example_enough =
             problem.inputs == InputDomain::Any && goal.is_reachability(&problem.program);
         match known.status(goal) {
-            Status::Holds(Reason::Theorem(theorem)) => {
+            KnownStatus::Holds(HoldsBy::Theorem(theorem)) => {
                 first_theorem = first_theorem.or(Some(theorem))
             }
-            Status::Holds(Reason::Explored) if is_example_enough => {}
+            KnownStatus::Holds(HoldsBy::Explored) if is_example_enough => {}
             _ => return None,
         }
     }

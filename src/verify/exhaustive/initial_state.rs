@@ -4,7 +4,7 @@
 //! steps. If there is one, the other goals stay open, and the agenda starts another task if it
 //! still wants them decided.
 
-use crate::knowledge::{Evidence, Status, StopReason};
+use crate::knowledge::{Evidence, KnownStatus, StopReason};
 use crate::task::Task;
 use dedalus::program::PropertyKind;
 use dedalus::schedule::Schedule;
@@ -44,7 +44,7 @@ pub fn check(task: &Task<'_>) -> Option<Evidence> {
     for (status, property) in evidence.properties.iter_mut().zip(&program.properties) {
         let is_global_never = property.kind == PropertyKind::Never && program.is_global(property);
         if is_global_never && contradicts(&snapshot, property) {
-            *status = Status::Fails(Schedule::default());
+            *status = KnownStatus::Fails(Schedule::default());
         }
     }
     if !evidence.has_violation() {

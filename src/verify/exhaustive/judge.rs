@@ -15,12 +15,12 @@ use crate::statistics::SearchStatistics;
 use crate::task::{LARGE_SEARCH, Task};
 use bitvec::vec::BitVec;
 use dedalus::schedule::Schedule;
-use explorer::system::asynchronous::Asynchronous;
+use explorer::system::asynchronous::AsynchronousSystem;
 use explorer::system::asynchronous::profile::StateProfile;
-use search::explore::{Exploration, Stopped};
-use search::system::{Counted as _, Stop, System};
-use search::ultimate::fairness::Region;
-use search::ultimate::{Analysis, analyse, lasso};
+use search::explore::{Exploration, ExplorationStop};
+use search::system::{CountsMessages as _, TransitionError, System};
+use search::ultimate::fairness::GraphRegion;
+use search::ultimate::{FairRunAnalysis, analyze_fair_runs, lasso};
 use semantics::budget::{Bound, Budget};
 use semantics::violation::failing_step;
 
@@ -28,7 +28,7 @@ use semantics::violation::failing_step;
 pub(super) struct Judge<'p> {
     pub task: &'p Task<'p>,
     pub budget: &'p Budget,
-    pub system: Asynchronous<'p>,
+    pub system: AsynchronousSystem<'p>,
     pub exploration: Exploration,
     pub statistics: SearchStatistics,
 }
@@ -36,15 +36,15 @@ pub(super) struct Judge<'p> {
 /// What the fair runs of the graph show.
 struct FairRuns {
     /// The analysis of the exact part, all of whose runs are real.
-    real: Analysis,
+    real: FairRunAnalysis,
     /// The analysis of the whole graph, whose runs may be spurious. `None` if the exact part is the
     /// whole graph, or if the search is not complete.
-    approximate: Option<Analysis>,
+    approximate: Option<FairRunAnalysis>,
 }
 
 impl FairRuns {
     /// Returns the analysis that covers all runs of the program, if the search is complete.
-    fn widest(&self) -> &Analysis {
+    fn widest(&self) -> &FairRunAnalysis {
         self.approximate.as_ref().unwrap_or(&self.real)
     }
 }
@@ -53,9 +53,9 @@ impl Judge<'_> {
     /// Returns what the search has found.
     pub fn evidence(&mut self) -> Evidence {
         let mut evidence = Evidence::open(self.task.program);
-        evidence.cut = self.explain_stop();
+        evidence.stop_reason = self.explain_stop();
         evidence.statistics = self.statistics;
-        let is_complete = evidence.cut.is_none();
+        let is_complete = evidence.stop_reason.is_none();
         let exact = self.exact_part();
         let exact = exact.as_ref();
 
@@ -71,8 +71,8 @@ impl Judge<'_> {
             Ok(fair_runs) => self.add_fair_runs(&mut evidence, &fair_runs, exact),
             // The reason for which the search itself has stopped takes precedence.
             Err(_) if !is_complete => {}
-            Err(Stop::Bound(bound)) => evidence.record_stop(StopReason::Bound(bound)),
-            Err(error @ Stop::RuntimeError { .. }) => {
+            Err(TransitionError::Bound(bound)) => evidence.record_stop(StopReason::Bound(bound)),
+            Err(error @ TransitionError::RuntimeError { .. }) => {
                 let schedule = Schedule::default();
                 evidence.record_stop(StopReason::RuntimeError { error, schedule });
             }
@@ -83,7 +83,7 @@ impl Judge<'_> {
     /// Returns whether the answer should not wait for the analysis of fair runs, which is slow on a
     /// large graph. `evidence` has the results for the `never` properties.
     fn should_skip_fair_runs(&self, evidence: &Evidence) -> bool {
-        match evidence.cut {
+        match evidence.stop_reason {
             None => false,
             Some(StopReason::RuntimeError { .. } | StopReason::Bound(Bound::Interrupt)) => true,
             Some(_) if evidence.has_violation() => self.statistics.transitions >= LARGE_SEARCH,
@@ -100,12 +100,12 @@ impl Judge<'_> {
         &mut self,
         exact: Option<&BitVec>,
         is_complete: bool,
-    ) -> Result<FairRuns, Stop> {
+    ) -> Result<FairRuns, TransitionError> {
         let max_models = self.task.options.max_models;
-        let real = analyse(&mut self.region(exact), max_models)?;
+        let real = analyze_fair_runs(&mut self.region(exact), max_models)?;
         let mut approximate = None;
         if exact.is_some() && is_complete {
-            approximate = Some(analyse(&mut self.region(None), max_models)?);
+            approximate = Some(analyze_fair_runs(&mut self.region(None), max_models)?);
         }
         Ok(FairRuns { real, approximate })
     }
@@ -119,7 +119,7 @@ impl Judge<'_> {
     ) {
         let messages_pile_up = fair_runs.approximate.is_some() && fair_runs.real.components == 0;
         if self.task.program.is_timely() && messages_pile_up {
-            evidence.busy = self.system.pumped_relations();
+            evidence.piling_relations = self.system.pumped_relations();
         }
         evidence.statistics.components = fair_runs.widest().components;
 
@@ -128,8 +128,8 @@ impl Judge<'_> {
     }
 
     /// Returns a view of the graph that has only the states in `exact`.
-    fn region<'r>(&'r mut self, exact: Option<&'r BitVec>) -> Region<'r> {
-        Region::new(&self.exploration.graph, &mut self.system, exact, self.budget)
+    fn region<'r>(&'r mut self, exact: Option<&'r BitVec>) -> GraphRegion<'r> {
+        GraphRegion::new(&self.exploration.graph, &mut self.system, exact, self.budget)
     }
 
     /// Returns the states that can be reached without approximated message counts. Returns `None`
@@ -142,7 +142,7 @@ impl Judge<'_> {
         }
 
         let mut exact = BitVec::repeat(false, graph.states.len());
-        for state in lasso::reach(graph, |state| !is_approximate(state)).order {
+        for state in lasso::breadth_first_tree(graph, |state| !is_approximate(state)).order {
             exact.set(state as usize, true);
         }
         Some(exact)
@@ -159,15 +159,15 @@ impl Judge<'_> {
         match self.exploration.stopped {
             None if self.has_overflowing_channel() => Some(StopReason::Bound(Bound::Copies)),
             // A search that has found a pumped message starts over, and is never asked this.
-            None | Some(Stopped::Pumped(_)) => None,
-            Some(Stopped::Dismissed) => Some(StopReason::Dismissed),
-            Some(Stopped::At { stop: Stop::Bound(bound), state }) => {
+            None | Some(ExplorationStop::Pumped(_)) => None,
+            Some(ExplorationStop::Dismissed) => Some(StopReason::Dismissed),
+            Some(ExplorationStop::At { stop: TransitionError::Bound(bound), state }) => {
                 if bound == Bound::Transitions {
                     self.record_fullest_buffer(state);
                 }
                 Some(StopReason::Bound(bound))
             }
-            Some(Stopped::At { stop: error, state }) => Some(self.confirm_error(error, state)),
+            Some(ExplorationStop::At { stop: error, state }) => Some(self.confirm_error(error, state)),
         }
     }
 
@@ -184,13 +184,13 @@ impl Judge<'_> {
     fn record_fullest_buffer(&mut self, state: u32) {
         let words = self.exploration.graph.states.get(state);
         let listing = self.system.enabled(words, &mut Vec::new());
-        let has_too_many = listing == Err(Stop::Bound(Bound::Transitions));
+        let has_too_many = listing == Err(TransitionError::Bound(Bound::Transitions));
         self.statistics.fullest_buffer =
             if has_too_many { self.system.fullest_buffer(words) } else { None };
     }
 
     /// Builds the run to a runtime error in a step from `state`, and replays it.
-    fn confirm_error(&mut self, error: Stop, state: u32) -> StopReason {
+    fn confirm_error(&mut self, error: TransitionError, state: u32) -> StopReason {
         let graph = &self.exploration.graph;
         let mut path = lasso::path_to(graph, &mut self.system, |state| graph.parent(state), state);
 

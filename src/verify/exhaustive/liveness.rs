@@ -1,12 +1,12 @@
 //! Starts the liveness search ([`explorer::liveness`]), and turns its findings into evidence.
 
-use crate::knowledge::{Divergence, Evidence, Status, StopReason};
+use crate::knowledge::{DivergentRuns, Evidence, KnownStatus, StopReason};
 use crate::statistics::SearchStatistics;
 use crate::task::Task;
 use analysis::faultless::is_faultless;
 use dedalus::program::{Program, RelationId};
-use explorer::driver::{Driver, End, Search as _, Storage};
-use explorer::liveness::{Comparison, FAILURE, FairSearch, Findings, Options};
+use explorer::driver::{Driver, SearchEnd, ResumableSearch as _, Storage};
+use explorer::liveness::{ComparedOutcomes, FAILURE, FairSearch, FairFindings, FairSearchOptions};
 use semantics::budget::Bound;
 
 /// Starts the search for a task, or returns `None` if it is switched off or does not support the
@@ -17,7 +17,7 @@ pub fn start<'d>(task: &Task<'d>, storage: &mut Storage<'_>) -> Option<Driver<Fa
     }
 
     let program = task.program;
-    let options = Options {
+    let options = FairSearchOptions {
         reductions: task.options.reductions,
         can_fail: !is_faultless(program),
         detail: task.options.detail,
@@ -33,14 +33,14 @@ pub fn start<'d>(task: &Task<'d>, storage: &mut Storage<'_>) -> Option<Driver<Fa
 
 /// Returns what a search has found. [`Bound::Copies`] means that the reference search has to
 /// decide the rest.
-pub fn evidence(program: &Program, search: FairSearch<'_>, end: End) -> Evidence {
+pub fn evidence(program: &Program, search: FairSearch<'_>, end: SearchEnd) -> Evidence {
     let mut statistics = SearchStatistics::of_tables(
         search.progress(),
         search.moves(),
         search.searches(),
         search.savings(),
     );
-    let Findings { violations, proved, comparison, is_final, loop_states, components } =
+    let FairFindings { violations, proved, comparison, is_final, loop_states, components } =
         search.findings;
     statistics.components = components;
     statistics.loop_states = loop_states;
@@ -53,30 +53,30 @@ pub fn evidence(program: &Program, search: FairSearch<'_>, end: End) -> Evidence
     }
     evidence.statistics = statistics;
     evidence.profile = search.profile.map(Box::new);
-    evidence.cut = StopReason::from_end(end);
+    evidence.stop_reason = StopReason::from_end(end);
 
     for goal in proved {
         assert!(!violations.contains_key(&goal), "internal error: a run contradicts a search");
-        evidence.properties[goal as usize] = Status::EXPLORED;
+        evidence.properties[goal as usize] = KnownStatus::EXPLORED;
     }
     for (goal, run) in violations {
         if goal == FAILURE {
             // The run should end with a runtime error. If it does not, it was spurious.
             let error = StopReason::from_failing_run(program, &run);
-            evidence.cut = Some(error.unwrap_or(StopReason::Bound(Bound::Copies)));
+            evidence.stop_reason = Some(error.unwrap_or(StopReason::Bound(Bound::Copies)));
         } else {
-            evidence.properties[goal as usize] = Status::Fails(run);
+            evidence.properties[goal as usize] = KnownStatus::Fails(run);
         }
     }
     evidence
 }
 
 /// Translates the search's comparison of outcomes, and leaves the properties open.
-fn outcome_evidence(program: &Program, comparison: Comparison) -> Evidence {
+fn outcome_evidence(program: &Program, comparison: ComparedOutcomes) -> Evidence {
     let outcome = match comparison.divergence {
-        Some((fact, [holds, lacks])) => Status::Fails(Divergence { fact, holds, lacks }),
-        None if comparison.agrees => Status::EXPLORED,
-        None => Status::Open,
+        Some((fact, [holds, lacks])) => KnownStatus::Fails(DivergentRuns { fact, holds, lacks }),
+        None if comparison.agrees => KnownStatus::EXPLORED,
+        None => KnownStatus::Open,
     };
 
     // Endings that differ only in their inputs, or in which nodes have crashed, have the same
@@ -93,9 +93,9 @@ fn outcome_evidence(program: &Program, comparison: Comparison) -> Evidence {
         undecided: comparison.undecided,
         chosen: comparison.chosen,
         models,
-        models_found: comparison.real,
-        models_complete: comparison.has_all && endings.len() == comparison.real,
-        run: comparison.run,
+        models_found: comparison.real_count,
+        models_complete: comparison.has_all_outcomes && endings.len() == comparison.real_count,
+        run: comparison.wanted_run,
         ..Evidence::open(program)
     };
     if program.faults.crashes > 0 || program.compares_inputs() {

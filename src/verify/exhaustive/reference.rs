@@ -20,15 +20,15 @@
 //! in the whole graph, where it might be spurious, until the search with K = 2 confirms it.
 
 use super::judge::Judge;
-use crate::knowledge::{Evidence, Status, StopReason};
+use crate::knowledge::{Evidence, KnownStatus, StopReason};
 use crate::statistics::SearchStatistics;
 use crate::task::Task;
 use dedalus::program::Program;
 use explorer::driver::Storage;
-use explorer::system::asynchronous::{Asynchronous, Counting};
+use explorer::system::asynchronous::{AsynchronousSystem, CopyCounting};
 use explorer::system::network::MAX_DELIVERIES;
-use search::explore::{Exploration, Progress, ReferenceSearch, Stopped};
-use search::system::{Stored as _, System as _};
+use search::explore::{Exploration, SearchProgress, ReferenceSearch, ExplorationStop};
+use search::system::{SystemTables as _, System as _};
 use semantics::budget::Bound;
 use tracing::info;
 
@@ -56,9 +56,9 @@ fn max_cap(program: &Program, last_search: &SearchStatistics) -> u32 {
 pub struct ReferenceSearches<'d> {
     task: Task<'d>,
     /// The pumped messages and the cap, for the running search or else for the next one.
-    counting: Counting,
+    counting: CopyCounting,
     statistics: SearchStatistics,
-    running: Option<(Asynchronous<'d>, ReferenceSearch)>,
+    running: Option<(AsynchronousSystem<'d>, ReferenceSearch)>,
     /// The result with the greatest cap so far.
     best: Option<Evidence>,
     wants_relaxation: bool,
@@ -70,7 +70,7 @@ impl<'d> ReferenceSearches<'d> {
     pub fn new(task: Task<'d>) -> Self {
         ReferenceSearches {
             task,
-            counting: Counting { cap: FIRST_CAP, ..Counting::default() },
+            counting: CopyCounting { cap: FIRST_CAP, ..CopyCounting::default() },
             statistics: SearchStatistics::default(),
             running: None,
             best: None,
@@ -89,10 +89,10 @@ impl<'d> ReferenceSearches<'d> {
         self.wants_relaxation
     }
 
-    pub fn progress(&self) -> Progress {
+    pub fn progress(&self) -> SearchProgress {
         let mut progress = match &self.running {
             Some((_, search)) => search.progress(),
-            None => Progress::default(),
+            None => SearchProgress::default(),
         };
         if self.best.as_ref().is_some_and(Evidence::has_violation) {
             progress.violates_invariant = true;
@@ -125,10 +125,10 @@ impl<'d> ReferenceSearches<'d> {
         // Messages that pile up under `timely` matter only if they have left something open.
         let is_open = best.has_open_property() || !best.undecided.is_empty();
         if !is_open {
-            best.busy.clear();
+            best.piling_relations.clear();
         }
-        if !best.busy.is_empty() && best.cut.is_none() {
-            best.cut = Some(StopReason::Bound(Bound::Timely));
+        if !best.piling_relations.is_empty() && best.stop_reason.is_none() {
+            best.stop_reason = Some(StopReason::Bound(Bound::Timely));
         }
         Some(best)
     }
@@ -140,7 +140,7 @@ impl<'d> ReferenceSearches<'d> {
             store.note_unused();
         }
 
-        let mut system = Asynchronous::new(program, budget, &self.counting);
+        let mut system = AsynchronousSystem::new(program, budget, &self.counting);
         let checkpoint_identity = (program, &self.counting);
         let search = ReferenceSearch::new(
             &mut system,
@@ -163,16 +163,16 @@ impl<'d> ReferenceSearches<'d> {
         self.statistics.local_steps += exploration.statistics.transitions as u64;
 
         match &exploration.stopped {
-            Some(Stopped::Pumped(messages)) => {
+            Some(ExplorationStop::Pumped(messages)) => {
                 info!(
                     messages = messages.len(),
                     "restarting the reference search, because a loop adds copies of messages"
                 );
-                self.counting.pumped.extend(messages.iter().map(|&key| system.sent_message(key)));
+                self.counting.pumped.extend(messages.iter().map(|&key| system.sender_and_message(key)));
             }
             Some(stopped) if self.best.is_some() => {
-                if let (Storage::File(checkpoints), Stopped::At { .. }) = (storage, stopped) {
-                    checkpoints.note_cut();
+                if let (Storage::File(checkpoints), ExplorationStop::At { .. }) = (storage, stopped) {
+                    checkpoints.mark_incomplete();
                 }
                 self.add_incomplete_search(system, exploration);
             }
@@ -182,7 +182,7 @@ impl<'d> ReferenceSearches<'d> {
 
     /// Adds the real runs of a search that ended early to the result with a smaller cap. That
     /// result stays valid, so the answer keeps its size and does not mention a limit.
-    fn add_incomplete_search(&mut self, system: Asynchronous<'d>, exploration: Exploration) {
+    fn add_incomplete_search(&mut self, system: AsynchronousSystem<'d>, exploration: Exploration) {
         let Some(best) = &mut self.best else { return };
         info!(cap = self.counting.cap, "falling back on the previous cap: this search ended early");
 
@@ -191,7 +191,7 @@ impl<'d> ReferenceSearches<'d> {
         let mut evidence =
             Judge { task, budget: &task.budget, system, exploration, statistics }.evidence();
         if !evidence.has_runtime_error() {
-            evidence.cut = None;
+            evidence.stop_reason = None;
         }
 
         best.merge(evidence);
@@ -200,7 +200,7 @@ impl<'d> ReferenceSearches<'d> {
     }
 
     /// Judges a search, and prepares another with a greater cap if that may decide more.
-    fn judge_and_raise_cap(&mut self, system: Asynchronous<'d>, exploration: Exploration) {
+    fn judge_and_raise_cap(&mut self, system: AsynchronousSystem<'d>, exploration: Exploration) {
         let task = &self.task;
         let cap = self.counting.cap;
         let reported_cap = if self.counting.is_exact() { 0 } else { cap };
@@ -208,7 +208,7 @@ impl<'d> ReferenceSearches<'d> {
         let budget = &task.budget.after_interrupt();
         let evidence = Judge { task, budget, system, exploration, statistics }.evidence();
 
-        let is_complete = evidence.cut.is_none();
+        let is_complete = evidence.stop_reason.is_none();
         let is_limited_by_cap = evidence.bound() == Some(Bound::Copies);
         let may_be_confluent = evidence.contested.is_empty();
         let is_outcome_undecided =
@@ -244,12 +244,12 @@ impl<'d> ReferenceSearches<'d> {
         // Its counterexamples may be spurious.
         for status in &mut relaxed.properties {
             if status.fails() {
-                *status = Status::Open;
+                *status = KnownStatus::Open;
             }
         }
 
         // The answer now rests on the relaxed search, so it reports the size and limits of that.
-        best.cut = None;
+        best.stop_reason = None;
         best.statistics =
             SearchStatistics { searches: best.statistics.searches, ..SearchStatistics::default() };
         best.merge(relaxed);

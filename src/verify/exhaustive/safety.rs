@@ -1,28 +1,28 @@
 //! Starts the safety search ([`explorer::safety`]), and turns its result into evidence.
 
-use crate::knowledge::{Evidence, Status, StopReason};
+use crate::knowledge::{Evidence, KnownStatus, StopReason};
 use crate::statistics::SearchStatistics;
 use crate::task::Task;
 use dedalus::program::{Feature, Program};
 use dedalus::schedule::{Delivered, Schedule, ScheduledStep};
-use explorer::driver::{Driver, End, Search as _, Storage};
-use explorer::safety::TableSearch;
-use search::system::Stop;
+use explorer::driver::{Driver, SearchEnd, ResumableSearch as _, Storage};
+use explorer::safety::SafetySearch;
+use search::system::TransitionError;
 use semantics::budget::{Bound, Budget};
-use semantics::simulate::{Impossible, Simulation};
+use semantics::simulate::{StepError, Simulation};
 use semantics::violation::violating_part;
 use std::collections::VecDeque;
 
 /// Starts the search for a task, which must be [about safety](Task::is_about_safety).
-pub fn start<'d>(task: &Task<'d>, storage: &mut Storage<'_>) -> Driver<TableSearch<'d>> {
+pub fn start<'d>(task: &Task<'d>, storage: &mut Storage<'_>) -> Driver<SafetySearch<'d>> {
     let search =
-        TableSearch::new(task.program, &task.budget.search_share(), task.options.reductions);
+        SafetySearch::new(task.program, &task.budget.search_share(), task.options.reductions);
     let checkpoint_identity = (task.program, task.options);
     Driver::new(search, &checkpoint_identity, storage)
 }
 
 /// Returns what a search has found, or `None` if one of its counterexamples is spurious.
-pub fn evidence(task: &Task<'_>, mut search: TableSearch<'_>, end: End) -> Option<Evidence> {
+pub fn evidence(task: &Task<'_>, mut search: SafetySearch<'_>, end: SearchEnd) -> Option<Evidence> {
     let program = task.program;
     let budget = &task.budget.with_grace_period();
     let statistics = SearchStatistics::of_tables(
@@ -32,20 +32,20 @@ pub fn evidence(task: &Task<'_>, mut search: TableSearch<'_>, end: End) -> Optio
         search.savings(),
     );
     let mut evidence =
-        Evidence { statistics, cut: StopReason::from_end(end), ..Evidence::open(program) };
+        Evidence { statistics, stop_reason: StopReason::from_end(end), ..Evidence::open(program) };
 
     for (index, property) in program.properties.iter().enumerate() {
         match find_run(&mut search, Some(index), program, budget) {
             // Only with ordered channels can a run be spurious, so only then is it tested here.
             Ok(Some(run)) if program.has(Feature::Fifo) => {
                 match violating_part(program, &run, property, budget) {
-                    Ok(Some(prefix)) => evidence.properties[index] = Status::Fails(prefix),
+                    Ok(Some(prefix)) => evidence.properties[index] = KnownStatus::Fails(prefix),
                     Ok(None) => return None,
                     Err(step) => evidence.record_stop(StopReason::from_replay(&run, &step)?),
                 }
             }
-            Ok(Some(run)) => evidence.properties[index] = Status::Fails(run),
-            Ok(None) if end == End::Complete => evidence.properties[index] = Status::EXPLORED,
+            Ok(Some(run)) => evidence.properties[index] = KnownStatus::Fails(run),
+            Ok(None) if end == SearchEnd::Complete => evidence.properties[index] = KnownStatus::EXPLORED,
             Ok(None) => {}
             Err(bound) => evidence.record_stop(StopReason::Bound(bound)),
         }
@@ -53,7 +53,7 @@ pub fn evidence(task: &Task<'_>, mut search: TableSearch<'_>, end: End) -> Optio
 
     let run_to_error = find_run(&mut search, None, program, budget);
     match run_to_error {
-        Ok(Some(run)) => evidence.cut = Some(StopReason::from_failing_run(program, &run)?),
+        Ok(Some(run)) => evidence.stop_reason = Some(StopReason::from_failing_run(program, &run)?),
         Ok(None) => {}
         Err(bound) => evidence.record_stop(StopReason::Bound(bound)),
     }
@@ -67,18 +67,18 @@ pub fn evidence(task: &Task<'_>, mut search: TableSearch<'_>, end: End) -> Optio
 /// Returns a run that violates the property with this index, if the search has found one. Without a
 /// `property`, returns a run to a runtime error.
 fn find_run(
-    search: &mut TableSearch<'_>,
+    search: &mut SafetySearch<'_>,
     property: Option<usize>,
     program: &Program,
     budget: &Budget,
 ) -> Result<Option<Schedule>, Bound> {
-    match search.run_to(property, budget) {
+    match search.counterexample(property, budget) {
         Ok(Some(run)) if program.has(Feature::Fifo) => {
             deliver_dead_messages(program, run, budget).map(Some)
         }
         Ok(run) => Ok(run),
-        Err(Stop::Bound(bound)) => Err(bound),
-        Err(Stop::RuntimeError { .. }) => {
+        Err(TransitionError::Bound(bound)) => Err(bound),
+        Err(TransitionError::RuntimeError { .. }) => {
             panic!("internal error: a step of the tables fails when it is taken again")
         }
     }
@@ -100,10 +100,10 @@ fn deliver_dead_messages(
         budget.check()?;
         match simulation.deliver(&step) {
             Ok(_) => stem.push(step),
-            Err(Impossible::OutOfOrder { earlier, from, .. }) => {
+            Err(StepError::OutOfOrder { earlier, from, .. }) => {
                 // Deliver the earlier message first, and then try this step again.
                 let dead_message = Delivered { fact: earlier, from: Some(from), copies: 1 };
-                let delivery = ScheduledStep::of(step.node, [dead_message]);
+                let delivery = ScheduledStep::new(step.node, [dead_message]);
                 remaining.push_front(step);
                 remaining.push_front(delivery);
             }

@@ -7,7 +7,7 @@ use super::judge::Judge;
 use super::reference::FIRST_CAP;
 use crate::knowledge::Evidence;
 use crate::task::Task;
-use explorer::system::asynchronous::{Asynchronous, Counting};
+use explorer::system::asynchronous::{AsynchronousSystem, CopyCounting};
 use search::explore::ReferenceSearch;
 use semantics::budget::Budget;
 
@@ -30,8 +30,8 @@ pub fn shorten_violations(task: &Task<'_>, mut evidence: Evidence) -> Evidence {
     }
 
     let budget = shortening_budget(&task.budget, &evidence);
-    let counting = Counting { cap: FIRST_CAP, ..Counting::default() };
-    let mut system = Asynchronous::new(task.program, &budget, &counting);
+    let counting = CopyCounting { cap: FIRST_CAP, ..CopyCounting::default() };
+    let mut system = AsynchronousSystem::new(task.program, &budget, &counting);
     let mut search = ReferenceSearch::new(&mut system, budget, None);
 
     // If all other properties hold, the first violation is the one that we are looking for.
@@ -61,11 +61,11 @@ pub fn shorten_violations(task: &Task<'_>, mut evidence: Evidence) -> Evidence {
 }
 
 fn shortening_budget(budget: &Budget, reduced: &Evidence) -> Budget {
-    let reduced_states = if reduced.cut.is_none() { reduced.statistics.states } else { 0 };
+    let reduced_states = if reduced.stop_reason.is_none() { reduced.statistics.states } else { 0 };
     let states = (STATES_PER_REDUCED_STATE * reduced_states).max(MIN_STATES);
     Budget {
         max_states: states.min(budget.max_states),
         max_transitions: (TRANSITIONS_PER_STATE * states).min(budget.max_transitions),
-        ..budget.half()
+        ..budget.with_half_the_time()
     }
 }

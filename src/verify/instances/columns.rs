@@ -21,7 +21,7 @@
 
 use dedalus::function::Function;
 use dedalus::lattice::Lattice;
-use dedalus::program::rule::{Behavior, Comparator, Pattern};
+use dedalus::program::rule::{AggregateBehavior, Comparator, Pattern};
 use dedalus::program::{
     Atom, Condition, Constant, Destination, Expr, HeadTerm, NegatedAtom, NegatedTerm, Premise,
     Program, RelationId, Rule, Term, Value, VariableId,
@@ -345,12 +345,12 @@ impl Inference<'_> {
             match term {
                 HeadTerm::Expr(expr) => self.visit_expr(slot, expr),
                 HeadTerm::Aggregate(aggregate) => match aggregate.function.behavior() {
-                    Behavior::Count => self.sorts.mark_integer(slot),
-                    Behavior::Arithmetic => {
+                    AggregateBehavior::Count => self.sorts.mark_integer(slot),
+                    AggregateBehavior::Arithmetic => {
                         self.sorts.unify(slot, self.variable(aggregate.variable));
                         self.sorts.mark_integer(slot);
                     }
-                    Behavior::Best(_) => {
+                    AggregateBehavior::Best(_) => {
                         self.sorts.unify(slot, self.variable(aggregate.variable));
                         self.sorts.mark_ordered(slot);
                     }
@@ -428,7 +428,7 @@ impl Inference<'_> {
                 self.sorts.unify(elements, inner);
             }
             // A declared function can compare, take apart and combine its arguments in any way.
-            Function::Merge | Function::Own(_) => {
+            Function::Merge | Function::UserDefined(_) => {
                 self.sorts.unify(slot, operands);
                 self.sorts.mark_ordered(slot);
             }
@@ -438,10 +438,10 @@ impl Inference<'_> {
     /// Records that the values in `slot` are merged with the join of a lattice.
     fn visit_lattice(&mut self, slot: Slot, lattice: &Lattice) {
         match lattice {
-            Lattice::Max | Lattice::Min | Lattice::Own(_) => self.sorts.mark_ordered(slot),
+            Lattice::Max | Lattice::Min | Lattice::UserDefined(_) => self.sorts.mark_ordered(slot),
             Lattice::Bool(value) => self.add_value(slot, *value),
-            Lattice::Order(order) => {
-                for &element in order.meaning.elements().iter() {
+            Lattice::Finite(order) => {
+                for &element in order.definition.elements().iter() {
                     self.add_value(slot, element);
                 }
             }

@@ -7,9 +7,9 @@
 
 use crate::instances::columns::{ColumnSorts, Sort, SortId};
 use crate::instances::enumerate::Symmetry;
-use crate::instances::{Bounds, NotSearched};
+use crate::instances::{InstanceBounds, SmallInstancesError};
 use dedalus::lattice::Lattice;
-use dedalus::program::{Constant, Kind, Premise, Program, RelationId, Spelling};
+use dedalus::program::{Constant, RelationKind, Premise, Program, RelationId, Spelling};
 use itertools::Itertools;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -52,13 +52,13 @@ impl Universe {
 pub fn universes(
     program: &Program,
     required_nodes: &BTreeSet<String>,
-    bounds: Bounds,
-) -> Result<Vec<Universe>, NotSearched> {
+    bounds: InstanceBounds,
+) -> Result<Vec<Universe>, SmallInstancesError> {
     if !program.observers.is_empty() || !program.synchronous.is_empty() {
-        return Err(NotSearched::Observers);
+        return Err(SmallInstancesError::Observers);
     }
     if required_nodes.len() > bounds.nodes {
-        return Err(NotSearched::Nodes);
+        return Err(SmallInstancesError::TooManyNodes);
     }
 
     let sorts = ColumnSorts::infer(program);
@@ -103,8 +103,8 @@ struct InputRelation<'p> {
 fn input_relations<'p>(
     program: &'p Program,
     sorts: &ColumnSorts,
-    bounds: Bounds,
-) -> Result<Vec<InputRelation<'p>>, NotSearched> {
+    bounds: InstanceBounds,
+) -> Result<Vec<InputRelation<'p>>, SmallInstancesError> {
     let mut inputs = Vec::new();
     for (id, relation) in (0..).map(RelationId).zip(&program.relations) {
         let is_built_in = relation.builtin || program.is_built_in(id);
@@ -117,7 +117,7 @@ fn input_relations<'p>(
         let has_plain_lattice =
             matches!(relation.lattice, None | Some(Lattice::Max | Lattice::Min));
         if !has_plain_lattice || columns.iter().any(|&sort| sorts.get(sort).is_compound()) {
-            return Err(NotSearched::Compound);
+            return Err(SmallInstancesError::Compound);
         }
 
         let timings = possible_timings(program, id, bounds);
@@ -138,13 +138,13 @@ fn is_read(program: &Program, id: RelationId) -> bool {
         || program.rules.iter().any(|rule| rule.reads().any(|read| read == id))
 }
 
-fn possible_timings(program: &Program, id: RelationId, bounds: Bounds) -> Vec<Timing> {
+fn possible_timings(program: &Program, id: RelationId, bounds: InstanceBounds) -> Vec<Timing> {
     let relation = program.relation(id);
     let steps = (1..=bounds.steps).map(Timing::AtStep);
     let also_has_static_facts = program.premises.lasting.contains(&id);
     match relation.kind {
-        Kind::Event if also_has_static_facts => steps.chain([Timing::Always]).collect(),
-        Kind::Event => steps.collect(),
+        RelationKind::Event if also_has_static_facts => steps.chain([Timing::Always]).collect(),
+        RelationKind::Event => steps.collect(),
         // It has a persistence rule, and counts as an input only if all its facts have `@1`.
         _ if relation.normalised => vec![Timing::AtStep(1)],
         _ => vec![Timing::Always],
@@ -229,7 +229,7 @@ struct UniverseBuilder<'p> {
 }
 
 impl UniverseBuilder<'_> {
-    fn build(&self) -> Result<Universe, NotSearched> {
+    fn build(&self) -> Result<Universe, SmallInstancesError> {
         let facts = self.possible_facts()?;
         let renamings = self.renamings();
         Ok(Universe {
@@ -244,7 +244,7 @@ impl UniverseBuilder<'_> {
     }
 
     /// Returns all facts of the input relations, sorted.
-    fn possible_facts(&self) -> Result<Vec<PossibleFact>, NotSearched> {
+    fn possible_facts(&self) -> Result<Vec<PossibleFact>, SmallInstancesError> {
         let mut facts = Vec::new();
         for node in 0..self.names(self.location).len() {
             for (relation, input) in self.inputs.iter().enumerate() {
@@ -254,7 +254,7 @@ impl UniverseBuilder<'_> {
                     }
                 }
                 if facts.len() > MAX_FACTS {
-                    return Err(NotSearched::Facts);
+                    return Err(SmallInstancesError::TooManyFacts);
                 }
             }
         }
@@ -263,12 +263,12 @@ impl UniverseBuilder<'_> {
     }
 
     /// Returns all combinations of values for the columns of a relation.
-    fn possible_rows(&self, input: &InputRelation<'_>) -> Result<Vec<Vec<usize>>, NotSearched> {
+    fn possible_rows(&self, input: &InputRelation<'_>) -> Result<Vec<Vec<usize>>, SmallInstancesError> {
         let mut rows = vec![Vec::new()];
         for &sort in &input.columns {
             let value_count = self.names(sort).len();
             if rows.len() * value_count > MAX_FACTS {
-                return Err(NotSearched::Facts);
+                return Err(SmallInstancesError::TooManyFacts);
             }
             let extensions = rows.iter().cartesian_product(0..value_count);
             rows = extensions.map(|(row, value)| [row.as_slice(), &[value]].concat()).collect();

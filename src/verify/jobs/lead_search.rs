@@ -4,22 +4,22 @@
 //! over machines.
 //!
 //! While it works, it can raise an *alarm*: it has reached a state that appears to violate a
-//! property ([`Progress::violates_invariant`]). It returns its counterexamples only when it ends,
+//! property ([`SearchProgress::violates_invariant`]). It returns its counterexamples only when it ends,
 //! so we may dismiss it to get them sooner. Because a search can have more runs than the program,
 //! the alarm may turn out to be false, and then the search has to start over.
 
 use crate::exhaustive::{ExhaustiveSearch, initial_state};
 use crate::knowledge::{Evidence, StopReason};
 use crate::plan::job::{Job, JobReport, JobRequest, JobResult, LeadStatus, Resources};
-use crate::plan::{JobKind, Method, Until};
-use crate::task::{Detail, LARGE_SEARCH, ProgramArena, Task};
-use search::explore::Progress;
+use crate::plan::{JobKind, JobMethod, StopCondition};
+use crate::task::{OutcomeDetail, LARGE_SEARCH, ProgramArena, Task};
+use search::explore::SearchProgress;
 use tracing::info;
 
 /// Supports every feature, because its last resort is the reference search.
 pub const LEAD_SEARCH: JobKind = JobKind {
     name: "search",
-    method: Method::Search,
+    method: JobMethod::Search,
     supports: |_| true,
     create: |programs| Box::new(LeadSearch { programs, search: None, ignores_alarms_until: 0 }),
 };
@@ -88,7 +88,7 @@ impl<'d> Job<'d> for LeadSearch<'d> {
     fn dismiss(&mut self, resources: &mut Resources<'_>) -> JobReport {
         let evidence = match &mut self.search {
             Some(search) => search.dismiss(&mut resources.storage),
-            None => Evidence { cut: Some(StopReason::Dismissed), ..Evidence::default() },
+            None => Evidence { stop_reason: Some(StopReason::Dismissed), ..Evidence::default() },
         };
         JobReport::new(JobResult::Dismissed(evidence), 0)
     }
@@ -135,13 +135,13 @@ fn run_until_tick(
 
 /// Returns whether a search of this size should end at an alarm, instead of finishing its other
 /// goals.
-fn should_end_at_alarm(task: &Task<'_>, until: Until, progress: Progress) -> bool {
+fn should_end_at_alarm(task: &Task<'_>, until: StopCondition, progress: SearchProgress) -> bool {
     let Some(goal_count) = task.goal_count else { return false };
     match until {
-        Until::Refuted | Until::Violated | Until::AllDecided if goal_count == 1 => true,
-        Until::Refuted | Until::Violated => progress.states >= MIN_STATES_TO_DISMISS,
+        StopCondition::Refuted | StopCondition::Violated | StopCondition::AllDecided if goal_count == 1 => true,
+        StopCondition::Refuted | StopCondition::Violated => progress.states >= MIN_STATES_TO_DISMISS,
         // The other goals will need a new search, which only pays off if this one is large.
-        Until::AllDecided | Until::AllContested => progress.transitions >= LARGE_SEARCH,
+        StopCondition::AllDecided | StopCondition::AllContested => progress.transitions >= LARGE_SEARCH,
     }
 }
 
@@ -150,17 +150,17 @@ fn should_end_at_alarm(task: &Task<'_>, until: Until, progress: Progress) -> boo
 pub(super) fn justifies_early_end(evidence: &Evidence, task: &Task<'_>) -> bool {
     evidence.has_runtime_error()
         || evidence.has_violation()
-        || (evidence.outcome.fails() && task.options.detail == Detail::Verdict)
+        || (evidence.outcome.fails() && task.options.detail == OutcomeDetail::Verdict)
 }
 
 /// Displays the progress of a search, added to that of the earlier tasks. The user hears only of
 /// confirmed violations, not of alarms.
 pub(super) fn show_progress(
-    progress: Progress,
+    progress: SearchProgress,
     request: &JobRequest<'_, '_>,
     resources: &mut Resources<'_>,
 ) {
     let earlier = &request.known.statistics;
     let total = progress.after(earlier.states, earlier.transitions);
-    (resources.watch)(Progress { violates_invariant: request.known.has_violation(), ..total });
+    (resources.watch)(SearchProgress { violates_invariant: request.known.has_violation(), ..total });
 }

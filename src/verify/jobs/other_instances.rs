@@ -1,19 +1,19 @@
 //! Looks for a counterexample in other instances: in tiny and random ones that satisfy the
-//! assumptions ([`Generator`]), and in all small ones.
+//! assumptions ([`InstanceGenerator`]), and in all small ones.
 //!
 //! An instance that refutes a goal is read again from its text, and decided like any other, so a
 //! bug in the generator cannot cause a wrong verdict.
 
-use crate::elsewhere::{Bounds, OtherInstances, RandomCounterexample};
+use crate::elsewhere::{InstanceBounds, OtherInstances, RandomCounterexample};
 use crate::family::{Family, SIMULATION_WORK};
-use crate::instances::search_briefly;
+use crate::instances::search_small_instances;
 use crate::plan::job::{Job, JobReport, JobRequest, JobResult, Resources};
-use crate::plan::{JobKind, Method, Plan};
+use crate::plan::{JobKind, JobMethod, Plan};
 use crate::problem::{InputDomain, Problem};
-use crate::read::bare::Bare;
+use crate::read::bare::BareProgram;
 use crate::scheduler::decide;
-use analysis::analyse;
-use prover::instances::{Generator, Instance};
+use analysis::analyze;
+use prover::instances::{InstanceGenerator, GeneratedInstance};
 use semantics::assumptions::is_excluded;
 use semantics::budget::Budget;
 use std::collections::BTreeSet;
@@ -33,7 +33,7 @@ const SETUP_WORK: usize = 1 << 10;
 const MAX_SHRINKING_WORK: usize = 1 << 21;
 
 /// The maximum size of a small instance.
-const SMALL_BOUNDS: Bounds = Bounds { nodes: 2, values: 2, facts: 3, steps: 1 };
+const SMALL_BOUNDS: InstanceBounds = InstanceBounds { nodes: 2, values: 2, facts: 3, steps: 1 };
 
 /// The maximum number of states in the search of one small instance.
 const MAX_SMALL_STATES: usize = 20_000;
@@ -42,7 +42,7 @@ const MAX_SMALL_STATES: usize = 20_000;
 /// of its own.
 pub const RANDOM_INSTANCES: JobKind = JobKind {
     name: "random instances",
-    method: Method::Testing,
+    method: JobMethod::Testing,
     supports: |_| true,
     create: |_| Box::new(RandomInstances { size: Size::Any, search: None }),
 };
@@ -61,7 +61,7 @@ pub const SMALL_INSTANCES: JobKind =
 
 /// Returns the problem with the goals that another instance could refute, if there are any, and the
 /// program without its instance.
-fn refutable_problem<'d>(request: &JobRequest<'_, 'd>) -> Option<(Problem<'d>, &'d Bare)> {
+fn refutable_problem<'d>(request: &JobRequest<'_, 'd>) -> Option<(Problem<'d>, &'d BareProgram)> {
     let bare = request.problem.bare?;
     if request.budget.check().is_err() {
         return None;
@@ -103,7 +103,7 @@ impl<'d> Job<'d> for RandomInstances<'d> {
         let seen_before = search.seen.len();
         let counterexample = search.advance(request.work).map(Box::new);
         let instances =
-            OtherInstances { counterexample, random: search.seen.len() - seen_before, small: None };
+            OtherInstances { counterexample, random_count: search.seen.len() - seen_before, small: None };
         JobReport::new(JobResult::Elsewhere(instances), search.work - work_before)
     }
 }
@@ -116,7 +116,7 @@ impl Job<'_> for SmallInstances {
         let program = &request.problem.program;
         refutable_problem(request).is_some()
             && program.first_compound().is_none()
-            && !Generator::new(program).has_roles()
+            && !InstanceGenerator::new(program).has_roles()
     }
 
     fn advance(
@@ -134,7 +134,7 @@ impl Job<'_> for SmallInstances {
         let limits = (SMALL_BOUNDS, request.work);
         let mut instances = OtherInstances::default();
         let mut work = 0;
-        match search_briefly(&problem, bare, limits, plan, &budget, &mut resources.watch) {
+        match search_small_instances(&problem, bare, limits, plan, &budget, &mut resources.watch) {
             Ok(small) => {
                 work = small.answer.known.statistics.transitions;
                 instances.small = Some(Box::new(small));
@@ -148,12 +148,12 @@ impl Job<'_> for SmallInstances {
 /// A search of random instances that can be continued.
 struct RandomSearch<'s> {
     problem: Problem<'s>,
-    bare: &'s Bare,
+    bare: &'s BareProgram,
     size: Size,
     plan: Plan,
     /// The limits for each instance.
     budget: Budget,
-    generator: Generator,
+    generator: InstanceGenerator,
     seed: u64,
     /// The texts of the instances so far.
     seen: BTreeSet<String>,
@@ -163,12 +163,12 @@ struct RandomSearch<'s> {
 
 impl<'s> RandomSearch<'s> {
     /// Prepares a search for the goals of a problem.
-    fn new(problem: &Problem<'s>, bare: &'s Bare, size: Size, plan: Plan, budget: &Budget) -> Self {
+    fn new(problem: &Problem<'s>, bare: &'s BareProgram, size: Size, plan: Plan, budget: &Budget) -> Self {
         let budget = Budget {
             max_transitions: budget.max_transitions.min(MAX_TRANSITIONS),
             ..budget.clone()
         };
-        let generator = Generator::new(&problem.program);
+        let generator = InstanceGenerator::new(&problem.program);
         let problem = Problem { inputs: InputDomain::Given, bare: None, ..problem.clone() };
         RandomSearch {
             problem,
@@ -210,7 +210,7 @@ impl<'s> RandomSearch<'s> {
     }
 
     /// Returns the instance for the next seed, unless there is none or it was tried before.
-    fn generate_unseen(&mut self) -> Option<Instance> {
+    fn generate_unseen(&mut self) -> Option<GeneratedInstance> {
         self.seed += 1;
         self.work += SETUP_WORK;
         let instance = match self.size {
@@ -222,9 +222,9 @@ impl<'s> RandomSearch<'s> {
     }
 
     /// Decides an instance, counts the work, and returns whether some goal fails in it.
-    fn try_to_refute(&mut self, instance: &Instance) -> bool {
-        let analysis = analyse(&instance.program);
-        let problem = self.problem.instance(&instance.program, &analysis);
+    fn try_to_refute(&mut self, instance: &GeneratedInstance) -> bool {
+        let analysis = analyze(&instance.program);
+        let problem = self.problem.for_instance(&instance.program, &analysis);
         let answer = decide(&problem, self.plan, &self.budget, &mut |_| ()).ok();
 
         self.work += SETUP_WORK;
@@ -240,11 +240,11 @@ impl<'s> RandomSearch<'s> {
     }
 
     /// Removes nodes and facts as long as some goal still fails.
-    fn shrink(&mut self, mut instance: Instance) -> Instance {
+    fn shrink(&mut self, mut instance: GeneratedInstance) -> GeneratedInstance {
         let max_work = self.work + MAX_SHRINKING_WORK;
         let mut start = 0;
         loop {
-            let smaller: Vec<Instance> = self.generator.smaller(&instance).collect();
+            let smaller: Vec<GeneratedInstance> = self.generator.smaller(&instance).collect();
             let Some(index) = self.find_refuting(&smaller, start, max_work) else {
                 return instance;
             };
@@ -258,7 +258,7 @@ impl<'s> RandomSearch<'s> {
     /// Returns the index of a candidate that refutes a goal. Begins at `start`, and wraps around.
     fn find_refuting(
         &mut self,
-        candidates: &[Instance],
+        candidates: &[GeneratedInstance],
         start: usize,
         max_work: usize,
     ) -> Option<usize> {
@@ -275,9 +275,9 @@ impl<'s> RandomSearch<'s> {
     }
 
     /// Reads an instance from its text, as if the user had written it, and decides it again.
-    fn confirm(&self, instance: &Instance) -> Option<RandomCounterexample> {
+    fn confirm(&self, instance: &GeneratedInstance) -> Option<RandomCounterexample> {
         let text = self.generator.text(instance);
-        let read = self.bare.with(&text);
+        let read = self.bare.with_instance(&text);
         let (program, _) = read.program.as_ref()?;
         if is_excluded(program) {
             return None;
@@ -292,8 +292,8 @@ impl<'s> RandomSearch<'s> {
         let (answer, refuting) = family.finish(None);
         Some(RandomCounterexample {
             answer,
-            found: refuting?,
-            assumption: self.generator.excluding(instance),
+            instance: refuting?,
+            assumption: self.generator.assumption_excluding(instance),
         })
     }
 }

@@ -6,29 +6,29 @@
 //! therefore also answer for one instance whose search is too large.
 
 use super::theorem::apply_theorem;
-use crate::knowledge::{Evidence, Reason, Status};
+use crate::knowledge::{Evidence, HoldsBy, KnownStatus};
 use crate::plan::job::{Job, JobReport, JobRequest, JobResult, Resources};
-use crate::plan::{JobKind, Method};
+use crate::plan::{JobKind, JobMethod};
 use crate::problem::{Goal, Goals, InputDomain, Problem};
 use crate::task::LARGE_SEARCH;
 use analysis::faultless::is_faultless;
-use prover::audit::{Audit, cross_examine};
-use prover::{Limits, THEOREM};
+use prover::audit::{Audit, audit_proof};
+use prover::{ProofLimits, THEOREM};
 use semantics::assumptions::is_excluded;
 use tracing::info;
 
 /// A short attempt with the lemmas that the user wrote.
 pub const SHORT_PROOF: JobKind = JobKind {
     name: "run axioms",
-    method: Method::Proof,
+    method: JobMethod::Proof,
     supports: prover::supports,
-    create: |_| Box::new(ProofJob { full_limits: Limits::FIRST }),
+    create: |_| Box::new(ProofJob { full_limits: ProofLimits::FIRST }),
 };
 
 /// A longer attempt that also guesses lemmas.
 pub const PROOF_WITH_GUESSES: JobKind = JobKind {
     name: "guessed lemmas",
-    create: |_| Box::new(ProofJob { full_limits: Limits::LAST }),
+    create: |_| Box::new(ProofJob { full_limits: ProofLimits::LAST }),
     ..SHORT_PROOF
 };
 
@@ -65,13 +65,13 @@ impl Job<'_> for ConfluenceProofJob {
         // If the search has already answered, a more general answer is worth as much work again.
         let known = request.known;
         let work = if known.outcome.holds() { known.statistics.transitions } else { request.work };
-        let work = (work as u64).clamp(MIN_CONFLUENCE_WORK, Limits::FIRST.work);
-        let limits = Limits {
+        let work = (work as u64).clamp(MIN_CONFLUENCE_WORK, ProofLimits::FIRST.work);
+        let limits = ProofLimits {
             work,
             query: 2 * work,
             commuting: work.max(MIN_COMMUTING_WORK),
             simulates: false,
-            ..Limits::FIRST
+            ..ProofLimits::FIRST
         };
         let confluence = Goals { outcome: true, properties: Vec::new() };
         let mut evidence = call_prover(request, &confluence, limits);
@@ -98,24 +98,24 @@ fn proofs_cover_instance(problem: &Problem<'_>) -> bool {
 /// Tries to prove all goals that still need it.
 struct ProofJob {
     /// The limits for a problem about all instances.
-    full_limits: Limits,
+    full_limits: ProofLimits,
 }
 
 impl ProofJob {
-    fn limits(&self, request: &JobRequest<'_, '_>) -> Limits {
+    fn limits(&self, request: &JobRequest<'_, '_>) -> ProofLimits {
         if request.problem.inputs == InputDomain::Any {
             return self.full_limits;
         }
 
         // For one instance, the job keeps to its share, and nobody asks for a certificate.
         let work = self.full_limits.work.min(request.work as u64);
-        Limits {
+        ProofLimits {
             work,
             query: self.full_limits.query.min(16 * work),
             commuting: work,
             guesses: self.full_limits.guesses,
             certifies: false,
-            ..Limits::FIRST
+            ..ProofLimits::FIRST
         }
     }
 }
@@ -140,7 +140,7 @@ impl Job<'_> for ProofJob {
 
         let Some(audit) = audit else { return JobReport::new(JobResult::Evidence(evidence), 0) };
         if goals.iter().any(|goal| evidence.status(goal).holds()) {
-            evidence.unexamined = audit.unexamined;
+            evidence.unaudited_rules = audit.unexamined;
         }
         JobReport::new(JobResult::Audited(evidence), 0)
     }
@@ -158,7 +158,7 @@ fn audit_in_advance(request: &JobRequest<'_, '_>, goals: &Goals) -> Option<Audit
     }
     let task = request.problem.proof_task(goals);
     let uses_prover = true;
-    let audit = cross_examine(task, uses_prover, request.budget).ok()?;
+    let audit = audit_proof(task, uses_prover, request.budget).ok()?;
     let is_complete = request.budget.check().is_ok();
     if is_complete { Some(audit) } else { None }
 }
@@ -171,11 +171,11 @@ fn provable_goals(request: &JobRequest<'_, '_>) -> Goals {
 }
 
 /// Makes one attempt, whose result is the only entry of [`Evidence::findings`].
-fn call_prover(request: &JobRequest<'_, '_>, goals: &Goals, limits: Limits) -> Evidence {
+fn call_prover(request: &JobRequest<'_, '_>, goals: &Goals, limits: ProofLimits) -> Evidence {
     let program = &*request.problem.program;
     let findings = prover::prove(request.problem.proof_task(goals), limits, request.budget);
     let is_proved =
-        |goal: Goal| findings.of(goal.property()).is_some_and(|finding| finding.proof().is_some());
+        |goal: Goal| findings.status_of(goal.property()).is_some_and(|finding| finding.proof().is_some());
 
     let mut evidence = Evidence::default();
     if is_proved(Goal::Outcome) {
@@ -184,14 +184,14 @@ fn call_prover(request: &JobRequest<'_, '_>, goals: &Goals, limits: Limits) -> E
         if program.choices.is_empty() && program.environment.words.is_empty() {
             evidence = apply_theorem(THEOREM, request);
         } else {
-            evidence.outcome = Status::Holds(Reason::Theorem(THEOREM));
+            evidence.outcome = KnownStatus::Holds(HoldsBy::Theorem(THEOREM));
         }
     }
 
-    evidence.properties = vec![Status::Open; program.properties.len()];
+    evidence.properties = vec![KnownStatus::Open; program.properties.len()];
     for (index, status) in evidence.properties.iter_mut().enumerate() {
         if is_proved(Goal::Property(index)) {
-            *status = Status::Holds(Reason::Theorem(THEOREM));
+            *status = KnownStatus::Holds(HoldsBy::Theorem(THEOREM));
         }
     }
 

@@ -5,7 +5,7 @@
 
 use super::lead_search::{LEAD_SEARCH, justifies_early_end, show_progress};
 use crate::exhaustive::ExhaustiveSearch;
-use crate::knowledge::{Evidence, Status, StopReason};
+use crate::knowledge::{Evidence, KnownStatus, StopReason};
 use crate::plan::JobKind;
 use crate::plan::job::{Job, JobReport, JobRequest, JobResult, Resources};
 use crate::simplify::relaxation;
@@ -163,15 +163,15 @@ fn assess_relaxed(evidence: Evidence, task: &Task<'_>) -> Attempt {
     let has_wanted_models = evidence.models_complete || !task.options.lists_all_models();
     let is_outcome_settled =
         task.algorithm == Algorithm::Safety || (evidence.outcome.holds() && has_wanted_models);
-    let all_properties_hold = evidence.properties.iter().all(Status::holds);
-    if evidence.cut.is_none() && is_outcome_settled && all_properties_hold {
+    let all_properties_hold = evidence.properties.iter().all(KnownStatus::holds);
+    if evidence.stop_reason.is_none() && is_outcome_settled && all_properties_hold {
         return Attempt::Won(Box::new(JobResult::Finished(evidence)));
     }
 
     if evidence.has_violation() || !evidence.contested.is_empty() {
         return Attempt::Hopeless { reason: "the relaxed program has a counterexample" };
     }
-    match evidence.cut {
+    match evidence.stop_reason {
         Some(StopReason::Dismissed | StopReason::Bound(Bound::Transitions)) => {
             Attempt::NeedsMoreWork
         }
@@ -182,14 +182,14 @@ fn assess_relaxed(evidence: Evidence, task: &Task<'_>) -> Attempt {
 /// The reference search wins if it decides everything, or finds an error or a counterexample.
 fn assess_reference(mut evidence: Evidence, task: &Task<'_>) -> Attempt {
     let decides_everything =
-        evidence.cut.is_none() && evidence.undecided.is_empty() && !evidence.has_open_property();
+        evidence.stop_reason.is_none() && evidence.undecided.is_empty() && !evidence.has_open_property();
     if decides_everything || evidence.has_runtime_error() {
         return Attempt::Won(Box::new(JobResult::Finished(evidence)));
     }
 
     if task.is_for_verdict() && justifies_early_end(&evidence, task) {
         // The answer must not report this job's share as if it were a limit of the user.
-        evidence.cut = Some(StopReason::Dismissed);
+        evidence.stop_reason = Some(StopReason::Dismissed);
         return Attempt::Won(Box::new(JobResult::Dismissed(evidence)));
     }
     Attempt::NeedsMoreWork

@@ -6,21 +6,21 @@
 //! each search that is not tiny, and more if a limit ends it. They prove `diffluent` and
 //! `violated` like any other runs. If they show nothing, the answer does not use them.
 
-use crate::knowledge::{Divergence, Evidence, Status, UltimateModel};
+use crate::knowledge::{DivergentRuns, Evidence, KnownStatus, UltimateModel};
 use crate::plan::job::{Job, JobReport, JobRequest, JobResult, Resources};
-use crate::plan::{JobKind, Method, Until};
+use crate::plan::{JobKind, JobMethod, StopCondition};
 use crate::problem::{Goal, Goals, InputDomain};
 use crate::simplify::choice::with_choices_as_outputs;
 use crate::simplify::relevant::slice_for_invariants;
 use crate::task::{LARGE_SEARCH, ProgramArena};
 use dedalus::program::{LocatedFact, Program};
 use dedalus::schedule::Schedule;
-use explorer::simulation::{Outcome, Sampler, supports};
+use explorer::simulation::{SampledOutcome, Sampler, supports};
 use std::collections::{BTreeMap, BTreeSet};
 
 pub const SIMULATION: JobKind = JobKind {
     name: "random runs",
-    method: Method::Testing,
+    method: JobMethod::Testing,
     supports,
     create: |programs| Box::new(SimulationJob { programs, runs: None }),
 };
@@ -88,15 +88,15 @@ impl<'d> RandomRuns<'d> {
 
     /// Takes runs until the work is used up or no more are needed. Returns the status of each
     /// property of [`Self::goals`]. The outcomes of the runs stay in the sampler.
-    fn simulate(&mut self, wanted: &Goals, request: &JobRequest<'_, '_>) -> Vec<Status<Schedule>> {
+    fn simulate(&mut self, wanted: &Goals, request: &JobRequest<'_, '_>) -> Vec<KnownStatus<Schedule>> {
         let RandomRuns { goals, sampler, allowed_work } = self;
         *allowed_work += request.work;
-        sampler.seeks =
+        sampler.seeks_violation =
             goals.properties.iter().map(|index| wanted.properties.contains(index)).collect();
-        sampler.compares = wanted.outcome;
+        sampler.collects_outcomes = wanted.outcome;
 
-        let mut statuses = vec![Status::Open; goals.properties.len()];
-        while sampler.compares || sampler.seeks.contains(&true) {
+        let mut statuses = vec![KnownStatus::Open; goals.properties.len()];
+        while sampler.collects_outcomes || sampler.seeks_violation.contains(&true) {
             let counterexamples = sampler.sample(*allowed_work);
             if counterexamples.is_empty() {
                 break;
@@ -104,14 +104,14 @@ impl<'d> RandomRuns<'d> {
 
             let mut has_violation = false;
             for (position, schedule) in counterexamples {
-                statuses[position] = Status::Fails(schedule);
+                statuses[position] = KnownStatus::Fails(schedule);
                 // For `reachable`, the run is an example, and not a reason to stop.
                 let goal = Goal::Property(goals.properties[position]);
                 if !goal.is_reachability(&request.problem.program) {
                     has_violation = true;
                 }
             }
-            if has_violation && request.plan.until <= Until::Violated {
+            if has_violation && request.plan.until <= StopCondition::Violated {
                 break;
             }
         }
@@ -138,13 +138,13 @@ fn find_divergence(program: &Program, sampler: &mut Sampler<'_>) -> Evidence {
 
     let contested: BTreeSet<_> = disagreements.iter().map(|pair| pair.fact.clone()).collect();
     let models = models_to_list(program, outcomes);
-    let divergence = Divergence {
+    let divergence = DivergentRuns {
         fact: fact.clone(),
         holds: sampler.short_schedule(holds),
         lacks: sampler.short_schedule(lacks),
     };
     Evidence {
-        outcome: Status::Fails(divergence),
+        outcome: KnownStatus::Fails(divergence),
         contested: contested.into_iter().collect(),
         models_found: models.len(),
         models: models.into_iter().collect(),
@@ -154,7 +154,7 @@ fn find_divergence(program: &Program, sampler: &mut Sampler<'_>) -> Evidence {
 
 /// Returns, for each group and each fact that is contested in it, the simplest outcome with the
 /// fact and the simplest one without.
-fn find_disagreements<'o>(program: &Program, outcomes: &'o [Outcome]) -> Vec<Disagreement<'o>> {
+fn find_disagreements<'o>(program: &Program, outcomes: &'o [SampledOutcome]) -> Vec<Disagreement<'o>> {
     let mut disagreements = Vec::new();
     for mut group in comparable_groups(program, outcomes) {
         group.sort_by_key(|&index| outcomes[index].complexity());
@@ -180,7 +180,7 @@ fn find_disagreements<'o>(program: &Program, outcomes: &'o [Outcome]) -> Vec<Dis
 /// The outcomes of a group have the same inputs and choices, and at least one of them needs no
 /// faults. Any outcome that differs from this one refutes confluence: either it also occurs without
 /// faults, which is a race, or the faults have added an outcome.
-fn comparable_groups(program: &Program, outcomes: &[Outcome]) -> Vec<Vec<usize>> {
+fn comparable_groups(program: &Program, outcomes: &[SampledOutcome]) -> Vec<Vec<usize>> {
     let is_choice = |located: &&LocatedFact| program.choices.contains(&located.fact.relation);
     let mut groups: BTreeMap<_, Vec<usize>> = BTreeMap::new();
     for (index, outcome) in outcomes.iter().enumerate() {
@@ -198,7 +198,7 @@ fn comparable_groups(program: &Program, outcomes: &[Outcome]) -> Vec<Vec<usize>>
 }
 
 /// Returns whether a fact is false in an outcome although its node is running.
-fn lacks_fact(program: &Program, outcome: &Outcome, wanted: &LocatedFact) -> bool {
+fn lacks_fact(program: &Program, outcome: &SampledOutcome, wanted: &LocatedFact) -> bool {
     if outcome.crashed.contains(&wanted.node) || outcome.model.contains(wanted) {
         return false;
     }
@@ -214,7 +214,7 @@ fn lacks_fact(program: &Program, outcome: &Outcome, wanted: &LocatedFact) -> boo
 }
 
 /// Returns the models that make sense without saying which crashes, choices or inputs led to them.
-fn models_to_list(program: &Program, outcomes: &[Outcome]) -> BTreeSet<UltimateModel> {
+fn models_to_list(program: &Program, outcomes: &[SampledOutcome]) -> BTreeSet<UltimateModel> {
     if !program.choices.is_empty() || program.compares_inputs() {
         return BTreeSet::new();
     }

@@ -5,9 +5,9 @@
 //! theorems do not cover, and to compute its single ultimate model.
 
 use crate::datalog_model;
-use crate::knowledge::{ErrorFree, Evidence, Reason, Status, UltimateModel};
+use crate::knowledge::{ErrorFree, Evidence, HoldsBy, KnownStatus, UltimateModel};
 use crate::plan::job::{Job, JobReport, JobRequest, JobResult, Resources};
-use crate::plan::{Clock, JobKind, Method};
+use crate::plan::{WorkClock, JobKind, JobMethod};
 use crate::problem::InputDomain;
 use analysis::Theorem;
 use analysis::faultless::is_faultless;
@@ -15,11 +15,11 @@ use dedalus::program::Program;
 use semantics::budget::{Bound, Budget};
 use semantics::eval::EvalError;
 use tracing::info;
-use witness::run::{End, Policy, run};
+use witness::run::{SimulationEnd, SchedulingPolicy, run};
 
 pub const THEOREM: JobKind = JobKind {
     name: "theorem",
-    method: Method::Theorem,
+    method: JobMethod::Theorem,
     supports: analysis::theorem::supports,
     create: |_| Box::new(TheoremJob { has_tried: false }),
 };
@@ -42,7 +42,7 @@ impl Job<'_> for TheoremJob {
 
         // Properties need a search anyway, and a small one also finds the outcome. In that case,
         // the theorem waits for the first tick.
-        let is_before_first_tick = request.clock == Clock::default();
+        let is_before_first_tick = request.clock == WorkClock::default();
         let needs_search =
             !problem.goals.properties.is_empty() && problem.inputs == InputDomain::Given;
         if is_before_first_tick && needs_search {
@@ -79,7 +79,7 @@ pub(super) fn apply_theorem(theorem: Theorem, request: &JobRequest<'_, '_>) -> E
     };
 
     match about_instance {
-        Ok(evidence) => Evidence { outcome: Status::Holds(Reason::Theorem(theorem)), ..evidence },
+        Ok(evidence) => Evidence { outcome: KnownStatus::Holds(HoldsBy::Theorem(theorem)), ..evidence },
         Err(MayFail) => {
             info!(theorem = theorem.name, "not applying a theorem, because a rule may fail");
             Evidence::default()
@@ -140,9 +140,9 @@ fn simulate_model(program: &Program, budget: &Budget) -> Result<Option<UltimateM
         ..budget.clone()
     };
 
-    match run(program, Policy::Fifo, &budget).end {
-        End::Closed(lasso) => Ok(Some(lasso.ultimate_model(program))),
-        End::Stopped(Bound::Integer | Bound::Value) | End::RuntimeError(..) => Err(MayFail),
+    match run(program, SchedulingPolicy::Fifo, &budget).end {
+        SimulationEnd::Closed(lasso) => Ok(Some(lasso.ultimate_model(program))),
+        SimulationEnd::Stopped(Bound::Integer | Bound::Value) | SimulationEnd::RuntimeError(..) => Err(MayFail),
         _ => Ok(None),
     }
 }

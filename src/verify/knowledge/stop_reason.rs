@@ -2,11 +2,11 @@
 
 use dedalus::program::Program;
 use dedalus::schedule::Schedule;
-use explorer::driver::End;
-use search::system::Stop;
+use explorer::driver::SearchEnd;
+use search::system::TransitionError;
 use semantics::budget::Bound;
 use semantics::replay::ImpossibleStep;
-use semantics::simulate::Impossible;
+use semantics::simulate::StepError;
 use semantics::violation::failing_step;
 use std::fmt;
 
@@ -20,7 +20,7 @@ pub enum StopReason {
     /// A rule fails with a runtime error at the end of this run.
     RuntimeError {
         /// The rule and the error.
-        error: Stop,
+        error: TransitionError,
         /// The run. Its last step is the one that fails.
         schedule: Schedule,
     },
@@ -29,11 +29,11 @@ pub enum StopReason {
 impl StopReason {
     /// Returns why a search on tables is not complete. For a runtime error this is `None`, because
     /// the caller still has to find the run and pass it to [`Self::from_failing_run`].
-    pub(crate) fn from_end(end: End) -> Option<StopReason> {
+    pub(crate) fn from_end(end: SearchEnd) -> Option<StopReason> {
         match end {
-            End::Complete | End::Failure => None,
-            End::Dismissed => Some(StopReason::Dismissed),
-            End::Bound(bound) => Some(StopReason::Bound(bound)),
+            SearchEnd::Complete | SearchEnd::Failure => None,
+            SearchEnd::Dismissed => Some(StopReason::Dismissed),
+            SearchEnd::Bound(bound) => Some(StopReason::Bound(bound)),
         }
     }
 
@@ -55,7 +55,7 @@ impl StopReason {
         if let Some(bound) = step.why.bound() {
             return Some(StopReason::Bound(bound));
         }
-        let (Impossible::Eval(error) | Impossible::Observe(error)) = step.why else { return None };
+        let (StepError::Eval(error) | StepError::Observe(error)) = step.why else { return None };
 
         let unrolled = run.stem.iter().chain(run.cycle.iter().cycle());
         let stem = unrolled.take(step.index + 1).cloned().collect();

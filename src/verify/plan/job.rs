@@ -1,14 +1,14 @@
 //! The interface between the scheduler and a job, which gets a [`JobRequest`] whenever it is due
 //! and returns a [`JobReport`].
 
-use super::{Clock, Method, Plan};
+use super::{WorkClock, JobMethod, Plan};
 use crate::elsewhere::OtherInstances;
-use crate::knowledge::{Evidence, Knowledge, Status};
+use crate::knowledge::{Evidence, Knowledge, KnownStatus};
 use crate::problem::{Goal, Goals, InputDomain, Problem};
 use crate::task::{Algorithm, ProgramArena, Task};
-use dedalus::program::feature::Supports;
+use dedalus::program::feature::SupportsFeature;
 use explorer::driver::Storage;
-use search::explore::Progress;
+use search::explore::SearchProgress;
 use semantics::budget::Budget;
 use std::fmt;
 
@@ -18,9 +18,9 @@ pub struct JobKind {
     /// The name that `-v` prints. Rows with the same name belong to one job.
     pub name: &'static str,
     /// How it gets its results.
-    pub method: Method,
+    pub method: JobMethod,
     /// The features that it supports. It is off for a program with any other.
-    pub supports: Supports,
+    pub supports: SupportsFeature,
     /// Creates the job, which can keep the programs that it derives in the arena.
     pub(crate) create: for<'d> fn(&'d ProgramArena) -> Box<dyn Job<'d> + 'd>,
 }
@@ -58,7 +58,7 @@ pub(crate) struct JobRequest<'r, 'd> {
     pub task: Option<&'r Task<'d>>,
     /// How far the lead search has got with that task.
     pub lead: LeadStatus,
-    pub clock: Clock,
+    pub clock: WorkClock,
     /// The amount of work to do now.
     pub work: usize,
     /// The limits of the user, which a job must check while it works.
@@ -85,7 +85,7 @@ impl JobRequest<'_, '_> {
         let JobRequest { problem, known, .. } = self;
         let needs_proof = |goal| {
             let status = known.status(goal);
-            status.is_open() || (status == Status::EXPLORED && problem.inputs == InputDomain::Any)
+            status.is_open() || (status == KnownStatus::EXPLORED && problem.inputs == InputDomain::Any)
         };
 
         let mut goals = problem.goals.clone();
@@ -102,7 +102,7 @@ impl JobRequest<'_, '_> {
     pub fn should_generalize(&self) -> bool {
         let JobRequest { problem, plan, known, clock, .. } = self;
         let is_only_goal = problem.goals.outcome && problem.goals.properties.is_empty();
-        let has_single_outcome = known.outcome == Status::EXPLORED && known.chosen.is_empty();
+        let has_single_outcome = known.outcome == KnownStatus::EXPLORED && known.chosen.is_empty();
         plan.generalizes && clock.has_ended && is_only_goal && has_single_outcome
     }
 }
@@ -112,7 +112,7 @@ impl JobRequest<'_, '_> {
 pub(crate) struct LeadStatus {
     /// The algorithm that it is using, or `None` if it has not started.
     pub algorithm: Option<Algorithm>,
-    pub progress: Progress,
+    pub progress: SearchProgress,
     /// The part of its work that came from a checkpoint.
     pub restored_work: usize,
 }
@@ -122,7 +122,7 @@ pub(crate) struct Resources<'c> {
     /// Where the lead search keeps its states.
     pub storage: Storage<'c>,
     /// Displays progress.
-    pub watch: &'c mut dyn FnMut(Progress),
+    pub watch: &'c mut dyn FnMut(SearchProgress),
 }
 
 /// What a job has done for one request.

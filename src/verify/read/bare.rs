@@ -4,16 +4,16 @@
 //! them is *bare*. We represent an instance as source text, such as `nodes a, b; vote(#a, 1)@1;`,
 //! so that it is read and checked like any file, and its errors are shown in the same way.
 
-use crate::read::{LOCATION_MARKER, Read, with_facts};
-use analysis::analyse;
+use crate::read::{LOCATION_MARKER, ReadResult, expand_facts_and_foralls};
+use analysis::analyze;
 use dedalus::diagnostic::{Diagnostic, any_error, codes};
 use dedalus::program::{
-    Destination, Expr, Kind, Premise, Program, Relation, Spelling, Term, Value, resolve,
+    Destination, Expr, RelationKind, Premise, Program, Relation, Spelling, Term, Value, resolve,
 };
 use dedalus::source::{SourceMap, Span};
 use dedalus::syntax::ast::{Ast, Atom, Declaration, Item, ItemKind, Time};
-use dedalus::syntax::expand::Definitions;
-use dedalus::syntax::load::Loaded;
+use dedalus::syntax::expand::ConstDefinitions;
+use dedalus::syntax::load::LoadedSources;
 use dedalus::syntax::parser;
 use dedalus::syntax::unknowns::Unknowns;
 use itertools::Itertools;
@@ -30,11 +30,10 @@ const MAX_LISTED_INPUTS: usize = 8;
 /// A program without its network and without facts of EDB relations. It has rules, declarations and
 /// the facts of derived relations.
 #[derive(Debug, Clone)]
-// RENAME: BareProgram
-pub struct Bare {
+pub struct BareProgram {
     sources: SourceMap,
     trees: Vec<Ast>,
-    options: resolve::Options,
+    options: resolve::ResolveOptions,
     /// Whether the removed facts were the only ones that wrote locations with `#`. Then each
     /// instance gets a fact of [`LOCATION_MARKER`].
     needs_location_marker: bool,
@@ -45,13 +44,12 @@ pub struct Bare {
     relations: BTreeMap<String, Relation>,
     /// The nodes that rules, declarations, options or remaining facts name, as text. Every instance
     /// needs them.
-    // RENAME: required_nodes
-    pub named: BTreeSet<String>,
+    pub required_nodes: BTreeSet<String>,
 }
 
-impl Bare {
+impl BareProgram {
     /// Removes the instance from `program`, which was resolved from `loaded` with `options`.
-    pub fn new(loaded: &Loaded, program: &Program, options: &resolve::Options) -> Self {
+    pub fn new(loaded: &LoadedSources, program: &Program, options: &resolve::ResolveOptions) -> Self {
         let mut trees = loaded.trees.clone();
         for tree in &mut trees {
             tree.items.retain(|item| !is_part_of_instance(item, program));
@@ -72,52 +70,51 @@ impl Bare {
         let lasting = lasting_names(program);
         let relations =
             program.relations.iter().map(|relation| (relation.name.clone(), relation.clone()));
-        Bare {
+        BareProgram {
             sources: loaded.sources.clone(),
             trees,
-            options: resolve::Options { nodes: None, lasting, ..options.clone() },
+            options: resolve::ResolveOptions { nodes: None, lasting, ..options.clone() },
             needs_location_marker,
             input_declarations,
             relations: relations.collect(),
-            named,
+            required_nodes: named,
         }
     }
 
     /// Returns the program with a generated instance: its network and the facts of EDB relations.
     /// This does not test whether the instance satisfies the program's assumptions.
-    // RENAME: with_instance
-    pub fn with(&self, text: &str) -> Read {
-        self.read(text, &Definitions::default())
+    pub fn with_instance(&self, text: &str) -> ReadResult {
+        self.read(text, &ConstDefinitions::default())
     }
 
     /// Returns the program with an instance that a user wrote. Unlike a generated one, it may use
     /// the program's constants, and it is checked for everything that an instance must not have.
-    pub(super) fn with_user_instance(&self, text: &str) -> Read {
+    pub(super) fn with_user_instance(&self, text: &str) -> ReadResult {
         let mut sources = self.sources.clone();
         let file = sources.add(FILE_NAME, text);
         let (mut tree, syntax_errors) = parser::parse(&sources, file);
         if any_error(&syntax_errors) {
-            return Read::failed(sources, syntax_errors);
+            return ReadResult::failed(sources, syntax_errors);
         }
 
-        let definitions = Definitions::of(&self.trees);
+        let definitions = ConstDefinitions::of(&self.trees);
         definitions.apply(&mut tree);
         let mut diagnostics: Vec<Diagnostic> =
             tree.items.iter().filter_map(|item| self.check_item(item)).collect();
         if any_error(&diagnostics) {
-            return Read::failed(sources, diagnostics);
+            return ReadResult::failed(sources, diagnostics);
         }
 
         let read = self.read(text, &definitions);
         diagnostics.extend(read.diagnostics);
         if let Some((program, _)) = &read.program {
-            if let Some(broken_assumption) = assumptions::broken(program) {
+            if let Some(broken_assumption) = assumptions::breach_diagnostic(program) {
                 diagnostics.push(broken_assumption);
-                return Read::failed(read.sources, diagnostics);
+                return ReadResult::failed(read.sources, diagnostics);
             }
             diagnostics.extend(empty_role_warnings(program));
         }
-        Read { diagnostics, ..read }
+        ReadResult { diagnostics, ..read }
     }
 
     /// Returns a diagnostic if an item cannot be part of an instance.
@@ -149,25 +146,25 @@ impl Bare {
         };
 
         match (relation.kind, &atom.time) {
-            (Kind::Idb, _) => {
+            (RelationKind::Idb, _) => {
                 let message =
                     format!("the program derives `{name}`, so an instance cannot have facts of it");
                 Some(not_an_instance(span, &message).help(self.inputs_help()))
             }
-            (Kind::Static, Some((Time::At(step), _))) => {
+            (RelationKind::Static, Some((Time::At(step), _))) => {
                 check_step_of_static_fact(relation, *step, span)
             }
-            (Kind::Event, None) if !self.options.lasting.contains(name) => {
+            (RelationKind::Event, None) if !self.options.lasting.contains(name) => {
                 let message = format!(
                     "`{name}` is an event relation of the program, \
                      but this fact holds in every step"
                 );
                 let error = not_an_instance(span, &message)
-                    .with(relation.span, "its facts are true in single steps")
+                    .with_label(relation.span, "its facts are true in single steps")
                     .help("give the fact a step, such as `@1`");
                 Some(error)
             }
-            (Kind::Static | Kind::Event, _) => None,
+            (RelationKind::Static | RelationKind::Event, _) => None,
         }
     }
 
@@ -179,13 +176,13 @@ impl Bare {
 
     /// Reads the program with an instance, in which the names of `definitions` stand for their
     /// values.
-    fn read(&self, text: &str, definitions: &Definitions) -> Read {
-        let Loaded { sources, trees, mut diagnostics } =
-            with_facts(self.load(text, definitions), &self.options);
+    fn read(&self, text: &str, definitions: &ConstDefinitions) -> ReadResult {
+        let LoadedSources { sources, trees, mut diagnostics } =
+            expand_facts_and_foralls(self.load(text, definitions), &self.options);
 
         // An instance must not have unknown inputs, but stand-ins let us find its other errors too.
         let (unknowns, misplaced_unknowns) = Unknowns::collect(&trees);
-        let trees = unknowns.stand_ins(&trees).apply(&trees);
+        let trees = unknowns.placeholder_valuation(&trees).apply(&trees);
         let (program, resolver_diagnostics) = resolve::resolve(&sources, &trees, &self.options);
         diagnostics.extend(misplaced_unknowns);
         diagnostics.extend(resolver_diagnostics);
@@ -198,15 +195,15 @@ impl Bare {
         match program {
             Some(program) if !any_error(&diagnostics) => {
                 lattice_laws::prove(&program, &mut diagnostics);
-                let analysis = analyse(&program);
-                Read { sources, program: Some((program, analysis)), diagnostics, open: None }
+                let analysis = analyze(&program);
+                ReadResult { sources, program: Some((program, analysis)), diagnostics, open: None }
             }
-            _ => Read::failed(sources, diagnostics),
+            _ => ReadResult::failed(sources, diagnostics),
         }
     }
 
     /// Parses an instance, and adds it to the files of the program.
-    fn load(&self, text: &str, definitions: &Definitions) -> Loaded {
+    fn load(&self, text: &str, definitions: &ConstDefinitions) -> LoadedSources {
         let mut sources = self.sources.clone();
         let mut trees = self.trees.clone();
 
@@ -224,7 +221,7 @@ impl Bare {
             let (tree, _) = parser::parse(&sources, file);
             trees.push(tree);
         }
-        Loaded { sources, trees, diagnostics }
+        LoadedSources { sources, trees, diagnostics }
     }
 }
 
@@ -259,7 +256,7 @@ fn check_step_of_static_fact(relation: &Relation, step: u64, span: Span) -> Opti
         format!("remove `@{step}`, or write `event {name};` in the program")
     };
     let error = not_an_instance(span, &message);
-    Some(error.with(relation.span, "its facts are true in every step").help(help))
+    Some(error.with_label(relation.span, "its facts are true in every step").help(help))
 }
 
 fn not_an_instance(span: Span, message: &str) -> Diagnostic {
@@ -314,7 +311,7 @@ pub(super) fn input_declarations(program: &Program, needs_event: impl Fn(&str) -
         };
         let columns = (0..written_arity).map(|column| format!("c{column}")).join(", ");
         text.push_str(&format!(" input {name}({columns});"));
-        if relation.kind == Kind::Event && needs_event(name) {
+        if relation.kind == RelationKind::Event && needs_event(name) {
             text.push_str(&format!(" event {name};"));
         }
     }

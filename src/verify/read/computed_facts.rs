@@ -37,7 +37,7 @@ const CHANGING_BUILT_INS: [&str; 3] = ["restarted", "crashed", "crash"];
 pub fn expand(
     sources: &SourceMap,
     trees: &mut [Ast],
-    options: &resolve::Options,
+    options: &resolve::ResolveOptions,
     diagnostics: &mut Vec<Diagnostic>,
 ) {
     let mut items = trees.iter().flat_map(|tree| &tree.items);
@@ -76,7 +76,7 @@ fn replace_items(trees: &mut [Ast], replacements: Vec<Vec<ItemKind>>) {
                 continue;
             };
             if !is_maybe(rule) {
-                tree.computed.push(rule.clone());
+                tree.facts_with_body.push(rule.clone());
             }
 
             // The first new item inherits the comments and the spacing.
@@ -117,7 +117,7 @@ impl NotStatic {
 struct Expander<'a> {
     sources: &'a SourceMap,
     trees: &'a [Ast],
-    options: &'a resolve::Options,
+    options: &'a resolve::ResolveOptions,
     /// Whether the program writes locations with `#`, rather than as the first column.
     uses_hash: bool,
 }
@@ -188,7 +188,7 @@ impl Expander<'_> {
 
         // Warnings about the other items will come when the whole program is resolved.
         let options =
-            resolve::Options { nodes: self.options.nodes.clone(), ..resolve::Options::default() };
+            resolve::ResolveOptions { nodes: self.options.nodes.clone(), ..resolve::ResolveOptions::default() };
         let (program, resolver_diagnostics) = resolve::resolve(self.sources, &trees, &options);
         for diagnostic in resolver_diagnostics {
             if diagnostic.is_error() || points_into(&diagnostic, span) {
@@ -449,7 +449,7 @@ fn not_static_error(atom: &Atom, cause: Option<(Span, NotStatic)>) -> Diagnostic
     let mut error =
         Diagnostic::at(codes::NOT_STATIC, atom.span, message, "expected a static relation");
     if let Some((span, cause)) = cause {
-        error = error.with(span, cause.label());
+        error = error.with_label(span, cause.label());
     }
 
     let help = if let Some((_, NotStatic::Unknown)) = cause {
@@ -507,7 +507,7 @@ fn plain_atom(name: &str, span: Span) -> Atom {
 }
 
 fn plain_item(kind: ItemKind, span: Span) -> Item {
-    Item { kind, span, leading: Vec::new(), trailing: Vec::new(), spaced: false }
+    Item { kind, span, leading: Vec::new(), trailing: Vec::new(), follows_empty_line: false }
 }
 
 fn plain_fact(atom: Atom) -> ItemKind {

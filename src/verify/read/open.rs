@@ -5,15 +5,15 @@
 //! which of these facts are given (semantics §1, *Symbolic inputs*).
 
 use crate::read::bare::{input_declarations, lasting_names};
-use crate::read::{LOCATION_MARKER, Read};
-use analysis::{Analysis, analyse};
+use crate::read::{LOCATION_MARKER, ReadResult};
+use analysis::{Analysis, analyze};
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::premises::AppliedValuation;
 use dedalus::program::{Program, Spelling, resolve};
 use dedalus::source::SourceMap;
 use dedalus::syntax::ast::{Item, ItemKind, TermKind};
-use dedalus::syntax::expand::Definitions;
-use dedalus::syntax::load::Loaded;
+use dedalus::syntax::expand::ConstDefinitions;
+use dedalus::syntax::load::LoadedSources;
 use dedalus::syntax::parser;
 use dedalus::syntax::unknowns::{Unknowns, Valuation};
 use dedalus::syntax::visit::change::Visitor;
@@ -21,11 +21,10 @@ use dedalus::syntax::visit::read;
 
 /// A program with unknown inputs.
 #[derive(Debug, Clone)]
-// RENAME: OpenProgram
-pub struct Open {
+pub struct OpenProgram {
     /// The syntax trees, which still have the unknown inputs.
-    pub(super) loaded: Loaded,
-    pub(super) options: resolve::Options,
+    pub(super) loaded: LoadedSources,
+    pub(super) options: resolve::ResolveOptions,
     /// The unknown inputs.
     pub unknowns: Unknowns,
     /// A valuation with a new symbol for each unknown constant, in which all facts are given.
@@ -36,11 +35,10 @@ pub struct Open {
     pub analysis: Analysis,
 }
 
-impl Open {
+impl OpenProgram {
     /// Returns the program with the values of a valuation. Its network and the kinds of its
     /// relations are the same as if all facts were given.
-    // RENAME: with_valuation
-    pub fn with(&self, valuation: &Valuation) -> Read {
+    pub fn with_valuation(&self, valuation: &Valuation) -> ReadResult {
         let mut sources = self.loaded.sources.clone();
         let mut trees = valuation.apply(&self.loaded.trees);
         let declarations = self.declarations_for_absent_facts();
@@ -52,24 +50,23 @@ impl Open {
 
         let nodes = self.program.nodes.iter().map(|&node| self.program.show_value(node)).collect();
         let lasting = lasting_names(&self.program);
-        let options = resolve::Options { nodes: Some(nodes), lasting, ..self.options.clone() };
+        let options = resolve::ResolveOptions { nodes: Some(nodes), lasting, ..self.options.clone() };
         let (program, mut diagnostics) = resolve::resolve(&sources, &trees, &options);
         // Warnings about the program were reported when it was read.
         diagnostics.retain(Diagnostic::is_error);
-        let Some(mut program) = program else { return Read::failed(sources, diagnostics) };
+        let Some(mut program) = program else { return ReadResult::failed(sources, diagnostics) };
 
         program.premises.valuation = Some(AppliedValuation {
             text: self.unknowns.show(valuation),
-            fixes_derived_facts: self.unknown_derived().is_some(),
+            fixes_derived_facts: self.derived_relation_with_unknowns().is_some(),
         });
-        let analysis = analyse(&program);
-        Read { sources, program: Some((program, analysis)), diagnostics, open: None }
+        let analysis = analyze(&program);
+        ReadResult { sources, program: Some((program, analysis)), diagnostics, open: None }
     }
 
     /// Returns the name of a derived relation that has an unknown fact, or a fact with an unknown
     /// constant.
-    // RENAME: derived_relation_with_unknowns
-    pub fn unknown_derived(&self) -> Option<&str> {
+    pub fn derived_relation_with_unknowns(&self) -> Option<&str> {
         for item in self.loaded.trees.iter().flat_map(|tree| &tree.items) {
             let ItemKind::Fact(fact) = &item.kind else { continue };
             if !fact.maybe && !has_unknown_constant(item) {
@@ -110,8 +107,7 @@ impl Open {
     ///
     /// # Errors
     /// Returns a diagnostic that says what is wrong with the text.
-    // RENAME: parse_valuation
-    pub fn valuation(&self, text: &str) -> Result<Valuation, Vec<Diagnostic>> {
+    pub fn parse_valuation(&self, text: &str) -> Result<Valuation, Vec<Diagnostic>> {
         let mut sources = SourceMap::new();
         let file = sources.add("<valuation>", text.to_string());
         let (mut literals, diagnostics) = parser::parse_body(&sources, file);
@@ -119,13 +115,13 @@ impl Open {
             return Err(bad_valuation(&first.message));
         }
 
-        let definitions = Definitions::of(&self.loaded.trees);
+        let definitions = ConstDefinitions::of(&self.loaded.trees);
         for literal in &mut literals {
             Visitor(|part| definitions.replace(part)).literal(literal);
         }
 
-        let valuation = self.unknowns.read(&literals).map_err(|reason| bad_valuation(&reason))?;
-        if let Some(assumption) = self.unknowns.broken(&valuation) {
+        let valuation = self.unknowns.read_valuation(&literals).map_err(|reason| bad_valuation(&reason))?;
+        if let Some(assumption) = self.unknowns.violated_assumption(&valuation) {
             let reason = format!("these values do not satisfy the assumption `{assumption}`");
             return Err(bad_valuation(&reason));
         }

@@ -29,8 +29,8 @@
 
 mod endings;
 
-use crate::knowledge::{Divergence, Evidence, Status, StopReason};
-use crate::task::{Detail, ProgramArena, Task, TaskEnd, WantedRun};
+use crate::knowledge::{DivergentRuns, Evidence, KnownStatus, StopReason};
+use crate::task::{OutcomeDetail, ProgramArena, Task, TaskEnd, WantedRun};
 use dedalus::program::{FaultLimits, Feature, LocatedFact, Program};
 use dedalus::schedule::Schedule;
 use endings::{Conflict, Differences, EndingsByInputs, RunSpec, endings_by_inputs};
@@ -111,7 +111,7 @@ impl<'d> ChoiceComparison<'d> {
         task.simplifications.push(NAME);
         let mut listing_task = task.clone();
         listing_task.options.max_models = task.options.max_models.max(MAX_MODELS);
-        listing_task.options.detail = Detail::Models;
+        listing_task.options.detail = OutcomeDetail::Models;
 
         // An outcome with faults is excused only if a real run without faults has it too, and that
         // takes the lists of models.
@@ -142,14 +142,14 @@ impl<'d> ChoiceComparison<'d> {
                 self.compare_models(fault_free)
             }
             Awaited::RunWithFact { fact, next_task } => {
-                let Some(holds) = result.run else { return self.give_up(result.cut) };
+                let Some(holds) = result.run else { return self.give_up(result.stop_reason) };
                 info!("searching again, for a run without the contested fact");
                 self.awaited = Awaited::RunWithoutFact { fact, holds };
                 Continue(*next_task)
             }
             Awaited::RunWithoutFact { fact, holds } => {
-                let Some(lacks) = result.run else { return self.give_up(result.cut) };
-                self.evidence.outcome = Status::Fails(Divergence { fact, holds, lacks });
+                let Some(lacks) = result.run else { return self.give_up(result.stop_reason) };
+                self.evidence.outcome = KnownStatus::Fails(DivergentRuns { fact, holds, lacks });
                 self.finish()
             }
         }
@@ -232,13 +232,13 @@ impl<'d> ChoiceComparison<'d> {
         if let Err(missing) = completeness {
             return self.give_up(missing.reason);
         }
-        evidence.outcome = Status::EXPLORED;
+        evidence.outcome = KnownStatus::EXPLORED;
         self.finish()
     }
 
     /// Ends the comparison, and leaves confluence open.
     fn give_up(&mut self, reason: Option<StopReason>) -> NextStep<'d> {
-        self.evidence.outcome = Status::Open;
+        self.evidence.outcome = KnownStatus::Open;
         if let Some(reason) = reason {
             self.evidence.record_stop(reason);
         }
@@ -262,7 +262,7 @@ fn ensure_all_models(evidence: &Evidence) -> Result<(), MissingModels> {
     if evidence.models_complete {
         return Ok(());
     }
-    let reason = match &evidence.cut {
+    let reason = match &evidence.stop_reason {
         Some(reason) => Some(reason.clone()),
         None if evidence.undecided.is_empty() => Some(StopReason::Bound(Bound::Models)),
         None => None,

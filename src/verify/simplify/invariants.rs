@@ -23,7 +23,7 @@
 //! it is complete, no such rule fails in a run. So the second search needs only the snapshots that
 //! recur. If the rules alone rule out errors, and no `never` is across nodes, one search is enough.
 
-use super::relevant::needed_for;
+use super::relevant::slice_for;
 use crate::knowledge::evaluated_observers;
 use crate::problem::Goals;
 use dedalus::program::{Feature, Program, Property, PropertyKind, Relation, Rule};
@@ -46,7 +46,7 @@ pub(super) fn supports(feature: Feature) -> bool {
 pub fn split_helps(program: &Program) -> bool {
     let is_about_fair_runs = program.has(Feature::Outcome) || program.has(Feature::Finally);
     is_about_fair_runs
-        && program.is_within(supports)
+        && program.is_supported_by(supports)
         && needs_every_snapshot(program)
         && !may_fail_after_crash(program)
 }
@@ -98,6 +98,6 @@ pub fn liveness_program(mut program: Program, observers_can_fail: bool) -> Progr
     // no goal depends on them.
     let properties = program.properties.iter().map(|property| property.relation);
     let history = program.environment.history.iter().copied();
-    program.observers = needed_for(&program, properties.chain(history)).observers;
+    program.observers = slice_for(&program, properties.chain(history)).observers;
     program
 }

@@ -38,7 +38,7 @@ pub(super) fn supports(feature: Feature) -> bool {
 /// Returns the program without omissions and crashes, if it has some and they make no difference.
 pub fn without_needless_faults(program: &Program) -> Option<Program> {
     let has_such_faults = program.faults.omissions + program.faults.crashes > 0;
-    if !has_such_faults || !program.is_within(supports) {
+    if !has_such_faults || !program.is_supported_by(supports) {
         return None;
     }
     let faults = FaultLimits { omissions: 0, crashes: 0, ..program.faults.clone() };

@@ -24,8 +24,8 @@
 //! slice holds in the program. A run of the slice is not a counterexample, though, because it does
 //! not deliver the other messages.
 
-use super::relevant::needed_for;
-use dedalus::program::{Delivery, Feature, Order, Program, RuleKind};
+use super::relevant::slice_for;
+use dedalus::program::{Delivery, Feature, DeliveryOrder, Program, RuleKind};
 use explorer::liveness::monotonicity::treatments;
 use explorer::reduction::Reductions;
 
@@ -51,14 +51,14 @@ pub(super) fn supports(feature: Feature) -> bool {
 /// Returns the program without the order of its channels, and without `drift`.
 pub fn unordered(program: &Program) -> Program {
     let delivery = Delivery { serial: program.delivery.serial.clone(), ..Delivery::default() };
-    Program { order: Order::Any, delivery, ..program.clone() }
+    Program { order: DeliveryOrder::Any, delivery, ..program.clone() }
 }
 
 /// Returns the slice of the program that its goals depend on. Returns `None` if that drops no rule
 /// that keeps or sends facts, since only such rules add states.
 fn slice_with_less_state(program: &Program) -> Option<Program> {
     let properties = program.properties.iter().map(|property| property.relation);
-    let slice = needed_for(program, program.outputs.iter().copied().chain(properties));
+    let slice = slice_for(program, program.outputs.iter().copied().chain(properties));
     if count_stateful_rules(&slice) < count_stateful_rules(program) { Some(slice) } else { None }
 }
 
@@ -69,7 +69,7 @@ fn count_stateful_rules(program: &Program) -> usize {
 /// Returns the relaxed programs in the order in which to try them: with only `serial` left, with no
 /// restriction left, and with all restrictions but fewer rules.
 pub fn candidates(program: &Program) -> Vec<Program> {
-    if !program.is_within(supports) {
+    if !program.is_supported_by(supports) {
         return Vec::new();
     }
     let slice = slice_with_less_state(program);

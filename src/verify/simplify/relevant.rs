@@ -53,17 +53,16 @@ pub(super) fn supports(feature: Feature) -> bool {
 /// Returns the slice of `program` on which its `never` properties depend. Returns `None` if it has
 /// no such property, or a feature that the argument does not cover.
 pub fn slice_for_invariants(program: &Program) -> Option<Program> {
-    if program.properties.is_empty() || !program.is_within(supports) {
+    if program.properties.is_empty() || !program.is_supported_by(supports) {
         return None;
     }
-    Some(needed_for(program, program.nevers()))
+    Some(slice_for(program, program.never_relations()))
 }
 
 /// Returns the slice of `program` on which some relations depend, with all rules that can fail.
 /// Each run of the program, without the other messages, is a run of this slice with the same facts
 /// of these relations.
-// RENAME: slice_for
-pub fn needed_for(program: &Program, wanted: impl Iterator<Item = RelationId>) -> Program {
+pub fn slice_for(program: &Program, wanted: impl Iterator<Item = RelationId>) -> Program {
     let mut roots: Vec<RelationId> = wanted.collect();
     if !is_faultless(program) {
         let rules = program.rules.iter().chain(&program.observers);

@@ -12,9 +12,9 @@ use std::fmt::Write as _;
 use support::load::Source;
 use support::repository::root;
 use support::seeds;
-use verify::{Answer, Basis, Plan, Problem, Verdict, decide};
+use verify::{ProblemAnswer, Basis, Plan, Problem, Verdict, decide};
 
-fn answer(text: &str, budget: &Budget) -> Answer {
+fn answer(text: &str, budget: &Budget) -> ProblemAnswer {
     let (program, analysis) = Source::text(text).analyzed();
     decide(&Problem::new(&program, &analysis), Plan::CHECK.without_proofs(), budget, &mut |_| ())
         .unwrap_or_else(|_| panic!("a rule errs\n{text}"))

@@ -1,35 +1,35 @@
 //! Tests the searches that are attempted beside large searches for fair runs, and states without
 //! snapshots. Their answers must be those of the search without reductions.
 
-use explorer::reduction::{Mutation, Reductions};
+use explorer::reduction::{ReductionBug, Reductions};
 use semantics::budget::{Bound, Budget};
 use support::generators::flags::random_program;
 use support::load::Source;
 use support::seeds;
-use verify::answer::{Answer, Basis, Verdict};
-use verify::instance::Options;
-use verify::plan::Until;
+use verify::answer::{ProblemAnswer, Basis, Verdict};
+use verify::instance::ExhaustiveOptions;
+use verify::plan::StopCondition;
 use verify::{Goal, Plan, Problem};
 
 /// With these options, all attempts take place before the first state is expanded, or as soon as a
 /// message is pumped.
-const AT_ONCE: Options = Options { head_start: 1 << 18, ..Options::DEFAULT };
+const AT_ONCE: ExhaustiveOptions = ExhaustiveOptions { head_start: 1 << 18, ..ExhaustiveOptions::DEFAULT };
 
-fn answer(text: &str, options: Options) -> Option<Answer> {
+fn answer(text: &str, options: ExhaustiveOptions) -> Option<ProblemAnswer> {
     let (program, analysis) = Source::text(text).read().program?;
-    let plan = Plan::CHECK.searches_only().until(Until::AllDecided).searching(options);
+    let plan = Plan::CHECK.searches_only().until(StopCondition::AllDecided).with_search_options(options);
     let budget = Budget { max_transitions: 60_000, ..Budget::default() };
     verify::decide(&Problem::new(&program, &analysis), plan, &budget, &mut |_| ()).ok()
 }
 
-fn verdict(text: &str, mutation: Option<Mutation>) -> Verdict {
+fn verdict(text: &str, mutation: Option<ReductionBug>) -> Verdict {
     let options =
-        Options { reductions: Reductions { mutation, ..Reductions::ALL }, ..Options::DEFAULT };
+        ExhaustiveOptions { reductions: Reductions { mutation, ..Reductions::ALL }, ..ExhaustiveOptions::DEFAULT };
     answer(text, options).expect("an answer").verdict
 }
 
 /// Asserts the verdict of a program, and that a mutation gives a wrong one.
-fn assert_detects(text: &str, right: Verdict, mutation: Mutation) {
+fn assert_detects(text: &str, right: Verdict, mutation: ReductionBug) {
     assert_eq!(verdict(text, None), right);
     let wrong = verdict(text, Some(mutation));
     assert!(matches!(wrong, Verdict::Holds | Verdict::Confluent), "{mutation:?} gives {wrong:?}");
@@ -45,7 +45,7 @@ fn none_or_some_copies_decide_heartbeats() {
         entry(#F, I + 1)@async :- have(F, I), last(L), I < L;
         last(I)@next :- entry(I), last(L), I == L + 1;
         behind(#F) :- last(#F, I), last(#leader, L), I < L;";
-    let found = answer(text, Options::DEFAULT).expect("an answer");
+    let found = answer(text, ExhaustiveOptions::DEFAULT).expect("an answer");
     assert!(
         found.verdict == Verdict::Holds && found.known.statistics.states < 2_000,
         "{:?}",
@@ -57,7 +57,7 @@ fn none_or_some_copies_decide_heartbeats() {
 fn states_with_some_copies_are_expanded() {
     let text = "finally never heard; nodes a, b; on(#a); beat(#b)@async :- on(#a);
         heard() :- beat(), notin quiet(); quiet()@next :- beat();";
-    assert_detects(text, Verdict::Violated, Mutation::NeverLasting);
+    assert_detects(text, Verdict::Violated, ReductionBug::NeverLasting);
 }
 
 /// The message changes nothing but an output.
@@ -65,7 +65,7 @@ fn states_with_some_copies_are_expanded() {
 fn a_message_that_outputs_show_is_not_dead() {
     let text =
         "output busy; serial; nodes a, b; on(#a); beat(#b)@async :- on(#a); busy() :- beat();";
-    assert_detects(text, Verdict::Diffluent, Mutation::DeadOutputs);
+    assert_detects(text, Verdict::Diffluent, ReductionBug::DeadOutputs);
 }
 
 /// The message has no effect until another one has arrived.
@@ -73,7 +73,7 @@ fn a_message_that_outputs_show_is_not_dead() {
 fn guesses_of_dead_messages_are_confirmed() {
     let text = "finally never hit; serial; nodes a, b; go(#a)@1; keep armed, hit;
         shot(#b)@async :- go(#a); arm(#b)@async :- go(#a); armed() :- arm(); hit() :- shot(), armed();";
-    assert_detects(text, Verdict::Violated, Mutation::Unconfirmed);
+    assert_detects(text, Verdict::Violated, ReductionBug::Unconfirmed);
 }
 
 /// The message that loses the race is dead, and both runs must still deliver it.
@@ -144,7 +144,7 @@ fn an_answer_says_which_job_decided_each_goal() {
             jobs.into_iter().filter(|job| job.decided == [Goal::Outcome]).map(|job| job.name),
         )
     };
-    assert_eq!(deciders("fifo;", Options::DEFAULT), ["search"]);
+    assert_eq!(deciders("fifo;", ExhaustiveOptions::DEFAULT), ["search"]);
     assert_eq!(deciders("fifo;", AT_ONCE), ["relaxed search"]);
     assert_eq!(deciders("", AT_ONCE), ["reference search"]);
 }
@@ -153,7 +153,7 @@ fn an_answer_says_which_job_decided_each_goal() {
 fn resending_ever_more_facts_counts_as_work() {
     let text = "nodes a; output n; keep n; n(#a, 1)@1; n(#a, X + 1)@async :- n(#a, X), X < 1000;";
     assert_eq!(
-        answer(text, Options::DEFAULT).expect("an answer").basis,
+        answer(text, ExhaustiveOptions::DEFAULT).expect("an answer").basis,
         Basis::Bound(Bound::Transitions)
     );
 }
@@ -168,7 +168,7 @@ fn a_cut_search_reports_only_runs_with_exact_counts() {
         n(#P)@async :- n(), peer(P); k(#P)@async :- n(), peer(P), on(); n(#P)@async :- tick(), peer(P);
         p()@next :- m(), r(); q()@next :- m(), notin q(); r()@next :- n(), r();
         o() :- n(), notin r(); g(#a) :- q(#a), o(#b);";
-    for options in [Options { reductions: Reductions::NONE, ..Options::DEFAULT }, AT_ONCE] {
+    for options in [ExhaustiveOptions { reductions: Reductions::NONE, ..ExhaustiveOptions::DEFAULT }, AT_ONCE] {
         assert_eq!(answer(text, options).expect("an answer").verdict, Verdict::Inconclusive);
     }
 }
@@ -179,7 +179,7 @@ fn random_programs_have_the_answers_of_the_search_without_reductions() {
     let (mut holding, mut failing, mut open) = (0, 0, 0);
     for seed in seeds::range(count) {
         let text = random_program(seed);
-        let plain = Options { reductions: Reductions::NONE, ..Options::DEFAULT };
+        let plain = ExhaustiveOptions { reductions: Reductions::NONE, ..ExhaustiveOptions::DEFAULT };
         let [Some(plain), Some(found)] = [plain, AT_ONCE].map(|options| answer(&text, options))
         else {
             continue;
@@ -190,7 +190,7 @@ fn random_programs_have_the_answers_of_the_search_without_reductions() {
                 right.is_none() || given.is_none() || right == given,
                 "seed {seed}: {goal:?}\n{text}"
             );
-            if given.is_none() && right.is_some() && plain.known.cut.is_none() {
+            if given.is_none() && right.is_some() && plain.known.stop_reason.is_none() {
                 assert!(found.known.bound().is_some(), "seed {seed}: open without a limit\n{text}");
                 println!("seed {seed}: {goal:?} is open");
                 open += 1;

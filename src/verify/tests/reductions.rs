@@ -1,22 +1,22 @@
 //! Tests reductions on small programs, where eager messages and the size of the search can be
 //! computed by hand.
 
-use explorer::reduction::{Mutation, Reductions};
+use explorer::reduction::{ReductionBug, Reductions};
 use semantics::budget::Budget;
 use support::load::{Source, program};
 use support::oracles::unreduced::{Verified, compare};
 use verify::Evidence;
-use verify::instance::{Options, explore_instance};
+use verify::instance::{ExhaustiveOptions, explore_instance};
 
 /// Searches with reductions, and compares the answer with a search without them.
 fn explored(text: &str) -> Evidence {
-    explored_with(text, Options::default())
+    explored_with(text, ExhaustiveOptions::default())
 }
 
-fn explored_with(text: &str, options: Options) -> Evidence {
+fn explored_with(text: &str, options: ExhaustiveOptions) -> Evidence {
     let program = program(text);
     let found = explore_instance(&program, &Budget::default(), options, &mut |_| ());
-    let unreduced = Options { reductions: Reductions::NONE, ..options };
+    let unreduced = ExhaustiveOptions { reductions: Reductions::NONE, ..options };
     let verified = compare(
         &program,
         &explore_instance(&program, &Budget::default(), unreduced, &mut |_| ()),
@@ -27,14 +27,14 @@ fn explored_with(text: &str, options: Options) -> Evidence {
 }
 
 fn reduced(text: &str) -> Evidence {
-    explore_instance(&program(text), &Budget::default(), Options::default(), &mut |_| ())
+    explore_instance(&program(text), &Budget::default(), ExhaustiveOptions::default(), &mut |_| ())
 }
 
 /// Searches with a mutation of the reductions.
-fn with_flaw(text: &str, mutation: Mutation) -> Evidence {
-    let options = Options {
+fn with_flaw(text: &str, mutation: ReductionBug) -> Evidence {
+    let options = ExhaustiveOptions {
         reductions: Reductions { mutation: Some(mutation), ..Reductions::ALL },
-        ..Options::default()
+        ..ExhaustiveOptions::default()
     };
     explore_instance(&program(text), &Budget::default(), options, &mut |_| ())
 }
@@ -63,7 +63,7 @@ fn limits_are_checked_while_levels_are_narrow() {
     let budget = Budget { max_states: 20_000, ..Budget::default() };
     let counting = Default::default();
     let mut system =
-        explorer::system::asynchronous::Asynchronous::new(&program, &budget, &counting);
+        explorer::system::asynchronous::AsynchronousSystem::new(&program, &budget, &counting);
     let mut search = search::explore::ReferenceSearch::new(&mut system, budget.clone(), None);
     while search.progress().expanded < 1_000 {
         assert!(search.step(&mut system));
@@ -77,7 +77,7 @@ fn limits_are_checked_while_levels_are_narrow() {
 fn forty_one_shot_messages_take_at_most_four_transitions_each() {
     for (nodes, rules, eager) in [(true, REMEMBERS, 40), (false, REMEMBERS, 40), (true, FIRST, 0)] {
         let found = reduced(&one_shots(40, nodes, rules));
-        assert!(found.cut.is_none() && found.contested.is_empty() && found.undecided.is_empty());
+        assert!(found.stop_reason.is_none() && found.contested.is_empty() && found.undecided.is_empty());
         assert_eq!(found.statistics.tables.unwrap_or_default().early, eager);
         assert!(
             found.statistics.transitions <= 160,
@@ -136,7 +136,7 @@ fn a_message_that_is_carried_for_one_step_is_delivered() {
     let found = explored(text);
     assert_eq!(found.contested.len(), 1);
     let program = program(text);
-    let analysis = analysis::analyse(&program);
+    let analysis = analysis::analyze(&program);
     let options = verify::Plan::CHECK.without_theorems().until(verify::plan::Until::AllContested);
     let answer = verify::decide(
         &verify::Problem::new(&program, &analysis),
@@ -160,7 +160,7 @@ fn flooding_with_resends_is_small() {
         nodes.join(", ")
     );
     let found = reduced(&text);
-    assert!(found.cut.is_none() && found.contested.is_empty() && found.undecided.is_empty());
+    assert!(found.stop_reason.is_none() && found.contested.is_empty() && found.undecided.is_empty());
     assert_eq!(found.certain.map(|certain| certain.len()), Some(30));
     assert!(found.statistics.transitions < 10_000, "{} transitions", found.statistics.transitions);
 }
@@ -210,7 +210,7 @@ fn batches_of_kept_messages_are_not_tried() {
     explored(&cart(3));
     let program = program(&cart(6));
     let steps = |reductions| {
-        let options = Options { reductions, ..Options::default() };
+        let options = ExhaustiveOptions { reductions, ..ExhaustiveOptions::default() };
         explore_instance(&program, &Budget::default(), options, &mut |_| ()).statistics.local_steps
     };
     let whole = Reductions::ALL;
@@ -226,7 +226,7 @@ fn a_batch_that_sends_something_else_is_tried() {
         z(#d)@async :- m(#s), n(#s); ok() :- z(); ok()@next :- ok();";
     assert_eq!(explored(text).contested.len(), 1);
     assert!(
-        with_flaw(text, Mutation::DeadInBatch).contested.is_empty(),
+        with_flaw(text, ReductionBug::DeadInBatch).contested.is_empty(),
         "sends that are not compared would go unnoticed"
     );
 }
@@ -239,7 +239,7 @@ fn states_that_recur_are_not_renamed() {
     let text = "output quiet; peer(#a, b); peer(#b, a); start(#a)@1; start(#b)@1;
         token(#Y)@async :- start(#X), peer(#X, Y); token(#Y)@async :- token(#X), peer(#X, Y);
         quiet(#X) :- peer(#X, Y), notin token(#X);";
-    let options = Options { is_large: true, ..Options::default() };
+    let options = ExhaustiveOptions { is_large: true, ..ExhaustiveOptions::default() };
     let found = explored_with(text, options);
     assert!(
         found.contested.is_empty()

@@ -2,7 +2,7 @@
 //! case.
 //!
 //! Rules are evaluated symbolically, and each comparison of unknown values is a *question* for the
-//! [`Oracle`]. If the conditions of the current case do not answer it, the case is split in two. A
+//! [`CaseOracle`]. If the conditions of the current case do not answer it, the case is split in two. A
 //! case is *settled* once no question remains.
 //!
 //! For each choice of the `maybe` facts, we first split by the questions that the assumptions ask.
@@ -12,19 +12,19 @@
 //! a set. Then the whole part is searched, since what holds for all of its values holds for the
 //! allowed ones. Only a counterexample needs allowed values.
 
-use crate::family::readable;
-use crate::read::Read;
-use crate::read::open::Open;
+use crate::family::expect_program;
+use crate::read::ReadResult;
+use crate::read::open::OpenProgram;
 use analysis::Analysis;
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::Program;
-use dedalus::program::environment::Word;
+use dedalus::program::environment::EnvironmentKeyword;
 use dedalus::syntax::unknowns::{Unknowns, Valuation};
 use itertools::Itertools;
-use prover::path_conditions::condition::{Line, show};
-use prover::path_conditions::oracle::{Counts, Halt, Oracle};
-use prover::path_conditions::possible::relevant;
-use prover::path_conditions::values::values;
+use prover::path_conditions::condition::{ValueEncoding, show_condition};
+use prover::path_conditions::oracle::{OracleStatistics, SymbolicHalt, CaseOracle};
+use prover::path_conditions::possible::relevant_relations;
+use prover::path_conditions::values::values_at;
 use prover::path_conditions::{assumptions, oracle, possible, reach};
 use semantics::assumptions::{Breach, first_breach};
 use semantics::budget::{Bound, Budget};
@@ -89,17 +89,17 @@ struct Evaluation<'e> {
     given: &'e [bool],
     /// The program with these facts, and with stand-ins for the unknown constants.
     program: &'e Program,
-    oracle: Oracle<'e>,
+    oracle: CaseOracle<'e>,
 }
 
 impl Evaluation<'_> {
-    /// Decodes a solution of the solver, which represents each value by its place on a [`Line`] of
+    /// Decodes a solution of the solver, which represents each value by its place on a [`ValueEncoding`] of
     /// integers.
     fn valuation_at(&self, places: &[i128]) -> Valuation {
-        let line = self.oracle.line();
-        let values = values(self.program, line, places);
+        let line = self.oracle.encoding();
+        let values = values_at(self.program, line, places);
         let constants = line.names.iter().cloned().zip(values).collect();
-        Valuation { constants, given: self.given.to_vec() }
+        Valuation { constants, is_present: self.given.to_vec() }
     }
 }
 
@@ -109,14 +109,14 @@ type Visit<'v, 'a, T> = dyn FnMut(&Cases<'a>, &Case) -> ControlFlow<T> + 'v;
 /// The enumeration of the cases of a program, with what it has run into so far.
 #[derive(Debug)]
 pub(super) struct Cases<'a> {
-    open: &'a Open,
+    open: &'a OpenProgram,
     /// The unknown inputs. Each fact occurs once.
     pub unknowns: Unknowns,
     /// A fresh symbol for each unknown constant, with all facts given.
     stand_ins: Valuation,
     budget: &'a Budget,
     /// Statistics about the questions that were asked about unknown values.
-    pub counts: Counts,
+    pub counts: OracleStatistics,
     /// The first limit that left something undecided.
     pub bound: Option<Bound>,
     /// The error for an assumption that fails with a runtime error under some valuation. No case
@@ -136,16 +136,16 @@ pub(super) struct Cases<'a> {
 }
 
 impl<'a> Cases<'a> {
-    pub fn new(open: &'a Open, budget: &'a Budget) -> Self {
+    pub fn new(open: &'a OpenProgram, budget: &'a Budget) -> Self {
         let unknowns = open.unknowns.distinct();
         let stand_ins =
-            Valuation { given: vec![true; unknowns.facts.len()], ..open.stand_ins.clone() };
+            Valuation { is_present: vec![true; unknowns.facts.len()], ..open.stand_ins.clone() };
         Cases {
             open,
             unknowns,
             stand_ins,
             budget,
-            counts: Counts::default(),
+            counts: OracleStatistics::default(),
             bound: None,
             failure: None,
             contradiction: None,
@@ -162,8 +162,8 @@ impl<'a> Cases<'a> {
 
         // First the comparisons, such as `assume ?v > 0`.
         if !self.unknowns.assumptions.is_empty() {
-            let line = Line::new(program, &self.unknowns, &self.stand_ins);
-            if Oracle::new(&line, self.budget).is_possible(&[]) == Ok(false) {
+            let line = ValueEncoding::new(program, &self.unknowns, &self.stand_ins);
+            if CaseOracle::new(&line, self.budget).is_possible(&[]) == Ok(false) {
                 return true;
             }
         }
@@ -191,7 +191,7 @@ impl<'a> Cases<'a> {
     pub fn visit_all<T>(&mut self, visit: &mut Visit<'_, 'a, T>) -> Option<T> {
         // A fact that no run notices can still be needed to satisfy an assumption.
         let program = &self.open.program;
-        let readers = relevant(program).into_iter().zip(read_by_assumptions(program));
+        let readers = relevant_relations(program).into_iter().zip(read_by_assumptions(program));
         let matters: Vec<bool> = readers.map(|(runs, assumptions)| runs || assumptions).collect();
 
         let mut result = None;
@@ -214,8 +214,8 @@ impl<'a> Cases<'a> {
     }
 
     /// Returns the program with the values of a valuation of [`Self::unknowns`].
-    pub fn instantiate(&self, valuation: &Valuation) -> Read {
-        self.open.with(&self.open.unknowns.repeated(&self.unknowns, valuation))
+    pub fn instantiate(&self, valuation: &Valuation) -> ReadResult {
+        self.open.with_valuation(&self.open.unknowns.valuation_from_distinct(&self.unknowns, valuation))
     }
 
     fn must_stop(&self) -> bool {
@@ -236,11 +236,11 @@ impl<'a> Cases<'a> {
         given: &[bool],
         action: impl FnOnce(&mut Self, &mut Evaluation<'_>) -> T,
     ) -> T {
-        let stand_ins = Valuation { given: given.to_vec(), ..self.stand_ins.clone() };
+        let stand_ins = Valuation { is_present: given.to_vec(), ..self.stand_ins.clone() };
         let read = self.instantiate(&stand_ins);
-        let (program, _) = readable(&read, &self.unknowns.show(&stand_ins));
-        let line = Line::new(program, &self.unknowns, &stand_ins);
-        let oracle = Oracle::new(&line, self.budget);
+        let (program, _) = expect_program(&read, &self.unknowns.show(&stand_ins));
+        let line = ValueEncoding::new(program, &self.unknowns, &stand_ins);
+        let oracle = CaseOracle::new(&line, self.budget);
         action(self, &mut Evaluation { given, program, oracle })
     }
 
@@ -288,7 +288,7 @@ impl<'a> Cases<'a> {
 
     /// Tries a few further valuations of the oracle's current case.
     fn find_allowed_valuation(&mut self, evaluation: &mut Evaluation<'_>) -> Option<Valuation> {
-        for places in evaluation.oracle.other_places(MAX_RESAMPLED) {
+        for places in evaluation.oracle.further_samples(MAX_RESAMPLED) {
             let valuation = evaluation.valuation_at(&places);
             if self.check_assumptions(&valuation) == Ok(true) {
                 return Some(valuation);
@@ -314,9 +314,9 @@ impl<'a> Cases<'a> {
 
     /// Returns a stack with the case of all values, which is empty if the comparisons after
     /// `assume` allow none, or if a limit leaves that open.
-    fn initial_stack(&mut self, evaluation: &mut Evaluation<'_>) -> Vec<oracle::Case> {
+    fn initial_stack(&mut self, evaluation: &mut Evaluation<'_>) -> Vec<oracle::PathCondition> {
         match evaluation.oracle.is_possible(&[]) {
-            Ok(true) => vec![oracle::Case::default()],
+            Ok(true) => vec![oracle::PathCondition::default()],
             Ok(false) => Vec::new(),
             Err(halt) => {
                 self.record_limit(bound_of(halt));
@@ -329,7 +329,7 @@ impl<'a> Cases<'a> {
     /// That one becomes the oracle's case. Returns `None` if the stack or the budget is used up.
     fn next_sample(
         &mut self,
-        stack: &mut Vec<oracle::Case>,
+        stack: &mut Vec<oracle::PathCondition>,
         evaluation: &mut Evaluation<'_>,
         questions: Questions,
     ) -> Option<Sample> {
@@ -343,15 +343,15 @@ impl<'a> Cases<'a> {
             oracle.case = case;
             let unsettled = match self.ask(questions, evaluation.program, oracle) {
                 Ok(()) => None,
-                Err(Halt::Stopped(bound)) => Some(bound),
-                Err(Halt::Open(question)) => {
+                Err(SymbolicHalt::Stopped(bound)) => Some(bound),
+                Err(SymbolicHalt::Open(question)) => {
                     oracle.counts.split += 1;
                     stack.extend([false, true].map(|answer| oracle.case.with(question, answer)));
                     continue;
                 }
             };
 
-            match oracle.places() {
+            match oracle.sample() {
                 Ok(places) => {
                     return Some(Sample { valuation: evaluation.valuation_at(&places), unsettled });
                 }
@@ -365,7 +365,7 @@ impl<'a> Cases<'a> {
     /// not exclude.
     fn next_allowed(
         &mut self,
-        pending: &mut Vec<oracle::Case>,
+        pending: &mut Vec<oracle::PathCondition>,
         evaluation: &mut Evaluation<'_>,
     ) -> Option<Allowed> {
         if evaluation.program.premises.assumptions.is_empty() {
@@ -390,7 +390,7 @@ impl<'a> Cases<'a> {
     fn check_assumptions(&mut self, valuation: &Valuation) -> Result<bool, Bound> {
         let text = self.unknowns.show(valuation);
         let read = self.instantiate(valuation);
-        let (program, _) = readable(&read, &text);
+        let (program, _) = expect_program(&read, &text);
         let Some((span, breach)) = first_breach(program) else { return Ok(true) };
 
         match breach {
@@ -424,13 +424,13 @@ impl<'a> Cases<'a> {
         &self,
         questions: Questions,
         program: &Program,
-        oracle: &mut Oracle<'_>,
-    ) -> Result<(), Halt> {
+        oracle: &mut CaseOracle<'_>,
+    ) -> Result<(), SymbolicHalt> {
         match questions {
             Questions::OfAssumptions => assumptions::decide_conditions(program, oracle),
             // Without unknown constants, a case has a single valuation.
             Questions::OfRuns if self.unknowns.constants.is_empty() => Ok(()),
-            Questions::OfRuns if !self.follows_runs => Err(Halt::Stopped(Bound::Solver)),
+            Questions::OfRuns if !self.follows_runs => Err(SymbolicHalt::Stopped(Bound::Solver)),
             Questions::OfRuns => ask_questions_of_runs(&self.open.analysis, program, oracle),
         }
     }
@@ -445,27 +445,27 @@ impl<'a> Cases<'a> {
             texts.push(if is_given { fact.to_string() } else { format!("notin {fact}") });
         }
         for &condition in &oracle.case.path {
-            texts.push(show(condition, &oracle.terms, program, &oracle.line().names));
+            texts.push(show_condition(condition, &oracle.terms, program, &oracle.encoding().names));
         }
         texts
     }
 }
 
-type SymbolicMethod = fn(&Program, &mut Oracle<'_>) -> Result<(), Halt>;
+type SymbolicMethod = fn(&Program, &mut CaseOracle<'_>) -> Result<(), SymbolicHalt>;
 
 /// Evaluates the rules symbolically with one of two methods, and tries the other if the first grows
 /// too large. [`possible`] applies all rules to all facts at once, whereas [`reach`] takes steps.
 fn ask_questions_of_runs(
     analysis: &Analysis,
     program: &Program,
-    oracle: &mut Oracle<'_>,
-) -> Result<(), Halt> {
+    oracle: &mut CaseOracle<'_>,
+) -> Result<(), SymbolicHalt> {
     // Neither method covers timers, `may` rules and the like, or compound values. `check` refuses
     // such programs with unknown constants, but `prove` only needs some values for them.
     let has_environment =
-        program.environment.words.iter().any(|(word, _)| *word != Word::Reachable);
+        program.environment.words.iter().any(|(word, _)| *word != EnvironmentKeyword::Reachable);
     if has_environment || program.first_compound().is_some() {
-        return Err(Halt::Stopped(Bound::Solver));
+        return Err(SymbolicHalt::Stopped(Bound::Solver));
     }
 
     // The runs of `reach` cover losses and crashes, but neither restarts nor duplicated messages.
@@ -480,7 +480,7 @@ fn ask_questions_of_runs(
         [reach::decide_conditions, possible::decide_conditions]
     };
     match preferred(program, oracle) {
-        Err(Halt::Stopped(limit @ (Bound::Facts | Bound::States | Bound::Transitions))) => {
+        Err(SymbolicHalt::Stopped(limit @ (Bound::Facts | Bound::States | Bound::Transitions))) => {
             info!(%limit, "falling back on the other symbolic evaluation: the first hit a limit");
             fallback(program, oracle)
         }
@@ -535,9 +535,9 @@ impl Iterator for FactChoices {
     }
 }
 
-fn bound_of(halt: Halt) -> Option<Bound> {
+fn bound_of(halt: SymbolicHalt) -> Option<Bound> {
     match halt {
-        Halt::Stopped(bound) => Some(bound),
-        Halt::Open(_) => None,
+        SymbolicHalt::Stopped(bound) => Some(bound),
+        SymbolicHalt::Open(_) => None,
     }
 }

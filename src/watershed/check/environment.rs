@@ -1,7 +1,7 @@
 //! Warnings and advice about the *environment* of a program: its timers, and the inputs that its
 //! `may` rules offer.
 
-use super::Case;
+use super::CheckCase;
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::environment::InputRule;
 use dedalus::program::{Program, RelationId, Rule, RuleKind};
@@ -9,15 +9,15 @@ use semantics::budget::Budget;
 use semantics::violation::check_violation;
 use std::collections::BTreeSet;
 use verify::answer::ReplayedViolation;
-use verify::probe::SMALL;
+use verify::probe::SMALL_SEARCH;
 use verify::{Goal, GoalStatus, Plan, Problem, Verdict, decide};
-use witness::run::{Rounds, interact};
+use witness::run::{ScriptedChooser, run_with_chooser};
 
 /// The maximum number of steps that [`survives_timely`] appends to the stem of a run.
 const MAX_ENDING_STEPS: usize = 256;
 
 /// Returns the warnings about the environment that an answer makes relevant.
-pub fn warnings(case: &Case<'_>) -> Vec<Diagnostic> {
+pub fn warnings(case: &CheckCase<'_>) -> Vec<Diagnostic> {
     let mut warnings = Vec::new();
     if matches!(case.answer.goal_status(Goal::Outcome), GoalStatus::Holds(_)) {
         for input in case.program.may_rules() {
@@ -30,9 +30,9 @@ pub fn warnings(case: &Case<'_>) -> Vec<Diagnostic> {
 
 /// Returns the warning that names the rules which keep the system busy, if `timely` leaves no fair
 /// run because of them.
-fn busy_rules(case: &Case<'_>) -> Option<Diagnostic> {
+fn busy_rules(case: &CheckCase<'_>) -> Option<Diagnostic> {
     let is_busy = |rule: &&Rule| {
-        rule.kind == RuleKind::Async && case.answer.known.busy.contains(&rule.head.relation)
+        rule.kind == RuleKind::Async && case.answer.known.piling_relations.contains(&rule.head.relation)
     };
     let mut rules = case.program.rules.iter().filter(is_busy);
     let first = rules.next()?;
@@ -44,7 +44,7 @@ fn busy_rules(case: &Case<'_>) -> Option<Diagnostic> {
     );
     let mut warning = Diagnostic::at(codes::STAYS_BUSY, first.span, message, label);
     for rule in rules {
-        warning = warning.with(rule.span, label);
+        warning = warning.with_label(rule.span, label);
     }
     Some(warning.help("let it apply when a timer fires, and not in every step; or remove `timely`"))
 }
@@ -82,16 +82,16 @@ fn async_dependency(program: &Program, start: RelationId) -> Option<RelationId> 
 /// Returns whether a violated property holds if the program declares `timely`. It is not enough
 /// that `timely` excludes the run at hand, because a similar run often remains. So this searches
 /// again, and gives up if that takes long.
-pub fn needs_timely(case: &Case<'_>, budget: &Budget) -> bool {
+pub fn needs_timely(case: &CheckCase<'_>, budget: &Budget) -> bool {
     if case.program.environment.timers.is_empty() || case.program.environment.timely {
         return false;
     }
 
     let mut timely = case.program.clone();
     timely.environment.timely = true;
-    let transitions = (case.answer.known.statistics.transitions / 4).max(SMALL);
+    let transitions = (case.answer.known.statistics.transitions / 4).max(SMALL_SEARCH);
     let budget =
-        Budget { max_transitions: transitions.min(budget.max_transitions), ..budget.half() };
+        Budget { max_transitions: transitions.min(budget.max_transitions), ..budget.with_half_the_time() };
 
     for run in &case.answer.violations {
         if !run.property.kind.is_eventual() || survives_timely(&timely, run, &budget) {
@@ -114,7 +114,7 @@ pub fn needs_timely(case: &Case<'_>, budget: &Budget) -> bool {
 fn survives_timely(timely: &Program, run: &ReplayedViolation, budget: &Budget) -> bool {
     let stem = &run.schedule.stem;
     let short_budget = Budget { max_transitions: stem.len() + MAX_ENDING_STEPS, ..budget.clone() };
-    let with_new_ending = interact(timely, &mut Rounds(stem.clone().into_iter()), &short_budget);
+    let with_new_ending = run_with_chooser(timely, &mut ScriptedChooser(stem.clone().into_iter()), &short_budget);
     let violates = |schedule| check_violation(timely, schedule, &run.property, budget).is_ok();
     violates(&run.schedule) || violates(&with_new_ending.schedule)
 }

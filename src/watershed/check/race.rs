@@ -50,7 +50,7 @@
 mod trial;
 
 use analysis::{Analysis, Meeting, PointOfOrder};
-use dedalus::program::environment::Word;
+use dedalus::program::environment::EnvironmentKeyword;
 use dedalus::program::{LocatedFact, NodeId, Program, RuleId};
 use dedalus::source::Span;
 use itertools::iproduct;
@@ -58,11 +58,11 @@ use semantics::budget::Budget;
 use semantics::{LassoRun, StepRecord};
 use std::collections::BTreeSet;
 use trial::{BaseRun, RaceTrial, messages};
-use verify::Answer;
-use verify::answer::Witness;
-use witness::reorder::{Causes, Ending, Following};
-use witness::run::{End, interact};
-use witness::why::readings::{Arrival, Reader, Reading};
+use verify::ProblemAnswer;
+use verify::answer::ReplayedDivergence;
+use witness::reorder::{HappensBefore, VariationEnding, VariationChooser};
+use witness::run::{SimulationEnd, run_with_chooser};
+use witness::why::readings::{MessageArrival, ReadingFinder, RuleReading};
 
 /// The maximum total [`cost`] of the runs that are tried.
 const MAX_WORK: usize = 1 << 13;
@@ -102,8 +102,7 @@ pub type RacingMessage = (LocatedFact, NodeId);
 
 /// Messages whose order affects the outcome.
 #[derive(Debug, Clone)]
-// RENAME: MessageRace
-pub struct Race {
+pub struct MessageRace {
     /// The literal that reads different facts, depending on the order.
     pub span: Span,
     /// The node that receives the messages.
@@ -134,13 +133,13 @@ fn race_sites(program: &Program, analysis: &Analysis) -> Vec<RaceSite> {
 pub fn first_race(
     program: &Program,
     analysis: &Analysis,
-    answer: &Answer,
+    answer: &ProblemAnswer,
     budget: &Budget,
-) -> Option<Race> {
+) -> Option<MessageRace> {
     let witness = answer.witness.as_ref()?;
     // Variations of a run move only messages, and not timers or inputs.
     let mut keywords = program.environment.words.iter();
-    if keywords.any(|(word, _)| matches!(word, Word::Timer | Word::May | Word::Must)) {
+    if keywords.any(|(word, _)| matches!(word, EnvironmentKeyword::Timer | EnvironmentKeyword::May | EnvironmentKeyword::Must)) {
         return None;
     }
 
@@ -166,7 +165,7 @@ pub fn first_race(
 
 /// Returns whether some racing messages arrive in different orders in the two runs of a witness.
 /// Otherwise, the user could not find the race in the printed traces.
-fn is_visible_in(race: &Race, witness: &Witness) -> bool {
+fn is_visible_in(race: &MessageRace, witness: &ReplayedDivergence) -> bool {
     let [with, without] = &witness.runs;
     iproduct!(&race.moved, &race.against).any(|((moved, _), (rival, _))| {
         let order_in = |run| arrival_step(run, moved).cmp(&arrival_step(run, rival));
@@ -191,7 +190,7 @@ struct RaceSearch<'p> {
     budget: &'p Budget,
     work_left: usize,
     /// The first race that was found at each site.
-    races: Vec<Option<Race>>,
+    races: Vec<Option<MessageRace>>,
 }
 
 impl RaceSearch<'_> {
@@ -207,8 +206,8 @@ impl RaceSearch<'_> {
         let mut base = BaseRun {
             program,
             records: &run.records,
-            causes: Causes::of(&run.records),
-            reader: Reader::new(program, &run.records, self.budget),
+            causes: HappensBefore::new(&run.records),
+            reader: ReadingFinder::new(program, &run.records, self.budget),
         };
         for reading in BTreeSet::from_iter(base.reader.readings(self.fact, step)) {
             for (index, site) in self.sites.iter().enumerate() {
@@ -227,30 +226,30 @@ impl RaceSearch<'_> {
         site: &RaceSite,
         base: &mut BaseRun<'_>,
         run: &LassoRun,
-        reading: &Reading,
-    ) -> Option<Race> {
+        reading: &RuleReading,
+    ) -> Option<MessageRace> {
         let program = self.program;
         let node = run.records[reading.step].node;
         let rule = &program.rules[reading.rule.0 as usize];
         for trial in base.trials(site, reading) {
-            for ending in Ending::ALL {
+            for ending in VariationEnding::ALL {
                 if self.work_left == 0 {
                     return None;
                 }
                 let varied =
-                    interact(program, &mut Following::new(&trial.variation, ending), self.budget);
+                    run_with_chooser(program, &mut VariationChooser::new(&trial.variation, ending), self.budget);
                 self.work_left =
                     self.work_left.saturating_sub(cost(program, &varied.records).max(1));
 
-                let End::Closed(lasso) = varied.end else { continue };
+                let SimulationEnd::Closed(lasso) = varied.end else { continue };
                 let reads_differently =
-                    trial.flip.occurs_in(program, rule, node, &lasso.records, trial.variation.at);
+                    trial.flip.occurs_in(program, rule, node, &lasso.records, trial.variation.pivot);
                 if !reads_differently || run.holds(self.fact) == lasso.holds(self.fact) {
                     continue;
                 }
 
                 let against = concurrent_rivals(&trial, &base.causes);
-                return Some(Race {
+                return Some(MessageRace {
                     span: site.spans()[0],
                     node,
                     moved: messages(&run.records, &trial.moved),
@@ -264,9 +263,9 @@ impl RaceSearch<'_> {
 
 /// Returns the deliveries in `trial.against` that are concurrent with all moved ones, since a
 /// message cannot race with its own causes or effects.
-fn concurrent_rivals(trial: &RaceTrial, causes: &Causes) -> BTreeSet<Arrival> {
+fn concurrent_rivals(trial: &RaceTrial, causes: &HappensBefore) -> BTreeSet<MessageArrival> {
     let happens_before =
-        |first: &Arrival, second: &Arrival| causes.past(second.sent).contains(&first.at);
+        |first: &MessageArrival, second: &MessageArrival| causes.causal_past(second.sent).contains(&first.received);
     let mut rivals = trial.against.clone();
     for moved in &trial.moved {
         rivals.retain(|rival| !happens_before(rival, moved) && !happens_before(moved, rival));

@@ -4,7 +4,7 @@
 //! one fair run, and take two nodes for replicas only if each of them passes one of its own output
 //! facts to another node of the role, and is sent one.
 
-use super::Case;
+use super::CheckCase;
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::{Fact, LocatedFact, NodeId, Program, RelationId};
 use itertools::iproduct;
@@ -13,21 +13,21 @@ use semantics::simulate::StepRecord;
 use std::cell::LazyCell;
 use std::collections::BTreeSet;
 use verify::Verdict;
-use witness::run::{Policy, run};
+use witness::run::{SchedulingPolicy, run};
 
 /// The maximum number of steps of the run.
 const MAX_STEPS: usize = 200;
 
 /// Returns a warning about the first output on which two replicas disagree.
-pub fn warning(case: &Case<'_>) -> Option<Diagnostic> {
-    let Case { program, answer, .. } = *case;
+pub fn warning(case: &CheckCase<'_>) -> Option<Diagnostic> {
+    let CheckCase { program, answer, .. } = *case;
     if answer.verdict != Verdict::Confluent {
         return None;
     }
     let outcome = answer.known.certain.as_ref()?;
     let chosen = &answer.known.chosen;
     let budget = Budget { max_transitions: MAX_STEPS, ..Budget::default() };
-    let steps = LazyCell::new(|| run(program, Policy::Fifo, &budget).records);
+    let steps = LazyCell::new(|| run(program, SchedulingPolicy::Fifo, &budget).records);
 
     for (&output, &role) in iproduct!(&program.outputs, &program.premises.roles) {
         // If the whole role agrees, we need no run to tell which of its members are replicas.
@@ -100,7 +100,7 @@ fn disagreement_warning(
 /// Returns the members that both send rows of `output` to other members in these steps, and are
 /// sent some.
 fn replicas(
-    case: &Case<'_>,
+    case: &CheckCase<'_>,
     steps: &[StepRecord],
     members: &BTreeSet<NodeId>,
     output: RelationId,

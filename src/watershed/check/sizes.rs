@@ -38,18 +38,17 @@ impl fmt::Display for ConstantRange {
 
 /// The size that is being checked. All sizes before it are verified.
 #[derive(Debug, Clone)]
-// RENAME: SizeSweep
-pub struct Sizes {
+pub struct SizeSweep {
     ranges: Vec<ConstantRange>,
     /// The current value in each range.
     values: Vec<i64>,
 }
 
-impl Sizes {
+impl SizeSweep {
     /// Starts at the smallest size.
     pub fn new(ranges: Vec<ConstantRange>) -> Self {
         let values = ranges.iter().map(|range| range.first).collect();
-        Sizes { ranges, values }
+        SizeSweep { ranges, values }
     }
 
     /// Moves to the next size. Returns `false`, and stays at the current one, if that is the last.

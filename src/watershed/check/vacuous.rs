@@ -21,16 +21,16 @@ mod rules;
 pub use counter_limits::limit_in_run;
 
 use super::wrong_node::{self, WrongNode};
-use super::{Case, properties_with_status};
+use super::{CheckCase, properties_with_status};
 use dedalus::diagnostic::codes;
 use dedalus::program::{Program, Property, PropertyKind, RelationId, Rule};
 use dedalus::source::Span;
 use explorer::reduction::Reductions;
-use prover::instances::Generator;
+use prover::instances::InstanceGenerator;
 use semantics::budget::Budget;
 use std::collections::BTreeSet;
-use verify::probe::{Prober, SMALL, Truth, Values};
-use verify::{Answer, GoalStatus, Verdict};
+use verify::probe::{Prober, SMALL_SEARCH, BodyTruth, VariableValues};
+use verify::{ProblemAnswer, GoalStatus, Verdict};
 
 /// The number of random instances in which a warning about a proof must be true as well.
 const INSTANCES: u64 = 16;
@@ -56,14 +56,14 @@ pub struct FalseLiteral<'p> {
     /// The atom or the comparison.
     pub literal: Span,
     /// For a comparison, all values that its variables take in any run.
-    pub values: Option<Values>,
+    pub values: Option<VariableValues>,
 }
 
 /// The signs of vacuity that [`examine`] has found in an instance.
 #[derive(Debug, Clone, Default)]
 pub struct Vacuity<'p> {
     /// Whether and how often each rule of the protocol applies. Empty without `--verbose`.
-    pub counts: Vec<(&'p Rule, Truth)>,
+    pub counts: Vec<(&'p Rule, BodyTruth)>,
     /// The number of distinct local steps in which this was counted.
     pub steps: usize,
     /// The rules that should apply and never do. Causes come before their effects.
@@ -82,8 +82,7 @@ pub struct Vacuity<'p> {
 
 /// Returns the properties that hold on this instance if `holds` is true, and otherwise those that
 /// fail on it.
-// RENAME: decided_properties
-pub fn with_answer<'p>(program: &'p Program, answer: &Answer, holds: bool) -> Vec<&'p Property> {
+pub fn decided_properties<'p>(program: &'p Program, answer: &ProblemAnswer, holds: bool) -> Vec<&'p Property> {
     properties_with_status(program, answer, |status| match status {
         GoalStatus::Holds(_) => holds,
         GoalStatus::Fails => !holds,
@@ -92,7 +91,7 @@ pub fn with_answer<'p>(program: &'p Program, answer: &Answer, holds: bool) -> Ve
 }
 
 /// Returns the `reachable` properties that are violated.
-pub fn unreached<'p>(program: &'p Program, answer: &Answer) -> Vec<&'p Property> {
+pub fn unreached<'p>(program: &'p Program, answer: &ProblemAnswer) -> Vec<&'p Property> {
     let mut violated =
         properties_with_status(program, answer, |status| status == GoalStatus::Fails);
     violated.retain(|property| property.kind == PropertyKind::Reachable);
@@ -101,8 +100,7 @@ pub fn unreached<'p>(program: &'p Program, answer: &Answer) -> Vec<&'p Property>
 
 /// Returns the properties that could hold vacuously: the declared `never` and `finally` properties
 /// that hold. There are none unless the whole verdict is positive.
-// RENAME: possibly_vacuous
-pub fn doubtful<'p>(program: &'p Program, answer: &Answer) -> Vec<&'p Property> {
+pub fn possibly_vacuous<'p>(program: &'p Program, answer: &ProblemAnswer) -> Vec<&'p Property> {
     if !matches!(answer.verdict, Verdict::Holds | Verdict::Confluent) {
         return Vec::new();
     }
@@ -116,12 +114,12 @@ pub fn doubtful<'p>(program: &'p Program, answer: &Answer) -> Vec<&'p Property> 
 /// Explains the violated `reachable` properties of a case, and looks for vacuity if its verdict is
 /// positive. With `is_verbose`, also counts how often each rule fires.
 pub fn examine<'p>(
-    case: &Case<'p>,
+    case: &CheckCase<'p>,
     reductions: Reductions,
     is_verbose: bool,
     budget: &Budget,
 ) -> Vacuity<'p> {
-    let Case { program, answer, .. } = *case;
+    let CheckCase { program, answer, .. } = *case;
     let statistics = &answer.known.statistics;
     let prober = Prober { program, reductions, transitions: statistics.transitions, budget };
     let mut vacuity = Vacuity::default();
@@ -131,7 +129,7 @@ pub fn examine<'p>(
         }
     }
 
-    let properties = doubtful(program, answer);
+    let properties = possibly_vacuous(program, answer);
     let counts_firings = is_verbose && case.is_verified() && statistics.searches > 0;
     if program.nodes.is_empty() || (properties.is_empty() && !counts_firings) {
         return vacuity;
@@ -147,7 +145,7 @@ pub fn examine<'p>(
         vacuity.steps = probed.steps;
         vacuity.counts = rules.into_iter().zip(probed.truths).collect();
     } else {
-        vacuity.unseen = probed.truths.iter().filter(|&&truth| truth == Truth::Unknown).count();
+        vacuity.unseen = probed.truths.iter().filter(|&&truth| truth == BodyTruth::Unknown).count();
     }
 
     if !properties.is_empty() {
@@ -162,13 +160,13 @@ impl<'p> Vacuity<'p> {
     /// properties hold vacuously.
     fn examine_properties(
         &mut self,
-        case: &Case<'p>,
+        case: &CheckCase<'p>,
         properties: &[&'p Property],
         prober: &Prober<'_>,
     ) {
         let sources = case.sources;
         let programs = variant_programs(case);
-        let transitions = prober.transitions.min(SMALL / 4);
+        let transitions = prober.transitions.min(SMALL_SEARCH / 4);
         let variants: Vec<Prober<'_>> =
             programs.iter().map(|program| Prober { program, transitions, ..*prober }).collect();
 
@@ -209,7 +207,7 @@ impl<'p> Vacuity<'p> {
 }
 
 /// Returns whether an `// allow:` comment says that a rule need not fire.
-fn may_be_dead(case: &Case<'_>, rule: &Rule) -> bool {
+fn may_be_dead(case: &CheckCase<'_>, rule: &Rule) -> bool {
     case.sources.allows(codes::VACUOUS_PROPERTY, rule.span)
 }
 
@@ -217,7 +215,7 @@ fn may_be_dead(case: &Case<'_>, rule: &Rule) -> bool {
 ///
 /// Recovery rules fire only after a restart, so one variant allows a restart if the program is
 /// written for them. A proof covers all instances, so `prove` also tries some random ones.
-fn variant_programs(case: &Case<'_>) -> Vec<Program> {
+fn variant_programs(case: &CheckCase<'_>) -> Vec<Program> {
     let program = case.program;
     let mut variants = Vec::new();
     let expects_restarts = program.environment.restarted.is_some() || !program.durable.is_empty();
@@ -227,7 +225,7 @@ fn variant_programs(case: &Case<'_>) -> Vec<Program> {
         variants.push(with_restart);
     }
     if case.command == "prove" {
-        let generator = Generator::new(program);
+        let generator = InstanceGenerator::new(program);
         let instances = (1..=INSTANCES).filter_map(|seed| generator.instance(seed));
         variants.extend(instances.map(|instance| instance.program));
     }

@@ -9,16 +9,16 @@ mod valuations;
 
 pub use headline::{headline, violated_properties};
 
-use crate::check::{Case, properties_with_status, sizes};
+use crate::check::{CheckCase, properties_with_status, sizes};
 use crate::json::Statistics;
 use crate::view;
 use crate::view::{advice, classification, runs, scope};
 use dedalus::program::{Program, Property, PropertyKind};
 use itertools::Itertools;
-use prover::Assumption;
-use report::document::{Block, Document, Part, Row, Shown, Text};
-use report::words::{conjoined, shown, shown_models};
-use verify::knowledge::Reason;
+use prover::ProofAssumption;
+use report::document::{Block, Document, DocumentPart, LabeledRow, PartVisibility, Text};
+use report::words::{conjoined, show_facts, show_models};
+use verify::knowledge::HoldsBy;
 use verify::restriction::Restriction;
 use verify::statistics::SearchStatistics;
 use verify::{Basis, Goal, GoalStatus, Scope, Verdict};
@@ -29,31 +29,31 @@ const MAX_NAMES: usize = 12;
 const MAX_MODELS: usize = 60;
 
 /// Returns the whole answer, including the parts that only `--verbose` or a web page shows.
-pub fn document<'a>(case: &Case<'a>, statistics: &Statistics) -> Document<'a> {
-    let Case { program, sources, analysis, answer, .. } = *case;
+pub fn document<'a>(case: &CheckCase<'a>, statistics: &Statistics) -> Document<'a> {
+    let CheckCase { program, sources, analysis, answer, .. } = *case;
     let is_about_outcome = is_about_outcome(case);
     let mut parts = traces(case);
     parts.push(view::rows("answer", rows(case)));
 
     // Listing outcomes is the purpose of `explore`, but only a detail for `check`.
-    let visibility = if case.command == "explore" { Shown::Always } else { Shown::Verbose };
+    let visibility = if case.command == "explore" { PartVisibility::Always } else { PartVisibility::Verbose };
     let mut background = background_rows(case);
     if is_about_outcome {
         background.push(classification::row(sources, analysis));
     }
-    parts.push(view::rows("answer", background).shown(visibility));
+    parts.push(view::rows("answer", background).with_visibility(visibility));
     parts.extend(size::part(case));
-    parts.extend(models(case).map(|part| part.shown(visibility)));
+    parts.extend(models(case).map(|part| part.with_visibility(visibility)));
 
     // What `--verbose` adds about the rules and the search.
     if is_about_outcome {
-        parts.extend(classification::details(program, sources, analysis, Shown::Verbose));
+        parts.extend(classification::details(program, sources, analysis, PartVisibility::Verbose));
     }
     parts.extend(vacuous::firing_counts(case));
     let search = &answer.known.statistics;
     let mut search_rows = view::search(statistics, search);
     search_rows.extend(size::symmetry_obstacles(case));
-    parts.push(view::rows("search", search_rows).shown(Shown::Verbose));
+    parts.push(view::rows("search", search_rows).with_visibility(PartVisibility::Verbose));
     parts.extend(view::jobs(program, &answer.jobs));
 
     let mut highlighted = Vec::new();
@@ -61,7 +61,7 @@ pub fn document<'a>(case: &Case<'a>, statistics: &Statistics) -> Document<'a> {
         highlighted.extend(analysis.points_of_order.iter().map(|point| point.span));
     }
     let listing = Block::Program(sources, highlighted);
-    parts.push(Part::new("program", vec![listing]).shown(Shown::OnPage));
+    parts.push(DocumentPart::new("program", vec![listing]).with_visibility(PartVisibility::OnPage));
     parts.push(next::part(case));
 
     Document {
@@ -74,12 +74,12 @@ pub fn document<'a>(case: &Case<'a>, statistics: &Statistics) -> Document<'a> {
 
 /// Returns whether the verdict is about the outcome. Classes and points of order say nothing about
 /// properties.
-fn is_about_outcome(case: &Case<'_>) -> bool {
+fn is_about_outcome(case: &CheckCase<'_>) -> bool {
     case.answer.goal_status(Goal::Outcome) != GoalStatus::NotAsked
         && case.answer.verdict != Verdict::Violated
 }
 
-fn divergence_has_faults(case: &Case<'_>) -> bool {
+fn divergence_has_faults(case: &CheckCase<'_>) -> bool {
     let Some(witness) = &case.answer.witness else { return false };
     let mut steps = witness.schedules.iter().flat_map(|schedule| schedule.steps());
     steps.any(|step| !step.faults.is_empty())
@@ -106,7 +106,7 @@ fn property_names(program: &Program, properties: &[&Property]) -> String {
 }
 
 /// Returns the sentences below the headline: what happens, and where.
-fn summary(case: &Case<'_>) -> Vec<Text> {
+fn summary(case: &CheckCase<'_>) -> Vec<Text> {
     let mut sentences = vacuous::all_unreached(case);
     if let Some(sizes) = case.sizes
         && case.is_verified()
@@ -126,7 +126,7 @@ fn summary(case: &Case<'_>) -> Vec<Text> {
 }
 
 /// Points out what may be surprising about a counterexample to liveness.
-fn violation_summary(case: &Case<'_>) -> Vec<Text> {
+fn violation_summary(case: &CheckCase<'_>) -> Vec<Text> {
     let mut sentences = Vec::new();
     let mut loop_steps = case.answer.violations.iter().flat_map(|run| &run.schedule.cycle);
     if loop_steps.any(|step| !step.waiting_loops.is_empty()) {
@@ -140,8 +140,8 @@ fn violation_summary(case: &Case<'_>) -> Vec<Text> {
 
 /// Names the race behind a divergence. Also sums up the properties, because their rows come only
 /// after the two runs, which fill a screen.
-fn divergence_summary(case: &Case<'_>) -> Vec<Text> {
-    let Case { program, answer, .. } = *case;
+fn divergence_summary(case: &CheckCase<'_>) -> Vec<Text> {
+    let CheckCase { program, answer, .. } = *case;
     let mut sentences = Vec::new();
     if let Some(race) = case.race {
         let start = Text::from("The order matters at ").and(Text::place(case.sources, race.span));
@@ -173,7 +173,7 @@ fn divergence_summary(case: &Case<'_>) -> Vec<Text> {
 }
 
 /// Says how many states were left to explore when the search reached a limit.
-fn frontier_summary(case: &Case<'_>) -> Option<Text> {
+fn frontier_summary(case: &CheckCase<'_>) -> Option<Text> {
     let SearchStatistics { frontier, states, .. } = case.answer.known.statistics;
     if frontier == 0 || !matches!(case.answer.basis, Basis::Bound(_)) {
         return None;
@@ -188,18 +188,18 @@ fn frontier_summary(case: &Case<'_>) -> Option<Text> {
 }
 
 /// Returns the traces. A divergence comes last, and needs `--verbose` if there is another trace.
-fn traces<'a>(case: &Case<'a>) -> Vec<Part<'a>> {
-    let mut parts: Vec<Part<'a>> = runs::of_case(case).into_iter().map(runs::part).collect();
+fn traces<'a>(case: &CheckCase<'a>) -> Vec<DocumentPart<'a>> {
+    let mut parts: Vec<DocumentPart<'a>> = runs::case_traces(case).into_iter().map(runs::part).collect();
     if case.answer.witness.is_some()
         && let [_, .., divergence] = &mut parts[..]
     {
-        divergence.shown = Shown::Verbose;
+        divergence.shown = PartVisibility::Verbose;
     }
     parts
 }
 
 /// Returns what is known about the outcomes, and on what the answer rests.
-pub fn rows(case: &Case<'_>) -> Vec<Row> {
+pub fn rows(case: &CheckCase<'_>) -> Vec<LabeledRow> {
     let mut rows = goal_rows(case);
     rows.extend(outcome_rows(case));
 
@@ -211,15 +211,15 @@ pub fn rows(case: &Case<'_>) -> Vec<Row> {
             rows.extend(valuations::case_rows(searched));
         }
     }
-    rows.push(Row::new("basis", basis(case)));
+    rows.push(LabeledRow::new("basis", basis(case)));
     if case.answer.scope == Scope::AllInstances {
-        rows.push(Row::new("inputs", classification::inputs(case.program)));
+        rows.push(LabeledRow::new("inputs", classification::inputs(case.program)));
     }
 
     let restrictions =
         case.answer.restrictions.iter().filter(|restriction| !has_own_row(restriction));
     rows.extend(scope::rows(case.program, case.sources, restrictions));
-    rows.extend(scope::audit_row(&scope::unexamined(case.sources, &case.answer.known.unexamined)));
+    rows.extend(scope::audit_row(&scope::unexamined(case.sources, &case.answer.known.unaudited_rules)));
 
     rows
 }
@@ -229,15 +229,15 @@ fn has_own_row(restriction: &Restriction) -> bool {
     use Restriction::{Assumed, Drift, Timely};
     matches!(
         restriction,
-        Assumed(Assumption::Serial(..) | Assumption::Fifo | Assumption::InputLimit(_))
+        Assumed(ProofAssumption::Serial(..) | ProofAssumption::Fifo | ProofAssumption::InputLimit(_))
             | Drift(_)
             | Timely
     )
 }
 
 /// Returns a row for each goal. If confluence is the only one, the headline says it all.
-fn goal_rows(case: &Case<'_>) -> Vec<Row> {
-    let Case { program, answer, .. } = *case;
+fn goal_rows(case: &CheckCase<'_>) -> Vec<LabeledRow> {
+    let CheckCase { program, answer, .. } = *case;
     let mut rows = Vec::new();
     for (index, property) in program.properties.iter().enumerate() {
         let status = answer.goal_status(Goal::Property(index));
@@ -245,11 +245,11 @@ fn goal_rows(case: &Case<'_>) -> Vec<Row> {
     }
     for (_, span) in &program.premises.hints {
         let place = Text::place(case.sources, *span);
-        rows.push(Row::new("lemma", place.and(": not checked, because only `prove` reads it")));
+        rows.push(LabeledRow::new("lemma", place.and(": not checked, because only `prove` reads it")));
     }
-    if program.asks_for_outcome() && !program.properties.is_empty() {
+    if program.asks_for_confluence() && !program.properties.is_empty() {
         let status = answer.goal_status(Goal::Outcome);
-        rows.push(Row::new("outcome", describe_status(status, "confluent", "diffluent")));
+        rows.push(LabeledRow::new("outcome", describe_status(status, "confluent", "diffluent")));
     }
     rows
 }
@@ -259,11 +259,11 @@ fn describe_status(status: GoalStatus<'_>, holds: &str, fails: &str) -> String {
     match status {
         GoalStatus::NotAsked => "not checked, because `--property` does not select it".to_string(),
         GoalStatus::Open => "open".to_string(),
-        GoalStatus::Holds(Reason::Explored) => holds.to_string(),
-        GoalStatus::Holds(Reason::Theorem(theorem @ prover::THEOREM)) => {
+        GoalStatus::Holds(HoldsBy::Explored) => holds.to_string(),
+        GoalStatus::Holds(HoldsBy::Theorem(theorem @ prover::THEOREM)) => {
             format!("{holds} ({})", theorem.basis())
         }
-        GoalStatus::Holds(Reason::Theorem(theorem)) => {
+        GoalStatus::Holds(HoldsBy::Theorem(theorem)) => {
             format!("{holds} for any number of nodes and any input ({})", theorem.basis())
         }
         GoalStatus::Fails => fails.to_string(),
@@ -272,24 +272,24 @@ fn describe_status(status: GoalStatus<'_>, holds: &str, fails: &str) -> String {
 }
 
 /// Returns the rows about the facts on which runs differ.
-pub fn outcome_rows(case: &Case<'_>) -> Vec<Row> {
+pub fn outcome_rows(case: &CheckCase<'_>) -> Vec<LabeledRow> {
     let program = case.program;
     let known = &case.answer.known;
-    if !program.asks_for_outcome() && known.certain.is_none() {
+    if !program.asks_for_confluence() && known.certain.is_none() {
         return Vec::new();
     }
 
     let mut rows = Vec::new();
     if !known.contested.is_empty() {
-        rows.push(Row::new("contested", Text::facts(shown(program, &known.contested))));
+        rows.push(LabeledRow::new("contested", Text::facts(show_facts(program, &known.contested))));
     }
     if !known.chosen.is_empty() {
-        let facts = shown(program, &known.chosen);
-        rows.push(Row::new("chosen", view::facts(facts, &cause_of_choices(program))));
+        let facts = show_facts(program, &known.chosen);
+        rows.push(LabeledRow::new("chosen", view::facts(facts, &cause_of_choices(program))));
     }
     if !known.undecided.is_empty() {
-        let facts = shown(program, &known.undecided);
-        rows.push(Row::new("undecided", view::facts(facts, "perhaps contested")));
+        let facts = show_facts(program, &known.undecided);
+        rows.push(LabeledRow::new("undecided", view::facts(facts, "perhaps contested")));
     }
     rows
 }
@@ -308,7 +308,7 @@ fn cause_of_choices(program: &Program) -> String {
 }
 
 /// Returns the rows about the outcome that only `explore` and `--verbose` show.
-pub fn background_rows(case: &Case<'_>) -> Vec<Row> {
+pub fn background_rows(case: &CheckCase<'_>) -> Vec<LabeledRow> {
     let program = case.program;
     let known = &case.answer.known;
     let is_single_instance = case.instances.is_none() && case.valuations.is_none();
@@ -318,9 +318,9 @@ pub fn background_rows(case: &Case<'_>) -> Vec<Row> {
             0 => "permanently true in every fair run",
             _ => "permanently true in every fair run in which its node does not crash",
         };
-        rows.push(Row::new("certain", view::facts(shown(program, certain), what)));
+        rows.push(LabeledRow::new("certain", view::facts(show_facts(program, certain), what)));
     } else if case.answer.verdict == Verdict::Confluent && is_single_instance {
-        rows.push(Row::new("certain", "not computed: the outcome is too large for the limits"));
+        rows.push(LabeledRow::new("certain", "not computed: the outcome is too large for the limits"));
     }
 
     if known.models_found > 1 {
@@ -329,7 +329,7 @@ pub fn background_rows(case: &Case<'_>) -> Vec<Row> {
             "an ultimate model is the set of output facts that become permanently true in a run";
         let crashed =
             if program.faults.crashes > 0 { ", except those of crashed nodes" } else { "" };
-        rows.push(Row::new(
+        rows.push(LabeledRow::new(
             "models",
             format!("{least}{} ultimate models ({meaning}{crashed})", known.models_found),
         ));
@@ -338,23 +338,23 @@ pub fn background_rows(case: &Case<'_>) -> Vec<Row> {
 }
 
 /// Lists the outcomes that were found, if there are several.
-fn models<'a>(case: &Case<'_>) -> Option<Part<'a>> {
+fn models<'a>(case: &CheckCase<'_>) -> Option<DocumentPart<'a>> {
     let known = &case.answer.known;
     if known.models.len() < 2 {
         return None;
     }
-    let models = shown_models(case.program, &known.models);
+    let models = show_models(case.program, &known.models);
     let omitted = models.len().saturating_sub(MAX_MODELS);
     let mut items: Vec<Text> = models.into_iter().take(MAX_MODELS).map(Text::facts).collect();
     if omitted > 0 {
         items.push(format!("and {omitted} more").into());
     }
-    Some(Part::new("ultimate models", vec![Block::List(items)]).heading("Ultimate models"))
+    Some(DocumentPart::new("ultimate models", vec![Block::List(items)]).heading("Ultimate models"))
 }
 
 /// Says what the verdict rests on.
-fn basis(case: &Case<'_>) -> String {
-    let Case { program, answer, .. } = *case;
+fn basis(case: &CheckCase<'_>) -> String {
+    let CheckCase { program, answer, .. } = *case;
     let is_shown_by_examples = answer.verdict == Verdict::Holds
         && answer.goals.iter().all(|goal| view::is_reachability(program, goal));
 
@@ -377,8 +377,8 @@ fn basis(case: &Case<'_>) -> String {
     }
 }
 
-fn explored_inputs(case: &Case<'_>) -> &'static str {
-    let is_complete = case.answer.known.cut.is_none();
+fn explored_inputs(case: &CheckCase<'_>) -> &'static str {
+    let is_complete = case.answer.known.stop_reason.is_none();
     match case.valuations {
         Some(searched) if is_complete && searched.answered.is_some() => "these values",
         Some(_) if is_complete => "every case of the unknown inputs",

@@ -1,10 +1,10 @@
 //! The warnings that an answer makes relevant. `check`, `test` and the library all report these.
 
 use super::view::vacuous;
-use super::{Case, environment, replicas};
+use super::{CheckCase, environment, replicas};
 use crate::view::advice;
 use analysis::classify::persistence_rule;
-use analysis::infinite::{self, Counter, Extent};
+use analysis::infinite::{self, Counter, CounterExtent};
 use analysis::polarity::distributive;
 use analysis::recurrence::Recurrence;
 use analysis::safety::{self, Instability};
@@ -16,7 +16,7 @@ use verify::{Basis, Verdict};
 
 /// Returns the warnings about an answer that no `// allow:` comment suppresses. Those about vacuity
 /// are left out if one of the `reported` codes may already name its cause.
-pub fn warnings(case: &Case<'_>, reported: &[Code]) -> Vec<Diagnostic> {
+pub fn warnings(case: &CheckCase<'_>, reported: &[Code]) -> Vec<Diagnostic> {
     let mut warnings = match (case.answer.verdict, case.answer.basis) {
         (Verdict::Confluent | Verdict::Holds, _) => Vec::new(),
         (Verdict::Inconclusive, Basis::Bound(bound)) if bound != Bound::Proof => {
@@ -50,11 +50,11 @@ pub fn warnings(case: &Case<'_>, reported: &[Code]) -> Vec<Diagnostic> {
 fn may_explain_vacuity(code: &Code) -> bool {
     let unrelated =
         [codes::NEVER_DERIVED, codes::UNREAD_HEAD, codes::SINGLETON_VARIABLE, codes::VACUOUS_GOAL];
-    code.questions_answer() && !unrelated.contains(code)
+    code.is_essential() && !unrelated.contains(code)
 }
 
 /// Returns the unsuppressed warning that best explains why a search reached a limit.
-fn cause_of_limit(case: &Case<'_>, bound: Bound) -> Option<Diagnostic> {
+fn cause_of_limit(case: &CheckCase<'_>, bound: Bound) -> Option<Diagnostic> {
     let counters = suspect_counters(case, bound)
         .into_iter()
         .map(|counter| infinite::warning(case.program, &counter));
@@ -78,8 +78,8 @@ fn cause_of_limit(case: &Case<'_>, bound: Bound) -> Option<Diagnostic> {
 }
 
 /// Returns the counters that may have caused a limit, the most likely first.
-fn suspect_counters(case: &Case<'_>, bound: Bound) -> Vec<Counter> {
-    let Case { program, analysis, answer, .. } = *case;
+fn suspect_counters(case: &CheckCase<'_>, bound: Bound) -> Vec<Counter> {
+    let CheckCase { program, analysis, answer, .. } = *case;
     let values_seen = |counter: &Counter| {
         let profile = answer.known.profile.as_ref()?;
         counter.columns().filter_map(|column| profile.unsettled.get(&column)).max()
@@ -94,7 +94,7 @@ fn suspect_counters(case: &Case<'_>, bound: Bound) -> Vec<Counter> {
 
     // A counter that grows within one step best explains a step with too many facts.
     counters.sort_by_key(|counter| {
-        let fills_step = bound == Bound::Facts && counter.extent == Extent::OneStep;
+        let fills_step = bound == Bound::Facts && counter.extent == CounterExtent::OneStep;
         Reverse((fills_step, values_seen(counter)))
     });
     counters
@@ -103,7 +103,7 @@ fn suspect_counters(case: &Case<'_>, bound: Bound) -> Vec<Counter> {
 /// Returns the resent messages and the recursions that may have made a search large. They are
 /// ranked by their *variants*: how many different contents their relations have in a sample of the
 /// states. After a small search, the sample says too little, so it is not used.
-fn suspect_instabilities(case: &Case<'_>) -> Vec<Instability> {
+fn suspect_instabilities(case: &CheckCase<'_>) -> Vec<Instability> {
     let program = case.program;
     let heads = |instability: &Instability| -> Vec<RelationId> {
         let (Instability::Cycle { rules, .. } | Instability::Resent { rules, .. }) = instability;
@@ -132,8 +132,8 @@ fn suspect_instabilities(case: &Case<'_>) -> Vec<Instability> {
 
 /// Warns if confluence says little, because the outcome is empty, or because no rule keeps the
 /// facts of a declared output.
-fn empty_outcomes(case: &Case<'_>) -> Vec<Diagnostic> {
-    let Case { program, answer, .. } = *case;
+fn empty_outcomes(case: &CheckCase<'_>) -> Vec<Diagnostic> {
+    let CheckCase { program, answer, .. } = *case;
     if answer.verdict != Verdict::Confluent || program.facts.is_empty() {
         return Vec::new();
     }
@@ -153,7 +153,7 @@ fn empty_outcomes(case: &Case<'_>) -> Vec<Diagnostic> {
 
     // An output that is merely empty in this instance, like `abort` if all vote yes, is no mistake.
     let recurrence = Recurrence::of(program, &case.analysis.dependencies);
-    let transient = program.outputs.iter().filter(|&&output| !recurrence.relation(output));
+    let transient = program.outputs.iter().filter(|&&output| !recurrence.is_recurrent(output));
     transient.map(|&output| transient_output_warning(program, output)).collect()
 }
 

@@ -3,7 +3,7 @@
 //!
 //! For example, `bad() :- decided(#client, abort)` can never fire if only the server decides.
 
-use super::Case;
+use super::CheckCase;
 use dedalus::diagnostic::codes;
 use dedalus::program::resolve::possible_locations;
 use dedalus::program::{
@@ -12,7 +12,7 @@ use dedalus::program::{
 };
 use dedalus::source::Span;
 use std::collections::BTreeSet;
-use verify::probe::{Prober, Truth};
+use verify::probe::{Prober, BodyTruth};
 
 /// An atom with which a property reads a relation at a named node.
 #[derive(Debug, Clone, Copy)]
@@ -40,7 +40,7 @@ pub struct WrongNode<'p> {
 
 /// Returns the atoms at named nodes in the rules of these properties and of their helpers, unless a
 /// comment allows them.
-pub fn located_reads<'p>(case: &Case<'p>, properties: &[&'p Property]) -> Vec<LocatedRead<'p>> {
+pub fn located_reads<'p>(case: &CheckCase<'p>, properties: &[&'p Property]) -> Vec<LocatedRead<'p>> {
     let program = case.program;
     if program.spelling == Spelling::FirstColumn {
         return Vec::new();
@@ -136,7 +136,7 @@ pub fn find<'p>(
 
         let probe = [body];
         let never_has_fact =
-            !possible.contains(&read.node) || prober.probe(&probe) == [Truth::Never];
+            !possible.contains(&read.node) || prober.probe(&probe) == [BodyTruth::Never];
         let has_fact_in = |variant: &Prober<'_>| is_seen(variant.sample(&probe, false).truths[0]);
         if never_has_fact && !variants.iter().any(has_fact_in) {
             wrong_nodes.push(WrongNode { read, holders });
@@ -164,8 +164,8 @@ fn find_holders(read: &LocatedRead<'_>, possible: &[NodeId], prober: &Prober<'_>
         .collect()
 }
 
-fn is_seen(truth: Truth) -> bool {
-    matches!(truth, Truth::Sometimes(_))
+fn is_seen(truth: BodyTruth) -> bool {
+    matches!(truth, BodyTruth::Sometimes(_))
 }
 
 /// Returns a rule whose body is true if `node` has any fact of the relation that is read.

@@ -9,16 +9,16 @@
 
 use crate::json;
 use crate::keywords::EquivVerdict;
-use analysis::analyse;
+use analysis::analyze;
 use dedalus::program::{Constant, LocatedFact, Program};
 use dedalus::schedule::Schedule;
-use search::explore::Progress;
+use search::explore::SearchProgress;
 use semantics::budget::{Bound, Budget};
 use semantics::replay::{LassoRun, check_lasso};
 use std::collections::BTreeSet;
 use verify::instance::run_with_model;
 use verify::knowledge::Knowledge;
-use verify::plan::Until;
+use verify::plan::StopCondition;
 use verify::read::Model;
 use verify::statistics::SearchStatistics;
 use verify::{Basis, Plan, Problem, RuntimeFailure, decide, instance};
@@ -47,8 +47,7 @@ pub enum NotComparable {
 
 /// A run of one program with an ultimate model that the other program does not have.
 #[derive(Debug, Clone)]
-// RENAME: DistinguishingRun
-pub struct Difference {
+pub struct DistinguishingRun {
     /// The program of the run: 0 for the first program, 1 for the second.
     pub side: usize,
     /// The ultimate model of the run.
@@ -61,17 +60,16 @@ pub struct Difference {
 
 /// The result of a comparison, with evidence.
 #[derive(Debug)]
-// RENAME: OutcomeComparison
-pub enum Comparison {
+pub enum OutcomeComparison {
     /// The programs have the same ultimate models.
     Same,
     /// The programs have different ultimate models.
-    Different(Box<Difference>),
+    Different(Box<DistinguishingRun>),
     /// A limit was reached before there was an answer.
     Open(Bound),
 }
 
-impl Comparison {
+impl OutcomeComparison {
     /// Returns the name of the result in answers.
     pub fn name(&self) -> &'static str {
         EquivVerdict::from(self).name()
@@ -80,10 +78,9 @@ impl Comparison {
 
 /// The result of a comparison, with search statistics.
 #[derive(Debug)]
-// RENAME: EquivResult
-pub struct Compared {
+pub struct EquivResult {
     /// Whether the programs have the same ultimate models.
-    pub comparison: Comparison,
+    pub comparison: OutcomeComparison,
     /// The number of ultimate models of each program.
     pub models: [usize; 2],
     /// The search statistics for each program.
@@ -131,20 +128,18 @@ fn comparable_arity(program: &Program, name: &str) -> Option<usize> {
 ///
 /// # Errors
 /// Fails if the outputs of the programs do not match, or if they have none in common.
-// RENAME: align_outputs
-pub fn align(sides: &mut [Model; 2]) -> Result<(), NotComparable> {
+pub fn align_outputs(sides: &mut [Model; 2]) -> Result<(), NotComparable> {
     let outputs = shared_outputs(&sides[0].program, &sides[1].program)?;
     for Model { program, analysis, .. } in sides {
         program.outputs = outputs.iter().filter_map(|name| program.relation_named(name)).collect();
-        *analysis = analyse(program);
+        *analysis = analyze(program);
     }
     Ok(())
 }
 
 /// What two programs must have in common.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-// RENAME: EquivRequirement
-pub enum Demand {
+pub enum EquivRequirement {
     /// They have the same ultimate models.
     Same,
     /// Each ultimate model of the second program is one of the first.
@@ -161,10 +156,10 @@ pub enum Demand {
 pub fn compare(
     sides: &[Model; 2],
     budget: &Budget,
-    options: instance::Options,
-    watch: &mut dyn FnMut(Progress),
-) -> Result<Compared, (usize, Box<RuntimeFailure>)> {
-    compare_by(sides, Demand::Same, budget, options, watch)
+    options: instance::ExhaustiveOptions,
+    watch: &mut dyn FnMut(SearchProgress),
+) -> Result<EquivResult, (usize, Box<RuntimeFailure>)> {
+    compare_by(sides, EquivRequirement::Same, budget, options, watch)
 }
 
 /// Compares two programs with the same outputs.
@@ -178,17 +173,17 @@ pub fn compare(
 /// verdict.
 pub fn compare_by(
     sides: &[Model; 2],
-    demand: Demand,
+    demand: EquivRequirement,
     budget: &Budget,
-    options: instance::Options,
-    watch: &mut dyn FnMut(Progress),
-) -> Result<Compared, (usize, Box<RuntimeFailure>)> {
-    let options = instance::Options { detail: instance::Detail::Models, ..options };
+    options: instance::ExhaustiveOptions,
+    watch: &mut dyn FnMut(SearchProgress),
+) -> Result<EquivResult, (usize, Box<RuntimeFailure>)> {
+    let options = instance::ExhaustiveOptions { detail: instance::Detail::Models, ..options };
     let first = Exploration::new(sides, 0, budget, options, watch)?;
     let second = Exploration::new(sides, 1, budget, options, watch)?;
 
     let mut difference = None;
-    if demand == Demand::Same {
+    if demand == EquivRequirement::Same {
         difference = first.run_missing_from(&second, budget, options, watch);
     }
     if difference.is_none() {
@@ -197,17 +192,17 @@ pub fn compare_by(
 
     let bound = first.bound.or(second.bound);
     let is_met = match demand {
-        Demand::Included => second.is_included_in(&first),
-        Demand::Same => {
+        EquivRequirement::Included => second.is_included_in(&first),
+        EquivRequirement::Same => {
             bound.is_none() && second.is_included_in(&first) && first.is_included_in(&second)
         }
     };
     let comparison = match difference {
-        Some(difference) => Comparison::Different(Box::new(difference)),
-        None if is_met => Comparison::Same,
-        None => Comparison::Open(bound.unwrap_or(Bound::Models)),
+        Some(difference) => OutcomeComparison::Different(Box::new(difference)),
+        None if is_met => OutcomeComparison::Same,
+        None => OutcomeComparison::Open(bound.unwrap_or(Bound::Models)),
     };
-    Ok(Compared {
+    Ok(EquivResult {
         comparison,
         models: [first.known.models_found, second.known.models_found],
         search: [first.known.statistics, second.known.statistics],
@@ -232,13 +227,13 @@ impl<'p> Exploration<'p> {
         sides: &'p [Model; 2],
         side: usize,
         budget: &Budget,
-        options: instance::Options,
-        watch: &mut dyn FnMut(Progress),
+        options: instance::ExhaustiveOptions,
+        watch: &mut dyn FnMut(SearchProgress),
     ) -> Result<Self, (usize, Box<RuntimeFailure>)> {
         let Model { program, analysis, .. } = &sides[side];
         let problem =
             Problem::new(program, analysis).with_single_outcome().with_properties(|_| false);
-        let plan = Plan::CHECK.without_proofs().until(Until::AllContested).searching(options);
+        let plan = Plan::CHECK.without_proofs().until(StopCondition::AllContested).with_search_options(options);
         let answer = decide(&problem, plan, budget, watch).map_err(|error| (side, error))?;
 
         let bound = match answer.basis {
@@ -280,16 +275,16 @@ impl<'p> Exploration<'p> {
         &self,
         other: &Self,
         budget: &Budget,
-        options: instance::Options,
-        watch: &mut dyn FnMut(Progress),
-    ) -> Option<Difference> {
+        options: instance::ExhaustiveOptions,
+        watch: &mut dyn FnMut(SearchProgress),
+    ) -> Option<DistinguishingRun> {
         for (model, named) in self.known.models.iter().zip(&self.models) {
             if !other.excludes(named) {
                 continue;
             }
             if let Some(schedule) = run_with_model(self.program, model, budget, options, watch) {
                 let run = confirm_run(self.program, &schedule, model, budget);
-                return Some(Difference { side: self.side, model: model.clone(), schedule, run });
+                return Some(DistinguishingRun { side: self.side, model: model.clone(), schedule, run });
             }
         }
         None

@@ -1,33 +1,33 @@
 //! The answer of `equiv` as a document.
 
 use crate::equiv::EquivCase;
-use crate::equiv::question::{Comparison, Difference};
+use crate::equiv::question::{OutcomeComparison, DistinguishingRun};
 use crate::json::{Statistics, outputs};
 use crate::keywords::EquivVerdict;
 use crate::view;
 use crate::view::advice;
 use dedalus::escape;
-use report::document::{Document, Headline, Part, Row};
+use report::document::{Document, Headline, DocumentPart, LabeledRow};
 use report::style::Tone;
-use report::words::{counted, shown};
-use witness::trace::{Recorded, Subject};
+use report::words::{counted, show_facts};
+use witness::trace::{RecordedRun, TraceSubject};
 
 /// Returns the first line of the answer.
 pub fn headline(case: &EquivCase) -> Headline {
     match &case.compared.comparison {
-        Comparison::Same => {
+        OutcomeComparison::Same => {
             let meaning = match case.compared.models {
                 [1, _] => "both programs have the same outcome".to_string(),
                 [models, _] => format!("both programs have the same {models} outcomes"),
             };
             Headline::new(EquivVerdict::Same, Tone::Good, meaning)
         }
-        Comparison::Open(bound) => Headline::new(
+        OutcomeComparison::Open(bound) => Headline::new(
             EquivVerdict::Open,
             Tone::Open,
             advice::no_answer(*bound, advice::meaning(*bound)),
         ),
-        Comparison::Different(difference) => {
+        OutcomeComparison::Different(difference) => {
             let having = files(case, difference.side);
             let lacking = files(case, 1 - difference.side);
             let meaning = format!("{having} has an outcome that {lacking} does not have");
@@ -39,8 +39,8 @@ pub fn headline(case: &EquivCase) -> Headline {
 /// Returns the answer, with a run that only one program has.
 pub fn document<'a>(case: &'a EquivCase, statistics: &Statistics) -> Document<'a> {
     let parts = match &case.compared.comparison {
-        Comparison::Different(difference) => difference_parts(case, difference),
-        Comparison::Same | Comparison::Open(_) => vec![view::rows("answer", comparison_rows(case))],
+        OutcomeComparison::Different(difference) => difference_parts(case, difference),
+        OutcomeComparison::Same | OutcomeComparison::Open(_) => vec![view::rows("answer", comparison_rows(case))],
     };
     Document {
         headline: headline(case),
@@ -51,32 +51,32 @@ pub fn document<'a>(case: &'a EquivCase, statistics: &Statistics) -> Document<'a
 }
 
 /// Says what was compared.
-fn comparison_rows(case: &EquivCase) -> Vec<Row> {
+fn comparison_rows(case: &EquivCase) -> Vec<LabeledRow> {
     let [first, second] =
         case.compared.models.map(|models| counted(models as u64, "ultimate model"));
     let outputs = outputs(&case.sides[0].program).join(", ");
     let mut rows = vec![
-        Row::new("models", format!("{first} of the first program, {second} of the second")),
-        Row::new("compared", format!("the facts of {outputs}")),
+        LabeledRow::new("models", format!("{first} of the first program, {second} of the second")),
+        LabeledRow::new("compared", format!("the facts of {outputs}")),
     ];
     rows.extend(case.sides.iter().find_map(|side| view::network(&side.program)));
     rows
 }
 
 /// Shows the run that tells the programs apart, its outcome, and how to replay it.
-fn difference_parts<'a>(case: &'a EquivCase, difference: &'a Difference) -> Vec<Part<'a>> {
+fn difference_parts<'a>(case: &'a EquivCase, difference: &'a DistinguishingRun) -> Vec<DocumentPart<'a>> {
     let side = &case.sides[difference.side];
     let title = format!("A run of {}", files(case, difference.side));
-    let run = Recorded { title, ..Recorded::new(&difference.run.records, difference.run.stem) };
-    let trace = view::runs::part(Subject::new(&side.program, &side.sources, [run]));
+    let run = RecordedRun { title, ..RecordedRun::new(&difference.run.records, difference.run.stem) };
+    let trace = view::runs::part(TraceSubject::new(&side.program, &side.sources, [run]));
 
-    let model = shown(&side.program, &difference.model);
+    let model = show_facts(&side.program, &difference.model);
     let outcome = view::facts(model, "permanently true at the end of this run");
-    let mut rows = vec![Row::new("outcome", outcome)];
+    let mut rows = vec![LabeledRow::new("outcome", outcome)];
     rows.extend(comparison_rows(case));
 
     let schedule = difference.schedule.show(&side.program);
-    let commands = view::replays(&case.shell_words[difference.side], None, &[schedule]);
+    let commands = view::replay_commands(&case.shell_words[difference.side], None, &[schedule]);
     vec![trace, view::rows("answer", rows), view::next(commands, &[])]
 }
 

@@ -3,9 +3,9 @@
 use crate::json::polarity::{PolarityObject, polarity};
 use crate::json::{DiagnosticObject, SpanObject, Statistics, TheoremObject, nodes, outputs};
 use crate::keywords::{ClassName, ClassReason, EdbKind, LiteralSign, MeetingCause};
-use analysis::channels::Channels;
+use analysis::channels::FeedingRules;
 use analysis::{Analysis, strata};
-use dedalus::program::{Kind, Program, RelationId, RuleKind};
+use dedalus::program::{RelationKind, Program, RelationId, RuleKind};
 use dedalus::source::SourceMap;
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -187,7 +187,7 @@ impl ClassificationObject {
             strata_of_all_rules,
             points_of_order: points(program, sources, analysis),
             meetings: meetings(program, sources, analysis),
-            falls_quiet: analysis.falls_quiet(),
+            falls_quiet: analysis.always_stabilizes(),
             polarity: polarity(program, sources, analysis),
             rules: RulesObject::new(program),
         }
@@ -203,7 +203,7 @@ pub fn edb(program: &Program) -> Vec<EdbObject> {
         .filter(|relation| relation.is_edb() && !relation.builtin)
         .map(|relation| EdbObject {
             relation: relation.name.clone(),
-            kind: if relation.kind == Kind::Event { EdbKind::Event } else { EdbKind::Static },
+            kind: if relation.kind == RelationKind::Event { EdbKind::Event } else { EdbKind::Static },
         })
         .collect()
 }
@@ -281,7 +281,7 @@ fn meetings(program: &Program, sources: &SourceMap, analysis: &Analysis) -> Vec<
 }
 
 /// Returns the heads of async rules.
-pub fn channels(program: &Program, sources: &SourceMap, channels: &Channels) -> Vec<ChannelObject> {
+pub fn channels(program: &Program, sources: &SourceMap, channels: &FeedingRules) -> Vec<ChannelObject> {
     channels
         .rules
         .iter()

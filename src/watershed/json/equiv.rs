@@ -1,10 +1,10 @@
 //! The JSON object of `equiv`.
 
 use crate::equiv::EquivCase;
-use crate::equiv::question::{Comparison, Difference};
+use crate::equiv::question::{OutcomeComparison, DistinguishingRun};
 use crate::json::{DiagnosticObject, Statistics, nodes, outputs};
 use crate::keywords::{EquivSide, EquivVerdict};
-use report::words::shown;
+use report::words::show_facts;
 use schemars::JsonSchema;
 use serde::Serialize;
 use verify::Scope;
@@ -56,12 +56,12 @@ pub struct DifferenceObject {
 }
 
 impl DifferenceObject {
-    fn new(case: &EquivCase, difference: &Difference) -> Self {
+    fn new(case: &EquivCase, difference: &DistinguishingRun) -> Self {
         let program = &case.sides[difference.side].program;
         let (stem, cycle) = difference.run.records.split_at(difference.run.stem);
         DifferenceObject {
             of: if difference.side == 0 { EquivSide::First } else { EquivSide::Second },
-            model: shown(program, &difference.model),
+            model: show_facts(program, &difference.model),
             schedule: difference.schedule.show(program),
             stem: stem.iter().map(|record| StepObject::new(program, record)).collect(),
             cycle: cycle.iter().map(|record| StepObject::new(program, record)).collect(),
@@ -79,16 +79,16 @@ impl EquivObject {
         let [program, other] = case.files.clone();
         let comparison = &case.compared.comparison;
         let basis = match comparison {
-            Comparison::Same | Comparison::Different(_) => "explored".to_string(),
-            Comparison::Open(bound) => format!("bound:{bound}"),
+            OutcomeComparison::Same | OutcomeComparison::Different(_) => "explored".to_string(),
+            OutcomeComparison::Open(bound) => format!("bound:{bound}"),
         };
         let scope = match comparison {
-            Comparison::Same | Comparison::Different(_) => Scope::ThisInstance,
-            Comparison::Open(_) => Scope::Bounded,
+            OutcomeComparison::Same | OutcomeComparison::Different(_) => Scope::ThisInstance,
+            OutcomeComparison::Open(_) => Scope::Bounded,
         };
         let difference = match comparison {
-            Comparison::Different(difference) => Some(DifferenceObject::new(case, difference)),
-            Comparison::Same | Comparison::Open(_) => None,
+            OutcomeComparison::Different(difference) => Some(DifferenceObject::new(case, difference)),
+            OutcomeComparison::Same | OutcomeComparison::Open(_) => None,
         };
 
         EquivObject {

@@ -2,7 +2,7 @@
 
 use schemars::JsonSchema;
 use serde::Serialize;
-use verify::instances::Searched;
+use verify::instances::SearchedInstances;
 
 /// The small instances that were searched.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
@@ -20,8 +20,8 @@ pub struct InstancesObject {
 
 impl InstancesObject {
     /// Converts the results of a search.
-    pub fn new(searched: Searched) -> Self {
-        let Searched { bounds, instances: checked, erring, excluded } = searched;
+    pub fn new(searched: SearchedInstances) -> Self {
+        let SearchedInstances { bounds, instances: checked, with_runtime_error: erring, excluded } = searched;
         InstancesObject { bounds: bounds.to_string(), checked, erring, excluded }
     }
 }

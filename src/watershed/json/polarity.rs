@@ -3,7 +3,7 @@
 use crate::json::SpanObject;
 use crate::keywords::{OutputStanding, SpoilerCause};
 use analysis::Analysis;
-use analysis::polarity::Standing;
+use analysis::polarity::Settling;
 use dedalus::program::{Program, RelationId};
 use dedalus::source::SourceMap;
 use schemars::JsonSchema;
@@ -64,11 +64,11 @@ impl PolarityObject {
         id: RelationId,
     ) -> Option<Self> {
         let (standing, spoiler) = match analysis.polarity.standing(id) {
-            Standing::Observed => return None,
-            Standing::Flagged => (OutputStanding::Flagged, None),
-            Standing::Ends => (OutputStanding::Ends, None),
-            Standing::Settles => (OutputStanding::Settles, None),
-            Standing::Open(spoiler) => (OutputStanding::Open, Some(spoiler)),
+            Settling::Observed => return None,
+            Settling::Flagged => (OutputStanding::Flagged, None),
+            Settling::Ends => (OutputStanding::Ends, None),
+            Settling::Settles => (OutputStanding::Settles, None),
+            Settling::Open(spoiler) => (OutputStanding::Open, Some(spoiler)),
         };
         if program.relation(id).builtin {
             return None;

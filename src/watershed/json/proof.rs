@@ -5,10 +5,10 @@ use crate::json::{
     classification, invariants, nodes, outputs, polarity, witness,
 };
 use crate::keywords::ClassName;
-use crate::prove::proof::{Proof, covered_faults};
+use crate::prove::proof::{ProveCase, covered_faults};
 use crate::view::scope;
-use prover::Finding;
-use report::words::shown;
+use prover::ProofStatus;
+use report::words::show_facts;
 use schemars::JsonSchema;
 use serde::Serialize;
 use verify::{Goal, Scope, Verdict};
@@ -108,10 +108,10 @@ pub struct GoalObject {
 }
 
 impl GoalObject {
-    fn new(proof: &Proof<'_>, goal: Goal) -> Option<Self> {
+    fn new(proof: &ProveCase<'_>, goal: Goal) -> Option<Self> {
         let unproved = GoalObject { goal: proof.goal_name(goal), ..GoalObject::default() };
         Some(match proof.finding(goal)? {
-            Finding::Proved(goal_proof) => GoalObject {
+            ProofStatus::Proved(goal_proof) => GoalObject {
                 proved: true,
                 uses: goal_proof
                     .properties
@@ -124,11 +124,11 @@ impl GoalObject {
                 covers: covered_faults(goal_proof.coverage),
                 ..unproved
             },
-            Finding::Open(None) => unproved,
-            Finding::Open(Some(story)) => GoalObject {
+            ProofStatus::Open(None) => unproved,
+            ProofStatus::Open(Some(story)) => GoalObject {
                 obligation: story.obligation.clone(),
-                candidate: story.candidate.clone(),
-                story: story.texts().collect(),
+                candidate: story.suggested_lemma.clone(),
+                story: story.indented_lines().collect(),
                 ..unproved
             },
         })
@@ -138,17 +138,17 @@ impl GoalObject {
 impl ProofObject {
     /// Creates the object for the answer of `prove`.
     pub fn new(
-        proof: &Proof<'_>,
+        proof: &ProveCase<'_>,
         diagnostics: Vec<DiagnosticObject>,
         statistics: Statistics,
     ) -> Self {
-        let Proof { program, analysis, sources, found, .. } = *proof;
+        let ProveCase { program, analysis, sources, found, .. } = *proof;
         let case = proof.case();
-        let small_instances = found.others.small.as_ref();
+        let small_instances = found.other_instances.small.as_ref();
         let instances_bound = small_instances.and_then(|small| small.bound);
-        let random_counterexample = found.others.counterexample.as_ref();
+        let random_counterexample = found.other_instances.counterexample.as_ref();
         let contested = if case.answer.witness.is_some() {
-            Some(shown(case.program, &case.answer.known.contested))
+            Some(show_facts(case.program, &case.answer.known.contested))
         } else {
             None
         };
@@ -175,16 +175,16 @@ impl ProofObject {
             diagnostics,
             statistics,
             theorem: found.theorem().map(TheoremObject::new),
-            goals: found.own.goals.iter().filter_map(|goal| GoalObject::new(proof, goal)).collect(),
+            goals: found.own_answer.goals.iter().filter_map(|goal| GoalObject::new(proof, goal)).collect(),
             instance_confluent: proof.instance_confluence(),
             instances: case.instances.map(InstancesObject::new),
             instances_bound: instances_bound.map(|bound| bound.to_string()),
             instance: case.instance.map(str::to_string),
             exclusion: random_counterexample.and_then(|random| random.assumption.clone()),
-            random_instances: found.others.random,
+            random_instances: found.other_instances.random_count,
             edb: classification::edb(program),
             assumptions: proof.assumptions(),
-            unexamined: scope::unexamined(sources, &found.own.known.unexamined),
+            unexamined: scope::unexamined(sources, &found.own_answer.known.unaudited_rules),
             polarity: polarity::polarity(program, sources, analysis),
         }
     }

@@ -2,11 +2,11 @@
 
 use crate::json::{DiagnosticObject, Statistics};
 use crate::keywords::RecheckVerdict;
-use crate::prove::recheck::{Accepted, Objection};
+use crate::prove::recheck::{AcceptedCertificate, CertificateObjection};
 use crate::view::{self, scope};
 use dedalus::program::Program;
 use dedalus::source::SourceMap;
-use report::document::{Document, Headline, Row, Text};
+use report::document::{Document, Headline, LabeledRow, Text};
 use report::style::Tone;
 use report::words::conjoined;
 use schemars::JsonSchema;
@@ -51,7 +51,7 @@ impl RecheckObject {
         files: Vec<String>,
         program: &Program,
         sources: &SourceMap,
-        result: Result<Accepted, Objection>,
+        result: Result<AcceptedCertificate, CertificateObjection>,
     ) -> Self {
         let object = RecheckObject {
             program: files,
@@ -69,7 +69,7 @@ impl RecheckObject {
         };
 
         match result {
-            Ok(Accepted { contents, solvers, audit, skipped }) => {
+            Ok(AcceptedCertificate { contents, solvers, audit, skipped }) => {
                 let restrictions = restriction::of_proof(program, contents.assumptions);
                 let assumptions = scope::sentences(program, sources, &restrictions);
                 let queries = contents.queries.len();
@@ -84,13 +84,13 @@ impl RecheckObject {
                     ..object
                 }
             }
-            Err(Objection::Refused(flaw)) => RecheckObject {
+            Err(CertificateObjection::Refused(flaw)) => RecheckObject {
                 verdict: RecheckVerdict::Refused,
                 reason: Some(flaw.message),
                 line: flaw.line,
                 ..object
             },
-            Err(Objection::Inconclusive(bound)) => {
+            Err(CertificateObjection::Inconclusive(bound)) => {
                 RecheckObject { reason: Some(format!("bound:{bound}")), ..object }
             }
         }
@@ -136,12 +136,12 @@ impl RecheckObject {
         Headline::new(self.verdict, tone, meaning)
     }
 
-    fn rows(&self) -> Vec<Row> {
+    fn rows(&self) -> Vec<LabeledRow> {
         let mut rows = Vec::new();
         if self.queries > 0 {
             let solvers = self.solvers.join(" and ");
             let text = format!("{}, all unsatisfiable according to {solvers}", self.queries);
-            rows.push(Row::new("queries", text));
+            rows.push(LabeledRow::new("queries", text));
         }
         rows.extend(view::labeled("unchecked", self.unchecked.iter().cloned().map(Text::from)));
         rows.extend(view::labeled("assumes", self.assumptions.iter().cloned().map(Text::from)));

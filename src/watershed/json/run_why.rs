@@ -5,7 +5,7 @@ use crate::keywords::ExplainedRun;
 use dedalus::source::SourceMap;
 use schemars::JsonSchema;
 use serde::Serialize;
-use witness::trace::{Reason, Subject};
+use witness::trace::{TraceReason, TraceSubject};
 
 /// Why one condition of a property or a divergence is true in a run.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
@@ -38,7 +38,7 @@ pub struct CitationObject {
 
 impl RunWhyObject {
     /// Explains each condition that the runs of a subject show.
-    pub fn all(subject: &Subject<'_>) -> Vec<Self> {
+    pub fn all(subject: &TraceSubject<'_>) -> Vec<Self> {
         let property =
             subject.runs[0].property.map(|(property, _)| subject.program.show_property(&property));
 
@@ -64,7 +64,7 @@ impl RunWhyObject {
 }
 
 impl CitationObject {
-    fn new(sources: &SourceMap, reason: Reason) -> Self {
+    fn new(sources: &SourceMap, reason: TraceReason) -> Self {
         let rules = reason.quoted.iter().chain(&reason.mentioned);
         let rules = rules.map(|rule| SpanObject::new(sources, rule.span)).collect();
         CitationObject { text: reason.text, step: reason.step, rules }

@@ -1,6 +1,6 @@
 //! The sizes that `check --const n=2..5` has checked.
 
-use crate::check::sizes::{ConstantRange, Sizes};
+use crate::check::sizes::{ConstantRange, SizeSweep};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -19,7 +19,7 @@ pub struct SizesObject {
 
 impl SizesObject {
     /// Creates the object of a check that has verified all sizes.
-    pub fn complete(sizes: &Sizes) -> Self {
+    pub fn complete(sizes: &SizeSweep) -> Self {
         SizesObject {
             asked: texts(sizes.ranges()),
             verified: vec![texts(sizes.ranges())],
@@ -28,7 +28,7 @@ impl SizesObject {
     }
 
     /// Creates the object of a check that has stopped at the current size.
-    pub fn stopped(sizes: &Sizes) -> Self {
+    pub fn stopped(sizes: &SizeSweep) -> Self {
         SizesObject {
             asked: texts(sizes.ranges()),
             verified: sizes.verified().iter().map(|product| texts(product)).collect(),

@@ -3,7 +3,7 @@
 use schemars::JsonSchema;
 use serde::Serialize;
 use verify::Verdict;
-use verify::valuations::{Decided, Searched};
+use verify::valuations::{DecidedCase, SearchedCases};
 
 /// The unknown inputs of a program, and the cases into which their values are divided.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
@@ -39,8 +39,8 @@ pub struct CaseObject {
 
 impl ValuationsObject {
     /// Converts the results of a search.
-    pub fn new(searched: &Searched) -> Self {
-        let case = |decided: &Decided| CaseObject {
+    pub fn new(searched: &SearchedCases) -> Self {
+        let case = |decided: &DecidedCase| CaseObject {
             conditions: decided.conditions.clone(),
             valuation: decided.valuation.clone(),
             verdict: decided.verdict,

@@ -4,14 +4,14 @@
 //! A certificate is an SMT-LIB script. Its opening comments list the goals, the assumptions and the
 //! rules, and the queries of the prover follow.
 
-use crate::prove::proof::Proof;
+use crate::prove::proof::ProveCase;
 use crate::view::scope;
 use dedalus::program::{Program, Rule};
 use dedalus::source::{FileId, SourceMap, Span};
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
 use verify::GoalStatus;
-use verify::knowledge::Reason;
+use verify::knowledge::HoldsBy;
 
 /// The start of a certificate.
 const HEADER: &str = "\
@@ -30,17 +30,17 @@ pub const RULE: &str = "; rule: ";
 /// What follows the name of a goal that has no queries.
 pub const WITHOUT_QUERY: &str = "no query";
 
-impl Proof<'_> {
+impl ProveCase<'_> {
     /// Returns the certificate for all proved goals, in SMT-LIB.
     pub fn certificate(&self) -> String {
         let mut text = HEADER.to_string();
-        for goal in self.found.own.goals.iter() {
+        for goal in self.found.own_answer.goals.iter() {
             let state = match self.goal_status(goal) {
-                GoalStatus::Holds(Reason::Theorem(prover::THEOREM)) => "proved below".to_string(),
-                GoalStatus::Holds(Reason::Theorem(theorem)) => {
+                GoalStatus::Holds(HoldsBy::Theorem(prover::THEOREM)) => "proved below".to_string(),
+                GoalStatus::Holds(HoldsBy::Theorem(theorem)) => {
                     format!("{WITHOUT_QUERY}, proved by {}", theorem.basis())
                 }
-                GoalStatus::Holds(Reason::Explored) => format!("{WITHOUT_QUERY}, shown by a run"),
+                GoalStatus::Holds(HoldsBy::Explored) => format!("{WITHOUT_QUERY}, shown by a run"),
                 _ => "NOT proved".to_string(),
             };
             let _ = writeln!(text, "; {}: {state}", self.goal_name(goal));
@@ -52,7 +52,7 @@ impl Proof<'_> {
             let _ = writeln!(text, "{RULE}{rule}");
         }
 
-        for attempt in &self.found.own.known.findings {
+        for attempt in &self.found.own_answer.known.findings {
             for line in attempt.certificate.lines() {
                 let resolved = resolve_places(self.sources, line);
                 let _ = writeln!(text, "{}", resolved.as_deref().unwrap_or(line));
@@ -70,7 +70,7 @@ fn resolve_places(sources: &SourceMap, line: &str) -> Option<String> {
         let (file, offset) = mark.strip_prefix('@')?.split_once(':')?;
         let file = FileId(file.parse().ok()?);
         let offset = offset.parse().ok()?;
-        places.push(sources.place(Span::new(file, offset, offset)).replace(['\n', '\r'], " "));
+        places.push(sources.file_and_line(Span::new(file, offset, offset)).replace(['\n', '\r'], " "));
     }
     Some(format!("; {}", places.join(", ")))
 }

@@ -1,26 +1,25 @@
 //! Interprets the result of `prove` for the text, the JSON object and the library.
 
-use crate::check::Case;
+use crate::check::CheckCase;
 use crate::check::vacuous::examine;
 use crate::check::warnings::warnings;
-use crate::prove::question::Found;
+use crate::prove::question::ProveResult;
 use crate::view;
 use analysis::Analysis;
 use dedalus::diagnostic::Diagnostic;
 use dedalus::program::Program;
 use dedalus::source::{SourceMap, Span};
 use explorer::reduction::Reductions;
-use prover::{Coverage, Finding, Story};
+use prover::{FaultCoverage, ProofStatus, CandidateCounterexample};
 use semantics::budget::{Bound, Budget};
-use verify::family::{self, readable};
-use verify::knowledge::Reason;
+use verify::family::{self, expect_program};
+use verify::knowledge::HoldsBy;
 use verify::statistics::SearchStatistics;
 use verify::{Basis, Goal, GoalStatus, Verdict};
 
 /// A program with the result of `prove`.
 #[derive(Debug, Clone, Copy)]
-// RENAME: ProveCase
-pub struct Proof<'a> {
+pub struct ProveCase<'a> {
     /// The names of the files, as the user wrote them.
     pub files: &'a [String],
     /// The arguments that name the program in another command, quoted for a shell. They include the
@@ -35,32 +34,32 @@ pub struct Proof<'a> {
     /// The analysis of its rules.
     pub analysis: &'a Analysis,
     /// The proofs and counterexamples that were found.
-    pub found: &'a Found,
+    pub found: &'a ProveResult,
 }
 
-impl<'a> Proof<'a> {
+impl<'a> ProveCase<'a> {
     /// Returns the generated instance that refutes a goal, if one was found.
-    pub fn refuting_instance(&self) -> Option<&'a family::Found> {
+    pub fn refuting_instance(&self) -> Option<&'a family::RefutingCase> {
         self.found.refuting().map(|(instance, _)| instance)
     }
 
     /// Returns the instance that the answer is about: a small one if it refutes a goal, and
     /// otherwise the program's own instance.
-    pub fn case(&self) -> Case<'a> {
+    pub fn case(&self) -> CheckCase<'a> {
         let names = [self.files, self.shell_words];
         let answer = self.found.answer();
         let case = match self.refuting_instance() {
-            Some(family::Found { text, read, .. }) => {
-                let (program, analysis) = readable(read, text);
-                Case {
+            Some(family::RefutingCase { text, read, .. }) => {
+                let (program, analysis) = expect_program(read, text);
+                CheckCase {
                     instance: Some(text),
-                    ..Case::new("prove", names, &read.sources, (program, analysis), answer)
+                    ..CheckCase::new("prove", names, &read.sources, (program, analysis), answer)
                 }
             }
-            None => Case::new("prove", names, self.sources, (self.program, self.analysis), answer),
+            None => CheckCase::new("prove", names, self.sources, (self.program, self.analysis), answer),
         };
-        Case {
-            instances: self.found.others.small.as_ref().and_then(|small| small.searched),
+        CheckCase {
+            instances: self.found.other_instances.small.as_ref().and_then(|small| small.searched),
             ..case
         }
     }
@@ -68,9 +67,9 @@ impl<'a> Proof<'a> {
     /// Returns the status of a goal for all instances. A goal that holds only by a search of one
     /// instance is open, except for `reachable`, which asks for no more than that.
     pub fn goal_status(&self, goal: Goal) -> GoalStatus<'a> {
-        let status = self.found.own.goal_status(goal);
+        let status = self.found.own_answer.goal_status(goal);
         match status {
-            GoalStatus::NotAsked | GoalStatus::Holds(Reason::Theorem(_)) => status,
+            GoalStatus::NotAsked | GoalStatus::Holds(HoldsBy::Theorem(_)) => status,
             GoalStatus::Holds(_) if view::is_reachability(self.program, goal) => status,
             _ if self.found.answer().goal_status(goal) == GoalStatus::Fails => GoalStatus::Fails,
             _ => GoalStatus::Open,
@@ -79,7 +78,7 @@ impl<'a> Proof<'a> {
 
     /// Iterates over the goals that are neither proved nor refuted.
     pub fn open_goals(&self) -> impl Iterator<Item = Goal> {
-        self.found.own.goals.iter().filter(|&goal| self.goal_status(goal) == GoalStatus::Open)
+        self.found.own_answer.goals.iter().filter(|&goal| self.goal_status(goal) == GoalStatus::Open)
     }
 
     /// Returns a goal as the program declares it, or `confluence`.
@@ -88,27 +87,27 @@ impl<'a> Proof<'a> {
     }
 
     /// Returns the result of the prover's latest attempt at a goal.
-    pub fn finding(&self, goal: Goal) -> Option<&'a Finding> {
-        self.found.own.known.finding(goal)
+    pub fn finding(&self, goal: Goal) -> Option<&'a ProofStatus> {
+        self.found.own_answer.known.finding(goal)
     }
 
     /// Iterates over the goals that the prover has proved, as opposed to a theorem of `analysis`.
-    pub fn proofs(&self) -> impl Iterator<Item = (Goal, &'a prover::Proof)> {
-        self.found.own.goals.iter().filter_map(|goal| Some((goal, self.finding(goal)?.proof()?)))
+    pub fn proofs(&self) -> impl Iterator<Item = (Goal, &'a prover::ProofBasis)> {
+        self.found.own_answer.goals.iter().filter_map(|goal| Some((goal, self.finding(goal)?.proof()?)))
     }
 
     /// Iterates over the open goals for which the prover can say why its proof failed.
-    pub fn stories(&self) -> impl Iterator<Item = (Goal, &'a Story)> {
+    pub fn stories(&self) -> impl Iterator<Item = (Goal, &'a CandidateCounterexample)> {
         self.open_goals().filter_map(|goal| match self.finding(goal)? {
-            Finding::Open(Some(story)) => Some((goal, story)),
+            ProofStatus::Open(Some(story)) => Some((goal, story)),
             _ => None,
         })
     }
 
     /// Iterates over the lemmas that only the prover reads, each with the result of the latest
     /// attempt at it.
-    pub fn hints(&self) -> impl Iterator<Item = (Span, Option<&'a Finding>)> {
-        let latest = self.found.own.known.findings.last();
+    pub fn hints(&self) -> impl Iterator<Item = (Span, Option<&'a ProofStatus>)> {
+        let latest = self.found.own_answer.known.findings.last();
         let hints = self.program.premises.hints.iter().enumerate();
         hints.map(move |(index, (_, span))| {
             (*span, latest.and_then(|attempt| attempt.hints.get(index)))
@@ -119,11 +118,11 @@ impl<'a> Proof<'a> {
     /// the program's own instance are examined as they are for `check`.
     pub fn warnings(&self, budget: &Budget) -> Vec<Diagnostic> {
         if !self.is_proved() {
-            return self.found.own.withdrawal().into_iter().collect();
+            return self.found.own_answer.withdrawal().into_iter().collect();
         }
         let case = self.case();
         let vacuity = examine(&case, Reductions::ALL, false, budget);
-        warnings(&Case { vacuity: Some(&vacuity), ..case }, &[])
+        warnings(&CheckCase { vacuity: Some(&vacuity), ..case }, &[])
     }
 
     /// Returns whether the program's own instance is confluent. Returns `None` if a search did not
@@ -132,7 +131,7 @@ impl<'a> Proof<'a> {
         if self.found.theorem().is_some() {
             return None;
         }
-        self.found.own.goal_status(Goal::Outcome).holds()
+        self.found.own_answer.goal_status(Goal::Outcome).holds()
     }
 
     /// Returns whether all goals are proved.
@@ -148,7 +147,7 @@ impl<'a> Proof<'a> {
     /// Returns what the verdict is based on.
     pub fn basis(&self) -> Basis {
         match self.verdict() {
-            Verdict::Confluent | Verdict::Holds => self.found.own.basis,
+            Verdict::Confluent | Verdict::Holds => self.found.own_answer.basis,
             Verdict::Diffluent | Verdict::Violated => Basis::Explored,
             Verdict::Inconclusive => Basis::Bound(self.found.cut.unwrap_or(Bound::Proof)),
         }
@@ -157,20 +156,20 @@ impl<'a> Proof<'a> {
     /// Returns the statistics of the search that the answer is about, with all calls of the solver.
     pub fn search_statistics(&self) -> SearchStatistics {
         SearchStatistics {
-            solver_calls: self.found.own.known.statistics.solver_calls,
+            solver_calls: self.found.own_answer.known.statistics.solver_calls,
             ..self.found.answer().known.statistics
         }
     }
 
     /// Returns what the proof assumes about an instance, except for the kinds of its EDB relations.
     pub fn assumptions(&self) -> Vec<String> {
-        view::scope::sentences(self.program, self.sources, &self.found.own.restrictions)
+        view::scope::sentences(self.program, self.sources, &self.found.own_answer.restrictions)
     }
 }
 
 /// Returns the names of the faults that a proof covers.
-pub(crate) fn covered_faults(coverage: Coverage) -> Vec<&'static str> {
-    let Coverage { omissions, crashes, duplications, restarts } = coverage;
+pub(crate) fn covered_faults(coverage: FaultCoverage) -> Vec<&'static str> {
+    let FaultCoverage { omissions, crashes, duplications, restarts } = coverage;
     let faults = [
         (omissions, "omissions"),
         (crashes, "crashes"),

@@ -4,18 +4,18 @@
 //! Then lemmas are guessed, and further instances are searched.
 
 use dedalus::diagnostic::{Diagnostic, codes};
-use prover::Story;
-use search::explore::Progress;
+use prover::CandidateCounterexample;
+use search::explore::SearchProgress;
 use semantics::assumptions::is_excluded;
 use semantics::budget::{Bound, Budget};
 use verify::elsewhere::OtherInstances;
-use verify::knowledge::{Reason, Status};
+use verify::knowledge::{HoldsBy, KnownStatus};
 use verify::problem::Goals;
-use verify::read::Read;
-use verify::read::open::Open;
-use verify::scheduler::{Context, SUDDEN_LIMITS, decide_in};
-use verify::valuations::{self, FamilyAnswer, NoAnswer};
-use verify::{Answer, Goal, GoalStatus, Plan, Problem, RuntimeFailure, Verdict, family, instance};
+use verify::read::ReadResult;
+use verify::read::open::OpenProgram;
+use verify::scheduler::{SchedulerContext, SUDDEN_LIMITS, decide_in};
+use verify::valuations::{self, ValuationsAnswer, ValuationsError};
+use verify::{ProblemAnswer, Goal, GoalStatus, Plan, Problem, RuntimeFailure, Verdict, family, instance};
 
 /// The maximum number of states that are explored for a counterexample, unless the caller sets a
 /// lower one.
@@ -26,25 +26,22 @@ const MAX_TRANSITIONS_PER_CASE: usize = 1 << 17;
 
 /// The result of `prove`.
 #[derive(Debug)]
-// RENAME: ProveResult
-pub struct Found {
+pub struct ProveResult {
     /// The answer from theorems, proofs and the program's own instance.
-    // RENAME: own_answer
-    pub own: Answer,
+    pub own_answer: ProblemAnswer,
     /// For a refuted goal: a state and some updates that do not commute, if a run reaches them.
-    pub cause: Option<Story>,
+    pub cause: Option<CandidateCounterexample>,
     /// What was found in other instances.
-    // RENAME: other_instances
-    pub others: OtherInstances,
+    pub other_instances: OtherInstances,
     /// The limit on time or memory, or the interrupt, that ended the work early.
     pub cut: Option<Bound>,
 }
 
-impl Found {
+impl ProveResult {
     /// Returns the theorem that makes every instance confluent in which no rule fails with a
     /// runtime error.
     pub fn theorem(&self) -> Option<analysis::Theorem> {
-        if let Status::Holds(Reason::Theorem(theorem)) = self.own.known.outcome {
+        if let KnownStatus::Holds(HoldsBy::Theorem(theorem)) = self.own_answer.known.outcome {
             Some(theorem)
         } else {
             None
@@ -52,14 +49,14 @@ impl Found {
     }
 
     /// Returns the other instance that refutes a goal, with its answer.
-    pub fn refuting(&self) -> Option<(&family::Found, &Answer)> {
-        self.others.refuting()
+    pub fn refuting(&self) -> Option<(&family::RefutingCase, &ProblemAnswer)> {
+        self.other_instances.refuting()
     }
 
     /// Returns the answer with the counterexample if another instance has one, and otherwise
     /// [`Self::own`].
-    pub fn answer(&self) -> &Answer {
-        self.refuting().map_or(&self.own, |(_, answer)| answer)
+    pub fn answer(&self) -> &ProblemAnswer {
+        self.refuting().map_or(&self.own_answer, |(_, answer)| answer)
     }
 }
 
@@ -78,16 +75,16 @@ impl Found {
 pub fn prove(
     problem: &Problem<'_>,
     budget: &Budget,
-    options: instance::Options,
-    watch: &mut dyn FnMut(Progress),
-    on_interim: &mut dyn FnMut(&Found),
-) -> Result<Found, Box<RuntimeFailure>> {
-    let pass_on = &mut |answer: &Answer| report_interim(answer, on_interim);
+    options: instance::ExhaustiveOptions,
+    watch: &mut dyn FnMut(SearchProgress),
+    on_interim: &mut dyn FnMut(&ProveResult),
+) -> Result<ProveResult, Box<RuntimeFailure>> {
+    let pass_on = &mut |answer: &ProblemAnswer| report_interim(answer, on_interim);
     let limited = Budget { max_states: budget.max_states.min(MAX_STATES), ..budget.clone() };
-    let context = Context { on_interim: Some(pass_on), ..Context::new(&limited, watch) };
-    let (own, others) = decide_in(problem, Plan::PROVE.searching(options), context)?;
+    let context = SchedulerContext { on_interim: Some(pass_on), ..SchedulerContext::new(&limited, watch) };
+    let (own, others) = decide_in(problem, Plan::PROVE.with_search_options(options), context)?;
 
-    let mut result = Found { own, others, cause: None, cut: None };
+    let mut result = ProveResult { own_answer: own, other_instances: others, cause: None, cut: None };
     if result.answer().verdict == Verdict::Inconclusive {
         result.cut = budget.check().err();
         return Ok(result);
@@ -104,9 +101,9 @@ pub fn prove(
 }
 
 /// Passes on an interim answer of the scheduler, as [`prove`] describes.
-fn report_interim(answer: &Answer, on_interim: &mut dyn FnMut(&Found)) {
+fn report_interim(answer: &ProblemAnswer, on_interim: &mut dyn FnMut(&ProveResult)) {
     let mut result =
-        Found { own: answer.clone(), others: OtherInstances::default(), cause: None, cut: None };
+        ProveResult { own_answer: answer.clone(), other_instances: OtherInstances::default(), cause: None, cut: None };
     if answer.verdict == Verdict::Inconclusive {
         for bound in SUDDEN_LIMITS {
             result.cut = Some(bound);
@@ -124,14 +121,14 @@ fn report_interim(answer: &Answer, on_interim: &mut dyn FnMut(&Found)) {
 /// # Errors
 /// Returns an error if a fact of a derived relation is unknown, or if no such values were found.
 pub fn choose_values(
-    open: &Open,
+    open: &OpenProgram,
     goals: Goals,
     budget: &Budget,
-) -> Result<(String, Read), Box<Diagnostic>> {
+) -> Result<(String, ReadResult), Box<Diagnostic>> {
     let refusal = |message: &str| {
         Diagnostic::new(codes::VALUES_NEEDED, message).help("choose values with `--valuation`")
     };
-    if let Some(relation) = open.unknown_derived() {
+    if let Some(relation) = open.derived_relation_with_unknowns() {
         let message = format!(
             "`prove` needs values for the facts of `{relation}`, because rules derive it too"
         );
@@ -140,9 +137,9 @@ pub fn choose_values(
     }
 
     if let Some(text) = search_valuation(open, goals, budget)?
-        && let Ok(valuation) = open.valuation(&text)
+        && let Ok(valuation) = open.parse_valuation(&text)
     {
-        return Ok((text, open.with(&valuation)));
+        return Ok((text, open.with_valuation(&valuation)));
     }
     let message = "no values for the unknown inputs were found that satisfy the assumptions";
     Err(Box::new(refusal(message)))
@@ -154,21 +151,21 @@ pub fn choose_values(
 /// Only the values are used, never the verdict of this search, so skipping a case cannot lead to a
 /// false proof.
 fn search_valuation(
-    open: &Open,
+    open: &OpenProgram,
     goals: Goals,
     budget: &Budget,
 ) -> Result<Option<String>, Box<Diagnostic>> {
     let brief = Budget {
         max_transitions: budget.max_transitions.min(MAX_TRANSITIONS_PER_CASE),
-        ..budget.half()
+        ..budget.with_half_the_time()
     };
     let plan = Plan::PROVE.without_theorems();
     let admits = |program: &_| !is_excluded(program);
     let searched = match valuations::search(open, admits, goals, plan, &brief, &mut |_| ()) {
-        Ok(FamilyAnswer { searched, .. }) => searched,
-        Err(NoAnswer::RuntimeError(_, _, valuation)) => return Ok(Some(valuation)),
-        Err(NoAnswer::Contradictory) => return Ok(None),
-        Err(NoAnswer::Assumption(error)) => return Err(error),
+        Ok(ValuationsAnswer { searched, .. }) => searched,
+        Err(ValuationsError::RuntimeError(_, _, valuation)) => return Ok(Some(valuation)),
+        Err(ValuationsError::Contradictory) => return Ok(None),
+        Err(ValuationsError::Assumption(error)) => return Err(error),
     };
 
     if let Some(case) = searched.answered().or(searched.cases.first()) {

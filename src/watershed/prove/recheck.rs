@@ -9,30 +9,28 @@ use crate::prove::certificate::{RULE, WITHOUT_QUERY, rule_texts};
 use crate::prove::question::MAX_STATES;
 use crate::view::goal_name;
 use dedalus::source::SourceMap;
-use prover::certificate::{Contents, Flaw};
+use prover::certificate::{CertificateContents, CertificateFlaw};
 use prover::smt::{cvc5, script};
-use prover::{Task, audit, certificate};
+use prover::{ProofTask, audit, certificate};
 use semantics::budget::{Bound, Budget};
-use verify::knowledge::Reason;
+use verify::knowledge::HoldsBy;
 use verify::problem::Goals;
 use verify::{Goal, GoalStatus, Plan, Problem, decide};
 
 /// Why a certificate is not accepted.
 #[derive(Debug, Clone, PartialEq, Eq)]
-// RENAME: CertificateObjection
-pub enum Objection {
+pub enum CertificateObjection {
     /// It does not prove the goals of the program.
-    Refused(Flaw),
+    Refused(CertificateFlaw),
     /// A limit was reached, or a solver gave up.
     Inconclusive(Bound),
 }
 
 /// A certificate that proves all goals of a program.
 #[derive(Debug, Clone, Default)]
-// RENAME: AcceptedCertificate
-pub struct Accepted {
+pub struct AcceptedCertificate {
     /// Its queries and assumptions. `unchecked` includes the goals that have no queries.
-    pub contents: Contents,
+    pub contents: CertificateContents,
     /// The names of the solvers that have refuted all its queries.
     pub solvers: Vec<&'static str>,
     /// How far the audit of its proofs got.
@@ -50,22 +48,22 @@ pub fn recheck(
     sources: &SourceMap,
     text: &str,
     budget: &Budget,
-) -> Result<Accepted, Objection> {
+) -> Result<AcceptedCertificate, CertificateObjection> {
     // Whatever fails after the budget has ended says nothing about the certificate.
     let refuse = |flaw| match budget.check() {
-        Ok(()) => Objection::Refused(flaw),
-        Err(bound) => Objection::Inconclusive(bound),
+        Ok(()) => CertificateObjection::Refused(flaw),
+        Err(bound) => CertificateObjection::Inconclusive(bound),
     };
     let Problem { program, analysis, .. } = problem;
     if problem.goals.are_only_reachable(program) {
         let message = "there is nothing to prove, since the only goals are `reachable`".to_string();
-        return Err(Objection::Refused(Flaw { line: None, message }));
+        return Err(CertificateObjection::Refused(CertificateFlaw { line: None, message }));
     }
 
     // The certificate must be about this program, and account for every goal.
     check_same_rules(&rule_texts(program, sources), text).map_err(refuse)?;
     let task =
-        Task { program, analysis, properties: &[], outcome: false, theory: prover::theory::RUNS };
+        ProofTask { program, analysis, properties: &[], outcome: false, theory: prover::theory::RUNS };
     let mut contents = certificate::read(task, text, budget).map_err(refuse)?;
     for goal in problem.goals.iter() {
         let has_claim = match goal {
@@ -81,18 +79,18 @@ pub fn recheck(
 
     // The solvers cannot notice a rule that was translated wrongly, so the proofs are audited too.
     let properties: Vec<usize> = contents.properties.iter().copied().collect();
-    let task = Task { properties: &properties, outcome: contents.outcome, ..task };
+    let task = ProofTask { properties: &properties, outcome: contents.outcome, ..task };
     let mut audit = audit::Audit::default();
     if contents.outcome || !properties.is_empty() {
         let contradicted =
-            |why| refuse(Flaw { line: None, message: format!("internal error: {why}") });
-        audit = audit::cross_examine(task, true, budget).map_err(contradicted)?;
+            |why| refuse(CertificateFlaw { line: None, message: format!("internal error: {why}") });
+        audit = audit::audit_proof(task, true, budget).map_err(contradicted)?;
     }
-    budget.check().map_err(Objection::Inconclusive)?;
+    budget.check().map_err(CertificateObjection::Inconclusive)?;
 
     let all = Problem::new(program, analysis).for_any_inputs().goals;
     let skipped = all.iter().filter(|&goal| problem.goals.iter().all(|asked| asked != goal));
-    Ok(Accepted {
+    Ok(AcceptedCertificate {
         contents,
         solvers,
         audit,
@@ -102,13 +100,13 @@ pub fn recheck(
 
 /// Compares the rules that a certificate lists with those of the program. The axioms are compared
 /// anyway, but this also notices a change that no query sees, and names the rule.
-fn check_same_rules(rules: &[String], text: &str) -> Result<(), Flaw> {
+fn check_same_rules(rules: &[String], text: &str) -> Result<(), CertificateFlaw> {
     let is_same = |first: &str, second: &str| first.replace(' ', "") == second.replace(' ', "");
     let mut listed_rules = Vec::new();
     for (number, line) in (1..).zip(text.lines()) {
         let Some(listed) = line.strip_prefix(RULE) else { continue };
         if !rules.iter().any(|rule| is_same(rule, listed)) {
-            return Err(Flaw::at(number, format!("the program has no rule `{listed}`")));
+            return Err(CertificateFlaw::in_line(number, format!("the program has no rule `{listed}`")));
         }
         listed_rules.push(listed);
     }
@@ -116,7 +114,7 @@ fn check_same_rules(rules: &[String], text: &str) -> Result<(), Flaw> {
     for rule in rules {
         if !listed_rules.iter().any(|listed| is_same(rule, listed)) {
             let message = format!("it was written for a program without `{rule}`");
-            return Err(Flaw { line: None, message });
+            return Err(CertificateFlaw { line: None, message });
         }
     }
     Ok(())
@@ -129,9 +127,9 @@ fn decide_again(
     goal: Goal,
     text: &str,
     budget: &Budget,
-) -> Result<String, Flaw> {
+) -> Result<String, CertificateFlaw> {
     let name = goal_name(&problem.program, goal);
-    let flaw = |what: &str| Flaw { line: None, message: format!("`{name}` {what}") };
+    let flaw = |what: &str| CertificateFlaw { line: None, message: format!("`{name}` {what}") };
     if !text.lines().any(|line| line.starts_with(&format!("; {name}: {WITHOUT_QUERY}"))) {
         return Err(flaw("has no claim"));
     }
@@ -146,8 +144,8 @@ fn decide_again(
         .map_err(|_| flaw("leads to a runtime error"))?;
 
     match answer.goal_status(goal) {
-        GoalStatus::Holds(Reason::Theorem(theorem)) => Ok(format!("{name}: {}", theorem.basis())),
-        GoalStatus::Holds(Reason::Explored) if !answer.examples.is_empty() => {
+        GoalStatus::Holds(HoldsBy::Theorem(theorem)) => Ok(format!("{name}: {}", theorem.basis())),
+        GoalStatus::Holds(HoldsBy::Explored) if !answer.examples.is_empty() => {
             Ok(format!("{name}: a run shows it"))
         }
         _ => Err(flaw("does not follow without a query")),
@@ -155,13 +153,13 @@ fn decide_again(
 }
 
 /// Gives each query to Z3, and to cvc5 if it is installed. Returns the names of the solvers.
-fn solve(contents: &Contents, budget: &Budget) -> Result<Vec<&'static str>, Objection> {
+fn solve(contents: &CertificateContents, budget: &Budget) -> Result<Vec<&'static str>, CertificateObjection> {
     let queries = &contents.queries;
     if queries.is_empty() {
         return Ok(Vec::new());
     }
     for query in queries {
-        let answer = script::try_satisfiable(&query.script, query.assertions, script::WORK, budget);
+        let answer = script::try_satisfiable(&query.script, query.assertions, script::DEFAULT_WORK_LIMIT, budget);
         require_unsat("Z3", query.line, answer, budget)?;
     }
 
@@ -177,17 +175,17 @@ fn solve(contents: &Contents, budget: &Budget) -> Result<Vec<&'static str>, Obje
 fn require_unsat(
     solver: &str,
     line: usize,
-    answer: Option<script::Answer>,
+    answer: Option<script::ScriptAnswer>,
     budget: &Budget,
-) -> Result<(), Objection> {
-    let refuse = |message: String| Err(Objection::Refused(Flaw::at(line, message)));
+) -> Result<(), CertificateObjection> {
+    let refuse = |message: String| Err(CertificateObjection::Refused(CertificateFlaw::in_line(line, message)));
     match answer {
         Some(script::Answer::Unsatisfiable) => Ok(()),
         Some(script::Answer::Satisfiable(_)) => {
             refuse(format!("{solver} finds a model of this query"))
         }
         Some(script::Answer::Unknown(_)) => {
-            Err(Objection::Inconclusive(budget.check().err().unwrap_or(Bound::Solver)))
+            Err(CertificateObjection::Inconclusive(budget.check().err().unwrap_or(Bound::Solver)))
         }
         None => refuse(format!("{solver} cannot read this query")),
     }

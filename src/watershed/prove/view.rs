@@ -5,15 +5,15 @@ mod next;
 pub mod obstacles;
 mod rows;
 
-use crate::check::Case;
+use crate::check::CheckCase;
 use crate::check::view::vacuous::all_unreached;
 use crate::check::view::{background_rows, violated_properties};
 use crate::json::Statistics;
-use crate::prove::proof::Proof;
+use crate::prove::proof::ProveCase;
 use crate::view::{self, MAX_GOALS, advice, classification, quoted_goal, runs, scope};
 use dedalus::program::PropertyKind;
-use prover::{Finding, Story};
-use report::document::{Block, Document, Headline, Part, Shown};
+use prover::{ProofStatus, CandidateCounterexample};
+use report::document::{Block, Document, Headline, DocumentPart, PartVisibility};
 use report::style::Tone;
 use report::words::conjoined;
 use semantics::budget::Bound;
@@ -23,7 +23,7 @@ use verify::{Goal, Verdict};
 const MAX_STORIES: usize = 2;
 
 /// Returns the first line of the answer.
-pub fn headline(proof: &Proof<'_>) -> Headline {
+pub fn headline(proof: &ProveCase<'_>) -> Headline {
     match proof.verdict() {
         Verdict::Confluent | Verdict::Holds => Headline::new("proved", Tone::Good, proved(proof)),
         Verdict::Diffluent | Verdict::Violated => {
@@ -34,9 +34,9 @@ pub fn headline(proof: &Proof<'_>) -> Headline {
 }
 
 /// Says which goals are proved. Keys, seals and lemmas are named only if there is nothing else.
-fn proved(proof: &Proof<'_>) -> String {
+fn proved(proof: &ProveCase<'_>) -> String {
     let program = proof.program;
-    let answer = &proof.found.own;
+    let answer = &proof.found.own_answer;
     let mut named = answer.goals.properties.clone();
     named.retain(|&index| program.properties[index].kind != PropertyKind::Reachable);
     let is_declared = |&index: &usize| program.properties[index].promise.is_none();
@@ -60,7 +60,7 @@ fn proved(proof: &Proof<'_>) -> String {
 }
 
 /// Says what goes wrong, and on which instance.
-fn refuted(proof: &Proof<'_>) -> String {
+fn refuted(proof: &ProveCase<'_>) -> String {
     let instance = if proof.refuting_instance().is_some() {
         "on a small network"
     } else if proof.valuation.is_some() {
@@ -76,8 +76,8 @@ fn refuted(proof: &Proof<'_>) -> String {
 }
 
 /// Says which goals are open, and where counterexamples were looked for.
-fn not_proved(proof: &Proof<'_>) -> String {
-    let goals = &proof.found.own.goals;
+fn not_proved(proof: &ProveCase<'_>) -> String {
+    let goals = &proof.found.own_answer.goals;
     if proof.found.cut == Some(Bound::Interrupt) {
         return advice::meaning(Bound::Interrupt).to_string();
     }
@@ -92,14 +92,14 @@ fn not_proved(proof: &Proof<'_>) -> String {
     } else {
         format!("found no proof of {}", conjoined(&open, MAX_GOALS))
     };
-    let tried_others = proof.found.others.small.is_some() || proof.found.others.random > 0;
+    let tried_others = proof.found.other_instances.small.is_some() || proof.found.other_instances.random_count > 0;
     let searched = if tried_others { "this network or on small ones" } else { "this network" };
     format!("{no_proof}, and no counterexample on {searched}")
 }
 
 /// Returns the whole answer, including the parts that only `--verbose` or a web page shows.
-pub fn document<'a>(proof: &Proof<'a>, statistics: &Statistics) -> Document<'a> {
-    let Proof { program, sources, analysis, found: result, .. } = *proof;
+pub fn document<'a>(proof: &ProveCase<'a>, statistics: &Statistics) -> Document<'a> {
+    let ProveCase { program, sources, analysis, found: result, .. } = *proof;
     let case = proof.case();
     let mut summary = all_unreached(&case);
     if let Some(bound) = result.cut {
@@ -111,28 +111,28 @@ pub fn document<'a>(proof: &Proof<'a>, statistics: &Statistics) -> Document<'a> 
     let mut parts = Vec::new();
     let schedules = counterexample_schedules(&case);
     if !schedules.is_empty() {
-        parts.extend(runs::of_case(&case).into_iter().next().map(runs::part));
+        parts.extend(runs::case_traces(&case).into_iter().next().map(runs::part));
     }
     parts.extend(story_parts(proof));
     parts.extend(argument::parts(proof));
     parts.push(view::rows("answer", rows::rows(proof)));
 
     // What the rules alone say matters only for confluence.
-    let asks_confluence = result.own.goals.outcome;
+    let asks_confluence = result.own_answer.goals.outcome;
     let mut background = background_rows(&case);
     if asks_confluence {
         background.push(classification::row(sources, analysis));
     }
-    parts.push(view::rows("answer", background).shown(Shown::Verbose));
+    parts.push(view::rows("answer", background).with_visibility(PartVisibility::Verbose));
     let is_by_prover = result.theorem() == Some(prover::THEOREM);
-    if asks_confluence && !is_by_prover && result.others.counterexample.is_none() {
+    if asks_confluence && !is_by_prover && result.other_instances.counterexample.is_none() {
         parts.push(classification::polarities(program, sources, analysis));
     }
 
-    parts.extend(view::jobs(program, &result.own.jobs));
+    parts.extend(view::jobs(program, &result.own_answer.jobs));
     let listing = Block::Program(sources, Vec::new());
-    parts.push(Part::new("program", vec![listing]).shown(Shown::OnPage));
-    parts.push(view::next(view::replays(case.shell_words, None, &schedules), &next::steps(proof)));
+    parts.push(DocumentPart::new("program", vec![listing]).with_visibility(PartVisibility::OnPage));
+    parts.push(view::next(view::replay_commands(case.shell_words, None, &schedules), &next::steps(proof)));
     Document {
         headline: headline(proof),
         summary,
@@ -142,7 +142,7 @@ pub fn document<'a>(proof: &Proof<'a>, statistics: &Statistics) -> Document<'a> 
 }
 
 /// Returns the schedule of the first violation, or else the two of a divergence.
-fn counterexample_schedules(case: &Case<'_>) -> Vec<String> {
+fn counterexample_schedules(case: &CheckCase<'_>) -> Vec<String> {
     if let Some(violation) = case.answer.violations.first() {
         vec![violation.schedule.show(case.program)]
     } else if let Some(witness) = &case.answer.witness {
@@ -154,17 +154,17 @@ fn counterexample_schedules(case: &Case<'_>) -> Vec<String> {
 
 /// Returns the failed proofs that an inconclusive answer explains, each with the name of its goal.
 /// Lemmas come first, since the other goals may need them.
-fn failed_proofs<'a>(proof: &Proof<'a>) -> Vec<(String, &'a Story)> {
+fn failed_proofs<'a>(proof: &ProveCase<'a>) -> Vec<(String, &'a CandidateCounterexample)> {
     if proof.verdict() != Verdict::Inconclusive {
         return Vec::new();
     }
 
     let mut stories = Vec::new();
     for (span, finding) in proof.hints() {
-        if let Some(Finding::Open(Some(story))) = finding
+        if let Some(ProofStatus::Open(Some(story))) = finding
             && story.is_reached.is_none()
         {
-            stories.push((format!("the lemma at {}", proof.sources.place(span)), story));
+            stories.push((format!("the lemma at {}", proof.sources.file_and_line(span)), story));
         }
     }
     for (goal, story) in proof.stories() {
@@ -175,7 +175,7 @@ fn failed_proofs<'a>(proof: &Proof<'a>) -> Vec<(String, &'a Story)> {
 }
 
 /// Explains the failed proofs, or the likely cause of a counterexample.
-fn story_parts<'a>(proof: &Proof<'_>) -> Vec<Part<'a>> {
+fn story_parts<'a>(proof: &ProveCase<'_>) -> Vec<DocumentPart<'a>> {
     let mut parts = Vec::new();
     for (goal, story) in failed_proofs(proof) {
         let heading = match &story.obligation {
@@ -192,11 +192,11 @@ fn story_parts<'a>(proof: &Proof<'_>) -> Vec<Part<'a>> {
     parts
 }
 
-fn story_part<'a>(story: &Story, heading: String) -> Part<'a> {
-    let mut lines: Vec<String> = story.texts().collect();
+fn story_part<'a>(story: &CandidateCounterexample, heading: String) -> DocumentPart<'a> {
+    let mut lines: Vec<String> = story.indented_lines().collect();
     if let Some(is_reached) = story.is_reached {
         let run = if is_reached { "A simulated run" } else { "No simulated run" };
         lines.push(format!("{run} reaches such a state with these updates in flight."));
     }
-    Part::new("story", vec![Block::Code(lines)]).heading(heading)
+    DocumentPart::new("story", vec![Block::Code(lines)]).heading(heading)
 }

@@ -8,12 +8,11 @@ use std::collections::BTreeSet;
 
 /// The names that a program uses.
 #[derive(Debug, Clone)]
-// RENAME: UsedNames
-pub struct Names {
+pub struct UsedNames {
     used: BTreeSet<String>,
 }
 
-impl Names {
+impl UsedNames {
     /// Collects all names of relations and variables in a program that was resolved from `trees`.
     /// The result may contain other words of the text, too.
     pub fn of(program: &Program, trees: &[Ast]) -> Self {
@@ -24,7 +23,7 @@ impl Names {
             let words = text.split(|c: char| !(c.is_ascii_alphanumeric() || c == '_' || c == '?'));
             used.extend(words.map(str::to_string));
         }
-        Names { used }
+        UsedNames { used }
     }
 
     /// Returns `name`, followed by underscores if the program uses this name. The same `name`

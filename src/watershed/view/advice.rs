@@ -1,12 +1,12 @@
 //! What it means that a limit was reached, and what to try next.
 
 use analysis::Analysis;
-use analysis::infinite::{Counter, Extent, unlimited};
+use analysis::infinite::{Counter, CounterExtent, unlimited};
 use dedalus::program::Program;
 use semantics::budget::Bound;
 use verify::knowledge::StateProfile;
 use verify::statistics::SearchStatistics;
-use verify::{Answer, Basis};
+use verify::{ProblemAnswer, Basis};
 
 /// Returns the reason for an open question as a clause, for example after "because".
 pub fn meaning(bound: Bound) -> &'static str {
@@ -67,7 +67,7 @@ pub fn no_answer(bound: Bound, meaning: &str) -> String {
 const LARGE_SAMPLE: usize = 1_000;
 
 /// Returns what varies most in a large search, if a limit has left the answer inconclusive.
-pub fn large_search(answer: &Answer) -> Option<&StateProfile> {
+pub fn large_search(answer: &ProblemAnswer) -> Option<&StateProfile> {
     if !matches!(answer.basis, Basis::Bound(_)) || !answer.known.is_too_large() {
         return None;
     }
@@ -79,7 +79,7 @@ pub fn large_search(answer: &Answer) -> Option<&StateProfile> {
 pub fn growing_counters(
     program: &Program,
     analysis: &Analysis,
-    answer: &Answer,
+    answer: &ProblemAnswer,
     bound: Bound,
 ) -> Vec<Counter> {
     let was_seen_growing = |counter: &Counter| {
@@ -90,7 +90,7 @@ pub fn growing_counters(
     counters.retain(|counter| match (bound, counter.extent) {
         // These limits can be reached within one step, so the stored states need not show growth.
         (Bound::Facts | Bound::Integer | Bound::Value, _)
-        | (Bound::Time | Bound::Memory, Extent::OneStep) => true,
+        | (Bound::Time | Bound::Memory, CounterExtent::OneStep) => true,
         _ => was_seen_growing(counter),
     });
     counters
@@ -115,7 +115,7 @@ pub fn advice(
     program: &Program,
     analysis: &Analysis,
     bound: Bound,
-    answer: &Answer,
+    answer: &ProblemAnswer,
 ) -> Vec<String> {
     let mut advice = Vec::new();
     for Counter { column: (relation, column), extent, .. } in
@@ -123,8 +123,8 @@ pub fn advice(
     {
         let column = program.show_column(relation, column);
         let extent = match extent {
-            Extent::OneStep => "so one step may derive infinitely many facts",
-            Extent::OverTime => "so the state space may be infinite",
+            CounterExtent::OneStep => "so one step may derive infinitely many facts",
+            CounterExtent::OverTime => "so the state space may be infinite",
         };
         let item = format!("add a guard such as `N < 10`: {column} keeps growing, {extent}");
         if !advice.contains(&item) {

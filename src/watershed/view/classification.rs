@@ -5,9 +5,9 @@
 use crate::json::polarity;
 use crate::keywords::OutputStanding;
 use analysis::{Analysis, Class, strata};
-use dedalus::program::{Kind, Program};
+use dedalus::program::{RelationKind, Program};
 use dedalus::source::SourceMap;
-use report::document::{Block, Document, Headline, Part, Row, Shown, Text};
+use report::document::{Block, Document, Headline, DocumentPart, LabeledRow, PartVisibility, Text};
 use report::style::Tone;
 use report::words::{counted, listed};
 use std::collections::BTreeSet;
@@ -21,7 +21,7 @@ pub fn document<'a>(
 ) -> Document<'a> {
     let mut rows = Vec::new();
     if let Some(theorem) = analysis.theorem {
-        rows.push(Row::new(
+        rows.push(LabeledRow::new(
             "confluent",
             format!(
                 "for any number of nodes and any input ({}): {}",
@@ -29,19 +29,19 @@ pub fn document<'a>(
             ),
         ));
     }
-    rows.push(Row::new("inputs", inputs(program)));
+    rows.push(LabeledRow::new("inputs", inputs(program)));
     for (stratum, relations) in strata::by_stratum(program).iter().enumerate() {
         let names: Vec<String> =
             relations.iter().map(|&id| program.relation(id).name.clone()).collect();
-        rows.push(Row::new(format!("stratum {stratum}"), listed(&names, usize::MAX)));
+        rows.push(LabeledRow::new(format!("stratum {stratum}"), listed(&names, usize::MAX)));
     }
 
-    let mut parts = vec![Part::new("relations", vec![Block::Rows(rows)])];
-    parts.extend(details(program, sources, analysis, Shown::Always));
+    let mut parts = vec![DocumentPart::new("relations", vec![Block::Rows(rows)])];
+    parts.extend(details(program, sources, analysis, PartVisibility::Always));
     parts.push(polarities(program, sources, analysis));
-    if analysis.falls_quiet() {
+    if analysis.always_stabilizes() {
         let sentence = "Every node stabilizes in every fair run: its facts stop changing.";
-        parts.push(Part::new("stability", vec![Block::Text(sentence.into())]));
+        parts.push(DocumentPart::new("stability", vec![Block::Text(sentence.into())]));
     }
     Document { headline: headline(analysis.classification.class), parts, ..Document::default() }
 }
@@ -65,23 +65,23 @@ pub fn headline(class: Class) -> Headline {
 }
 
 /// Returns the row with the class, and the first reason why the program is not in a smaller class.
-pub fn row(sources: &SourceMap, analysis: &Analysis) -> Row {
+pub fn row(sources: &SourceMap, analysis: &Analysis) -> LabeledRow {
     let classification = &analysis.classification;
     let name = classification.class.name();
     let smaller = match classification.class {
-        Class::DedalusPlus => return Row::new("class", name),
+        Class::DedalusPlus => return LabeledRow::new("class", name),
         Class::DedalusS => Class::DedalusPlus,
         Class::Dedalus => Class::DedalusS,
     };
 
     let against: Vec<_> = classification.against(smaller).collect();
-    let Some(first) = against.first() else { return Row::new("class", name) };
+    let Some(first) = against.first() else { return LabeledRow::new("class", name) };
     let more = match against.len() - 1 {
         0 => String::new(),
         more => format!("; {}: `watershed classify`", counted(more as u64, "more reason")),
     };
     let reason = Text::from(format!("{name}, not {}: {} (", smaller.name(), first.message));
-    Row::new("class", reason.and(Text::place(sources, first.span)).and(format!("{more})")))
+    LabeledRow::new("class", reason.and(Text::place(sources, first.span)).and(format!("{more})")))
 }
 
 /// Returns the input relations, each with the kind of its facts.
@@ -90,7 +90,7 @@ pub fn inputs(program: &Program) -> String {
         relation.is_edb() && !relation.builtin && relation.name != LOCATION_MARKER
     });
     let named = relations.map(|relation| match relation.kind {
-        Kind::Event => format!("{} (event)", relation.name),
+        RelationKind::Event => format!("{} (event)", relation.name),
         _ => format!("{} (constant)", relation.name),
     });
     listed(&named.collect::<Vec<_>>(), usize::MAX)
@@ -101,8 +101,8 @@ pub fn details<'a>(
     program: &Program,
     sources: &SourceMap,
     analysis: &Analysis,
-    shown: Shown,
-) -> Vec<Part<'a>> {
+    shown: PartVisibility,
+) -> Vec<DocumentPart<'a>> {
     let located = |span| Text::place(sources, span).and(": ");
     let mut parts = Vec::new();
     for (class, heading) in [
@@ -131,18 +131,18 @@ pub fn details<'a>(
     }
     parts.extend(list("points of order", "Joins that depend on message timing", joins));
 
-    parts.into_iter().map(|part| part.shown(shown)).collect()
+    parts.into_iter().map(|part| part.with_visibility(shown)).collect()
 }
 
-fn list<'a>(name: &'static str, heading: &str, items: Vec<Text>) -> Option<Part<'a>> {
+fn list<'a>(name: &'static str, heading: &str, items: Vec<Text>) -> Option<DocumentPart<'a>> {
     if items.is_empty() {
         return None;
     }
-    Some(Part::new(name, vec![Block::List(items)]).heading(heading))
+    Some(DocumentPart::new(name, vec![Block::List(items)]).heading(heading))
 }
 
 /// Returns how the facts of each relation change over time, and what prevents a guarantee.
-pub fn polarities<'a>(program: &Program, sources: &SourceMap, analysis: &Analysis) -> Part<'a> {
+pub fn polarities<'a>(program: &Program, sources: &SourceMap, analysis: &Analysis) -> DocumentPart<'a> {
     let mut rows = Vec::new();
     let generated: BTreeSet<&String> =
         program.helpers.iter().map(|&id| &program.relation(id).name).collect();
@@ -162,7 +162,7 @@ pub fn polarities<'a>(program: &Program, sources: &SourceMap, analysis: &Analysi
     }
 
     let header = vec![String::new(), String::new()];
-    Part::new("polarity", vec![Block::Table(header, rows)])
+    DocumentPart::new("polarity", vec![Block::Table(header, rows)])
         .heading("How each relation changes over time")
 }
 

@@ -1,20 +1,19 @@
 //! Prepares the runs of an answer for display.
 
-use crate::check::Case;
+use crate::check::CheckCase;
 use analysis::Analysis;
 use dedalus::program::{Program, PropertyKind};
 use dedalus::source::SourceMap;
-use report::document::{Block, Document, Headline, Part, Row, Shown};
+use report::document::{Block, Document, Headline, DocumentPart, LabeledRow, PartVisibility};
 use semantics::LassoRun;
 use semantics::violation::Violation;
-use verify::answer::{ReplayedViolation, Witness};
-use witness::trace::{Recorded, Subject};
+use verify::answer::{ReplayedViolation, ReplayedDivergence};
+use witness::trace::{RecordedRun, TraceSubject};
 
 /// Returns all runs of an answer: one for each violation, or else for each `reachable` property
 /// that holds, and then the two runs with different outcomes.
-// RENAME: case_traces
-pub fn of_case<'a>(case: &Case<'a>) -> Vec<Subject<'a>> {
-    let Case { program, sources, answer, in_depth, .. } = *case;
+pub fn case_traces<'a>(case: &CheckCase<'a>) -> Vec<TraceSubject<'a>> {
+    let CheckCase { program, sources, answer, in_depth, .. } = *case;
     let property_runs = answer.property_runs();
     let mut traces = Vec::new();
     for run in property_runs {
@@ -23,37 +22,36 @@ pub fn of_case<'a>(case: &Case<'a>) -> Vec<Subject<'a>> {
         if property_runs.len() == 1 && run.property.kind != PropertyKind::Reachable {
             recorded.title.clear();
         }
-        traces.push(Subject { program, sources, runs: vec![recorded], in_depth });
+        traces.push(TraceSubject { program, sources, runs: vec![recorded], in_depth });
     }
     if let Some(witness) = &answer.witness {
-        let runs = of_witness(program, witness).into();
-        traces.push(Subject { program, sources, runs, in_depth });
+        let runs = divergent_runs(program, witness).into();
+        traces.push(TraceSubject { program, sources, runs, in_depth });
     }
     traces
 }
 
 /// Returns a run that violates a property, or shows a `reachable` one.
-pub fn violation<'a>(program: &Program, run: &'a ReplayedViolation) -> Recorded<'a> {
+pub fn violation<'a>(program: &Program, run: &'a ReplayedViolation) -> RecordedRun<'a> {
     let Violation { records, stem, at, .. } = &run.violation;
     let verb = if run.property.kind == PropertyKind::Reachable { "shows" } else { "violates" };
     let title = format!("Trace that {verb} `{}`", program.show_property(&run.property));
     let shows_idle_steps = !run.property.kind.is_eventual();
-    Recorded {
+    RecordedRun {
         title,
         property: Some((run.property, *at)),
         shows_idle_steps,
-        ..Recorded::new(records, *stem)
+        ..RecordedRun::new(records, *stem)
     }
 }
 
 /// Returns the two runs of a divergence, first the one with the contested fact.
-// RENAME: divergent_runs
-pub fn of_witness<'a>(program: &Program, witness: &'a Witness) -> [Recorded<'a>; 2] {
+pub fn divergent_runs<'a>(program: &Program, witness: &'a ReplayedDivergence) -> [RecordedRun<'a>; 2] {
     let fact = program.show_fact(witness.fact.node, &witness.fact.fact);
-    let titled = |run: &'a LassoRun, title: String| Recorded {
+    let titled = |run: &'a LassoRun, title: String| RecordedRun {
         title,
         fact: Some(&witness.fact),
-        ..Recorded::new(&run.records, run.stem)
+        ..RecordedRun::new(&run.records, run.stem)
     };
     let [with, without] = &witness.runs;
     [
@@ -63,20 +61,19 @@ pub fn of_witness<'a>(program: &Program, witness: &'a Witness) -> [Recorded<'a>;
 }
 
 /// Returns the part of an answer that shows a trace.
-pub fn part(subject: Subject<'_>) -> Part<'_> {
-    Part::new("runs", vec![Block::Trace(subject)])
+pub fn part(subject: TraceSubject<'_>) -> DocumentPart<'_> {
+    DocumentPart::new("runs", vec![Block::Trace(subject)])
 }
 
 /// Runs that a user requested, and what is known about them.
 #[derive(Debug)]
-// RENAME: RequestedRuns
-pub struct Requested<'a> {
+pub struct RequestedRuns<'a> {
     /// The first line of the answer.
     pub headline: Headline,
     /// The traces to show.
-    pub runs: Vec<Subject<'a>>,
+    pub runs: Vec<TraceSubject<'a>>,
     /// What is known about the runs.
-    pub rows: Vec<Row>,
+    pub rows: Vec<LabeledRow>,
     /// `(label, command)` pairs that replay the runs.
     pub commands: Vec<(String, String)>,
     /// The texts of the program.
@@ -86,12 +83,12 @@ pub struct Requested<'a> {
 }
 
 /// Returns the answer of `run` and `replay`.
-pub fn document<'a>(requested: &Requested<'a>) -> Document<'a> {
-    let Requested { sources, analysis, .. } = *requested;
+pub fn document<'a>(requested: &RequestedRuns<'a>) -> Document<'a> {
+    let RequestedRuns { sources, analysis, .. } = *requested;
     let points = analysis.points_of_order.iter().map(|point| point.span).collect();
     let details = [
         super::rows("answer", requested.rows.clone()),
-        Part::new("program", vec![Block::Program(sources, points)]).shown(Shown::OnPage),
+        DocumentPart::new("program", vec![Block::Program(sources, points)]).with_visibility(PartVisibility::OnPage),
         super::next(requested.commands.clone(), &[]),
     ];
     let parts = requested.runs.iter().cloned().map(part).chain(details).collect();

@@ -8,8 +8,8 @@ use crate::view::labeled;
 use dedalus::program::{Premise, Program, RelationId};
 use dedalus::source::{SourceMap, Span};
 use itertools::Itertools;
-use prover::Assumption;
-use report::document::{Row, Text};
+use prover::ProofAssumption;
+use report::document::{LabeledRow, Text};
 use report::words::{conjoined, counted};
 use std::collections::BTreeSet;
 use verify::restriction::Restriction;
@@ -68,7 +68,7 @@ pub fn highlights_of_range(program: &Program, restrictions: &BTreeSet<Restrictio
 /// Iterates over the indices of the `may` rules whose limits were relied on.
 fn limited_inputs(restrictions: &BTreeSet<Restriction>) -> impl Iterator<Item = usize> {
     restrictions.iter().filter_map(|restriction| match restriction {
-        Restriction::Assumed(Assumption::InputLimit(index)) => Some(*index),
+        Restriction::Assumed(ProofAssumption::InputLimit(index)) => Some(*index),
         _ => None,
     })
 }
@@ -87,7 +87,7 @@ pub fn rows<'r>(
     program: &Program,
     sources: &SourceMap,
     restrictions: impl IntoIterator<Item = &'r Restriction>,
-) -> Vec<Row> {
+) -> Vec<LabeledRow> {
     labeled(
         "assumes",
         restrictions.into_iter().map(|restriction| with_place(program, sources, restriction)),
@@ -99,8 +99,8 @@ pub fn rows<'r>(
 pub fn with_place(program: &Program, sources: &SourceMap, restriction: &Restriction) -> Text {
     let text = describe(program, sources, restriction);
     let span = match *restriction {
-        Restriction::Assumed(Assumption::Declared(index)) => program.premises.assumptions[index].1,
-        Restriction::Assumed(Assumption::InputLimit(index) | Assumption::FiniteInputs(index)) => {
+        Restriction::Assumed(ProofAssumption::Declared(index)) => program.premises.assumptions[index].1,
+        Restriction::Assumed(ProofAssumption::InputLimit(index) | ProofAssumption::FiniteInputs(index)) => {
             program.environment.inputs[index].span
         }
         _ => return text.into(),
@@ -156,10 +156,10 @@ fn describe(program: &Program, sources: &SourceMap, restriction: &Restriction) -
     }
 }
 
-fn describe_assumption(program: &Program, sources: &SourceMap, assumption: &Assumption) -> String {
+fn describe_assumption(program: &Program, sources: &SourceMap, assumption: &ProofAssumption) -> String {
     let name = |id: RelationId| program.relation(id).name.clone();
     match assumption {
-        Assumption::Declared(index) => match program.premises.assumptions[*index] {
+        ProofAssumption::Declared(index) => match program.premises.assumptions[*index] {
             (Premise::Never(_), span) => on_one_line(sources, span)
                 .trim_start_matches("assume ")
                 .trim_end_matches(';')
@@ -169,21 +169,21 @@ fn describe_assumption(program: &Program, sources: &SourceMap, assumption: &Assu
             (Premise::Ring(relation), _) => format!("ring {}", name(relation)),
             (Premise::Node(node), _) => format!("nodes {}", program.show_value(node)),
         },
-        Assumption::Key(index) => format!("the key of {}", name(program.keys[*index].relation)),
-        Assumption::Roles => {
+        ProofAssumption::Key(index) => format!("the key of {}", name(program.keys[*index].relation)),
+        ProofAssumption::Roles => {
             let roles: Vec<String> = program.premises.roles.iter().copied().map(name).collect();
             let text = "nonempty, disjoint and of any size; other nodes named in rules exist and \
                 have no role";
             format!("roles ({}) are {text}", roles.join(", "))
         }
-        Assumption::NoNode(value) => format!("no node is named {}", program.show_value(*value)),
-        Assumption::Serial(roles, nodes) => {
+        ProofAssumption::NoNode(value) => format!("no node is named {}", program.show_value(*value)),
+        ProofAssumption::Serial(roles, nodes) => {
             let roles = roles.iter().copied().map(name);
             let nodes = nodes.iter().map(|&node| program.show_value(node));
             format!("serial {}", roles.chain(nodes).join(", ")).trim_end().to_string()
         }
-        Assumption::Fifo => "fifo, as in the program".to_string(),
-        Assumption::InputLimit(index) => {
+        ProofAssumption::Fifo => "fifo, as in the program".to_string(),
+        ProofAssumption::InputLimit(index) => {
             let rule = &program.environment.inputs[*index];
             let limit = rule.limit.expect("internal error: the limit of a rule that has none");
             format!(
@@ -192,7 +192,7 @@ fn describe_assumption(program: &Program, sources: &SourceMap, assumption: &Assu
                 counted(limit.into(), "time")
             )
         }
-        Assumption::FiniteInputs(index) => {
+        ProofAssumption::FiniteInputs(index) => {
             format!(
                 "may {} applies finitely often",
                 name(program.environment.inputs[*index].relation)
@@ -208,18 +208,18 @@ pub fn on_one_line(sources: &SourceMap, span: Span) -> String {
 
 /// Returns the places of the rules that the audit of a proof did not reach, such as `lock.ded:7`.
 pub fn unexamined(sources: &SourceMap, rules: &BTreeSet<Span>) -> Vec<String> {
-    let mut places: Vec<String> = rules.iter().map(|&span| sources.place(span)).collect();
+    let mut places: Vec<String> = rules.iter().map(|&span| sources.file_and_line(span)).collect();
     places.dedup();
     places
 }
 
 /// Returns the row that names the places from [`unexamined`], if there are any.
-pub fn audit_row(unexamined: &[String]) -> Option<Row> {
+pub fn audit_row(unexamined: &[String]) -> Option<LabeledRow> {
     if unexamined.is_empty() {
         return None;
     }
     let places = conjoined(unexamined, usize::MAX);
-    Some(Row::new(
+    Some(LabeledRow::new(
         "audit",
         format!("found no state in which to test the prover's translation of {places}"),
     ))

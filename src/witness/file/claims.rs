@@ -10,8 +10,7 @@ use semantics::violation::{Violation, check_violation};
 
 /// The claims of a witness file about a program.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-// RENAME: WitnessClaims
-pub struct Claims {
+pub struct WitnessClaims {
     /// The contested fact and its runs.
     pub witness: Option<ClaimedWitness>,
     /// The properties that are violated according to the file, and the `reachable` properties that
@@ -30,8 +29,7 @@ pub struct ClaimedWitness {
 
 /// The results of replaying all claims of a witness file.
 #[derive(Debug, Clone, PartialEq, Eq)]
-// RENAME: CheckedClaims
-pub struct Checked {
+pub struct CheckedClaims {
     /// The runs of the contested fact, in the order of the file.
     pub runs: Vec<LassoRun>,
     /// The violations, in the order of the file.
@@ -97,7 +95,7 @@ pub fn check_claimed_violation(
     }
 }
 
-impl Claims {
+impl WitnessClaims {
     /// Replays all runs and checks all claims.
     ///
     /// # Errors
@@ -106,7 +104,7 @@ impl Claims {
         &self,
         program: &Program,
         budget: &Budget,
-    ) -> Result<Checked, (String, ClaimError)> {
+    ) -> Result<CheckedClaims, (String, ClaimError)> {
         let runs = match &self.witness {
             Some(witness) => witness.check(program, budget)?,
             None => Vec::new(),
@@ -120,6 +118,6 @@ impl Claims {
                 check_claimed_violation(program, schedule, property, budget).map_err(with_name)?;
             violations.push((*property, violation));
         }
-        Ok(Checked { runs, violations })
+        Ok(CheckedClaims { runs, violations })
     }
 }

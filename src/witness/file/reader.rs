@@ -3,9 +3,9 @@
 //! First, serde reads the structure into the `Raw…` types, which mirror those in [`super`] but
 //! leave names and facts unparsed. Then [`Reader`] resolves them against the program.
 
-use super::{ClaimedWitness, Claims};
-use dedalus::diagnostic::{Code, Diagnostic, Label, codes};
-use dedalus::program::{LocatedFact, NodeId, Order, Program, Property, PropertyKind};
+use super::{ClaimedWitness, WitnessClaims};
+use dedalus::diagnostic::{Code, Diagnostic, SpanLabel, codes};
+use dedalus::program::{LocatedFact, NodeId, DeliveryOrder, Program, Property, PropertyKind};
 use dedalus::schedule::{Delivered, Schedule, ScheduledStep, parse};
 use dedalus::source::{FileId, SourceMap, Span};
 use serde::Deserialize;
@@ -100,7 +100,7 @@ pub fn read(
     program: &Program,
     name: &str,
     text: &str,
-) -> Result<Claims, (SourceMap, Vec<Diagnostic>)> {
+) -> Result<WitnessClaims, (SourceMap, Vec<Diagnostic>)> {
     let mut sources = SourceMap::new();
     let file = sources.add(name, text);
     let reader = Reader { program, file, text, diagnostics: Vec::new() };
@@ -138,7 +138,7 @@ struct Reader<'a> {
 }
 
 impl<'a> Reader<'a> {
-    fn claims(mut self) -> Result<Claims, Vec<Diagnostic>> {
+    fn claims(mut self) -> Result<WitnessClaims, Vec<Diagnostic>> {
         let raw: RawFile<'a> = serde_json::from_str(self.text)
             .map_err(|error| vec![json_diagnostic(self.file, self.text, &error)])?;
         if let Some(schema) = raw.schema
@@ -152,7 +152,7 @@ impl<'a> Reader<'a> {
         let violations: Vec<_> =
             with_runs.filter_map(|invariant| self.violation(invariant)).collect();
 
-        let diagnostics = parse::each_node_once(self.diagnostics);
+        let diagnostics = parse::merge_unknown_node_errors(self.diagnostics);
         if !diagnostics.is_empty() {
             return Err(diagnostics);
         }
@@ -162,7 +162,7 @@ impl<'a> Reader<'a> {
             let start = Span::new(self.file, 0, 0);
             return Err(vec![Diagnostic::at(codes::WITNESS_NO_JSON, start, message, "")]);
         }
-        Ok(Claims { witness, violations })
+        Ok(WitnessClaims { witness, violations })
     }
 
     fn unknown_version(&self, schema: Raw<'a>) -> Diagnostic {
@@ -248,7 +248,7 @@ impl<'a> Reader<'a> {
     fn step(&mut self, raw: &RawStep<'a>) -> Option<ScheduledStep> {
         let name: String = self.value(raw.node, "the name of a node")?;
         let node = self.node(raw.node, &name)?;
-        let mut step = ScheduledStep::of(node, self.deliveries(raw, node)?);
+        let mut step = ScheduledStep::new(node, self.deliveries(raw, node)?);
 
         // The other fields use the syntax of schedules. We parse each by completing it to a step,
         // so that the fault `restart` becomes `n1 restart`, for example.
@@ -289,7 +289,7 @@ impl<'a> Reader<'a> {
     /// Reads the senders of the deliveries of a step. Without ordered channels, they are ignored.
     fn senders(&mut self, raw: &RawStep<'a>) -> Option<Vec<Option<NodeId>>> {
         let from = match &raw.from {
-            Some(from) if self.program.order == Order::Fifo => from,
+            Some(from) if self.program.order == DeliveryOrder::Fifo => from,
             _ => return Some(vec![None; raw.deliver.len()]),
         };
         if from.len() != raw.deliver.len() {
@@ -318,7 +318,7 @@ impl<'a> Reader<'a> {
             let message = format!("`{name}` is not a node of the network");
             let diagnostic =
                 Diagnostic::at(codes::UNKNOWN_NODE_IN_SCHEDULE, self.span(raw), message, "unknown");
-            self.diagnostics.push(diagnostic.help(parse::network(program)));
+            self.diagnostics.push(diagnostic.help(parse::network_help(program)));
         }
         node
     }
@@ -354,7 +354,7 @@ impl<'a> Reader<'a> {
         };
         for mut diagnostic in diagnostics.into_iter().filter(Diagnostic::is_error) {
             let text = diagnostic.primary.map(|label| label.text).unwrap_or_default();
-            diagnostic.primary = Some(Label { span: self.span(raw), text });
+            diagnostic.primary = Some(SpanLabel { span: self.span(raw), text });
             diagnostic.secondary.clear();
             self.diagnostics.push(diagnostic);
         }

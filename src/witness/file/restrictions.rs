@@ -3,7 +3,7 @@
 //!
 //! A file records them because command-line options can override what the program declares.
 
-use dedalus::program::{FaultLimits, Order, Program};
+use dedalus::program::{FaultLimits, DeliveryOrder, Program};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -39,29 +39,27 @@ impl FaultLimitsObject {
 /// The restrictions on deliveries and steps under which the runs of a witness file were found.
 #[derive(Debug, Clone, Default, Deserialize)]
 #[serde(default)]
-// RENAME: WitnessRestrictions
-pub struct Restrictions {
+pub struct WitnessRestrictions {
     network: Option<String>,
     serial: Vec<String>,
     drift: Option<u32>,
     faults: Option<FaultLimitsObject>,
 }
 
-impl Restrictions {
+impl WitnessRestrictions {
     /// Reads the restrictions from the text of a witness file. Invalid JSON yields none.
     pub fn read(text: &str) -> Self {
         serde_json::from_str(text).unwrap_or_default()
     }
 
     /// Returns the order of deliveries, if the file specifies one.
-    pub fn order(&self) -> Option<Order> {
-        Order::named(self.network.as_ref()?)
+    pub fn order(&self) -> Option<DeliveryOrder> {
+        DeliveryOrder::named(self.network.as_ref()?)
     }
 
     /// Returns the declarations of `program` that the runs of the file need not respect, such as
     /// `serial`.
-    // RENAME: ignored_declarations
-    pub fn ignored(&self, program: &Program) -> Vec<&'static str> {
+    pub fn ignored_declarations(&self, program: &Program) -> Vec<&'static str> {
         let mut ignored = Vec::new();
         let mut serial_nodes = program.node_ids().filter(|&node| program.is_serial(node));
         if serial_nodes.any(|node| !self.serial.contains(&program.show_node(node))) {
@@ -72,7 +70,7 @@ impl Restrictions {
         {
             ignored.push("drift");
         }
-        if program.order == Order::Fifo && self.order() == Some(Order::Any) {
+        if program.order == DeliveryOrder::Fifo && self.order() == Some(DeliveryOrder::Any) {
             ignored.push("fifo");
         }
         ignored

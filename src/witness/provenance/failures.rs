@@ -4,22 +4,21 @@
 //! atoms, conditions, negated atoms. For example, `ok(X) :- request(X), !banned(X);` fails to
 //! derive `ok(1)` because `request(1)` is missing, or else because `banned(1)` is present.
 
-use super::Pattern;
+use super::FactPattern;
 use super::rules::{
-    evaluate, firings, head_fact, initial_binding, join_positive_atoms, of_negated, value_of,
+    evaluate, firings, head_fact, initial_binding, join_positive_atoms, forbidden_pattern, value_of,
 };
 use dedalus::program::{Condition, Destination, Expr, Fact, HeadTerm, Rule, Value, VariableId};
 use dedalus::source::Span;
-use semantics::eval::naive::{Addressee, Binding, key, of_relation};
+use semantics::eval::naive::{Addressee, Binding, group_key, of_relation};
 use semantics::eval::scalar;
 use std::collections::BTreeSet;
 
 /// The reason why a rule does not derive a fact.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-// RENAME: RuleFailure
-pub enum Failure {
+pub enum RuleFailure {
     /// A positive atom needs a fact that matches this pattern, but there is none.
-    Missing(Pattern),
+    Missing(FactPattern),
     /// A negated atom forbids this fact, but it holds.
     Present(Fact),
     /// The condition at this position does not hold.
@@ -31,14 +30,11 @@ pub enum Failure {
 /// The locations of a body and its head. Both are `None` if atoms have their location as first
 /// argument.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-// RENAME: RuleLocations
-pub struct Site {
+pub struct RuleLocations {
     /// The location of the body.
-    // RENAME: body
-    pub at: Option<Value>,
+    pub body: Option<Value>,
     /// The location at which the head should hold. It need not be a node.
-    // RENAME: head
-    pub to: Option<Value>,
+    pub head: Option<Value>,
 }
 
 /// Explains why a rule does not derive a fact that matches `wanted`, with at most `limit` failures.
@@ -48,28 +44,28 @@ pub struct Site {
 /// never match.
 pub fn failures(
     rule: &Rule,
-    site: Site,
-    wanted: &Pattern,
+    site: RuleLocations,
+    wanted: &FactPattern,
     facts: &BTreeSet<Fact>,
     limit: usize,
-) -> Vec<Failure> {
+) -> Vec<RuleFailure> {
     let Some(binding) = unify_head(rule, site, wanted) else { return Vec::new() };
-    let failures: BTreeSet<Failure> = match join_positive_atoms(rule, facts, binding) {
+    let failures: BTreeSet<RuleFailure> = match join_positive_atoms(rule, facts, binding) {
         Ok(matches) => matches
             .into_iter()
             .filter_map(|matched| first_failure(rule, site, wanted, facts, matched.binding))
             .collect(),
-        Err(missing) => missing.into_iter().map(Failure::Missing).collect(),
+        Err(missing) => missing.into_iter().map(RuleFailure::Missing).collect(),
     };
     failures.into_iter().take(limit).collect()
 }
 
 /// Binds the variables that the site and the wanted fact determine. Returns `None` on a conflict.
-fn unify_head(rule: &Rule, site: Site, wanted: &Pattern) -> Option<Binding> {
-    let mut binding = initial_binding(rule, site.at)?;
-    if let Some(destination) = site.to {
+fn unify_head(rule: &Rule, site: RuleLocations, wanted: &FactPattern) -> Option<Binding> {
+    let mut binding = initial_binding(rule, site.body)?;
+    if let Some(destination) = site.head {
         let can_reach = match &rule.head.destination {
-            Destination::Here => site.at == Some(destination),
+            Destination::Here => site.body == Some(destination),
             Destination::At(expr) => unify(rule, expr, destination, &mut binding),
             Destination::Everywhere => true,
         };
@@ -111,37 +107,37 @@ fn is_assigned(rule: &Rule, target: VariableId) -> bool {
 /// Returns the reason why a binding of the positive atoms does not derive the wanted fact.
 fn first_failure(
     rule: &Rule,
-    site: Site,
-    wanted: &Pattern,
+    site: RuleLocations,
+    wanted: &FactPattern,
     facts: &BTreeSet<Fact>,
     mut binding: Binding,
-) -> Option<Failure> {
+) -> Option<RuleFailure> {
     for condition in &rule.conditions {
         if let Err(span) = apply_condition(condition, &mut binding) {
-            return Some(Failure::Condition(span));
+            return Some(RuleFailure::Condition(span));
         }
     }
     for atom in &rule.negative {
-        let forbidden = of_negated(atom, &binding)?;
+        let forbidden = forbidden_pattern(atom, &binding)?;
         if let Some(fact) = of_relation(facts, atom.relation).find(|fact| forbidden.matches(fact)) {
-            return Some(Failure::Present(fact.clone()));
+            return Some(RuleFailure::Present(fact.clone()));
         }
     }
 
     // The body holds, so only the head can be wrong.
     if rule.head.is_aggregated() {
-        let mut heads = firings(rule, site.at, facts, facts).into_iter().map(|firing| firing.head);
+        let mut heads = firings(rule, site.body, facts, facts).into_iter().map(|firing| firing.head);
         let head = heads.find(|head| is_in_group(rule, head, wanted) && !wanted.matches(head))?;
-        return Some(Failure::Other(head));
+        return Some(RuleFailure::Other(head));
     }
 
-    let (addressee, values) = key(rule, &binding).ok()?;
+    let (addressee, values) = group_key(rule, &binding).ok()?;
     let head = head_fact(rule, values);
-    let goes_elsewhere = match (addressee, site.to) {
+    let goes_elsewhere = match (addressee, site.head) {
         (Addressee::At(actual), Some(expected)) => actual != expected,
         _ => false,
     };
-    if goes_elsewhere || !wanted.matches(&head) { Some(Failure::Other(head)) } else { None }
+    if goes_elsewhere || !wanted.matches(&head) { Some(RuleFailure::Other(head)) } else { None }
 }
 
 /// Evaluates a condition and binds its variables. If it is false or has a runtime error, returns
@@ -181,7 +177,7 @@ fn apply_condition(condition: &Condition, binding: &mut Binding) -> Result<(), S
 }
 
 /// Returns whether a fact agrees with `wanted` in the columns by which an aggregating rule groups.
-fn is_in_group(rule: &Rule, head: &Fact, wanted: &Pattern) -> bool {
+fn is_in_group(rule: &Rule, head: &Fact, wanted: &FactPattern) -> bool {
     itertools::izip!(&rule.head.terms, &head.values, &wanted.values).all(|(term, value, wanted)| {
         matches!(term, HeadTerm::Aggregate(_)) || wanted.is_none_or(|wanted| wanted == *value)
     })

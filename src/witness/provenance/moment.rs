@@ -14,8 +14,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// A set of facts that hold at the same time, with the rules that apply to them.
 #[derive(Debug)]
-// RENAME: RankedMoment
-pub struct Moment<'g> {
+pub struct RankedMoment<'g> {
     /// The rules that apply.
     pub rules: &'g [Rule],
     strata: &'g [usize],
@@ -25,7 +24,7 @@ pub struct Moment<'g> {
     ranks: BTreeMap<Fact, usize>,
 }
 
-impl<'g> Moment<'g> {
+impl<'g> RankedMoment<'g> {
     /// Creates a moment in which `facts` hold at `location`. `base_facts` contains those that hold
     /// before any rule is applied. `strata` has the stratum of each relation. `location` is `None`
     /// if atoms have their location as first argument.
@@ -37,7 +36,7 @@ impl<'g> Moment<'g> {
         base_facts: BTreeSet<Fact>,
     ) -> Self {
         let ranks = base_facts.into_iter().map(|fact| (fact, 0)).collect();
-        let mut moment = Moment { rules, strata, location, facts, ranks };
+        let mut moment = RankedMoment { rules, strata, location, facts, ranks };
         moment.assign_ranks();
         moment
     }
@@ -71,8 +70,7 @@ impl<'g> Moment<'g> {
 
     /// Returns the first inductive or async rule that derives a fact, with its derivation. In
     /// synchronous rounds, a sent fact has its sender as additional first column.
-    // RENAME: temporal_derivation
-    pub fn consequence(&self, fact: &Fact) -> Option<(&'g Rule, Firing)> {
+    pub fn temporal_derivation(&self, fact: &Fact) -> Option<(&'g Rule, Firing)> {
         let rules = self.rules.iter().filter(|rule| rule.kind != RuleKind::Deductive);
         self.first_derivation(fact, rules, &self.facts)
     }

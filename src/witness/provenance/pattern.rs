@@ -18,8 +18,7 @@ use dedalus::program::{Fact, RelationId, Value};
 /// assert!(!self_loop.matches(&edge(1, 2)));
 /// ```
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
-// RENAME: FactPattern
-pub struct Pattern {
+pub struct FactPattern {
     /// The relation.
     pub relation: RelationId,
     /// The value of each column, or `None` for any value. If atoms have their location as first
@@ -30,26 +29,24 @@ pub struct Pattern {
     pub equal: Vec<(usize, usize)>,
 }
 
-impl Pattern {
+impl FactPattern {
     /// Creates the pattern that matches only `fact`.
-    // RENAME: from_fact
-    pub fn of(fact: &Fact) -> Self {
+    pub fn from_fact(fact: &Fact) -> Self {
         let values = fact.values.iter().copied().map(Some).collect();
-        Pattern { relation: fact.relation, values, equal: Vec::new() }
+        FactPattern { relation: fact.relation, values, equal: Vec::new() }
     }
 
     /// Converts a pattern of delivered facts to a pattern of sent facts, which belong to
     /// `relation`. Sent facts have the sender as an additional first column, and any sender
     /// matches.
     pub fn sent_as(&self, relation: RelationId) -> Self {
-        Pattern { relation, ..self.located(None) }
+        FactPattern { relation, ..self.with_location(None) }
     }
 
     /// Adds the location as first column. `None` matches any location.
-    // RENAME: with_location
-    pub fn located(&self, location: Option<Value>) -> Self {
+    pub fn with_location(&self, location: Option<Value>) -> Self {
         let values = std::iter::once(location).chain(self.values.iter().copied()).collect();
-        Pattern {
+        FactPattern {
             relation: self.relation,
             values,
             equal: self.equal.iter().map(|&(a, b)| (a + 1, b + 1)).collect(),
@@ -62,11 +59,11 @@ impl Pattern {
         let (&location, rest) = self.values.split_first()?;
         let equal =
             self.equal.iter().filter(|&&(a, _)| a > 0).map(|&(a, b)| (a - 1, b - 1)).collect();
-        Some((location, Pattern { relation: self.relation, values: rest.to_vec(), equal }))
+        Some((location, FactPattern { relation: self.relation, values: rest.to_vec(), equal }))
     }
 
     /// Returns whether two patterns agree in each column that both of them fix.
-    pub fn overlaps(&self, other: &Pattern) -> bool {
+    pub fn overlaps(&self, other: &FactPattern) -> bool {
         let mut columns = self.values.iter().zip(&other.values);
         columns.all(|(left, right)| left.is_none() || right.is_none() || left == right)
     }

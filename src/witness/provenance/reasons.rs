@@ -7,32 +7,28 @@ use std::hash::Hash;
 
 /// A claim of type `C`, with a justification of type `H`.
 #[derive(Debug, Clone)]
-// RENAME: ProvenanceNode
-pub struct Reason<C, H> {
+pub struct ProvenanceNode<C, H> {
     /// The claim.
     pub claim: C,
     /// How the claim follows from its premises.
     pub how: H,
     /// The indices of the claims on which this one depends.
-    // RENAME: premises
-    pub parts: Vec<usize>,
+    pub premises: Vec<usize>,
 }
 
 /// A graph of claims, in the order in which they were added.
 #[derive(Debug)]
-// RENAME: ProvenanceGraph
-pub struct Reasons<C, H> {
-    list: Vec<Reason<C, H>>,
+pub struct ProvenanceGraph<C, H> {
+    list: Vec<ProvenanceNode<C, H>>,
     index_of: FxHashMap<C, usize>,
     unexplained: H,
 }
 
-impl<C: Clone + Eq + Hash, H: Copy> Reasons<C, H> {
+impl<C: Clone + Eq + Hash, H: Copy> ProvenanceGraph<C, H> {
     /// Creates a graph with one claim. `unexplained` is the explanation of claims that are not
     /// explained yet.
-    // RENAME: new
-    pub fn of(claim: C, unexplained: H) -> Self {
-        let mut reasons = Reasons { list: Vec::new(), index_of: FxHashMap::default(), unexplained };
+    pub fn new(claim: C, unexplained: H) -> Self {
+        let mut reasons = ProvenanceGraph { list: Vec::new(), index_of: FxHashMap::default(), unexplained };
         reasons.intern(claim);
         reasons
     }
@@ -57,11 +53,11 @@ impl<C: Clone + Eq + Hash, H: Copy> Reasons<C, H> {
     pub fn explain(&mut self, index: usize, how: H, premises: Vec<C>) {
         let premises = premises.into_iter().map(|claim| self.intern(claim)).unique().collect();
         self.list[index].how = how;
-        self.list[index].parts = premises;
+        self.list[index].premises = premises;
     }
 
     /// Returns all claims with their explanations.
-    pub fn into_list(self) -> Vec<Reason<C, H>> {
+    pub fn into_list(self) -> Vec<ProvenanceNode<C, H>> {
         self.list
     }
 
@@ -69,10 +65,10 @@ impl<C: Clone + Eq + Hash, H: Copy> Reasons<C, H> {
     fn intern(&mut self, claim: C) -> usize {
         let next_index = self.list.len();
         *self.index_of.entry(claim).or_insert_with_key(|claim| {
-            self.list.push(Reason {
+            self.list.push(ProvenanceNode {
                 claim: claim.clone(),
                 how: self.unexplained,
-                parts: Vec::new(),
+                premises: Vec::new(),
             });
             next_index
         })

@@ -4,12 +4,12 @@
 //! A `location` is where the body is evaluated. It is `None` if atoms have their location as first
 //! argument.
 
-use super::Pattern;
+use super::FactPattern;
 pub use super::failures::failures;
 use dedalus::program::{Atom, Expr, Fact, NegatedAtom, NegatedTerm, Rule, Term, Value, VariableId};
 pub use semantics::eval::naive::Addressee;
 use semantics::eval::naive::{
-    Binding, Members, add_member, is_forbidden, key, match_atom, matches_term, of_relation, row,
+    Binding, GroupMembers, add_member, is_forbidden, group_key, match_atom, matches_term, of_relation, row_of_group,
     satisfying,
 };
 use semantics::eval::scalar;
@@ -26,7 +26,7 @@ pub struct Firing {
     /// members of the group.
     pub holding: BTreeSet<Fact>,
     /// The facts that must not hold, according to the negated atoms.
-    pub absent: BTreeSet<Pattern>,
+    pub absent: BTreeSet<FactPattern>,
 }
 
 /// Returns everything that a rule derives at a location. Positive atoms match facts in `known`, and
@@ -47,12 +47,12 @@ pub fn firings(
 
     let mut firings = Vec::new();
     for BodyMatch { binding, positive } in matches {
-        let Ok((addressee, values)) = key(rule, &binding) else { continue };
+        let Ok((addressee, values)) = group_key(rule, &binding) else { continue };
         firings.push(Firing {
             head: head_fact(rule, values),
             addressee,
             holding: positive.into_iter().collect(),
-            absent: rule.negative.iter().filter_map(|atom| of_negated(atom, &binding)).collect(),
+            absent: rule.negative.iter().filter_map(|atom| forbidden_pattern(atom, &binding)).collect(),
         });
     }
     firings
@@ -61,25 +61,25 @@ pub fn firings(
 /// The matches that an aggregate combines into one fact, with all their premises.
 #[derive(Default)]
 struct Group {
-    members: Members,
+    members: GroupMembers,
     holding: BTreeSet<Fact>,
-    absent: BTreeSet<Pattern>,
+    absent: BTreeSet<FactPattern>,
 }
 
 /// Returns one firing for each group of an aggregating rule.
 fn aggregate_firings(rule: &Rule, matches: Vec<BodyMatch>) -> Vec<Firing> {
     let mut groups: BTreeMap<(Addressee, Vec<Value>), Group> = BTreeMap::new();
     for BodyMatch { binding, positive } in matches {
-        let Ok(key) = key(rule, &binding) else { continue };
+        let Ok(key) = group_key(rule, &binding) else { continue };
         let group = groups.entry(key).or_default();
         add_member(rule, &binding, &mut group.members);
         group.holding.extend(positive);
-        group.absent.extend(rule.negative.iter().filter_map(|atom| of_negated(atom, &binding)));
+        group.absent.extend(rule.negative.iter().filter_map(|atom| forbidden_pattern(atom, &binding)));
     }
 
     let mut firings = Vec::new();
     for ((addressee, key_columns), Group { members, holding, absent }) in groups {
-        if let Ok(values) = row(rule, &key_columns, &members) {
+        if let Ok(values) = row_of_group(rule, &key_columns, &members) {
             firings.push(Firing { head: head_fact(rule, values), addressee, holding, absent });
         }
     }
@@ -92,12 +92,11 @@ pub(super) fn head_fact(rule: &Rule, values: Vec<Value>) -> Fact {
 
 /// One way to satisfy the body of a rule.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-// RENAME: InstantiatedBody
-pub struct Body {
+pub struct InstantiatedBody {
     /// The facts that match the positive atoms, in the order of the atoms.
     pub positive: Vec<Fact>,
     /// The facts that must not hold, for each negated atom in order.
-    pub denied: Vec<Pattern>,
+    pub denied: Vec<FactPattern>,
 }
 
 /// Returns all ways to satisfy the body of a rule. The parameters are those of [`firings`], but
@@ -107,20 +106,19 @@ pub fn bodies(
     location: Option<Value>,
     known: &BTreeSet<Fact>,
     facts: &BTreeSet<Fact>,
-) -> Vec<Body> {
+) -> Vec<InstantiatedBody> {
     let matches = match_body(rule, location, known, facts);
     matches.into_iter().filter_map(|matched| matched.into_body(rule)).collect()
 }
 
 /// Returns the bodies that would derive a fact that matches `wanted`, if a negated atom did not
 /// block them. `wanted` has no location. For rules with aggregates, the result is empty.
-// RENAME: blocked_bodies
-pub fn denied_bodies(
+pub fn blocked_bodies(
     rule: &Rule,
     location: Option<Value>,
-    wanted: &Pattern,
+    wanted: &FactPattern,
     facts: &BTreeSet<Fact>,
-) -> Vec<Body> {
+) -> Vec<InstantiatedBody> {
     if rule.head.is_aggregated() {
         return Vec::new();
     }
@@ -132,7 +130,7 @@ pub fn denied_bodies(
         if is_forbidden(rule, facts, &matched.binding) != Ok(true) {
             continue;
         }
-        let Ok((_, values)) = key(rule, &matched.binding) else { continue };
+        let Ok((_, values)) = group_key(rule, &matched.binding) else { continue };
         if wanted.matches(&head_fact(rule, values)) {
             bodies.extend(matched.into_body(rule));
         }
@@ -148,9 +146,9 @@ pub(super) struct BodyMatch {
 
 impl BodyMatch {
     /// Instantiates the negated atoms too. Returns `None` after a runtime error in one of them.
-    fn into_body(self, rule: &Rule) -> Option<Body> {
-        let patterns = rule.negative.iter().map(|atom| of_negated(atom, &self.binding));
-        Some(Body { positive: self.positive, denied: patterns.collect::<Option<_>>()? })
+    fn into_body(self, rule: &Rule) -> Option<InstantiatedBody> {
+        let patterns = rule.negative.iter().map(|atom| forbidden_pattern(atom, &self.binding));
+        Some(InstantiatedBody { positive: self.positive, denied: patterns.collect::<Option<_>>()? })
     }
 }
 
@@ -192,7 +190,7 @@ pub(super) fn join_positive_atoms(
     rule: &Rule,
     facts: &BTreeSet<Fact>,
     binding: Binding,
-) -> Result<Vec<BodyMatch>, BTreeSet<Pattern>> {
+) -> Result<Vec<BodyMatch>, BTreeSet<FactPattern>> {
     let mut matches = vec![BodyMatch { binding, positive: Vec::new() }];
     for atom in &rule.positive {
         let mut extended = Vec::new();
@@ -215,7 +213,7 @@ pub(super) fn join_positive_atoms(
 }
 
 /// Returns the pattern of facts that a positive atom accepts under a partial binding.
-fn required_pattern(atom: &Atom, binding: &Binding) -> Pattern {
+fn required_pattern(atom: &Atom, binding: &Binding) -> FactPattern {
     let fixed_value = |term: &Term| match term {
         Term::Constant(value) => Some(*value),
         Term::Variable(variable) => binding[variable.0 as usize],
@@ -227,13 +225,12 @@ fn required_pattern(atom: &Atom, binding: &Binding) -> Pattern {
         Term::Variable(variable) if values[column].is_none() => Some(variable.0),
         _ => None,
     };
-    Pattern { relation: atom.relation, equal: equal(values.len(), &free_variable), values }
+    FactPattern { relation: atom.relation, equal: equal_columns(values.len(), &free_variable), values }
 }
 
 /// Returns the pattern of facts that a negated atom forbids, or `None` after a runtime error.
 /// Existential variables match any value.
-// RENAME: forbidden_pattern
-pub(crate) fn of_negated(atom: &NegatedAtom, binding: &Binding) -> Option<Pattern> {
+pub(crate) fn forbidden_pattern(atom: &NegatedAtom, binding: &Binding) -> Option<FactPattern> {
     let mut values = Vec::new();
     for term in &atom.terms {
         values.push(match term {
@@ -246,13 +243,12 @@ pub(crate) fn of_negated(atom: &NegatedAtom, binding: &Binding) -> Option<Patter
         NegatedTerm::Existential(variable) => Some(variable),
         NegatedTerm::Expr(_) => None,
     };
-    Some(Pattern { relation: atom.relation, equal: equal(values.len(), &free_variable), values })
+    Some(FactPattern { relation: atom.relation, equal: equal_columns(values.len(), &free_variable), values })
 }
 
 /// Pairs the first column of each free variable with each of its later columns. For
 /// `p(X, Y, X, X)`, the result is `[(0, 2), (0, 3)]`.
-// RENAME: equal_columns
-pub(crate) fn equal(
+pub(crate) fn equal_columns(
     arity: usize,
     free_variable: &dyn Fn(usize) -> Option<u32>,
 ) -> Vec<(usize, usize)> {

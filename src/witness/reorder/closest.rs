@@ -4,8 +4,8 @@
 //! them can be replaced by such a *neighbor* of the other, the difference that remains is the race.
 //! Only *busy* steps, which receive a message or take an input, are worth moving.
 
-use super::{Causes, Ending, Following, Variation, senders};
-use crate::run::interact;
+use super::{HappensBefore, VariationEnding, VariationChooser, Variation, senders};
+use crate::run::run_with_chooser;
 use dedalus::program::{NodeId, Program};
 use dedalus::schedule::{Schedule, ScheduledStep};
 use semantics::budget::Budget;
@@ -56,21 +56,21 @@ pub fn neighbors<'a>(
     if stem.iter().any(|record| !record.faults.is_empty()) {
         // The steps can stay as they are, because the chooser ignores their faults.
         let suffix = stem.iter().map(StepRecord::scheduled).collect();
-        without_faults = Some(Variation { prefix: Vec::new(), at: 0, suffix });
+        without_faults = Some(Variation { prefix: Vec::new(), pivot: 0, suffix });
     }
     let reordered = closest_pairs(stem).into_iter().flat_map(|pair| reverse_pair(stem, pair));
     let mut variations = without_faults.into_iter().chain(reordered);
 
     // Give up on a neighbor that gets much longer than the run itself.
     let budget = Budget { max_transitions: 4 * run.records.len() + 64, ..budget.clone() };
-    let ending = Ending { replays_suffix: true, delivers_separately: true };
+    let ending = VariationEnding { replays_suffix: true, delivers_separately: true };
     let mut steps_taken = 0;
     std::iter::from_fn(move || {
         let variation = variations.next()?;
         if steps_taken >= MAX_STEPS || budget.check().is_err() {
             return None;
         }
-        let neighbor = interact(program, &mut Following::new(&variation, ending), &budget);
+        let neighbor = run_with_chooser(program, &mut VariationChooser::new(&variation, ending), &budget);
         steps_taken += 1 + neighbor.records.len();
         Some(neighbor.schedule)
     })
@@ -106,9 +106,9 @@ fn closest_pairs(records: &[StepRecord]) -> Vec<StepPair> {
 /// if its messages depend on the early one.
 fn reverse_pair(records: &[StepRecord], pair: StepPair) -> Vec<Variation> {
     let StepPair { early, late, distance } = pair;
-    let causes = Causes::of(records);
+    let causes = HappensBefore::new(records);
     let prerequisites: Vec<usize> =
-        senders(records)[late].iter().flat_map(|&(_, sent)| causes.past(sent)).collect();
+        senders(records)[late].iter().flat_map(|&(_, sent)| causes.causal_past(sent)).collect();
     if prerequisites.contains(&early) {
         return Vec::new();
     }
@@ -127,7 +127,7 @@ fn reverse_pair(records: &[StepRecord], pair: StepPair) -> Vec<Variation> {
         if records[step].node == records[early].node {
             step == early
         } else {
-            causes.past(step).contains(&early)
+            causes.causal_past(step).contains(&early)
         }
     };
     let delayed = move_to_front(records, |step| step <= late && !is_delayed(step));
@@ -145,5 +145,5 @@ fn move_to_front(records: &[StepRecord], is_selected: impl Fn(usize) -> bool) ->
             suffix.push(record.scheduled());
         }
     }
-    Variation { at: prefix.len() - 1, prefix, suffix }
+    Variation { pivot: prefix.len() - 1, prefix, suffix }
 }

@@ -1,7 +1,7 @@
 //! Chooses the first steps of a run at random. A seed gives the same run on every machine.
 
-use super::{Choice, Chooser, NodeChoices};
-use dedalus::program::{Fact, NodeId, Order, Program};
+use super::{SchedulingChoice, Chooser, NodeChoices};
+use dedalus::program::{Fact, NodeId, DeliveryOrder, Program};
 use dedalus::schedule::{Delivered, ScheduledStep};
 use rand::rngs::ChaCha8Rng;
 use rand::{RngExt, SeedableRng};
@@ -32,7 +32,7 @@ impl RandomChooser {
         &items[self.generator.random_range(0..items.len())]
     }
 
-    fn draw_deliveries(&mut self, order: Order, choices: &NodeChoices) -> Vec<Delivered> {
+    fn draw_deliveries(&mut self, order: DeliveryOrder, choices: &NodeChoices) -> Vec<Delivered> {
         // Some steps deliver nothing, so that messages are delayed.
         if self.one_in(3) {
             return Vec::new();
@@ -42,7 +42,7 @@ impl RandomChooser {
         }
 
         let mut deliveries = Vec::new();
-        if order == Order::Fifo {
+        if order == DeliveryOrder::Fifo {
             for (sender, batches) in &choices.channels {
                 deliveries.extend(self.draw_channel_prefix(*sender, batches));
             }
@@ -81,18 +81,18 @@ impl RandomChooser {
 }
 
 impl Chooser for RandomChooser {
-    fn choose(&mut self, program: &Program, choices: &[NodeChoices]) -> Choice {
+    fn choose(&mut self, program: &Program, choices: &[NodeChoices]) -> SchedulingChoice {
         if self.steps_left == 0 || choices.is_empty() {
-            return Choice::Finish;
+            return SchedulingChoice::Finish;
         }
         self.steps_left -= 1;
 
         let chosen = self.pick(choices);
         if !chosen.inputs.is_empty() && self.one_in(4) {
             let input = self.pick(&chosen.inputs).clone();
-            return Choice::Step(ScheduledStep::of(chosen.node, []).with_input(Some(input)));
+            return SchedulingChoice::Step(ScheduledStep::new(chosen.node, []).with_input(Some(input)));
         }
         let deliveries = self.draw_deliveries(program.order, chosen);
-        Choice::Step(ScheduledStep::of(chosen.node, deliveries))
+        SchedulingChoice::Step(ScheduledStep::new(chosen.node, deliveries))
     }
 }

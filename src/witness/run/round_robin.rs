@@ -16,19 +16,19 @@
 //! - With `drift`, a node's turn ends early if it gets too far ahead. Its next turn normally starts
 //!   afresh, but if that starves a message, nodes resume their interrupted turns from then on.
 
-use super::{End, NodeChoices, Run, Runner, Stop};
+use super::{SimulationEnd, NodeChoices, SimulatedRun, Runner, Stop};
 use dedalus::program::{Feature, LocatedFact, NodeId, Program};
 use dedalus::schedule::{Delivered, ScheduledStep};
 use semantics::budget::Bound;
-use semantics::replay::{LassoError, LassoRun, lasso};
-use semantics::simulate::{Impossible, SettledState, StepRecord};
+use semantics::replay::{LassoError, LassoRun, check_lasso_in};
+use semantics::simulate::{StepError, SettledState, StepRecord};
 use std::collections::BTreeMap;
 
 /// Returns the steps of a node's turn, which together deliver everything in flight to it.
 pub(super) type PlanTurn = fn(&NodeChoices) -> Vec<ScheduledStep>;
 
 /// Continues a run in rounds, until it has a fair loop or cannot go on.
-pub(super) fn finish(runner: Runner<'_>, plan_turn: PlanTurn) -> Run {
+pub(super) fn finish(runner: Runner<'_>, plan_turn: PlanTurn) -> SimulatedRun {
     let program = runner.simulation.program();
     let mut scheduler = RoundRobin {
         program,
@@ -40,10 +40,10 @@ pub(super) fn finish(runner: Runner<'_>, plan_turn: PlanTurn) -> Run {
         interrupted_turns: BTreeMap::new(),
     };
     match scheduler.find_loop() {
-        Ok(run) => Run {
+        Ok(run) => SimulatedRun {
             schedule: scheduler.runner.schedule(run.stem),
             records: run.records.clone(),
-            end: End::Closed(run),
+            end: SimulationEnd::Closed(run),
         },
         Err(end) => scheduler.runner.into_run(end),
     }
@@ -79,7 +79,7 @@ struct RoundRobin<'p> {
 }
 
 impl RoundRobin<'_> {
-    fn find_loop(&mut self) -> Result<LassoRun, End> {
+    fn find_loop(&mut self) -> Result<LassoRun, SimulationEnd> {
         loop {
             if let Some(boundary) = self.boundary() {
                 let now = self.runner.records.len();
@@ -127,9 +127,9 @@ impl RoundRobin<'_> {
         step_counts.iter().map(|count| count - slowest).collect()
     }
 
-    fn record_visit(&mut self, boundary: Boundary, now: usize) -> Result<(), End> {
+    fn record_visit(&mut self, boundary: Boundary, now: usize) -> Result<(), SimulationEnd> {
         if self.visits.len() >= self.runner.budget.max_states {
-            return Err(End::Stopped(Bound::States));
+            return Err(SimulationEnd::Stopped(Bound::States));
         }
         let visits = self.visits.entry(boundary).or_insert(Visits { first: now, latest: now });
         visits.latest = now;
@@ -139,11 +139,11 @@ impl RoundRobin<'_> {
     /// Checks in a fresh simulation that the steps from `loop_start` on are a fair loop.
     fn replay_loop(&self, loop_start: usize) -> Result<LassoRun, LassoError> {
         let mut simulation = (self.runner.simulator)(self.program, &self.runner.budget);
-        lasso(&mut simulation, &self.runner.schedule(loop_start))
+        check_lasso_in(&mut simulation, &self.runner.schedule(loop_start))
     }
 
     /// Tries to get out of a loop that the replay has rejected.
-    fn recover(&mut self, error: LassoError, visits: Visits) -> Result<(), End> {
+    fn recover(&mut self, error: LassoError, visits: Visits) -> Result<(), SimulationEnd> {
         match error {
             LassoError::MessageStarved(message) if self.timers.contains(&message) => {
                 self.fire_starved_timer(visits.latest)
@@ -157,27 +157,27 @@ impl RoundRobin<'_> {
             }
             // The run itself was possible. So the replay either reached a limit, or failed in an
             // idle step that it evaluates only to see which `must` rules are enabled.
-            LassoError::Impossible(step) => Err(step.why.bound().map_or(End::Left, End::Stopped)),
+            LassoError::Impossible(step) => Err(step.why.bound().map_or(SimulationEnd::Left, SimulationEnd::Stopped)),
             // Rounds give no fair loop, for example because the network has no nodes.
-            _ => Err(End::Left),
+            _ => Err(SimulationEnd::Left),
         }
     }
 
-    fn deliver_messages(&mut self, node: NodeId) -> Result<(), End> {
+    fn deliver_messages(&mut self, node: NodeId) -> Result<(), SimulationEnd> {
         let steps = self.next_turn(node);
         for (index, step) in steps.iter().enumerate() {
             match self.runner.take_step(step) {
                 Ok(()) => {}
                 Err(Stop::End(end)) => return Err(end),
                 // The node has to wait for the others to catch up.
-                Err(Stop::Refused(Impossible::TooFarAhead { .. })) => {
+                Err(Stop::Refused(StepError::TooFarAhead { .. })) => {
                     if self.resumes_turns {
                         self.interrupted_turns.insert(node, steps[index..].to_vec());
                     }
                     break;
                 }
                 // An earlier step of the turn has cancelled the timer.
-                Err(Stop::Refused(Impossible::NotInFlight { fact, .. }))
+                Err(Stop::Refused(StepError::NotInFlight { fact, .. }))
                     if self.program.is_timer(fact.relation) => {}
                 Err(Stop::Refused(_)) => {
                     unreachable!("internal error: what is in flight cannot be delivered")
@@ -200,7 +200,7 @@ impl RoundRobin<'_> {
 
     /// Takes each step that the `must` rules of a node offer now, unless an earlier one makes it
     /// impossible.
-    fn take_must_steps(&mut self, node: NodeId) -> Result<(), End> {
+    fn take_must_steps(&mut self, node: NodeId) -> Result<(), SimulationEnd> {
         let Ok(offers) = self.runner.simulation.obligations(node) else {
             // Offers are computed from the idle step. That has failed, so take it to report the
             // error.
@@ -218,7 +218,7 @@ impl RoundRobin<'_> {
 
     /// Gives an idle step to each node that lags behind `leader`, so that `drift` allows the leader
     /// another step.
-    fn advance_nodes_behind(&mut self, leader: NodeId) -> Result<(), End> {
+    fn advance_nodes_behind(&mut self, leader: NodeId) -> Result<(), SimulationEnd> {
         let leader_steps = self.runner.simulation.steps_taken(leader);
         for node in self.program.node_ids() {
             if self.runner.simulation.steps_taken(node) < leader_steps {
@@ -230,7 +230,7 @@ impl RoundRobin<'_> {
 
     /// Fires the oldest timer that stays set in the loop from `loop_start` on. That loop serves as
     /// the *waiting loop* that `timely` requires, which shows that the system could wait forever.
-    fn fire_starved_timer(&mut self, loop_start: usize) -> Result<(), End> {
+    fn fire_starved_timer(&mut self, loop_start: usize) -> Result<(), SimulationEnd> {
         let cycle = &self.runner.records[loop_start..];
         let mut deliveries = cycle.iter().flat_map(|record| &record.delivered);
         if deliveries.any(|delivered| self.program.is_timer(delivered.fact.relation)) {
@@ -239,7 +239,7 @@ impl RoundRobin<'_> {
         }
 
         let stays_set = |timer: &LocatedFact| !cycle.iter().any(|record| cancels(record, timer));
-        let oldest = self.timers.iter().position(stays_set).ok_or(End::Stopped(Bound::Timely))?;
+        let oldest = self.timers.iter().position(stays_set).ok_or(SimulationEnd::Stopped(Bound::Timely))?;
         let timer = self.timers.remove(oldest);
 
         // With `drift`, the timer's node may be too far ahead, so follow the loop until it can
@@ -253,7 +253,7 @@ impl RoundRobin<'_> {
             self.runner.try_step(&waiting_loop[0])?;
             waiting_loop.rotate_left(1);
         }
-        Err(End::Stopped(Bound::Timely))
+        Err(SimulationEnd::Stopped(Bound::Timely))
     }
 
     /// Forgets the timers that are no longer set, and appends the new ones.
@@ -267,7 +267,7 @@ impl RoundRobin<'_> {
         }
     }
 
-    fn fire_timer_if_quiet(&mut self) -> Result<(), End> {
+    fn fire_timer_if_quiet(&mut self) -> Result<(), SimulationEnd> {
         if let Some(oldest) = self.timers.first()
             && self.runner.simulation.is_quiet()
         {
@@ -285,9 +285,9 @@ fn cancels(record: &StepRecord, timer: &LocatedFact) -> bool {
 }
 
 fn idle_step(node: NodeId) -> ScheduledStep {
-    ScheduledStep::of(node, [])
+    ScheduledStep::new(node, [])
 }
 
 fn timer_step(timer: &LocatedFact) -> ScheduledStep {
-    ScheduledStep::of(timer.node, [Delivered { fact: timer.fact.clone(), from: None, copies: 1 }])
+    ScheduledStep::new(timer.node, [Delivered { fact: timer.fact.clone(), from: None, copies: 1 }])
 }

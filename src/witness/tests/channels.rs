@@ -2,15 +2,15 @@
 //! which runs are fair.
 
 use crate::{budget, schedule};
-use dedalus::program::{Order, Program};
+use dedalus::program::{DeliveryOrder, Program};
 use semantics::replay::{check_lasso, replay};
-use semantics::{Impossible, LassoError};
+use semantics::{StepError, LassoError};
 use support::load::program;
 use support::seeds;
-use witness::run::{End, Policy, run};
+use witness::run::{SimulationEnd, SchedulingPolicy, run};
 
 fn ordered(text: &str) -> Program {
-    Program { order: Order::Fifo, ..program(text) }
+    Program { order: DeliveryOrder::Fifo, ..program(text) }
 }
 
 /// Two nodes send `m(a)` and `k(a)`, and one of them sends `m(b)` later. The receiver remembers all
@@ -23,7 +23,7 @@ const TWO: &str = "
     seen(X) :- m(X); seen(X) :- k(X); seen(X)@next :- seen(X);
 ";
 
-fn refused(program: &Program, text: &str) -> Option<Impossible> {
+fn refused(program: &Program, text: &str) -> Option<StepError> {
     replay(program, &schedule(program, text), &budget()).err().map(|step| step.why)
 }
 
@@ -50,14 +50,14 @@ fn overtaking_and_ambiguous_deliveries_are_refused() {
         "c ; c ; s{m(#s, a), m(#s, b)}",
         "c ; c ; d ; s{m(#s, a) from c, k(#s, a) from d, m(#s, b)}",
     ] {
-        assert!(matches!(refused(&p, text), Some(Impossible::OutOfOrder { .. })), "{text}");
-        assert_eq!(refused(&Program { order: Order::Any, ..p.clone() }, text), None, "{text}");
+        assert!(matches!(refused(&p, text), Some(StepError::OutOfOrder { .. })), "{text}");
+        assert_eq!(refused(&Program { order: DeliveryOrder::Any, ..p.clone() }, text), None, "{text}");
     }
-    assert!(matches!(refused(&p, "c ; d ; s{m(#s, a)}"), Some(Impossible::SeveralSenders { .. })));
-    assert!(matches!(refused(&p, "c ; s{m(#s, a) from d}"), Some(Impossible::NotInFlight { .. })));
+    assert!(matches!(refused(&p, "c ; d ; s{m(#s, a)}"), Some(StepError::SeveralSenders { .. })));
+    assert!(matches!(refused(&p, "c ; s{m(#s, a) from d}"), Some(StepError::NotInFlight { .. })));
     assert!(matches!(
         refused(&p, "c ; s{m(#s, a), m(#s, a)}"),
-        Some(Impossible::NotInFlight { wanted: 2, .. })
+        Some(StepError::NotInFlight { wanted: 2, .. })
     ));
 }
 
@@ -78,7 +78,7 @@ fn a_loop_that_covers_what_was_in_flight_need_not_repeat() {
     let text = "loop: c ; s{m(#s, a)} ; c ; c ; c ; s";
     let found = check_lasso(&p, &schedule(&p, text), &budget());
     assert!(matches!(found, Err(LassoError::ChannelDiffers { .. })), "{found:?}");
-    let unordered = Program { order: Order::Any, ..p.clone() };
+    let unordered = Program { order: DeliveryOrder::Any, ..p.clone() };
     let text = "loop: c ; s{m(#s, a)} ; c ; c ; c ; s{m(#s, b)}";
     assert!(check_lasso(&unordered, &schedule(&unordered, text), &budget()).is_ok());
     let closed = "loop: c ; s{m(#s, a)} ; c ; s{m(#s, b)}";
@@ -119,13 +119,13 @@ fn runs_keep_the_order_and_are_written_with_senders() {
     for text in [TWO, TURNS] {
         let p = ordered(text);
         for seed in seeds::range(seeds::capped(60)) {
-            let found = run(&p, Policy::Seeded(seed), &budget());
-            let End::Closed(lasso) = &found.end else { panic!("{:?}", found.end) };
+            let found = run(&p, SchedulingPolicy::Seeded(seed), &budget());
+            let SimulationEnd::Closed(lasso) = &found.end else { panic!("{:?}", found.end) };
             let shown = found.schedule.show(&p);
             assert_eq!(schedule(&p, &shown), found.schedule, "{shown}");
             assert_eq!(check_lasso(&p, &found.schedule, &budget()).as_ref(), Ok(lasso));
             // The run is also possible on the unordered network.
-            let unordered = Program { order: Order::Any, ..p.clone() };
+            let unordered = Program { order: DeliveryOrder::Any, ..p.clone() };
             let plain = schedule(&unordered, &shown);
             let again = check_lasso(&unordered, &plain, &budget()).expect("a fair run");
             assert_eq!(again.ultimate, lasso.ultimate);

@@ -6,7 +6,7 @@ use semantics::check_lasso;
 use semantics::replay::{ClaimError, LassoError};
 use semantics::violation::check_violation;
 use support::load::program;
-use witness::file::{Claims, InvariantObject, WitnessFile, WitnessObject, read};
+use witness::file::{WitnessClaims, InvariantObject, WitnessFile, WitnessObject, read};
 
 const LATE: &str = "n1 ; n1{i_do(#n1, bride)} ; n1{i_do(#n1, groom)} loop: n1";
 const TOGETHER: &str = "n1 ; n1{i_do(#n1, bride), i_do(#n1, groom)} loop: n1";
@@ -17,7 +17,7 @@ fn marriage_file(p: &Program) -> String {
     WitnessFile::new(p, "check", Some(witness), Vec::new()).to_json()
 }
 
-fn claims(p: &Program, text: &str) -> Claims {
+fn claims(p: &Program, text: &str) -> WitnessClaims {
     read(p, "w.json", text).unwrap_or_else(|(_, diagnostics)| panic!("{text}\n{diagnostics:#?}"))
 }
 
@@ -65,7 +65,7 @@ fn wrong_schedules_are_refused_with_the_reason() {
         claims(&p, &json.to_string()).check(&p, &budget()).unwrap_err()
     };
     let (place, error) = edit(&|schedules| schedules[1]["holds"] = true.into());
-    assert!(matches!(error, ClaimError::Otherwise { claimed: true, .. }), "{error:?}");
+    assert!(matches!(error, ClaimError::WrongOutcome { claimed: true, .. }), "{error:?}");
     assert_eq!(place, "schedule 2");
     let (place, error) = edit(&|schedules| {
         schedules[0]["stem"].as_array_mut().unwrap().remove(0);

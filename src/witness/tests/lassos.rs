@@ -32,7 +32,7 @@ fn two_schedules_of_the_marriage_differ_in_runaway() {
     assert!(check_claim(&p, &schedule(&p, late), &runaway, true, &budget()).is_ok());
     assert!(check_claim(&p, &schedule(&p, together), &runaway, false, &budget()).is_ok());
     let wrong = check_claim(&p, &schedule(&p, together), &runaway, true, &budget()).unwrap_err();
-    assert_eq!(wrong, ClaimError::Otherwise { fact: runaway, claimed: true });
+    assert_eq!(wrong, ClaimError::WrongOutcome { fact: runaway, claimed: true });
 }
 
 #[test]

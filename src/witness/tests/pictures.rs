@@ -5,7 +5,7 @@ use dedalus::source::SourceMap;
 use report::style::Style;
 use semantics::check_lasso;
 use support::load::program;
-use witness::trace::{Recorded, Subject};
+use witness::trace::{RecordedRun, TraceSubject};
 
 /// Prints one or two lassos.
 fn draw(source: &str, schedules: &[&str], contested: Option<&str>, width: usize) -> String {
@@ -19,8 +19,8 @@ fn draw(source: &str, schedules: &[&str], contested: Option<&str>, width: usize)
     let contested = contested.map(|text| fact(&p, text));
     let recorded = runs
         .iter()
-        .map(|run| Recorded { fact: contested.as_ref(), ..Recorded::new(&run.records, run.stem) });
-    let trace = Subject::new(&p, &sources, Vec::from_iter(recorded)).trace(false);
+        .map(|run| RecordedRun { fact: contested.as_ref(), ..RecordedRun::new(&run.records, run.stem) });
+    let trace = TraceSubject::new(&p, &sources, Vec::from_iter(recorded)).trace(false);
     report::trace::text(&trace, Style { width, color: false }).concat()
 }
 

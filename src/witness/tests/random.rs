@@ -13,8 +13,8 @@ use std::collections::{BTreeMap, VecDeque};
 use support::load::program;
 use support::seeds;
 use witness::file::{WitnessFile, WitnessObject, read};
-use witness::run::{End, Policy, run};
-use witness::shrink::{Claim, shrink_loop};
+use witness::run::{SimulationEnd, SchedulingPolicy, run};
+use witness::shrink::{ScheduleClaim, shrink_schedule};
 
 /// Rules that can be combined in any way. They have messages that are sent once, in each step or in
 /// every second step, persistence, latches, timers, negation, aggregates, and messages to the
@@ -75,10 +75,10 @@ fn runs_replay_from_their_text_and_their_json() {
     let count = seeds::capped(seeds::size(50, 150));
     for _ in 0..count {
         let p = random_program(&mut generator);
-        let runs: Vec<_> = (0..4).map(|seed| run(&p, Policy::Seeded(seed), &budget())).collect();
+        let runs: Vec<_> = (0..4).map(|seed| run(&p, SchedulingPolicy::Seeded(seed), &budget())).collect();
         let mut closed = Vec::new();
         for run in &runs {
-            let End::Closed(lasso) = &run.end else { panic!("{:?}", run.end) };
+            let SimulationEnd::Closed(lasso) = &run.end else { panic!("{:?}", run.end) };
             let text = run.schedule.show(&p);
             assert_eq!(schedule(&p, &text), run.schedule, "{text}");
             assert_eq!(
@@ -113,17 +113,17 @@ fn shrinking_keeps_the_claim_and_leaves_nothing_to_drop() {
     let count = seeds::capped(40);
     for seed in 0..count {
         let p = random_program(&mut generator);
-        let found = run(&p, Policy::Seeded(seed), &budget());
-        let End::Closed(lasso) = &found.end else { panic!("{:?}", found.end) };
+        let found = run(&p, SchedulingPolicy::Seeded(seed), &budget());
+        let SimulationEnd::Closed(lasso) = &found.end else { panic!("{:?}", found.end) };
         let Some(fact) =
             lasso.records.iter().flat_map(|r| r.derived.iter().map(|f| (r.node, f))).last()
         else {
             continue;
         };
         let fact = LocatedFact { node: fact.0, fact: fact.1.clone() };
-        let claim = Claim::Lasso { holds: lasso.holds(&fact), fact };
-        let short = shrink_loop(&p, &found.schedule, &claim, &budget());
-        assert!(claim.shown_in(&mut semantics::Simulation::new(&p, &budget()), &short));
+        let claim = ScheduleClaim::Lasso { holds: lasso.holds(&fact), fact };
+        let short = shrink_schedule(&p, &found.schedule, &claim, &budget());
+        assert!(claim.is_shown_by(&mut semantics::Simulation::new(&p, &budget()), &short));
         shorter += u64::from(short.steps().count() < found.schedule.steps().count());
         for i in 0..short.steps().count() {
             let mut less = short.clone();
@@ -132,7 +132,7 @@ fn shrinking_keeps_the_claim_and_leaves_nothing_to_drop() {
                 Some(i) => less.cycle.remove(i),
             };
             assert!(
-                !claim.shown_in(&mut semantics::Simulation::new(&p, &budget()), &less),
+                !claim.is_shown_by(&mut semantics::Simulation::new(&p, &budget()), &less),
                 "{}\n{}",
                 short.show(&p),
                 less.show(&p)
@@ -153,7 +153,7 @@ fn accepted_lassos_are_fair_when_unrolled_and_starving_ones_are_not() {
     for seed in 0..seeds::capped(seeds::size(40, 150)) {
         let p = random_program(&mut generator);
         let choices: Vec<_> =
-            run(&p, Policy::Seeded(seed), &budget()).schedule.steps().take(26).cloned().collect();
+            run(&p, SchedulingPolicy::Seeded(seed), &budget()).schedule.steps().take(26).cloned().collect();
         for start in 0..choices.len() {
             for end in start + 1..=choices.len().min(start + 9) {
                 let lasso = Schedule {

@@ -10,7 +10,7 @@ use super::reasons::{Explanation, Presence, Question, SearchRange};
 use super::steps::Run;
 use super::support::{Derivation, Scope};
 use super::words::{RUN_NAMES, distinct};
-use crate::provenance::Pattern;
+use crate::provenance::FactPattern;
 use dedalus::program::{Fact, LocatedFact, Program, Promise, Property, RelationId, Value};
 use dedalus::source::Span;
 use itertools::Itertools;
@@ -28,7 +28,7 @@ pub(crate) struct Claim {
     /// The conditions, as text.
     pub conditions: Vec<String>,
     /// The facts that the conditions are about.
-    pub patterns: Vec<Pattern>,
+    pub patterns: Vec<FactPattern>,
     /// The nodes that the conditions are about.
     pub nodes: Vec<Value>,
     /// The relations of the conditions, and the stored ones behind them.
@@ -59,7 +59,7 @@ pub(crate) struct UnwantedFact {
 pub(crate) struct WantedFact {
     /// An index into [`Explanation::topics`].
     pub topic: usize,
-    pub pattern: Pattern,
+    pub pattern: FactPattern,
 }
 
 /// How a condition relates a node to a fact.
@@ -140,7 +140,7 @@ impl<'a> ClaimBuilder<'_, 'a> {
         }
         self.claim.is_lasting = true;
         if explains_absence {
-            self.add_absent(lacking, Pattern::of(&fact));
+            self.add_absent(lacking, FactPattern::from_fact(&fact));
         }
         if explains_presence {
             self.add_present(holding, runs[holding].snapshot(), &fact);
@@ -192,7 +192,7 @@ impl<'a> ClaimBuilder<'_, 'a> {
 
     /// Cites the rule that comes closest to deriving a missing fact from the snapshot, with the
     /// condition that fails.
-    fn add_closest_rule(&mut self, wanted: &Pattern) {
+    fn add_closest_rule(&mut self, wanted: &FactPattern) {
         let ClaimBuilder { clauses, runs, .. } = *self;
         let run = &runs[ONLY_RUN];
         let rules = || clauses.with_head(wanted.relation);
@@ -315,7 +315,7 @@ impl<'a> ClaimBuilder<'_, 'a> {
                 }
                 Some(fact) => self.add_atom(scope, &pattern, &Fact { relation, ..fact.clone() }),
                 None if is_generated => self.add_generated_negation(clause, literal, pattern),
-                None => self.add_absent(ONLY_RUN, Pattern { relation, ..pattern }),
+                None => self.add_absent(ONLY_RUN, FactPattern { relation, ..pattern }),
             }
         }
     }
@@ -334,7 +334,7 @@ impl<'a> ClaimBuilder<'_, 'a> {
 
     /// Mentions the constant fact that an atom matches, unless the atom only tests a role such as
     /// `peer(b)`.
-    fn add_constant(&mut self, atom: &Pattern, fact: &Fact) {
+    fn add_constant(&mut self, atom: &FactPattern, fact: &Fact) {
         let clauses = self.clauses;
         let is_node = |&value: &Value| clauses.program.node_of(value).is_some();
         let is_role = atom.arguments().iter().flatten().all(is_node);
@@ -345,19 +345,19 @@ impl<'a> ClaimBuilder<'_, 'a> {
     }
 
     /// Adds the fact that a positive atom matches.
-    fn add_atom(&mut self, scope: Scope<'_>, atom: &Pattern, fact: &Fact) {
+    fn add_atom(&mut self, scope: Scope<'_>, atom: &FactPattern, fact: &Fact) {
         let arguments = atom.arguments();
         let has_only_wildcards = !arguments.is_empty() && arguments.iter().all(Option::is_none);
         if self.claim.is_lasting && !self.claim.nodes.is_empty() && has_only_wildcards {
             // An atom such as `clock(#B, _)` only picks a further node, so it needs no reasons.
-            self.add_condition(ONLY_RUN, &Pattern::of(fact), Verb::Has);
+            self.add_condition(ONLY_RUN, &FactPattern::from_fact(fact), Verb::Has);
         } else {
             self.add_present(ONLY_RUN, scope, fact);
         }
     }
 
     /// Quotes a shorthand such as `forall`, which has become the negation of a generated relation.
-    fn add_generated_negation(&mut self, clause: &Clause, literal: &Literal, pattern: Pattern) {
+    fn add_generated_negation(&mut self, clause: &Clause, literal: &Literal, pattern: FactPattern) {
         if has_own_text(clause, literal) {
             let text = self.clauses.quote(literal.span()).text;
             if self.claim.is_liveness {
@@ -370,7 +370,7 @@ impl<'a> ClaimBuilder<'_, 'a> {
     }
 
     /// Adds a condition, and returns the index of its topic, to which the next questions belong.
-    fn add_condition(&mut self, run_index: usize, pattern: &Pattern, verb: Verb) -> usize {
+    fn add_condition(&mut self, run_index: usize, pattern: &FactPattern, verb: Verb) -> usize {
         let program = self.clauses.program;
         let holds = matches!(verb, Verb::Has | Verb::Had);
         let is_about_crash = program.environment.crashed == Some(pattern.relation);
@@ -400,7 +400,7 @@ impl<'a> ClaimBuilder<'_, 'a> {
     }
 
     /// Adds the condition that no fact matches a pattern, and asks why.
-    fn add_absent(&mut self, run_index: usize, pattern: Pattern) {
+    fn add_absent(&mut self, run_index: usize, pattern: FactPattern) {
         let clauses = self.clauses;
         let run = &self.runs[run_index];
         let follows_same_row = self.claim.patterns.last().is_some_and(|previous| {
@@ -433,7 +433,7 @@ impl<'a> ClaimBuilder<'_, 'a> {
     }
 
     /// Returns the fact with the same key or group that a run ends with in place of a missing one.
-    fn rival(&self, run: &'a Run<'a>, missing: &Pattern) -> Option<&'a Fact> {
+    fn rival(&self, run: &'a Run<'a>, missing: &FactPattern) -> Option<&'a Fact> {
         let fact = ground_fact(missing)?;
         let slot = self.clauses.aggregate_group(&fact).unwrap_or_else(|| self.clauses.slot(&fact));
         matching(&run.last, &slot).find(|rival| !missing.matches(rival))
@@ -442,7 +442,7 @@ impl<'a> ClaimBuilder<'_, 'a> {
     /// Adds the condition that a fact holds, and asks why.
     fn add_present(&mut self, run_index: usize, scope: Scope<'_>, fact: &Fact) {
         let verb = if scope.facts.contains(fact) { Verb::Has } else { Verb::Had };
-        let topic = self.add_condition(run_index, &Pattern::of(fact), verb);
+        let topic = self.add_condition(run_index, &FactPattern::from_fact(fact), verb);
         if self.claim.is_liveness {
             self.claim.unwanted.push(UnwantedFact { topic, fact: fact.clone() });
         } else {

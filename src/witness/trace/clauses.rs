@@ -8,9 +8,9 @@ mod clause;
 mod literal;
 
 use super::facts::{Facts, Relations};
-use crate::provenance::Pattern;
+use crate::provenance::FactPattern;
 use clause::is_once;
-use dedalus::program::{Fact, Kind, Program, RelationId, Rule, RuleKind, Value};
+use dedalus::program::{Fact, RelationKind, Program, RelationId, Rule, RuleKind, Value};
 use dedalus::source::SourceMap;
 use semantics::eval::naive::{Binding, of_relation};
 use std::cell::Cell;
@@ -67,7 +67,7 @@ impl<'a> Clauses<'a> {
         arriving.extend(program.environment.inputs.iter().map(|rule| rule.relation));
         arriving.extend(program.environment.restarted);
         let relations = (0..program.relations.len() as u32).map(RelationId);
-        arriving.extend(relations.filter(|&id| program.relation(id).kind == Kind::Event));
+        arriving.extend(relations.filter(|&id| program.relation(id).kind == RelationKind::Event));
 
         let mut clauses = Clauses {
             program,
@@ -211,7 +211,7 @@ impl<'a> Clauses<'a> {
     /// Returns a clause that can copy a fact to the next step.
     pub fn carrying_clause(&self, fact: &Fact) -> Option<&Clause> {
         self.with_head(fact.relation).find(|clause| {
-            clause.is_carrying() && clause.unify_head(&Pattern::of(fact), None).is_some()
+            clause.is_carrying() && clause.unify_head(&FactPattern::from_fact(fact), None).is_some()
         })
     }
 
@@ -244,26 +244,26 @@ impl<'a> Clauses<'a> {
 
     /// Returns the pattern of a fact and of those that would replace it: rows with its key, or
     /// other values of its lattice cell.
-    pub fn slot(&self, fact: &Fact) -> Pattern {
+    pub fn slot(&self, fact: &Fact) -> FactPattern {
         let arity = self.program.relation(fact.relation).arity;
         let keys = match self.key_count(fact.relation) {
             Some(keys) => keys,
             None if self.is_lattice(fact.relation) => arity - 1,
             None => arity,
         };
-        let mut pattern = Pattern::of(fact);
+        let mut pattern = FactPattern::from_fact(fact);
         pattern.values[1 + keys..].fill(None);
         pattern
     }
 
     /// Whether a fact has columns outside its key, so that a write can replace it.
     pub fn is_replaceable(&self, fact: &Fact) -> bool {
-        self.slot(fact) != Pattern::of(fact)
+        self.slot(fact) != FactPattern::from_fact(fact)
     }
 
     /// Returns the pattern of a fact with any values for its aggregates, if its relation is a view
     /// with a single, aggregating rule.
-    pub fn aggregate_group(&self, fact: &Fact) -> Option<Pattern> {
+    pub fn aggregate_group(&self, fact: &Fact) -> Option<FactPattern> {
         let [clause] = Vec::from_iter(self.with_head(fact.relation))[..] else { return None };
         if clause.action != Action::Derive || self.is_stored(fact.relation) {
             return None;
@@ -272,9 +272,9 @@ impl<'a> Clauses<'a> {
     }
 
     /// Returns the pattern of all facts of a relation, at one node or at any.
-    pub fn wildcard(&self, relation: RelationId, node: Option<Value>) -> Pattern {
+    pub fn wildcard(&self, relation: RelationId, node: Option<Value>) -> FactPattern {
         let values = vec![None; self.program.relation(relation).arity];
-        Pattern { relation, values, equal: Vec::new() }.located(node)
+        FactPattern { relation, values, equal: Vec::new() }.with_location(node)
     }
 
     pub fn is_stored(&self, id: RelationId) -> bool {

@@ -1,6 +1,6 @@
 //! Sets of facts whose first value is their location, and searches in them.
 
-use crate::provenance::Pattern;
+use crate::provenance::FactPattern;
 use dedalus::program::{Fact, RelationId, Value};
 use semantics::eval::naive::of_relation;
 use std::collections::BTreeSet;
@@ -33,7 +33,7 @@ impl Located for Fact {
     }
 }
 
-impl Located for Pattern {
+impl Located for FactPattern {
     type Column = Option<Value>;
 
     fn location(&self) -> Option<Value> {
@@ -46,20 +46,20 @@ impl Located for Pattern {
 }
 
 /// Iterates over the facts that match a pattern, in sorted order.
-pub fn matching<'f>(facts: &'f Facts, pattern: &Pattern) -> impl Iterator<Item = &'f Fact> {
+pub fn matching<'f>(facts: &'f Facts, pattern: &FactPattern) -> impl Iterator<Item = &'f Fact> {
     of_relation(facts, pattern.relation).filter(|fact| pattern.matches(fact))
 }
 
-pub fn first_match<'f>(facts: &'f Facts, pattern: &Pattern) -> Option<&'f Fact> {
+pub fn first_match<'f>(facts: &'f Facts, pattern: &FactPattern) -> Option<&'f Fact> {
     matching(facts, pattern).next()
 }
 
-pub fn has_match(facts: &Facts, pattern: &Pattern) -> bool {
+pub fn has_match(facts: &Facts, pattern: &FactPattern) -> bool {
     first_match(facts, pattern).is_some()
 }
 
 /// Returns the only fact that matches a pattern, or `None` if the pattern has a wildcard.
-pub fn ground_fact(pattern: &Pattern) -> Option<Fact> {
+pub fn ground_fact(pattern: &FactPattern) -> Option<Fact> {
     let values = pattern.values.iter().copied().collect::<Option<_>>()?;
     Some(Fact { relation: pattern.relation, values })
 }

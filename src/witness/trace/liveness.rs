@@ -36,7 +36,7 @@ use super::facts::{Located, Relations, matching};
 use super::reasons::Explanation;
 use super::steps::{Received, Run, Step};
 use super::support::Support;
-use crate::provenance::Pattern;
+use crate::provenance::FactPattern;
 use dedalus::program::{Fact, Value};
 use findings::{Finding, FindingKind};
 use std::collections::{BTreeMap, BTreeSet};
@@ -73,9 +73,9 @@ enum Question {
     /// Why has no rule deleted or replaced this stored fact?
     Stays { fact: Fact, moment: usize },
     /// Why is there no such fact, or no further one?
-    Lacks { pattern: Pattern, moment: usize },
+    Lacks { pattern: FactPattern, moment: usize },
     /// Why is there no such message, timer or action?
-    Misses { event: Pattern, window: Window },
+    Misses { event: FactPattern, window: Window },
     /// Why does this step get this message or timer?
     Receives { message: Fact, step: usize },
 }
@@ -118,7 +118,7 @@ struct Search<'a> {
     updates: Vec<&'a Step<'a>>,
     /// The keys of the rows whose final value is being explained. A rule that waits for another
     /// value there leads in a circle.
-    stuck: Vec<Pattern>,
+    stuck: Vec<FactPattern>,
     /// The open questions, by their distance.
     open: BTreeMap<(usize, Question), Path>,
     answered: BTreeSet<Question>,
@@ -254,7 +254,7 @@ impl<'a> Search<'a> {
         if let Some(message) = step.lost().next() {
             self.note_loss(last_resort, step, message);
             let window = Window { begin: step.index, end: self.end };
-            self.ask(path, Question::Misses { event: Pattern::of(message), window });
+            self.ask(path, Question::Misses { event: FactPattern::from_fact(message), window });
         } else if step.record.crashes() {
             self.note_fault(path, step, "crashes".to_string(), Vec::new());
         }
@@ -303,7 +303,7 @@ impl<'a> Search<'a> {
 
     /// Returns the end of the run if the same facts match a pattern from some moment on, and else
     /// that moment. Asking at the end also finds out why they never change.
-    fn last_moment(&self, moment: usize, pattern: &Pattern) -> usize {
+    fn last_moment(&self, moment: usize, pattern: &FactPattern) -> usize {
         let run = self.run;
         let mut later =
             run.steps[moment..].iter().filter(|step| step.node == run.steps[moment].node);
@@ -315,7 +315,7 @@ impl<'a> Search<'a> {
     }
 
     /// Whether a pattern is about a row whose final value is already being explained.
-    fn is_stuck(&self, pattern: &Pattern) -> bool {
+    fn is_stuck(&self, pattern: &FactPattern) -> bool {
         self.stuck.iter().any(|slot| {
             let mut columns = slot.values.iter().zip(&pattern.values);
             slot.relation == pattern.relation

@@ -8,14 +8,14 @@
 mod absence;
 mod presence;
 
-use super::Topic;
+use super::TraceTopic;
 use super::clauses::{Action, Clause, Clauses};
 use super::facts::Located;
 use super::refusal::Refusal;
 use super::steps::{Received, Run, Step};
 use super::support::Support;
 use super::words::RUN_NAMES;
-use crate::provenance::Pattern;
+use crate::provenance::FactPattern;
 use dedalus::program::{Fact, RelationId};
 use dedalus::source::Span;
 use itertools::Itertools;
@@ -55,11 +55,11 @@ pub(crate) enum Question {
     /// Did a step change the state around this row, and leave it alone?
     Spared { row: Fact, end: usize },
     /// Did a `delete` rule remove such a fact, which could have kept a rule from firing?
-    Deleted { pattern: Pattern, end: usize },
+    Deleted { pattern: FactPattern, end: usize },
     /// Was such a fact lost, removed or refused?
-    Lacks { pattern: Pattern, range: SearchRange },
+    Lacks { pattern: FactPattern, range: SearchRange },
     /// Did a restart erase such a fact?
-    Forgot { pattern: Pattern, end: usize },
+    Forgot { pattern: FactPattern, end: usize },
     /// Was the fact that blocked this step corrected afterwards?
     Late { step: usize, blocker: Fact },
 }
@@ -97,7 +97,7 @@ pub(crate) struct Explanation<'a> {
     pub runs: &'a [Run<'a>],
     /// Whether to go beyond [`MAX_REASONS`], as `--why` does.
     pub in_depth: bool,
-    pub topics: Vec<Topic>,
+    pub topics: Vec<TraceTopic>,
     pub citations: Vec<Citation<'a>>,
     /// The refusals to show, by the indices of their run and their step.
     pub refusals: BTreeMap<(usize, usize), Refusal<'a>>,
@@ -136,7 +136,7 @@ impl<'a> Explanation<'a> {
         };
         let holds = presence == Presence::Present;
         self.topic = self.topics.len();
-        self.topics.push(Topic { condition, holds, run, reasons: Vec::new() });
+        self.topics.push(TraceTopic { condition, holds, run, reasons: Vec::new() });
         self.topic
     }
 

@@ -7,8 +7,8 @@
 use super::clauses::{Action, Clause, Clauses, Literal};
 use super::facts::{first_match, has_match};
 use super::support::Scope;
-use crate::provenance::Pattern;
-use crate::provenance::rules::of_negated;
+use crate::provenance::FactPattern;
+use crate::provenance::rules::forbidden_pattern;
 use dedalus::program::{Fact, RelationId};
 use semantics::eval::naive::Binding;
 use std::cmp::Reverse;
@@ -21,7 +21,7 @@ pub const MAX_BINDINGS: usize = 3;
 #[derive(Clone)]
 pub(crate) struct Refusal<'c> {
     /// The head that is not derived, written, deleted or sent.
-    pub effect: Pattern,
+    pub effect: FactPattern,
     /// The clause that would have had this effect.
     pub effect_clause: &'c Clause,
     /// The clause with the guard: `effect_clause`, or one of its helpers.
@@ -47,7 +47,7 @@ impl<'c> Refusal<'c> {
     }
 
     /// If the guard is a positive atom, returns what it looks for in vain.
-    pub fn missing_fact(&self) -> Option<Pattern> {
+    pub fn missing_fact(&self) -> Option<FactPattern> {
         let guard = self.guard();
         if guard.is_positive() { guard.pattern(&self.binding) } else { None }
     }
@@ -59,7 +59,7 @@ impl Clauses<'_> {
     pub fn closest_refusal<'c>(
         &'c self,
         scope: Scope<'_>,
-        effects: impl Iterator<Item = (&'c Clause, Pattern)>,
+        effects: impl Iterator<Item = (&'c Clause, FactPattern)>,
     ) -> Option<Refusal<'c>> {
         let refusals =
             effects.flat_map(|(clause, effect)| self.refusals_of(scope, clause, &effect));
@@ -74,7 +74,7 @@ impl Clauses<'_> {
         &'c self,
         scope: Scope<'_>,
         effect_clause: &'c Clause,
-        effect: &Pattern,
+        effect: &FactPattern,
     ) -> Vec<Refusal<'c>> {
         let mut refusals = Vec::new();
         let mut queue = VecDeque::from([(effect_clause, effect.clone())]);
@@ -139,7 +139,7 @@ impl Clauses<'_> {
         }
 
         if let Literal::Negative(atom) = guard {
-            let forbidden = of_negated(atom, &refusal.binding)?;
+            let forbidden = forbidden_pattern(atom, &refusal.binding)?;
             let support = self.support_of_fact(scope, first_match(scope.facts, &forbidden)?);
             refusal.blockers = support.facts;
             // A second message in the same step can be the obstacle too.

@@ -12,7 +12,7 @@ use super::reasons::Explanation;
 use super::selection::{Selection, Visibility};
 use super::steps::{Received, Run, Step};
 use super::words::{RUN_NAMES, distinct};
-use super::{Row, Section, Trace};
+use super::{TraceRow, TraceSection, Trace};
 use dedalus::program::{NodeId, RelationId};
 use itertools::Itertools;
 use std::collections::{BTreeMap, BTreeSet};
@@ -80,7 +80,7 @@ impl<'w> TraceWriter<'w> {
         vec![format!("The runs part at {node}: A takes {in_a}"), format!("B takes {in_b}")]
     }
 
-    fn sections(&self) -> Vec<Section> {
+    fn sections(&self) -> Vec<TraceSection> {
         let mut sections = Vec::new();
         for (run_index, run) in self.runs.iter().enumerate() {
             let shared = self.selection.comparison.shared_in(run_index);
@@ -91,10 +91,10 @@ impl<'w> TraceWriter<'w> {
             let mut states: Vec<&Facts> = run.initial.iter().collect();
             let rows = self.rows(run_index, &shared_steps, &mut states);
             if run_index == 0 && !rows.is_empty() {
-                sections.push(Section {
+                sections.push(TraceSection {
                     title: "Both runs".to_string(),
                     rows,
-                    ..Section::default()
+                    ..TraceSection::default()
                 });
             }
 
@@ -106,7 +106,7 @@ impl<'w> TraceWriter<'w> {
                 run.recorded.title.clone()
             };
             let rows = self.rows(run_index, &remaining_steps, &mut states);
-            sections.push(Section {
+            sections.push(TraceSection {
                 title,
                 rows,
                 ending: self.ending(run_index),
@@ -117,7 +117,7 @@ impl<'w> TraceWriter<'w> {
     }
 
     /// Returns the rows for some steps, and advances the state of each node past them.
-    fn rows(&self, run_index: usize, steps: &[&'w Step<'w>], states: &mut [&'w Facts]) -> Vec<Row> {
+    fn rows(&self, run_index: usize, steps: &[&'w Step<'w>], states: &mut [&'w Facts]) -> Vec<TraceRow> {
         let program = self.clauses.program;
         let labels = &self.selection.labels[run_index];
         let mut rows = Vec::new();
@@ -138,7 +138,7 @@ impl<'w> TraceWriter<'w> {
             let senders = messages.filter_map(|received| labels.get(&received.sender).cloned());
             let lost_to = step.lost().filter_map(|message| program.node_of(message.location()));
 
-            rows.push(Row {
+            rows.push(TraceRow {
                 label: label.clone(),
                 node,
                 trigger,

@@ -1,13 +1,13 @@
 //! What each step of a run receives, writes and sends. A write belongs to the step that makes it,
 //! and not to the next one.
 
-use super::Recorded;
+use super::RecordedRun;
 use super::clauses::{Clause, Clauses};
 use super::facts::{Facts, Located};
 use super::support::Scope;
 use crate::provenance::rules::firings;
 use crate::reorder::senders;
-use dedalus::program::{Fact, Fault, Kind, NodeId, Program, RuleKind, Value, When};
+use dedalus::program::{Fact, Fault, RelationKind, NodeId, Program, RuleKind, Value, When};
 use semantics::snapshot::located;
 use semantics::{Simulation, StepRecord};
 use std::cell::OnceCell;
@@ -138,7 +138,7 @@ impl Step<'_> {
 /// A recorded run, with the state between its steps.
 pub(crate) struct Run<'a> {
     program: &'a Program,
-    pub recorded: &'a Recorded<'a>,
+    pub recorded: &'a RecordedRun<'a>,
     pub steps: Vec<Step<'a>>,
     /// The stored facts of each node at the start.
     pub initial: Vec<Facts>,
@@ -148,7 +148,7 @@ pub(crate) struct Run<'a> {
 
 impl<'a> Run<'a> {
     /// Replays a recorded run.
-    pub fn new(clauses: &Clauses<'a>, recorded: &'a Recorded<'a>) -> Self {
+    pub fn new(clauses: &Clauses<'a>, recorded: &'a RecordedRun<'a>) -> Self {
         let program = clauses.program;
         let mut simulation = recorded.simulation(program);
         let initial = initial_states(clauses, &mut simulation);
@@ -287,7 +287,7 @@ fn collect_triggers(
     for fact in &record.derived {
         // An event such as `start()@1` only sets a node up.
         let is_setup = record.step == 1 && fact.values.is_empty();
-        let is_input = program.relation(fact.relation).kind == Kind::Event && !is_setup;
+        let is_input = program.relation(fact.relation).kind == RelationKind::Event && !is_setup;
         if is_input || clauses.is_recovery(fact) {
             triggers.push(located(program, record.node, fact));
         }
@@ -331,7 +331,7 @@ fn initial_states(clauses: &Clauses<'_>, simulation: &mut Simulation<'_>) -> Vec
     // An event such as `start()@1` only sets a node up.
     let mut arriving = clauses.arriving.clone();
     arriving
-        .retain(|&id| program.relation(id).kind != Kind::Event || program.relation(id).arity > 0);
+        .retain(|&id| program.relation(id).kind != RelationKind::Event || program.relation(id).arity > 0);
     let reacting = clauses.with_views(arriving);
 
     let initial_state = |node| {
@@ -344,7 +344,7 @@ fn initial_states(clauses: &Clauses<'_>, simulation: &mut Simulation<'_>) -> Vec
                 given.node == node && matches!(given.when, When::Always | When::Step(1))
             })
             .map(|given| &given.fact);
-        stored_facts(clauses, node, &program.joined(unconditional.chain(given)))
+        stored_facts(clauses, node, &program.join_cells(unconditional.chain(given)))
     };
     program.node_ids().map(initial_state).collect()
 }
@@ -407,15 +407,15 @@ fn carried_state(clauses: &Clauses<'_>, record: &StepRecord) -> NextState {
         record.carried.iter().cloned().chain(program.boot_facts(node)).collect();
     let after = if record.crashes() { &written } else { &rebooted };
     NextState {
-        written: stored_facts(clauses, node, &program.joined(&written)),
-        after: stored_facts(clauses, node, &program.joined(after)),
+        written: stored_facts(clauses, node, &program.join_cells(&written)),
+        after: stored_facts(clauses, node, &program.join_cells(after)),
     }
 }
 
 /// Returns the snapshot that shows the claim. If the claim is about a step, its node has the facts
 /// of that step.
-fn last_facts(program: &Program, recorded: &Recorded<'_>) -> Facts {
-    let Recorded { records, property, .. } = *recorded;
+fn last_facts(program: &Program, recorded: &RecordedRun<'_>) -> Facts {
+    let RecordedRun { records, property, .. } = *recorded;
     let taken = match property {
         Some((_, last_step)) => &records[..records.len().min(last_step + 1)],
         None => records,
@@ -439,7 +439,7 @@ fn last_facts(program: &Program, recorded: &Recorded<'_>) -> Facts {
 
 /// Returns the step that shows whether the fact on which two runs differ is permanent: the last
 /// step of its node in the loop that lacks it, or else the last one that has it.
-fn contested_step<'r>(recorded: &Recorded<'r>) -> Option<&'r StepRecord> {
+fn contested_step<'r>(recorded: &RecordedRun<'r>) -> Option<&'r StepRecord> {
     let contested = recorded.fact?;
     let cycle = &recorded.records[recorded.stem..];
     let steps_of_node = cycle.iter().rev().filter(|record| record.node == contested.node);

@@ -4,7 +4,7 @@
 use super::clauses::{Action, BodyFailure, Clause, Clauses, Literal};
 use super::facts::{Facts, first_match, has_match};
 use super::steps::{Run, Step};
-use crate::provenance::Pattern;
+use crate::provenance::FactPattern;
 use dedalus::program::{Fact, Value};
 use semantics::eval::naive::Binding;
 
@@ -29,7 +29,7 @@ pub(crate) struct Derivation<'c> {
 }
 
 impl Derivation<'_> {
-    fn heads(&self) -> impl Iterator<Item = Pattern> {
+    fn heads(&self) -> impl Iterator<Item = FactPattern> {
         self.bindings.iter().map(|binding| self.clause.head(binding))
     }
 }
@@ -40,7 +40,7 @@ pub(crate) struct Support<'c> {
     /// The stored facts that it reads.
     pub facts: Vec<Fact>,
     /// Its negated atoms.
-    pub absent: Vec<Pattern>,
+    pub absent: Vec<FactPattern>,
     pub triggers: Vec<Fact>,
     /// The clauses on the way from the effect back to the trigger. Without a trigger, they lead to
     /// the first stored or absent fact.
@@ -68,7 +68,7 @@ impl Clauses<'_> {
         actions: &[Action],
     ) -> impl Iterator<Item = Derivation<'c>> {
         let merges = self.is_lattice(fact.relation);
-        let wanted = if merges { self.slot(fact) } else { Pattern::of(fact) };
+        let wanted = if merges { self.slot(fact) } else { FactPattern::from_fact(fact) };
         let candidates =
             self.with_head(fact.relation).filter(|clause| actions.contains(&clause.action));
         candidates.filter_map(move |clause| {
@@ -89,7 +89,7 @@ impl Clauses<'_> {
     }
 
     /// Returns the matches of a clause's body once its head is unified with `wanted`.
-    pub fn solutions(&self, scope: Scope<'_>, clause: &Clause, wanted: &Pattern) -> Vec<Binding> {
+    pub fn solutions(&self, scope: Scope<'_>, clause: &Clause, wanted: &FactPattern) -> Vec<Binding> {
         let Some(start) = clause.unify_head(wanted, scope.node) else { return Vec::new() };
         self.solve(clause, start, scope.facts).unwrap_or_default()
     }
@@ -99,14 +99,14 @@ impl Clauses<'_> {
         &self,
         scope: Scope<'_>,
         clause: &Clause,
-        wanted: &Pattern,
+        wanted: &FactPattern,
     ) -> Option<BodyFailure> {
         let start = clause.unify_head(wanted, scope.node)?;
         self.solve(clause, start, scope.facts).err()
     }
 
     /// Returns the heads with which a clause fires.
-    pub fn heads(&self, scope: Scope<'_>, clause: &Clause) -> Vec<Pattern> {
+    pub fn heads(&self, scope: Scope<'_>, clause: &Clause) -> Vec<FactPattern> {
         let bindings = self.solutions(scope, clause, &self.wildcard(clause.target, None));
         bindings.iter().map(|binding| clause.head(binding)).collect()
     }
@@ -239,7 +239,7 @@ impl Clauses<'_> {
     /// Returns what enables an input from a `may` or `must` rule.
     pub fn support_of_input(&self, scope: Scope<'_>, input: &Fact) -> Option<Support<'_>> {
         for clause in self.offers.iter().filter(|clause| clause.target == input.relation) {
-            for binding in self.solutions(scope, clause, &Pattern::of(input)) {
+            for binding in self.solutions(scope, clause, &FactPattern::from_fact(input)) {
                 if clause.head(&binding).matches(input) {
                     let derivation = Derivation { clause, bindings: vec![binding] };
                     return Some(self.support(Scope { triggers: &[], ..scope }, &derivation));

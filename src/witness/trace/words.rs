@@ -1,12 +1,12 @@
 //! Facts, changes and rules as text. Facts lose their location, and gain the names of their
 //! columns.
 
-use super::Quote;
+use super::RuleQuote;
 use super::clauses::{Action, Clause, Clauses, Literal};
 use super::facts::{Facts, Located, first_match, matching};
 use super::refusal::Refusal;
 use super::steps::Step;
-use crate::provenance::Pattern;
+use crate::provenance::FactPattern;
 use dedalus::program::{Fact, RelationId, Value};
 use dedalus::source::Span;
 use dedalus::syntax::lexer::lex;
@@ -43,12 +43,12 @@ impl Clauses<'_> {
 
     /// Returns `a, 2` for `log(a, 2)`.
     pub fn show_arguments(&self, fact: &Fact) -> String {
-        self.show_values(Pattern::of(fact).arguments())
+        self.show_values(FactPattern::from_fact(fact).arguments())
     }
 
     /// Returns `term: 2, vote: a` for the known columns of a pattern, from the one with the index
     /// `first` on.
-    fn show_named_columns(&self, pattern: &Pattern, first: usize) -> String {
+    fn show_named_columns(&self, pattern: &FactPattern, first: usize) -> String {
         let names = &self.program.columns[&pattern.relation].names;
         let mut texts = Vec::new();
         for (name, value) in names.iter().zip(pattern.arguments()).skip(first) {
@@ -60,7 +60,7 @@ impl Clauses<'_> {
     }
 
     /// Returns `log(1, _)`, `ask(term: 2)`, or for a table `cell[a] = (version: 2, value: x)`.
-    pub fn show_pattern(&self, pattern: &Pattern) -> String {
+    pub fn show_pattern(&self, pattern: &FactPattern) -> String {
         let name = self.name(pattern.relation);
         if !pattern.equal.is_empty() {
             format!("{name}({})", self.show_equal_columns(pattern))
@@ -77,7 +77,7 @@ impl Clauses<'_> {
 
     /// Returns `X1, X1, _` if the first two arguments must be equal. One that must equal the
     /// location is `itself`.
-    fn show_equal_columns(&self, pattern: &Pattern) -> String {
+    fn show_equal_columns(&self, pattern: &FactPattern) -> String {
         let show_column = |column: usize| {
             let mut pairs = pattern.equal.iter();
             match pairs.find(|&&(first, second)| first == column || second == column) {
@@ -90,7 +90,7 @@ impl Clauses<'_> {
     }
 
     /// Returns `cell[a] = 2` for a row of a table with this many key columns.
-    fn show_row(&self, row: &Pattern, keys: usize) -> String {
+    fn show_row(&self, row: &FactPattern, keys: usize) -> String {
         let (key, values) = row.arguments().split_at(keys);
         let slot = self.show_slot(row.relation, key);
         if values.iter().all(Option::is_none) {
@@ -109,7 +109,7 @@ impl Clauses<'_> {
     }
 
     pub fn show_fact(&self, fact: &Fact) -> String {
-        self.show_pattern(&Pattern::of(fact))
+        self.show_pattern(&FactPattern::from_fact(fact))
     }
 
     pub fn show_facts<'f>(&self, facts: impl IntoIterator<Item = &'f Fact>) -> String {
@@ -156,7 +156,7 @@ impl Clauses<'_> {
     }
 
     /// Returns `term 1→2`, `cell[a] = 2` or `+leader` for a fact that is written to a slot.
-    fn show_write(&self, slot: &Pattern, old: Option<&Fact>, new: &Fact) -> String {
+    fn show_write(&self, slot: &FactPattern, old: Option<&Fact>, new: &Fact) -> String {
         let arity = new.arguments().len();
         let keys = slot.arguments().iter().flatten().count();
         if let Some(old) = old
@@ -179,13 +179,13 @@ impl Clauses<'_> {
         };
         let [from, to] = [old, new].map(|row| match row.values[1 + keys..] {
             [only] => self.program.show_value(only),
-            _ => format!("({})", self.show_named_columns(&Pattern::of(row), keys)),
+            _ => format!("({})", self.show_named_columns(&FactPattern::from_fact(row), keys)),
         });
         format!("changes {} from {from} to {to}", self.show_pattern(&self.slot(old)))
     }
 
     /// Returns a part of the program on one line, without its comments.
-    pub fn quote(&self, span: Span) -> Quote {
+    pub fn quote(&self, span: Span) -> RuleQuote {
         let source = self.sources.text(span);
         let mut text = String::new();
         let mut end = 0;
@@ -199,14 +199,14 @@ impl Clauses<'_> {
         let place = if span.file.0 == 0 {
             format!("line {}", self.sources.line_column(span).0)
         } else {
-            self.sources.place(span)
+            self.sources.file_and_line(span)
         };
-        Quote { span, place, text }
+        RuleQuote { span, line: place, text }
     }
 
     /// Returns `line 7`, or `file.ded:7` outside the first file.
     pub fn show_line(&self, clause: &Clause) -> String {
-        self.quote(clause.span).place
+        self.quote(clause.span).line
     }
 
     /// Returns `T = 1, U = 2` for the variables of a test, apart from anonymous ones.
@@ -282,7 +282,7 @@ impl Clauses<'_> {
     }
 
     /// Says that a clause does not have an effect, such as `sends no put(1) to b`.
-    pub fn describe_missing_effect(&self, clause: &Clause, effect: &Pattern) -> String {
+    pub fn describe_missing_effect(&self, clause: &Clause, effect: &FactPattern) -> String {
         let what = self.show_pattern(effect);
         if self.is_offer(clause) {
             format!("cannot take {what}")
@@ -311,8 +311,8 @@ impl Clauses<'_> {
         &self,
         step: &Step<'_>,
         clause: &Clause,
-        effect: &Pattern,
-        expected: &Pattern,
+        effect: &FactPattern,
+        expected: &FactPattern,
     ) -> String {
         let omission = self.describe_missing_effect(clause, effect);
         let on = self.on_triggers(&step.triggers);

@@ -1,29 +1,27 @@
 //! What an explanation claims about a run, and how it justifies each claim.
 
-use crate::provenance::Pattern;
+use crate::provenance::FactPattern;
 use dedalus::program::Fact;
 use dedalus::source::Span;
 
 /// A claim that can be explained. Facts and patterns have their location as first value, and are
 /// followed by the index of a step.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
-// RENAME: StepClaim
-pub enum Claim {
+pub enum StepClaim {
     /// The fact holds.
     Holds(Fact, usize),
     /// No fact that matches the pattern holds.
-    Absent(Pattern, usize),
+    Absent(FactPattern, usize),
     /// The rule with this index derives no fact that matches the pattern.
-    Fails(usize, Pattern, usize),
+    Fails(usize, FactPattern, usize),
 }
 
 /// How a claim follows from its premises.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-// RENAME: StepJustification
-pub enum How {
+pub enum StepJustification {
     /// The program text gives the fact, or the fact is built in.
     Given,
-    /// The rule at this position derives the fact. For a [`Claim::Fails`], this is the rule that
+    /// The rule at this position derives the fact. For a [`StepClaim::Fails`], this is the rule that
     /// fails.
     Rule(Span),
     /// The fact was delivered. The step with this index sent it, by the rule at this position.

@@ -13,7 +13,7 @@
 //! Here `seen(1)` depends directly on the delivery of `vote(1)`, however long ago that was, but not
 //! on whatever made the sender vote. Negated atoms are not followed.
 
-use super::{Claim, Explainer, How, MAX_REASONS, Pattern, Reason, located, without_location};
+use super::{StepClaim, Explainer, StepJustification, MAX_REASONS, FactPattern, ExplainedStepClaim, located, without_location};
 use dedalus::program::{Fact, LocatedFact, NodeId, Program, RuleId};
 use dedalus::source::Span;
 use semantics::StepRecord;
@@ -22,21 +22,18 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// A rule that matters for a fact, and the step in which it fires or fails.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-// RENAME: RuleReading
-pub struct Reading {
+pub struct RuleReading {
     /// The index of the step.
     pub step: usize,
     /// The rule.
     pub rule: RuleId,
     /// The effect of the rule in the step.
-    // RENAME: outcome
-    pub does: Does,
+    pub outcome: RuleOutcome,
 }
 
 /// The effect of a rule in a step. Facts have no location.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-// RENAME: RuleOutcome
-pub enum Does {
+pub enum RuleOutcome {
     /// The rule fires.
     Fires {
         /// The derived fact.
@@ -46,16 +43,14 @@ pub enum Does {
         holding: BTreeSet<Fact>,
     },
     /// The rule derives no fact that matches this pattern.
-    Fails(Pattern),
+    Fails(FactPattern),
 }
 
 /// A delivery on which a fact depends directly.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-// RENAME: MessageArrival
-pub struct Arrival {
+pub struct MessageArrival {
     /// The index of the step that delivers the message.
-    // RENAME: received
-    pub at: usize,
+    pub received: usize,
     /// The index of the step that sent the message.
     pub sent: usize,
     /// The message.
@@ -63,62 +58,61 @@ pub struct Arrival {
 }
 
 /// Finds the readings and deliveries on which facts of a run depend.
-// RENAME: ReadingFinder
-pub struct Reader<'p> {
+pub struct ReadingFinder<'p> {
     explainer: Explainer<'p>,
     rule_by_span: BTreeMap<Span, RuleId>,
     budget: &'p Budget,
 }
 
-impl<'p> Reader<'p> {
+impl<'p> ReadingFinder<'p> {
     /// Creates a reader for the run with these steps.
     pub fn new(program: &'p Program, records: &'p [StepRecord], budget: &'p Budget) -> Self {
         let rule_by_span =
             (0..).map(RuleId).zip(&program.rules).map(|(id, rule)| (rule.span, id)).collect();
-        Reader { explainer: Explainer::new(program, records), rule_by_span, budget }
+        ReadingFinder { explainer: Explainer::new(program, records), rule_by_span, budget }
     }
 
     /// Returns the readings that explain why a fact holds in a step of its node, or why it does
     /// not. The order is that of the explanation, so the most direct reasons come first.
-    pub fn readings(&mut self, fact: &LocatedFact, step: usize) -> Vec<Reading> {
+    pub fn readings(&mut self, fact: &LocatedFact, step: usize) -> Vec<RuleReading> {
         let reasons = self.explainer.explain(fact, step, self.budget);
         reasons.iter().filter_map(|reason| self.reading(reason, &reasons)).collect()
     }
 
     /// Converts one of the reasons in `graph` to a reading, if it is about a rule.
-    fn reading(&self, reason: &Reason, graph: &[Reason]) -> Option<Reading> {
+    fn reading(&self, reason: &ExplainedStepClaim, graph: &[ExplainedStepClaim]) -> Option<RuleReading> {
         match (&reason.claim, reason.how) {
-            (Claim::Holds(head, _), How::Rule(span) | How::Sent(_, span)) => {
+            (StepClaim::Holds(head, _), StepJustification::Rule(span) | StepJustification::Sent(_, span)) => {
                 // The rule fires in the step of its premises. With `@next` or `@async`, that is
                 // before the head holds.
                 let mut firing_step = None;
                 let mut holding = BTreeSet::new();
-                for &premise in &reason.parts {
+                for &premise in &reason.premises {
                     match &graph[premise].claim {
-                        Claim::Holds(fact, step) => {
+                        StepClaim::Holds(fact, step) => {
                             firing_step = Some(*step);
                             holding.insert(without_location(fact));
                         }
-                        Claim::Absent(_, step) => firing_step = Some(*step),
-                        Claim::Fails(..) => {}
+                        StepClaim::Absent(_, step) => firing_step = Some(*step),
+                        StepClaim::Fails(..) => {}
                     }
                 }
-                Some(Reading {
+                Some(RuleReading {
                     step: firing_step?,
                     rule: *self.rule_by_span.get(&span)?,
-                    does: Does::Fires { head: without_location(head), holding },
+                    outcome: RuleOutcome::Fires { head: without_location(head), holding },
                 })
             }
-            (Claim::Fails(rule, pattern, step), _) => {
+            (StepClaim::Fails(rule, pattern, step), _) => {
                 let (_, local) = pattern.split_location()?;
-                Some(Reading { step: *step, rule: RuleId(*rule as u32), does: Does::Fails(local) })
+                Some(RuleReading { step: *step, rule: RuleId(*rule as u32), outcome: RuleOutcome::Fails(local) })
             }
             _ => None,
         }
     }
 
     /// Returns the deliveries on which a fact of a step depends directly. The fact has no location.
-    pub fn arrivals(&mut self, node: NodeId, fact: &Fact, step: usize) -> BTreeSet<Arrival> {
+    pub fn arrivals(&mut self, node: NodeId, fact: &Fact, step: usize) -> BTreeSet<MessageArrival> {
         let mut arrivals = BTreeSet::new();
         let mut visited = BTreeSet::new();
         let mut stack = vec![(step, fact.clone())];
@@ -130,13 +124,13 @@ impl<'p> Reader<'p> {
             }
 
             let located_fact = located(self.explainer.program, node, &fact);
-            let (how, premises) = self.explainer.present(&located_fact, step);
-            if let How::Sent(sent, _) = how {
-                arrivals.insert(Arrival { at: step, sent, message: LocatedFact { node, fact } });
+            let (how, premises) = self.explainer.explain_presence(&located_fact, step);
+            if let StepJustification::Sent(sent, _) = how {
+                arrivals.insert(MessageArrival { received: step, sent, message: LocatedFact { node, fact } });
                 continue;
             }
             for premise in premises {
-                if let Claim::Holds(fact, step) = premise {
+                if let StepClaim::Holds(fact, step) = premise {
                     stack.push((step, without_location(&fact)));
                 }
             }

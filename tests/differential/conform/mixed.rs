@@ -4,21 +4,21 @@
 //! sent.
 
 use super::{logged, steps};
-use conform::question::{Conformance, Explanation, conform};
-use dedalus::program::{Affected, Fault, FaultKind, Kind, NodeId, Program, resolve};
+use conform::question::{Conformance, ExplainingRun, conform};
+use dedalus::program::{AffectedMessages, Fault, FaultKind, RelationKind, NodeId, Program, resolve};
 use dedalus::schedule::ScheduledStep;
 use rand::rngs::ChaCha8Rng;
 use rand::seq::IndexedRandom;
 use rand::{RngExt, SeedableRng};
 use rayon::prelude::*;
 use semantics::budget::Budget;
-use semantics::log::{Ending, LoggedStep, Options};
+use semantics::log::{LoggedFault, LoggedStep, LogGuarantees};
 use semantics::{Simulation, StepRecord};
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet, BinaryHeap};
 use support::load::Source;
 use support::seeds;
-use web::offers::{offers, step};
+use web::offers::{offers, step_receiving};
 
 /// The maximum number of steps that the plain search tries.
 const MAX_STEPS: usize = 2_500;
@@ -26,12 +26,12 @@ const MAX_STEPS: usize = 2_500;
 /// Returns each fault that a step can have, with each part of the messages that it can affect.
 fn faults(program: &Program, record: &StepRecord) -> Vec<Fault> {
     let mut all =
-        vec![Fault::Restart, Fault::Crash(Affected::All), Fault::Crash(Affected::Only(Vec::new()))];
+        vec![Fault::Restart, Fault::Crash(AffectedMessages::All), Fault::Crash(AffectedMessages::Only(Vec::new()))];
     for to in program.node_ids().filter(|&to| to != record.node) {
         let sent: Vec<_> =
             record.sent.iter().filter(|message| message.node == to).take(3).collect();
         for chosen in 1..1 << sent.len() {
-            let part = Affected::Only(
+            let part = AffectedMessages::Only(
                 (0..sent.len())
                     .filter(|at| chosen >> at & 1 == 1)
                     .map(|at| sent[at].clone())
@@ -51,7 +51,7 @@ fn random_run(program: &Program, random: &mut ChaCha8Rng) -> Vec<StepRecord> {
         let offers = offers(&mut simulation, node);
         let chosen: Vec<usize> = (0..offers.len()).filter(|_| random.random_bool(0.6)).collect();
         let chosen = &chosen[..chosen.len().min(if program.is_serial(node) { 1 } else { 3 })];
-        let (step, before) = (step(node, &offers, chosen), simulation.moment());
+        let (step, before) = (step_receiving(node, &offers, chosen), simulation.save());
         let Ok(mut record) = simulation.deliver(&step) else { continue };
         let used = |kind| {
             records
@@ -77,7 +77,7 @@ fn violates(simulation: &mut Simulation<'_>, record: &StepRecord) -> bool {
     let program = simulation.program();
     let snapshot = simulation.whole_snapshot(false).ok().flatten().unwrap_or_default();
     let observed = snapshot.iter().filter(|fact| program.relation(fact.relation).observer);
-    observed.chain(&record.derived).any(|fact| program.nevers().any(|never| never == fact.relation))
+    observed.chain(&record.derived).any(|fact| program.never_relations().any(|never| never == fact.relation))
 }
 
 /// What the plain search knows besides the state of the simulation: the explained steps of each
@@ -87,7 +87,7 @@ type Position = (Vec<usize>, BTreeMap<FaultKind, u32>);
 /// Returns the positions after a step that has just been taken.
 fn positions(
     log: &[LoggedStep],
-    options: Options,
+    options: LogGuarantees,
     from: &Position,
     record: &StepRecord,
     simulation: &Simulation<'_>,
@@ -104,7 +104,7 @@ fn positions(
         let has_input =
             record.input.iter().map(|offer| program.input_of(offer)).eq(line.input.iter().cloned());
         line.is_shown_by(record, program, options)
-            && (!options.ordered || line.is_only_ending() || line.first_line() <= first.line())
+            && (!options.ordered || line.is_only_ending() || line.first_line() <= first.last_line())
             && !(options.complete && has_messages && line.received.is_none())
             && (has_input || line.input.is_empty() && !needs_line || !options.has_inputs)
     };
@@ -114,7 +114,7 @@ fn positions(
     let shows_ending = |line: &&LoggedStep| {
         line.is_only_ending()
             && line.ending.is_some_and(|ending| {
-                record.crashes() == (ending == Ending::Crash)
+                record.crashes() == (ending == LoggedFault::Crash)
                     && record
                         .faults
                         .iter()
@@ -190,7 +190,7 @@ fn state(simulation: &mut Simulation<'_>) -> String {
 fn plain(
     program: &Program,
     log: &[LoggedStep],
-    options: Options,
+    options: LogGuarantees,
     keeps_properties: bool,
 ) -> (usize, bool) {
     let program = &mut program.clone();
@@ -198,11 +198,11 @@ fn plain(
         rule.limit = None;
     }
     let program = &*program;
-    let mut simulation = Simulation::remembering(program, &Budget::default());
+    let mut simulation = Simulation::memoizing(program, &Budget::default());
     if keeps_properties && violates(&mut simulation, &StepRecord::default()) {
         return (0, true);
     }
-    let mut states = vec![(simulation.moment(), (vec![0; program.nodes.len()], BTreeMap::new()))];
+    let mut states = vec![(simulation.save(), (vec![0; program.nodes.len()], BTreeMap::new()))];
     let (mut open, mut known, mut best, mut tried) =
         (BinaryHeap::from([(0, std::cmp::Reverse(0))]), BTreeSet::new(), 0, 0);
     while let Some((_, std::cmp::Reverse(at))) = open.pop().filter(|_| best < log.len()) {
@@ -215,7 +215,7 @@ fn plain(
                 Vec::from_iter((0..offers.len().min(7)).filter(|at| set >> at & 1 == 1))
             };
             steps.extend(BTreeSet::from_iter(
-                (0..1 << offers.len().min(7)).map(|set| step(node, &offers, &chosen(set))),
+                (0..1 << offers.len().min(7)).map(|set| step_receiving(node, &offers, &chosen(set))),
             ));
         }
         while let Some(step) = steps.pop() {
@@ -240,7 +240,7 @@ fn plain(
                 best = best.max(explained(log, &next.0));
                 if known.insert((state(&mut simulation), next.clone())) {
                     open.push((next.0.iter().sum(), std::cmp::Reverse(states.len())));
-                    states.push((simulation.moment(), next));
+                    states.push((simulation.save(), next));
                 }
             }
         }
@@ -252,7 +252,7 @@ fn plain(
 fn log_of(
     program: &Program,
     records: &[StepRecord],
-    options: Options,
+    options: LogGuarantees,
     random: &mut ChaCha8Rng,
 ) -> Vec<Value> {
     let has_timers = random.random_bool(0.5) || options.has_timers;
@@ -311,7 +311,7 @@ fn alter(lines: &mut Vec<Value>, random: &mut ChaCha8Rng) {
 
 /// Checks that an accepted run violates nothing, and has no more faults than the log and the limits
 /// allow.
-fn check_run(text: &str, options: &resolve::Options, log: &[LoggedStep], run: &Explanation) {
+fn check_run(text: &str, options: &resolve::ResolveOptions, log: &[LoggedStep], run: &ExplainingRun) {
     let Some((program, _)) =
         Source::text(text).with_options(options).read().program.filter(|_| run.instance.is_none())
     else {
@@ -341,15 +341,15 @@ fn check_run(text: &str, options: &resolve::Options, log: &[LoggedStep], run: &E
 }
 
 /// Checks a log of a program and an altered one. Returns what came of them.
-fn check(text: &str, faults: resolve::Faults, seed: u64) -> Vec<&'static str> {
-    let resolving = resolve::Options { faults, ..Default::default() };
+fn check(text: &str, faults: resolve::FaultOptions, seed: u64) -> Vec<&'static str> {
+    let resolving = resolve::ResolveOptions { faults, ..Default::default() };
     let Some((program, _)) = Source::text(text).with_options(&resolving).read().program else {
         return Vec::new();
     };
     let (mut random, mut found) = (ChaCha8Rng::seed_from_u64(seed), Vec::new());
     let records = random_run(&program, &mut random);
     let [ordered, complete, has_inputs] = [0.3, 0.6, 0.3].map(|odds| random.random_bool(odds));
-    let options = Options {
+    let options = LogGuarantees {
         ordered,
         complete,
         has_inputs,
@@ -358,7 +358,7 @@ fn check(text: &str, faults: resolve::Faults, seed: u64) -> Vec<&'static str> {
     };
     let mut lines = log_of(&program, &records, options, &mut random);
     let has_events =
-        has_inputs && program.relations.iter().any(|relation| relation.kind == Kind::Event);
+        has_inputs && program.relations.iter().any(|relation| relation.kind == RelationKind::Event);
     for is_altered in [false, true].into_iter().filter(|_| !records.is_empty()) {
         if is_altered && !lines.is_empty() {
             alter(&mut lines, &mut random);
@@ -439,7 +439,7 @@ fn campaign(
     full: u64,
     known: &[u64],
     quotas: &[(&str, u64)],
-    program: impl Fn(u64) -> (String, resolve::Faults) + Sync,
+    program: impl Fn(u64) -> (String, resolve::FaultOptions) + Sync,
 ) {
     let programs = seeds::count(seeds::size(sample, full));
     let check = |seed| {
@@ -518,6 +518,6 @@ fn logs_of_programs_that_notice_each_step_are_explained_as_by_a_plain_search() {
         );
         let [omissions, duplications, restarts] =
             [3, 3, 2].map(|choices| random.random_range(0..choices));
-        (text, resolve::Faults { omissions, duplications, restarts, ..Default::default() })
+        (text, resolve::FaultOptions { omissions, duplications, restarts, ..Default::default() })
     });
 }

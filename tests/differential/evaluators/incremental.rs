@@ -1,7 +1,7 @@
 //! Compares the incremental evaluator with the reference evaluator, on steps that follow each other
 //! in any order.
 
-use conform::incremental::{Incremental, Rules, Store};
+use conform::incremental::{IncrementalEvaluator, EvaluatedRules, FactSetStore};
 use dedalus::program::{Fact, LocatedFact, NodeId, Program, When};
 use rand::rngs::ChaCha8Rng;
 use rand::seq::IndexedRandom;
@@ -13,13 +13,13 @@ use std::collections::BTreeSet;
 use std::path::Path;
 use support::load::Source;
 use support::seeds;
-use witness::run::{Policy, run};
+use witness::run::{SchedulingPolicy, run};
 
 /// The incremental evaluator of a node.
 pub struct Stepper<'p> {
     program: &'p Program,
-    evaluator: Incremental<'p>,
-    store: Store,
+    evaluator: IncrementalEvaluator<'p>,
+    store: FactSetStore,
 }
 
 impl<'p> Stepper<'p> {
@@ -30,8 +30,8 @@ impl<'p> Stepper<'p> {
         );
         Stepper {
             program,
-            evaluator: Incremental::new(program, Rules::Operational(node), watched, budget),
-            store: Store::default(),
+            evaluator: IncrementalEvaluator::new(program, EvaluatedRules::Operational(node), watched, budget),
+            store: FactSetStore::default(),
         }
     }
 
@@ -45,7 +45,7 @@ impl<'p> Stepper<'p> {
                 .members(found.watched)
                 .map(|fact| Fact { values: fact.values[1..].into(), ..*fact })
                 .collect(),
-            next: found.kept.iter().flat_map(|&set| store.members(set)).cloned().collect(),
+            next: found.stored.iter().flat_map(|&set| store.members(set)).cloned().collect(),
             sent: self
                 .evaluator
                 .sent()
@@ -60,7 +60,7 @@ impl<'p> Stepper<'p> {
 #[test]
 fn parts_of_the_steps_of_the_corpus_have_the_same_results() {
     let (mut files, mut compared) = (Vec::new(), 0);
-    cli::commands::test::walk(Path::new("benchmarks/programs"), &mut files)
+    cli::commands::test::collect_programs(Path::new("benchmarks/programs"), &mut files)
         .expect("the corpus can be read");
     for file in files {
         let Some((program, _)) = Source::file(&file).read().program else {
@@ -72,7 +72,7 @@ fn parts_of_the_steps_of_the_corpus_have_the_same_results() {
         let records = if program.nodes.is_empty() {
             Vec::new()
         } else {
-            run(&program, Policy::Seeded(1), &budget).records
+            run(&program, SchedulingPolicy::Seeded(1), &budget).records
         };
         for node in program.node_ids() {
             let mut stepper = Stepper::new(&program, node, 500);

@@ -1,13 +1,13 @@
 //! Compares the circuit of a program with its runs: all facts of all rounds, and runtime errors.
 
 use dedalus::program::{Fact, Program};
-use ldfi::circuit::Bounds;
+use ldfi::circuit::TruthBounds;
 use ldfi::unroll::unroll;
 use ldfi::{CrashMode, FaultSet, Specification, run};
 use proptest::prelude::*;
 use semantics::budget::Budget;
 use semantics::eval::{EvalError, RuntimeError};
-use semantics::rounds::global::Global;
+use semantics::rounds::global::RoundProgram;
 use std::collections::BTreeSet;
 use support::generators::local_steps::{self, Choices, Fragment};
 use support::load::synchronous_program;
@@ -22,7 +22,7 @@ fn compare(
     known: u64,
 ) -> Result<&'static str, TestCaseError> {
     let budget = Budget { max_facts: 400, ..Budget::default() };
-    let global = Global::new(program);
+    let global = RoundProgram::new(program);
     let Ok(unrolled) = unroll(program, &global, spec, &budget) else { return Ok("too many facts") };
     let values = unrolled.circuit.evaluate(faults);
     let of = |facts: &[(Fact, u32)]| -> BTreeSet<String> {
@@ -34,16 +34,16 @@ fn compare(
     };
     let bounds = unrolled.circuit.bounds(&|gate, switch| {
         if known >> (gate % 64) & 1 == 1 {
-            Bounds::known(switch.is_on(faults))
+            TruthBounds::known(switch.is_on(faults))
         } else {
-            Bounds::OPEN
+            TruthBounds::UNKNOWN
         }
     });
     for (at, value) in values.iter().enumerate() {
         prop_assert!(!bounds[at].certain || *value, "{:?}", unrolled.circuit.gate(at as u32));
         prop_assert!(bounds[at].possible || !*value, "{:?}", unrolled.circuit.gate(at as u32));
     }
-    let errs = unrolled.errs.iter().any(|&gate| values[gate as usize]);
+    let errs = unrolled.error_gates.iter().any(|&gate| values[gate as usize]);
     match run(program, &global, spec, faults, &budget) {
         Ok(found) => {
             prop_assert!(!errs, "the circuit errs");

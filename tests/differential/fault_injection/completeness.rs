@@ -3,12 +3,12 @@
 
 use dedalus::program::Program;
 use ldfi::{
-    Answer, CrashMode, FaultSet, Judgement, Question, Specification, Verdict, VerdictRule,
+    FaultsAnswer, CrashMode, FaultSet, RunCriteria, FaultsQuestion, Specification, LdfiVerdict, VerdictRule,
     investigate, run,
 };
 use proptest::prelude::*;
 use semantics::budget::{Bound, Budget};
-use semantics::rounds::global::Global;
+use semantics::rounds::global::RoundProgram;
 use std::collections::BTreeMap;
 use support::generators::local_steps::{self, Choices, Fragment};
 use support::generators::rounds::small_program;
@@ -23,13 +23,13 @@ fn compare(
     rule: VerdictRule,
 ) -> Result<&'static str, TestCaseError> {
     let budget = Budget { max_facts: 300, ..Budget::default() };
-    let global = Global::new(program);
+    let global = RoundProgram::new(program);
     // First only lineage guides the search. Then the solver gets the whole circuit at once.
     let question =
-        |max_lineage_runs| Question { specification, rule, most: usize::MAX, max_lineage_runs };
+        |max_lineage_runs| FaultsQuestion { specification, rule, max_counterexamples: usize::MAX, max_lineage_runs };
     let found = investigate(program, &question(u64::MAX), &budget);
     if let (Ok(found), Ok(answer)) = (&found, investigate(program, &question(0), &budget)) {
-        let sets = |answer: &Answer| {
+        let sets = |answer: &FaultsAnswer| {
             answer.counterexamples.iter().map(|c| c.faults.clone()).collect::<Vec<_>>()
         };
         prop_assert_eq!(
@@ -39,7 +39,7 @@ fn compare(
     }
     let brute =
         run(program, &global, &specification, &FaultSet::none(), &budget).and_then(|free| {
-            let judgement = Judgement::new(program, rule, &free);
+            let judgement = RunCriteria::new(program, rule, &free);
             let all =
                 minimal_counterexamples(program, &global, &specification, &judgement, &budget)?;
             Ok((judgement.is_vacuous(), all))
@@ -47,10 +47,10 @@ fn compare(
     match (found, brute) {
         (Ok(answer), Ok((vacuous, all))) => {
             if vacuous {
-                prop_assert_eq!(answer.verdict, Verdict::Vacuous);
+                prop_assert_eq!(answer.verdict, LdfiVerdict::Vacuous);
                 return Ok("vacuous");
             }
-            if answer.verdict == Verdict::Inconclusive(Bound::Facts) {
+            if answer.verdict == LdfiVerdict::Inconclusive(Bound::Facts) {
                 return Ok("too many facts");
             }
             let sets: Vec<FaultSet> =
@@ -58,7 +58,7 @@ fn compare(
             prop_assert_eq!(&sets, &all);
             prop_assert!(answer.complete);
             let expected =
-                if all.is_empty() { Verdict::Certified } else { Verdict::Counterexample };
+                if all.is_empty() { LdfiVerdict::Certified } else { LdfiVerdict::Counterexample };
             prop_assert_eq!(answer.verdict, expected);
             Ok(match all.iter().map(FaultSet::len).max() {
                 None => "certified",
@@ -76,10 +76,10 @@ fn compare(
         }
         (Ok(answer), Err(_)) => {
             let bound =
-                matches!(answer.verdict, Verdict::Inconclusive(Bound::Facts | Bound::Integer));
+                matches!(answer.verdict, LdfiVerdict::Inconclusive(Bound::Facts | Bound::Integer));
             // The search may find a counterexample before the run that exceeds a limit.
             prop_assert!(
-                bound || !answer.complete || answer.verdict == Verdict::Vacuous,
+                bound || !answer.complete || answer.verdict == LdfiVerdict::Vacuous,
                 "{:?}",
                 answer.verdict
             );

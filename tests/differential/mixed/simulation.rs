@@ -3,7 +3,7 @@
 
 use super::{MAX_TRANSITIONS, has_undefined_rows, holds, is_confluent};
 use crate::simulation::runs_only;
-use dedalus::program::{Order, Program, resolve};
+use dedalus::program::{DeliveryOrder, Program, resolve};
 use explorer::simulation::Sampler;
 use rayon::prelude::*;
 use semantics::budget::Budget;
@@ -16,19 +16,19 @@ use support::seeds;
 use verify::Problem;
 
 /// Returns what the options of a command line mean.
-fn options(arguments: &[String]) -> resolve::Options {
+fn options(arguments: &[String]) -> resolve::ResolveOptions {
     let value =
         |name: &str| arguments.iter().find_map(|one| one.strip_prefix(&format!("--{name}=")));
     let number = |name| value(name).map(|number| number.parse().expect("a number"));
     let [omissions, crashes, restarts, duplications] =
         ["omissions", "crashes", "restarts", "duplications"].map(|name| number(name).unwrap_or(0));
     let nodes = value("faulty").map(|node| vec![node.to_string()]);
-    resolve::Options {
-        order: value("network").map(|order| if order == "fifo" { Order::Fifo } else { Order::Any }),
+    resolve::ResolveOptions {
+        order: value("network").map(|order| if order == "fifo" { DeliveryOrder::Fifo } else { DeliveryOrder::Any }),
         serial: value("delivery").map(|delivery| delivery == "one"),
         drift: number("drift"),
-        faults: resolve::Faults { omissions, crashes, restarts, duplications, nodes },
-        ..resolve::Options::default()
+        faults: resolve::FaultOptions { omissions, crashes, restarts, duplications, nodes },
+        ..resolve::ResolveOptions::default()
     }
 }
 
@@ -38,7 +38,7 @@ fn replay_outcomes(program: &Program, seed: u64) {
     let (program, budget) =
         (&Program { properties: Vec::new(), ..program.clone() }, Budget::default());
     let mut sampler = Sampler::new(program, &budget);
-    sampler.compares = true;
+    sampler.collects_outcomes = true;
     sampler.sample(20_000);
     for (index, outcome) in sampler.outcomes().to_vec().iter().enumerate().take(8) {
         for schedule in [sampler.schedule(outcome), sampler.short_schedule(index)] {

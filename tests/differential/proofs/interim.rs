@@ -1,12 +1,12 @@
 //! Checks that a limit loses nothing that was known, even if the process has to be ended.
 
-use prover::Finding;
+use prover::ProofStatus;
 use semantics::budget::Budget;
 use std::sync::atomic::Ordering;
 use support::generators::proof_samples::Sample;
-use verify::knowledge::Reason;
-use verify::scheduler::{Context, decide_in};
-use verify::{Answer, Goal, GoalStatus, Plan, Problem, Verdict};
+use verify::knowledge::HoldsBy;
+use verify::scheduler::{SchedulerContext, decide_in};
+use verify::{ProblemAnswer, Goal, GoalStatus, Plan, Problem, Verdict};
 
 /// The first invariant is inductive, whereas the second needs the lemma that both counters are
 /// equal.
@@ -22,10 +22,10 @@ const COUNTERS: &str = "
 
 /// Interrupts the work as soon as an interim answer says that the first goal holds. Returns that
 /// answer and the final one.
-fn interrupted(problem: &Problem<'_>, plan: Plan) -> [Answer; 2] {
+fn interrupted(problem: &Problem<'_>, plan: Plan) -> [ProblemAnswer; 2] {
     let budget = Budget { max_states: 20_000, ..Budget::default() };
     let mut interim = None;
-    let on_interim = &mut |answer: &Answer| {
+    let on_interim = &mut |answer: &ProblemAnswer| {
         if answer.goal_status(Goal::Property(0)).holds() == Some(true) {
             interim.get_or_insert_with(|| answer.clone());
             budget.interrupted.store(true, Ordering::Relaxed);
@@ -33,7 +33,7 @@ fn interrupted(problem: &Problem<'_>, plan: Plan) -> [Answer; 2] {
     };
 
     let watch = &mut |_| ();
-    let context = Context { on_interim: Some(on_interim), ..Context::new(&budget, watch) };
+    let context = SchedulerContext { on_interim: Some(on_interim), ..SchedulerContext::new(&budget, watch) };
     let (last, _) = decide_in(problem, plan, context).expect("no runtime error");
     [interim.expect("an interim answer"), last]
 }
@@ -46,12 +46,12 @@ fn an_interrupted_proof_keeps_its_proved_goals_and_its_failed_obligation() {
         assert_eq!(answer.verdict, Verdict::Inconclusive);
         assert!(matches!(
             answer.goal_status(Goal::Property(0)),
-            GoalStatus::Holds(Reason::Theorem(_))
+            GoalStatus::Holds(HoldsBy::Theorem(_))
         ));
 
         let finding = answer.known.finding(Goal::Property(1));
         assert!(
-            matches!(finding, Some(Finding::Open(Some(story))) if story.obligation.is_some()),
+            matches!(finding, Some(ProofStatus::Open(Some(story))) if story.obligation.is_some()),
             "{finding:?}"
         );
     }

@@ -2,9 +2,9 @@
 //! condition is left out.
 
 use super::{is_refuted, task};
-use dedalus::program::resolve::Faults;
+use dedalus::program::resolve::FaultOptions;
 use prover::theory::RUNS;
-use prover::{Finding, Limits, prove};
+use prover::{ProofStatus, ProofLimits, prove};
 use rayon::prelude::*;
 use semantics::budget::Budget;
 use support::generators::proof_samples::Sample;
@@ -107,26 +107,26 @@ const MUTANTS: [(&str, &str); 36] = [
 
 fn is_needed(obligation: &'static str, text: &str) -> Result<(), String> {
     let has = |comment: &str| u32::from(text.ends_with(comment));
-    let faults = Faults {
+    let faults = FaultOptions {
         omissions: has("omissions"),
         duplications: has("duplications"),
-        ..Faults::default()
+        ..FaultOptions::default()
     };
     let full = PARTS.iter().fold(text.to_string(), |text, (name, part)| text.replace(name, part));
     let sample = Sample::read(full, faults).ok_or("it is no program")?;
-    let property = (!sample.program.asks_for_outcome()).then_some(0);
+    let property = (!sample.program.asks_for_confluence()).then_some(0);
     let is_proved = |without| {
-        let limits = Limits {
+        let limits = ProofLimits {
             work: 200_000,
             query: 200_000,
             commuting: 1_500_000,
             simulates: false,
-            without,
-            ..Limits::FIRST
+            skipped_obligation: without,
+            ..ProofLimits::FIRST
         };
         prove(task(&sample, RUNS), limits, &Budget::default())
-            .of(property)
-            .and_then(Finding::proof)
+            .status_of(property)
+            .and_then(ProofStatus::proof)
             .is_some()
     };
     let goal = property.map_or(Goal::Outcome, Goal::Property);

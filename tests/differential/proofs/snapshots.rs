@@ -1,7 +1,7 @@
 //! Checks proofs of properties whose truth depends on the step in which a snapshot reads a fact.
 
 use super::{PROOF_WORK, RUN_WORK, compare, is_refuted, parallel_seeds, task};
-use dedalus::program::resolve::Faults;
+use dedalus::program::resolve::FaultOptions;
 use prover::audit::check_run;
 use prover::theory::RUNS;
 use rand::rngs::ChaCha8Rng;
@@ -76,10 +76,10 @@ const BODIES: [&str; 8] = [
 ];
 
 fn read(rules: &str, restarts: bool) -> Sample {
-    let faults = Faults {
+    let faults = FaultOptions {
         restarts: restarts.into(),
         crashes: rules.contains("crashed").into(),
-        ..Faults::default()
+        ..FaultOptions::default()
     };
     Sample::read(format!("{START}\n{rules}"), faults)
         .unwrap_or_else(|| panic!("no program: {rules}"))

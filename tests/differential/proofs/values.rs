@@ -3,7 +3,7 @@
 
 use super::task;
 use prover::theory::RUNS;
-use prover::{Limits, audit, prove};
+use prover::{ProofLimits, audit, prove};
 use rayon::prelude::*;
 use semantics::Simulation;
 use semantics::budget::Budget;
@@ -70,7 +70,7 @@ fn read(text: &str) -> Option<Sample> {
 /// Returns a body that is true because of what the evaluator derives, or `None` if it fails.
 fn observed(body: &str, x: usize, y: usize) -> Option<String> {
     let Sample { program, .. } = read(&rules(body, x, y))?;
-    let step = dedalus::schedule::ScheduledStep::of(program.node_ids().next()?, []);
+    let step = dedalus::schedule::ScheduledStep::new(program.node_ids().next()?, []);
     let derived = Simulation::new(&program, &Budget::default()).deliver(&step).ok()?.derived;
     let results =
         derived.iter().filter(|fact| program.relation(fact.relation).name.starts_with("result"));
@@ -84,8 +84,8 @@ fn observed(body: &str, x: usize, y: usize) -> Option<String> {
 
 fn is_proved(sample: &Sample) -> bool {
     let findings =
-        prove(task(sample, RUNS), Limits { certifies: false, ..Limits::FIRST }, &Budget::default());
-    findings.of(Some(0)).is_some_and(|finding| finding.proof().is_some())
+        prove(task(sample, RUNS), ProofLimits { certifies: false, ..ProofLimits::FIRST }, &Budget::default());
+    findings.status_of(Some(0)).is_some_and(|finding| finding.proof().is_some())
 }
 
 #[test]
@@ -111,8 +111,8 @@ fn the_solver_allows_each_result_of_the_evaluator() {
                 "the solver excludes what the evaluator derives:\n{}",
                 sample.text
             );
-            let unproved = prover::Task { properties: &[], ..task(&sample, RUNS) };
-            let examined = audit::cross_examine(unproved, true, &Budget::default());
+            let unproved = prover::ProofTask { properties: &[], ..task(&sample, RUNS) };
+            let examined = audit::audit_proof(unproved, true, &Budget::default());
             assert!(examined.is_ok(), "{examined:?}\n{}", sample.text);
             compared += results.len();
         }

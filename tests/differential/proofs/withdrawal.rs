@@ -1,9 +1,9 @@
 //! Checks that the audit rejects unsound proofs and accepts sound ones.
 
 use super::task;
-use analysis::{Analysis, analyse};
+use analysis::{Analysis, analyze};
 use dedalus::program::Program;
-use prover::audit::cross_examine;
+use prover::audit::audit_proof;
 use prover::theory::RUNS;
 use semantics::budget::Budget;
 use support::generators::proof_samples::Sample;
@@ -26,7 +26,7 @@ fn withdrawal(program: &Program, wrong: &Analysis) -> String {
     let problem = Problem::new(program, wrong).for_any_inputs();
     let budget = Budget { max_states: 200, ..Budget::default() };
     let answer = |cross_examines| {
-        decide(&problem, Plan { cross_examines, ..Plan::PROVE }, &budget, &mut |_| ())
+        decide(&problem, Plan { audits_proofs: cross_examines, ..Plan::PROVE }, &budget, &mut |_| ())
             .expect("no runtime error")
     };
     assert!(
@@ -43,7 +43,7 @@ fn a_proof_that_overlooks_a_fact_is_withdrawn() {
     let Sample { program, .. } = read(&case("facts-without-network"));
     let mut without = program.clone();
     without.premises.facts.clear();
-    let message = withdrawal(&program, &analyse(&without));
+    let message = withdrawal(&program, &analyze(&without));
     assert!(
         message.starts_with("internal error") && message.contains("`bid`")
             || message.contains("`clock`"),
@@ -70,7 +70,7 @@ fn a_run_that_violates_a_goal_contradicts_its_proof() {
         last(X)@next :- last(X), notin m(_);";
     for goal in ["output last;", "never last;", "finally never last;", "finally m;"] {
         let sample = read(&format!("{start} {goal}"));
-        assert!(cross_examine(task(&sample, RUNS), true, &Budget::default()).is_err(), "{goal}");
+        assert!(audit_proof(task(&sample, RUNS), true, &Budget::default()).is_err(), "{goal}");
     }
 }
 
@@ -89,7 +89,7 @@ fn counters_with_a_bound_pass_on_twenty_instances() {
         let sample = read(&format!("nodes a; up(#a); output all; keep all; {rules}"));
         assert!(sample.analysis.counters.is_empty() && sample.analysis.theorem.is_some());
         assert_eq!(
-            cross_examine(task(&sample, RUNS), true, &Budget::default())
+            audit_proof(task(&sample, RUNS), true, &Budget::default())
                 .map(|audit| audit.instances),
             Ok(20),
             "{rules}"

@@ -2,9 +2,9 @@
 //! states, and without a warning. The sample leaves out the large rows.
 
 use dedalus::program::Program;
-use explorer::driver::{Driver, End, Search as _, Storage};
+use explorer::driver::{Driver, SearchEnd, ResumableSearch as _, Storage};
 use explorer::reduction::Reductions;
-use explorer::safety::TableSearch;
+use explorer::safety::SafetySearch;
 use rayon::prelude::*;
 use search::checkpoint::Checkpoints;
 use semantics::budget::{Bound, Budget};
@@ -123,7 +123,7 @@ fn a_resumed_search_on_tables_ends_like_an_unbroken_one() {
         let search = |file: &str, max_states: usize| {
             let checkpoints = Checkpoints::open(&directory.path().join(file), &[], Duration::MAX)
                 .expect("a file");
-            let search = TableSearch::new(
+            let search = SafetySearch::new(
                 &program,
                 &Budget { max_states, ..Budget::default() },
                 Reductions::ALL,
@@ -137,7 +137,7 @@ fn a_resumed_search_on_tables_ends_like_an_unbroken_one() {
         };
         let (_, unbroken @ (_, states, ..)) = search("unbroken", usize::MAX);
         for limit in [states / 10, states / 2] {
-            assert_eq!(search("broken", limit).1.0, End::Bound(Bound::States));
+            assert_eq!(search("broken", limit).1.0, SearchEnd::Bound(Bound::States));
         }
         let (first, resumed) = search("broken", usize::MAX);
         assert!(first > 1, "the search has started over");

@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use support::generators::model::Constant;
 use support::load::Source;
 use verify::instance::explore_instance;
-use verify::knowledge::Status;
+use verify::knowledge::KnownStatus;
 use verify::{Evidence, instance};
 
 /// A fact with the names of its relation, node and values.
@@ -76,11 +76,11 @@ pub fn budget() -> Budget {
 }
 
 /// Options for a search without reductions.
-pub const WHOLE: instance::Options = instance::Options {
+pub const WHOLE: instance::ExhaustiveOptions = instance::ExhaustiveOptions {
     max_models: 64,
     reductions: Reductions::NONE,
     detail: instance::Detail::Models,
-    ..instance::Options::DEFAULT
+    ..instance::ExhaustiveOptions::DEFAULT
 };
 
 /// Searches without reductions.
@@ -90,7 +90,7 @@ pub fn explore(program: &Program) -> Evidence {
 
 /// Converts findings to names. Returns `None` if the search was cut.
 pub fn answer(program: &Program, findings: &Evidence) -> Option<Answer> {
-    if findings.cut.is_some() {
+    if findings.stop_reason.is_some() {
         return None;
     }
     let named = |facts: &[LocatedFact]| facts.iter().map(|fact| name(program, fact)).collect();
@@ -99,9 +99,9 @@ pub fn answer(program: &Program, findings: &Evidence) -> Option<Answer> {
     let invariants =
         program.properties.iter().zip(&findings.properties).map(|(property, invariant)| {
             let kept = match invariant {
-                Status::Holds(_) => Some(true),
-                Status::Fails(_) => Some(false),
-                Status::Open => None,
+                KnownStatus::Holds(_) => Some(true),
+                KnownStatus::Fails(_) => Some(false),
+                KnownStatus::Open => None,
             };
             (program.show_property(property), kept)
         });

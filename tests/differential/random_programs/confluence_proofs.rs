@@ -1,27 +1,27 @@
 //! Compares proofs of confluence with searches: no program that is proved may be diffluent.
 
 use super::answers;
-use analysis::{Analysis, analyse};
+use analysis::{Analysis, analyze};
 use dedalus::program::Program;
-use prover::{Limits, Proof, Task, prove};
+use prover::{ProofLimits, ProofBasis, ProofTask, prove};
 use semantics::budget::Budget;
 use support::campaign::Tally;
 use support::generators::model::Model;
 use support::load::try_program;
 
 /// Returns the result of a short attempt, if it is a proof without assumptions.
-pub fn proof(program: &Program, analysis: &Analysis) -> Option<Proof> {
+pub fn proof(program: &Program, analysis: &Analysis) -> Option<ProofBasis> {
     let task =
-        Task { program, analysis, properties: &[], outcome: true, theory: prover::theory::RUNS };
-    let limits = Limits {
+        ProofTask { program, analysis, properties: &[], outcome: true, theory: prover::theory::RUNS };
+    let limits = ProofLimits {
         work: 100_000,
         query: 200_000,
         commuting: 600_000,
         simulates: false,
-        ..Limits::FIRST
+        ..ProofLimits::FIRST
     };
     let findings = prove(task, limits, &Budget::default());
-    findings.of(None)?.proof().filter(|_| findings.is_unconditional()).cloned()
+    findings.status_of(None)?.proof().filter(|_| findings.is_unconditional()).cloned()
 }
 
 /// If a program is proved, although no theorem applies by the form of its rules, a complete search
@@ -32,14 +32,14 @@ pub fn what_is_proved_is_confluent(model: &Model, tally: &mut Tally) -> Result<(
         tally.count("refused as invalid");
         return Ok(());
     };
-    let analysis = analyse(&program);
+    let analysis = analyze(&program);
     if let Some(theorem) = analysis.theorem {
         tally.count(theorem.name);
         return Ok(());
     }
     let found = answers::explore(&program);
     let contested = !found.contested.is_empty();
-    let settled = found.cut.is_none() && found.undecided.is_empty() && !contested;
+    let settled = found.stop_reason.is_none() && found.undecided.is_empty() && !contested;
     let Some(proof) = proof(&program, &analysis) else {
         tally.count_if(contested, "not proved, and diffluent");
         tally.count_if(settled, "not proved, and this instance is confluent");

@@ -3,8 +3,8 @@
 //! other code evaluates ([`super::datalog`]).
 
 use super::answers;
-use analysis::{Class, analyse};
-use blazes::coordinate::{Failure, PlanResult, Prices, coordinate, full};
+use analysis::{Class, analyze};
+use blazes::coordinate::{PlanFailure, PlanResult, Prices, coordinate, check_full_rewrite};
 use semantics::budget::Budget;
 use std::collections::BTreeSet;
 use support::campaign::{Tally, campaign};
@@ -13,7 +13,7 @@ use support::generators::model::Model;
 use support::load::{Source, try_program};
 use support::oracles::datalog;
 use support::seeds;
-use verify::instance::Options;
+use verify::instance::ExhaustiveOptions;
 
 fn budget(states: usize) -> Budget {
     Budget {
@@ -53,7 +53,7 @@ fn in_full(model: &Model, tally: &mut Tally) -> Result<(), String> {
     let expected: BTreeSet<String> =
         expected.iter().map(|fact| program.show_fact(fact.node, &fact.fact)).collect();
     let Some(found) =
-        full(&program, &analysis, &trees, &budget(60_000), Options::default(), &mut |_| ())
+        check_full_rewrite(&program, &analysis, &trees, &budget(60_000), ExhaustiveOptions::default(), &mut |_| ())
     else {
         return Err("no stratified model".to_string());
     };
@@ -64,7 +64,7 @@ fn in_full(model: &Model, tally: &mut Tally) -> Result<(), String> {
     tally.count_if(points > 0, "some rule waits");
     tally.count_if(found.trial.text.contains("_answer(") && points > 0, "a vote is held");
     match &found.trial.failure {
-        Some(Failure::Open(bound)) => {
+        Some(PlanFailure::Undecided(bound)) => {
             tally.count("inconclusive");
             tally.count_if(points > 0, "inconclusive, though some rule waits");
             tally.count(if bound.to_string() == "states" {
@@ -74,7 +74,7 @@ fn in_full(model: &Model, tally: &mut Tally) -> Result<(), String> {
             });
             return Ok(());
         }
-        Some(Failure::Fault) => {
+        Some(PlanFailure::RuntimeError) => {
             tally.count("a rule errs in the rewritten program");
             return Ok(());
         }
@@ -111,14 +111,14 @@ fn least(model: &Model, tally: &mut Tally) -> Result<(), String> {
         &trees,
         (prices, &[]),
         &budget,
-        Options::default(),
+        ExhaustiveOptions::default(),
         &mut |_| (),
     ) else {
         tally.count("a rule errs");
         return Ok(());
     };
     for attempt in &answered.attempts {
-        if let Some(Failure::Refused(why)) = &attempt.failure {
+        if let Some(PlanFailure::Refused(why)) = &attempt.failure {
             return Err(format!("{:?} is refused: {why}", attempt.plan));
         }
     }
@@ -138,10 +138,10 @@ fn least(model: &Model, tally: &mut Tally) -> Result<(), String> {
             });
             // Reads the rewritten program again from its text, and searches it without reductions.
             let again = try_program(&found.trial.text)?;
-            let again_analysed = analyse(&again);
+            let again_analysed = analyze(&again);
             let unreduced =
-                Options { reductions: explorer::reduction::Reductions::NONE, ..Options::default() };
-            let checking = verify::Plan::CHECK.without_theorems().searching(unreduced);
+                ExhaustiveOptions { reductions: explorer::reduction::Reductions::NONE, ..ExhaustiveOptions::default() };
+            let checking = verify::Plan::CHECK.without_theorems().with_search_options(unreduced);
             let checked = verify::decide(
                 &verify::Problem::new(&again, &again_analysed),
                 checking,
@@ -156,13 +156,13 @@ fn least(model: &Model, tally: &mut Tally) -> Result<(), String> {
                 }
             }
             let smaller = found.price.total(prices);
-            if let Some(whole) = full(&program, &analysis, &trees, &budget, Options::default(), &mut |_| ())
+            if let Some(whole) = check_full_rewrite(&program, &analysis, &trees, &budget, ExhaustiveOptions::default(), &mut |_| ())
                 && whole.trial.failure.is_none()
                 // If a program has events, the model must be an outcome of the original program.
                 && let Some(model) = &whole.trial.model
-                && answered.own.as_ref().is_none_or(|(own, complete)| !complete || own.contains(model))
+                && answered.original_models.as_ref().is_none_or(|(own, complete)| !complete || own.contains(model))
                 && whole.price.total(prices) < smaller
-                && !answered.attempts.iter().any(|attempt| matches!(attempt.failure, Some(Failure::Open(_))))
+                && !answered.attempts.iter().any(|attempt| matches!(attempt.failure, Some(PlanFailure::Undecided(_))))
             {
                 return Err(format!(
                     "P(S) is cheaper: {:?} against {:?}",

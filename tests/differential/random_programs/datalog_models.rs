@@ -13,7 +13,7 @@ fn one_model_in_dedalus_plus(model: &Model, tally: &mut Tally) -> Result<(), Str
         return Err(format!("in {class}"));
     }
     let found = answers::explore(&program);
-    if found.cut.is_some() {
+    if found.stop_reason.is_some() {
         tally.count("cut by a bound");
         return Ok(());
     }

@@ -9,17 +9,17 @@ use support::generators::terms::program;
 use support::load::try_program;
 use support::seeds;
 use verify::instance::explore_instance;
-use verify::knowledge::Status;
+use verify::knowledge::KnownStatus;
 use verify::{Plan, Problem, decide, instance};
 
 /// Returns whether a run violates `never bad`, as a search with these reductions finds. `None` if a
 /// limit cut it.
 fn is_violated(program: &Program, reductions: Reductions) -> Option<bool> {
-    let options = instance::Options { reductions, ..instance::Options::default() };
+    let options = instance::ExhaustiveOptions { reductions, ..instance::ExhaustiveOptions::default() };
     let findings = explore_instance(program, &answers::budget(), options, &mut |_| ());
     match findings.properties[..] {
-        [Status::EXPLORED] => Some(false),
-        [Status::Fails(_)] => Some(true),
+        [KnownStatus::EXPLORED] => Some(false),
+        [KnownStatus::Fails(_)] => Some(true),
         _ => None,
     }
 }
@@ -44,7 +44,7 @@ fn violations_do_not_depend_on_dead_messages() {
         };
         assert_eq!(reduced, whole, "seed {seed}:\n{}", self::program(seed));
         // `check` searches only the part of the program on which the property depends.
-        let analysis = analysis::analyse(&program);
+        let analysis = analysis::analyze(&program);
         let options = Plan::CHECK.without_theorems();
         let answer = decide(
             &Problem::new(&program, &analysis).without_outcome(),

@@ -13,8 +13,8 @@ use support::generators::model::Model;
 use support::load::try_program;
 use support::oracles::brute_force::{self, Excess, Limits};
 use support::seeds;
-use verify::instance::Options;
-use watershed::equiv::question::{Comparison, align, compare};
+use verify::instance::ExhaustiveOptions;
+use watershed::equiv::question::{OutcomeComparison, align_outputs, compare};
 
 /// Returns a model without one of its rules, or without one literal of a rule. The same model gives
 /// the same variant.
@@ -38,7 +38,7 @@ fn side(model: &Model) -> Option<verify::read::Model> {
     let program = try_program(&model.text()).ok()?;
     Some(verify::read::Model {
         sources: Default::default(),
-        analysis: analysis::analyse(&program),
+        analysis: analysis::analyze(&program),
         program,
     })
 }
@@ -61,24 +61,24 @@ fn check(model: &Model, tally: &mut Tally) -> Result<(), String> {
     let Some(other) = variant(model) else { return Ok(()) };
     let (Some(first), Some(second)) = (side(model), side(&other)) else { return Ok(()) };
     let mut sides = [first, second];
-    if align(&mut sides).is_err() {
+    if align_outputs(&mut sides).is_err() {
         return Ok(());
     }
     let Some(first) = models(&sides[0].program) else { return Ok(()) };
     let Some(second) = models(&sides[1].program) else { return Ok(()) };
     let expected = [first, second];
-    let compared = compare(&sides, &answers::budget(), Options::default(), &mut |_| ());
+    let compared = compare(&sides, &answers::budget(), ExhaustiveOptions::default(), &mut |_| ());
     let comparison =
         compared.map_err(|(_, failure)| format!("a rule fails: {:?}", failure.error))?.comparison;
     tally.count(comparison.name());
     let is_right = match &comparison {
-        Comparison::Same => expected[0] == expected[1],
-        Comparison::Different(difference) => {
+        OutcomeComparison::Same => expected[0] == expected[1],
+        OutcomeComparison::Different(difference) => {
             let shown = named(&sides[difference.side].program, &difference.model);
             expected[difference.side].contains(&shown)
                 && !expected[1 - difference.side].contains(&shown)
         }
-        Comparison::Open(_) => true,
+        OutcomeComparison::Open(_) => true,
     };
     if is_right {
         return Ok(());

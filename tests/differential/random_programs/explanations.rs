@@ -15,8 +15,8 @@ use std::collections::BTreeSet;
 use support::campaign::Tally;
 use support::generators::model::Model;
 use support::load::try_program;
-use witness::provenance::Pattern;
-use witness::why::{Claim, Explainer, How, Reason};
+use witness::provenance::FactPattern;
+use witness::why::{StepClaim, Explainer, StepJustification, ExplainedStepClaim};
 
 /// Explains both runs of a divergence, and checks the explanations.
 pub fn explanations_are_true(model: &Model, tally: &mut Tally) -> Result<(), String> {
@@ -34,7 +34,7 @@ pub fn explanations_are_true(model: &Model, tally: &mut Tally) -> Result<(), Str
         };
         let step = run.records.iter().rposition(shows).ok_or("no step shows it")?;
         let why = Explainer::new(&program, &run.records).explain(&divergence.fact, step, &budget);
-        if matches!(why[0].claim, Claim::Holds(..)) != holds {
+        if matches!(why[0].claim, StepClaim::Holds(..)) != holds {
             return Err("the other is explained".to_string());
         }
         explanation_is_true(&program, &run.records, &why, tally)?;
@@ -45,17 +45,17 @@ pub fn explanations_are_true(model: &Model, tally: &mut Tally) -> Result<(), Str
 fn explanation_is_true(
     program: &Program,
     records: &[StepRecord],
-    why: &[Reason],
+    why: &[ExplainedStepClaim],
     tally: &mut Tally,
 ) -> Result<(), String> {
     for (number, reason) in why.iter().enumerate() {
         let complaint = |what: &str| format!("reason {number}: {what}: {reason:?}");
-        if reason.how == How::Cut {
+        if reason.how == StepJustification::Cut {
             return tally.skip_at_limit(complaint("is cut"));
         }
         is_true(program, records, why, reason, tally).map_err(|what| complaint(&what))?;
     }
-    tally.count_if(why.iter().any(|reason| matches!(reason.how, How::Sent(..))), "with deliveries");
+    tally.count_if(why.iter().any(|reason| matches!(reason.how, StepJustification::Sent(..))), "with deliveries");
     tally.count_if(why.len() > 10, "over ten reasons");
     is_well_founded(why)
 }
@@ -69,19 +69,19 @@ fn split(program: &Program, fact: &Fact) -> Option<(NodeId, Fact)> {
 fn is_true(
     program: &Program,
     records: &[StepRecord],
-    why: &[Reason],
-    reason: &Reason,
+    why: &[ExplainedStepClaim],
+    reason: &ExplainedStepClaim,
     tally: &mut Tally,
 ) -> Result<(), String> {
     let check = |is: bool, what: &str| if is { Ok(()) } else { Err(what.to_string()) };
     match &reason.claim {
-        Claim::Holds(fact, step) => {
+        StepClaim::Holds(fact, step) => {
             let (node, local) = split(program, fact).ok_or("a fact at no node")?;
             check(records[*step].node == node, "a step of another node")?;
             check(records[*step].derived.contains(&local), "it does not hold")?;
             rests(program, records, why, reason, (node, &local), *step)
         }
-        Claim::Absent(pattern, step) => {
+        StepClaim::Absent(pattern, step) => {
             tally.count("absent");
             let at = pattern.values[0]
                 .and_then(|value| program.node_of(value))
@@ -90,7 +90,7 @@ fn is_true(
             let mut facts = records[*step].derived.iter();
             check(!facts.any(|fact| pattern.matches(&located(program, at, fact))), "there is one")
         }
-        Claim::Fails(rule, pattern, step) => {
+        StepClaim::Fails(rule, pattern, step) => {
             tally.count("rules that fail");
 
             let rule = &program.rules[*rule];
@@ -118,7 +118,7 @@ fn derives(
     rule: &Rule,
     fired: &StepResult,
     node: NodeId,
-    pattern: &Pattern,
+    pattern: &FactPattern,
 ) -> bool {
     let here = |fact: &Fact| {
         fact.relation == rule.head.relation && pattern.matches(&located(program, node, fact))
@@ -137,8 +137,8 @@ fn derives(
 fn rests(
     program: &Program,
     records: &[StepRecord],
-    why: &[Reason],
-    reason: &Reason,
+    why: &[ExplainedStepClaim],
+    reason: &ExplainedStepClaim,
     of: (NodeId, &Fact),
     step: usize,
 ) -> Result<(), String> {
@@ -146,12 +146,12 @@ fn rests(
     let mut from: BTreeSet<Fact> = BTreeSet::new();
     let mut denied: BTreeSet<RelationId> = BTreeSet::new();
     let mut at: BTreeSet<usize> = BTreeSet::new();
-    for &part in &reason.parts {
-        if let Claim::Holds(part, step) = &why[part].claim {
+    for &part in &reason.premises {
+        if let StepClaim::Holds(part, step) = &why[part].claim {
             from.extend(split(program, part).map(|of| of.1));
             at.insert(*step);
         }
-        if let Claim::Absent(pattern, step) = &why[part].claim {
+        if let StepClaim::Absent(pattern, step) = &why[part].claim {
             denied.insert(pattern.relation);
             at.insert(*step);
         }
@@ -165,7 +165,7 @@ fn rests(
         if all { Ok(rule) } else { Err("what the rule denies is not told") }
     };
     let is = match reason.how {
-        How::Given => {
+        StepJustification::Given => {
             let now = |when: When| when == When::Always || when == When::Step(records[step].step);
             program
                 .facts
@@ -173,7 +173,7 @@ fn rests(
                 .any(|given| given.node == node && given.fact == *fact && now(given.when))
                 || program.relation(fact.relation).builtin
         }
-        How::Rule(span) => {
+        StepJustification::Rule(span) => {
             let rule = of_rule(span)?;
             let fired = fires(program, rule, node, &from);
             match rule.kind {
@@ -182,33 +182,33 @@ fn rests(
                 RuleKind::Async => false,
             }
         }
-        How::Sent(sent, span) => {
+        StepJustification::Sent(sent, span) => {
             let fired = fires(program, of_rule(span)?, records[sent].node, &from);
             let delivered = records[step].delivered.iter().any(|delivered| delivered.fact == *fact);
             sent < step
                 && delivered
                 && fired.sent.contains(&LocatedFact { node, fact: fact.clone() })
         }
-        How::Kept(since, span) => {
+        StepJustification::Kept(since, span) => {
             let fired = fires(program, of_rule(span)?, node, &from);
             since < step && from.contains(fact) && fired.next.contains(fact)
         }
         // The programs of this test have no `may`.
-        How::Input(_) => false,
-        How::Nothing | How::Cut => false,
+        StepJustification::Input(_) => false,
+        StepJustification::Nothing | StepJustification::Cut => false,
     };
     if is { Ok(()) } else { Err("it does not follow from its parts".to_string()) }
 }
 
 /// Checks that no claim that a fact is true depends on itself.
-fn is_well_founded(why: &[Reason]) -> Result<(), String> {
-    let positive = |at: &usize| matches!(why[*at].claim, Claim::Holds(..));
+fn is_well_founded(why: &[ExplainedStepClaim]) -> Result<(), String> {
+    let positive = |at: &usize| matches!(why[*at].claim, StepClaim::Holds(..));
     let mut done: BTreeSet<usize> = BTreeSet::new();
     let all: Vec<usize> = (0..why.len()).filter(positive).collect();
     loop {
         let before = done.len();
         for &at in &all {
-            if why[at].parts.iter().filter(|part| positive(part)).all(|part| done.contains(part)) {
+            if why[at].premises.iter().filter(|part| positive(part)).all(|part| done.contains(part)) {
                 done.insert(at);
             }
         }

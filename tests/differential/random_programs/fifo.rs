@@ -2,7 +2,7 @@
 //! with and without reductions.
 
 use super::{Facts, TRANSITIONS_CUT, answers, by_definition, random, reductions, set, within};
-use dedalus::program::{Order, Program};
+use dedalus::program::{DeliveryOrder, Program};
 use support::campaign::{Tally, campaign};
 use support::generators::model::Model;
 use support::generators::relays;
@@ -11,17 +11,17 @@ use support::oracles::brute_force::{self, Excess, Explored, Limits, Refused};
 use support::seeds;
 use verify::Evidence;
 use verify::instance::explore_instance;
-use verify::knowledge::Status;
+use verify::knowledge::KnownStatus;
 
 /// Returns the program of a model, with ordered channels.
 fn ordered(model: &Model) -> Option<Program> {
-    Some(Program { order: Order::Fifo, ..try_program(&model.text()).ok()? })
+    Some(Program { order: DeliveryOrder::Fifo, ..try_program(&model.text()).ok()? })
 }
 
 fn compare_with_the_definition(model: &Model, tally: &mut Tally) -> Result<(), String> {
     let Some(program) = ordered(model) else { return Ok(()) };
     let found = answers::explore(&program);
-    if found.cut.is_some() {
+    if found.stop_reason.is_some() {
         tally.count("library: cut by a bound");
     }
     tally.count_if(!found.undecided.is_empty(), "undecided");
@@ -34,7 +34,7 @@ fn compare_with_the_definition(model: &Model, tally: &mut Tally) -> Result<(), S
             tally.count("definition: too large");
             return Ok(());
         }
-        Err(Refused::Fault) if found.cut.is_some() => return Ok(()),
+        Err(Refused::Fault) if found.stop_reason.is_some() => return Ok(()),
         Err(Refused::Fault) => {
             return Err("a local step has no outcome, and the library found none such".to_string());
         }
@@ -69,7 +69,7 @@ fn compare_with_the_definition(model: &Model, tally: &mut Tally) -> Result<(), S
     let lost: Facts = certain.intersection(&least.avoidable).cloned().collect();
     within(&program, "the library's certain facts cannot be lost", &lost, &Facts::new())?;
     // Every run is also a run of the unordered network.
-    let unordered = Program { order: Order::Any, ..program.clone() };
+    let unordered = Program { order: DeliveryOrder::Any, ..program.clone() };
     let saturate = Limits { copies: 1, excess: Excess::Saturate, transitions: TRANSITIONS_CUT };
     if let Ok(over) = brute_force::explore(&unordered, saturate) {
         let most = over.ultimate();
@@ -89,7 +89,7 @@ fn compare_with_the_definition(model: &Model, tally: &mut Tally) -> Result<(), S
         )?;
     }
     for (index, invariant) in found.properties.iter().enumerate() {
-        if under.violated.contains(&index) && *invariant == Status::EXPLORED {
+        if under.violated.contains(&index) && *invariant == KnownStatus::EXPLORED {
             return Err(format!("assertion {index} is kept, and is not"));
         }
     }
@@ -114,7 +114,7 @@ fn compare_exactly(
     if let Some(certain) = &certain {
         within(program, "the library's certain facts are certain", certain, &least.certain())?;
     }
-    if found.cut.is_some() || search.cap != 0 {
+    if found.stop_reason.is_some() || search.cap != 0 {
         tally.count("definition: exact, library not");
         return Ok(());
     }
@@ -127,8 +127,8 @@ fn compare_exactly(
     within(program, "contested facts are the library's", &least.contested(), &contested)?;
     within(program, "the library is undecided", &set(&found.undecided), &Facts::new())?;
     for (index, invariant) in found.properties.iter().enumerate() {
-        let violated = matches!(invariant, Status::Fails(_));
-        if violated != under.violated.contains(&index) || *invariant == Status::Open {
+        let violated = matches!(invariant, KnownStatus::Fails(_));
+        if violated != under.violated.contains(&index) || *invariant == KnownStatus::Open {
             return Err(format!("assertion {index} is {invariant:?}"));
         }
     }
@@ -157,8 +157,8 @@ fn on_ordered_channels_the_explorer_agrees_with_the_definition() {
 /// Every run on ordered channels must be a run of the unordered network.
 fn order_only_takes_runs_away(model: &Model, tally: &mut Tally) -> Result<(), String> {
     let Some(program) = ordered(model) else { return Ok(()) };
-    let unordered = Program { order: Order::Any, ..program.clone() };
-    let options = verify::instance::Options { max_models: 64, ..Default::default() };
+    let unordered = Program { order: DeliveryOrder::Any, ..program.clone() };
+    let options = verify::instance::ExhaustiveOptions { max_models: 64, ..Default::default() };
     let [fifo, any] = [&program, &unordered]
         .map(|program| explore_instance(program, &answers::budget(), options, &mut |_| ()));
     // The text of a schedule must contain everything that a replay needs.
@@ -174,13 +174,13 @@ fn order_only_takes_runs_away(model: &Model, tally: &mut Tally) -> Result<(), St
     reductions::replayed(&unordered, &fifo).map_err(|why| format!("without order: {why}"))?;
     let (contested, may_be) =
         (set(&fifo.contested), set(&[&any.contested[..], &any.undecided].concat()));
-    if any.cut.is_none() {
+    if any.stop_reason.is_none() {
         within(&program, "contested facts are contested without order", &contested, &may_be)?;
     }
     if let (Some(certain), Some(more)) = (&any.certain, &fifo.certain) {
         within(&program, "facts certain without order are certain", &set(certain), &set(more))?;
     }
-    let both = any.cut.is_none() && fifo.cut.is_none() && fifo.undecided.is_empty();
+    let both = any.stop_reason.is_none() && fifo.stop_reason.is_none() && fifo.undecided.is_empty();
     tally.count_if(both, "both explored");
     tally.count_if(both && contested != set(&any.contested), "order decides some fact");
     tally.count_if(

@@ -1,11 +1,11 @@
 //! Checks graphs that are derived from rules by exploration. A stream that is labeled `Async`
 //! without a seal must carry the same facts in every run.
 
-use analysis::analyse;
-use blazes::flow::contents::{Asked, Found, contents};
-use blazes::flow::graph::Gate;
-use blazes::flow::read::program::{ComponentRules, Description};
-use blazes::flow::{Coordination, Derived, Label, derive, infer};
+use analysis::analyze;
+use blazes::flow::contents::{ContentsQuery, StreamDeterminism, contents};
+use blazes::flow::graph::PathGate;
+use blazes::flow::read::program::{ComponentRules, ProgramDescription};
+use blazes::flow::{Coordination, DerivedGraph, StreamLabel, derive, infer};
 use dedalus::program::{Program, RelationId};
 use dedalus::source::{FileId, Span};
 use explorer::reduction::Reductions;
@@ -20,7 +20,7 @@ use verify::{Plan, instance};
 const TRANSITIONS: usize = 2_000;
 
 /// Assigns the program's relations to components in turn, and derives the graph.
-fn divided(program: &Program, components: usize) -> Option<Derived> {
+fn divided(program: &Program, components: usize) -> Option<DerivedGraph> {
     let heads = |relation: usize| {
         program.rules.iter().any(|rule| rule.head.relation == RelationId(relation as u32))
     };
@@ -31,35 +31,35 @@ fn divided(program: &Program, components: usize) -> Option<Derived> {
         let rules = own.map(|relation| (program.relations[relation].name.clone(), span)).collect();
         ComponentRules { name: format!("C{at}"), span, rules, replicated: None }
     };
-    let description = Description {
+    let description = ProgramDescription {
         components: (0..components).map(component).collect(),
-        ..Description::default()
+        ..ProgramDescription::default()
     };
-    derive(program, &analyse(program), &description).0
+    derive(program, &analyze(program), &description).0
 }
 
 /// Returns the streams that are labeled `Async`.
-fn harmless(derived: &Derived) -> Vec<RelationId> {
-    let labels = infer(&derived.graph, &Coordination::none(&derived.graph)).labels;
+fn harmless(derived: &DerivedGraph) -> Vec<RelationId> {
+    let labels = infer(&derived.graph, &Coordination::declared(&derived.graph)).labels;
     labels
         .iter()
-        .zip(&derived.carries)
-        .filter(|(label, _)| **label == Label::Async)
+        .zip(&derived.stream_relations)
+        .filter(|(label, _)| **label == StreamLabel::Async)
         .map(|(_, &carried)| carried)
         .collect()
 }
 
 fn differs(program: &Program, relation: RelationId) -> Option<bool> {
     let instance =
-        instance::Options { reductions: Reductions::NONE, ..instance::Options::default() };
-    let options = Plan::CHECK.without_theorems().searching(instance);
+        instance::ExhaustiveOptions { reductions: Reductions::NONE, ..instance::ExhaustiveOptions::default() };
+    let options = Plan::CHECK.without_theorems().with_search_options(instance);
     let budget = Budget { max_transitions: TRANSITIONS, ..Budget::default() };
     let contents =
-        contents(program, Asked { relation, lasts: false }, &budget, options, &mut |_| ()).ok()?;
-    match contents.found {
-        Found::Same(_) => Some(false),
-        Found::Different(_) => Some(true),
-        Found::Open(_) => None,
+        contents(program, ContentsQuery { relation, compare_ultimate: false }, &budget, options, &mut |_| ()).ok()?;
+    match contents.determinism {
+        StreamDeterminism::Same(_) => Some(false),
+        StreamDeterminism::Different(_) => Some(true),
+        StreamDeterminism::Open(_) => None,
     }
 }
 
@@ -71,7 +71,7 @@ fn async_is_the_same_in_every_run(model: &Model, tally: &mut Tally) -> Result<()
     for components in [1, 3] {
         let Some(derived) = divided(&program, components) else { continue };
         let harmless = harmless(&derived);
-        for &relation in &derived.carries {
+        for &relation in &derived.stream_relations {
             let name = &program.relation(relation).name;
             match (harmless.contains(&relation), differs(&program, relation)) {
                 (true, Some(true)) => {
@@ -95,7 +95,7 @@ fn momentary_races_matter(model: &Model) -> bool {
         return false;
     };
     for path in derived.graph.components.iter_mut().flat_map(|component| &mut component.paths) {
-        path.annotation.gate = path.annotation.gate.take().filter(|gate| *gate != Gate::Unknown);
+        path.annotation.gate = path.annotation.gate.take().filter(|gate| *gate != PathGate::Unknown);
     }
     harmless(&derived).into_iter().any(|relation| differs(&program, relation) == Some(true))
 }

@@ -3,7 +3,7 @@
 
 use super::answers;
 use dedalus::program::rule::{AggregateFunction, Comparator};
-use dedalus::program::{Condition, HeadTerm, Kind, Program, Rule, Spelling};
+use dedalus::program::{Condition, HeadTerm, RelationKind, Program, Rule, Spelling};
 use rand::rngs::ChaCha8Rng;
 use rand::seq::IndexedRandom;
 use rand::{RngExt, SeedableRng};
@@ -11,10 +11,10 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use support::campaign::Tally;
 use support::generators::model::Model;
 use support::load::{Source, try_program};
-use verify::instances::{Bounds, search_briefly};
+use verify::instances::{InstanceBounds, search_small_instances};
 use verify::{Plan, Problem, Verdict, decide};
 
-const BOUNDS: Bounds = Bounds { nodes: 2, values: 2, facts: 2, steps: 1 };
+const BOUNDS: InstanceBounds = InstanceBounds { nodes: 2, values: 2, facts: 2, steps: 1 };
 /// The number of random instances of each program.
 const TRIED: usize = 30;
 
@@ -49,7 +49,7 @@ fn facts(program: &Program, nodes: &[&str], rng: &mut ChaCha8Rng) -> Vec<String>
         let columns: Vec<&str> =
             (0..relation.arity).filter_map(|_| nodes.choose(rng).copied()).collect();
         let columns: String = columns.iter().map(|column| format!(", {column}")).collect();
-        let step = if relation.kind == Kind::Event { "@1" } else { "" };
+        let step = if relation.kind == RelationKind::Event { "@1" } else { "" };
         facts.push(format!("{}({mark}{node}{columns}){step};", relation.name));
     }
     facts.sort();
@@ -69,7 +69,7 @@ pub fn what_is_proved_holds_in_small_instances(
     let by_meaning = || super::confluence_proofs::proof(&program, &analysis).is_some();
     let is_proved = analysis.theorem.is_some() || by_meaning();
     let options = Plan::CHECK.without_theorems().until(verify::plan::Until::AllContested);
-    let Ok(outcome) = search_briefly(
+    let Ok(outcome) = search_small_instances(
         &Problem::new(&program, &analysis).with_single_outcome(),
         &bare,
         (BOUNDS, usize::MAX),
@@ -84,7 +84,7 @@ pub fn what_is_proved_holds_in_small_instances(
     if is_proved && !outcome.answer.known.contested.is_empty() {
         return Err(format!(
             "proved, and diffluent with {}",
-            outcome.found.map(|found| found.text).unwrap_or_default()
+            outcome.refuting.map(|found| found.text).unwrap_or_default()
         ));
     }
     tally.count(match (is_proved, verdict) {
@@ -115,7 +115,7 @@ pub fn no_instance_is_missed(model: &Model, tally: &mut Tally) -> Result<(), Str
     };
     let budget = answers::budget();
     let options = Plan::CHECK.without_theorems();
-    let Ok(outcome) = search_briefly(
+    let Ok(outcome) = search_small_instances(
         &Problem::new(&program, &analysis),
         &bare,
         (BOUNDS, usize::MAX),
@@ -130,17 +130,17 @@ pub fn no_instance_is_missed(model: &Model, tally: &mut Tally) -> Result<(), Str
         return Ok(());
     }
     tally.count("searched");
-    let found = outcome.found.as_ref().map(|found| found.text.matches(';').count() - 1);
+    let found = outcome.refuting.as_ref().map(|found| found.text.matches(';').count() - 1);
     tally.count_if(found.is_some(), "diffluent or violated");
     let mut hasher = DefaultHasher::new();
     text.hash(&mut hasher);
     let mut rng = ChaCha8Rng::seed_from_u64(hasher.finish());
     let nodes: Vec<&str> =
-        bare.named.iter().map(String::as_str).chain(["n8", "n9"]).take(2).collect();
+        bare.required_nodes.iter().map(String::as_str).chain(["n8", "n9"]).take(2).collect();
     for _ in 0..TRIED {
         let facts = facts(&program, &nodes, &mut rng);
         let instance = format!("nodes {}; {}", nodes.join(", "), facts.join(" "));
-        let Some((program, analysis)) = bare.with(&instance).program else {
+        let Some((program, analysis)) = bare.with_instance(&instance).program else {
             return Err(format!("{instance} is not read"));
         };
         let Ok(answer) = decide(&Problem::new(&program, &analysis), options, &budget, &mut |_| ())

@@ -2,9 +2,9 @@
 //! columns that merge.
 
 use super::{answers, polarity, reductions};
-use analysis::polarity::Mutation as Weakened;
-use dedalus::program::{LocatedFact, Order, Program};
-use explorer::reduction::Mutation;
+use analysis::polarity::PolarityBug as Weakened;
+use dedalus::program::{LocatedFact, DeliveryOrder, Program};
+use explorer::reduction::ReductionBug;
 use rayon::iter::{IntoParallelIterator, ParallelIterator};
 use std::collections::BTreeSet;
 use support::campaign::{Tally, each_seed};
@@ -38,7 +38,7 @@ pub fn compare_with_the_definition(text: &str, tally: &mut Tally) -> Result<(), 
     let found = answers::explore(&program);
     let limits = Limits { copies: 1, excess: Excess::StopReason, transitions: 20_000 };
     let explored = match explore(&program, limits) {
-        Ok(explored) if !explored.exceeded && found.cut.is_none() && found.models_complete => {
+        Ok(explored) if !explored.exceeded && found.stop_reason.is_none() && found.models_complete => {
             explored
         }
         Ok(_) | Err(Refused::TooLarge) => {
@@ -89,7 +89,7 @@ fn restricted(text: &str) -> Program {
         2 => program.faults.restarts = 1,
         3 => program.faults.duplications = 1,
         4 => program.delivery.serial = vec![true; program.nodes.len()],
-        5 => program.order = Order::Fifo,
+        5 => program.order = DeliveryOrder::Fifo,
         _ => {}
     }
     program
@@ -102,7 +102,7 @@ fn reductions_keep_every_answer_of_merging_programs() {
     });
     tally.share("eager leaves out transitions").at_least(1, 10);
     let is_caught = |seed: &u64| {
-        reductions::is_caught_in(&restricted(&program(*seed)), Mutation::StagedVolatile)
+        reductions::is_caught_in(&restricted(&program(*seed)), ReductionBug::StagedVolatile)
     };
     assert!(
         (0..1000).into_par_iter().find_any(is_caught).is_some(),

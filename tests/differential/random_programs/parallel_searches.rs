@@ -4,8 +4,8 @@
 
 use super::restricted::{Extra, with};
 use super::{answers, random};
-use cli::commands::test::walk;
-use dedalus::program::{Order, Program};
+use cli::commands::test::collect_programs;
+use dedalus::program::{DeliveryOrder, Program};
 use explorer::driver::SharedStore;
 use explorer::reduction::Reductions;
 use rand::rngs::ChaCha8Rng;
@@ -21,9 +21,9 @@ use support::generators::{independent, relays, symmetric};
 use support::load::{Source, try_program};
 use support::repository::root;
 use support::seeds;
-use verify::instance::{Detail, Options, explore_instance_in};
-use verify::knowledge::Status;
-use verify::scheduler::{Context, Storage};
+use verify::instance::{OutcomeDetail, ExhaustiveOptions, explore_instance_in};
+use verify::knowledge::KnownStatus;
+use verify::scheduler::{SchedulerContext, Storage};
 
 /// Returns an error that shows the first difference of two texts.
 fn same(expected: &str, found: &str, setting: &str) -> Result<(), String> {
@@ -40,7 +40,7 @@ fn same(expected: &str, found: &str, setting: &str) -> Result<(), String> {
 fn compare(
     program: &Program,
     budget: &Budget,
-    options: Options,
+    options: ExhaustiveOptions,
     seed: u64,
     tally: &mut Tally,
 ) -> Result<(), String> {
@@ -61,7 +61,7 @@ fn compare(
         explore_instance_in(
             program,
             options,
-            Context { storage, ..Context::new(budget, &mut |_| ()) },
+            SchedulerContext { storage, ..SchedulerContext::new(budget, &mut |_| ()) },
         )
     };
     let findings = run(None, budget);
@@ -84,10 +84,10 @@ fn compare(
     }
     tally.count("compared");
     tally.count_by(findings.statistics.states as u64, "states");
-    tally.count_if(findings.cut.is_some(), "cut");
+    tally.count_if(findings.stop_reason.is_some(), "cut");
     tally.count_if(!findings.contested.is_empty(), "diffluent");
     tally.count_if(
-        findings.properties.iter().any(|found| matches!(found, Status::Fails(_))),
+        findings.properties.iter().any(|found| matches!(found, KnownStatus::Fails(_))),
         "violated",
     );
     tally.count_if(findings.statistics.cap > 0, "pumped");
@@ -115,11 +115,11 @@ fn compare_somehow(
         _ => {}
     }
     let reductions = [Reductions::NONE, Reductions::ALL];
-    let options = Options {
+    let options = ExhaustiveOptions {
         head_start: 0,
         max_models: *[1, 2, 64].choose(rng).expect("not empty"),
         reductions: *reductions.choose(rng).expect("not empty"),
-        detail: if rng.random() { Detail::Models } else { Detail::Verdict },
+        detail: if rng.random() { OutcomeDetail::Models } else { OutcomeDetail::Verdict },
         is_large: rng.random(),
     };
     compare(program, &budget, options, rng.random(), tally)
@@ -142,7 +142,7 @@ fn random_programs_have_the_same_findings_in_all_searches() {
             0 => with(model, Extra::Several),
             1 => try_program(&model.text())
                 .ok()
-                .map(|program| Program { order: Order::Fifo, ..program }),
+                .map(|program| Program { order: DeliveryOrder::Fifo, ..program }),
             _ => try_program(&model.text()).ok(),
         };
         program.map_or(Ok(()), |program| compare_somehow(&program, &mut rng, tally))
@@ -157,7 +157,7 @@ fn random_programs_have_the_same_findings_in_all_searches() {
 #[test]
 fn the_corpus_has_the_same_findings_in_all_searches() {
     let (mut files, mut tally) = (Vec::new(), Tally::default());
-    walk(&root().join("benchmarks/programs"), &mut files).expect("a readable corpus");
+    collect_programs(&root().join("benchmarks/programs"), &mut files).expect("a readable corpus");
     for (file, seed) in seeds::sample(files.iter().zip(seeds::first()..), 7) {
         let Some((program, _)) = Source::file(file).read().program else {
             continue;

@@ -1,9 +1,9 @@
 //! Compares temporal polarity with searches: no program that the theorem accepts may be diffluent.
 
 use super::answers;
-use analysis::polarity::{Mutation, Polarity, Standing};
+use analysis::polarity::{PolarityBug, Polarity, Settling};
 use analysis::recurrence::Recurrence;
-use analysis::{Class, Dependencies, analyse};
+use analysis::{Class, Dependencies, analyze};
 use dedalus::program::Program;
 use support::campaign::Tally;
 use support::generators::model::Model;
@@ -20,7 +20,7 @@ pub fn compare(text: &str, tally: &mut Tally) -> Result<(), String> {
         tally.count("refused as invalid");
         return Ok(());
     };
-    let analysis = analyse(&program);
+    let analysis = analyze(&program);
     let accepted = analysis.polarity.is_confluent(&program);
     let strict = analysis.classification.class == Class::DedalusPlus;
     if strict && !accepted {
@@ -30,7 +30,7 @@ pub fn compare(text: &str, tally: &mut Tally) -> Result<(), String> {
     let contested = !found.contested.is_empty();
     tally.count_if(!accepted && contested, "refused, and diffluent");
     tally.count_if(
-        !accepted && !contested && found.cut.is_none() && found.undecided.is_empty(),
+        !accepted && !contested && found.stop_reason.is_none() && found.undecided.is_empty(),
         "refused, and confluent",
     );
     if !accepted {
@@ -39,18 +39,18 @@ pub fn compare(text: &str, tally: &mut Tally) -> Result<(), String> {
     tally.count("accepted");
     tally.count_if(!strict, "accepted, outside Dedalus+");
     tally.count_if(
-        !strict && found.cut.is_none(),
+        !strict && found.stop_reason.is_none(),
         "accepted, outside Dedalus+, explored to the end",
     );
     tally.count_if(
-        found.statistics.cap == 0 && found.cut.is_none(),
+        found.statistics.cap == 0 && found.stop_reason.is_none(),
         "accepted, explored on exact counts",
     );
-    let standing = |wanted: Standing| {
+    let standing = |wanted: Settling| {
         program.outputs.iter().any(|&output| *analysis.polarity.standing(output) == wanted)
     };
-    tally.count_if(standing(Standing::Settles), "accepted, an output settles without a flag");
-    tally.count_if(standing(Standing::Ends), "accepted, an output ends");
+    tally.count_if(standing(Settling::Settles), "accepted, an output settles without a flag");
+    tally.count_if(standing(Settling::Ends), "accepted, an output ends");
     if contested {
         return Err(format!(
             "accepted, and {} is contested",
@@ -62,19 +62,19 @@ pub fn compare(text: &str, tally: &mut Tally) -> Result<(), String> {
 }
 
 /// Whether the type system accepts this program only with a mutation, although it is diffluent.
-pub fn is_caught(text: &str, mutation: Mutation) -> bool {
+pub fn is_caught(text: &str, mutation: PolarityBug) -> bool {
     try_program(text).is_ok_and(|program| {
-        accepts_with(&program, mutation) && !analyse(&program).polarity.is_confluent(&program) && {
+        accepts_with(&program, mutation) && !analyze(&program).polarity.is_confluent(&program) && {
             !answers::explore(&program).contested.is_empty()
         }
     })
 }
 
 /// Whether the type system accepts the program with a mutation.
-pub fn accepts_with(program: &Program, mutation: Mutation) -> bool {
+pub fn accepts_with(program: &Program, mutation: PolarityBug) -> bool {
     let dependencies = Dependencies::of(program);
     let recurrence = Recurrence::of(program, &dependencies);
-    let counters = analyse(program).counters;
+    let counters = analyze(program).counters;
     Polarity::mutated(program, &dependencies, &recurrence, &counters, Some(mutation))
         .is_confluent(program)
 }

@@ -1,7 +1,7 @@
 //! Tests the race that `check` names in a diffluent answer.
 
 use super::{answers, random};
-use analysis::analyse;
+use analysis::analyze;
 use support::campaign::{Tally, campaign};
 use support::generators::model::Model;
 use support::load::try_program;
@@ -13,7 +13,7 @@ use watershed::check::view::race::describe;
 /// run of the answer.
 fn racing_messages_are_sent(model: &Model, tally: &mut Tally) -> Result<(), String> {
     let Ok(program) = try_program(&model.text()) else { return Ok(()) };
-    let analysis = analyse(&program);
+    let analysis = analyze(&program);
     let budget = answers::budget();
     let problem = Problem::new(&program, &analysis).with_single_outcome();
     let Ok(answer) = decide(&problem, Plan::CHECK.without_theorems(), &budget, &mut |_| ()) else {

@@ -5,8 +5,8 @@
 //! it. Most of them keep their declared keys, because the second column of a fact depends on the
 //! first one.
 
-use edelweiss::question::{Answer, Options, attempt, recheck};
-use edelweiss::uses::Use;
+use edelweiss::question::{ReclaimAnswer, ReclaimOptions, reclaim_without_panic, recheck};
+use edelweiss::uses::EntryUse;
 use rand::SeedableRng;
 use rand::rngs::ChaCha8Rng;
 use rayon::iter::{IntoParallelIterator, ParallelIterator};
@@ -16,10 +16,10 @@ use support::campaign::Tally;
 use support::generators::event_logs::Generator;
 use support::load::Source;
 use support::seeds;
-use watershed::equiv::question::Comparison;
+use watershed::equiv::question::OutcomeComparison;
 
-fn options() -> Options {
-    Options { faults: [1, 1], instance: Default::default(), mutation: None }
+fn options() -> ReclaimOptions {
+    ReclaimOptions { faults: [1, 1], instance: Default::default(), mutation: None }
 }
 
 fn budget() -> Budget {
@@ -27,10 +27,10 @@ fn budget() -> Budget {
 }
 
 /// Rewrites a program and checks the result. Returns `None` if the program is not valid.
-fn answer(text: &str) -> Option<Answer> {
+fn answer(text: &str) -> Option<ReclaimAnswer> {
     let (read, trees) = Source::text(text).read_trees();
     let (program, analysis) = read.program?;
-    attempt(&program, &analysis, &trees, options(), &budget(), &mut |_| ()).ok()
+    reclaim_without_panic(&program, &analysis, &trees, options(), &budget(), &mut |_| ()).ok()
 }
 
 fn check(seed: u64, tally: &mut Tally) -> Result<(), String> {
@@ -46,11 +46,11 @@ fn check(seed: u64, tally: &mut Tally) -> Result<(), String> {
     let freed = answer.written.plan.freed.values();
     tally.count_by(freed.len() as u64, "logs freed");
     tally.count_by(
-        freed.filter(|uses| uses.iter().any(|one: &Use| one.is_sealed)).count() as u64,
+        freed.filter(|uses| uses.iter().any(|one: &EntryUse| one.is_sealed)).count() as u64,
         "freed with a seal",
     );
     tally.count_by(answer.written.plan.acknowledged.len() as u64, "rules acknowledged");
-    tally.count_by(answer.written.plan.guarded.len() as u64, "logs that refuse entries");
+    tally.count_by(answer.written.plan.refusing.len() as u64, "logs that refuse entries");
     tally.count_by(answer.written.ranges.len() as u64, "memories as ranges");
     let after = &answer.written.text;
     if let Some(difference) = answer.difference() {
@@ -67,14 +67,14 @@ fn check(seed: u64, tally: &mut Tally) -> Result<(), String> {
     let after = format!("{}\n{}\n", rules.join("\n"), events.join("\n"));
     let (read, trees) = Source::text(&other).read_trees();
     let Some((program, analysis)) = read.program else { return Ok(()) };
-    let promises = attempt(&program, &analysis, &trees, options(), &budget(), &mut |_| ());
+    let promises = reclaim_without_panic(&program, &analysis, &trees, options(), &budget(), &mut |_| ());
     if promises.is_ok_and(|answer| !answer.broken.is_empty()) {
         return Ok(());
     }
     tally.count("compared with other events");
     match recheck(&program, &trees, &after, options(), &budget(), &mut |_| ()) {
         Ok(checks) => match checks.outputs.comparison {
-            Comparison::Different(difference) => Err(format!(
+            OutcomeComparison::Different(difference) => Err(format!(
                 "another outcome {:?} of\n{other}\n// after:\n{after}",
                 difference.model
             )),

@@ -2,7 +2,7 @@
 
 use super::answers;
 use dedalus::program::Program;
-use explorer::reduction::{Mutation, Reductions};
+use explorer::reduction::{ReductionBug, Reductions};
 use semantics::replay::check_claim;
 use semantics::violation::check_violation;
 use support::campaign::Tally;
@@ -10,7 +10,7 @@ use support::generators::model::Model;
 use support::load::try_program;
 use support::oracles::unreduced::{Verified, compare};
 use verify::instance::explore_instance;
-use verify::knowledge::Status;
+use verify::knowledge::KnownStatus;
 use verify::{Evidence, instance};
 
 /// Searches a program with these reductions.
@@ -18,13 +18,13 @@ pub fn explore(program: &Program, reductions: Reductions) -> Evidence {
     explore_instance(program, &answers::budget(), options(reductions), &mut |_| ())
 }
 
-fn options(reductions: Reductions) -> instance::Options {
-    instance::Options {
+fn options(reductions: Reductions) -> instance::ExhaustiveOptions {
+    instance::ExhaustiveOptions {
         max_models: 64,
         reductions,
         detail: instance::Detail::Models,
         is_large: reductions.symmetry,
-        ..instance::Options::DEFAULT
+        ..instance::ExhaustiveOptions::DEFAULT
     }
 }
 
@@ -56,7 +56,7 @@ pub fn reductions_change_nothing_in(program: &Program, tally: &mut Tally) -> Res
         let Some(reduced) = answers::answer(program, &found) else {
             let complaint = format!(
                 "{name}: cut by {:?}, but {} transitions suffice without it",
-                found.cut, whole.transitions
+                found.stop_reason, whole.transitions
             );
             if found.bound().is_none() {
                 return Err(complaint);
@@ -107,7 +107,7 @@ pub fn replayed(program: &Program, found: &Evidence) -> Result<(), String> {
         return Err("contested facts and no witness".to_string());
     }
     for (property, invariant) in program.properties.iter().zip(&found.properties) {
-        if let Status::Fails(schedule) = invariant {
+        if let KnownStatus::Fails(schedule) = invariant {
             check_violation(program, schedule, property, &budget).map_err(|error| {
                 format!("{}\n{}", error.describe(program), schedule.show(program))
             })?;
@@ -118,18 +118,18 @@ pub fn replayed(program: &Program, found: &Evidence) -> Result<(), String> {
 
 /// Whether a mutation of the reductions is found. It is found if the answer is wrong, if a run does
 /// not replay, or if the search panics.
-pub fn is_caught(model: &Model, mutation: Mutation) -> bool {
+pub fn is_caught(model: &Model, mutation: ReductionBug) -> bool {
     try_program(&model.text()).is_ok_and(|program| is_caught_in(&program, mutation))
 }
 
 /// Like [`is_caught`], for a program.
-pub fn is_caught_in(program: &Program, mutation: Mutation) -> bool {
+pub fn is_caught_in(program: &Program, mutation: ReductionBug) -> bool {
     let whole = explore(program, Reductions::NONE);
     let mutated = std::panic::catch_unwind(|| {
         explore(program, Reductions { mutation: Some(mutation), ..Reductions::ALL })
     });
     let Ok(found) = mutated else { return true };
-    let both = whole.cut.is_none() && found.cut.is_none();
+    let both = whole.stop_reason.is_none() && found.stop_reason.is_none();
     both && (matches!(compare(program, &whole, &found), Verified::Different(_))
         || replayed(program, &found).is_err())
 }

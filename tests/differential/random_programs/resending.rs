@@ -1,7 +1,7 @@
 //! Reductions on protocols that resend messages.
 
 use super::reductions;
-use dedalus::program::{Order, Program};
+use dedalus::program::{DeliveryOrder, Program};
 use support::campaign::{Tally, each_seed};
 use support::generators::retries;
 use support::load::try_program;
@@ -28,7 +28,7 @@ fn restrict(program: &mut Program, seed: u64) {
     match seed % 4 {
         0 => program.faults.omissions = 1,
         1 => program.faults.restarts = 1,
-        2 => program.order = Order::Fifo,
+        2 => program.order = DeliveryOrder::Fifo,
         _ => program.delivery.serial = vec![true; program.nodes.len()],
     }
 }

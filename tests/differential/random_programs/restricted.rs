@@ -2,7 +2,7 @@
 //! brute force, and searches with and without reductions.
 
 use super::{compare_program_with_the_definition, random, reductions};
-use dedalus::program::{FaultLimits, Kind, NodeId, Order, Program, RelationId};
+use dedalus::program::{FaultLimits, RelationKind, NodeId, DeliveryOrder, Program, RelationId};
 use rand::rngs::ChaCha8Rng;
 use rand::seq::IndexedRandom;
 use rand::{RngExt, SeedableRng};
@@ -34,7 +34,7 @@ pub fn with(model: &Model, extra: Extra) -> Option<Program> {
     let mut rng = generator(model);
     let idb: Vec<RelationId> = (0u32..)
         .zip(&program.relations)
-        .filter(|(_, relation)| relation.kind == Kind::Idb && !relation.observer)
+        .filter(|(_, relation)| relation.kind == RelationKind::Idb && !relation.observer)
         .map(|(id, _)| RelationId(id))
         .collect();
     let has = |one, rng: &mut ChaCha8Rng| {
@@ -46,7 +46,7 @@ pub fn with(model: &Model, extra: Extra) -> Option<Program> {
             program.nodes.iter().map(|_| all || rng.random_bool(0.5)).collect();
     }
     if has(Extra::Connections, &mut rng) && idb.len() > 1 {
-        program.order = Order::Fifo;
+        program.order = DeliveryOrder::Fifo;
         let mut relations = idb.clone();
         relations.truncate(rng.random_range(1..=idb.len()));
         let second = relations.split_off(rng.random_range(0..relations.len()));

@@ -13,8 +13,8 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use support::campaign::Tally;
 use support::generators::model::{Constant, Model, Term};
 use support::load::Source;
-use verify::read::open::Open;
-use verify::valuations::{NoAnswer, search};
+use verify::read::open::OpenProgram;
+use verify::valuations::{ValuationsError, search};
 use verify::{Plan, Problem, Verdict, decide};
 
 /// The number of valuations to try for each program.
@@ -57,7 +57,7 @@ fn opened(model: &Model, rng: &mut ChaCha8Rng) -> Model {
 }
 
 /// Returns integers and symbols between, below and above the values of the program.
-fn candidates(open: &Open) -> (Vec<TermKind>, Vec<TermKind>) {
+fn candidates(open: &OpenProgram) -> (Vec<TermKind>, Vec<TermKind>) {
     let mut integers: BTreeSet<i64> = (1..=3).collect();
     let mut symbols: BTreeSet<String> = ["", "a0", "zz"].map(String::from).into();
     let mut constant = |value: Value| match value {
@@ -85,7 +85,7 @@ fn candidates(open: &Open) -> (Vec<TermKind>, Vec<TermKind>) {
 }
 
 /// Returns the unknown constants in columns with integers.
-fn integral(open: &Open) -> BTreeSet<String> {
+fn integral(open: &OpenProgram) -> BTreeSet<String> {
     let mut found = BTreeSet::new();
     for given in &open.program.facts {
         for (column, &value) in given.fact.values.iter().enumerate() {
@@ -101,7 +101,7 @@ fn integral(open: &Open) -> BTreeSet<String> {
 }
 
 /// Reads a program. Returns `None` unless it is valid and has unknown inputs.
-fn read_open(text: &str) -> Option<Box<Open>> {
+fn read_open(text: &str) -> Option<Box<OpenProgram>> {
     Source::text(text).read().open
 }
 
@@ -130,7 +130,7 @@ pub fn no_values_are_missed(model: &Model, tally: &mut Tally) -> Result<(), Stri
         .map(|(name, _)| (name.clone(), integers[integers.len() - 1].clone()))
         .collect();
     let some =
-        open.with(&Valuation { constants: least, given: vec![true; open.unknowns.facts.len()] });
+        open.with_valuation(&Valuation { constants: least, is_present: vec![true; open.unknowns.facts.len()] });
     if let Some((program, analysis)) = &some.program
         && decide(&Problem::new(program, analysis), options, &budget, &mut |_| ())
             .is_ok_and(|answer| answer.verdict == Verdict::Inconclusive)
@@ -141,11 +141,11 @@ pub fn no_values_are_missed(model: &Model, tally: &mut Tally) -> Result<(), Stri
     let goals = Problem::new(&open.program, &open.analysis).goals;
     let outcome = match search(&open, |_| true, goals, Plan::EXPLORE, &budget, &mut |_| ()) {
         Ok(outcome) => outcome,
-        Err(NoAnswer::RuntimeError(..)) => {
+        Err(ValuationsError::RuntimeError(..)) => {
             tally.count("a rule errs");
             return Ok(());
         }
-        Err(NoAnswer::Contradictory | NoAnswer::Assumption(_)) => {
+        Err(ValuationsError::Contradictory | ValuationsError::Assumption(_)) => {
             return Err(format!("{text}: no values"));
         }
     };
@@ -171,12 +171,12 @@ pub fn no_values_are_missed(model: &Model, tally: &mut Tally) -> Result<(), Stri
             constants.extend(from.choose(&mut rng).map(|value| (name.clone(), value.clone())));
         }
         let given = open.unknowns.facts.iter().map(|_| rng.random_bool(0.5)).collect();
-        let valuation = Valuation { constants, given };
-        if open.unknowns.broken(&valuation).is_some() {
+        let valuation = Valuation { constants, is_present: given };
+        if open.unknowns.violated_assumption(&valuation).is_some() {
             continue;
         }
         let shown = open.unknowns.show(&valuation);
-        let valued = open.with(&valuation);
+        let valued = open.with_valuation(&valuation);
         let Some((program, analysis)) = &valued.program else {
             return Err(format!("{shown} is not read"));
         };
@@ -190,7 +190,7 @@ pub fn no_values_are_missed(model: &Model, tally: &mut Tally) -> Result<(), Stri
         if !verdicts.contains(&answer.verdict) {
             return Err(format!("{text}\n{} with {shown}, but no case is", answer.verdict.name()));
         }
-        if tried < 3 && valuation.given.is_empty() {
+        if tried < 3 && valuation.is_present.is_empty() {
             compare_with_assumed_values(&text, &open, &valuation, answer.verdict, &budget, tally)?;
         }
     }
@@ -201,7 +201,7 @@ pub fn no_values_are_missed(model: &Model, tally: &mut Tally) -> Result<(), Stri
 /// this verdict.
 fn compare_with_assumed_values(
     text: &str,
-    open: &Open,
+    open: &OpenProgram,
     valuation: &Valuation,
     verdict: Verdict,
     budget: &Budget,

@@ -3,10 +3,10 @@
 
 use super::reclaimed;
 use dedalus::program::Program;
-use edelweiss::question::{Options, recheck};
+use edelweiss::question::{ReclaimOptions, recheck};
 use semantics::budget::Budget;
 use support::load::Source;
-use watershed::equiv::question::Comparison;
+use watershed::equiv::question::OutcomeComparison;
 
 /// What is special about each program, its rules and declarations, its own facts, and other facts.
 const PROGRAMS: [(&str, &str, &str, &str); 19] = [
@@ -186,13 +186,13 @@ fn the_rules_are_right_for_other_facts() {
         let after = format!("{}\n{other}", after.join("\n"));
         let before = format!("{rules}\n{other}");
         let (_, trees) = Source::text(&before).read_trees();
-        let options = Options { faults: [0, 0], instance: Default::default(), mutation: None };
+        let options = ReclaimOptions { faults: [0, 0], instance: Default::default(), mutation: None };
         let checks =
             recheck(&program(&before), &trees, &after, options, &Budget::default(), &mut |_| ());
         let checks = checks
             .unwrap_or_else(|error| panic!("{what}: a rule fails: {:?}\n{after}", error.error));
         assert!(
-            matches!(checks.outputs.comparison, Comparison::Same),
+            matches!(checks.outputs.comparison, OutcomeComparison::Same),
             "{what}: other outputs after\n{after}"
         );
     }

@@ -2,9 +2,9 @@
 //! rules need old entries.
 
 use super::reclaimed;
-use edelweiss::relations::Relations;
-use edelweiss::storage::stored;
-use edelweiss::uses::Mutation;
+use edelweiss::relations::RelationTable;
+use edelweiss::storage::measure_storage;
+use edelweiss::uses::ReclaimMutation;
 use rand::SeedableRng;
 use rand::rngs::ChaCha8Rng;
 use rayon::prelude::*;
@@ -12,7 +12,7 @@ use semantics::budget::Budget;
 use support::generators::stores::{EXTRAS, READERS, TRANSPORTS, events, rules};
 use support::load::Source;
 use support::seeds;
-use watershed::equiv::question::Comparison;
+use watershed::equiv::question::OutcomeComparison;
 
 /// Returns the number of writes that are stored after this many writes of one key.
 fn stored_after(text: &str, writes: u64) -> usize {
@@ -24,7 +24,7 @@ fn stored_after(text: &str, writes: u64) -> usize {
     let events: String = (1..=writes).map(|at| format!("put(#a, k, {at}, x)@{at};")).collect();
     let (read, trees) = Source::text(&format!("{rules}\n{events}")).read_trees();
     let (program, _) = read.program.expect("a program");
-    stored(&program, &Relations::read(&program, &trees), &Budget::default())
+    measure_storage(&program, &RelationTable::read(&program, &trees), &Budget::default())
         .map_or(0, |stored| stored.relations.get("w").copied().unwrap_or(0))
 }
 
@@ -50,7 +50,7 @@ fn random_stores_keep_their_outcomes_and_lose_their_old_entries() {
         let faults = answer.checks.iter().flat_map(|checks| checks.faults.first());
         [
             answer.checks.is_some(),
-            faults.into_iter().any(|(_, compared)| matches!(compared.comparison, Comparison::Same)),
+            faults.into_iter().any(|(_, compared)| matches!(compared.comparison, OutcomeComparison::Same)),
         ]
     };
     let results: Vec<[bool; 2]> = seeds::range(stores).into_par_iter().map(check).collect();
@@ -69,7 +69,7 @@ fn a_reader_of_old_entries_is_noticed() {
         TRANSPORTS[1], READERS[0], EXTRAS[0]
     );
     assert!(!reclaimed(&text, [0, 0], None).written.plan.freed.contains_key("w"));
-    assert!(reclaimed(&text, [0, 0], Some(Mutation::OneReader)).difference().is_some());
+    assert!(reclaimed(&text, [0, 0], Some(ReclaimMutation::OneReader)).difference().is_some());
 }
 
 #[test]

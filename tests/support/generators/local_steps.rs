@@ -3,8 +3,8 @@
 
 use dedalus::program::rule::{AggregateFunction, BinaryOperator, Comparator};
 use dedalus::program::{
-    Aggregate, Atom, Condition, Destination, Expr, Fact, Head, HeadTerm, InitialFact, Kind,
-    NegatedAtom, NegatedTerm, NodeId, Order, Program, Relation, RelationId, Rule, RuleKind,
+    Aggregate, Atom, Condition, Destination, Expr, Fact, Head, HeadTerm, InitialFact, RelationKind,
+    NegatedAtom, NegatedTerm, NodeId, DeliveryOrder, Program, Relation, RelationId, Rule, RuleKind,
     Spelling, SymbolId, Symbols, Term, Value, VariableId, When,
 };
 use dedalus::source::{FileId, Span};
@@ -83,7 +83,7 @@ pub fn program(choices: &mut Choices, fragment: Fragment) -> Program {
         name: name.to_string(),
         arity,
         lattice: None,
-        kind: if i == BUILTIN { Kind::Static } else { Kind::Idb },
+        kind: if i == BUILTIN { RelationKind::Static } else { RelationKind::Idb },
         observer: false,
         builtin: i == BUILTIN,
         normalised: false,
@@ -102,7 +102,7 @@ pub fn program(choices: &mut Choices, fragment: Fragment) -> Program {
         synchronous: Vec::new(),
         nodes,
         nodes_inferred: false,
-        order: Order::Any,
+        order: DeliveryOrder::Any,
         delivery: Default::default(),
         durable: Default::default(),
         helpers: Vec::new(),

@@ -616,14 +616,14 @@ impl Generator {
 }
 
 /// Returns the text of the program of a seed, and its limits on faults.
-pub fn text_and_faults(seed: u64) -> (String, dedalus::program::resolve::Faults) {
+pub fn text_and_faults(seed: u64) -> (String, dedalus::program::resolve::FaultOptions) {
     let program = program(seed, None);
     let Faults { omissions, crashes, restarts, duplications } = program.faults;
     let [omissions, crashes, restarts, duplications] =
         [omissions, crashes, restarts, duplications].map(u32::from);
     (
         program.text(),
-        dedalus::program::resolve::Faults {
+        dedalus::program::resolve::FaultOptions {
             omissions,
             crashes,
             restarts,

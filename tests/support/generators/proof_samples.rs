@@ -48,7 +48,7 @@ pub struct Sample {
 }
 
 impl Sample {
-    pub fn read(text: String, faults: resolve::Faults) -> Option<Sample> {
+    pub fn read(text: String, faults: resolve::FaultOptions) -> Option<Sample> {
         let (program, analysis) = Source::text(&text).with_faults(faults.clone()).read().program?;
         let text = format!("{text}\n// {faults:?}");
         let properties = (0..program.properties.len()).collect();

@@ -8,7 +8,7 @@
 mod questions;
 
 use crate::load::Source;
-use dedalus::program::resolve::Faults;
+use dedalus::program::resolve::FaultOptions;
 use rand::rngs::ChaCha8Rng;
 use rand::seq::IndexedRandom;
 use rand::{RngExt, SeedableRng};
@@ -19,7 +19,7 @@ const MAX_SIZE: u32 = 9;
 /// A program with its faults.
 pub struct Protocol {
     pub text: String,
-    pub faults: Faults,
+    pub faults: FaultOptions,
 }
 
 impl Protocol {
@@ -29,7 +29,7 @@ impl Protocol {
 
     /// Returns a shell command that checks the protocol.
     pub fn command(&self) -> String {
-        let Faults { omissions, crashes, restarts, duplications, nodes } = &self.faults;
+        let FaultOptions { omissions, crashes, restarts, duplications, nodes } = &self.faults;
         let limits = [
             ("omissions", omissions),
             ("crashes", crashes),
@@ -373,8 +373,8 @@ open$()@next :- door$();  keep open$;",
         );
     }
 
-    fn add_faults(&mut self) -> Faults {
-        let mut faults = Faults::default();
+    fn add_faults(&mut self) -> FaultOptions {
+        let mut faults = FaultOptions::default();
         for _ in 0..self.pick(&[0, 0, 0, 1, 1, 1, 1, 2]) {
             self.size += 2;
             match self.random.random_range(0..7) {

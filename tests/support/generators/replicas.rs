@@ -2,7 +2,7 @@
 //! with a random mistake.
 
 use super::proof_samples::Sample;
-use dedalus::program::resolve::Faults;
+use dedalus::program::resolve::FaultOptions;
 use rand::rngs::ChaCha8Rng;
 use rand::seq::IndexedRandom as _;
 use rand::{RngExt as _, SeedableRng as _};
@@ -138,7 +138,7 @@ pub fn sample(seed: u64) -> Sample {
         let hub = if text.contains("hub") { ", hub" } else { "" };
         let text = format!("nodes r[2]{hub}; {goal} {network} {durable}\n{text}");
         if let Some(sample) =
-            Sample::read(text, Faults { omissions, duplications, restarts, ..Faults::default() })
+            Sample::read(text, FaultOptions { omissions, duplications, restarts, ..FaultOptions::default() })
         {
             return Sample {
                 guesses: seed % 100 == 99,

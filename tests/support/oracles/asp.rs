@@ -17,7 +17,7 @@
 
 mod rules;
 
-use dedalus::program::rule::{AggregateFunction, Behavior};
+use dedalus::program::rule::{AggregateFunction, AggregateBehavior};
 use dedalus::program::{Aggregate, Fact, HeadTerm, Program, RelationId, Value, When};
 use std::fmt::Write as _;
 
@@ -62,7 +62,7 @@ pub fn to_asp(program: &Program) -> Result<String, Unsupported> {
     }
     for term in program.rules.iter().flat_map(|rule| &rule.head.terms) {
         if let HeadTerm::Aggregate(Aggregate { function, .. }) = term
-            && function.behavior() == Behavior::Arithmetic
+            && function.behavior() == AggregateBehavior::Arithmetic
             && *function != AggregateFunction::Sum
         {
             return Err(Unsupported::Aggregate(function.name()));

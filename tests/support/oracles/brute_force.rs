@@ -21,7 +21,7 @@
 mod judge;
 
 use dedalus::program::{
-    Fact, Kind, LocatedFact, NodeId, Order, Program, PropertyKind, RelationId, When,
+    Fact, RelationKind, LocatedFact, NodeId, DeliveryOrder, Program, PropertyKind, RelationId, When,
 };
 use semantics::eval::naive::Naive;
 use semantics::eval::{LocalStep, StepResult};
@@ -70,8 +70,8 @@ impl NodeState {
     /// Returns the state of a node before its first step.
     fn idle(program: &Program) -> Self {
         let buffer = match program.order {
-            Order::Any => Held::Any(BTreeMap::new()),
-            Order::Fifo => Held::Fifo(BTreeMap::new()),
+            DeliveryOrder::Any => Held::Any(BTreeMap::new()),
+            DeliveryOrder::Fifo => Held::Fifo(BTreeMap::new()),
         };
         NodeState {
             carried: BTreeSet::new(),
@@ -203,7 +203,7 @@ impl Faults {
         left: [u32; 4],
     ) -> Vec<Faults> {
         let mut all = vec![Faults::default()];
-        if !program.faults.allow(node) {
+        if !program.faults.allow_at(node) {
             return all;
         }
         let is_allowed =
@@ -403,7 +403,7 @@ fn boot_facts(program: &Program, node: NodeId) -> impl Iterator<Item = Fact> + '
     let first =
         program.facts.iter().filter(move |given| given.node == node && given.when == When::Step(1));
     let boots = |fact: &Fact| {
-        program.relation(fact.relation).kind == Kind::Idb
+        program.relation(fact.relation).kind == RelationKind::Idb
             && !program.durable.contains(&fact.relation)
     };
     first.map(|given| given.fact.clone()).filter(boots)

@@ -2,21 +2,21 @@
 //! time is exponential in the number of faults.
 
 use dedalus::program::Program;
-use ldfi::judge::Judgement;
+use ldfi::judge::RunCriteria;
 use semantics::budget::Budget;
-use semantics::rounds::global::Global;
-use semantics::rounds::specification::{Fault, FaultSet, Specification};
-use semantics::rounds::{RunError, run};
+use semantics::rounds::global::RoundProgram;
+use semantics::rounds::specification::{RoundFault, FaultSet, Specification};
+use semantics::rounds::{RoundError, run};
 
 /// Iterates over all fault sets that a specification allows. The empty set comes first.
 pub fn fault_sets(
     specification: &Specification,
     nodes: usize,
 ) -> impl Iterator<Item = FaultSet> + use<> {
-    let (omissions, crashes): (Vec<Fault>, Vec<Fault>) = specification
+    let (omissions, crashes): (Vec<RoundFault>, Vec<RoundFault>) = specification
         .faults(nodes)
         .into_iter()
-        .partition(|fault| matches!(fault, Fault::Omission(_)));
+        .partition(|fault| matches!(fault, RoundFault::Omission(_)));
     assert!(
         omissions.len() < 64,
         "internal error: {} omissions are too many to try all sets",
@@ -29,7 +29,7 @@ pub fn fault_sets(
         last = crashed.len();
         for at in fewer {
             for &fault in &crashes {
-                let Fault::Crash(crash) = fault else { continue };
+                let RoundFault::Crash(crash) = fault else { continue };
                 let known = crashed[at].clone();
                 // Crashes are added in the order of nodes, so that each set occurs once.
                 if known.crashes().all(|other| other.node < crash.node) {
@@ -39,7 +39,7 @@ pub fn fault_sets(
         }
     }
     (0..1u64 << omissions.len()).flat_map(move |chosen| {
-        let lost: Vec<Fault> = (0..omissions.len())
+        let lost: Vec<RoundFault> = (0..omissions.len())
             .filter(|at| chosen >> at & 1 == 1)
             .map(|at| omissions[at])
             .collect();
@@ -51,7 +51,7 @@ pub fn fault_sets(
 /// Returns the number of fault sets that a specification allows, or `None` if it exceeds 64 bits.
 pub fn number_of_fault_sets(specification: &Specification, nodes: usize) -> Option<u64> {
     let faults = specification.faults(nodes);
-    let omissions = faults.iter().filter(|fault| matches!(fault, Fault::Omission(_))).count();
+    let omissions = faults.iter().filter(|fault| matches!(fault, RoundFault::Omission(_))).count();
     // The number of ways in which k nodes crash, each in one of EOT − 1 rounds.
     let (mut of_these, mut crashes) = (1u64, 1u64);
     for k in 1..=specification.crashes.min(nodes) as u64 {
@@ -68,14 +68,14 @@ pub fn number_of_fault_sets(specification: &Specification, nodes: usize) -> Opti
 /// Returns the error of the first run that fails.
 pub fn minimal_counterexamples(
     program: &Program,
-    global: &Global,
+    global: &RoundProgram,
     specification: &Specification,
-    judgement: &Judgement,
+    judgement: &RunCriteria,
     budget: &Budget,
-) -> Result<Vec<FaultSet>, RunError> {
+) -> Result<Vec<FaultSet>, RoundError> {
     let mut bad: Vec<FaultSet> = Vec::new();
     for faults in fault_sets(specification, program.nodes.len()) {
-        if !judgement.lost(&run(program, global, specification, &faults, budget)?).is_empty() {
+        if !judgement.missing_tuples(&run(program, global, specification, &faults, budget)?).is_empty() {
             bad.push(faults);
         }
     }

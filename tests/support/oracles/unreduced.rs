@@ -71,5 +71,5 @@ pub fn compare(program: &Program, whole: &Evidence, reduced: &Evidence) -> Verif
 }
 
 fn is_complete(known: &Evidence) -> bool {
-    known.cut.is_none() && known.undecided.is_empty()
+    known.stop_reason.is_none() && known.undecided.is_empty()
 }

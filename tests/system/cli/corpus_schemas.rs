@@ -3,7 +3,7 @@
 //! reached a limit has the same schema. `make test` takes one program in 17.
 
 use super::schemas::{errors, strict};
-use cli::commands::test::walk;
+use cli::commands::test::collect_programs;
 use jsonschema::Validator;
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
@@ -116,7 +116,7 @@ impl Seen {
 #[test]
 fn what_the_corpus_prints_validates() {
     let mut files = Vec::new();
-    walk(Path::new("benchmarks/programs"), &mut files).expect("the corpus can be read");
+    collect_programs(Path::new("benchmarks/programs"), &mut files).expect("the corpus can be read");
     let flows = std::fs::read_dir("benchmarks/programs/flow").expect("component graphs");
     files.extend(flows.map(|entry| entry.expect("an entry").path()));
     files.retain(|file| file.extension().is_some_and(|end| end == "ded" || end == "yaml"));

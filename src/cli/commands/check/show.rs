@@ -11,25 +11,25 @@ use crate::session::options::ProgramOptions;
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::source::SourceMap;
 use report::document::{Document, Headline};
-use report::formats::Drawable;
+use report::formats::DrawableRuns;
 use serde::Serialize;
-use verify::probe::SMALL;
+use verify::probe::SMALL_SEARCH;
 use verify::scheduler::SUDDEN_LIMITS;
 use verify::statistics::SearchStatistics;
 use verify::{Basis, Verdict, valuations};
 use watershed::check::environment::needs_timely;
 use watershed::check::race::first_race;
-use watershed::check::vacuous::{doubtful, examine, unreached};
+use watershed::check::vacuous::{possibly_vacuous, examine, unreached};
 use watershed::check::warnings::warnings;
-use watershed::check::{Case, view};
-use watershed::decide::Decided;
+use watershed::check::{CheckCase, view};
+use watershed::decide::DecidedInstance;
 use watershed::json::{CheckObject, DiagnosticObject, Statistics};
 use watershed::view::runs;
 use watershed::{Error, json, sarif};
 use witness::file::WitnessFile;
 
 /// Returns the options that name the instance of the answer.
-fn instance_options(decided: &Decided<'_>, program: &ProgramOptions) -> ProgramOptions {
+fn instance_options(decided: &DecidedInstance<'_>, program: &ProgramOptions) -> ProgramOptions {
     let mut options = program.clone();
     if let Some(searched) = &decided.valuations {
         options.reading.valuation = searched.valuation().map(str::to_string);
@@ -41,25 +41,25 @@ fn instance_options(decided: &Decided<'_>, program: &ProgramOptions) -> ProgramO
 /// new one.
 pub fn show(
     request: &CheckRequest<'_>,
-    decided: Decided<'_>,
+    decided: DecidedInstance<'_>,
     session: &mut Session,
 ) -> Result<Exit, Error> {
     let CheckRequest { command, question, ref budget, .. } = *request;
     let names =
         [request.program.names(), instance_options(&decided, &request.program).shell_words()];
     let case = decided.case(command, &names);
-    let Case { program, analysis, answer, .. } = case;
+    let CheckCase { program, analysis, answer, .. } = case;
     let sizes = request.sizes.as_ref();
     if matches!(answer.verdict, Verdict::Diffluent | Verdict::Violated) {
         // The verdict stands, even if a limit ends the command while it looks for the race.
-        session.set_verdict(&Case { sizes, ..case }, Exit::No);
+        session.set_verdict(&CheckCase { sizes, ..case }, Exit::No);
     }
 
     // The vacuity check can take long, so the watchdog gets the answer first. After a small search
     // without a deadline, rendering that answer would cost more than the check itself.
     let is_verbose = session.verbosity == Verbosity::Verbose;
     let checks_vacuity = needs_vacuity_check(&case, is_verbose);
-    let may_be_ended = budget.deadline.is_some() || answer.known.statistics.transitions > SMALL;
+    let may_be_ended = budget.deadline.is_some() || answer.known.statistics.transitions > SMALL_SEARCH;
     if checks_vacuity && may_be_ended {
         set_fallback(request, &case, session);
     }
@@ -77,7 +77,7 @@ pub fn show(
         None
     };
 
-    let explained = Case {
+    let explained = CheckCase {
         in_depth: question.why,
         sizes,
         race: race.as_ref(),
@@ -90,18 +90,18 @@ pub fn show(
 
 /// Returns whether to look for rules that never fire. Such a rule may be the reason why a
 /// `reachable` property fails, or why another property holds vacuously.
-fn needs_vacuity_check(case: &Case<'_>, is_verbose: bool) -> bool {
+fn needs_vacuity_check(case: &CheckCase<'_>, is_verbose: bool) -> bool {
     if !unreached(case.program, case.answer).is_empty() {
         return true;
     }
     let is_single_instance = case.valuations.is_none();
-    let may_hold_vacuously = !doubtful(case.program, case.answer).is_empty();
+    let may_hold_vacuously = !possibly_vacuous(case.program, case.answer).is_empty();
     is_single_instance && (is_verbose || may_hold_vacuously)
 }
 
 /// Hands an answer to the watchdog, which prints it if it has to end the command.
-pub fn set_fallback(request: &CheckRequest<'_>, case: &Case<'_>, session: &Session) {
-    let case = &Case { sizes: request.sizes.as_ref(), ..*case };
+pub fn set_fallback(request: &CheckRequest<'_>, case: &CheckCase<'_>, session: &Session) {
+    let case = &CheckCase { sizes: request.sizes.as_ref(), ..*case };
     if case.answer.verdict != Verdict::Inconclusive {
         session.set_fallback(case);
         return;
@@ -111,14 +111,14 @@ pub fn set_fallback(request: &CheckRequest<'_>, case: &Case<'_>, session: &Sessi
     let mut answer = case.answer.clone();
     for bound in SUDDEN_LIMITS {
         answer.basis = Basis::Bound(bound);
-        session.set_partial_fallback(&Case { answer: &answer, ..*case }, bound);
+        session.set_partial_fallback(&CheckCase { answer: &answer, ..*case }, bound);
     }
 }
 
 /// Prints the answer and writes the witness.
 fn conclude(
     request: &CheckRequest<'_>,
-    case: &Case<'_>,
+    case: &CheckCase<'_>,
     session: &mut Session,
 ) -> Result<Exit, Error> {
     report_warnings(request, case, session);
@@ -143,14 +143,14 @@ fn conclude(
 
     let prints_picture =
         matches!(session.request.format, Format::Runs(_)) && session.request.output_file.is_none();
-    if case.sizes.is_some() && prints_picture && !runs::of_case(case).is_empty() {
+    if case.sizes.is_some() && prints_picture && !runs::case_traces(case).is_empty() {
         // A picture does not say which size it shows.
         session.print_note(&session.render_headline(case));
     }
     Ok(session.print_answer(case))
 }
 
-fn report_warnings(request: &CheckRequest<'_>, case: &Case<'_>, session: &mut Session) {
+fn report_warnings(request: &CheckRequest<'_>, case: &CheckCase<'_>, session: &mut Session) {
     // `warnings` leaves out what the codes in `reported` make redundant. That must not hide a
     // warning that is denied, or that is about another size.
     let mut reported = Vec::new();
@@ -164,7 +164,7 @@ fn report_warnings(request: &CheckRequest<'_>, case: &Case<'_>, session: &mut Se
     }
 }
 
-impl CommandAnswer for Case<'_> {
+impl CommandAnswer for CheckCase<'_> {
     fn exit(&self) -> Exit {
         match (self.answer.verdict, self.answer.basis) {
             (Verdict::Confluent | Verdict::Holds, _) => Exit::Yes,
@@ -190,12 +190,12 @@ impl CommandAnswer for Case<'_> {
         self.answer.known.statistics
     }
 
-    fn findings(&self) -> Vec<sarif::Finding> {
-        sarif::of_verdict(self)
+    fn findings(&self) -> Vec<sarif::SarifFinding> {
+        sarif::check_findings(self)
     }
 
-    fn runs(&self) -> Option<Drawable<'_>> {
-        Some(Drawable::Runs(runs::of_case(self)))
+    fn runs(&self) -> Option<DrawableRuns<'_>> {
+        Some(DrawableRuns::Runs(runs::case_traces(self)))
     }
 
     fn sources(&self) -> Option<&SourceMap> {
@@ -204,20 +204,20 @@ impl CommandAnswer for Case<'_> {
 }
 
 /// Returns the file with the runs of an answer, or `None` if it has none.
-pub fn witness_file(case: &Case<'_>) -> Option<WitnessFile> {
+pub fn witness_file(case: &CheckCase<'_>) -> Option<WitnessFile> {
     if case.answer.witness.is_none() && case.answer.property_runs().is_empty() {
         return None;
     }
     Some(WitnessFile {
         instance: case.instance.map(str::to_string),
-        valuation: case.valuations.and_then(valuations::Searched::valuation).map(str::to_string),
+        valuation: case.valuations.and_then(valuations::SearchedCases::valuation).map(str::to_string),
         ..WitnessFile::new(case.program, case.command, json::witness(case), json::invariants(case))
     })
 }
 
 /// Returns the warning for `--why` and `--witness` if there is no counterexample, because only
 /// `reachable` properties are violated.
-pub fn missing_run_warning(case: &Case<'_>) -> Option<Diagnostic> {
+pub fn missing_run_warning(case: &CheckCase<'_>) -> Option<Diagnostic> {
     let answer = case.answer;
     let has_counterexample = answer.witness.is_some() || !answer.violations.is_empty();
     if answer.verdict != Verdict::Violated || has_counterexample {

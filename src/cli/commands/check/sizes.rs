@@ -8,10 +8,10 @@ use crate::session::Session;
 use crate::session::cluster::SearchBackend;
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::source::SourceMap;
-use dedalus::syntax::load::Input;
+use dedalus::syntax::load::SourceInput;
 use verify::{Scope, restriction, valuations};
 use watershed::Error;
-use watershed::check::sizes::{ConstantRange, Sizes, describe};
+use watershed::check::sizes::{ConstantRange, SizeSweep, describe};
 use watershed::check::warnings::warnings;
 use watershed::json::SpanObject;
 
@@ -60,7 +60,7 @@ pub fn run(
     ranges: Vec<ConstantRange>,
     session: &mut Session,
 ) -> Result<Exit, Error> {
-    let mut sizes = Sizes::new(ranges);
+    let mut sizes = SizeSweep::new(ranges);
     if request.needs_single_search() {
         let message = "`--checkpoint`, `--workers` and `--processes` work on a single search, \
                        but `--const` has a range";
@@ -114,30 +114,30 @@ pub fn run(
 
 /// Sets the constants of the program, and of the commands that an answer prints, to `fixed` and the
 /// current size.
-fn select_size(request: &mut CheckRequest<'_>, fixed: &[String], sizes: &Sizes) {
+fn select_size(request: &mut CheckRequest<'_>, fixed: &[String], sizes: &SizeSweep) {
     let mut constants = fixed.to_vec();
     constants.extend(sizes.current().iter().map(ToString::to_string));
 
-    request.checker.inputs.retain(|input| !matches!(input, Input::Constant(_)));
-    request.checker.inputs.extend(constants.iter().cloned().map(Input::Constant));
+    request.checker.inputs.retain(|input| !matches!(input, SourceInput::Constant(_)));
+    request.checker.inputs.extend(constants.iter().cloned().map(SourceInput::Constant));
     request.program.reading.constants = constants;
     request.sizes = Some(sizes.clone());
 }
 
 /// Makes later sizes use the texts that the first one has read, because standard input can be read
 /// only once, and a file may be edited during a long check.
-fn pin_sources(inputs: &mut Vec<Input>, sources: &SourceMap) {
+fn pin_sources(inputs: &mut Vec<SourceInput>, sources: &SourceMap) {
     for (_, file) in sources.files() {
         let text = file.text.clone();
         if file.name == "<stdin>"
-            && let Some(stdin) = inputs.iter_mut().find(|input| **input == Input::Stdin)
+            && let Some(stdin) = inputs.iter_mut().find(|input| **input == SourceInput::Stdin)
         {
-            *stdin = Input::Text { name: file.name.clone(), text };
+            *stdin = SourceInput::Text { name: file.name.clone(), text };
         } else {
-            inputs.push(Input::Edited { path: file.name.clone().into(), text });
+            inputs.push(SourceInput::Edited { path: file.name.clone().into(), text });
         }
     }
-    inputs.retain(|input| *input != Input::Stdin);
+    inputs.retain(|input| *input != SourceInput::Stdin);
 }
 
 /// Removes the warnings that an earlier size had in the same place, and adds the current size to
@@ -145,7 +145,7 @@ fn pin_sources(inputs: &mut Vec<Input>, sources: &SourceMap) {
 pub fn retain_new_warnings(
     diagnostics: &mut Vec<Diagnostic>,
     sources: &SourceMap,
-    sizes: &Sizes,
+    sizes: &SizeSweep,
     session: &Session,
 ) {
     let reported = session.diagnostics();
@@ -165,7 +165,7 @@ pub fn retain_new_warnings(
 }
 
 /// Adds to an error at which size it happened, and which sizes are verified.
-fn mention_size(mut error: Error, sizes: &Sizes, session: &Session) -> Error {
+fn mention_size(mut error: Error, sizes: &SizeSweep, session: &Session) -> Error {
     for (sources, diagnostics) in &mut error.reports {
         retain_new_warnings(diagnostics, sources, sizes, session);
         if let Some(last) = diagnostics.iter_mut().rfind(|diagnostic| diagnostic.is_error()) {

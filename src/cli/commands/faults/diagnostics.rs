@@ -3,7 +3,7 @@
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::{Destination, Expr, HeadTerm, NegatedTerm, Program, Spelling, Term, Value};
 use ldfi::judge::Tuple;
-use ldfi::{Answer, Failure, Question, Verdict, VerdictRule, view};
+use ldfi::{FaultsAnswer, FailedRun, FaultsQuestion, LdfiVerdict, VerdictRule, view};
 use semantics::eval::EvalError;
 use std::collections::BTreeSet;
 use watershed::error::rule_failure;
@@ -78,7 +78,7 @@ fn mentioned_values(program: &Program) -> BTreeSet<Value> {
 }
 
 /// Returns the diagnostic for a rule that fails with a runtime error in some run.
-pub fn runtime_error(program: &Program, failure: &Failure) -> Diagnostic {
+pub fn runtime_error(program: &Program, failure: &FailedRun) -> Diagnostic {
     let EvalError::RuntimeError { error, .. } = failure.error.error else {
         unreachable!("internal error: a limit that is reported as the error of a rule")
     };
@@ -95,12 +95,12 @@ pub fn runtime_error(program: &Program, failure: &Failure) -> Diagnostic {
 /// Returns a warning if the specification is vacuous, or fails even without faults.
 pub fn check_failure_free_run(
     program: &Program,
-    question: &Question,
-    answer: &Answer,
+    question: &FaultsQuestion,
+    answer: &FaultsAnswer,
 ) -> Option<Diagnostic> {
-    let pre = answer.judgement.promised();
-    let post = answer.judgement.fulfilled();
-    if answer.verdict == Verdict::Vacuous {
+    let pre = answer.criteria.failure_free_pre();
+    let post = answer.criteria.failure_free_post();
+    if answer.verdict == LdfiVerdict::Vacuous {
         let lack = if pre.is_empty() && post.is_empty() {
             "neither a `pre` nor a `post` tuple"
         } else if pre.is_empty() {

@@ -8,13 +8,13 @@ use crate::commands::run::RunArguments;
 use crate::session::Session;
 use crate::session::answer::CommandAnswer;
 use crate::session::format::Format;
-use analysis::{Class, Reason, ReasonKind};
+use analysis::{Class, Exclusion, ExclusionKind};
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::unsupported;
 use dedalus::source::SourceMap;
-use report::document::{Document, Headline, Row};
+use report::document::{Document, Headline, LabeledRow};
 use report::style::Tone;
-use report::words::shown;
+use report::words::show_facts;
 use semantics::budget::{Bound, Budget};
 use semantics::eval::EvalError;
 use serde::Serialize;
@@ -24,7 +24,7 @@ use watershed::error::rule_failure;
 use watershed::json::{DiagnosticObject, RunObject, Statistics};
 use watershed::keywords::RunVerdict;
 use watershed::view::advice;
-use watershed::view::runs::{Requested, document};
+use watershed::view::runs::{RequestedRuns, document};
 use watershed::{Error, view};
 
 /// Adds an error for the options and the formats that make sense only for a run.
@@ -59,13 +59,13 @@ pub fn run(
         let reasons = model.analysis.classification.against(Class::DedalusS);
         // A column that merges is outside DedalusS too, but does not prevent a stratified model.
         let errors: Vec<Diagnostic> = reasons
-            .filter(|reason| reason.kind != ReasonKind::Merges)
+            .filter(|reason| reason.kind != ExclusionKind::Merges)
             .map(not_in_dedalus_s)
             .collect();
         return Err(Error::new(&model.sources, errors));
     };
     let outcome = match evaluation {
-        Ok(facts) => Ok(shown(&model.program, &facts)),
+        Ok(facts) => Ok(show_facts(&model.program, &facts)),
         Err(error) => {
             let bound = error.bound();
             if bound.is_none()
@@ -90,7 +90,7 @@ pub fn run(
     Ok(session.print_answer(&StratifiedAnswer { arguments, model, outcome }))
 }
 
-fn not_in_dedalus_s(reason: &Reason) -> Diagnostic {
+fn not_in_dedalus_s(reason: &Exclusion) -> Diagnostic {
     let message = format!(
         "{}, so the program is not in DedalusS and has no stratified model",
         reason.message
@@ -130,11 +130,11 @@ impl CommandAnswer for StratifiedAnswer<'_> {
 
         let mut rows = Vec::new();
         if let Ok(facts) = &self.outcome {
-            rows.push(Row::new("outcome", view::facts(facts.clone(), "in the stratified model")));
+            rows.push(LabeledRow::new("outcome", view::facts(facts.clone(), "in the stratified model")));
         }
         rows.extend(view::network(program));
 
-        document(&Requested {
+        document(&RequestedRuns {
             headline,
             runs: Vec::new(),
             rows,

@@ -7,18 +7,18 @@ use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::escape;
 use dedalus::program::PropertyKind;
 use dedalus::schedule::Schedule;
-use dedalus::syntax::load::Input;
+use dedalus::syntax::load::SourceInput;
 use report::document::Document;
 use report::style::Tone;
 use semantics::budget::Budget;
 use serde::Deserialize;
 use serde_json::json;
 use std::collections::BTreeMap;
-use verify::valuations::Searched;
+use verify::valuations::SearchedCases;
 use watershed::Error;
-use watershed::check::{Case, view};
+use watershed::check::{CheckCase, view};
 use watershed::json::Statistics;
-use web::walk::{Walk, walk};
+use web::walk::{WalkRequest, walk};
 use witness::trace::Trace;
 
 /// The options of `check` that a request can have. None of them names a file or raises a limit.
@@ -34,7 +34,7 @@ struct PageRequest {
     files: Vec<(String, String)>,
     options: BTreeMap<String, String>,
     /// The run to show. Without it, the request is for the verdict.
-    walk: Option<Walk>,
+    walk: Option<WalkRequest>,
 }
 
 #[derive(Parser)]
@@ -80,7 +80,7 @@ struct ParsedRequest {
     /// The command line as a user would type it, for the header of the report.
     title: String,
     /// The run to show, if the request is not for the verdict.
-    run: Option<Walk>,
+    run: Option<WalkRequest>,
 }
 
 /// Reads a request from standard input. The error says why it is invalid.
@@ -105,19 +105,19 @@ fn read_request(limits: &[String]) -> Result<ParsedRequest, String> {
     let CheckCommandLine { mut arguments } =
         CheckCommandLine::try_parse_from(words).map_err(|error| error.kind().to_string())?;
     arguments.program.reading.served =
-        Some(Input::Isolated { name, text, others: files.collect() });
+        Some(SourceInput::Isolated { name, text, others: files.collect() });
     arguments.question.is_served = true;
     Ok(ParsedRequest { arguments, title, run: request.walk })
 }
 
 /// Returns the JSON response to a request for the verdict. `report` is the web page of `check`.
 pub fn verdict_response(
-    case: &Case<'_>,
+    case: &CheckCase<'_>,
     statistics: &Statistics,
     report: &str,
     session: &Session,
 ) -> String {
-    let trace = watershed::view::runs::of_case(case).first().map(|subject| subject.trace(false));
+    let trace = watershed::view::runs::case_traces(case).first().map(|subject| subject.trace(false));
     let runs = loadable_runs(case, trace.as_ref());
     let document = view::document(case, statistics);
     let headline = format!("{}: {}", document.headline.verdict, document.headline.meaning);
@@ -133,7 +133,7 @@ pub fn verdict_response(
         "summary": summary(&document, trace.as_ref()),
         "statistics": document.statistics,
         "runs": runs,
-        "valuation": case.valuations.and_then(Searched::valuation),
+        "valuation": case.valuations.and_then(SearchedCases::valuation),
         "report": report,
     });
     json_text(&json!({ "diagnostics": session.diagnostics(), "verdict": verdict }))
@@ -141,7 +141,7 @@ pub fn verdict_response(
 
 /// Returns the runs that the page offers to load: those for properties, or else the two runs of a
 /// divergence.
-fn loadable_runs(case: &Case<'_>, trace: Option<&Trace>) -> Vec<serde_json::Value> {
+fn loadable_runs(case: &CheckCase<'_>, trace: Option<&Trace>) -> Vec<serde_json::Value> {
     let button = |label: &str, schedule: &Schedule, steps_taken: Option<usize>| {
         let schedule = schedule.show(case.program);
         json!({ "label": label, "schedule": schedule, "at": steps_taken })

@@ -1,7 +1,7 @@
 //! The answer of `watershed test`: a table with one row for each program.
 
 use crate::commands::Exit;
-use crate::commands::test::examine::{Examined, TestFailure};
+use crate::commands::test::examine::{TestReport, TestFailure};
 use crate::session::Session;
 use crate::session::answer::CommandAnswer;
 use dedalus::escape;
@@ -35,7 +35,7 @@ pub struct TestAnswer {
 
 impl TestAnswer {
     /// Adds the result of one program.
-    pub fn add(&mut self, report: &Examined) {
+    pub fn add(&mut self, report: &TestReport) {
         if let Some(search) = report.search {
             self.search.states += search.states;
             self.search.transitions += search.transitions;
@@ -101,13 +101,13 @@ impl CommandAnswer for TestAnswer {
         self.search
     }
 
-    fn findings(&self) -> Vec<sarif::Finding> {
-        sarif::of_tests(&self.programs)
+    fn findings(&self) -> Vec<sarif::SarifFinding> {
+        sarif::test_findings(&self.programs)
     }
 }
 
-fn program_object(report: &Examined) -> TestedProgram {
-    let result = if !report.failures.is_empty() || !report.broken.is_empty() {
+fn program_object(report: &TestReport) -> TestedProgram {
+    let result = if !report.failures.is_empty() || !report.malformed.is_empty() {
         TestResult::NotMet
     } else if report.expectations == 0 {
         TestResult::None

@@ -9,17 +9,17 @@ use dedalus::diagnostic::Diagnostic;
 use dedalus::program::Program;
 use dedalus::schedule::parse::parse_fact;
 use dedalus::source::SourceMap;
-use report::words::{listed, shown};
+use report::words::{listed, show_facts};
 use semantics::budget::{Bound, Budget};
-use verify::plan::Until;
+use verify::plan::StopCondition;
 use verify::statistics::SearchStatistics;
-use verify::{Answer, Basis, Goal, GoalStatus, Plan, Verdict};
-use watershed::check::vacuous::with_answer;
+use verify::{ProblemAnswer, Basis, Goal, GoalStatus, Plan, Verdict};
+use watershed::check::vacuous::decided_properties;
 use watershed::check::warnings::warnings;
-use watershed::check::{Case, vacuous};
-use watershed::decide::{Decided, Silent};
+use watershed::check::{CheckCase, vacuous};
+use watershed::decide::{DecidedInstance, SilentHost};
 use watershed::error::no_nodes;
-use watershed::load::Subject;
+use watershed::load::LoadedProgram;
 use watershed::{Checker, Error};
 
 /// The plan of `check`, without the search for a more general proof, which no expectation needs.
@@ -32,13 +32,13 @@ const MAX_LISTED: usize = 12;
 pub struct CheckedProgram<'b> {
     checker: Checker,
     /// `None` if the program cannot be read.
-    subject: Option<Subject>,
+    subject: Option<LoadedProgram>,
     pub sources: SourceMap,
     /// The errors and warnings from reading and checking the program.
     pub diagnostics: Vec<Diagnostic>,
     budget: &'b Budget,
     /// `None` before [`Self::decide`], and if the program is invalid.
-    answer: Option<Answer>,
+    answer: Option<ProblemAnswer>,
     /// If there are unknown inputs, the program with the values that the runs of the answer use.
     instantiated: Option<Program>,
     /// The statistics of a search without reductions, once an expectation has needed them.
@@ -71,7 +71,7 @@ impl<'b> CheckedProgram<'b> {
         let result = if subject.model.program.nodes.is_empty() {
             Err(Error::from(no_nodes()))
         } else {
-            self.checker.decide(subject, PLAN, self.budget, &mut Silent)
+            self.checker.decide(subject, PLAN, self.budget, &mut SilentHost)
         };
         let decided = match result {
             Ok(decided) => decided,
@@ -89,7 +89,7 @@ impl<'b> CheckedProgram<'b> {
             let case = decided.case("test", &no_names);
             let vacuity =
                 vacuous::examine(&case, self.checker.limits.reductions, false, self.budget);
-            self.diagnostics.extend(warnings(&Case { vacuity: Some(&vacuity), ..case }, &[]));
+            self.diagnostics.extend(warnings(&CheckCase { vacuity: Some(&vacuity), ..case }, &[]));
         }
         self.answer = Some(decided.answer);
     }
@@ -179,7 +179,7 @@ impl<'b> CheckedProgram<'b> {
         if result.is_err()
             && stopped_early
             && let Some(complete) =
-                self.decide_again(&self.checker, PLAN.until(Until::AllContested))
+                self.decide_again(&self.checker, PLAN.until(StopCondition::AllContested))
         {
             return check_contested(facts, &complete.model.program, &complete.answer);
         }
@@ -192,7 +192,7 @@ impl<'b> CheckedProgram<'b> {
         let Some(missing) = list_missing(names, is_violated) else { return Ok(()) };
 
         let (program, answer) = self.program_and_answer();
-        let violated: Vec<String> = with_answer(program, answer, false)
+        let violated: Vec<String> = decided_properties(program, answer, false)
             .into_iter()
             .map(|property| program.show_property(property))
             .collect();
@@ -257,7 +257,7 @@ impl<'b> CheckedProgram<'b> {
     }
 
     /// Panics unless there is a verdict.
-    fn program_and_answer(&self) -> (&Program, &Answer) {
+    fn program_and_answer(&self) -> (&Program, &ProblemAnswer) {
         let answer = self.answer.as_ref().expect("the caller has seen a verdict");
         let subject = self.subject.as_ref().expect("only a valid program has a verdict");
         (&subject.model.program, answer)
@@ -290,7 +290,7 @@ impl<'b> CheckedProgram<'b> {
     /// Returns the statistics of a complete search without reductions, and caches them.
     fn search_unreduced(&mut self) -> Option<SearchStatistics> {
         if self.unreduced.is_none() {
-            let plan = Plan { until: Until::AllContested, ..PLAN.searches_only() };
+            let plan = Plan { until: StopCondition::AllContested, ..PLAN.searches_only() };
             let checker = self.checker.clone().theorems(true).reductions(false);
             self.unreduced =
                 self.decide_again(&checker, plan).map(|decided| decided.answer.known.statistics);
@@ -299,20 +299,20 @@ impl<'b> CheckedProgram<'b> {
     }
 
     /// Checks the program with other settings. Returns `None` if that ends with an error.
-    fn decide_again(&self, checker: &Checker, plan: Plan) -> Option<Decided<'_>> {
+    fn decide_again(&self, checker: &Checker, plan: Plan) -> Option<DecidedInstance<'_>> {
         let subject = self.subject.as_ref()?;
         tracing::info!("checking again, because the first answer does not settle an expectation");
-        checker.decide(subject, plan, self.budget, &mut Silent).ok()
+        checker.decide(subject, plan, self.budget, &mut SilentHost).ok()
     }
 }
 
-fn check_contested(facts: &[String], program: &Program, answer: &Answer) -> Result<(), String> {
+fn check_contested(facts: &[String], program: &Program, answer: &ProblemAnswer) -> Result<(), String> {
     let contested = &answer.known.contested;
     let is_contested = |text: &str| {
         parse_fact(program, "", text, None).is_ok_and(|fact| contested.contains(&fact))
     };
     let Some(missing) = list_missing(facts, is_contested) else { return Ok(()) };
-    let actual = listed(&shown(program, contested), MAX_LISTED);
+    let actual = listed(&show_facts(program, contested), MAX_LISTED);
     Err(format!("expected {missing} to be contested, found {actual}"))
 }
 

@@ -7,19 +7,18 @@ use analysis::Class;
 use dedalus::diagnostic::{Diagnostic, Severity};
 use dedalus::program::{Program, resolve};
 use dedalus::source::{SourceMap, Span};
-use dedalus::syntax::load::Input;
+use dedalus::syntax::load::SourceInput;
 use semantics::budget::{Bound, Budget};
 use std::collections::BTreeMap;
 use std::path::Path;
 use verify::statistics::SearchStatistics;
 use verify::{Verdict, instance};
 use watershed::Checker;
-use watershed::limits::Limits;
+use watershed::limits::CheckerLimits;
 
 /// The result of a test: a program, its answer, and the expectations that failed.
 #[derive(Debug, Clone)]
-// RENAME: TestReport
-pub struct Examined {
+pub struct TestReport {
     /// The file as the user wrote it.
     pub file: String,
     /// The files of the program.
@@ -40,13 +39,12 @@ pub struct Examined {
     /// The expectations that failed.
     pub failures: Vec<TestFailure>,
     /// Errors for expectations that cannot be parsed.
-    // RENAME: malformed
-    pub broken: Vec<Diagnostic>,
+    pub malformed: Vec<Diagnostic>,
     /// The warnings about the program and its answers that it neither expects nor allows.
     pub warnings: Vec<Diagnostic>,
 }
 
-impl Examined {
+impl TestReport {
     /// Returns the name of the verdict, `-` if none was asked for, or `error` if the program is
     /// invalid.
     pub fn verdict_name(&self) -> &'static str {
@@ -72,25 +70,24 @@ pub struct TestFailure {
 /// `includes` has the directories from which the program may include files. Expected numbers of
 /// states and transitions are those of the whole instance, explored without theorems and without
 /// reductions.
-// RENAME: test_program
-pub fn examine(
+pub fn test_program(
     path: &Path,
-    includes: &[Input],
+    includes: &[SourceInput],
     budget: &Budget,
-    options: instance::Options,
+    options: instance::ExhaustiveOptions,
     theorems: bool,
-) -> Examined {
+) -> TestReport {
     let loader = ProgramLoader {
-        inputs: [&[Input::from_argument(path)], includes].concat(),
-        limits: Limits {
+        inputs: [&[SourceInput::from_argument(path)], includes].concat(),
+        limits: CheckerLimits {
             max_models: Some(options.max_models),
             reductions: options.reductions,
-            ..Limits::default()
+            ..CheckerLimits::default()
         },
         theorems,
         budget,
     };
-    let mut base = loader.load(&[], resolve::Options::default());
+    let mut base = loader.load(&[], resolve::ResolveOptions::default());
     let main_file = base.sources.files().next().map(|(id, _)| id);
     let (expectations, malformed) =
         main_file.map(|id| expectation::read(&base.sources, id)).unwrap_or_default();
@@ -121,7 +118,7 @@ pub fn examine(
     let warnings = variants.unexpected_warnings(&expectations);
 
     let base = variants.base;
-    Examined {
+    TestReport {
         file: path.display().to_string(),
         class: base.class(),
         verdict: base.verdict(),
@@ -130,7 +127,7 @@ pub fn examine(
         search: base.statistics(),
         expectations: expectations.len(),
         failures,
-        broken: malformed,
+        malformed: malformed,
         warnings,
         sources: base.sources,
     }
@@ -138,14 +135,14 @@ pub fn examine(
 
 /// Loads the program under test, which happens once for each set of options.
 struct ProgramLoader<'b> {
-    inputs: Vec<Input>,
-    limits: Limits,
+    inputs: Vec<SourceInput>,
+    limits: CheckerLimits,
     theorems: bool,
     budget: &'b Budget,
 }
 
 impl<'b> ProgramLoader<'b> {
-    fn load(&self, constants: &[Input], options: resolve::Options) -> CheckedProgram<'b> {
+    fn load(&self, constants: &[SourceInput], options: resolve::ResolveOptions) -> CheckedProgram<'b> {
         let inputs = [&self.inputs, constants].concat();
         let checker = Checker::new(inputs, options).theorems(self.theorems);
         CheckedProgram::load(Checker { limits: self.limits.clone(), ..checker }, self.budget)
@@ -159,7 +156,7 @@ impl<'b> ProgramLoader<'b> {
         if !is_needed {
             return None;
         }
-        Some(self.load(&[], resolve::Options { synchronous: true, ..resolve::Options::default() }))
+        Some(self.load(&[], resolve::ResolveOptions { synchronous: true, ..resolve::ResolveOptions::default() }))
     }
 }
 

@@ -20,9 +20,9 @@ use crate::session::list::items;
 use crate::session::options::FaultOptions;
 use clap::Parser;
 use dedalus::diagnostic::{Diagnostic, codes};
-use dedalus::program::{Order, resolve};
+use dedalus::program::{DeliveryOrder, resolve};
 use dedalus::source::{FileId, SourceMap, Span};
-use dedalus::syntax::load::Input;
+use dedalus::syntax::load::SourceInput;
 
 /// An expected answer.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -237,19 +237,19 @@ struct ExpectationOptions {
     constants: Vec<String>,
 }
 
-/// Parses the options of an expectation into those of the resolver, and an [`Input::Constant`] for
+/// Parses the options of an expectation into those of the resolver, and an [`SourceInput::Constant`] for
 /// each `--const`. Returns `None` if they are invalid.
-pub fn parse_options(text: &str) -> Option<(resolve::Options, Vec<Input>)> {
+pub fn parse_options(text: &str) -> Option<(resolve::ResolveOptions, Vec<SourceInput>)> {
     let ExpectationOptions { faults, network, delivery, drift, constants } =
         ExpectationOptions::try_parse_from(text.split_whitespace()).ok()?;
-    let options = resolve::Options {
+    let options = resolve::ResolveOptions {
         faults: faults.limits().ok()?,
-        order: network.and_then(|name| Order::named(&name)),
+        order: network.and_then(|name| DeliveryOrder::named(&name)),
         serial: delivery.map(|name| name == "one"),
         drift,
-        ..resolve::Options::default()
+        ..resolve::ResolveOptions::default()
     };
-    Some((options, constants.into_iter().map(Input::Constant).collect()))
+    Some((options, constants.into_iter().map(SourceInput::Constant).collect()))
 }
 
 /// Parses the words after the colon, such as `diffluent p(#a)`.

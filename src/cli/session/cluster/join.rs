@@ -4,8 +4,8 @@ use super::{ProcessRole, SearchBackend, Topology};
 use crate::commands::Exit;
 use crate::session::Session;
 use crate::session::console::{Verbosity, write_stderr};
-use cluster::connect::{Greeting, Unconnected, connect};
-use cluster::{Layout, Left, Workers};
+use cluster::connect::{Greeting, ConnectError, connect};
+use cluster::{Layout, EarlyExit, Workers};
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::escape;
 use itertools::Itertools as _;
@@ -51,7 +51,7 @@ pub fn join(
         connect(addresses, greeting, secret.as_bytes(), &connect_budget, &mut print_once);
     let connections = match connected {
         Ok(connections) => connections,
-        Err(Unconnected::Bound(Bound::Interrupt)) => {
+        Err(ConnectError::Bound(Bound::Interrupt)) => {
             return Ok(ProcessRole::Finished(Exit::Interrupted));
         }
         Err(error) => return Err(not_connected(error.to_string(), error.help())),
@@ -83,8 +83,8 @@ fn work_for_leader(workers: Workers, budget: &Budget, session: &Session) -> Resu
 
     match workers.cluster.work(budget) {
         Ok(code) => Ok(Exit::from_code(code)),
-        Err(Left::Interrupted) => Ok(Exit::Interrupted),
-        Err(Left::Lost) => {
+        Err(EarlyExit::Interrupted) => Ok(Exit::Interrupted),
+        Err(EarlyExit::Lost) => {
             let message = "the connection to process 0 or to another process was lost";
             let help = "start all processes again";
             Err(Diagnostic::new(codes::PROCESS_ZERO_LOST, message).help(help).into())

@@ -91,7 +91,7 @@ impl LogGuide<'_> {
             match self.system.evaluate(node, &step) {
                 Ok(local) => {
                     mismatches += self.system.count_mismatches(&step, &local, node.inbox.timers);
-                    stored_after = local.derived.kept;
+                    stored_after = local.derived.stored;
                 }
                 // The attempt may be impossible, so a runtime error says nothing about the program.
                 Err(error) => {

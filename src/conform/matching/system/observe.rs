@@ -10,7 +10,7 @@ use crate::maps::{ChangedEntry, MapId};
 use dedalus::program::{Fact, InitialFact, NodeId};
 use explorer::eval::store::FactId;
 use semantics::eval::EvalError;
-use semantics::log::Ending;
+use semantics::log::LoggedFault;
 use semantics::snapshot::defined;
 
 /// Observable facts of a step, without and with its deliveries.
@@ -68,7 +68,7 @@ impl LogSystem<'_> {
         let next_idle = self.observe_next_idle_step(node, step, local)?;
         let node_after = &mut state.nodes[step.node];
         node_after.last_step = None;
-        if step.ending == Some(Ending::Restart) {
+        if step.ending == Some(LoggedFault::Restart) {
             node_after.snapshot = next_idle;
         } else if let Some(if_idle) = if_idle {
             let last_step = Some(ObservedStep { if_idle, actual: local.derived.watched });
@@ -97,11 +97,11 @@ impl LogSystem<'_> {
         local: &LocalResult,
     ) -> Result<Option<MapId>, EvalError> {
         let mut after = NodeState {
-            stored: local.derived.kept,
+            stored: local.derived.stored,
             clock: before.clock + 1,
             ..NodeState::default()
         };
-        if step.ending == Some(Ending::Restart) {
+        if step.ending == Some(LoggedFault::Restart) {
             after.is_booting = true;
             after.stored.volatile = MapId::default();
         }
@@ -139,7 +139,7 @@ impl LogSystem<'_> {
         }
         let given = [local.derived.watched, self.crashed_facts(state), state.history];
         let recorded = self.evaluators[node].history.evaluate(&mut self.store, &given)?;
-        for fact in self.store.maps.keys(recorded.kept.volatile) {
+        for fact in self.store.maps.keys(recorded.stored.volatile) {
             state.history = self.store.maps.with_member(state.history, fact);
         }
         Ok(())
@@ -167,6 +167,6 @@ impl LogSystem<'_> {
         self.observers.evaluate(&mut self.store, &snapshot)?;
         let is_violated =
             |never| self.program.relation(never).observer && self.observers.has_facts(never);
-        Ok(self.program.nevers().any(is_violated))
+        Ok(self.program.never_relations().any(is_violated))
     }
 }

@@ -7,12 +7,12 @@
 use super::{LogSystem, State, Step};
 use crate::matching::network::{Delivery, Fate, Inbox, MessageFault};
 use crate::matching::{MatchedRun, MatchedStep};
-use dedalus::program::{Affected, Fault, LocatedFact, NodeId};
+use dedalus::program::{AffectedMessages, Fault, LocatedFact, NodeId};
 use dedalus::schedule::{Delivered, ScheduledStep};
 use explorer::eval::store::FactId;
 use search::sorting::{InsertAll, SharedSort};
 use semantics::budget::Bound;
-use semantics::log::Ending;
+use semantics::log::LoggedFault;
 use std::collections::BTreeSet;
 
 /// How a path of the search ends.
@@ -83,12 +83,12 @@ impl LogSystem<'_> {
         let delivered = step.deliveries.iter().map(|&delivery| self.delivered(inbox, delivery));
         let input = step.offer.map(|offer| self.store.facts.get(offer).clone());
         let faults = match step.ending {
-            Some(Ending::Restart) => vec![Fault::Restart],
-            Some(Ending::Crash) => vec![Fault::Crash(Affected::Only(Vec::new()))],
+            Some(LoggedFault::Restart) => vec![Fault::Restart],
+            Some(LoggedFault::Crash) => vec![Fault::Crash(AffectedMessages::Only(Vec::new()))],
             None => Vec::new(),
         };
         MatchedStep {
-            step: ScheduledStep::of(step.node, delivered).with_input(input).with_faults(faults),
+            step: ScheduledStep::new(step.node, delivered).with_input(input).with_faults(faults),
             logged: step.line.map(|line| line as usize),
             sent,
         }
@@ -111,9 +111,9 @@ fn add_fault(faults: &mut Vec<Fault>, message: LocatedFact, fate: Fate) {
     for fault in faults.iter_mut() {
         let affected = match (fault, fate) {
             // The messages of a step that crashes are never duplicated.
-            (Fault::Crash(Affected::Only(affected)), _) => affected,
-            (Fault::Omission(to, Affected::Only(affected)), Fate::Lost)
-            | (Fault::Duplication(to, Affected::Only(affected)), Fate::Duplicated)
+            (Fault::Crash(AffectedMessages::Only(affected)), _) => affected,
+            (Fault::Omission(to, AffectedMessages::Only(affected)), Fate::Lost)
+            | (Fault::Duplication(to, AffectedMessages::Only(affected)), Fate::Duplicated)
                 if *to == message.node =>
             {
                 affected
@@ -126,7 +126,7 @@ fn add_fault(faults: &mut Vec<Fault>, message: LocatedFact, fate: Fate) {
     }
 
     let to = message.node;
-    let affected = Affected::Only(vec![message]);
+    let affected = AffectedMessages::Only(vec![message]);
     faults.push(match fate {
         Fate::Lost => Fault::Omission(to, affected),
         Fate::Duplicated => Fault::Duplication(to, affected),

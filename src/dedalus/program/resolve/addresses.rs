@@ -26,8 +26,8 @@ use super::constants::Constants;
 use super::drafts::Drafts;
 use super::environment::find_built_in;
 use super::observers::RuleRole;
-use crate::program::environment::Word;
-use crate::program::rule::Behavior;
+use crate::program::environment::EnvironmentKeyword;
+use crate::program::rule::AggregateBehavior;
 use crate::program::{
     Atom, Condition, Destination, Expr, Head, HeadTerm, RelationId, Rule, RuleKind, Term, Value,
     VariableId,
@@ -94,7 +94,7 @@ pub fn find_addresses(
     let mut search = AddressSearch {
         drafts,
         mode,
-        restarted: find_built_in(drafts, Word::Restarted),
+        restarted: find_built_in(drafts, EnvironmentKeyword::Restarted),
         facts: FxHashMap::default(),
         derived: rules.iter().map(|(rule, _)| rule.head.relation).collect(),
         address_variables: FxHashSet::default(),
@@ -280,9 +280,9 @@ impl AddressSearch<'_> {
             let derived = match term {
                 HeadTerm::Expr(expr) => widened_image(expr, domains, head.span, pass),
                 HeadTerm::Aggregate(aggregate) => match aggregate.function.behavior() {
-                    Behavior::Best(_) => domains.get(aggregate.variable).cloned(),
+                    AggregateBehavior::Best(_) => domains.get(aggregate.variable).cloned(),
                     // A count or a sum need not be among the values that it aggregates.
-                    Behavior::Count | Behavior::Arithmetic => None,
+                    AggregateBehavior::Count | AggregateBehavior::Arithmetic => None,
                 },
             };
             if join(domain, derived) {

@@ -510,7 +510,7 @@ impl<'a> RuleResolver<'_, '_, 'a> {
         if let Some(negation) = self.occurrences.get(name).and_then(|usage| usage.first_negation) {
             let is_elsewhere = negation.end <= span.start || span.end <= negation.start;
             if is_elsewhere {
-                error = error.with(negation, "a negated atom does not bind its variables");
+                error = error.with_label(negation, "a negated atom does not bind its variables");
             }
         }
 

@@ -1,16 +1,16 @@
 //! Checks the declarations `output`, `choice`, `event`, `input`, `never` and `finally`.
 
-use super::Options;
+use super::ResolveOptions;
 use super::drafts::Drafts;
 use super::suggest::Suggestions;
 use crate::diagnostic::{Diagnostic, codes};
-use crate::program::{Kind, Property, Relation, RelationId, Spelling};
+use crate::program::{RelationKind, Property, Relation, RelationId, Spelling};
 use crate::source::Span;
 use crate::syntax::ast::{Declaration, Name};
 use itertools::Itertools;
 use rustc_hash::FxHashSet;
 
-/// Records the `event` declarations and [`Options::lasting`], which are needed before the
+/// Records the `event` declarations and [`ResolveOptions::lasting`], which are needed before the
 /// kinds of relations are known.
 pub fn record_events(
     drafts: &mut Drafts<'_>,
@@ -48,7 +48,7 @@ pub struct DeclaredGoals {
 pub fn read_goals(
     drafts: &Drafts<'_>,
     relations: &[Relation],
-    options: &Options,
+    options: &ResolveOptions,
     helpers: &FxHashSet<&str>,
     suggestions: &mut Suggestions,
     diagnostics: &mut Vec<Diagnostic>,
@@ -144,7 +144,7 @@ fn default_outputs(
 ) -> Vec<RelationId> {
     let is_output = |&id: &RelationId| {
         let relation = &relations[id.0 as usize];
-        relation.kind == Kind::Idb
+        relation.kind == RelationKind::Idb
             && !relation.observer
             && !relation.builtin
             && !helpers.contains(drafts.entry(id).name)
@@ -164,7 +164,7 @@ fn check_not_derived(
     diagnostics: &mut Vec<Diagnostic>,
 ) {
     for (entry, relation) in drafts.relations.iter().zip(relations) {
-        if relation.kind != Kind::Idb {
+        if relation.kind != RelationKind::Idb {
             continue;
         }
         for (declared, keyword) in
@@ -234,7 +234,7 @@ fn derived_input(relation: &Relation, keyword: &str, span: Span, rule: Option<Sp
     let message = format!("`{keyword}` declares `{}`, which a rule derives", relation.name);
     let mut diagnostic = Diagnostic::at(codes::DERIVED_INPUT, span, message, "not an input");
     if let Some(rule) = rule {
-        diagnostic = diagnostic.with(rule, "derived here");
+        diagnostic = diagnostic.with_label(rule, "derived here");
     }
     diagnostic.help("only a relation that no rule with a body derives can be an input")
 }

@@ -5,11 +5,11 @@ use super::declarations::find_relation;
 use super::drafts::Drafts;
 use super::network::parse_node_name;
 use super::suggest::Suggestions;
-use super::{Faults, Options, nearest};
+use super::{FaultOptions, ResolveOptions, nearest};
 use crate::diagnostic::{Diagnostic, codes};
-use crate::program::{Constant, Delivery, FaultLimits, NodeId, Order, RelationId, Value};
+use crate::program::{Constant, Delivery, FaultLimits, NodeId, DeliveryOrder, RelationId, Value};
 use crate::syntax::ast::{Declaration, Name, Term, TermKind};
-use crate::syntax::expand::Definitions;
+use crate::syntax::expand::ConstDefinitions;
 
 /// The maximum number after `drift`.
 const MAX_DRIFT: i64 = u16::MAX as i64;
@@ -17,7 +17,7 @@ const MAX_DRIFT: i64 = u16::MAX as i64;
 /// The restrictions on runs (semantics §2, *Restrictions*), and the relations that survive a
 /// restart.
 pub struct RunRestrictions {
-    pub order: Order,
+    pub order: DeliveryOrder,
     pub delivery: Delivery,
     pub durable: Vec<RelationId>,
 }
@@ -28,11 +28,11 @@ pub fn read(
     drafts: &Drafts<'_>,
     nodes: &[Value],
     constants: &Constants<'_>,
-    options: &Options,
+    options: &ResolveOptions,
     suggestions: &mut Suggestions,
     diagnostics: &mut Vec<Diagnostic>,
 ) -> RunRestrictions {
-    let mut order = Order::Any;
+    let mut order = DeliveryOrder::Any;
     let mut delivery = Delivery::default();
     let mut durable = Vec::new();
     let mut has_global_fifo = false;
@@ -50,7 +50,7 @@ pub fn read(
                 }
             }
             Declaration::Fifo(names) => {
-                order = Order::Fifo;
+                order = DeliveryOrder::Fifo;
                 if names.is_empty() {
                     has_global_fifo = true;
                 }
@@ -97,7 +97,7 @@ fn add_connection(
         let mut error =
             Diagnostic::new(codes::TWO_CONNECTIONS, format!("`{name}` is on two connections"));
         if let Some(written) = names.iter().find(|written| written.text == name) {
-            error = error.about(written.span, "declared earlier");
+            error = error.or_at(written.span, "declared earlier");
         }
         diagnostics.push(error.help("name each relation in one `fifo` declaration"));
     }
@@ -148,10 +148,10 @@ fn limit_drift(delivery: &mut Delivery, steps: &Term, diagnostics: &mut Vec<Diag
 
 /// Reads the limits on faults. Reports names after `--faulty` that are not nodes of the network.
 pub fn fault_limits(
-    faults: &Faults,
+    faults: &FaultOptions,
     nodes: &[Value],
     constants: &Constants<'_>,
-    definitions: &Definitions,
+    definitions: &ConstDefinitions,
     diagnostics: &mut Vec<Diagnostic>,
 ) -> FaultLimits {
     let faulty_names = faults.nodes.as_ref();
@@ -170,7 +170,7 @@ fn faulty_nodes(
     names: &[String],
     nodes: &[Value],
     constants: &Constants<'_>,
-    definitions: &Definitions,
+    definitions: &ConstDefinitions,
     diagnostics: &mut Vec<Diagnostic>,
 ) -> Vec<NodeId> {
     if names.is_empty() {

@@ -242,7 +242,7 @@ impl<'a> Drafts<'a> {
     /// meaning of a property must not depend on the instance.
     fn record_potential_facts(&mut self, trees: &[Ast]) {
         for tree in trees {
-            for atom in tree.computed.iter().map(|rule| &rule.head).chain(&tree.absent) {
+            for atom in tree.facts_with_body.iter().map(|rule| &rule.head).chain(&tree.absent_facts) {
                 if let Some(id) = self.named(&atom.name.text)
                     && self.entry(id).first_head.is_some()
                 {
@@ -319,7 +319,7 @@ impl<'a> Drafts<'a> {
                     message,
                     "the second declaration",
                 );
-                diagnostics.push(diagnostic.with(*before, "the first declaration"));
+                diagnostics.push(diagnostic.with_label(*before, "the first declaration"));
             }
             (Ok(lattice), None) => self.entry_mut(id).lattice = Some((lattice, name.span)),
         }
@@ -544,7 +544,7 @@ impl<'a> Drafts<'a> {
         let expected = show_columns(entry.arity + location_arguments(self.spelling));
         let message = format!("`{}` has {actual} here and {expected} before", name.text);
         let mut error = Diagnostic::at(codes::NUMBER_OF_COLUMNS, name.span, message, actual)
-            .with(entry.span, expected)
+            .with_label(entry.span, expected)
             .help("every atom of a relation has the same number of columns");
         if self.spelling == Spelling::Hash {
             error = error.help("a location is not counted, and has a `#` before it: `p(#n, X)`");

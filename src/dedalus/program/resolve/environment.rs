@@ -8,12 +8,12 @@ use super::declarations::find_relation;
 use super::drafts::{Drafts, location_arguments};
 use super::suggest::Suggestions;
 use crate::diagnostic::{Diagnostic, codes};
-use crate::program::environment::{Cancellation, Environment, InputRule, Word};
+use crate::program::environment::{Cancellation, Environment, InputRule, EnvironmentKeyword};
 use crate::program::{
     Constant, Destination, Expr, Program, PropertyKind, RelationId, Rule, RuleId, RuleKind, Term,
 };
 use crate::syntax::ast::{self, Declaration, TermKind};
-use crate::syntax::expand::environment::{Helper, HelperKind};
+use crate::syntax::expand::environment::{EnvironmentHelper, EnvironmentHelperKind};
 use itertools::Itertools;
 
 /// The maximum number after `may`.
@@ -22,7 +22,7 @@ const MAX_INPUTS: i64 = u16::MAX as i64;
 /// Reads the environment. [`super::unlocated`] adds the relations without a location later.
 pub fn read(
     drafts: &Drafts<'_>,
-    helpers: &[Helper],
+    helpers: &[EnvironmentHelper],
     suggestions: &mut Suggestions,
     diagnostics: &mut Vec<Diagnostic>,
 ) -> Environment {
@@ -33,30 +33,30 @@ pub fn read(
             Declaration::Timer(names) => {
                 for name in names {
                     let Some(timer) =
-                        find_relation(drafts, name, Word::Timer.name(), suggestions, diagnostics)
+                        find_relation(drafts, name, EnvironmentKeyword::Timer.name(), suggestions, diagnostics)
                     else {
                         continue;
                     };
                     diagnostics.extend(check_timer(drafts, timer, name));
                     environment.timers.push(timer);
-                    environment.words.push((Word::Timer, name.span));
+                    environment.words.push((EnvironmentKeyword::Timer, name.span));
                 }
             }
             Declaration::History(names) => {
                 for name in names {
                     let Some(history) =
-                        find_relation(drafts, name, Word::History.name(), suggestions, diagnostics)
+                        find_relation(drafts, name, EnvironmentKeyword::History.name(), suggestions, diagnostics)
                     else {
                         continue;
                     };
                     diagnostics.extend(check_history(drafts, history, name));
                     environment.history.push(history);
-                    environment.words.push((Word::History, name.span));
+                    environment.words.push((EnvironmentKeyword::History, name.span));
                 }
             }
             Declaration::Property(PropertyKind::Reachable, names) => {
                 if let Some(name) = names.first() {
-                    environment.words.push((Word::Reachable, name.span));
+                    environment.words.push((EnvironmentKeyword::Reachable, name.span));
                 }
             }
             Declaration::Timely(span) => timely = Some(*span),
@@ -77,20 +77,20 @@ pub fn read(
     for helper in helpers {
         add_helper(drafts, helper, &mut environment, diagnostics);
     }
-    if let Some(restarted) = find_built_in(drafts, Word::Restarted) {
+    if let Some(restarted) = find_built_in(drafts, EnvironmentKeyword::Restarted) {
         environment.restarted = Some(restarted);
-        environment.words.push((Word::Restarted, drafts.entry(restarted).span));
+        environment.words.push((EnvironmentKeyword::Restarted, drafts.entry(restarted).span));
     }
-    if let Some(crashed) = find_built_in(drafts, Word::Crashed) {
+    if let Some(crashed) = find_built_in(drafts, EnvironmentKeyword::Crashed) {
         environment.crashed = Some(crashed);
-        environment.words.push((Word::Crashed, drafts.entry(crashed).span));
+        environment.words.push((EnvironmentKeyword::Crashed, drafts.entry(crashed).span));
     }
     environment
 }
 
 /// Finds `restarted()` or `crashed(#N)`. They are built in unless the program says where their
 /// facts come from.
-pub fn find_built_in(drafts: &Drafts<'_>, word: Word) -> Option<RelationId> {
+pub fn find_built_in(drafts: &Drafts<'_>, word: EnvironmentKeyword) -> Option<RelationId> {
     drafts.named(word.name()).filter(|&relation| {
         let entry = drafts.entry(relation);
         entry.arity == 0 && entry.first_head.is_none() && entry.given_at().is_none()
@@ -119,22 +119,22 @@ fn check_history(drafts: &Drafts<'_>, history: RelationId, name: &ast::Name) -> 
     let span = drafts.entry(history).given_at()?;
     let message = format!("the history relation `{name}` cannot have initial facts");
     let error = Diagnostic::at(codes::WRONG_HISTORY, span, message, "expected a rule")
-        .with(name.span, "declared here");
+        .with_label(name.span, "declared here");
     Some(error.help("give the fact to another relation, and derive the history from it"))
 }
 
 /// Records the input rule or the cancellation for which a helper stands.
 fn add_helper(
     drafts: &Drafts<'_>,
-    helper: &Helper,
+    helper: &EnvironmentHelper,
     environment: &mut Environment,
     diagnostics: &mut Vec<Diagnostic>,
 ) {
-    let name = &helper.about;
+    let name = &helper.relation;
     let Some(helper_id) = drafts.named(&helper.name) else { return };
     let Some(relation) = drafts.named(&name.text) else { return };
     match &helper.kind {
-        HelperKind::Offer(limit, is_fair) => {
+        EnvironmentHelperKind::Offer(limit, is_fair) => {
             if environment.history.contains(&relation) {
                 let message = format!("the history relation `{name}` cannot be an input");
                 let error = Diagnostic::at(
@@ -155,11 +155,11 @@ fn add_helper(
                 is_fair: *is_fair,
                 span: helper.span,
             });
-            let word = if *is_fair { Word::Must } else { Word::May };
+            let word = if *is_fair { EnvironmentKeyword::Must } else { EnvironmentKeyword::May };
             environment.words.push((word, helper.span));
         }
         // `is_named` is false for the arguments that are `_`, as in `delete retry(K, _)`.
-        HelperKind::Cancellation(is_named) => {
+        EnvironmentHelperKind::Cancellation(is_named) => {
             let is_named = is_named.get(location_arguments(drafts.spelling)..).unwrap_or_default();
             if is_named.len() != drafts.entry(relation).arity {
                 let message =
@@ -238,7 +238,7 @@ impl Program {
 /// Returns an error for each `may` rule without a limit, if the program asks for confluence.
 pub fn unlimited_inputs(program: &Program) -> impl Iterator<Item = Diagnostic> {
     let unlimited =
-        program.may_rules().filter(|rule| rule.limit.is_none() && program.asks_for_outcome());
+        program.may_rules().filter(|rule| rule.limit.is_none() && program.asks_for_confluence());
     unlimited.map(|rule| {
         let message = "the program asks for confluence, but this `may` rule has no limit";
         Diagnostic::at(codes::INPUT_LIMIT, rule.span, message, "expected a number after `may`")

@@ -86,7 +86,7 @@ impl FactReader<'_> {
         if let Some(lattice) = &self.relation(draft).lattice
             && let Some(last) = values.last_mut()
         {
-            match lattice.admit(*last) {
+            match lattice.normalize(*last) {
                 Ok(Some(value)) => *last = value,
                 Ok(None) => {
                     diagnostics.push(super::lattices::empty_value(span));
@@ -219,7 +219,7 @@ pub fn first_computed(trees: &[Ast], drafts: &Drafts<'_>, relations: &[Relation]
         |name: &str| drafts.named(name).is_some_and(|id| !relations[id.0 as usize].is_edb());
     trees
         .iter()
-        .flat_map(|tree| &tree.computed)
+        .flat_map(|tree| &tree.facts_with_body)
         .map(|rule| &rule.head.name)
         .find(|name| is_derived(&name.text))
         .map(|name| name.span)

@@ -17,7 +17,7 @@
 mod writer;
 
 use super::drafts::location_arguments;
-use super::{Options, resolve};
+use super::{ResolveOptions, resolve};
 use crate::diagnostic::Diagnostic;
 use crate::program::Spelling;
 use crate::source::{SourceMap, Span};
@@ -25,7 +25,7 @@ use crate::syntax::ast::{
     Argument, Ast, Atom, Comparator, Expr, ExprKind, Item, ItemKind, Literal, LiteralKind, Rule,
     TermKind,
 };
-use crate::syntax::expand::{Relations, Variables, numbered, plain_at, term};
+use crate::syntax::expand::{RelationCatalog, VariableNames, numbered_variables, parse_generated, as_term};
 use crate::syntax::unknowns::Unknowns;
 use crate::syntax::visit::change;
 use crate::syntax::visit::read::{Part, Visitor};
@@ -40,13 +40,13 @@ use writer::ForallWriter;
 pub fn write_out(
     sources: &SourceMap,
     trees: &mut Vec<Ast>,
-    options: &Options,
+    options: &ResolveOptions,
     diagnostics: &mut Vec<Diagnostic>,
 ) {
     if quantified_rules(trees).next().is_none() {
         return;
     }
-    let spelling = spelling_of(&Relations::of(trees));
+    let spelling = spelling_of(&RelationCatalog::collect(trees));
     for rule in quantified_rules(trees) {
         rename_local_locations(rule, spelling);
     }
@@ -54,7 +54,7 @@ pub fn write_out(
     // Resolution needs values, so unknown constants such as `?x` get stand-ins.
     let outline = outline(trees);
     let (unknowns, _) = Unknowns::collect(&outline);
-    let concrete = unknowns.stand_ins(&outline).apply(&outline);
+    let concrete = unknowns.placeholder_valuation(&outline).apply(&outline);
     let (Some(program), _) = resolve(sources, &concrete, options) else {
         *trees = outline;
         return;
@@ -67,7 +67,7 @@ pub fn write_out(
     }
 }
 
-fn spelling_of(relations: &Relations) -> Spelling {
+fn spelling_of(relations: &RelationCatalog) -> Spelling {
     if relations.first_column { Spelling::FirstColumn } else { Spelling::Hash }
 }
 
@@ -94,9 +94,9 @@ fn is_deductive(rule: &Rule) -> bool {
 }
 
 /// Returns a source of variable names that a rule does not use.
-fn name_supply(rule: &Rule) -> Variables {
-    let mut names = Variables::default();
-    Visitor(|part| names.see(&part)).rule(rule);
+fn name_supply(rule: &Rule) -> VariableNames {
+    let mut names = VariableNames::default();
+    Visitor(|part| names.record(&part)).rule(rule);
     names
 }
 
@@ -119,7 +119,7 @@ fn rename_apart(
     body: &mut [Literal],
     kept: &BTreeSet<String>,
     mut taken: BTreeSet<String>,
-    names: &mut Variables,
+    names: &mut VariableNames,
 ) {
     let kept = kept | &bound_variables(body);
     // A variable that occurs only under `notin` is local to its atom.
@@ -147,7 +147,7 @@ fn rename_apart(
 }
 
 /// Gives a variable a fresh name in some literals.
-fn rename(literals: &mut [Literal], name: &str, names: &mut Variables) {
+fn rename(literals: &mut [Literal], name: &str, names: &mut VariableNames) {
     let old = TermKind::Variable(name.to_string());
     let new = TermKind::Variable(names.fresh(name));
     let replace = |part: change::Part<'_>| match part {
@@ -175,7 +175,7 @@ fn location_variables<'a>(
 /// Returns the outline of a program. It is never evaluated, so only its dependencies and locations
 /// matter, and that its variables are bound.
 fn outline(trees: &[Ast]) -> Vec<Ast> {
-    let mut relations = Relations::of(trees);
+    let mut relations = RelationCatalog::collect(trees);
     let spelling = spelling_of(&relations);
     let everywhere = relations.fresh("everywhere");
     let mut trees = trees.to_vec();
@@ -189,14 +189,14 @@ fn outline(trees: &[Ast]) -> Vec<Ast> {
         // An atom that holds at every node binds the location of the atoms without `#`.
         let span = rule.head.span;
         rule.body.extend(parse_literal(&format!("{everywhere}()"), span));
-        added.extend(plain_at(&format!("{everywhere}();"), span));
+        added.extend(parse_generated(&format!("{everywhere}();"), span));
 
         // A helper that no rule reads may be left at its nodes, which would hide that it is about
         // the whole network. So let it read itself.
         if rule.head.location.is_none() && is_deductive(rule) {
-            let columns = numbered("X", rule.head.arguments.len()).join(", ");
+            let columns = numbered_variables("X", rule.head.arguments.len()).join(", ");
             let head = format!("{}({columns})", rule.head.name);
-            added.extend(plain_at(&format!("{head} :- {head};"), span));
+            added.extend(parse_generated(&format!("{head} :- {head};"), span));
         }
     }
     trees[0].items.extend(added);
@@ -231,7 +231,7 @@ fn outline_body(body: &mut Vec<Literal>, spelling: Spelling) {
 /// Returns the location that an atom names.
 fn location(atom: &Atom, spelling: Spelling) -> Option<&TermKind> {
     match spelling {
-        Spelling::FirstColumn => atom.arguments.first().and_then(term),
+        Spelling::FirstColumn => atom.arguments.first().and_then(as_term),
         Spelling::Hash => atom.location.as_ref().map(|location| &location.kind),
     }
 }
@@ -265,7 +265,7 @@ fn literal(kind: LiteralKind, span: Span) -> Literal {
 
 /// Parses the text of a generated literal.
 fn parse_literal(text: &str, span: Span) -> Option<Literal> {
-    let ItemKind::Rule(mut rule) = plain_at(&format!("head() :- {text};"), span).pop()?.kind else {
+    let ItemKind::Rule(mut rule) = parse_generated(&format!("head() :- {text};"), span).pop()?.kind else {
         return None;
     };
     rule.body.pop()

@@ -5,14 +5,14 @@
 //! a property that searches test. It becomes a [`Cube`], which only the prover reads.
 
 use crate::diagnostic::{Diagnostic, codes};
-use crate::program::cube::{Aspect, Cube, Operand, Table};
+use crate::program::cube::{Aspect, Cube, Operand, RelationAspect};
 use crate::program::rule::BinaryOperator;
-use crate::program::{Kind, Program, RelationId, RuleKind, Spelling, Value};
+use crate::program::{RelationKind, Program, RelationId, RuleKind, Spelling, Value};
 use crate::source::Span;
 use crate::syntax::ast::{
     Ast, Atom, Declaration, Expr, ExprKind, ItemKind, Literal, LiteralKind, Term, TermKind,
 };
-use crate::syntax::expand::term;
+use crate::syntax::expand::as_term;
 
 /// Why a hint cannot be read.
 struct HintError {
@@ -97,7 +97,7 @@ impl<'r> HintReader<'r> {
         aspect: Aspect,
         atom: &'r Atom,
         stamp: &'r Stamp,
-    ) -> Result<(Table, Vec<Operand>), HintError> {
+    ) -> Result<(RelationAspect, Vec<Operand>), HintError> {
         let relation = self.relation(atom)?;
         self.check_aspect(aspect, relation, atom.span)?;
         self.check_arity(atom, relation)?;
@@ -105,7 +105,7 @@ impl<'r> HintReader<'r> {
         // An argument that is more than a variable or a constant becomes `None`.
         let location = atom.location.iter().map(|location| Some(&location.kind));
         let mut terms: Vec<Option<&TermKind>> =
-            location.chain(atom.arguments.iter().map(term)).collect();
+            location.chain(atom.arguments.iter().map(as_term)).collect();
         if matches!(aspect, Aspect::Flying | Aspect::Sent) && self.program.is_message(relation) {
             for part in stamp {
                 terms.push(Some(part.as_ref().map_or(&TermKind::Anonymous, |term| &term.kind)));
@@ -165,7 +165,7 @@ impl<'r> HintReader<'r> {
             Aspect::Flying => (is_sent, "`flying` is for messages and timers"),
             Aspect::Sent => (is_sent && !program.is_timer(id), "`sent` is for messages"),
             Aspect::Happened => {
-                (program.relation(id).kind == Kind::Event, "`happened` is for input events")
+                (program.relation(id).kind == RelationKind::Event, "`happened` is for input events")
             }
         };
         if is_suitable { Ok(()) } else { reject(span, help) }

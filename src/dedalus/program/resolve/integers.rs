@@ -8,7 +8,7 @@
 
 use super::observers::RuleRole;
 use super::rules::RulesByRole;
-use crate::aggregate::Behavior;
+use crate::aggregate::AggregateBehavior;
 use crate::diagnostic::{Diagnostic, codes};
 use crate::program::{
     Condition, Destination, Expr, HeadTerm, NegatedTerm, Relation, RelationId, Rule, Term,
@@ -65,7 +65,7 @@ impl IntegerColumns {
                 HeadTerm::Expr(expr) => expr.is_arithmetic(),
                 // `min` and `max` select among values of any kind.
                 HeadTerm::Aggregate(aggregate) => {
-                    !matches!(aggregate.function.behavior(), Behavior::Best(_))
+                    !matches!(aggregate.function.behavior(), AggregateBehavior::Best(_))
                 }
             };
             if is_integer {
@@ -106,7 +106,7 @@ pub fn symbol_in_fact(name: &str, relation: &str, span: Span, reason: Span) -> D
     let message =
         format!("the symbol `{name}` is in a column of `{relation}` that must hold integers");
     Diagnostic::at(codes::SYMBOL_AMONG_INTEGERS, span, message, "not an integer")
-        .with(reason, "this needs integers")
+        .with_label(reason, "this needs integers")
 }
 
 /// Returns whether evaluating some part of a rule can raise a runtime error.
@@ -123,7 +123,7 @@ fn can_fail(rule: &Rule) -> bool {
         negated_terms.any(|term| matches!(term, NegatedTerm::Expr(expr) if expr.computes()));
     let in_head = rule.head.terms.iter().any(|term| match term {
         HeadTerm::Expr(expr) => expr.computes(),
-        HeadTerm::Aggregate(aggregate) => aggregate.function.behavior() == Behavior::Arithmetic,
+        HeadTerm::Aggregate(aggregate) => aggregate.function.behavior() == AggregateBehavior::Arithmetic,
     });
     let in_address = matches!(&rule.head.destination, Destination::At(expr) if expr.computes());
     in_condition || in_negation || in_head || in_address
@@ -132,13 +132,13 @@ fn can_fail(rule: &Rule) -> bool {
 /// Returns for each variable whether the rule uses it in arithmetic or sums it.
 fn arithmetic_operands(rule: &Rule) -> Vec<bool> {
     let mut is_operand = vec![false; rule.variables.len()];
-    let operations = rule.exprs().flat_map(Expr::parts).filter(|expr| expr.is_arithmetic());
+    let operations = rule.exprs().flat_map(Expr::subexpressions).filter(|expr| expr.is_arithmetic());
     for variable in operations.flat_map(Expr::variables) {
         is_operand[variable.0 as usize] = true;
     }
     for term in &rule.head.terms {
         if let HeadTerm::Aggregate(aggregate) = term
-            && aggregate.function.behavior() == Behavior::Arithmetic
+            && aggregate.function.behavior() == AggregateBehavior::Arithmetic
         {
             is_operand[aggregate.variable.0 as usize] = true;
         }

@@ -20,13 +20,13 @@ use super::all_rules;
 use crate::diagnostic::{Diagnostic, codes};
 use crate::function::Function;
 use crate::lattice::Lattice;
-use crate::program::rule::Behavior;
+use crate::program::rule::AggregateBehavior;
 use crate::program::{
     Condition, Destination, Expr, Head, HeadTerm, NegatedAtom, NegatedTerm, Program, Relation,
     RelationId, Rule, Term, Value,
 };
 use crate::source::Span;
-use crate::value::Shape;
+use crate::value::CompoundShape;
 
 /// What is known about the values of a variable or an expression.
 #[derive(Clone, Default)]
@@ -54,7 +54,7 @@ pub fn check_rule(
     let needs_check =
         rule.reads().chain([rule.head.relation]).any(|id| lattice_of(original(id)).is_some())
             || rule.positive.iter().any(|atom| atom.exact)
-            || rule.exprs().flat_map(Expr::parts).any(|expr| matches!(expr, Expr::Apply(..)));
+            || rule.exprs().flat_map(Expr::subexpressions).any(|expr| matches!(expr, Expr::Apply(..)));
     if !needs_check {
         return;
     }
@@ -167,7 +167,7 @@ impl<'a> Checker<'a> {
                     }
                 }
                 HeadTerm::Aggregate(aggregate) => {
-                    let is_number = !matches!(aggregate.function.behavior(), Behavior::Best(_));
+                    let is_number = !matches!(aggregate.function.behavior(), AggregateBehavior::Best(_));
                     if is_number
                         && let Some(lattice) = lattice
                         && !is_max_or_min(lattice)
@@ -234,19 +234,19 @@ pub fn elements_without_sets(program: &Program) -> Option<Diagnostic> {
 fn may_have_sets(program: &Program) -> bool {
     let may_build_set = |expr: &Expr| match expr {
         Expr::Constant(value) => contains_set(value),
-        Expr::Apply(Function::Set | Function::Map | Function::Own(_), _) => true,
+        Expr::Apply(Function::Set | Function::Map | Function::UserDefined(_), _) => true,
         _ => false,
     };
     let mut lattices = program.relations.iter().filter_map(|relation| relation.lattice.as_ref());
     lattices.any(|lattice| !lattice.is_total())
         || program.facts.iter().any(|given| given.fact.values.iter().any(contains_set))
-        || all_rules(program).flat_map(Rule::exprs).flat_map(Expr::parts).any(may_build_set)
+        || all_rules(program).flat_map(Rule::exprs).flat_map(Expr::subexpressions).any(may_build_set)
 }
 
 /// Returns whether a value is a set or a map, or has one inside.
 fn contains_set(value: &Value) -> bool {
     let Some(compound) = value.compound() else { return false };
-    compound.shape() != Shape::Tuple || compound.parts().iter().any(contains_set)
+    compound.shape() != CompoundShape::Tuple || compound.parts().iter().any(contains_set)
 }
 
 fn reads_elements(rule: &Rule) -> bool {
@@ -255,7 +255,7 @@ fn reads_elements(rule: &Rule) -> bool {
     };
     let is_membership =
         |condition: &Condition| matches!(condition, Condition::Member { each: true, .. });
-    rule.exprs().flat_map(Expr::parts).any(is_set_function)
+    rule.exprs().flat_map(Expr::subexpressions).any(is_set_function)
         || rule.conditions.iter().any(is_membership)
 }
 

@@ -9,8 +9,8 @@
 
 use super::small_values::universes;
 use crate::diagnostic::{Diagnostic, codes};
-use crate::function::{Declared, Function, OwnFunction, Role};
-use crate::lattice::{Lattice, OwnLattice};
+use crate::function::{Declared, Function, UserFunction, Monotonicity};
+use crate::lattice::{Lattice, UserLattice};
 use crate::program::{Expr, Program, Symbols, Value};
 use crate::source::Span;
 use itertools::iproduct;
@@ -25,8 +25,8 @@ type ShowValue<'a> = &'a dyn Fn(Value) -> String;
 
 /// Returns an error if a join violates a law on small values, or else a warning that it was only
 /// tested.
-pub fn test_join(declared: &Declared<OwnLattice>, symbols: &Symbols, span: Span) -> Diagnostic {
-    let lattice = Lattice::Own(declared.clone());
+pub fn test_join(declared: &Declared<UserLattice>, symbols: &Symbols, span: Span) -> Diagnostic {
+    let lattice = Lattice::UserDefined(declared.clone());
     for universe in universes(symbols) {
         let values = universe.values(Some(&lattice));
         // The first few tuples would differ only in their last field, so spread the samples out.
@@ -42,11 +42,11 @@ pub fn test_join(declared: &Declared<OwnLattice>, symbols: &Symbols, span: Span)
 
 /// Like [`test_join`], for the promise of a function. Returns `None` if it promises nothing.
 pub fn test_function(
-    function: &Declared<OwnFunction>,
+    function: &Declared<UserFunction>,
     symbols: &Symbols,
     span: Span,
 ) -> Option<Diagnostic> {
-    let OwnFunction { role: Some(_), parameters, result, .. } = &*function.meaning else {
+    let UserFunction { monotonicity: Some(_), parameters, result, .. } = &*function.definition else {
         return None;
     };
     if result.is_none() {
@@ -78,7 +78,7 @@ pub fn test_function(
 
 /// A call in which the argument at `position` varies, and the others are fixed.
 struct VariedCall<'a> {
-    function: &'a Declared<OwnFunction>,
+    function: &'a Declared<UserFunction>,
     arguments: &'a [Value],
     position: usize,
 }
@@ -87,14 +87,14 @@ impl VariedCall<'_> {
     fn apply(&self, value: Value) -> Option<Value> {
         let mut arguments = self.arguments.to_vec();
         arguments[self.position] = value;
-        self.function.meaning.body.call(&arguments).ok()
+        self.function.definition.body.call(&arguments).ok()
     }
 
     /// Describes how the function breaks its promise for `a` and `b`, if it does. It promises
     /// nothing about parameters without a type, or values for which it is undefined.
     fn violation(&self, a: Value, b: Value, show: ShowValue<'_>) -> Option<String> {
-        let Declared { name, meaning } = self.function;
-        let promise = meaning.role?;
+        let Declared { name, definition: meaning } = self.function;
+        let promise = meaning.monotonicity?;
         let parameter_type = meaning.parameters[self.position].as_ref()?;
         let result_type = meaning.result.as_ref()?;
 
@@ -113,7 +113,7 @@ impl VariedCall<'_> {
         }
 
         let preserves_join = result_type.join(f_a, f_b) == Ok(f_joined);
-        if promise == Role::Morphism && !preserves_join {
+        if promise == Monotonicity::Morphism && !preserves_join {
             let [a, b, joined, f_a, f_b, f_joined] = [a, b, joined, f_a, f_b, f_joined].map(show);
             return Some(format!(
                 "{name} is monotone, but not a morphism: of {joined} it is {f_joined}, of {a} \
@@ -126,7 +126,7 @@ impl VariedCall<'_> {
 
 /// Describes how a join violates a law for some of these values. The time is cubic in their number.
 fn join_violation(
-    declared: &Declared<OwnLattice>,
+    declared: &Declared<UserLattice>,
     values: &[Value],
     show: ShowValue<'_>,
 ) -> Option<String> {
@@ -134,7 +134,7 @@ fn join_violation(
     // The same joins are needed for many triples.
     let mut cache = FxHashMap::default();
     let mut join =
-        |a, b| *cache.entry((a, b)).or_insert_with(|| declared.meaning.join.call(&[a, b]));
+        |a, b| *cache.entry((a, b)).or_insert_with(|| declared.definition.join.call(&[a, b]));
 
     for &a in values {
         if let Ok(aa) = join(a, a)
@@ -174,12 +174,12 @@ fn join_violation(
 
 /// Tests the promise of a function on the arguments with which it has been called so far.
 fn violation_in_past_calls(
-    function: &Declared<OwnFunction>,
+    function: &Declared<UserFunction>,
     show: ShowValue<'_>,
 ) -> Option<String> {
-    let past_calls: Vec<Vec<Value>> = function.meaning.met.lock().ok()?.iter().cloned().collect();
+    let past_calls: Vec<Vec<Value>> = function.definition.samples.lock().ok()?.iter().cloned().collect();
     for arguments in &past_calls {
-        for position in 0..function.meaning.parameters.len() {
+        for position in 0..function.definition.parameters.len() {
             let call = VariedCall { function, arguments, position };
             let a = arguments[position];
             for b in past_calls.iter().map(|past| past[position]) {
@@ -195,8 +195,8 @@ fn violation_in_past_calls(
 }
 
 /// Tests the laws of a join on the values that it has joined so far.
-fn violation_in_past_joins(declared: &Declared<OwnLattice>, show: ShowValue<'_>) -> Option<String> {
-    let values: Vec<Value> = declared.meaning.met.lock().ok()?.iter().copied().collect();
+fn violation_in_past_joins(declared: &Declared<UserLattice>, show: ShowValue<'_>) -> Option<String> {
+    let values: Vec<Value> = declared.definition.samples.lock().ok()?.iter().copied().collect();
     join_violation(declared, &values, show)
 }
 
@@ -212,7 +212,7 @@ impl Program {
         for relation in &self.relations {
             let Some(lattice) = &relation.lattice else { continue };
             for join in lattice.declared_joins() {
-                if join.meaning.proved.get().is_none()
+                if join.definition.proved.get().is_none()
                     && let Some(message) = violation_in_past_joins(join, &show)
                 {
                     return Some(
@@ -228,11 +228,11 @@ impl Program {
         let show = |value| self.show_value(value);
         let mut tested = BTreeSet::new();
         for rule in self.rules.iter().chain(&self.observers) {
-            for part in rule.exprs().flat_map(Expr::parts) {
-                let Expr::Apply(Function::Own(function), _) = part else { continue };
+            for part in rule.exprs().flat_map(Expr::subexpressions) {
+                let Expr::Apply(Function::UserDefined(function), _) = part else { continue };
                 let is_first_call = tested.insert(&function.name);
                 if is_first_call
-                    && function.meaning.proved.get().is_none()
+                    && function.definition.proved.get().is_none()
                     && let Some(message) = violation_in_past_calls(function, &show)
                 {
                     let help = "the program applies the function to these values";

@@ -376,7 +376,7 @@ fn late_history(program: &Program, rule: &Rule) -> Option<Diagnostic> {
             let help =
                 "record the event that causes the fact, or ask this question in a history rule";
             let warning = Diagnostic::at(codes::HISTORY_IS_LATE, negated.span, message, label)
-                .with(recorded.span, "recorded only once a step has the fact");
+                .with_label(recorded.span, "recorded only once a step has the fact");
             return Some(warning.help(help));
         }
     }

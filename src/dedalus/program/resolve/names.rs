@@ -92,8 +92,8 @@ pub fn function(
     };
 
     let signature = match declared.get(&name.text) {
-        Some(function @ Function::Own(definition)) => {
-            Some((function.clone(), definition.meaning.parameters.len()))
+        Some(function @ Function::UserDefined(definition)) => {
+            Some((function.clone(), definition.definition.parameters.len()))
         }
         _ => Function::named(&name.text),
     };

@@ -4,7 +4,7 @@
 //! hash spelling. If all are missing, the network is inferred from the locations of facts and from
 //! all addresses to which messages can be sent.
 
-use super::Options;
+use super::ResolveOptions;
 use super::addresses::{Addresses, NetworkMode, find_addresses, unguarded_rules};
 use super::constants::Constants;
 use super::drafts::Drafts;
@@ -14,15 +14,15 @@ use crate::diagnostic::{Diagnostic, codes};
 use crate::program::{Constant, RelationId, Rule, Value};
 use crate::source::{FileId, Span};
 use crate::syntax::ast::{Declaration, TermKind};
-use crate::syntax::expand::Definitions;
+use crate::syntax::expand::ConstDefinitions;
 use crate::syntax::lexer::{lex, unescape};
 use rustc_hash::FxHashSet;
 
 /// Parses the names after `--nodes`. Returns `None` if the option is absent or malformed, in which
 /// case the program is checked with its own network.
 pub fn parse_nodes_option(
-    options: &Options,
-    definitions: &Definitions,
+    options: &ResolveOptions,
+    definitions: &ConstDefinitions,
     diagnostics: &mut Vec<Diagnostic>,
 ) -> Option<Vec<TermKind>> {
     let names = options.nodes.as_ref()?;
@@ -50,7 +50,7 @@ pub fn parse_nodes_option(
 
 /// Parses an integer, a `const`, or a symbol with or without quotes. A node cannot be a variable,
 /// so even `C` is a symbol.
-pub fn parse_node_name(text: &str, definitions: &Definitions) -> Option<TermKind> {
+pub fn parse_node_name(text: &str, definitions: &ConstDefinitions) -> Option<TermKind> {
     let constant = if let Ok(integer) = text.parse() {
         Constant::Int(integer)
     } else if text.starts_with('"') && is_single_token(text) {
@@ -90,7 +90,7 @@ impl NetworkReader<'_> {
     pub fn read(
         &self,
         given: Option<&[TermKind]>,
-        options: &Options,
+        options: &ResolveOptions,
         history: &[RelationId],
         diagnostics: &mut Vec<Diagnostic>,
     ) -> Network {
@@ -193,7 +193,7 @@ impl NetworkReader<'_> {
     pub fn replaced_roles(
         &self,
         given: Option<&[TermKind]>,
-        definitions: &Definitions,
+        definitions: &ConstDefinitions,
     ) -> Option<Diagnostic> {
         let role = &definitions.roles.first()?.name;
         let given: FxHashSet<Value> =
@@ -214,7 +214,7 @@ impl NetworkReader<'_> {
     /// Returns the network of the `nodes` declarations, or else that of the `node(n)` facts.
     fn declared_nodes(
         &self,
-        options: &Options,
+        options: &ResolveOptions,
         diagnostics: &mut Vec<Diagnostic>,
     ) -> Option<Vec<Value>> {
         let node_facts = self.node_facts();

@@ -136,7 +136,7 @@ impl<'h, 'a> HelperAnalysis<'h, 'a> {
         let premise_spans: Vec<Span> = drafts
             .rules
             .iter()
-            .filter(|draft| premises::is_head(drafts.entry(draft.head.relation).name))
+            .filter(|draft| premises::is_generated_head(drafts.entry(draft.head.relation).name))
             .map(|draft| draft.span)
             .collect();
 
@@ -246,7 +246,7 @@ impl<'h, 'a> HelperAnalysis<'h, 'a> {
                 format!("write the locations in this rule, such as `{name}(#N, …)` for the node N");
             diagnostics.push(
                 Diagnostic::at(codes::HELPER_STAYS_LOCAL, atom.span, message, "local to each node")
-                    .with(span, format!("{cause} makes `{name}` local to each node"))
+                    .with_label(span, format!("{cause} makes `{name}` local to each node"))
                     .help(help),
             );
         }

@@ -19,7 +19,7 @@
 //! allow all of this, except that operational rules must not read `crash`. The time is linear in
 //! the size of the program.
 
-use super::Options;
+use super::ResolveOptions;
 use super::drafts::{Drafts, RuleDraft};
 use super::location::{BodyLocation, FIRST_COLUMN_HELP, RemoteAtom};
 use super::network_wide::HelperAnalysis;
@@ -78,7 +78,7 @@ pub fn assign_roles<'a>(
     locations: &[BodyLocation<'a>],
     environment: &Environment,
     symbols: &Symbols,
-    options: &Options,
+    options: &ResolveOptions,
     diagnostics: &mut Vec<Diagnostic>,
 ) -> Roles {
     let graph = RuleGraph::new(drafts);
@@ -106,7 +106,7 @@ pub fn assign_roles<'a>(
             roles.rules[index] = RuleRole::History;
             continue;
         }
-        if premises::is_head(drafts.entry(head).name) {
+        if premises::is_generated_head(drafts.entry(head).name) {
             new_observers.push(head);
             continue;
         }
@@ -186,7 +186,7 @@ impl RuleGraph {
     /// Returns for each relation whether a property, a premise, or `pre` or `post` depends on it.
     fn observed_relations(&self, drafts: &Drafts<'_>) -> Vec<bool> {
         let premise_heads =
-            drafts.relations.iter().map(|entry| entry.name).filter(|name| premises::is_head(name));
+            drafts.relations.iter().map(|entry| entry.name).filter(|name| premises::is_generated_head(name));
         let roots = property_names(drafts).chain(["pre", "post"]).chain(premise_heads);
         let mut worklist: Vec<RelationId> = roots.filter_map(|name| drafts.named(name)).collect();
 
@@ -328,7 +328,7 @@ fn nonlocal_error(
             let label = format!("this rule persists or sends facts that depend on `{name}`");
             let help = "a rule that reads several nodes may only observe: no `@next` or `@async` \
                         rule may depend on it";
-            error = error.with(dependent, label).help(help);
+            error = error.with_label(dependent, label).help(help);
         } else {
             error = error.help(format!(
                 "if the rule describes what must not happen, declare it: `never {name};`"
@@ -372,7 +372,7 @@ fn across_nodes_error(
         error(codes::HEAD_ELSEWHERE, message).help(help)
     };
     if location.term.is_written() {
-        error.with(location.span, format!("at {body_node} here"))
+        error.with_label(location.span, format!("at {body_node} here"))
     } else {
         error
     }
@@ -398,7 +398,7 @@ fn synchronous_warning(
                 remote.location.show(symbols)
             );
             let warning = Diagnostic::at(codes::SYNCHRONOUS_RULE, remote.span, message, label);
-            Some(warning.with(location.span, "its messages are sent from here"))
+            Some(warning.with_label(location.span, "its messages are sent from here"))
         }
     }
 }
@@ -437,7 +437,7 @@ fn mixed_relation(name: &str, draft: &RuleDraft<'_>, observer_head: Option<Span>
     let label = "a node persists or sends it";
     let mut error = Diagnostic::at(codes::MIXED_RELATION, draft.head.span, message, label);
     if let Some(span) = observer_head {
-        error = error.with(span, "an observer rule derives it here");
+        error = error.with_label(span, "an observer rule derives it here");
     }
     error.help("use two relations: one for the nodes, and one for the observer rules")
 }

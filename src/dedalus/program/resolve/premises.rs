@@ -8,24 +8,24 @@ use super::declarations::find_relation;
 use super::drafts::Drafts;
 use super::suggest::Suggestions;
 use crate::diagnostic::{Diagnostic, codes};
-use crate::program::{Kind, Premise, Program, Promise, Property, PropertyKind, RelationId, Rule};
+use crate::program::{RelationKind, Premise, Program, Promise, Property, PropertyKind, RelationId, Rule};
 use crate::source::Span;
 use crate::syntax::ast::{self, Name};
-use crate::syntax::expand::Role;
-use crate::syntax::expand::premises::Generated;
+use crate::syntax::expand::DeclaredRole;
+use crate::syntax::expand::premises::PremiseRules;
 
 /// Fills in [`Program::premises`], and adds a property for each lemma.
 pub fn read(
     program: &mut Program,
     drafts: &Drafts<'_>,
-    generated: Option<&Generated>,
-    roles: &[Role],
+    generated: Option<&PremiseRules>,
+    roles: &[DeclaredRole],
     diagnostics: &mut Vec<Diagnostic>,
 ) {
     program.premises.roles =
         roles.iter().filter_map(|role| drafts.named(&role.name.text)).collect();
     let is_lasting = |&id: &RelationId| {
-        program.relation(id).kind == Kind::Event && drafts.entry(id).has_static_fact
+        program.relation(id).kind == RelationKind::Event && drafts.entry(id).has_static_fact
     };
     program.premises.lasting = drafts.ids().filter(is_lasting).collect();
 
@@ -52,7 +52,7 @@ fn take_observer_rule(program: &mut Program, drafts: &Drafts<'_>, head: &str) ->
 
 /// Makes a premise of each fact with a body, such as `term(#R, 0)@1 :- replica(R);`. A proof about
 /// all instances needs this rule instead of the facts that it yields in the program's own instance.
-fn move_initial_rules(program: &mut Program, drafts: &Drafts<'_>, generated: &Generated) {
+fn move_initial_rules(program: &mut Program, drafts: &Drafts<'_>, generated: &PremiseRules) {
     for (head, relation) in &generated.initial {
         let Some(mut rule) = take_observer_rule(program, drafts, head) else { continue };
         let Some(relation) = drafts.named(relation) else { continue };
@@ -68,7 +68,7 @@ fn move_initial_rules(program: &mut Program, drafts: &Drafts<'_>, generated: &Ge
 fn add_lemmas(
     program: &mut Program,
     drafts: &Drafts<'_>,
-    generated: &Generated,
+    generated: &PremiseRules,
     diagnostics: &mut Vec<Diagnostic>,
 ) {
     // In a lemma, `notin` means "in no step of the run", which no finite prefix can establish. So
@@ -89,7 +89,7 @@ fn add_lemmas(
 /// Returns each relation that remembers facts for lemmas, followed by the one that it remembers.
 pub fn lemma_helpers(
     drafts: &Drafts<'_>,
-    generated: Option<&Generated>,
+    generated: Option<&PremiseRules>,
 ) -> Vec<(RelationId, RelationId)> {
     let Some(generated) = generated else { return Vec::new() };
     generated
@@ -153,7 +153,7 @@ impl AssumptionReader<'_> {
         for (id, time, span) in positive.chain(negative) {
             let relation = self.program.relation(id);
             let name = &relation.name;
-            let is_event = relation.kind == Kind::Event && !self.program.is_built_in(id);
+            let is_event = relation.kind == RelationKind::Event && !self.program.is_built_in(id);
             if time.is_some() {
                 let message = "an assumption reads the facts of a numbered step";
                 let help = "without `@`, an event atom means \"in some step\"";
@@ -177,11 +177,11 @@ impl AssumptionReader<'_> {
         let suggestions = &mut Suggestions::default();
         let id = find_relation(self.drafts, name, keywords, suggestions, self.diagnostics)?;
         let (premise, kind, expected) = match assumption {
-            InputAssumption::Shared => (Premise::Shared(id), Kind::Static, "a static input"),
-            InputAssumption::Once => (Premise::Once(id), Kind::Event, "an event relation"),
+            InputAssumption::Shared => (Premise::Shared(id), RelationKind::Static, "a static input"),
+            InputAssumption::Once => (Premise::Once(id), RelationKind::Event, "an event relation"),
             InputAssumption::Ring => (
                 Premise::Ring(id),
-                Kind::Static,
+                RelationKind::Static,
                 "a static input with one column beside its location",
             ),
         };

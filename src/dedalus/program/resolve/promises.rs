@@ -5,13 +5,13 @@
 
 use super::drafts::{Drafts, location_arguments};
 use crate::diagnostic::{Diagnostic, codes};
-use crate::program::{Key, Kind, Promise, Property, PropertyKind, Relation, Rule, RuleKind};
+use crate::program::{Key, RelationKind, Promise, Property, PropertyKind, Relation, Rule, RuleKind};
 use crate::syntax::ast::{Ast, Name};
 use crate::syntax::expand::promises::{self, PromiseKind};
 
 /// The declared promises, and the rules that check them.
 pub struct Promises {
-    promises: Vec<promises::Promise>,
+    promises: Vec<promises::DesugaredPromise>,
     /// The names of the generated relations.
     helpers: Vec<String>,
 }
@@ -45,9 +45,9 @@ impl Promises {
         let mut properties = Vec::new();
         let mut keys = Vec::new();
         for promise in &self.promises {
-            let Some(subject) = drafts.named(&promise.about.text) else { continue };
+            let Some(subject) = drafts.named(&promise.relation.text) else { continue };
             let Some(violation) = drafts.named(&promise.broken) else { continue };
-            let span = promise.about.span;
+            let span = promise.relation.span;
             let resolved = match &promise.kind {
                 PromiseKind::Key(arguments) => {
                     // The location always belongs to the key, and is not counted as a column.
@@ -62,7 +62,7 @@ impl Promises {
                     Promise::Key(subject)
                 }
                 PromiseKind::Seal(condition) => {
-                    for name in [&promise.about, condition] {
+                    for name in [&promise.relation, condition] {
                         if let Some(id) = drafts.named(&name.text)
                             && !is_grow_only[id.0 as usize]
                         {
@@ -104,9 +104,9 @@ fn not_grow_only(name: &Name) -> Diagnostic {
 fn grow_only(drafts: &Drafts<'_>, relations: &[Relation], rules: &[Rule]) -> Vec<bool> {
     let mut is_constant: Vec<bool> = std::iter::zip(relations, &drafts.relations)
         .map(|(relation, entry)| match relation.kind {
-            Kind::Static => true,
-            Kind::Event => false,
-            Kind::Idb => !relation.observer && !entry.has_timed_fact(),
+            RelationKind::Static => true,
+            RelationKind::Event => false,
+            RelationKind::Idb => !relation.observer && !entry.has_timed_fact(),
         })
         .collect();
     let mut is_grow_only = is_constant.clone();

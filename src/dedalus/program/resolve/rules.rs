@@ -9,7 +9,7 @@ use super::observers::{Roles, RuleRole};
 use super::{lattices, lints};
 use crate::diagnostic::Diagnostic;
 use crate::lattice::Lattice;
-use crate::program::{Kind, Relation, RelationId, Rule, RuleKind};
+use crate::program::{RelationKind, Relation, RelationId, Rule, RuleKind};
 
 /// The rules without errors, grouped by [`RuleRole`].
 #[derive(Default)]
@@ -99,14 +99,14 @@ pub fn checked_relations(
     for id in drafts.ids() {
         let entry = drafts.entry(id);
         let kind = if entry.builtin || is_normalized[id.0 as usize] {
-            Kind::Static
+            RelationKind::Static
         } else if entry.first_head.is_some() {
-            Kind::Idb
+            RelationKind::Idb
         } else if entry.has_timed_fact() || entry.declared_event.is_some() || restarted == Some(id)
         {
-            Kind::Event
+            RelationKind::Event
         } else {
-            Kind::Static
+            RelationKind::Static
         };
 
         relations.push(Relation {

@@ -27,13 +27,13 @@ pub fn type_parts(lattice: &Lattice) -> usize {
 
 fn component_types(lattice: &Lattice) -> Vec<&Lattice> {
     match lattice {
-        Lattice::Max | Lattice::Min | Lattice::Bool(_) | Lattice::Set | Lattice::Order(_) => {
+        Lattice::Max | Lattice::Min | Lattice::Bool(_) | Lattice::Set | Lattice::Finite(_) => {
             Vec::new()
         }
         Lattice::Map(values) => vec![values],
         Lattice::Dom(types) => vec![&types.0, &types.1],
         Lattice::Record(fields) => fields.iter().collect(),
-        Lattice::Own(declared) => declared.meaning.fields.iter().flatten().collect(),
+        Lattice::UserDefined(declared) => declared.definition.fields.iter().flatten().collect(),
     }
 }
 
@@ -104,7 +104,7 @@ fn cost<'a>(
 
     stack.push(callee);
     let mut total = Cost { operations: 0, nested_calls: 1 };
-    for operation in clauses.iter().flat_map(Rule::exprs).flat_map(Expr::parts) {
+    for operation in clauses.iter().flat_map(Rule::exprs).flat_map(Expr::subexpressions) {
         total.operations += 1;
         for called in direct_callees(operation) {
             let nested = cost(called, callees, stack, cache)?;
@@ -124,7 +124,7 @@ fn cost<'a>(
 /// Returns what the outermost operation of an expression calls.
 fn direct_callees(expr: &Expr) -> Vec<Callee<'_>> {
     match expr {
-        Expr::Apply(Function::Own(declared), _) => vec![Callee::Function(&declared.name)],
+        Expr::Apply(Function::UserDefined(declared), _) => vec![Callee::Function(&declared.name)],
         Expr::Apply(Function::Join(lattice) | Function::Above(lattice), _) => called_joins(lattice),
         Expr::Apply(Function::Versions(Some(lattice)), _) => called_joins(lattice),
         _ => Vec::new(),
@@ -134,7 +134,7 @@ fn direct_callees(expr: &Expr) -> Vec<Callee<'_>> {
 /// Returns the declared joins that are called to join two values of a type.
 fn called_joins(lattice: &Lattice) -> Vec<Callee<'_>> {
     match lattice {
-        Lattice::Own(declared) => vec![Callee::Join(&declared.name)],
+        Lattice::UserDefined(declared) => vec![Callee::Join(&declared.name)],
         _ => component_types(lattice).into_iter().flat_map(called_joins).collect(),
     }
 }

@@ -64,12 +64,12 @@ impl Universe {
                 let (versions, values) = &**types;
                 let maps = self.maps(&self.values(Some(versions)), &self.values(Some(values)));
                 // Keep those in normal form, where no version dominates another.
-                maps.into_iter().filter(|&map| lattice.admit(map) == Ok(Some(map))).collect()
+                maps.into_iter().filter(|&map| lattice.normalize(map) == Ok(Some(map))).collect()
             }
-            Lattice::Order(order) => order.meaning.elements().to_vec(),
+            Lattice::Finite(order) => order.definition.elements().to_vec(),
             Lattice::Record(fields) => self.tuples(fields.iter().map(Some)),
-            Lattice::Own(declared) => {
-                self.tuples(declared.meaning.fields.iter().map(Option::as_ref))
+            Lattice::UserDefined(declared) => {
+                self.tuples(declared.definition.fields.iter().map(Option::as_ref))
             }
         }
     }

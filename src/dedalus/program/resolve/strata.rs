@@ -185,7 +185,7 @@ fn unstratifiable(
     let mut diagnostic =
         Diagnostic::at(codes::NOT_STRATIFIABLE, graph[first].literal, message, label(first));
     for &edge in cycle[1..].iter().take(MAX_SHOWN - 1) {
-        diagnostic = diagnostic.with(graph[edge].literal, label(edge));
+        diagnostic = diagnostic.with_label(graph[edge].literal, label(edge));
     }
     if cycle.len() > MAX_SHOWN {
         diagnostic = diagnostic

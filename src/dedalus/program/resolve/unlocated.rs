@@ -13,7 +13,7 @@ use super::occurrences::Occurrences;
 use super::starts_within;
 use crate::diagnostic::{Diagnostic, codes};
 use crate::program::environment::{Environment, NOWHERE};
-use crate::program::{Kind, Program, RelationId, Rule, RuleKind, Spelling, Symbols};
+use crate::program::{RelationKind, Program, RelationId, Rule, RuleKind, Spelling, Symbols};
 use crate::source::Span;
 use std::collections::BTreeMap;
 
@@ -95,7 +95,7 @@ fn unlocated_observers(
             let help = "in an observer rule, a head without `#` has no location; write `#` in \
                         all heads, or in none";
             let error = Diagnostic::at(codes::OBSERVER_LOCATION, head.span, message, label);
-            diagnostics.push(error.with(first.span, "the first head").help(help));
+            diagnostics.push(error.with_label(first.span, "the first head").help(help));
             draft.is_valid = false;
         }
     }
@@ -262,8 +262,7 @@ impl Locator<'_> {
 /// ([`Environment::anywhere`]), unless its relation is static and the same at all nodes.
 ///
 /// The relations named in `may_differ` count as differing, whatever facts the program has.
-// RENAME: ambiguous_locations
-pub fn ambiguous(program: &Program, may_differ: &[&str]) -> Vec<Diagnostic> {
+pub fn ambiguous_locations(program: &Program, may_differ: &[&str]) -> Vec<Diagnostic> {
     let mut errors = Vec::new();
     for &(relation, span) in &program.environment.anywhere {
         let name = program.relation(relation).name.as_str();
@@ -276,7 +275,7 @@ pub fn ambiguous(program: &Program, may_differ: &[&str]) -> Vec<Diagnostic> {
 
 fn is_same_at_all_nodes(program: &Program, id: RelationId) -> bool {
     let relation = program.relation(id);
-    if relation.kind != Kind::Static || relation.observer {
+    if relation.kind != RelationKind::Static || relation.observer {
         return false;
     }
     let facts_at = |node| {

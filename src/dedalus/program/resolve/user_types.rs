@@ -15,9 +15,9 @@ use super::names;
 use super::observers::RuleRole;
 use super::sizes::{self, Callee, MAX_TYPE_PARTS};
 use crate::diagnostic::{Diagnostic, codes};
-use crate::function::{Call, Declared, Function, OwnFunction, Role};
-use crate::lattice::{Lattice, NoOrder, Order, OwnLattice};
-use crate::program::clauses::Clauses;
+use crate::function::{Callable, Declared, Function, UserFunction, Monotonicity};
+use crate::lattice::{Lattice, NotALattice, FiniteLattice, UserLattice};
+use crate::program::clauses::FunctionClauses;
 use crate::program::{RelationId, Rule, RuleKind, Symbols, Value};
 use crate::syntax::ast::{
     Ast, Clause, ClauseKind, Declaration, ItemKind, LiteralKind, MergeType, Name, Term,
@@ -42,7 +42,7 @@ pub struct UserTypes<'a> {
     /// The clauses of each join and function.
     clauses: BTreeMap<Callee<'a>, Vec<&'a Clause>>,
     /// The resolved clauses, which are shared with the type or function that calls them.
-    bodies: BTreeMap<Callee<'a>, Arc<Clauses>>,
+    bodies: BTreeMap<Callee<'a>, Arc<FunctionClauses>>,
 }
 
 impl<'a> UserTypes<'a> {
@@ -199,13 +199,13 @@ impl<'a> UserTypes<'a> {
         }
 
         let lattice = if let Some(join) = self.bodies.get(&Callee::Join(&name.text)) {
-            let meaning = OwnLattice {
+            let meaning = UserLattice {
                 fields: field_types,
-                join: join.clone() as Arc<dyn Call>,
+                join: join.clone() as Arc<dyn Callable>,
                 proved: OnceLock::new(),
-                met: Mutex::default(),
+                samples: Mutex::default(),
             };
-            Lattice::Own(declared(&name.text, meaning))
+            Lattice::UserDefined(declared(&name.text, meaning))
         } else if let Some((field, _)) = fields.iter().find(|(_, written)| written.is_none()) {
             return Err(untyped_field(name, field).into());
         } else {
@@ -237,19 +237,19 @@ impl<'a> UserTypes<'a> {
             }
         };
 
-        let meaning = OwnFunction {
+        let meaning = UserFunction {
             parameters: first.types.iter().map(&mut resolve_type).collect(),
             result: resolve_type(&first.result),
-            role: match first.kind {
-                ClauseKind::Monotone => Some(Role::Monotone),
-                ClauseKind::Morphism => Some(Role::Morphism),
+            monotonicity: match first.kind {
+                ClauseKind::Monotone => Some(Monotonicity::Monotone),
+                ClauseKind::Morphism => Some(Monotonicity::Morphism),
                 ClauseKind::Function | ClauseKind::Join => None,
             },
-            body: self.bodies[&Callee::Function(name)].clone() as Arc<dyn Call>,
+            body: self.bodies[&Callee::Function(name)].clone() as Arc<dyn Callable>,
             proved: OnceLock::new(),
-            met: Mutex::default(),
+            samples: Mutex::default(),
         };
-        self.functions.insert(name.to_string(), Function::Own(declared(name, meaning)));
+        self.functions.insert(name.to_string(), Function::UserDefined(declared(name, meaning)));
     }
 
     /// Resolves all clauses, and checks the laws of joins and functions.
@@ -284,8 +284,8 @@ impl<'a> UserTypes<'a> {
                 (vec![Some(lattice.clone()); 2], Some(lattice))
             }
             Callee::Function(name) => {
-                let Function::Own(function) = self.functions.get(name)? else { return None };
-                (function.meaning.parameters.clone(), function.meaning.result.as_ref())
+                let Function::UserDefined(function) = self.functions.get(name)? else { return None };
+                (function.definition.parameters.clone(), function.definition.result.as_ref())
             }
         };
 
@@ -321,7 +321,7 @@ impl<'a> UserTypes<'a> {
         diagnostics: &mut Vec<Diagnostic>,
     ) {
         for (name, lattice) in &self.types {
-            if let Some(Lattice::Own(join)) = lattice {
+            if let Some(Lattice::UserDefined(join)) = lattice {
                 let (span, _) = callees[&Callee::Join(name)];
                 diagnostics.push(laws::test_join(join, symbols, span));
             }
@@ -337,27 +337,27 @@ impl<'a> UserTypes<'a> {
     ) {
         let mut functions = Vec::new();
         for function in self.functions.values() {
-            if let Function::Own(function) = function {
+            if let Function::UserDefined(function) = function {
                 functions.push(function);
             }
         }
 
         // A proof needs those of the called functions, so repeat until no further one succeeds.
-        let is_newly_provable = |function: &Declared<OwnFunction>| {
+        let is_newly_provable = |function: &Declared<UserFunction>| {
             let (_, [only_clause]) = callees[&Callee::Function(&function.name)] else {
                 return false;
             };
-            function.meaning.proved.get().is_none() && keeps_promise(only_clause, &function.meaning)
+            function.definition.proved.get().is_none() && keeps_promise(only_clause, &function.definition)
         };
         while let Some(function) = functions.iter().find(|function| is_newly_provable(function)) {
-            function.meaning.proved.get_or_init(|| ());
+            function.definition.proved.get_or_init(|| ());
         }
 
         for function in functions {
             let (span, _) = callees[&Callee::Function(&function.name)];
             let Some(diagnostic) = laws::test_function(function, symbols, span) else { continue };
             // A proved function needs no warning that it was only tested.
-            if diagnostic.is_error() || function.meaning.proved.get().is_none() {
+            if diagnostic.is_error() || function.definition.proved.get().is_none() {
                 diagnostics.push(diagnostic);
             }
         }
@@ -377,14 +377,14 @@ fn order_type(
         edges.extend(values.windows(2).map(|pair| (pair[0], pair[1])));
         elements.extend(values);
     }
-    match Order::new(elements, &edges) {
-        Ok(order) => Ok(Lattice::Order(declared(&name.text, order))),
+    match FiniteLattice::new(elements, &edges) {
+        Ok(order) => Ok(Lattice::Finite(declared(&name.text, order))),
         Err(problem) => Err(invalid_order(name, &problem, constants)),
     }
 }
 
 fn declared<T>(name: &str, meaning: T) -> Declared<T> {
-    Declared { name: name.into(), meaning: meaning.into() }
+    Declared { name: name.into(), definition: meaning.into() }
 }
 
 /// Reads a clause as a rule that derives the result from an atom with the parameters.
@@ -426,14 +426,14 @@ fn clause_as_rule<'a>(clause: &'a Clause, diagnostics: &mut Vec<Diagnostic>) -> 
     }
 }
 
-fn invalid_order(name: &Name, problem: &NoOrder, constants: &Constants<'_>) -> Box<Diagnostic> {
+fn invalid_order(name: &Name, problem: &NotALattice, constants: &Constants<'_>) -> Box<Diagnostic> {
     let show = |value: &Value| constants.symbols.show(*value);
     let listed = |values: &[Value], separator| values.iter().map(show).join(separator);
     let (message, label) = match problem {
-        NoOrder::Cycle(cycle) => {
+        NotALattice::Cycle(cycle) => {
             (format!("{}: {}", name.text, listed(cycle, " < ")), "not a partial order")
         }
-        NoOrder::Bounds(a, b, above) => {
+        NotALattice::NoJoin(a, b, above) => {
             let found = match &above[..] {
                 [] => "have none".to_string(),
                 above => format!("have {}, none of them below the others", listed(above, " and ")),
@@ -471,7 +471,7 @@ fn signature_mismatch(first: &Clause, later: &Clause) -> Option<Diagnostic> {
     );
     Some(
         diagnostic
-            .with(first.name.span, "the first clause")
+            .with_label(first.name.span, "the first clause")
             .help("write the same keyword and types in each clause"),
     )
 }

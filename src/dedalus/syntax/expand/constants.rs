@@ -1,9 +1,9 @@
 //! Desugars `const quorum = 2;` by replacing the symbol `quorum` with its value everywhere.
 //!
-//! If several files declare a name, the one with the greatest [`Rank`] wins, and `--const`
+//! If several files declare a name, the one with the greatest [`ConstPrecedence`] wins, and `--const`
 //! overrides them all. A value can be the name of another constant.
 
-use super::{Rank, Role};
+use super::{ConstPrecedence, DeclaredRole};
 use crate::diagnostic::{Diagnostic, codes};
 use crate::source::{SourceMap, Span};
 use crate::syntax::ast::{Ast, Declaration, ItemKind, Name, TermKind, Time, all_items};
@@ -14,25 +14,23 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// The constants and roles of a program: the names that stand for values or for sets of nodes.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-// RENAME: ConstDefinitions
-pub struct Definitions {
+pub struct ConstDefinitions {
     /// The value of each name that `const` declares. No value is such a name itself.
     values: BTreeMap<String, TermKind>,
     /// The values from `--const`, such as `n=5`, in order of their names.
-    // RENAME: overrides
-    pub given: Vec<String>,
+    pub overrides: Vec<String>,
     /// The names that rules or assumptions use, with their values, such as `quorum = 2`.
     pub used: Vec<String>,
     /// The roles, in order of declaration.
-    pub roles: Vec<Role>,
+    pub roles: Vec<DeclaredRole>,
 }
 
-impl Definitions {
+impl ConstDefinitions {
     /// Evaluates the `const` declarations of a program. `ranks` has the rank of each tree, and
     /// `overrides` the arguments of `--const`. The caller fills in the roles.
     pub(super) fn collect(
         trees: &[Ast],
-        ranks: &[Rank],
+        ranks: &[ConstPrecedence],
         overrides: &[&str],
         diagnostics: &mut Vec<Diagnostic>,
     ) -> Self {
@@ -58,10 +56,10 @@ impl Definitions {
             }
         }
 
-        Definitions {
+        ConstDefinitions {
             used: used_constants(trees, &values),
             values,
-            given: overrides.iter().map(|(name, value)| format!("{name}={value}")).collect(),
+            overrides: overrides.iter().map(|(name, value)| format!("{name}={value}")).collect(),
             roles: Vec::new(),
         }
     }
@@ -108,7 +106,7 @@ impl Definitions {
 
 /// One `name = value` of a `const` declaration.
 struct Binding<'a> {
-    rank: Rank,
+    rank: ConstPrecedence,
     /// The position of the name.
     span: Span,
     value: &'a TermKind,
@@ -117,7 +115,7 @@ struct Binding<'a> {
 /// Returns the binding with the greatest rank for each name.
 fn winning_bindings<'a>(
     trees: &'a [Ast],
-    ranks: &[Rank],
+    ranks: &[ConstPrecedence],
     diagnostics: &mut Vec<Diagnostic>,
 ) -> BTreeMap<&'a str, Binding<'a>> {
     let mut bindings: BTreeMap<&str, Binding<'_>> = BTreeMap::new();
@@ -144,7 +142,7 @@ fn winning_bindings<'a>(
 fn declared_twice(name: &Name, first: Span) -> Diagnostic {
     let message = format!("`{name}` has two values");
     Diagnostic::at(codes::TWO_VALUES, name.span, message, "the second value")
-        .with(first, "the first value")
+        .with_label(first, "the first value")
         .help("remove one of the two, or give the value in a file that you name after this one")
 }
 
@@ -164,7 +162,7 @@ fn follow_aliases<'a>(
     None
 }
 
-/// Returns [`Definitions::used`]. The size of a role and the limit of a `may` rule do not count,
+/// Returns [`ConstDefinitions::used`]. The size of a role and the limit of a `may` rule do not count,
 /// because proofs vary them.
 fn used_constants(trees: &[Ast], values: &BTreeMap<String, TermKind>) -> Vec<String> {
     let mut used = BTreeSet::new();

@@ -9,7 +9,7 @@
 //! A value that merges cannot be negated, so such a relation gets one rule for missing keys and
 //! one for unequal values.
 
-use super::{Relations, Role, not_declared, numbered, plain_at};
+use super::{RelationCatalog, DeclaredRole, not_declared, numbered_variables, parse_generated};
 use crate::diagnostic::{Diagnostic, codes};
 use crate::syntax::ast::{Item, Name};
 use serde::{Deserialize, Serialize};
@@ -31,11 +31,11 @@ pub struct Convergence {
 pub(super) fn expand(
     name: &Name,
     role: Option<&Name>,
-    roles: &[Role],
-    relations: &mut Relations,
+    roles: &[DeclaredRole],
+    relations: &mut RelationCatalog,
     declared: &mut Vec<Convergence>,
 ) -> Result<Vec<Item>, Box<Diagnostic>> {
-    let arity = relations.arguments(&name.text).ok_or_else(|| not_declared("converge", name))?;
+    let arity = relations.arity(&name.text).ok_or_else(|| not_declared("converge", name))?;
     if let Some(role) = role
         && !roles.iter().any(|known| known.name.text == role.text)
     {
@@ -56,12 +56,12 @@ pub(super) fn expand(
     let is_built_in = |role: &str| role == "node" && !relations.first_column;
     let replicas = match &role {
         Some(role) if !is_built_in(role) => format!("{role}({hash}A, A), {role}({hash}B, B)"),
-        Some(_) | None => format!("{}({hash}B)", relations.running(name.span, &mut items)),
+        Some(_) | None => format!("{}({hash}B)", relations.running_relation(name.span, &mut items)),
     };
 
     let differences = relations.fresh(&format!("{name}_differs"));
     let rules = difference_rules(&name.text, arity, &differences, &replicas, relations);
-    items.extend(plain_at(&format!("finally never {differences}; {rules}"), name.span));
+    items.extend(parse_generated(&format!("finally never {differences}; {rules}"), name.span));
     declared.push(Convergence { relation: name.text.clone(), role, differences });
     Ok(items)
 }
@@ -73,12 +73,12 @@ fn difference_rules(
     arity: usize,
     differences: &str,
     replicas: &str,
-    relations: &Relations,
+    relations: &RelationCatalog,
 ) -> String {
     let hash = relations.location_mark();
     let exact = relations.exact_prefix(name);
     let data_columns = if relations.first_column { arity.saturating_sub(1) } else { arity };
-    let columns = numbered("X", data_columns);
+    let columns = numbered_variables("X", data_columns);
     let row = with_leading_commas(&columns);
     let rule_start =
         format!("{differences}({hash}A, B{row}) :- {exact}{name}({hash}A{row}), {replicas}");

@@ -19,29 +19,26 @@
 //! because their heads must be at the node of their bodies. The resolver turns them into `@async`
 //! rules.
 
-use super::{numbered, plain_at, term};
+use super::{numbered_variables, parse_generated, as_term};
 use crate::source::Span;
 use crate::syntax::ast::{
     Ast, Atom, Item, ItemKind, LiteralKind, Name, Rule, Shorthand, Term, TermKind, Time, all_items,
 };
 
 /// A helper relation.
-// RENAME: EnvironmentHelper
-pub struct Helper {
+pub struct EnvironmentHelper {
     /// Its name. If several rules have the same head, the later names end with `#` and a number.
     pub name: String,
     /// The relation in the head of the rule.
-    // RENAME: relation
-    pub about: Name,
+    pub relation: Name,
     /// The kind of rule.
-    pub kind: HelperKind,
+    pub kind: EnvironmentHelperKind,
     /// The position of the rule.
     pub span: Span,
 }
 
 /// The kind of rule that has a helper relation.
-// RENAME: EnvironmentHelperKind
-pub enum HelperKind {
+pub enum EnvironmentHelperKind {
     /// A `may` or `must` rule, with its limit, and whether it is a `must` rule.
     Offer(Option<Term>, bool),
     /// A `delete` rule. For each argument of its head, whether the helper has it.
@@ -50,7 +47,7 @@ pub enum HelperKind {
 
 /// Returns a copy of the trees with helper relations, or `None` if they need none.
 /// [`super::expand`] must have run, so that all remaining `delete` rules cancel timers.
-pub fn with_helpers(trees: &[Ast]) -> Option<(Vec<Ast>, Vec<Helper>)> {
+pub fn with_helpers(trees: &[Ast]) -> Option<(Vec<Ast>, Vec<EnvironmentHelper>)> {
     let needs_helpers = all_items(trees)
         .any(|item| matches!(&item.kind, ItemKind::Rule(rule) if needs_helper(rule)));
     if !needs_helpers {
@@ -67,7 +64,7 @@ pub fn with_helpers(trees: &[Ast]) -> Option<(Vec<Ast>, Vec<Helper>)> {
                 && needs_helper(rule)
             {
                 let helper = redirect_to_helper(rule, item.span, first_column, &helpers);
-                if matches!(helper.kind, HelperKind::Offer(..)) {
+                if matches!(helper.kind, EnvironmentHelperKind::Offer(..)) {
                     copy = copy_rule(&helper, rule);
                 }
                 helpers.push(helper);
@@ -90,22 +87,22 @@ fn redirect_to_helper(
     rule: &mut Rule,
     span: Span,
     first_column: bool,
-    earlier: &[Helper],
-) -> Helper {
+    earlier: &[EnvironmentHelper],
+) -> EnvironmentHelper {
     let head = &mut rule.head;
     let (keyword, kind) = match rule.shorthand.take() {
-        Some(Shorthand::May(limit)) => ("may", HelperKind::Offer(limit, false)),
-        Some(Shorthand::Must) => ("must", HelperKind::Offer(None, true)),
-        _ => ("delete", HelperKind::Cancellation(remove_wildcards(head, first_column))),
+        Some(Shorthand::May(limit)) => ("may", EnvironmentHelperKind::Offer(limit, false)),
+        Some(Shorthand::Must) => ("must", EnvironmentHelperKind::Offer(None, true)),
+        _ => ("delete", EnvironmentHelperKind::Cancellation(remove_wildcards(head, first_column))),
     };
 
     let about = head.name.clone();
-    head.name.text = match earlier.iter().filter(|helper| helper.about.text == about.text).count() {
+    head.name.text = match earlier.iter().filter(|helper| helper.relation.text == about.text).count() {
         0 => format!("{keyword} {about}"),
         count => format!("{keyword} {about}#{count}"),
     };
     head.time.get_or_insert((Time::Next, head.span));
-    Helper { name: head.name.text.clone(), about, kind, span }
+    EnvironmentHelper { name: head.name.text.clone(), relation: about, kind, span }
 }
 
 /// Removes the arguments `_` from a head, except for a location in the first column. Returns
@@ -114,7 +111,7 @@ fn remove_wildcards(head: &mut Atom, first_column: bool) -> Vec<bool> {
     let mut remains = Vec::new();
     for (column, argument) in std::mem::take(&mut head.arguments).into_iter().enumerate() {
         let is_location = first_column && column == 0;
-        let is_kept = is_location || term(&argument) != Some(&TermKind::Anonymous);
+        let is_kept = is_location || as_term(&argument) != Some(&TermKind::Anonymous);
         remains.push(is_kept);
         if is_kept {
             head.arguments.push(argument);
@@ -124,16 +121,16 @@ fn remove_wildcards(head: &mut Atom, first_column: bool) -> Vec<bool> {
 }
 
 /// Returns the rule `put(X) :- may put(X);`, which turns an accepted offer into the input.
-fn copy_rule(helper: &Helper, rule: &Rule) -> Option<Item> {
-    let columns = numbered("X", rule.head.arguments.len()).join(", ");
+fn copy_rule(helper: &EnvironmentHelper, rule: &Rule) -> Option<Item> {
+    let columns = numbered_variables("X", rule.head.arguments.len()).join(", ");
     // The parser would reject the helper's name, so it is filled in afterwards.
     let mut item =
-        plain_at(&format!("{0}({columns}) :- {0}({columns});", helper.about), helper.span).pop()?;
+        parse_generated(&format!("{0}({columns}) :- {0}({columns});", helper.relation), helper.span).pop()?;
     let ItemKind::Rule(copy) = &mut item.kind else { return None };
     let LiteralKind::Positive(offer) = &mut copy.body[0].kind else { return None };
     offer.name.text.clone_from(&helper.name);
     // Other modules identify a rule by the position of its head.
-    copy.head.name.span = helper.about.span;
-    copy.head.span = helper.about.span;
+    copy.head.name.span = helper.relation.span;
+    copy.head.span = helper.relation.span;
     Some(item)
 }

@@ -3,7 +3,7 @@
 //! All names are collected first. A generated name is one that the user has not written, so nothing
 //! in the program can capture it or refer to it.
 
-use super::{has_update_syntax, plain_at};
+use super::{has_update_syntax, parse_generated};
 use crate::source::Span;
 use crate::syntax::ast::{Ast, Atom, Declaration, Item, ItemKind, Literal, Name, Rule, all_items};
 use crate::syntax::visit::read::{Part, Visitor, parts};
@@ -11,8 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// What shorthands need to know about the relations of a program.
 #[derive(Default)]
-// RENAME: RelationCatalog
-pub struct Relations {
+pub struct RelationCatalog {
     /// The number of arguments of each relation. A location that is written with `#` does not
     /// count.
     arities: BTreeMap<String, usize>,
@@ -23,16 +22,15 @@ pub struct Relations {
     /// All names of relations that the program writes, also in declarations, and those that were
     /// added.
     taken: BTreeSet<String>,
-    /// The names that [`Relations::fresh`] returned.
+    /// The names that [`RelationCatalog::fresh`] returned.
     pub(crate) added: Vec<String>,
-    /// The result of [`Relations::running`].
+    /// The result of [`RelationCatalog::running`].
     running: Option<String>,
 }
 
-impl Relations {
+impl RelationCatalog {
     /// Collects the relations of a program.
-    // RENAME: collect
-    pub fn of(trees: &[Ast]) -> Self {
+    pub fn collect(trees: &[Ast]) -> Self {
         let mut taken = BTreeSet::new();
         parts(all_items(trees), |part| {
             if let Part::Relation(name) = part
@@ -43,7 +41,7 @@ impl Relations {
         });
 
         let first_column = !trees.iter().any(Ast::marks_locations);
-        let mut relations = Relations { first_column, taken, ..Self::default() };
+        let mut relations = RelationCatalog { first_column, taken, ..Self::default() };
         for item in all_items(trees) {
             relations.record_item(item);
         }
@@ -85,8 +83,7 @@ impl Relations {
     }
 
     /// Returns the number of arguments of a relation, or `None` if the program does not have it.
-    // RENAME: arity
-    pub fn arguments(&self, name: &str) -> Option<usize> {
+    pub fn arity(&self, name: &str) -> Option<usize> {
         self.arities.get(name).copied()
     }
 
@@ -108,13 +105,12 @@ impl Relations {
 
     /// Returns a relation without columns that is true at every node. The first call adds its rule
     /// to `items`.
-    // RENAME: running_relation
-    pub(crate) fn running(&mut self, span: Span, items: &mut Vec<Item>) -> String {
+    pub(crate) fn running_relation(&mut self, span: Span, items: &mut Vec<Item>) -> String {
         if let Some(name) = &self.running {
             return name.clone();
         }
         let name = self.fresh("running");
-        items.extend(plain_at(&format!("{name}({}N) :- N == N;", self.location_mark()), span));
+        items.extend(parse_generated(&format!("{name}({}N) :- N == N;", self.location_mark()), span));
         self.running = Some(name.clone());
         name
     }
@@ -129,20 +125,18 @@ impl Relations {
 
 /// The names of the variables of an item.
 #[derive(Default)]
-// RENAME: VariableNames
-pub(crate) struct Variables(BTreeSet<String>);
+pub(crate) struct VariableNames(BTreeSet<String>);
 
-impl Variables {
+impl VariableNames {
     /// Collects the variables of a rule.
     pub(super) fn of_rule(rule: &Rule) -> Self {
-        let mut variables = Variables::default();
-        Visitor(|part| variables.see(&part)).rule(rule);
+        let mut variables = VariableNames::default();
+        Visitor(|part| variables.record(&part)).rule(rule);
         variables
     }
 
     /// Records the name of `part` if it is a variable.
-    // RENAME: record
-    pub(crate) fn see(&mut self, part: &Part<'_>) {
+    pub(crate) fn record(&mut self, part: &Part<'_>) {
         if let Some(name) = part.variable() {
             self.0.insert(name.to_string());
         }
@@ -169,8 +163,7 @@ fn reserve_name(wanted: &str, separator: &str, taken: &mut BTreeSet<String>) -> 
 
 /// Returns `count` variables named after `letter`: `X1`, `X2` and so on, or just `X` if there is
 /// only one.
-// RENAME: numbered_variables
-pub fn numbered(letter: &str, count: usize) -> Vec<String> {
+pub fn numbered_variables(letter: &str, count: usize) -> Vec<String> {
     if count == 1 {
         vec![letter.to_string()]
     } else {

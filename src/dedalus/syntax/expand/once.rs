@@ -10,7 +10,7 @@
 //! A destination that the body binds is a column of `m_due`. In the first-column spelling, so is
 //! the sender.
 
-use super::{Relations, Variables, item, plain_at, plain_atom, term, term_argument};
+use super::{RelationCatalog, VariableNames, generated_item, parse_generated, plain_atom, as_term, term_argument};
 use crate::diagnostic::{Diagnostic, codes};
 use crate::source::Span;
 use crate::syntax::ast::{
@@ -23,7 +23,7 @@ use std::collections::BTreeSet;
 pub(super) fn expand(
     rule: &Rule,
     span: Span,
-    relations: &mut Relations,
+    relations: &mut RelationCatalog,
 ) -> Result<Vec<Item>, Box<Diagnostic>> {
     let head = &rule.head;
     let name = &head.name.text;
@@ -34,7 +34,7 @@ pub(super) fn expand(
         return Err(Box::new(error.help("write `@async` after the head, or remove `once`")));
     }
 
-    let mut variables = Variables::of_rule(rule);
+    let mut variables = VariableNames::of_rule(rule);
     let mut rule = Rule { shorthand: None, ..rule.clone() };
     if relations.merges(name) {
         // The message carries the final values of the step, but `m_due` does not merge.
@@ -78,18 +78,18 @@ pub(super) fn expand(
     );
 
     rule.head = plain_atom(Name { text: due, span: head.name.span }, arguments, head.span);
-    let mut items = vec![item(ItemKind::Rule(Box::new(rule)), span)];
-    items.extend(plain_at(&sending_rules, span));
+    let mut items = vec![generated_item(ItemKind::Rule(Box::new(rule)), span)];
+    items.extend(parse_generated(&sending_rules, span));
     Ok(items)
 }
 
 /// Returns terms with which a body can read the facts of a head with these arguments. For example,
 /// `X, a, X + 1, X` gives `X, a, C3, C4`.
-fn column_patterns(arguments: &[Argument], variables: &mut Variables) -> Vec<String> {
+fn column_patterns(arguments: &[Argument], variables: &mut VariableNames) -> Vec<String> {
     let mut used = BTreeSet::new();
     let mut patterns = Vec::new();
     for (index, argument) in arguments.iter().enumerate() {
-        patterns.push(match term(argument) {
+        patterns.push(match as_term(argument) {
             Some(TermKind::Variable(name)) if !used.contains(name) => {
                 used.insert(name);
                 name.clone()
@@ -116,7 +116,7 @@ fn is_bound(destination: &Term, rule: &Rule) -> bool {
 }
 
 /// Returns the location of the body in the first-column spelling. If it is `_`, it gets a name.
-fn bind_sender(rule: &mut Rule, variables: &mut Variables) -> Result<Argument, Box<Diagnostic>> {
+fn bind_sender(rule: &mut Rule, variables: &mut VariableNames) -> Result<Argument, Box<Diagnostic>> {
     let sender = rule.body.iter_mut().find_map(|literal| match &mut literal.kind {
         LiteralKind::Positive(atom) | LiteralKind::Negative(atom) => atom.arguments.first_mut(),
         LiteralKind::Comparison(..) | LiteralKind::Member(..) | LiteralKind::Forall(..) => None,

@@ -15,7 +15,7 @@
 //! The names of the heads contain a space, so no program can write them.
 
 use super::names::distinct_variables;
-use super::{Relations, Variables, item, numbered, plain_at, plain_atom, term_argument};
+use super::{RelationCatalog, VariableNames, generated_item, numbered_variables, parse_generated, plain_atom, term_argument};
 use crate::diagnostic::{Diagnostic, codes};
 use crate::source::Span;
 use crate::syntax::ast::{
@@ -25,15 +25,13 @@ use crate::syntax::ast::{
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Returns whether `name` is a head that this module generates, such as `lemma 1`.
-// RENAME: is_generated_head
-pub fn is_head(name: &str) -> bool {
+pub fn is_generated_head(name: &str) -> bool {
     name.split_once(' ').is_some_and(|(word, _)| ["assume", "lemma", "initial"].contains(&word))
 }
 
 /// The generated rules, and the names of their heads.
 #[derive(Default)]
-// RENAME: PremiseRules
-pub struct Generated {
+pub struct PremiseRules {
     /// The rules, and the relations that they add.
     pub tree: Ast,
     /// Each assumption, with its position and the head of its rule if it has one.
@@ -53,14 +51,13 @@ pub struct Generated {
 
 /// Returns the rules for a desugared program, or `None` if it needs none. `is_observer` says
 /// whether observer rules derive a relation.
-// RENAME: generate_premise_rules
-pub fn generate(
+pub fn generate_premise_rules(
     trees: &[Ast],
     is_observer: &dyn Fn(&str) -> bool,
     diagnostics: &mut Vec<Diagnostic>,
-) -> Option<Generated> {
+) -> Option<PremiseRules> {
     if !all_items(trees).any(is_premise_or_lemma)
-        && trees.iter().all(|tree| tree.computed.is_empty())
+        && trees.iter().all(|tree| tree.facts_with_body.is_empty())
     {
         return None;
     }
@@ -79,7 +76,7 @@ pub fn generate(
             _ => {}
         }
     }
-    for rule in trees.iter().flat_map(|tree| &tree.computed) {
+    for rule in trees.iter().flat_map(|tree| &tree.facts_with_body) {
         if generator.derived.contains(rule.head.name.text.as_str()) {
             generator.add_initial_rule(rule.clone());
         }
@@ -104,7 +101,7 @@ fn atoms(body: &[Literal]) -> impl Iterator<Item = &Atom> {
 }
 
 struct Generator<'t> {
-    relations: Relations,
+    relations: RelationCatalog,
     /// The relations in the heads of rules.
     derived: BTreeSet<&'t str>,
     /// The relations whose facts may differ between steps, except those in `history`.
@@ -113,7 +110,7 @@ struct Generator<'t> {
     history: BTreeSet<&'t str>,
     /// The relation of the first `assume ring`.
     ring: Option<&'t Name>,
-    output: Generated,
+    output: PremiseRules,
 }
 
 impl<'t> Generator<'t> {
@@ -145,8 +142,8 @@ impl<'t> Generator<'t> {
         changing.extend(&derived);
         changing.retain(|name| !history.contains(name));
 
-        let relations = Relations::of(trees);
-        Generator { relations, derived, changing, history, ring, output: Generated::default() }
+        let relations = RelationCatalog::collect(trees);
+        Generator { relations, derived, changing, history, ring, output: PremiseRules::default() }
     }
 
     /// Whether `body` has a `#` although the program uses the first-column spelling.
@@ -157,7 +154,7 @@ impl<'t> Generator<'t> {
     fn add_rule(&mut self, head: Atom, body: Vec<Literal>, span: Span) {
         self.output.tree.helpers.push(head.name.text.clone());
         let rule = Rule { shorthand: None, head, body, closing_comments: Vec::new() };
-        self.output.tree.items.push(item(ItemKind::Rule(Box::new(rule)), span));
+        self.output.tree.items.push(generated_item(ItemKind::Rule(Box::new(rule)), span));
     }
 
     /// Adds a rule that derives `name` for each match of a forbidden body. Its columns are the
@@ -226,7 +223,7 @@ impl<'t> Generator<'t> {
     /// `between`.
     fn redirect_lemma_atom(&mut self, atom: &mut Atom, is_observer: &dyn Fn(&str) -> bool) {
         let name = atom.name.text.as_str();
-        if let Some(arity) = self.relations.arguments(name) {
+        if let Some(arity) = self.relations.arity(name) {
             // An atom with the wrong arity keeps its name for the resolver's error.
             if !is_observer(name) && self.changing.contains(name) && arity == atom.arguments.len() {
                 atom.name.text = self.seen_relation(name, arity, atom.name.span);
@@ -247,14 +244,14 @@ impl<'t> Generator<'t> {
         }
 
         let seen = self.relations.fresh(&format!("{name}_seen"));
-        let row = numbered("X", arity).join(", ");
+        let row = numbered_variables("X", arity).join(", ");
         let exact = self.relations.exact_prefix(name);
         let text = format!(
             "{seen}({row}) :- {exact}{name}({row}); \
              {seen}({row})@next :- {seen}({row}); \
              durable {seen};"
         );
-        self.output.tree.items.extend(plain_at(&text, span));
+        self.output.tree.items.extend(parse_generated(&text, span));
         self.output.seen.insert(name.to_string(), seen.clone());
         seen
     }
@@ -273,7 +270,7 @@ impl<'t> Generator<'t> {
                  A != B, B != C, C != A;\n\
              {name}({hash}A, D, C) :- {name}({hash}A, B, C), {ring}({hash}B, D), D != C;"
         );
-        self.output.tree.items.extend(plain_at(&text, ring.span));
+        self.output.tree.items.extend(parse_generated(&text, ring.span));
         self.output.between = Some(name.clone());
         name
     }
@@ -300,7 +297,7 @@ fn make_location_explicit(rule: &mut Rule) {
         std::iter::once(&rule.head).chain(atoms(&rule.body)).find_map(|atom| atom.location.clone());
     let location = match first_location {
         Some(location) if location.kind != TermKind::Anonymous => location,
-        _ => Term { kind: TermKind::Variable(Variables::of_rule(rule).fresh("Node")), span },
+        _ => Term { kind: TermKind::Variable(VariableNames::of_rule(rule).fresh("Node")), span },
     };
 
     for literal in &mut rule.body {

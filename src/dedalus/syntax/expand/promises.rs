@@ -6,7 +6,7 @@
 //! to a program, and `watershed expand` prints them.
 
 use super::names::distinct_variables;
-use super::{Relations, Variables, not_declared, numbered, plain_at, rewrite_items, term};
+use super::{RelationCatalog, VariableNames, not_declared, numbered_variables, parse_generated, rewrite_items, as_term};
 use crate::diagnostic::{Diagnostic, codes};
 use crate::syntax::ast::{
     Argument, Ast, Atom, Declaration, ExprKind, Item, ItemKind, Name, Term, TermKind, all_items,
@@ -16,11 +16,9 @@ use itertools::Itertools;
 use std::collections::BTreeSet;
 
 /// A `key` or `seal` declaration, with the relation that has a fact if the promise is broken.
-// RENAME: DesugaredPromise
-pub struct Promise {
+pub struct DesugaredPromise {
     /// The relation that the promise is about.
-    // RENAME: relation
-    pub about: Name,
+    pub relation: Name,
     /// The relation that has a fact if the promise is broken.
     pub broken: String,
     /// What the promise says.
@@ -41,14 +39,14 @@ pub enum PromiseKind {
 
 /// Returns the valid promises of a program, and the names of the helper relations that check them.
 /// Invalid promises are reported in `diagnostics`.
-pub fn promises(trees: &[Ast], diagnostics: &mut Vec<Diagnostic>) -> (Vec<Promise>, Vec<String>) {
+pub fn promises(trees: &[Ast], diagnostics: &mut Vec<Diagnostic>) -> (Vec<DesugaredPromise>, Vec<String>) {
     if !all_items(trees).any(is_promise) {
         return (Vec::new(), Vec::new());
     }
 
-    let mut relations = Relations::of(trees);
+    let mut relations = RelationCatalog::collect(trees);
     let mut promises = Vec::new();
-    let mut record = |result: Result<Promise, Box<Diagnostic>>| match result {
+    let mut record = |result: Result<DesugaredPromise, Box<Diagnostic>>| match result {
         Ok(promise) => promises.push(promise),
         Err(error) => diagnostics.push(*error),
     };
@@ -70,8 +68,7 @@ pub fn promises(trees: &[Ast], diagnostics: &mut Vec<Diagnostic>) -> (Vec<Promis
 
 /// Returns the items of all trees, with each promise replaced by its rules and a `never`
 /// declaration. A key of an input relation stays, because it is an assumption about the input.
-// RENAME: desugared_items
-pub fn written_out(trees: &[Ast], is_input: impl Fn(&str) -> bool) -> Vec<Item> {
+pub fn desugared_items(trees: &[Ast], is_input: impl Fn(&str) -> bool) -> Vec<Item> {
     let (promises, _) = promises(trees, &mut Vec::new());
     let mut items = all_items(trees).cloned().collect();
     rewrite_items(&mut items, |item| expand_item(item, &promises, &is_input));
@@ -85,7 +82,7 @@ fn is_promise(item: &Item) -> bool {
 /// Returns the items that replace `item`, or `None` if it declares no promise.
 fn expand_item(
     item: &Item,
-    promises: &[Promise],
+    promises: &[DesugaredPromise],
     is_input: &dyn Fn(&str) -> bool,
 ) -> Option<Vec<Item>> {
     if !is_promise(item) {
@@ -98,31 +95,31 @@ fn expand_item(
             atoms.iter().filter(|atom| is_input(&atom.name.text)).cloned().collect();
         if !assumed.is_empty() {
             let declaration = ItemKind::Declaration(Declaration::Key(assumed));
-            generated.push(super::item(declaration, item.span));
+            generated.push(super::generated_item(declaration, item.span));
         }
     }
 
     for promise in promises {
-        let span = promise.about.span;
+        let span = promise.relation.span;
         let is_declared_here =
             span.file == item.span.file && (item.span.start..item.span.end).contains(&span.start);
         if !is_declared_here {
             continue;
         }
         let is_assumed =
-            matches!(promise.kind, PromiseKind::Key(_)) && is_input(&promise.about.text);
+            matches!(promise.kind, PromiseKind::Key(_)) && is_input(&promise.relation.text);
         if !is_assumed {
             generated.extend(promise.rules.clone());
-            generated.extend(plain_at(&format!("never {};", promise.broken), item.span));
+            generated.extend(parse_generated(&format!("never {};", promise.broken), item.span));
         }
     }
     Some(generated)
 }
 
 /// Checks that the program has the relation of `atom`, with as many columns.
-fn check_arity(keyword: &str, atom: &Atom, relations: &Relations) -> Result<(), Box<Diagnostic>> {
+fn check_arity(keyword: &str, atom: &Atom, relations: &RelationCatalog) -> Result<(), Box<Diagnostic>> {
     let name = &atom.name;
-    let arity = relations.arguments(&name.text).ok_or_else(|| not_declared(keyword, name))?;
+    let arity = relations.arity(&name.text).ok_or_else(|| not_declared(keyword, name))?;
     if arity != atom.arguments.len() {
         let message = format!("`{name}` has {arity} columns, not {}", atom.arguments.len());
         let help = "write one variable or `_` for each column";
@@ -135,12 +132,12 @@ fn column_error(atom: &Atom, message: &str, label: &str, help: &str) -> Box<Diag
     Box::new(Diagnostic::at(codes::WRONG_COLUMNS, atom.span, message, label).help(help))
 }
 
-fn expand_key(atom: &Atom, relations: &mut Relations) -> Result<Promise, Box<Diagnostic>> {
+fn expand_key(atom: &Atom, relations: &mut RelationCatalog) -> Result<DesugaredPromise, Box<Diagnostic>> {
     check_arity("key", atom, relations)?;
     let columns = key_columns(atom, relations.first_column).ok_or_else(|| not_a_key(atom))?;
     let broken = relations.fresh(&format!("{}_key", atom.name));
-    let rules = plain_at(&key_rules(atom, &columns, &broken, relations), atom.span);
-    Ok(Promise { about: atom.name.clone(), broken, kind: PromiseKind::Key(columns), rules })
+    let rules = parse_generated(&key_rules(atom, &columns, &broken, relations), atom.span);
+    Ok(DesugaredPromise { relation: atom.name.clone(), broken, kind: PromiseKind::Key(columns), rules })
 }
 
 /// Returns the columns of a key, or `None` if the atom does not describe one. A location always
@@ -153,7 +150,7 @@ fn key_columns(atom: &Atom, first_column: bool) -> Option<Vec<usize>> {
     let mut names = BTreeSet::new();
     let mut columns = Vec::new();
     for (column, argument) in atom.arguments.iter().enumerate() {
-        match term(argument)? {
+        match as_term(argument)? {
             TermKind::Variable(name) if !names.contains(name) => {
                 names.insert(name);
                 columns.push(column);
@@ -170,7 +167,7 @@ fn key_columns(atom: &Atom, first_column: bool) -> Option<Vec<usize>> {
 fn not_a_key(atom: &Atom) -> Box<Diagnostic> {
     let message = format!("this does not identify a fact of `{}`", atom.name);
     let has_wildcard =
-        atom.arguments.iter().any(|argument| term(argument) == Some(&TermKind::Anonymous));
+        atom.arguments.iter().any(|argument| as_term(argument) == Some(&TermKind::Anonymous));
     let help = if has_wildcard {
         "write a different variable for each column of the key, and `_` for the others: \
          `key r(K, _);`"
@@ -182,10 +179,10 @@ fn not_a_key(atom: &Atom) -> Box<Diagnostic> {
 }
 
 /// Returns one rule for each column outside the key: `r_key(K) :- r(K, A), r(K, B), A != B;`.
-fn key_rules(atom: &Atom, key_columns: &[usize], broken: &str, relations: &Relations) -> String {
+fn key_rules(atom: &Atom, key_columns: &[usize], broken: &str, relations: &RelationCatalog) -> String {
     let name = &atom.name.text;
     let exact = relations.exact_prefix(name);
-    let key_variables = numbered("K", key_columns.len());
+    let key_variables = numbered_variables("K", key_columns.len());
     let key = key_variables.join(", ");
 
     let mut pattern = vec!["_"; atom.arguments.len()];
@@ -211,16 +208,16 @@ fn key_rules(atom: &Atom, key_columns: &[usize], broken: &str, relations: &Relat
 fn expand_seal(
     left: &Atom,
     right: &Atom,
-    relations: &mut Relations,
-) -> Result<Promise, Box<Diagnostic>> {
+    relations: &mut RelationCatalog,
+) -> Result<DesugaredPromise, Box<Diagnostic>> {
     check_arity("seal", left, relations)?;
     check_arity("seal", right, relations)?;
 
     let mut left = left.clone();
     let mut right = right.clone();
-    let mut variables = Variables::default();
+    let mut variables = VariableNames::default();
     for side in [&left, &right] {
-        read::Visitor(|part| variables.see(&part)).atom(side);
+        read::Visitor(|part| variables.record(&part)).atom(side);
     }
     let location = common_location(&left, &right, relations.first_column, &mut variables)?;
     for side in [&mut left, &mut right] {
@@ -237,8 +234,8 @@ fn expand_seal(
 
     name_wildcards(&mut left, &mut variables);
     let broken = relations.fresh(&format!("{}_late", left.name));
-    let rules = plain_at(&seal_rules(&left, &right, &broken, relations), left.span);
-    Ok(Promise { about: left.name, broken, kind: PromiseKind::Seal(right.name), rules })
+    let rules = parse_generated(&seal_rules(&left, &right, &broken, relations), left.span);
+    Ok(DesugaredPromise { relation: left.name, broken, kind: PromiseKind::Seal(right.name), rules })
 }
 
 /// Returns the location for both sides of a seal. If neither names one, the first-column spelling
@@ -247,7 +244,7 @@ fn common_location(
     left: &Atom,
     right: &Atom,
     first_column: bool,
-    variables: &mut Variables,
+    variables: &mut VariableNames,
 ) -> Result<Option<TermKind>, Box<Diagnostic>> {
     if first_column && (left.location.is_some() || right.location.is_some()) {
         let message = "this seal has a location with `#`";
@@ -270,7 +267,7 @@ fn common_location(
 /// Returns the location of an atom, unless it is missing or `_`.
 fn named_location(atom: &Atom, first_column: bool) -> Option<&TermKind> {
     let location =
-        if first_column { term(atom.arguments.first()?)? } else { &atom.location.as_ref()?.kind };
+        if first_column { as_term(atom.arguments.first()?)? } else { &atom.location.as_ref()?.kind };
     if *location == TermKind::Anonymous { None } else { Some(location) }
 }
 
@@ -287,7 +284,7 @@ fn set_location(atom: &mut Atom, location: Option<TermKind>, first_column: bool)
 
 /// Replaces each `_` by a fresh variable that is named after its position, so that `r(E, _)`
 /// becomes `r(E, L2)`.
-fn name_wildcards(atom: &mut Atom, variables: &mut Variables) {
+fn name_wildcards(atom: &mut Atom, variables: &mut VariableNames) {
     // The visitor starts with the `#` location, if there is one.
     let mut position = if atom.location.is_some() { 0 } else { 1 };
     let mut visitor = change::Visitor(|part: change::Part<'_>| {
@@ -307,7 +304,7 @@ fn name_wildcards(atom: &mut Atom, variables: &mut Variables) {
 /// ```text
 /// r_late(E, L2) :- r(E, L2), r_sealed(E), notin r_before(E, L2);
 /// ```
-fn seal_rules(left: &Atom, right: &Atom, broken: &str, relations: &mut Relations) -> String {
+fn seal_rules(left: &Atom, right: &Atom, broken: &str, relations: &mut RelationCatalog) -> String {
     let before = relations.fresh(&format!("{}_before", left.name));
     let sealed = relations.fresh(&format!("{}_sealed", left.name));
 
@@ -322,8 +319,8 @@ fn seal_rules(left: &Atom, right: &Atom, broken: &str, relations: &mut Relations
         shared.insert(0, location);
     }
 
-    let any_columns = numbered("X", left.arguments.len()).join(", ");
-    let any_shared = numbered("X", shared.len()).join(", ");
+    let any_columns = numbered_variables("X", left.arguments.len()).join(", ");
+    let any_shared = numbered_variables("X", shared.len()).join(", ");
     let columns = left.arguments.iter().join(", ");
     let shared = shared.join(", ");
     let left = format!("{}{left}", relations.exact_prefix(&left.name.text));

@@ -4,11 +4,11 @@
 //! The facts hold at every node. In the first-column spelling, they are written once for each
 //! declared node. After `serial`, the name of a role stands for its nodes.
 
-use super::{Definitions, plain_at, rewrite_items};
+use super::{ConstDefinitions, parse_generated, rewrite_items};
 use crate::diagnostic::{Diagnostic, codes};
 use crate::source::Span;
 use crate::syntax::ast::{
-    Ast, Declaration, Item, ItemKind, Member, Name, Term, TermKind, all_items,
+    Ast, Declaration, Item, ItemKind, NetworkMember, Name, Term, TermKind, all_items,
 };
 use std::collections::BTreeSet;
 
@@ -17,8 +17,7 @@ const MAX_NODES: usize = 256;
 
 /// A role with the names of its nodes.
 #[derive(Debug, Clone, PartialEq, Eq)]
-// RENAME: DeclaredRole
-pub struct Role {
+pub struct DeclaredRole {
     /// The name of the role, where it is declared.
     pub name: Name,
     /// The names of its nodes.
@@ -29,9 +28,9 @@ pub struct Role {
 /// values.
 pub(super) fn expand(
     trees: &mut [Ast],
-    definitions: &Definitions,
+    definitions: &ConstDefinitions,
     diagnostics: &mut Vec<Diagnostic>,
-) -> Vec<Role> {
+) -> Vec<DeclaredRole> {
     let mut roles = Vec::new();
     let mut network = Vec::new();
     for item in all_items(trees) {
@@ -39,7 +38,7 @@ pub(super) fn expand(
             ItemKind::Declaration(Declaration::Nodes(nodes)) => network.extend_from_slice(nodes),
             ItemKind::Declaration(Declaration::Roles(members)) => {
                 for member in members {
-                    if let Member::Role(name, size) = member {
+                    if let NetworkMember::Role(name, size) = member {
                         roles.push(new_role(name, size, &roles, diagnostics));
                     }
                     network.extend(nodes_of(member, &roles));
@@ -70,7 +69,7 @@ pub(super) fn expand(
 
 /// Creates the role `name[size]`. If the size is invalid, it is reported and the role gets one
 /// node.
-fn new_role(name: &Name, size: &Term, earlier: &[Role], diagnostics: &mut Vec<Diagnostic>) -> Role {
+fn new_role(name: &Name, size: &Term, earlier: &[DeclaredRole], diagnostics: &mut Vec<Diagnostic>) -> DeclaredRole {
     let nodes_so_far = earlier.iter().map(|role| role.nodes.len()).sum();
     let size = match checked_size(size, MAX_NODES.saturating_sub(nodes_so_far)) {
         Ok(size) => size,
@@ -80,7 +79,7 @@ fn new_role(name: &Name, size: &Term, earlier: &[Role], diagnostics: &mut Vec<Di
         }
     };
     let nodes = (1..=size).map(|number| format!("{name}{number}")).collect();
-    Role { name: name.clone(), nodes }
+    DeclaredRole { name: name.clone(), nodes }
 }
 
 fn checked_size(size: &Term, max_size: usize) -> Result<usize, Box<Diagnostic>> {
@@ -100,12 +99,12 @@ fn checked_size(size: &Term, max_size: usize) -> Result<usize, Box<Diagnostic>> 
 
 /// Returns an error if the name of a role, or of one of its nodes, already means something else.
 fn name_clash(
-    roles: &[Role],
+    roles: &[DeclaredRole],
     index: usize,
     network: &[Term],
-    definitions: &Definitions,
+    definitions: &ConstDefinitions,
 ) -> Option<Diagnostic> {
-    let Role { name, nodes } = &roles[index];
+    let DeclaredRole { name, nodes } = &roles[index];
     let times_declared =
         |name: &str| network.iter().filter(|node| node.kind.symbol() == Some(name)).count();
     let constants: BTreeSet<&str> = definitions.names().collect();
@@ -135,10 +134,10 @@ fn symbols(names: &[String], span: Span) -> Vec<Term> {
     names.iter().map(|name| Term { kind: TermKind::from(name.clone()), span }).collect()
 }
 
-fn nodes_of(member: &Member, roles: &[Role]) -> Vec<Term> {
+fn nodes_of(member: &NetworkMember, roles: &[DeclaredRole]) -> Vec<Term> {
     match member {
-        Member::Node(node) => vec![node.clone()],
-        Member::Role(name, _) => {
+        NetworkMember::Node(node) => vec![node.clone()],
+        NetworkMember::Role(name, _) => {
             let declared = roles.iter().filter(|role| role.name == *name);
             declared.flat_map(|role| symbols(&role.nodes, name.span)).collect()
         }
@@ -147,8 +146,8 @@ fn nodes_of(member: &Member, roles: &[Role]) -> Vec<Term> {
 
 /// Returns the items that replace a `serial` declaration or a `nodes` declaration with roles. Each
 /// fact of a role is written once for each of `location_prefixes`, such as `"lock, "`.
-fn expand_item(item: &Item, roles: &[Role], location_prefixes: &[String]) -> Option<Vec<Item>> {
-    let to_item = |declaration| super::item(ItemKind::Declaration(declaration), item.span);
+fn expand_item(item: &Item, roles: &[DeclaredRole], location_prefixes: &[String]) -> Option<Vec<Item>> {
+    let to_item = |declaration| super::generated_item(ItemKind::Declaration(declaration), item.span);
     match &item.kind {
         ItemKind::Declaration(Declaration::Serial(terms)) => {
             let mut nodes = Vec::new();
@@ -164,13 +163,13 @@ fn expand_item(item: &Item, roles: &[Role], location_prefixes: &[String]) -> Opt
             let nodes = members.iter().flat_map(|member| nodes_of(member, roles)).collect();
             let mut items = vec![to_item(Declaration::Nodes(nodes))];
             for member in members {
-                let Member::Role(name, _) = member else { continue };
+                let NetworkMember::Role(name, _) = member else { continue };
                 for node in nodes_of(member, roles) {
                     let facts: String = location_prefixes
                         .iter()
                         .map(|prefix| format!("{name}({prefix}{node});"))
                         .collect();
-                    items.extend(plain_at(&facts, name.span));
+                    items.extend(parse_generated(&facts, name.span));
                 }
             }
             Some(items)

@@ -21,7 +21,7 @@
 //! give two rows with the same key, which the `key` declaration forbids. A row that is removed and
 //! changed in the same step is removed.
 
-use super::{Relations, item};
+use super::{RelationCatalog, generated_item};
 use crate::diagnostic::{Diagnostic, codes};
 use crate::syntax::ast::{
     Argument, Ast, Declaration, Item, ItemKind, Name, Rule, Shorthand, Table, Time, all_items,
@@ -31,8 +31,7 @@ use std::collections::BTreeMap;
 
 /// What a rule does to a table.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
-// RENAME: TableUpdate
-pub enum Change {
+pub enum TableUpdate {
     /// It writes a whole row.
     Row,
     /// It removes the row of a key.
@@ -75,7 +74,7 @@ struct UpdateHelper {
 }
 
 impl UpdateHelper {
-    fn new(table: &Name, suffix: &str, relations: &mut Relations) -> Self {
+    fn new(table: &Name, suffix: &str, relations: &mut RelationCatalog) -> Self {
         UpdateHelper { name: relations.fresh(&format!("{table}_{suffix}")), is_used: false }
     }
 
@@ -87,7 +86,7 @@ impl UpdateHelper {
         rule.head.name.text.clone_from(&self.name);
         rule.head.time = None;
         rule.head.arguments.extend(value.cloned());
-        item(ItemKind::Rule(Box::new(rule)), update.head.span)
+        generated_item(ItemKind::Rule(Box::new(rule)), update.head.span)
     }
 }
 
@@ -95,7 +94,7 @@ impl DeclaredTables {
     /// Checks the `table` declarations, and reserves names for their helpers.
     pub fn collect(
         trees: &[Ast],
-        relations: &mut Relations,
+        relations: &mut RelationCatalog,
         diagnostics: &mut Vec<Diagnostic>,
     ) -> Self {
         let mut tables = BTreeMap::new();
@@ -154,14 +153,14 @@ impl DeclaredTables {
     }
 
     /// Returns the names of the helpers that rules for a table can derive.
-    pub fn helpers(&self, name: &str) -> Vec<(String, Change)> {
+    pub fn helpers(&self, name: &str) -> Vec<(String, TableUpdate)> {
         let table = &self.0[name];
         let mut helpers = vec![
-            (table.new_rows.name.clone(), Change::Row),
-            (table.deleted_keys.name.clone(), Change::Deletion),
+            (table.new_rows.name.clone(), TableUpdate::Row),
+            (table.deleted_keys.name.clone(), TableUpdate::Deletion),
         ];
         for (index, column) in table.columns.iter().enumerate() {
-            helpers.push((column.new_values.name.clone(), Change::Column(index)));
+            helpers.push((column.new_values.name.clone(), TableUpdate::Column(index)));
         }
         helpers
     }
@@ -181,7 +180,7 @@ impl DeclaredTables {
 }
 
 impl TableExpansion {
-    fn new(table: &Table, relations: &mut Relations) -> Self {
+    fn new(table: &Table, relations: &mut RelationCatalog) -> Self {
         let name = &table.name;
         let new_rows = UpdateHelper::new(name, "row", relations);
         let deleted_keys = UpdateHelper::new(name, "deleted", relations);

@@ -12,10 +12,9 @@ pub const MAX_FILE_BYTES: u64 = 1 << 30;
 /// The directories whose files a program may name. It may also name `.ded` files below the current
 /// directory. Only regular files are allowed, because opening a pipe could block forever.
 #[derive(Debug, Clone, Default)]
-// RENAME: ReadableDirectories
-pub struct Readable(Vec<PathBuf>);
+pub struct ReadableDirectories(Vec<PathBuf>);
 
-impl Readable {
+impl ReadableDirectories {
     /// Allows all files below `directory`.
     pub fn allow(&mut self, directory: &Path) {
         self.0.push(if directory.as_os_str().is_empty() {

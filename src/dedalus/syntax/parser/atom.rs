@@ -1,7 +1,7 @@
 //! Parses atoms with their arguments, aggregates and suffixes.
 
 use super::foreign_syntax::{INVARIANT, similar_keyword};
-use super::item::DECLARATIONS;
+use super::item::ITEM_KEYWORDS;
 use super::{Parsed, Parser, Reported};
 use crate::aggregate::AggregateFunction;
 use crate::diagnostic::{Diagnostic, codes};
@@ -111,7 +111,7 @@ impl Parser<'_> {
             word if self.kind() == TokenKind::LeftBracket => {
                 format!("read a row with an atom, such as `{word}(#Node, Key, Value)`")
             }
-            word if DECLARATIONS.contains(&word) => {
+            word if ITEM_KEYWORDS.contains(&word) => {
                 format!(
                     "as a declaration, `{word}` is followed by a name; as a relation, by its \
                      arguments in parentheses"

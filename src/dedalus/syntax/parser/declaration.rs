@@ -5,7 +5,7 @@ use super::atom::is_variable;
 use super::{MAX_NESTING, Parsed, Parser};
 use crate::diagnostic::{Diagnostic, codes};
 use crate::syntax::ast::{
-    Argument, Assumption, Atom, Clause, ClauseKind, Declaration, Lattice, Member, MergeType, Name,
+    Argument, Assumption, Atom, Clause, ClauseKind, Declaration, Lattice, NetworkMember, MergeType, Name,
     PropertyKind, Table, Term,
 };
 use crate::syntax::token::TokenKind;
@@ -78,17 +78,17 @@ impl Parser<'_> {
         let mut nodes = Vec::new();
         for member in &members {
             match member {
-                Member::Node(node) => nodes.push(node.clone()),
-                Member::Role(..) => return Ok(Declaration::Roles(members)),
+                NetworkMember::Node(node) => nodes.push(node.clone()),
+                NetworkMember::Role(..) => return Ok(Declaration::Roles(members)),
             }
         }
         Ok(Declaration::Nodes(nodes))
     }
 
-    fn member_of_network(&mut self) -> Parsed<Member> {
+    fn member_of_network(&mut self) -> Parsed<NetworkMember> {
         const HELP: &str = "a role needs a lower-case name and a size: `nodes replica[3];`";
         if self.kind_ahead(1) != TokenKind::LeftBracket {
-            return self.constant("a node").map(Member::Node);
+            return self.constant("a node").map(NetworkMember::Node);
         }
         if self.kind() == TokenKind::Identifier && is_variable(self.word()) {
             return Err(self.unexpected("the name of a role", HELP));
@@ -97,7 +97,7 @@ impl Parser<'_> {
         self.advance();
         let size = self.constant("a number of nodes")?;
         self.expect(TokenKind::RightBracket, "`]`", HELP)?;
-        Ok(Member::Role(name, size))
+        Ok(NetworkMember::Role(name, size))
     }
 
     fn inputs(&mut self) -> Parsed<Declaration> {

@@ -1,6 +1,6 @@
 //! Recognizes the syntax of other languages, and suggests how to write the same in Dedalus.
 
-use super::item::DECLARATIONS;
+use super::item::ITEM_KEYWORDS;
 use super::{Parser, atom};
 use crate::syntax::ast::ItemKind;
 use crate::syntax::token::TokenKind;
@@ -90,13 +90,13 @@ pub(super) fn similar_keyword(word: &str) -> Option<&'static str> {
     const MIN_TYPO_LENGTH: usize = 4;
 
     let stem = |word: &str| word.to_ascii_lowercase().trim_end_matches('s').to_string();
-    if let Some(keyword) = DECLARATIONS.into_iter().find(|keyword| stem(keyword) == stem(word)) {
+    if let Some(keyword) = ITEM_KEYWORDS.into_iter().find(|keyword| stem(keyword) == stem(word)) {
         return Some(keyword);
     }
     if word.len() < MIN_TYPO_LENGTH {
         return None;
     }
-    DECLARATIONS.into_iter().find(|keyword| {
+    ITEM_KEYWORDS.into_iter().find(|keyword| {
         word.len().abs_diff(keyword.len()) == 1 && strsim::levenshtein(word, keyword) == 1
     })
 }

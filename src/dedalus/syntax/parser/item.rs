@@ -8,8 +8,7 @@ use crate::syntax::token::TokenKind;
 
 const ITEM: &str = "an include, a declaration, a fact or a rule";
 /// The keywords that can start an item.
-// RENAME: ITEM_KEYWORDS
-pub const DECLARATIONS: [&str; 35] = [
+pub const ITEM_KEYWORDS: [&str; 35] = [
     "include",
     "nodes",
     "output",
@@ -84,7 +83,7 @@ impl Parser<'_> {
         if self.word() == "assume" && self.at_call_before_operator() {
             return true;
         }
-        DECLARATIONS.contains(&self.word())
+        ITEM_KEYWORDS.contains(&self.word())
             && matches!(
                 self.kind_ahead(1),
                 Identifier | Unknown | String | Integer | Minus | Semicolon | Dot

@@ -4,7 +4,7 @@ use super::{Parsed, Parser, Reported};
 use crate::diagnostic::{Diagnostic, codes};
 use crate::source::Span;
 use crate::syntax::ast::{Argument, Atom};
-use crate::syntax::schedule_tree::{CopyPhrase, FaultPhrase, SchedulePhrase, StepPhrase};
+use crate::syntax::schedule_tree::{DeliverySyntax, FaultSyntax, ScheduleSyntax, StepSyntax};
 use crate::syntax::token::TokenKind;
 
 const STEP_HELP: &str = "a step names a node and the messages that it receives: `n1`, or \
@@ -17,8 +17,8 @@ const FACT_HELP: &str = "the arguments of a fact are integers, symbols, or sets,
     tuples of them; it has no `@`";
 
 impl Parser<'_> {
-    pub(super) fn schedule(&mut self) -> SchedulePhrase {
-        let mut schedule = SchedulePhrase { stem: self.steps(), cycle: Vec::new() };
+    pub(super) fn schedule(&mut self) -> ScheduleSyntax {
+        let mut schedule = ScheduleSyntax { stem: self.steps(), cycle: Vec::new() };
         if self.accept_loop_mark() {
             schedule.cycle = self.steps();
             if schedule.cycle.is_empty() && self.diagnostics.is_empty() {
@@ -56,7 +56,7 @@ impl Parser<'_> {
 
     /// Parses steps separated by `;`, up to `loop:` or the end of the text. A `;` after the last
     /// step is allowed.
-    fn steps(&mut self) -> Vec<StepPhrase> {
+    fn steps(&mut self) -> Vec<StepSyntax> {
         let mut steps = Vec::new();
         while self.kind() != TokenKind::End && !self.at_loop_mark() {
             match self.step() {
@@ -77,7 +77,7 @@ impl Parser<'_> {
         }
     }
 
-    fn step(&mut self) -> Parsed<StepPhrase> {
+    fn step(&mut self) -> Parsed<StepSyntax> {
         let mut step = self.plain_step()?;
         while self.accept_word("waiting") {
             step.waiting_loops.push(self.waiting_loop()?);
@@ -93,7 +93,7 @@ impl Parser<'_> {
     }
 
     /// Parses the steps in parentheses after `waiting`.
-    fn waiting_loop(&mut self) -> Parsed<Vec<StepPhrase>> {
+    fn waiting_loop(&mut self) -> Parsed<Vec<StepSyntax>> {
         self.expect(TokenKind::LeftParen, "`(`", WAITING_HELP)?;
         let mut steps = vec![self.plain_step()?];
         while self.accept(TokenKind::Semicolon) {
@@ -104,7 +104,7 @@ impl Parser<'_> {
     }
 
     /// Parses a node and what it receives, without waiting loops or faults.
-    fn plain_step(&mut self) -> Parsed<StepPhrase> {
+    fn plain_step(&mut self) -> Parsed<StepSyntax> {
         let node = self.constant("a node")?;
         let mut deliver = Vec::new();
         let mut input = None;
@@ -121,7 +121,7 @@ impl Parser<'_> {
             deliver = self.in_braces(Self::delivery)?.unwrap_or_default();
         }
         let span = node.span.to(self.previous_span());
-        Ok(StepPhrase { node, deliver, input, waiting_loops: Vec::new(), faults: Vec::new(), span })
+        Ok(StepSyntax { node, deliver, input, waiting_loops: Vec::new(), faults: Vec::new(), span })
     }
 
     /// Parses a list in braces, if there is one.
@@ -138,10 +138,10 @@ impl Parser<'_> {
         Ok(Some(list))
     }
 
-    fn fault(&mut self) -> Parsed<FaultPhrase> {
+    fn fault(&mut self) -> Parsed<FaultSyntax> {
         let word = self.name("a fault", STEP_HELP)?;
         let to = match word.text.as_str() {
-            "restart" => return Ok(FaultPhrase { word, to: None, only: None }),
+            "restart" => return Ok(FaultSyntax { word, to: None, only: None }),
             "crash" => None,
             "omission" | "duplication" => Some(self.constant("the node that it is sent to")?),
             _ => {
@@ -151,16 +151,16 @@ impl Parser<'_> {
                 return Err(self.report(error.help(FAULT_HELP)));
             }
         };
-        Ok(FaultPhrase { word, to, only: self.in_braces(Self::ground_atom)? })
+        Ok(FaultSyntax { word, to, only: self.in_braces(Self::ground_atom)? })
     }
 
     /// Parses a fact, and the sender if `from` follows.
-    fn delivery(&mut self) -> Parsed<CopyPhrase> {
+    fn delivery(&mut self) -> Parsed<DeliverySyntax> {
         let fact = self.ground_atom()?;
         if !self.accept_word("from") {
-            return Ok(CopyPhrase { fact, from: None });
+            return Ok(DeliverySyntax { fact, from: None });
         }
-        Ok(CopyPhrase { fact, from: Some(self.constant("the node that sent it")?) })
+        Ok(DeliverySyntax { fact, from: Some(self.constant("the node that sent it")?) })
     }
 
     /// Parses a text that consists of one fact, with an optional end mark.

@@ -3,7 +3,7 @@
 
 use super::reading::{findings_with, read_whole};
 use dedalus::diagnostic::codes::TABLE;
-use dedalus::program::resolve::Options;
+use dedalus::program::resolve::ResolveOptions;
 use support::seeds::is_full;
 
 /// The code whose wrong example `make test` leaves out, because the resolver computes thousands of
@@ -37,7 +37,7 @@ fn examples_show_what_they_say() {
         let right = example(text, ["right:", "sure:"])
             .unwrap_or_else(|| panic!("{code} has no right example"));
         let options =
-            Options { synchronous: ["W0303", "W0504"].contains(&code), ..Options::default() };
+            ResolveOptions { synchronous: ["W0303", "W0504"].contains(&code), ..ResolveOptions::default() };
         let has = |program: &str| {
             read_whole(program, &options).2.iter().any(|found| found.code.0 == code)
         };

@@ -3,7 +3,7 @@
 
 use super::reading::{diagnostics, findings, findings_with, read_with, relation};
 use dedalus::program::environment::NOWHERE;
-use dedalus::program::resolve::Options;
+use dedalus::program::resolve::ResolveOptions;
 use dedalus::program::{Destination, Expr, HeadTerm, NegatedTerm, Term, Value};
 use support::load::program;
 
@@ -181,7 +181,7 @@ fn crash_is_for_observers() {
 #[test]
 fn implicit_locations_of_observers() {
     let text = "nodes a; up(#a); never seen; two(#X, Y) :- up(#X), up(#Y); seen(Y) :- two(Y), notin two(#_, Y);";
-    let (_, program, found) = read_with(text, &Options::default());
+    let (_, program, found) = read_with(text, &ResolveOptions::default());
     assert!(found.is_empty(), "{found:?}");
     let program = program.expect("in order");
     let seen = &program.observers[1];
@@ -199,7 +199,7 @@ fn implicit_locations_of_observers() {
 
 #[test]
 fn synchronous_rounds() {
-    let options = Options { synchronous: true, ..Options::default() };
+    let options = ResolveOptions { synchronous: true, ..ResolveOptions::default() };
     let text = "p(a, b)@1; q(b, a)@1;\nr(Y, X)@async :- p(X, Y), q(Y, X);\ns(X)@next :- p(X, Y)@1;\nt(X) :- p(X, Y), q(Y, X);\nu(X)@next :- t(X);";
     assert_eq!(findings_with(text, &options), [("W0303", 2), ("W0303", 3), ("W0303", 4)]);
     assert_eq!(findings(text), [("E0301", 2), ("E0405", 3), ("E0301", 4)]);

@@ -2,7 +2,7 @@
 //! program are reported at once.
 
 use super::reading::{diagnostics, findings, findings_with};
-use dedalus::program::resolve::Options;
+use dedalus::program::resolve::ResolveOptions;
 
 /// Returns a program with the network `n`, for tests that do not depend on the network.
 fn at_n(text: &str) -> String {
@@ -34,7 +34,7 @@ fn declarations_name_relations() {
     let found = diagnostics("runaway(#n);\noutput runawya;");
     assert_eq!(found[0].help, ["did you mean `runaway`?"]);
     assert_eq!(diagnostics("runaway(#n);\noutput sleep;")[0].help, [""; 0]);
-    let options = Options { outputs: Some(vec!["q".to_string()]), ..Options::default() };
+    let options = ResolveOptions { outputs: Some(vec!["q".to_string()]), ..ResolveOptions::default() };
     assert_eq!(findings_with("p(#n);", &options), [("E0203", 0)]);
     // The built-in relation cannot be declared.
     assert_eq!(findings("node(n); q(#n); p() :- node(X);\noutput node;"), [("E0203", 2)]);
@@ -239,7 +239,7 @@ fn networks() {
         let nodes = Some(names.iter().map(ToString::to_string).collect());
         findings_with(
             "nodes a, b; node(c);\np(#a);\np(#b);",
-            &Options { nodes, synchronous, ..Options::default() },
+            &ResolveOptions { nodes, synchronous, ..ResolveOptions::default() },
         )
     };
     assert_eq!(given(&["a"], false), [("E0505", 3)]);

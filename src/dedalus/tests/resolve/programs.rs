@@ -1,7 +1,7 @@
 //! Resolves complete programs of the papers.
 
 use super::reading::{findings, relation};
-use dedalus::program::{Destination, Kind, RuleKind, Spelling};
+use dedalus::program::{Destination, RelationKind, RuleKind, Spelling};
 use support::load::program;
 
 const ORDER_RECORDING: &str = "
@@ -21,7 +21,7 @@ fn order_recording() {
     let kind = |name| program.relation(relation(&program, name)).kind;
     assert_eq!(
         [kind("go"), kind("all"), kind("up"), kind("m")],
-        [Kind::Event, Kind::Static, Kind::Static, Kind::Idb]
+        [RelationKind::Event, RelationKind::Static, RelationKind::Static, RelationKind::Idb]
     );
     assert_eq!(program.outputs, [relation(&program, "before")]);
     assert!(program.outputs_declared);

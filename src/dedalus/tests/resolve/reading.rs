@@ -1,14 +1,14 @@
 //! Functions that read program texts, for the other tests of the resolver.
 
 use dedalus::diagnostic::{Diagnostic, codes};
-use dedalus::program::resolve::Options;
+use dedalus::program::resolve::ResolveOptions;
 use dedalus::program::{Program, RelationId};
 use dedalus::source::SourceMap;
 use support::load::{Resolved, Source};
 
 /// Resolves a fragment of a program. Fragments have unused names, so the warnings about those are
 /// left out.
-pub fn read_with(text: &str, options: &Options) -> (SourceMap, Option<Program>, Vec<Diagnostic>) {
+pub fn read_with(text: &str, options: &ResolveOptions) -> (SourceMap, Option<Program>, Vec<Diagnostic>) {
     let (sources, program, mut diagnostics) = read_whole(text, options);
     diagnostics
         .retain(|finding| ![codes::SINGLETON_VARIABLE, codes::UNREAD_HEAD].contains(&finding.code));
@@ -16,7 +16,7 @@ pub fn read_with(text: &str, options: &Options) -> (SourceMap, Option<Program>, 
 }
 
 /// Resolves a text, which must have no syntax errors.
-pub fn read_whole(text: &str, options: &Options) -> (SourceMap, Option<Program>, Vec<Diagnostic>) {
+pub fn read_whole(text: &str, options: &ResolveOptions) -> (SourceMap, Option<Program>, Vec<Diagnostic>) {
     let source = Source::text(text).with_options(options);
     let mistakes = source.parse().diagnostics;
     let of_syntax = |mistake: &Diagnostic| mistake.code.0.starts_with("E01");
@@ -32,7 +32,7 @@ pub fn read_whole(text: &str, options: &Options) -> (SourceMap, Option<Program>,
 
 /// Returns the code and the line of each diagnostic, in order. The line is 0 if the diagnostic has
 /// no position.
-pub fn findings_with(text: &str, options: &Options) -> Vec<(&'static str, usize)> {
+pub fn findings_with(text: &str, options: &ResolveOptions) -> Vec<(&'static str, usize)> {
     let (sources, _, diagnostics) = read_with(text, options);
     for diagnostic in &diagnostics {
         assert!(
@@ -48,12 +48,12 @@ pub fn findings_with(text: &str, options: &Options) -> Vec<(&'static str, usize)
 
 /// Like [`findings_with`], with default options.
 pub fn findings(text: &str) -> Vec<(&'static str, usize)> {
-    findings_with(text, &Options::default())
+    findings_with(text, &ResolveOptions::default())
 }
 
 /// Returns the diagnostics of a text.
 pub fn diagnostics(text: &str) -> Vec<Diagnostic> {
-    read_with(text, &Options::default()).2
+    read_with(text, &ResolveOptions::default()).2
 }
 
 /// Returns the relation with this name.
@@ -72,7 +72,7 @@ fn a_variable_under_notin_is_unrelated_to_a_location_of_the_same_name() {
         for name in ["Z", "B"] {
             let found = findings_with(
                 &format!("{facts} {}", rules.replace('Z', name)),
-                &Options::default(),
+                &ResolveOptions::default(),
             );
             assert!(found.contains(&(code, 1)), "{rules} with {name}: {found:?}");
         }

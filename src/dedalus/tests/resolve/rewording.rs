@@ -3,7 +3,7 @@
 
 use super::reading::{findings, read_with};
 use dedalus::diagnostic::any_error;
-use dedalus::program::resolve::{Options, resolve};
+use dedalus::program::resolve::{ResolveOptions, resolve};
 use dedalus::source::SourceMap;
 use dedalus::syntax::parser::parse;
 use proptest::prelude::*;
@@ -177,14 +177,14 @@ proptest! {
         let mut sources = SourceMap::new();
         let file = sources.add("soup.ded", pieces.concat());
         let (tree, _) = parse(&sources, file);
-        let options = Options { synchronous, ..Options::default() };
+        let options = ResolveOptions { synchronous, ..ResolveOptions::default() };
         let (program, diagnostics) = resolve(&sources, &[tree], &options);
         prop_assert_eq!(program.is_none(), any_error(&diagnostics));
     }
 
     #[test]
     fn order_and_repetition_of_arbitrary_rules(rules in prop::collection::vec(arbitrary_rule(), 1..4), synchronous: bool) {
-        let options = Options { synchronous, ..Options::default() };
+        let options = ResolveOptions { synchronous, ..ResolveOptions::default() };
         let read = |rules: &[String]| {
             let text = format!("nodes n, m; p(#n, 1)@1; q(#n, 1); r(#m, a);\n{}", rules.join("\n"));
             let (_, program, _) = read_with(&text, &options);
@@ -207,7 +207,7 @@ fn some_arbitrary_rules_are_right() {
     for _ in 0..300 {
         let rules = rules.new_tree(&mut runner).expect("no filter").current();
         let text = format!("nodes n, m; p(#n, 1)@1; q(#n, 1); r(#m, a);\n{}", rules.join("\n"));
-        accepted += usize::from(read_with(&text, &Options::default()).1.is_some());
+        accepted += usize::from(read_with(&text, &ResolveOptions::default()).1.is_some());
     }
     assert!((30..270).contains(&accepted), "{accepted} of 300");
 }

@@ -2,9 +2,9 @@
 //! repeated rules, kinds, strata and facts.
 
 use super::reading::{findings, findings_with, read_with, relation};
-use dedalus::program::resolve::Options;
+use dedalus::program::resolve::ResolveOptions;
 use dedalus::program::{
-    Condition, Expr, Kind, NegatedTerm, Program, Rule, SymbolId, Term, Value, When,
+    Condition, Expr, RelationKind, NegatedTerm, Program, Rule, SymbolId, Term, Value, When,
 };
 use support::load::program;
 
@@ -125,15 +125,15 @@ fn kinds_of_relations() {
         let relation = program.relation(relation(&program, "r"));
         (relation.kind, relation.normalised)
     };
-    assert_eq!(kind("r(#n, 1);"), (Kind::Static, false));
-    assert_eq!(kind("r(#n, 1)@1;"), (Kind::Event, false));
-    assert_eq!(kind("r(#n, 1); r(#n, 2)@3;"), (Kind::Event, false));
-    assert_eq!(kind("event r;"), (Kind::Event, false));
-    assert_eq!(kind("input r(x);"), (Kind::Static, false));
-    assert_eq!(kind("r(#n, 1)@1; r(#N, X)@next :- r(#N, X);"), (Kind::Static, true));
+    assert_eq!(kind("r(#n, 1);"), (RelationKind::Static, false));
+    assert_eq!(kind("r(#n, 1)@1;"), (RelationKind::Event, false));
+    assert_eq!(kind("r(#n, 1); r(#n, 2)@3;"), (RelationKind::Event, false));
+    assert_eq!(kind("event r;"), (RelationKind::Event, false));
+    assert_eq!(kind("input r(x);"), (RelationKind::Static, false));
+    assert_eq!(kind("r(#n, 1)@1; r(#N, X)@next :- r(#N, X);"), (RelationKind::Static, true));
     assert_eq!(
         kind("r(#n, 1)@1; r(#N, X)@next :- r(#N, X); r(#M, Y)@next :- r(#M, Y);"),
-        (Kind::Static, true)
+        (RelationKind::Static, true)
     );
     for not_exact in [
         "r(#n, 1)@2; r(#N, X)@next :- r(#N, X);",
@@ -148,7 +148,7 @@ fn kinds_of_relations() {
         "r(#n, 1)@1; r(#N, 1)@next :- r(#N, 1);",
         "r(#n, 1)@1; r(#N, X)@next :- r(#N, X); r(#N, X) :- s(#N, X); event s;",
     ] {
-        assert_eq!(kind(not_exact), (Kind::Idb, false), "{not_exact}");
+        assert_eq!(kind(not_exact), (RelationKind::Idb, false), "{not_exact}");
     }
 }
 
@@ -175,7 +175,7 @@ fn facts_and_networks() {
     assert_eq!(names(&built_in), ["a", "b"]);
     assert_eq!(built_in.facts.len(), 2, "`up` twice; the evaluator adds `node`");
     let node = &built_in.relations[0];
-    assert!(node.builtin && node.kind == Kind::Static && built_in.relation_named("node").is_none());
+    assert!(node.builtin && node.kind == RelationKind::Static && built_in.relation_named("node").is_none());
     assert_eq!(names(&program("p(#b, c); q(#a, d)@2;")), ["a", "b"]);
     assert_eq!(names(&program("p(b, c); q(a, d)@2;")), ["a", "b"]);
     assert_eq!(names(&program("p(3 - 1, c);")), ["2"]);
@@ -185,7 +185,7 @@ fn facts_and_networks() {
         "\"\\u{e9}\"".to_string(),
         "-4".to_string(),
     ]);
-    let given = read_with("nodes n; p(#z, 1);", &Options { nodes, ..Options::default() })
+    let given = read_with("nodes n; p(#z, 1);", &ResolveOptions { nodes, ..ResolveOptions::default() })
         .1
         .expect("in order");
     assert_eq!(names(&given), ["-4", "\"a b\"", "z", "\"é\""]);
@@ -205,7 +205,7 @@ fn outputs() {
     let outputs = |text: &str, outputs: Option<&[&str]>| {
         let outputs = outputs.map(|names| names.iter().map(ToString::to_string).collect());
         let program =
-            read_with(text, &Options { outputs, ..Options::default() }).1.expect("in order");
+            read_with(text, &ResolveOptions { outputs, ..ResolveOptions::default() }).1.expect("in order");
         let names: Vec<String> =
             program.outputs.iter().map(|id| program.relation(*id).name.clone()).collect();
         (names.join(" "), program.outputs_declared)
@@ -226,9 +226,9 @@ fn outputs() {
         "as declared"
     );
     let nevers = |text: &str| {
-        let program = read_with(text, &Options::default()).1.expect("in order");
+        let program = read_with(text, &ResolveOptions::default()).1.expect("in order");
         program
-            .nevers()
+            .never_relations()
             .map(|never| program.relation(never).name.clone())
             .collect::<Vec<_>>()
             .join(" ")
@@ -276,7 +276,7 @@ fn conditions_in_the_worst_order() {
 #[test]
 fn molly_programs_narrowed_to_some_nodes() {
     let options =
-        Options { nodes: Some(vec!["a".to_string()]), synchronous: true, ..Options::default() };
+        ResolveOptions { nodes: Some(vec!["a".to_string()]), synchronous: true, ..ResolveOptions::default() };
     assert_eq!(
         findings_with("p(a, b)@1;\np(b, a)@1; p(X, Y)@next :- p(X, Y);", &options),
         [("W0504", 2)]

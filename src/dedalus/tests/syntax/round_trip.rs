@@ -6,7 +6,7 @@ use cpu_time::ThreadTime;
 use dedalus::source::{FileId, SourceMap};
 use dedalus::syntax::ast::{Ast, Comment, ItemKind, Spacing};
 use dedalus::syntax::lexer::lex;
-use dedalus::syntax::parser::{parse_fact, parse_steps};
+use dedalus::syntax::parser::{parse_fact, parse_schedule};
 use dedalus::syntax::print::{WIDTH, print};
 use proptest::prelude::*;
 use support::seeds;
@@ -162,7 +162,7 @@ proptest! {
         round_trip(&text)?;
         let mut sources = SourceMap::new();
         let file = sources.add("s", text);
-        parse_steps(&sources, file);
+        parse_schedule(&sources, file);
         let (fact, diagnostics) = parse_fact(&sources, file);
         prop_assert_eq!(fact.is_none(), !diagnostics.is_empty());
     }

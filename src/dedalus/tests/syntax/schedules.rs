@@ -3,13 +3,13 @@
 use dedalus::diagnostic::Diagnostic;
 use dedalus::source::SourceMap;
 use dedalus::syntax::ast::Atom;
-use dedalus::syntax::parser::{parse_fact, parse_steps};
-use dedalus::syntax::schedule_tree::{SchedulePhrase, StepPhrase};
+use dedalus::syntax::parser::{parse_fact, parse_schedule};
+use dedalus::syntax::schedule_tree::{ScheduleSyntax, StepSyntax};
 
-fn steps(text: &str) -> (SchedulePhrase, Vec<Diagnostic>) {
+fn steps(text: &str) -> (ScheduleSyntax, Vec<Diagnostic>) {
     let mut sources = SourceMap::new();
     let file = sources.add("schedule", text);
-    parse_steps(&sources, file)
+    parse_schedule(&sources, file)
 }
 
 fn fact(text: &str) -> (Option<Atom>, Vec<Diagnostic>) {
@@ -19,8 +19,8 @@ fn fact(text: &str) -> (Option<Atom>, Vec<Diagnostic>) {
 }
 
 /// Prints the steps of a schedule.
-fn show(steps: &[StepPhrase]) -> String {
-    let show = |step: &StepPhrase| {
+fn show(steps: &[StepSyntax]) -> String {
+    let show = |step: &StepSyntax| {
         let deliver: Vec<String> = (step.deliver.iter())
             .map(|copy| match &copy.from {
                 Some(from) => format!("{} from {from}", copy.fact),

@@ -254,7 +254,7 @@ fn trailing() -> impl Strategy<Value = Vec<Comment>> {
 
 fn item() -> impl Strategy<Value = Item> {
     (item_kind(), on_own_line(3), trailing(), any::<bool>()).prop_map(
-        |(kind, leading, trailing, spaced)| Item { kind, span: NOWHERE, leading, trailing, spaced },
+        |(kind, leading, trailing, spaced)| Item { kind, span: NOWHERE, leading, trailing, follows_empty_line: spaced },
     )
 }
 
@@ -263,7 +263,7 @@ pub fn ast() -> impl Strategy<Value = Ast> {
     (vec(item(), 0..5), on_own_line(3)).prop_map(|(mut items, mut closing_comments)| {
         // The first item of a file has no empty line before it.
         match items.first_mut() {
-            Some(Item { leading, spaced, .. }) => match leading.first_mut() {
+            Some(Item { leading, follows_empty_line: spaced, .. }) => match leading.first_mut() {
                 Some(comment) => comment.spacing = Spacing::NewLine,
                 None => *spaced = false,
             },

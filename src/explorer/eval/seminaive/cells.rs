@@ -28,7 +28,7 @@ pub(super) struct LatticeCells {
 
 impl LatticeCells {
     pub fn new(program: &Program) -> Self {
-        if !program.merges() {
+        if !program.has_lattice_columns() {
             return Self::default();
         }
         let lattices = program.relations.iter().map(|relation| relation.lattice.clone()).collect();

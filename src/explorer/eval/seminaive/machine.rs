@@ -10,7 +10,7 @@
 mod head;
 mod join;
 
-use super::StepIds;
+use super::InternedStepResult;
 use super::cells::LatticeCells;
 use super::distinct::DistinctList;
 use super::groups::AggregateGroups;
@@ -131,7 +131,7 @@ impl StepMachine {
     }
 
     /// Writes the result of the step, after all rules have been applied.
-    pub fn finish_step(&mut self, result: &mut StepIds) -> Result<(), EvalError> {
+    pub fn finish_step(&mut self, result: &mut InternedStepResult) -> Result<(), EvalError> {
         self.merge_kept_and_sent();
         self.raise_deferred_error()?;
 

@@ -7,7 +7,7 @@
 
 use crate::eval::store::FactId;
 use dedalus::program::NodeId;
-use search::words::Slices;
+use search::words::SliceInterner;
 use std::ops::Range;
 
 /// A join is not memoized if its key, which lists the facts that it reads, would outgrow this.
@@ -26,7 +26,7 @@ pub(super) struct JoinMemo {
     pub key: Vec<u32>,
     /// The facts that the current join has derived, each with its addressee.
     derived: Vec<(NodeId, FactId)>,
-    keys: Slices,
+    keys: SliceInterner,
     /// For each of `keys`, its part of `stored_facts`, unless the join has failed or was too large.
     results: Vec<Option<Range<u32>>>,
     stored_facts: Vec<(NodeId, FactId)>,

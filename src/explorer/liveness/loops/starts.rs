@@ -18,7 +18,7 @@ use crate::liveness::states::GlobalState;
 use crate::liveness::stems::{FETCHED_AT_ONCE, StoredStems, UncoveredState};
 use crate::liveness::tables::{FairTables, TableAccess, TableQuery};
 use rustc_hash::FxHashMap;
-use search::words::{Slices, number};
+use search::words::{SliceInterner, number};
 use semantics::budget::Bound;
 use std::collections::BTreeMap;
 
@@ -60,7 +60,7 @@ struct StartFinder<'t, 'p> {
     /// Whether only the starts with a bad snapshot are needed.
     needs_bad_snapshot: bool,
     /// The rest points of each stem so far, as a [`state_key`]. Many stems have the same.
-    seen_stems: Slices,
+    seen_stems: SliceInterner,
     /// Memoizes [`Self::possible_snapshots`].
     snapshots_by_local: FxHashMap<LocalRef, List<SnapshotWord>>,
     /// Memoizes [`Self::may_be_bad`].
@@ -76,7 +76,7 @@ impl<'t, 'p> StartFinder<'t, 'p> {
             tables,
             graph: LoopGraph::default(),
             needs_bad_snapshot,
-            seen_stems: Slices::default(),
+            seen_stems: SliceInterner::default(),
             snapshots_by_local: FxHashMap::default(),
             may_be_bad: FxHashMap::default(),
         }

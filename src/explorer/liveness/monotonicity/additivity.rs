@@ -41,8 +41,8 @@ pub fn additivity_supports(feature: Feature) -> bool {
 /// alone.
 pub fn is_additive(program: &Program) -> bool {
     let dependent = arrival_dependent_relations(program);
-    program.is_within(additivity_supports)
-        && !program.merges()
+    program.is_supported_by(additivity_supports)
+        && !program.has_lattice_columns()
         && program.rules.iter().all(|rule| is_linear(rule, &dependent))
         && are_snapshots_additive(program, &dependent)
 }

@@ -40,7 +40,7 @@
 use super::is_lattice;
 use super::polarity::StepPolarities;
 use crate::liveness::ids::RelationSubset;
-use crate::reduction::Mutation;
+use crate::reduction::ReductionBug;
 use dedalus::plant_bug;
 use dedalus::program::{Feature, Program, Rule, RuleKind};
 
@@ -65,7 +65,7 @@ pub fn timing_sensitive_relations(
     program: &Program,
     polarities: &StepPolarities,
     can_fail: bool,
-    mutation: Option<Mutation>,
+    mutation: Option<ReductionBug>,
 ) -> RelationSubset {
     let sensitive = RelationSubset::empty(program);
     let mut analysis = Sensitivity { program, polarities, can_fail, mutation, sensitive };
@@ -90,7 +90,7 @@ struct Sensitivity<'a> {
     polarities: &'a StepPolarities,
     /// See [`crate::liveness::Options::can_fail`].
     can_fail: bool,
-    mutation: Option<Mutation>,
+    mutation: Option<ReductionBug>,
     sensitive: RelationSubset,
 }
 
@@ -117,7 +117,7 @@ impl Sensitivity<'_> {
             return true;
         }
 
-        plant_bug!(self.mutation, Mutation::EarlySends, return false);
+        plant_bug!(self.mutation, ReductionBug::EarlySends, return false);
         !self.polarities.body_grows(rule)
     }
 
@@ -129,11 +129,11 @@ impl Sensitivity<'_> {
         if self.polarities.body_grows(rule) {
             return false;
         }
-        plant_bug!(self.mutation, Mutation::EarlyLatches, return false);
+        plant_bug!(self.mutation, ReductionBug::EarlyLatches, return false);
 
         // The body may hold only while a fact is delayed, which matters if that leaves a trace.
         let is_carried = rule.kind == RuleKind::Inductive || self.polarities.kept.contains(head);
-        is_carried || self.program.nevers().any(|forbidden| forbidden == head)
+        is_carried || self.program.never_relations().any(|forbidden| forbidden == head)
     }
 
     /// Returns whether an early fact could prevent a runtime error of a rule, by keeping its body

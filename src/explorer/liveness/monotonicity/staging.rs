@@ -27,7 +27,7 @@
 
 use super::{is_lattice, relation_ids};
 use crate::liveness::ids::{RelationSubset, relation_index};
-use crate::reduction::Mutation;
+use crate::reduction::ReductionBug;
 use dedalus::plant_bug;
 use dedalus::program::{Feature, Program, RelationId, Rule, RuleKind, Visibility, When};
 
@@ -55,7 +55,7 @@ pub fn staging_supports(feature: Feature) -> bool {
 pub fn staging_targets(
     program: &Program,
     kept: &RelationSubset,
-    mutation: Option<Mutation>,
+    mutation: Option<ReductionBug>,
 ) -> Vec<Option<RelationId>> {
     let mut targets = vec![None; program.relations.len()];
     for relation in relation_ids(program).filter(|&relation| kept.contains(relation)) {
@@ -73,7 +73,7 @@ pub fn staging_targets(
         }
         let source = rule.positive[0].relation;
         let is_only_reader = reader_counts[relation_index(source)] == 1;
-        plant_bug!(mutation, Mutation::StagedCopy, is_only_reader = true);
+        plant_bug!(mutation, ReductionBug::StagedCopy, is_only_reader = true);
         let is_staged_finitely_often = kept.contains(target) || transient.contains(source);
         let involves_lattice = is_lattice(program, source) || is_lattice(program, target);
         if is_only_reader && is_staged_finitely_often && !involves_lattice {
@@ -87,7 +87,7 @@ pub fn staging_targets(
         let is_unordered_message =
             program.is_message(relation) && program.connection(relation).is_none();
         let survives_restarts = program.faults.restarts == 0 || program.is_durable(target);
-        plant_bug!(mutation, Mutation::StagedVolatile, survives_restarts = true);
+        plant_bug!(mutation, ReductionBug::StagedVolatile, survives_restarts = true);
         if !is_unordered_message || !survives_restarts {
             targets[relation_index(relation)] = None;
         }

@@ -1,13 +1,13 @@
 //! Shows that an outcome is real, by finding a run of the program that ends with it.
 
-use super::{Ending, OutcomeTable, ReplayStatus, StepOutputs};
+use super::{RunEnding, OutcomeTable, ReplayStatus, StepOutputs};
 use crate::liveness::ids::OutcomeId;
 use crate::liveness::loops::{LoopEdge, LoopGraph};
 use crate::liveness::stems::StoredStems;
 use crate::liveness::tables::FairTables;
 use crate::liveness::walks::extend_walk;
 use crate::liveness::witness::lasso_run;
-use crate::reduction::names::Names;
+use crate::reduction::names::ValuePermutation;
 use dedalus::program::{Program, Value};
 use dedalus::schedule::Schedule;
 use rustc_hash::FxHashSet;
@@ -32,11 +32,11 @@ impl<'a, 'p> OutcomeReplayer<'a, 'p> {
         graph: &'a LoopGraph,
         outcomes: OutcomeTable,
     ) -> Self {
-        let simulation = Simulation::remembering(tables.steps.program, &tables.steps.budget);
+        let simulation = Simulation::memoizing(tables.steps.program, &tables.steps.budget);
         OutcomeReplayer { tables, outcomes, stems, graph, simulation }
     }
 
-    pub fn ending(&self, outcome: OutcomeId) -> Ending {
+    pub fn ending(&self, outcome: OutcomeId) -> RunEnding {
         self.outcomes.ending(self.tables, outcome)
     }
 
@@ -87,7 +87,7 @@ impl<'a, 'p> OutcomeReplayer<'a, 'p> {
 
         let image =
             |value: Value| swaps.iter().fold(value, |value, &swap| renaming.value(swap, value));
-        let names = Names {
+        let names = ValuePermutation {
             program: self.tables.steps.program,
             images: renaming.values().iter().map(|&value| (value, image(value))).insert_all(),
         };
@@ -125,8 +125,8 @@ fn replayed_ending(
     program: &Program,
     simulation: &mut Simulation<'_>,
     schedule: &Schedule,
-) -> Option<Ending> {
-    let run = semantics::replay::lasso(simulation, schedule).ok()?;
+) -> Option<RunEnding> {
+    let run = semantics::replay::check_lasso_in(simulation, schedule).ok()?;
     let inputs = if program.compares_inputs() { run.inputs(program) } else { Vec::new() };
-    Some(Ending { crashed: run.crashed(), inputs, model: run.ultimate_model(program) })
+    Some(RunEnding { crashed: run.crashed(), inputs, model: run.ultimate_model(program) })
 }

@@ -25,7 +25,7 @@ use crate::liveness::ids::{List, LocalRef, MessageId, StepId};
 use crate::liveness::messages::Mail;
 use crate::liveness::steps::{StepAction, StepInfo, Steps};
 use crate::liveness::tables::FairTables;
-use crate::reduction::Mutation;
+use crate::reduction::ReductionBug;
 use dedalus::plant_bug;
 use dedalus::program::NodeId;
 use rustc_hash::FxHashSet;
@@ -164,7 +164,7 @@ impl FairTables<'_> {
                 let joint_inbox = steps.intern_set([steps.list(inbox), &[message]].concat());
                 let batch = steps.step(local, action, joint_inbox)?;
                 let can_split = !has_message_faults && diamond.equals_batch(steps, batch);
-                plant_bug!(steps.mutation, Mutation::EagerBatches, can_split = true);
+                plant_bug!(steps.mutation, ReductionBug::EagerBatches, can_split = true);
                 if !can_split {
                     return Ok(None);
                 }
@@ -191,7 +191,7 @@ impl FairTables<'_> {
         let offers_after = self.steps.offers(after_eager, counters)?;
         let offers_before = self.steps.offers(local, counters)?;
         let withdraws_offer = offers_before.iter().any(|offer| !offers_after.contains(offer));
-        plant_bug!(self.steps.mutation, Mutation::EagerOffers, withdraws_offer = false);
+        plant_bug!(self.steps.mutation, ReductionBug::EagerOffers, withdraws_offer = false);
 
         // If the node ignores the message here, the search may drop it as dead. That is the same as
         // receiving it only if the step changes nothing.
@@ -305,7 +305,7 @@ impl Diamond {
         let eager_after_rival = &steps[self.eager_after_rival].effect;
 
         let same_local_state = rival_after_eager.to == eager_after_rival.to;
-        plant_bug!(steps.mutation, Mutation::EagerStates, same_local_state = true);
+        plant_bug!(steps.mutation, ReductionBug::EagerStates, same_local_state = true);
 
         // Without faults, only the total counts. For example, whichever of two votes arrives second
         // can send the decision.
@@ -313,7 +313,7 @@ impl Diamond {
             eager.sent == eager_after_rival.sent && rival.sent == rival_after_eager.sent;
         let same_messages =
             each_sends_same || (!has_message_faults && self.sends_same_total(steps));
-        plant_bug!(steps.mutation, Mutation::EagerSends, same_messages = true);
+        plant_bug!(steps.mutation, ReductionBug::EagerSends, same_messages = true);
 
         let same_timers = eager.timers == eager_after_rival.timers
             && eager.cancellations == eager_after_rival.cancellations
@@ -361,7 +361,7 @@ fn sent_by_both(steps: &Steps<'_>, first: StepId, second: StepId) -> Vec<Message
 fn share_timer_or_channel(steps: &Steps<'_>, first: StepId, second: StepId) -> bool {
     let share_timer = changes_timer_of(steps, &steps[first], &steps[second])
         || changes_timer_of(steps, &steps[second], &steps[first]);
-    plant_bug!(steps.mutation, Mutation::EagerTimers, share_timer = false);
+    plant_bug!(steps.mutation, ReductionBug::EagerTimers, share_timer = false);
 
     let channels_of = |step: StepId| {
         let sent = steps.sent(step).iter().map(|&message| steps.message(message));
@@ -369,7 +369,7 @@ fn share_timer_or_channel(steps: &Steps<'_>, first: StepId, second: StepId) -> b
     };
     let share_channel =
         channels_of(first).any(|channel| channels_of(second).any(|used| used == channel));
-    plant_bug!(steps.mutation, Mutation::EagerChannels, share_channel = false);
+    plant_bug!(steps.mutation, ReductionBug::EagerChannels, share_channel = false);
 
     share_timer || share_channel
 }

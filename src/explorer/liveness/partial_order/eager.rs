@@ -42,7 +42,7 @@ use crate::liveness::messages::Mail;
 use crate::liveness::states::GlobalState;
 use crate::liveness::tables::{FairTables, TableAccess, TableQuery};
 use crate::liveness::transitions::{Transition, TransitionKind};
-use crate::reduction::Mutation;
+use crate::reduction::ReductionBug;
 use dedalus::plant_bug;
 use dedalus::program::NodeId;
 use semantics::budget::Bound;
@@ -81,7 +81,7 @@ impl TableAccess<'_, '_> {
 
         let node = self.steps.node(step);
         let faults = self.remaining_faults_of_node(state, node);
-        plant_bug!(self.steps.mutation, Mutation::EagerFaults, faults = RemainingFaults::default());
+        plant_bug!(self.steps.mutation, ReductionBug::EagerFaults, faults = RemainingFaults::default());
         if faults.restarts > 0 || faults.crashes > 0 || self.may_get_early_facts(node) {
             return Ok(false);
         }
@@ -96,7 +96,7 @@ impl TableAccess<'_, '_> {
     }
 
     fn remaining_faults_of_node(&self, state: &GlobalState, node: NodeId) -> RemainingFaults {
-        if self.steps.program.faults.allow(node) {
+        if self.steps.program.faults.allow_at(node) {
             self.remaining_faults(state.adversary)
         } else {
             RemainingFaults::default()
@@ -165,7 +165,7 @@ impl FairTables<'_> {
         let must_arrive = !message.is_offer() && !self.steps.contains(lasting, id);
         // An endless sequence of eager steps would postpone all other moves forever.
         let recurs = self.learned.cycles.recurs(id);
-        plant_bug!(self.steps.mutation, Mutation::EagerForever, recurs = false);
+        plant_bug!(self.steps.mutation, ReductionBug::EagerForever, recurs = false);
         // The commutation test does not try batches with the messages behind this one.
         let may_lead_ordered_batch = message.channel.is_some() && !self.steps.is_serial(local);
 

@@ -15,7 +15,7 @@ use crate::liveness::ids::{ConfigurationId, List, LocalRef, MessageId, StepId};
 use crate::liveness::messages::{Mail, MessagesTo};
 use crate::liveness::states::GlobalState;
 use crate::liveness::tables::{FairTables, TableAccess, TableQuery};
-use crate::reduction::Mutation;
+use crate::reduction::ReductionBug;
 use dedalus::plant_bug;
 use dedalus::program::NodeId;
 use rustc_hash::{FxHashMap, FxHashSet};
@@ -87,7 +87,7 @@ impl LookAhead {
             let before = self.available[to.index()];
             let after = access.ask(TableQuery::Union(before, messages))?;
             self.available[to.index()] = after;
-            plant_bug!(access.steps.mutation, Mutation::ShortLookAhead, continue);
+            plant_bug!(access.steps.mutation, ReductionBug::ShortLookAhead, continue);
             if after != before {
                 self.is_pending[to.index()] = true;
             }

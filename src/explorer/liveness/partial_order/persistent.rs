@@ -38,7 +38,7 @@ use crate::liveness::ids::{ConfigurationId, List, MessageId};
 use crate::liveness::messages::MessagesTo;
 use crate::liveness::states::GlobalState;
 use crate::liveness::tables::{FairTables, TableAccess, TableQuery};
-use crate::reduction::Mutation;
+use crate::reduction::ReductionBug;
 use dedalus::plant_bug;
 use dedalus::program::NodeId;
 use semantics::budget::Bound;
@@ -83,7 +83,7 @@ impl TableAccess<'_, '_> {
     fn node_must_move(&mut self, state: &GlobalState, node: NodeId) -> Result<bool, Bound> {
         let must_move =
             self.ask_whether(TableQuery::MustMove { configuration: state.nodes[node] })?;
-        plant_bug!(self.steps.mutation, Mutation::PersistentAtRest, return Ok(true));
+        plant_bug!(self.steps.mutation, ReductionBug::PersistentAtRest, return Ok(true));
         Ok(must_move)
     }
 
@@ -105,7 +105,7 @@ impl TableAccess<'_, '_> {
                 let is_affected =
                     TableQuery::IsAffectedBy { configuration: state.nodes[to], messages };
                 if set.contains(&to) && self.ask_whether(is_affected)? {
-                    plant_bug!(self.steps.mutation, Mutation::Senders, return Ok(None));
+                    plant_bug!(self.steps.mutation, ReductionBug::Senders, return Ok(None));
                     return Ok(Some(sender));
                 }
             }

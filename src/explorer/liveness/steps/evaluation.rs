@@ -6,10 +6,10 @@ use crate::eval::store::FactId;
 use crate::liveness::counters::CounterSet;
 use crate::liveness::ids::{List, LocalRef, MessageId, SnapshotWord};
 use crate::liveness::messages::MessageSource;
-use crate::system::network::Addressed;
+use crate::system::network::AddressedFact;
 use bytemuck::cast_slice;
 use dedalus::program::Fact;
-use search::system::Stop;
+use search::system::TransitionError;
 use semantics::budget::Bound;
 
 /// The evaluator's number for the empty set of sent facts.
@@ -33,11 +33,11 @@ impl Steps<'_> {
         match result {
             Ok(()) => Ok(step),
             // These limits say nothing about the step, so the table must not remember them.
-            Err(Stop::Bound(bound @ (Bound::Time | Bound::Memory | Bound::Interrupt))) => {
+            Err(TransitionError::Bound(bound @ (Bound::Time | Bound::Memory | Bound::Interrupt))) => {
                 Err(bound)
             }
             Err(failure) => {
-                if matches!(failure, Stop::Bound(Bound::Facts)) {
+                if matches!(failure, TransitionError::Bound(Bound::Facts)) {
                     self.table.has_huge_step = true;
                 }
                 let violated = self.intern(&[FAILURE]);
@@ -47,7 +47,7 @@ impl Steps<'_> {
         }
     }
 
-    fn evaluate(&mut self, step: &mut StepInfo) -> Result<(), Stop> {
+    fn evaluate(&mut self, step: &mut StepInfo) -> Result<(), TransitionError> {
         let &LocalStateInfo { node, id, .. } = self.local(step.from);
         let mut delivered = Vec::new();
         for &message in self.list(step.inbox) {
@@ -60,7 +60,7 @@ impl Steps<'_> {
         delivered.sort_unstable();
         delivered.dedup();
 
-        let result = self.system.steps.moved_anew(node, id, &delivered)?;
+        let result = self.system.steps.step_uncached(node, id, &delivered)?;
         step.effect.to = self.intern_local(node, result.next);
         step.effect.snapshot = result.snapshot;
         let outputs = self.system.steps.latest_outputs();
@@ -70,7 +70,7 @@ impl Steps<'_> {
             step.effect.recorded = Some(result.recorded);
         }
         if result.violates_invariant {
-            let violated = self.system.own_violated_invariants(node, id, &delivered)?;
+            let violated = self.system.local_violations(node, id, &delivered)?;
             step.effect.violated = self.intern(&violated);
         }
         if result.sent != NOTHING_SENT {
@@ -82,13 +82,13 @@ impl Steps<'_> {
 
     /// Divides what the `@async` rules of a step derive into messages, timers, cancellations and
     /// offers. In a resolved program, all four come from such rules.
-    fn classify_async_facts(&mut self, step: &mut StepInfo, derived: Vec<Addressed>) {
+    fn classify_async_facts(&mut self, step: &mut StepInfo, derived: Vec<AddressedFact>) {
         let node = self.local(step.from).node;
         let mut sent = Vec::new();
         let mut timers = Vec::new();
         let mut cancellations = Vec::new();
         let mut offers = Vec::new();
-        for Addressed { to, fact } in derived {
+        for AddressedFact { to, fact } in derived {
             if self.program.cancellation(self.fact(fact).relation).is_some() {
                 cancellations.push(fact);
                 continue;
@@ -116,18 +116,18 @@ impl Steps<'_> {
         step.offers = self.intern_set(offers);
     }
 
-    fn stage(&mut self, step: &mut StepInfo) -> Result<(), Stop> {
+    fn stage(&mut self, step: &mut StepInfo) -> Result<(), TransitionError> {
         let &LocalStateInfo { node, id, .. } = self.local(step.from);
         let message = self.message(self.list(step.inbox)[0]);
         let staged = message.staged_as.expect("internal error: a message that cannot be staged");
 
-        let (clock, mut carried) = self.system.steps.carried(node, id);
+        let (clock, mut carried) = self.system.steps.clock_and_facts(node, id);
         let added = self.merge_with_carried(staged, &mut carried)?;
         if !carried.contains(&added) {
             carried.push(added);
         }
 
-        let next = self.system.steps.local_with(node, clock, &carried);
+        let next = self.system.steps.intern_local(node, clock, &carried);
         step.effect.to = self.intern_local(node, next);
         Ok(())
     }
@@ -153,10 +153,10 @@ impl Steps<'_> {
         let joined = lattice.join(old_value, new_value).map_err(|_| Bound::Value)?;
         let merged =
             Fact { relation: *relation, values: key.iter().copied().chain([joined]).collect() };
-        Ok(self.system.steps.fact_id(&merged))
+        Ok(self.system.steps.intern_fact(&merged))
     }
 
-    fn restart(&mut self, step: &mut StepInfo) -> Result<(), Stop> {
+    fn restart(&mut self, step: &mut StepInfo) -> Result<(), TransitionError> {
         let &LocalStateInfo { node, id, clock, .. } = self.local(step.from);
         step.used_counters = CounterSet::RESTARTS;
 
@@ -171,8 +171,8 @@ impl Steps<'_> {
 
     /// Returns what a snapshot shows of a node before its first step or after a restart, or 0 if
     /// there are no observers.
-    pub fn idle_snapshot(&mut self, local: LocalRef) -> Result<SnapshotWord, Stop> {
+    pub fn idle_snapshot(&mut self, local: LocalRef) -> Result<SnapshotWord, TransitionError> {
         let &LocalStateInfo { node, id, .. } = self.local(local);
-        if self.system.observers { self.system.steps.idle_snapshot(node, id) } else { Ok(0) }
+        if self.system.has_snapshots { self.system.steps.idle_snapshot(node, id) } else { Ok(0) }
     }
 }

@@ -29,7 +29,7 @@ use crate::liveness::ids::LocalRef;
 use crate::liveness::steps::{LocalStateInfo, Steps};
 use dedalus::program::{Fact, Feature, Value};
 use rustc_hash::FxBuildHasher;
-use search::words::Slices;
+use search::words::SliceInterner;
 use std::hash::BuildHasher as _;
 
 /// Returns whether the argument for orbits covers programs with a feature.
@@ -55,7 +55,7 @@ pub fn orbits_support(feature: Feature) -> bool {
 /// merges the local states with the same [`shape`], and the messages of the same relation. Merging
 /// only adds cycles, so `false` is reliable.
 pub fn may_communicate_forever(steps: &Steps<'_>, symmetric: &[Value]) -> bool {
-    let mut shapes = Slices::default();
+    let mut shapes = SliceInterner::default();
     let mut shape_ids = Vec::new();
     for local in LocalRef::range(steps.table.locals.len()) {
         shape_ids.push(shapes.intern(&shape(steps, local, symmetric)));
@@ -73,7 +73,7 @@ fn shape(steps: &Steps<'_>, local: LocalRef, symmetric: &[Value]) -> Vec<u32> {
     let &LocalStateInfo { node, id, clock, .. } = steps.local(local);
     let mut words = Vec::new();
     if !steps.has_crashed(local) {
-        let (_, facts) = steps.system.steps.carried(node, id);
+        let (_, facts) = steps.system.steps.clock_and_facts(node, id);
         words.extend(facts.iter().map(|&fact| hash_without_names(steps.fact(fact), symmetric)));
         words.sort_unstable();
     }

@@ -5,7 +5,7 @@
 //! first field without breaking the symmetry of the nodes, which occur only in the second.
 
 use dedalus::lattice::Lattice;
-use dedalus::value::Shape;
+use dedalus::value::CompoundShape;
 
 /// A set of classes of symbols, in which bit i stands for the class with index i.
 pub type ClassSet = u64;
@@ -50,13 +50,13 @@ impl AbstractValue {
     }
 
     /// Describes a tuple, a set or a map with these items. In a map, keys and values alternate.
-    pub fn compound(shape: Shape, items: impl IntoIterator<Item = Self>) -> Self {
+    pub fn compound(shape: CompoundShape, items: impl IntoIterator<Item = Self>) -> Self {
         let mut compound = Self::default();
         for (position, item) in items.into_iter().enumerate() {
             let index = match shape {
-                Shape::Tuple => FIRST_FIELD + position,
-                Shape::Map if position % 2 == 1 => MAP_VALUES,
-                Shape::Set | Shape::Map => MEMBERS,
+                CompoundShape::Tuple => FIRST_FIELD + position,
+                CompoundShape::Map if position % 2 == 1 => MAP_VALUES,
+                CompoundShape::Set | CompoundShape::Map => MEMBERS,
             };
             compound.join_part(index, &item, MAX_DEPTH);
         }
@@ -118,7 +118,7 @@ impl AbstractValue {
     pub fn distinguished_by(&self, lattice: &Lattice) -> ClassSet {
         match lattice {
             // These compare values only for equality, with each other or with named symbols.
-            Lattice::Set | Lattice::Bool(_) | Lattice::Order(_) => NO_CLASSES,
+            Lattice::Set | Lattice::Bool(_) | Lattice::Finite(_) => NO_CLASSES,
             Lattice::Map(values) => self.part(MAP_VALUES).distinguished_by(values),
             Lattice::Record(fields) => {
                 let mut classes = NO_CLASSES;
@@ -127,7 +127,7 @@ impl AbstractValue {
                 }
                 classes
             }
-            Lattice::Max | Lattice::Min | Lattice::Dom(_) | Lattice::Own(_) => self.classes(),
+            Lattice::Max | Lattice::Min | Lattice::Dom(_) | Lattice::UserDefined(_) => self.classes(),
         }
     }
 }

@@ -10,7 +10,7 @@
 //! class rules out most comparisons. Each comparison is exact, so the limits below can only lose a
 //! symmetry, and never invent one.
 
-use super::{Difference, exchange, for_each_symbol, located_values, renamed};
+use super::{SymbolDifference, exchange, for_each_symbol, located_values, renamed};
 use dedalus::plant_bug;
 use dedalus::program::{Program, RelationId, Value, When};
 use rustc_hash::{FxBuildHasher, FxHashMap, FxHashSet};
@@ -28,7 +28,7 @@ const MAX_THOROUGH_CLASSES: usize = 4096;
 const MAX_PASSES: usize = 64;
 
 /// Returns sorted classes of at least two symbols. Each symbol is a node or occurs in a fact.
-pub fn classes(program: &Program, overlooked: Option<Difference>) -> Vec<Vec<Value>> {
+pub fn classes(program: &Program, overlooked: Option<SymbolDifference>) -> Vec<Vec<Value>> {
     let mut instance = Instance::new(program, overlooked);
 
     // Nodes come first, because the work is limited and their symmetry saves the most.
@@ -39,7 +39,7 @@ pub fn classes(program: &Program, overlooked: Option<Difference>) -> Vec<Vec<Val
     let mut classes_by_hash: FxHashMap<u64, Vec<usize>> = FxHashMap::default();
     for symbol in nodes.into_iter().chain(other_symbols) {
         let hash = instance.occurrences[&symbol].hash;
-        plant_bug!(overlooked, Difference::Facts, hash = 0);
+        plant_bug!(overlooked, SymbolDifference::Facts, hash = 0);
         let candidates = classes_by_hash.entry(hash).or_default();
 
         let tries = if classes.len() <= MAX_THOROUGH_CLASSES { MAX_TRIES } else { 1 };
@@ -78,7 +78,7 @@ struct FactKey<'v> {
 /// The given facts of a program, indexed for testing exchanges.
 struct Instance<'p> {
     program: &'p Program,
-    overlooked: Option<Difference>,
+    overlooked: Option<SymbolDifference>,
     facts: FxHashSet<FactKey<'p>>,
     occurrences: BTreeMap<Value, Occurrences>,
     /// The number of symbols in each fact, including its location.
@@ -88,7 +88,7 @@ struct Instance<'p> {
 }
 
 impl<'p> Instance<'p> {
-    fn new(program: &'p Program, overlooked: Option<Difference>) -> Self {
+    fn new(program: &'p Program, overlooked: Option<SymbolDifference>) -> Self {
         let facts = program.facts.iter().map(|given| FactKey {
             location: program.node_value(given.node),
             when: given.when,
@@ -143,7 +143,7 @@ impl<'p> Instance<'p> {
         if !self.preserves_network(first, second) {
             return false;
         }
-        plant_bug!(self.overlooked, Difference::Facts, return true);
+        plant_bug!(self.overlooked, SymbolDifference::Facts, return true);
         self.preserves_facts(first, second)
     }
 
@@ -153,14 +153,14 @@ impl<'p> Instance<'p> {
         match (program.node_of(first), program.node_of(second)) {
             (None, None) => true,
             (Some(_), None) | (None, Some(_)) => {
-                plant_bug!(self.overlooked, Difference::Network, return true);
+                plant_bug!(self.overlooked, SymbolDifference::Network, return true);
                 false
             }
             (Some(first), Some(second)) => {
                 let same_delivery = program.is_serial(first) == program.is_serial(second);
-                let same_faults = program.faults.allow(first) == program.faults.allow(second);
-                plant_bug!(self.overlooked, Difference::Serial, same_delivery = true);
-                plant_bug!(self.overlooked, Difference::Faulty, same_faults = true);
+                let same_faults = program.faults.allow_at(first) == program.faults.allow_at(second);
+                plant_bug!(self.overlooked, SymbolDifference::Serial, same_delivery = true);
+                plant_bug!(self.overlooked, SymbolDifference::Faulty, same_faults = true);
                 same_delivery && same_faults
             }
         }

@@ -22,16 +22,16 @@ use super::abstract_value::{
     ALL_CLASSES, AbstractValue, ClassSet, FIRST_FIELD, MAP_VALUES, MEMBERS, NO_CLASSES,
     single_class,
 };
-use super::{Difference, located_values, pairs};
+use super::{SymbolDifference, located_values, pairs};
 use dedalus::function::Function;
 use dedalus::plant_bug;
-use dedalus::program::rule::Behavior;
+use dedalus::program::rule::AggregateBehavior;
 use dedalus::program::{
     Comparator, Condition, Destination, Expr, HeadTerm, NegatedTerm, Pattern, Program, RelationId,
     Rule, Term, Value,
 };
 use dedalus::source::Span;
-use dedalus::value::Shape;
+use dedalus::value::CompoundShape;
 use rustc_hash::FxHashMap;
 use search::sorting::InsertAll;
 use std::collections::BTreeSet;
@@ -39,7 +39,7 @@ use std::collections::BTreeSet;
 /// An operation that can tell the members of a class apart.
 #[derive(Debug, Clone, Copy)]
 pub struct AsymmetricUse {
-    pub difference: Difference,
+    pub difference: SymbolDifference,
     pub span: Span,
 }
 
@@ -48,7 +48,7 @@ pub struct AsymmetricUse {
 pub fn asymmetric_uses(
     program: &Program,
     classes: &[Vec<Value>],
-    overlooked: Option<Difference>,
+    overlooked: Option<SymbolDifference>,
 ) -> Vec<Option<AsymmetricUse>> {
     let mut analysis = Dataflow::from_facts(program, classes, overlooked);
     analysis.apply_rules_until_fixpoint(program);
@@ -66,7 +66,7 @@ enum Locations {
 }
 
 struct Dataflow {
-    overlooked: Option<Difference>,
+    overlooked: Option<SymbolDifference>,
     /// Describes a value that can be any node.
     any_node: AbstractValue,
     /// For each relation, a row that describes its location and then its columns.
@@ -80,7 +80,7 @@ impl Dataflow {
     fn from_facts(
         program: &Program,
         classes: &[Vec<Value>],
-        overlooked: Option<Difference>,
+        overlooked: Option<SymbolDifference>,
     ) -> Self {
         let mut class_of = FxHashMap::default();
         for (index, class) in classes.iter().enumerate() {
@@ -141,13 +141,13 @@ impl Dataflow {
             if let Some(lattice) = &relation.lattice
                 && let Some(column) = self.rows[index].last()
             {
-                self.note_use(column.distinguished_by(lattice), Difference::Merged, relation.span);
+                self.note_use(column.distinguished_by(lattice), SymbolDifference::Merged, relation.span);
             }
         }
     }
 
     /// Notes that the operation at `span` can tell the members of these classes apart.
-    fn note_use(&mut self, classes: ClassSet, difference: Difference, span: Span) {
+    fn note_use(&mut self, classes: ClassSet, difference: SymbolDifference, span: Span) {
         plant_bug!(self.overlooked, difference, return);
         for (index, first_use) in self.first_uses.iter_mut().enumerate() {
             let is_affected = classes & single_class(index) != NO_CLASSES;
@@ -248,7 +248,7 @@ impl Dataflow {
                     let is_ordering = !matches!(comparator, Comparator::Eq | Comparator::Ne);
                     let orders_symbols = is_ordering && classes != NO_CLASSES;
                     if orders_symbols && !pairs::uses_order_as_inequality(rule) {
-                        self.note_use(classes, Difference::Compared, *span);
+                        self.note_use(classes, SymbolDifference::Compared, *span);
                     }
                 }
                 Condition::Bind { variable, value, span } => {
@@ -294,10 +294,10 @@ impl Dataflow {
             HeadTerm::Expr(expr) => self.evaluate(expr, variables, span),
             HeadTerm::Aggregate(aggregate) => {
                 let ordered_classes = match aggregate.function.behavior() {
-                    Behavior::Best(_) => variables[aggregate.variable.0 as usize].classes(),
-                    Behavior::Count | Behavior::Arithmetic => NO_CLASSES,
+                    AggregateBehavior::Best(_) => variables[aggregate.variable.0 as usize].classes(),
+                    AggregateBehavior::Count | AggregateBehavior::Arithmetic => NO_CLASSES,
                 };
-                self.note_use(ordered_classes, Difference::Selected, span);
+                self.note_use(ordered_classes, SymbolDifference::Selected, span);
                 AbstractValue::default()
             }
         }
@@ -341,30 +341,30 @@ impl Dataflow {
         }
 
         match function {
-            Function::Tuple => AbstractValue::compound(Shape::Tuple, arguments),
-            Function::Set => AbstractValue::compound(Shape::Set, arguments),
-            Function::Map => AbstractValue::compound(Shape::Map, arguments),
+            Function::Tuple => AbstractValue::compound(CompoundShape::Tuple, arguments),
+            Function::Set => AbstractValue::compound(CompoundShape::Set, arguments),
+            Function::Map => AbstractValue::compound(CompoundShape::Map, arguments),
             Function::Size | Function::Sum => AbstractValue::default(),
             Function::Entries => {
                 let key_and_value = [any_argument.part(MEMBERS), any_argument.part(MAP_VALUES)];
-                let entry = AbstractValue::compound(Shape::Tuple, key_and_value);
-                AbstractValue::compound(Shape::Set, [entry])
+                let entry = AbstractValue::compound(CompoundShape::Tuple, key_and_value);
+                AbstractValue::compound(CompoundShape::Set, [entry])
             }
             Function::Values => AbstractValue::containing(any_argument.part(MAP_VALUES).classes()),
             Function::Above(lattice) => {
-                self.note_use(any_argument.distinguished_by(lattice), Difference::Merged, span);
+                self.note_use(any_argument.distinguished_by(lattice), SymbolDifference::Merged, span);
                 AbstractValue::default()
             }
             Function::Join(lattice) => {
-                self.note_use(any_argument.distinguished_by(lattice), Difference::Merged, span);
+                self.note_use(any_argument.distinguished_by(lattice), SymbolDifference::Merged, span);
                 any_argument
             }
             Function::Min
             | Function::Max
             | Function::Merge
             | Function::Versions(_)
-            | Function::Own(_) => {
-                self.note_use(any_argument.classes(), Difference::Applied, span);
+            | Function::UserDefined(_) => {
+                self.note_use(any_argument.classes(), SymbolDifference::Applied, span);
                 AbstractValue::default()
             }
         }

@@ -5,9 +5,9 @@
 //! `lattice phase = open < closed;` distinguishes its two symbols.
 
 use super::for_each_symbol;
-use dedalus::function::{Call, Function};
+use dedalus::function::{Callable, Function};
 use dedalus::lattice::Lattice;
-use dedalus::program::clauses::Clauses;
+use dedalus::program::clauses::FunctionClauses;
 use dedalus::program::{Expr, Program, Rule, Term, Value};
 use dedalus::source::Span;
 use rustc_hash::{FxHashMap, FxHashSet};
@@ -19,7 +19,7 @@ struct SymbolCollector<'p> {
     /// The clauses of declared joins and functions that still have to be visited.
     pending_clauses: Vec<&'p Rule>,
     /// The addresses of the definitions whose clauses were enqueued, so that each is visited once.
-    seen_definitions: FxHashSet<*const Clauses>,
+    seen_definitions: FxHashSet<*const FunctionClauses>,
 }
 
 /// Returns the named symbols, each with a place that names it.
@@ -52,7 +52,7 @@ impl<'p> SymbolCollector<'p> {
                 self.visit_value(*value, rule.span);
             }
         }
-        for part in rule.exprs().flat_map(Expr::parts) {
+        for part in rule.exprs().flat_map(Expr::subexpressions) {
             match part {
                 Expr::Constant(value) => self.visit_value(*value, rule.span),
                 Expr::Apply(function, _) => self.visit_function(function, rule.span),
@@ -66,7 +66,7 @@ impl<'p> SymbolCollector<'p> {
         match function {
             Above(lattice) | Join(lattice) => self.visit_type(lattice, span),
             Versions(Some(lattice)) => self.visit_type(lattice, span),
-            Own(declared) => self.enqueue_definition(&*declared.meaning.body),
+            UserDefined(declared) => self.enqueue_definition(&*declared.definition.body),
             Tuple | Set | Map | Size | Sum | Min | Max | Entries | Merge | Versions(None)
             | Values => {}
         }
@@ -76,8 +76,8 @@ impl<'p> SymbolCollector<'p> {
         match lattice {
             Lattice::Max | Lattice::Min | Lattice::Set => {}
             Lattice::Bool(value) => self.visit_value(*value, span),
-            Lattice::Order(order) => {
-                for &element in order.meaning.elements().iter() {
+            Lattice::Finite(order) => {
+                for &element in order.definition.elements().iter() {
                     self.visit_value(element, span);
                 }
             }
@@ -91,18 +91,18 @@ impl<'p> SymbolCollector<'p> {
                     self.visit_type(field, span);
                 }
             }
-            Lattice::Own(declared) => {
-                for field in declared.meaning.fields.iter().flatten() {
+            Lattice::UserDefined(declared) => {
+                for field in declared.definition.fields.iter().flatten() {
                     self.visit_type(field, span);
                 }
-                self.enqueue_definition(&*declared.meaning.join);
+                self.enqueue_definition(&*declared.definition.join);
             }
         }
     }
 
     /// Enqueues the clauses that define a declared join or function.
-    fn enqueue_definition(&mut self, call: &'p dyn Call) {
-        let clauses = (call as &dyn Any).downcast_ref::<Clauses>();
+    fn enqueue_definition(&mut self, call: &'p dyn Callable) {
+        let clauses = (call as &dyn Any).downcast_ref::<FunctionClauses>();
         let clauses = clauses.expect("internal error: a declared function without clauses");
         let is_new = self.seen_definitions.insert(clauses);
         if is_new && let Some(rules) = clauses.0.get() {

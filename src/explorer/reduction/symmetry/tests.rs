@@ -3,7 +3,7 @@
 
 use super::*;
 use dedalus::program::{Fact, LocatedFact, NodeId, When, resolve};
-use dedalus::syntax::load::{Input, load};
+use dedalus::syntax::load::{SourceInput, load};
 use itertools::Itertools;
 use semantics::eval::naive::Naive;
 use semantics::eval::{LocalStep, StepResult};
@@ -15,15 +15,15 @@ const BASE: &str = "nodes hub, worker[2]; item(u)@1; item(v)@1; me(#N, N) :- wor
     got(#hub, N, X)@async :- me(N), item(X); keep got;";
 
 fn parse(text: &str) -> Program {
-    let loaded = load(&[Input::Text { name: "test.ded".into(), text: text.into() }]);
+    let loaded = load(&[SourceInput::Text { name: "test.ded".into(), text: text.into() }]);
     let (program, diagnostics) =
-        resolve::resolve(&loaded.sources, &loaded.trees, &resolve::Options::default());
+        resolve::resolve(&loaded.sources, &loaded.trees, &resolve::ResolveOptions::default());
     assert!(!dedalus::diagnostic::any_error(&loaded.diagnostics), "{text}");
     program.unwrap_or_else(|| panic!("{text}\n{diagnostics:?}"))
 }
 
 /// Returns the classes in the form `u,v worker1,worker2`.
-fn format_classes(program: &Program, mutation: Option<Mutation>) -> String {
+fn format_classes(program: &Program, mutation: Option<ReductionBug>) -> String {
     let format_class =
         |class: &Vec<Value>| class.iter().map(|&member| program.symbols.show(member)).join(",");
     classes(program, mutation).iter().map(format_class).join(" ")
@@ -156,7 +156,7 @@ fn commutes(program: &Program, pair: (Value, Value), seed: usize) -> bool {
 }
 
 /// Whether exchanging any two neighbors in a detected class commutes with a few runs.
-fn is_sound(program: &Program, mutation: Option<Mutation>) -> bool {
+fn is_sound(program: &Program, mutation: Option<ReductionBug>) -> bool {
     let is_symmetry =
         |pair: &[Value]| (0..3).all(|seed| commutes(program, (pair[0], pair[1]), seed));
     classes(program, mutation).iter().all(|class| class.windows(2).all(is_symmetry))
@@ -189,7 +189,7 @@ fn equality_counting_and_unions_keep_symmetry() {
 
 #[test]
 fn each_difference_in_rules_or_facts_is_needed() {
-    use Difference::*;
+    use SymbolDifference::*;
     let values = "u,v";
     let workers = "worker1,worker2";
 
@@ -252,7 +252,7 @@ fn nodes_must_have_the_same_restrictions_and_faults() {
     one_is_faulty.faults.nodes = Some(vec![NodeId(2)]);
 
     for (program, difference) in
-        [(one_is_serial, Difference::Serial), (one_is_faulty, Difference::Faulty)]
+        [(one_is_serial, SymbolDifference::Serial), (one_is_faulty, SymbolDifference::Faulty)]
     {
         assert_eq!(format_classes(&program, None), "u,v");
         assert_eq!(
@@ -266,14 +266,14 @@ fn nodes_must_have_the_same_restrictions_and_faults() {
 fn a_node_is_not_exchanged_with_another_value() {
     let program = parse("nodes a, b; peer(#a, b); peer(#a, c); ping(#P)@async :- peer(P);");
     assert_eq!(format_classes(&program, None), "");
-    assert!(!is_sound(&program, Some(Mutation::Overlooked(Difference::Network))));
+    assert!(!is_sound(&program, Some(Mutation::Overlooked(SymbolDifference::Network))));
 }
 
 #[test]
 fn an_obstacle_is_the_place_that_distinguishes_nodes() {
     let text = format!("{BASE} p(N) :- got(N, _), got(M, _), N < M;");
     let reported = obstacles(&parse(&text));
-    let [Obstacle { nodes, difference: Difference::Compared, span }] = &reported[..] else {
+    let [SymmetryObstacle { nodes, difference: SymbolDifference::Compared, span }] = &reported[..] else {
         panic!("{reported:?}")
     };
     assert_eq!(nodes.len(), 2);

@@ -15,12 +15,12 @@
 mod faults;
 
 use crate::eval::store::FactId;
-use crate::system::cache::Cache;
-use crate::system::network::Addressed;
+use crate::system::cache::DirectMappedCache;
+use crate::system::network::AddressedFact;
 use bytemuck::{Pod, Zeroable, cast, cast_slice, cast_slice_mut};
 use dedalus::program::{FaultLimits, NodeId, Program};
 use search::sorting::SharedSort;
-use search::words::Slices;
+use search::words::SliceInterner;
 use std::ops::Range;
 
 /// The state in which no fault or input has happened.
@@ -66,8 +66,7 @@ impl NodeStatus {
 /// An application of a `may` or `must` rule.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Pod, Zeroable)]
 #[repr(C)]
-// RENAME: InjectedInput
-pub struct Input {
+pub struct InjectedInput {
     /// The index of the rule among the `may` and `must` rules.
     pub rule: u32,
     /// The [offer](super::injections) that is delivered to the node.
@@ -79,12 +78,11 @@ pub struct Input {
 /// What the adversary does in one step: at most one input, and any faults.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Injections {
-    pub input: Option<Input>,
+    pub input: Option<InjectedInput>,
     /// The messages that are lost, sorted. If the node crashes, they count as no omission.
-    pub lost: Vec<Addressed>,
+    pub lost: Vec<AddressedFact>,
     /// The messages that arrive twice, sorted.
-    // RENAME: duplicated
-    pub doubled: Vec<Addressed>,
+    pub duplicated: Vec<AddressedFact>,
     /// Whether the node restarts at the end of the step.
     pub restarts: bool,
     /// Whether this is the node's last step.
@@ -98,7 +96,7 @@ impl Injections {
         let lost: &[u32] = cast_slice(&self.lost);
         let header =
             [self.restarts.into(), self.crashes.into(), input.len() as u32, lost.len() as u32];
-        [&header, input, lost, cast_slice(&self.doubled)].concat()
+        [&header, input, lost, cast_slice(&self.duplicated)].concat()
     }
 
     fn decode(words: &[u32]) -> Self {
@@ -109,7 +107,7 @@ impl Injections {
         Injections {
             input: cast_slice(input).first().copied(),
             lost: cast_slice(lost).to_vec(),
-            doubled: cast_slice(duplicated).to_vec(),
+            duplicated: cast_slice(duplicated).to_vec(),
             restarts: restarts != 0,
             crashes: crashes != 0,
         }
@@ -122,12 +120,12 @@ impl Injections {
 
     /// One duplication covers any of the step's messages to one addressee.
     fn duplication_count(&self) -> u32 {
-        by_addressee(&self.doubled).count() as u32
+        by_addressee(&self.duplicated).count() as u32
     }
 }
 
 /// Splits sorted messages into a nonempty group for each addressee.
-pub(super) fn by_addressee(messages: &[Addressed]) -> impl Iterator<Item = &[Addressed]> {
+pub(super) fn by_addressee(messages: &[AddressedFact]) -> impl Iterator<Item = &[AddressedFact]> {
     messages.chunk_by(|a, b| a.to == b.to)
 }
 
@@ -135,10 +133,10 @@ pub(super) fn by_addressee(messages: &[Addressed]) -> impl Iterator<Item = &[Add
 #[derive(Debug, Clone)]
 pub struct Adversary {
     /// The states, and also the lists of [`Self::intern_input_log`].
-    pub(super) states: Slices,
-    injections: Slices,
+    pub(super) states: SliceInterner,
+    injections: SliceInterner,
     /// The results of [`Self::after`], by its arguments.
-    successors: Cache<(u32, NodeId, u32), u32>,
+    successors: DirectMappedCache<(u32, NodeId, u32), u32>,
     /// The greatest lead that a node may have.
     drift: Option<u32>,
     /// Says which nodes and channels can fail.
@@ -169,9 +167,9 @@ impl Adversary {
         initial.extend(input_rules.iter().map(|rule| rule.limit.unwrap_or(UNLIMITED)));
 
         Some(Adversary {
-            states: Slices::starting_with(&initial),
-            injections: Slices::starting_with(&Injections::default().encode()),
-            successors: Cache::default(),
+            states: SliceInterner::starting_with(&initial),
+            injections: SliceInterner::starting_with(&Injections::default().encode()),
+            successors: DirectMappedCache::default(),
             drift,
             limits: limits.clone(),
             input_limits_start,
@@ -236,13 +234,12 @@ impl Adversary {
     }
 
     /// Iterates over the number of faults left of each kind, and then of inputs left for each rule.
-    // RENAME: faults_and_inputs_left
-    pub fn left(&self, state: u32) -> impl Iterator<Item = u32> {
+    pub fn faults_and_inputs_left(&self, state: u32) -> impl Iterator<Item = u32> {
         self.faults_left(state).into_iter().chain(self.inputs_left(state).iter().copied())
     }
 
     /// The input log of a state, which is empty if inputs are not logged.
-    pub fn inputs_taken(&self, state: u32) -> &[Addressed] {
+    pub fn inputs_taken(&self, state: u32) -> &[AddressedFact] {
         cast_slice(&self.states.get(state)[self.input_log_start..])
     }
 
@@ -256,12 +253,11 @@ impl Adversary {
     }
 
     /// The log for which [`Self::intern_input_log`] has returned this number.
-    pub fn input_log(&self, number: u32) -> &[Addressed] {
+    pub fn input_log(&self, number: u32) -> &[AddressedFact] {
         cast_slice(self.states.get(number))
     }
 
-    // RENAME: intern_injections
-    pub fn number(&mut self, injections: &Injections) -> u32 {
+    pub fn intern_injections(&mut self, injections: &Injections) -> u32 {
         self.injections.intern(&injections.encode())
     }
 
@@ -271,8 +267,7 @@ impl Adversary {
     }
 
     /// Returns the state after a step of `node` with these injections, which `state` must allow.
-    // RENAME: state_after
-    pub fn after(&mut self, state: u32, node: NodeId, injections: u32) -> u32 {
+    pub fn state_after(&mut self, state: u32, node: NodeId, injections: u32) -> u32 {
         let key = (state, node, injections);
         if let Some(successor) = self.successors.get(key) {
             return successor;
@@ -311,7 +306,7 @@ impl Adversary {
     }
 
     /// Counts an input against the limit of its rule in the words of a state, and logs it.
-    fn spend_input(&self, words: &mut Vec<u32>, node: NodeId, input: Input) {
+    fn spend_input(&self, words: &mut Vec<u32>, node: NodeId, input: InjectedInput) {
         let applications_left = &mut words[self.input_limits_start + input.rule as usize];
         if *applications_left == UNLIMITED {
             // There is nothing to log either. If inputs are logged, then only `must` rules have no
@@ -321,9 +316,9 @@ impl Adversary {
         *applications_left -= 1;
 
         if self.logs_inputs {
-            let log: &[Addressed] = cast_slice(&words[self.input_log_start..]);
+            let log: &[AddressedFact] = cast_slice(&words[self.input_log_start..]);
             let preceding = log.partition_point(|logged| logged.to <= node);
-            let position = self.input_log_start + words_in::<Addressed>() * preceding;
+            let position = self.input_log_start + words_in::<AddressedFact>() * preceding;
             words.splice(position..position, [node.0, input.fact.0]);
         }
     }
@@ -342,9 +337,9 @@ impl Adversary {
             statuses[image] = self.status(state, node);
         }
 
-        let log: &mut [Addressed] = cast_slice_mut(&mut words[self.input_log_start..]);
+        let log: &mut [AddressedFact] = cast_slice_mut(&mut words[self.input_log_start..]);
         for input in log.iter_mut() {
-            *input = Addressed { to: node_images[input.to], fact: fact_image(input.fact) };
+            *input = AddressedFact { to: node_images[input.to], fact: fact_image(input.fact) };
         }
         // The sort is stable, so each node's inputs stay in their order.
         log.shared_sort_by_key(|input| input.to);

@@ -1,25 +1,25 @@
-//! Translates a [`Choice`], which consists of interned numbers, back into facts and faults. From
+//! Translates a [`TransitionChoice`], which consists of interned numbers, back into facts and faults. From
 //! these, callers build the schedule of a counterexample.
 
 use super::adversary::{NO_INJECTIONS, by_addressee};
 use super::layout::adversary_state;
-use super::{Asynchronous, buffer, set_buffer};
+use super::{AsynchronousSystem, buffer, set_buffer};
 use crate::eval::store::FactId;
 use crate::system::local::NOTHING_SENT;
 use crate::system::network::deliveries::BufferDelivery;
 use crate::system::network::traffic::TakenCopies;
-use crate::system::network::{Addressed, EMPTY};
-use dedalus::program::{Affected, Fact, Fault, LocatedFact, NodeId};
+use crate::system::network::{AddressedFact, EMPTY_BUFFER};
+use dedalus::program::{AffectedMessages, Fact, Fault, LocatedFact, NodeId};
 use search::sorting::SharedSort;
-use search::system::{Choice, Stop};
+use search::system::{TransitionChoice, TransitionError};
 
-impl Asynchronous<'_> {
+impl AsynchronousSystem<'_> {
     /// Returns what `choice` delivers in `state`: each fact, its sender if it is ordered, and the
     /// number of copies. That number is 1 if the buffer has ω copies.
     pub fn delivered_copies(
         &self,
         state: &[u32],
-        choice: Choice,
+        choice: TransitionChoice,
     ) -> Vec<(Fact, Option<NodeId>, u64)> {
         let delivery = BufferDelivery { inbox: choice.inbox, rest: choice.rest };
         let taken = self.traffic.taken_copies(buffer(state, choice.node), delivery);
@@ -33,16 +33,15 @@ impl Asynchronous<'_> {
 
     /// Returns the messages and timers that `choice` puts in flight, each with its addressee and
     /// once for each copy.
-    // RENAME: sent_copies
-    pub(crate) fn posted(
+    pub(crate) fn sent_copies(
         &mut self,
         state: &[u32],
-        choice: Choice,
-    ) -> Result<Vec<(NodeId, Fact)>, Stop> {
+        choice: TransitionChoice,
+    ) -> Result<Vec<(NodeId, Fact)>, TransitionError> {
         // Let the step send into empty buffers, and see what they hold afterwards.
         let mut next = state.to_vec();
         for node in self.program.node_ids() {
-            set_buffer(&mut next, node, EMPTY);
+            set_buffer(&mut next, node, EMPTY_BUFFER);
         }
         let transition = self.local_step(state, choice)?;
         if self.adversary.is_some() {
@@ -53,7 +52,7 @@ impl Asynchronous<'_> {
 
         let mut sent = Vec::new();
         for node in self.program.node_ids() {
-            self.traffic.messages(buffer(&next, node), node, |_, fact, copies| {
+            self.traffic.for_each_message(buffer(&next, node), node, |_, fact, copies| {
                 for _ in 0..copies {
                     sent.push((node, self.steps.fact(fact).clone()));
                 }
@@ -64,8 +63,7 @@ impl Asynchronous<'_> {
 
     /// Returns the offer of a `may` or `must` rule that `choice` takes, if any, and its faults,
     /// sorted.
-    // RENAME: input_and_faults
-    pub fn injections(&mut self, state: &[u32], choice: Choice) -> (Option<Fact>, Vec<Fault>) {
+    pub fn input_and_faults(&mut self, state: &[u32], choice: TransitionChoice) -> (Option<Fact>, Vec<Fault>) {
         if choice.injections == NO_INJECTIONS {
             return (None, Vec::new());
         }
@@ -86,7 +84,7 @@ impl Asynchronous<'_> {
                 let affected = self.affected(lost, exposed_to(addressee));
                 faults.push(Fault::Omission(addressee, affected));
             }
-            for duplicated in by_addressee(&injections.doubled) {
+            for duplicated in by_addressee(&injections.duplicated) {
                 let addressee = duplicated[0].to;
                 let affected = self.affected(duplicated, exposed_to(addressee));
                 faults.push(Fault::Duplication(addressee, affected));
@@ -101,16 +99,16 @@ impl Asynchronous<'_> {
     /// Describes the `messages` that a fault hits, out of the `candidates` that it could have hit.
     fn affected<'a>(
         &self,
-        messages: &[Addressed],
-        candidates: impl Iterator<Item = &'a Addressed>,
-    ) -> Affected {
+        messages: &[AddressedFact],
+        candidates: impl Iterator<Item = &'a AddressedFact>,
+    ) -> AffectedMessages {
         if candidates.eq(messages) {
-            return Affected::All;
+            return AffectedMessages::All;
         }
         let mut facts: Vec<LocatedFact> =
             messages.iter().map(|message| self.located(message.to, message.fact)).collect();
         facts.shared_sort();
-        Affected::Only(facts)
+        AffectedMessages::Only(facts)
     }
 
     pub(super) fn located(&self, node: NodeId, fact: FactId) -> LocatedFact {

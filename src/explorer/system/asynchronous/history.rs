@@ -5,11 +5,11 @@
 //! and the facts of this step. Of the latter, we keep only those that they read, and pass them
 //! around as `recorded` ([`crate::system::local::Moved::recorded`]).
 
-use super::Asynchronous;
+use super::AsynchronousSystem;
 use super::layout::adversary_state;
 use dedalus::program::{Atom, Fact, NodeId, RelationId, Rule, Term, Value};
-use search::system::{Choice, Stop};
-use search::words::Slices;
+use search::system::{TransitionChoice, TransitionError};
+use search::words::SliceInterner;
 use semantics::eval::naive::Naive;
 use semantics::snapshot::Snapshot;
 use std::collections::BTreeSet;
@@ -22,12 +22,12 @@ pub(super) const EMPTY_HISTORY: u32 = 0;
 pub(super) struct HistoryTable {
     /// Each fact is a 64-bit header with its arity and relation, followed by its
     /// [encoded](Value::encode) values. All of these are stored in halves.
-    pub encoded: Slices,
+    pub encoded: SliceInterner,
 }
 
 impl HistoryTable {
     pub fn new() -> Self {
-        HistoryTable { encoded: Slices::starting_with(&[]) }
+        HistoryTable { encoded: SliceInterner::starting_with(&[]) }
     }
 
     pub fn intern(&mut self, facts: &BTreeSet<Fact>) -> u32 {
@@ -75,7 +75,7 @@ pub(super) struct HistoryKey {
     crashes: u32,
 }
 
-impl Asynchronous<'_> {
+impl AsynchronousSystem<'_> {
     /// Applies the history rules to a step of `node`. `next` must be the state after this step,
     /// except that it still has the earlier history.
     pub(super) fn update_history(
@@ -83,7 +83,7 @@ impl Asynchronous<'_> {
         node: NodeId,
         recorded: u32,
         next: &mut [u32],
-    ) -> Result<(), Stop> {
+    ) -> Result<(), TransitionError> {
         let reads_crashes = self.adversary.is_some() && self.program.environment.crashed.is_some();
         let key = HistoryKey {
             node,
@@ -95,7 +95,7 @@ impl Asynchronous<'_> {
         next[self.history_index()] = match self.caches.histories.get(key) {
             Some(history) => history,
             None => {
-                let history = self.record_anew(node, recorded, next)?;
+                let history = self.history_after_step(node, recorded, next)?;
                 self.caches.histories.put(key, history)
             }
         };
@@ -104,13 +104,12 @@ impl Asynchronous<'_> {
 
     /// Like [`Self::update_history`], but bypasses the cache and returns the new history.
     #[cold]
-    // RENAME: history_after_step
-    pub(crate) fn record_anew(
+    pub(crate) fn history_after_step(
         &mut self,
         node: NodeId,
         recorded: u32,
         next: &[u32],
-    ) -> Result<u32, Stop> {
+    ) -> Result<u32, TransitionError> {
         let earlier_history = next[self.history_index()];
         if !self.may_record(node, recorded) {
             return Ok(earlier_history);
@@ -119,7 +118,7 @@ impl Asynchronous<'_> {
         let histories = self.histories.as_mut().expect("`may_record` implies a history");
 
         // History rules see no other node than the one that takes the step.
-        let step_facts = self.steps.to_fact_set(self.steps.snapshot(recorded));
+        let step_facts = self.steps.to_fact_set(self.steps.observed_set(recorded));
         let mut latest = vec![None; self.program.nodes.len()];
         latest[node] = Some(&step_facts);
         let earlier_facts = histories.facts(earlier_history);
@@ -127,7 +126,7 @@ impl Asynchronous<'_> {
 
         let mut evaluator = Naive::within(self.program, self.budget.clone());
         let new_facts = snapshot.history_after(&mut evaluator, node)?;
-        self.observing += self.program.observers.len() + step_facts.len() + earlier_facts.len();
+        self.observer_work += self.program.observers.len() + step_facts.len() + earlier_facts.len();
         Ok(histories.intern(&new_facts))
     }
 
@@ -146,7 +145,7 @@ impl Asynchronous<'_> {
             return false;
         }
 
-        let step_facts = self.steps.snapshot(recorded);
+        let step_facts = self.steps.observed_set(recorded);
         let may_match = |atom: &Atom| {
             let is_global = self.program.relation(atom.relation).observer;
             is_global
@@ -157,7 +156,7 @@ impl Asynchronous<'_> {
 
     /// Whether a step that adds nothing to the history now might do so if it were postponed. That
     /// takes a history rule which reads something that other nodes change: history or `crashed`.
-    pub(crate) fn may_record_later(&mut self, state: &[u32], choice: Choice) -> Result<bool, Stop> {
+    pub(crate) fn may_record_later(&mut self, state: &[u32], choice: TransitionChoice) -> Result<bool, TransitionError> {
         if self.histories.is_none() {
             return Ok(false);
         }

@@ -9,28 +9,28 @@
 //! duplications send some of it twice. A restart drops the carried facts and timers that are not
 //! durable. After a crash, the node takes no further step, and messages to it vanish.
 
-use super::adversary::{Adversary, Injections, Input, NO_INJECTIONS};
+use super::adversary::{Adversary, Injections, InjectedInput, NO_INJECTIONS};
 use super::layout::{adversary_index, adversary_state};
-use super::{Asynchronous, buffer, local, set_buffer, set_local};
-use crate::system::cache::Cache;
-use crate::system::local::{Moved, NOTHING_SENT};
-use crate::system::network::{Addressed, EMPTY};
+use super::{AsynchronousSystem, buffer, local, set_buffer, set_local};
+use crate::system::cache::DirectMappedCache;
+use crate::system::local::{LocalTransition, NOTHING_SENT};
+use crate::system::network::{AddressedFact, EMPTY_BUFFER};
 use bytemuck::{Pod, Zeroable};
 use dedalus::program::NodeId;
-use search::system::{Choice, Stop};
-use search::words::Lists;
+use search::system::{TransitionChoice, TransitionError};
+use search::words::ListInterner;
 
 /// Results about injections that many transitions have in common.
 #[derive(Debug, Default)]
 pub(super) struct InjectionCaches {
     /// For a set of sent facts, the number of its list in `offer_lists`.
-    offers: Cache<u32, u32>,
-    offer_lists: Lists<Offer>,
+    offers: DirectMappedCache<u32, u32>,
+    offer_lists: ListInterner<Offer>,
     /// For a step without faults, the number of its list in `variant_lists`.
-    variants: Cache<InjectionKey, u32>,
+    variants: DirectMappedCache<InjectionKey, u32>,
     /// Each list has the injections that add faults to one step.
-    variant_lists: Lists<u32>,
-    effects: Cache<InjectionKey, InjectionEffects>,
+    variant_lists: ListInterner<u32>,
+    effects: DirectMappedCache<InjectionKey, InjectionEffects>,
 }
 
 /// What it takes to turn an offer into a choice.
@@ -67,7 +67,7 @@ struct InjectionEffects {
     is_bare_crash: bool,
 }
 
-impl Asynchronous<'_> {
+impl AsynchronousSystem<'_> {
     pub(super) fn expect_adversary(&self) -> &Adversary {
         self.adversary.as_ref().expect("internal error: injections without an adversary")
     }
@@ -82,8 +82,8 @@ impl Asynchronous<'_> {
         &mut self,
         state: &[u32],
         first_choice: usize,
-        choices: &mut Vec<Choice>,
-    ) -> Result<(), Stop> {
+        choices: &mut Vec<TransitionChoice>,
+    ) -> Result<(), TransitionError> {
         if self.expect_adversary().has_inputs_left(adversary_state(state)) {
             self.add_input_choices(state, choices[first_choice].node, choices);
         }
@@ -94,7 +94,7 @@ impl Asynchronous<'_> {
     }
 
     /// Appends a choice for each offer of the node's idle step whose rule is not used up.
-    fn add_input_choices(&mut self, state: &[u32], node: NodeId, choices: &mut Vec<Choice>) {
+    fn add_input_choices(&mut self, state: &[u32], node: NodeId, choices: &mut Vec<TransitionChoice>) {
         // If the idle step fails, the search finds the error when it takes that step.
         let Ok(idle) = self.steps.idle_step(node, local(state, node)) else { return };
         let list = match self.caches.injections.offers.get(idle.sent) {
@@ -104,7 +104,7 @@ impl Asynchronous<'_> {
 
         for &Offer { rule, inbox, injections } in self.caches.injections.offer_lists.get(list) {
             if self.expect_adversary().allows_input(adversary_state(state), rule as usize) {
-                choices.push(Choice { node, inbox, rest: buffer(state, node), injections });
+                choices.push(TransitionChoice { node, inbox, rest: buffer(state, node), injections });
             }
         }
     }
@@ -113,17 +113,17 @@ impl Asynchronous<'_> {
     #[cold]
     fn list_offers(&mut self, sent: u32) -> u32 {
         let mut offers = Vec::new();
-        for Addressed { fact: offer, .. } in self.steps.sent(sent).to_vec() {
+        for AddressedFact { fact: offer, .. } in self.steps.sent(sent).to_vec() {
             let Some(rule) = self.program.input_rule(self.steps.relation_of(offer)) else {
                 continue;
             };
             let head = self.program.input_of(self.steps.fact(offer));
-            let input = Input { rule: rule as u32, offer, fact: self.steps.fact_id(&head) };
+            let input = InjectedInput { rule: rule as u32, offer, fact: self.steps.intern_fact(&head) };
             let injections = Injections { input: Some(input), ..Injections::default() };
             offers.push(Offer {
                 rule: input.rule,
                 inbox: self.traffic.offer_inbox(offer),
-                injections: self.expect_adversary_mut().number(&injections),
+                injections: self.expect_adversary_mut().intern_injections(&injections),
             });
         }
 
@@ -136,8 +136,8 @@ impl Asynchronous<'_> {
         &mut self,
         state: &[u32],
         first_choice: usize,
-        choices: &mut Vec<Choice>,
-    ) -> Result<(), Stop> {
+        choices: &mut Vec<TransitionChoice>,
+    ) -> Result<(), TransitionError> {
         for index in first_choice..choices.len() {
             let choice = choices[index];
             // If the step fails, the search finds the error when it takes the step without faults.
@@ -162,7 +162,7 @@ impl Asynchronous<'_> {
                 if skips_bare_crash && self.injection_effects(variant_key).is_bare_crash {
                     continue;
                 }
-                choices.push(Choice { injections, ..choice });
+                choices.push(TransitionChoice { injections, ..choice });
             }
         }
         Ok(())
@@ -170,12 +170,12 @@ impl Asynchronous<'_> {
 
     /// Lists the ways to add faults to a step. Returns and caches the number of the list.
     #[cold]
-    fn list_faulty_variants(&mut self, key: InjectionKey) -> Result<u32, Stop> {
+    fn list_faulty_variants(&mut self, key: InjectionKey) -> Result<u32, TransitionError> {
         let exposed = self.messages_exposed_to_faults(key.adversary, key.node, key.sent);
         let adversary = self.expect_adversary_mut();
         let base = adversary.injections(key.injections);
         let variants = adversary.with_faults(key.adversary, key.node, &base, &exposed)?;
-        let numbers: Vec<u32> = variants.iter().map(|variant| adversary.number(variant)).collect();
+        let numbers: Vec<u32> = variants.iter().map(|variant| adversary.intern_injections(variant)).collect();
 
         let caches = &mut self.caches.injections;
         Ok(caches.variants.put(key, caches.variant_lists.intern(&numbers)))
@@ -187,9 +187,9 @@ impl Asynchronous<'_> {
         adversary_state: u32,
         sender: NodeId,
         sent: u32,
-    ) -> Vec<Addressed> {
+    ) -> Vec<AddressedFact> {
         let adversary = self.expect_adversary();
-        let is_exposed = |message: &Addressed| {
+        let is_exposed = |message: &AddressedFact| {
             message.to != sender && !adversary.has_crashed(adversary_state, message.to)
         };
         self.steps.sent(sent).iter().copied().filter(is_exposed).collect()
@@ -213,7 +213,7 @@ impl Asynchronous<'_> {
 
         let effects = InjectionEffects {
             surviving: self.steps.intern_sent(&surviving),
-            duplicated: self.steps.intern_sent(&injections.doubled),
+            duplicated: self.steps.intern_sent(&injections.duplicated),
             restarts: injections.restarts,
             crashes: injections.crashes,
             is_bare_crash: injections.crashes && injections.input.is_none() && surviving.is_empty(),
@@ -227,12 +227,12 @@ impl Asynchronous<'_> {
     pub(super) fn send_with_injections(
         &mut self,
         node: NodeId,
-        transition: Moved,
+        transition: LocalTransition,
         injections: u32,
         next: &mut [u32],
     ) -> bool {
         let before = adversary_state(next);
-        next[adversary_index(next)] = self.expect_adversary_mut().after(before, node, injections);
+        next[adversary_index(next)] = self.expect_adversary_mut().state_after(before, node, injections);
         if transition.sent == NOTHING_SENT && injections == NO_INJECTIONS {
             return false;
         }
@@ -249,7 +249,7 @@ impl Asynchronous<'_> {
         if effects.crashes {
             // What a crashed node holds no longer matters, so resetting it merges states.
             set_local(next, node, self.steps.initial(node));
-            set_buffer(next, node, EMPTY);
+            set_buffer(next, node, EMPTY_BUFFER);
         }
         effects.restarts
     }

@@ -10,7 +10,7 @@
 //! Each word identifies an interned value, and the future of a run depends on nothing else. So two
 //! states are equal exactly if their words are.
 
-use super::Asynchronous;
+use super::AsynchronousSystem;
 use crate::system::local::LocalId;
 use dedalus::program::NodeId;
 use search::system::BufferId;
@@ -53,7 +53,7 @@ pub(super) fn adversary_state(state: &[u32]) -> u32 {
     state[adversary_index(state)]
 }
 
-impl Asynchronous<'_> {
+impl AsynchronousSystem<'_> {
     /// Reads the local state of a node from a global state.
     pub fn local_state(&self, state: &[u32], node: NodeId) -> LocalId {
         local(state, node)
@@ -69,7 +69,7 @@ impl Asynchronous<'_> {
     #[inline]
     pub(super) fn snapshot_range(&self) -> Range<usize> {
         let start = self.end_of_buffers();
-        if self.observers { start..start + self.program.nodes.len() } else { start..start }
+        if self.has_snapshots { start..start + self.program.nodes.len() } else { start..start }
     }
 
     /// The position of a node's snapshot word, which the system must have.

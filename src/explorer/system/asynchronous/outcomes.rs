@@ -1,40 +1,39 @@
 //! What a search needs to know about states and steps in order to find the fair runs and their
-//! outcomes. [`Outcomes`] documents most of these methods.
+//! outcomes. [`SystemOutcomes`] documents most of these methods.
 //!
 //! The search sees messages and output facts only as numbers, which this file also translates back.
 
 use super::layout::adversary_state;
-use super::{Asynchronous, local};
+use super::{AsynchronousSystem, local};
 use crate::system::local::{LocalId, StepKey};
-use crate::system::network::Addressed;
+use crate::system::network::AddressedFact;
 use crate::system::network::lanes::{Lanes, link_addressee, link_sender, unordered_link};
 use dedalus::program::{Feature, LocatedFact, NodeId, PropertyKind};
 use search::system::{
-    Choice, Effect, Message, MessageKey, Outcomes, Output, OutputBounds, OutputSet, Stop,
+    TransitionChoice, TransitionEffect, MessageNumber, MessageKey, SystemOutcomes, OutputNumber, OutputBounds, OutputSet, TransitionError,
 };
 
-impl Asynchronous<'_> {
+impl AsynchronousSystem<'_> {
     /// Returns the message with this number, located at its addressee.
-    pub fn message(&self, message: Message) -> LocatedFact {
-        let (_sender, message) = self.sent_message(self.message_numbers.get(message));
+    pub fn message(&self, message: MessageNumber) -> LocatedFact {
+        let (_sender, message) = self.sender_and_message(self.message_numbers.get(message));
         message
     }
 
     /// Returns the sender of a message if that is ordered, and the message at its addressee.
-    // RENAME: sender_and_message
-    pub fn sent_message(&self, (link, fact): MessageKey) -> (Option<NodeId>, LocatedFact) {
+    pub fn sender_and_message(&self, (link, fact): MessageKey) -> (Option<NodeId>, LocatedFact) {
         let node_count = self.program.nodes.len();
         let addressee = link_addressee(link, node_count);
         (link_sender(link, node_count), self.located(addressee, fact))
     }
 
     /// Returns the output fact with this number.
-    pub fn output(&self, output: Output) -> LocatedFact {
+    pub fn output(&self, output: OutputNumber) -> LocatedFact {
         let (node, fact) = self.output_numbers.get(output);
         self.located(node, fact)
     }
 
-    /// Returns the inputs for which [`Outcomes::inputs`] has returned this number.
+    /// Returns the inputs for which [`SystemOutcomes::inputs`] has returned this number.
     pub fn inputs_of(&mut self, number: u32) -> Vec<LocatedFact> {
         let inputs = self.expect_adversary().input_log(number);
         inputs.iter().map(|input| self.located(input.to, input.fact)).collect()
@@ -44,12 +43,12 @@ impl Asynchronous<'_> {
     ///
     /// # Errors
     /// Fails if a rule raises a runtime error, or at a limit.
-    pub fn idle_outputs(&mut self, node: NodeId, local: LocalId) -> Result<OutputSet, Stop> {
+    pub fn idle_outputs(&mut self, node: NodeId, local: LocalId) -> Result<OutputSet, TransitionError> {
         self.steps.outputs(node, local, &[])
     }
 }
 
-impl Outcomes for Asynchronous<'_> {
+impl SystemOutcomes for AsynchronousSystem<'_> {
     fn has_stopped(&self, state: &[u32], node: NodeId) -> bool {
         match &self.adversary {
             Some(adversary) => adversary.has_crashed(adversary_state(state), node),
@@ -57,7 +56,7 @@ impl Outcomes for Asynchronous<'_> {
         }
     }
 
-    fn obligations(&mut self, state: &[u32]) -> Result<Vec<Message>, Stop> {
+    fn obligations(&mut self, state: &[u32]) -> Result<Vec<MessageNumber>, TransitionError> {
         if !self.program.has(Feature::Must) {
             return Ok(Vec::new());
         }
@@ -78,14 +77,14 @@ impl Outcomes for Asynchronous<'_> {
         Ok(obligations)
     }
 
-    fn is_early(&mut self, state: &[u32], choice: Choice) -> Result<bool, Stop> {
+    fn is_early(&mut self, state: &[u32], choice: TransitionChoice) -> Result<bool, TransitionError> {
         if !self.program.environment.timely || !self.fires_timer(choice) {
             return Ok(false);
         }
         Ok(!self.is_quiet(state)?)
     }
 
-    fn is_timeout(&self, message: Message) -> bool {
+    fn is_timeout(&self, message: MessageNumber) -> bool {
         let (_, fact) = self.message_numbers.get(message);
         self.is_timer(fact)
     }
@@ -108,15 +107,15 @@ impl Outcomes for Asynchronous<'_> {
         adversary.intern_input_log(adversary_state(state))
     }
 
-    fn contradicted(&mut self, state: &[u32]) -> Result<Vec<u32>, Stop> {
+    fn contradicted(&mut self, state: &[u32]) -> Result<Vec<u32>, TransitionError> {
         if !self.program.has(Feature::Finally) {
             return Ok(Vec::new());
         }
         self.contradictions_of_kind(state, PropertyKind::is_eventual)
     }
 
-    fn effect(&mut self, state: &[u32], choice: Choice, effect: &mut Effect) -> Result<(), Stop> {
-        let Choice { node, inbox, .. } = choice;
+    fn effect(&mut self, state: &[u32], choice: TransitionChoice, effect: &mut TransitionEffect) -> Result<(), TransitionError> {
+        let TransitionChoice { node, inbox, .. } = choice;
         let transition = self.local_step(state, choice)?;
 
         effect.delivered.clear();
@@ -127,7 +126,7 @@ impl Outcomes for Asynchronous<'_> {
         effect.delivered.sort_unstable();
 
         effect.sent.clear();
-        for &Addressed { to, fact } in self.steps.sent(transition.sent) {
+        for &AddressedFact { to, fact } in self.steps.sent(transition.sent) {
             let lane_of = |lanes: &Lanes| lanes.lane(node, self.steps.relation_of(fact), fact);
             let link = self.traffic.link(to, lane_of);
             effect.sent.push(self.message_numbers.intern(link, fact));
@@ -138,8 +137,8 @@ impl Outcomes for Asynchronous<'_> {
         Ok(())
     }
 
-    fn outputs(&mut self, state: &[u32], choice: Choice) -> Result<OutputSet, Stop> {
-        let Choice { node, inbox, .. } = choice;
+    fn outputs(&mut self, state: &[u32], choice: TransitionChoice) -> Result<OutputSet, TransitionError> {
+        let TransitionChoice { node, inbox, .. } = choice;
         let key = StepKey { node, local: local(state, node), inbox };
         if let Some(outputs) = self.caches.outputs.get(key) {
             return Ok(outputs);
@@ -148,9 +147,9 @@ impl Outcomes for Asynchronous<'_> {
         Ok(self.caches.outputs.put(key, outputs))
     }
 
-    fn members(&mut self, node: NodeId, set: OutputSet, outputs: &mut Vec<Output>) {
+    fn members(&mut self, node: NodeId, set: OutputSet, outputs: &mut Vec<OutputNumber>) {
         let facts = &mut self.output_scratch;
-        self.steps.members(node, set, facts);
+        self.steps.read_output_set(node, set, facts);
         outputs.extend(facts.iter().map(|&fact| self.output_numbers.intern(node, fact)));
     }
 
@@ -162,7 +161,7 @@ impl Outcomes for Asynchronous<'_> {
         self.steps.common_outputs(node, sets)
     }
 
-    fn is_below(&self, lower: Output, upper: Output) -> bool {
+    fn is_below(&self, lower: OutputNumber, upper: OutputNumber) -> bool {
         if lower == upper {
             return true;
         }
@@ -174,7 +173,7 @@ impl Outcomes for Asynchronous<'_> {
         self.program.is_implied_output(self.steps.fact(lower_fact), self.steps.fact(upper_fact))
     }
 
-    fn output_node(&self, output: Output) -> NodeId {
+    fn output_node(&self, output: OutputNumber) -> NodeId {
         let (node, _) = self.output_numbers.get(output);
         node
     }

@@ -3,9 +3,9 @@
 //!
 //! A symmetry permutes the names of nodes and values, which affects a word in two ways. If it swaps
 //! the nodes `a` and `b`, then the buffer `{vote(b)}` of `a` becomes `{vote(a)}`
-//! ([`Parts::renamed`]), and moves to the position of the buffer of `b` ([`Part::moved`]).
+//! ([`Parts::renamed`]), and moves to the position of the buffer of `b` ([`StatePart::moved`]).
 
-use super::Asynchronous;
+use super::AsynchronousSystem;
 use super::layout::WORDS_PER_NODE;
 use crate::eval::store::FactId;
 use crate::system::local::{LocalId, LocalSteps, UNDEFINED_SNAPSHOT};
@@ -15,8 +15,7 @@ use search::system::{BufferId, System as _};
 
 /// What a word of a state stands for. See [`super::layout`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-// RENAME: StatePart
-pub(crate) enum Part {
+pub(crate) enum StatePart {
     /// The local state of this node.
     Local(NodeId),
     /// The messages in flight to this node, and its timers.
@@ -27,11 +26,10 @@ pub(crate) enum Part {
     Adversary,
 }
 
-impl Part {
+impl StatePart {
     /// Given the position of this part in a state, returns its position after each node has been
     /// replaced by its image.
-    // RENAME: renamed_position
-    pub fn moved(self, position: usize, node_images: &[NodeId]) -> usize {
+    pub fn renamed_position(self, position: usize, node_images: &[NodeId]) -> usize {
         let (node, stride) = match self {
             Self::Local(node) | Self::Buffer(node) => (node, WORDS_PER_NODE),
             Self::Snapshot(node) => (node, 1),
@@ -45,8 +43,7 @@ impl Part {
 /// One thing in a part of a state, such as a carried fact, a message or a clock. All have the same
 /// form, so that symmetry reduction can see where each name occurs.
 #[derive(Debug, Clone, Copy)]
-// RENAME: StateItem
-pub(crate) struct Item<'f> {
+pub(crate) struct StateItem<'f> {
     /// The node that it belongs to, or `None` for history.
     pub node: Option<NodeId>,
     /// The sender of an ordered message.
@@ -56,7 +53,7 @@ pub(crate) struct Item<'f> {
     pub amount: u32,
 }
 
-impl Item<'_> {
+impl StateItem<'_> {
     /// An item that says nothing but its node.
     fn at_node(node: NodeId) -> Self {
         Self { node: Some(node), sender: None, fact: None, amount: 0 }
@@ -68,79 +65,79 @@ pub(crate) trait Parts {
     fn program(&self) -> &Program;
 
     /// Returns what each word of a state stands for.
-    fn parts(&self) -> Vec<Part>;
+    fn parts(&self) -> Vec<StatePart>;
 
     /// Calls `visitor` with each item in `word`, which is a value of `part`.
-    fn visit(&self, part: Part, word: u32, visitor: &mut dyn FnMut(Item<'_>));
+    fn visit(&self, part: StatePart, word: u32, visitor: &mut dyn FnMut(StateItem<'_>));
 
     /// Returns the image of `word` under a symmetry, given the images of nodes and facts.
     fn renamed(
         &mut self,
-        part: Part,
+        part: StatePart,
         word: u32,
         node_images: &[NodeId],
         fact_image: &dyn Fn(&Fact) -> Fact,
     ) -> u32;
 }
 
-impl Parts for Asynchronous<'_> {
+impl Parts for AsynchronousSystem<'_> {
     fn program(&self) -> &Program {
         self.program
     }
 
-    fn parts(&self) -> Vec<Part> {
+    fn parts(&self) -> Vec<StatePart> {
         let mut parts = Vec::with_capacity(self.width());
         for node in self.program.node_ids() {
-            parts.extend([Part::Local(node), Part::Buffer(node)]);
+            parts.extend([StatePart::Local(node), StatePart::Buffer(node)]);
         }
-        if self.observers {
-            parts.extend(self.program.node_ids().map(Part::Snapshot));
+        if self.has_snapshots {
+            parts.extend(self.program.node_ids().map(StatePart::Snapshot));
         }
         if self.histories.is_some() {
-            parts.push(Part::History);
+            parts.push(StatePart::History);
         }
         if self.adversary.is_some() {
-            parts.push(Part::Adversary);
+            parts.push(StatePart::Adversary);
         }
         parts
     }
 
-    fn visit(&self, part: Part, word: u32, visitor: &mut dyn FnMut(Item<'_>)) {
+    fn visit(&self, part: StatePart, word: u32, visitor: &mut dyn FnMut(StateItem<'_>)) {
         let fact_item =
-            |node, fact| Item { fact: Some(self.steps.fact(fact)), ..Item::at_node(node) };
+            |node, fact| StateItem { fact: Some(self.steps.fact(fact)), ..StateItem::at_node(node) };
         match part {
-            Part::Local(node) => {
-                let (clock, facts) = self.steps.carried(node, LocalId(word));
-                visitor(Item { amount: clock, ..Item::at_node(node) });
+            StatePart::Local(node) => {
+                let (clock, facts) = self.steps.clock_and_facts(node, LocalId(word));
+                visitor(StateItem { amount: clock, ..StateItem::at_node(node) });
                 for fact in facts {
                     visitor(fact_item(node, fact));
                 }
             }
-            Part::Buffer(node) => {
-                self.traffic.messages(BufferId(word), node, |link, fact, copies| {
+            StatePart::Buffer(node) => {
+                self.traffic.for_each_message(BufferId(word), node, |link, fact, copies| {
                     let sender = link_sender(link, self.nodes());
-                    visitor(Item { sender, amount: copies, ..fact_item(node, fact) });
+                    visitor(StateItem { sender, amount: copies, ..fact_item(node, fact) });
                 });
             }
-            Part::Snapshot(_) if word == UNDEFINED_SNAPSHOT => {}
-            Part::Snapshot(node) => {
+            StatePart::Snapshot(_) if word == UNDEFINED_SNAPSHOT => {}
+            StatePart::Snapshot(node) => {
                 // This item distinguishes an empty snapshot from an undefined one.
-                visitor(Item::at_node(node));
+                visitor(StateItem::at_node(node));
                 for &fact in self.steps.snapshot_facts(word) {
                     visitor(fact_item(node, fact));
                 }
             }
-            Part::History => {
+            StatePart::History => {
                 let Some(histories) = &self.histories else { return };
                 for fact in &histories.facts(word) {
-                    visitor(Item { node: None, sender: None, fact: Some(fact), amount: 0 });
+                    visitor(StateItem { node: None, sender: None, fact: Some(fact), amount: 0 });
                 }
             }
-            Part::Adversary => {
+            StatePart::Adversary => {
                 let Some(adversary) = &self.adversary else { return };
                 for node in self.program.node_ids() {
                     let status = adversary.node_status(word, node);
-                    visitor(Item { amount: status, ..Item::at_node(node) });
+                    visitor(StateItem { amount: status, ..StateItem::at_node(node) });
                 }
             }
         }
@@ -148,7 +145,7 @@ impl Parts for Asynchronous<'_> {
 
     fn renamed(
         &mut self,
-        part: Part,
+        part: StatePart,
         word: u32,
         node_images: &[NodeId],
         fact_image: &dyn Fn(&Fact) -> Fact,
@@ -156,22 +153,22 @@ impl Parts for Asynchronous<'_> {
         let steps = &mut self.steps;
         let rename = |steps: &mut LocalSteps, fact: FactId| {
             let image = fact_image(steps.fact(fact));
-            steps.fact_id(&image)
+            steps.intern_fact(&image)
         };
 
         match part {
-            Part::Local(node) => {
-                let (clock, mut facts) = steps.carried(node, LocalId(word));
+            StatePart::Local(node) => {
+                let (clock, mut facts) = steps.clock_and_facts(node, LocalId(word));
                 for fact in &mut facts {
                     *fact = rename(steps, *fact);
                 }
-                steps.local_with(node_images[node], clock, &facts).0
+                steps.intern_local(node_images[node], clock, &facts).0
             }
-            Part::Buffer(_) => {
+            StatePart::Buffer(_) => {
                 self.traffic.renamed(BufferId(word), node_images, |fact| rename(steps, fact)).0
             }
-            Part::Snapshot(_) if word == UNDEFINED_SNAPSHOT => word,
-            Part::Snapshot(_) => {
+            StatePart::Snapshot(_) if word == UNDEFINED_SNAPSHOT => word,
+            StatePart::Snapshot(_) => {
                 let mut facts = steps.snapshot_facts(word).to_vec();
                 for fact in &mut facts {
                     *fact = rename(steps, *fact);
@@ -179,12 +176,12 @@ impl Parts for Asynchronous<'_> {
                 facts.sort_unstable();
                 steps.intern_snapshot(&facts)
             }
-            Part::History => {
+            StatePart::History => {
                 let Some(histories) = &mut self.histories else { return word };
                 let facts = histories.facts(word).iter().map(fact_image).collect();
                 histories.intern(&facts)
             }
-            Part::Adversary => {
+            StatePart::Adversary => {
                 let Some(adversary) = &mut self.adversary else { return word };
                 adversary.renamed(word, node_images, &mut |fact| rename(steps, fact))
             }

@@ -5,7 +5,7 @@
 //! unbounded counters, because they reach a new minimum or maximum late in the search. All of this
 //! is heuristic, and no verdict depends on it.
 
-use super::{Asynchronous, buffer, local};
+use super::{AsynchronousSystem, buffer, local};
 use crate::eval::store::FactId;
 use crate::system::local::{LocalId, LocalSteps};
 use dedalus::program::{NodeId, Program, RelationId, RuleKind, Value};
@@ -53,8 +53,7 @@ pub struct StateProfile {
 /// A fact at a node or in flight. `route` and `amount` only serve to tell variants apart, so each
 /// search can encode them in its own way.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-// RENAME: SampledFact
-pub(crate) struct Occurrence {
+pub(crate) struct SampledFact {
     /// Identifies where a message is going. 0 for a fact at a node.
     pub route: u32,
     pub fact: FactId,
@@ -64,21 +63,19 @@ pub(crate) struct Occurrence {
 
 /// What a profile needs to know about one state.
 #[derive(Debug, Default)]
-// RENAME: SampledState
-pub(crate) struct Sample {
+pub(crate) struct SampledState {
     /// The local state of each node, or `None` to ignore the node, for example after a crash.
     pub locals: Vec<Option<LocalId>>,
-    pub in_flight: Vec<Occurrence>,
+    pub in_flight: Vec<SampledFact>,
 }
 
 /// Returns evenly spaced indices below `state_count`, which end with the last state.
-// RENAME: sample_indices
-pub(crate) fn samples(state_count: usize) -> impl Iterator<Item = usize> {
+pub(crate) fn sample_indices(state_count: usize) -> impl Iterator<Item = usize> {
     let sample_count = state_count.min(MAX_SAMPLES) as u64;
     (1..=sample_count).map(move |sample| (sample * state_count as u64 / sample_count) as usize - 1)
 }
 
-impl Asynchronous<'_> {
+impl AsynchronousSystem<'_> {
     /// Profiles a search that has found `state_count` states. `state_at` returns them by index, in
     /// the order of discovery. Only local states and buffers are read, and a local state
     /// contributes no facts if its idle step fails or reaches a limit.
@@ -87,25 +84,24 @@ impl Asynchronous<'_> {
         state_count: usize,
         state_at: &dyn Fn(usize) -> &'s [u32],
     ) -> StateProfile {
-        let states: Vec<Sample> =
-            samples(state_count).map(|index| self.sample(state_at(index))).collect();
-        self.profile_of(&states)
+        let states: Vec<SampledState> =
+            sample_indices(state_count).map(|index| self.sample(state_at(index))).collect();
+        self.profile_samples(&states)
     }
 
-    fn sample(&self, state: &[u32]) -> Sample {
-        let mut sample = Sample::default();
+    fn sample(&self, state: &[u32]) -> SampledState {
+        let mut sample = SampledState::default();
         for node in self.program.node_ids() {
             sample.locals.push(Some(local(state, node)));
-            self.traffic.messages(buffer(state, node), node, |link, fact, copies| {
-                sample.in_flight.push(Occurrence { route: link, fact, amount: copies });
+            self.traffic.for_each_message(buffer(state, node), node, |link, fact, copies| {
+                sample.in_flight.push(SampledFact { route: link, fact, amount: copies });
             });
         }
         sample
     }
 
     /// Like [`Self::profile`], for a search that has already picked its states with [`samples`].
-    // RENAME: profile_samples
-    pub(crate) fn profile_of(&mut self, states: &[Sample]) -> StateProfile {
+    pub(crate) fn profile_samples(&mut self, states: &[SampledState]) -> StateProfile {
         let mut profiler = Profiler::new(self.program, &mut self.steps);
         for state in states {
             profiler.add_sample(state);
@@ -120,7 +116,7 @@ impl Asynchronous<'_> {
         let mut max_count = 0;
         for node in self.program.node_ids() {
             let mut count = 0;
-            self.traffic.messages(buffer(state, node), node, |_, _, _| count += 1);
+            self.traffic.for_each_message(buffer(state, node), node, |_, _, _| count += 1);
             if count > max_count {
                 max_count = count;
                 fullest = Some((node, count));
@@ -161,7 +157,7 @@ impl<'a> Profiler<'a> {
         }
     }
 
-    fn add_sample(&mut self, sample: &Sample) {
+    fn add_sample(&mut self, sample: &SampledState) {
         self.add_column_values(&sample.in_flight);
         for (relation, messages) in self.group_by_relation(&sample.in_flight) {
             self.message_variants.entry(relation).or_default().add(messages);
@@ -184,8 +180,8 @@ impl<'a> Profiler<'a> {
 
         let derived = self.steps.derived(node, local, &[]).unwrap_or_default();
         self.facts_left = self.facts_left.saturating_sub(derived.len());
-        let facts: Vec<Occurrence> =
-            derived.into_iter().map(|fact| Occurrence { route: 0, fact, amount: 1 }).collect();
+        let facts: Vec<SampledFact> =
+            derived.into_iter().map(|fact| SampledFact { route: 0, fact, amount: 1 }).collect();
 
         self.add_column_values(&facts);
         for (relation, facts) in self.group_by_relation(&facts) {
@@ -195,7 +191,7 @@ impl<'a> Profiler<'a> {
         }
     }
 
-    fn add_column_values(&mut self, facts: &[Occurrence]) {
+    fn add_column_values(&mut self, facts: &[SampledFact]) {
         for sampled in facts {
             let fact = self.steps.fact(sampled.fact);
             for (column, &value) in fact.values.iter().enumerate() {
@@ -205,8 +201,8 @@ impl<'a> Profiler<'a> {
         }
     }
 
-    fn group_by_relation(&self, facts: &[Occurrence]) -> BTreeMap<RelationId, Vec<Occurrence>> {
-        let mut groups: BTreeMap<RelationId, Vec<Occurrence>> = BTreeMap::new();
+    fn group_by_relation(&self, facts: &[SampledFact]) -> BTreeMap<RelationId, Vec<SampledFact>> {
+        let mut groups: BTreeMap<RelationId, Vec<SampledFact>> = BTreeMap::new();
         for &sampled in facts {
             groups.entry(self.steps.relation_of(sampled.fact)).or_default().push(sampled);
         }
@@ -255,13 +251,13 @@ impl<'a> Profiler<'a> {
 /// The distinct sets of facts that one relation has had.
 #[derive(Default)]
 struct Variants {
-    nonempty: BTreeSet<Vec<Occurrence>>,
+    nonempty: BTreeSet<Vec<SampledFact>>,
     /// In how many states the relation had any facts.
     states_with_facts: usize,
 }
 
 impl Variants {
-    fn add(&mut self, mut facts: Vec<Occurrence>) {
+    fn add(&mut self, mut facts: Vec<SampledFact>) {
         facts.shared_sort();
         self.nonempty.insert(facts);
         self.states_with_facts += 1;

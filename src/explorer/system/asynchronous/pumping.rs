@@ -2,45 +2,44 @@
 //!
 //! If `a` sends `ping` to `b` in every step, then a step of `a` leads from a state with one ping to
 //! the same local states with two. The reference search looks for such a pair on the path to a new
-//! state, and then starts over with a [`Counting`] that caps these messages.
+//! state, and then starts over with a [`CopyCounting`] that caps these messages.
 //! [`crate::system::network::unordered`] explains why that loses no runs.
 
 use super::layout::adversary_state;
-use super::{Asynchronous, buffer, local};
-use crate::system::network::EMPTY;
+use super::{AsynchronousSystem, buffer, local};
+use crate::system::network::EMPTY_BUFFER;
 use dedalus::program::{LocatedFact, NodeId, RelationId};
-use search::system::{Copies, Counted, Message, MessageKey};
+use search::system::{CopyCount, CountsMessages, MessageNumber, MessageKey};
 use std::collections::BTreeSet;
 
 /// How the copies of messages in flight are counted. By default, all counts are exact.
 #[derive(Debug, Clone, Default)]
-// RENAME: CopyCounting
-pub struct Counting {
+pub struct CopyCounting {
     /// The messages that are counted only up to `cap`, each with its sender if it is ordered.
     pub pumped: BTreeSet<(Option<NodeId>, LocatedFact)>,
     /// The greatest exact count of a pumped message. Greater counts become ω.
-    pub cap: Copies,
+    pub cap: CopyCount,
 }
 
-impl Counting {
+impl CopyCounting {
     /// Returns whether no count can become ω.
     pub fn is_exact(&self) -> bool {
         self.pumped.is_empty()
     }
 }
 
-impl Asynchronous<'_> {
+impl AsynchronousSystem<'_> {
     /// Returns the relations of the messages that are counted only up to the cap.
     pub fn pumped_relations(&self) -> BTreeSet<RelationId> {
         self.pumped.iter().map(|&(_, fact)| self.steps.relation_of(fact)).collect()
     }
 }
 
-impl Counted for Asynchronous<'_> {
-    fn in_flight(&mut self, state: &[u32], messages: &mut Vec<(Message, Copies)>) {
+impl CountsMessages for AsynchronousSystem<'_> {
+    fn in_flight(&mut self, state: &[u32], messages: &mut Vec<(MessageNumber, CopyCount)>) {
         messages.clear();
         for node in self.program.node_ids() {
-            self.traffic.messages(buffer(state, node), node, |link, fact, copies| {
+            self.traffic.for_each_message(buffer(state, node), node, |link, fact, copies| {
                 messages.push((self.message_numbers.intern(link, fact), copies));
             });
         }
@@ -48,7 +47,7 @@ impl Counted for Asynchronous<'_> {
     }
 
     fn at_rest(&self, state: &[u32]) -> bool {
-        self.program.node_ids().all(|node| buffer(state, node) == EMPTY)
+        self.program.node_ids().all(|node| buffer(state, node) == EMPTY_BUFFER)
     }
 
     fn saturated(&self, state: &[u32]) -> bool {
@@ -59,14 +58,14 @@ impl Counted for Asynchronous<'_> {
         for node in self.program.node_ids() {
             let before = buffer(state, node);
             let after = buffer(next, node);
-            if after == EMPTY || after == before {
+            if after == EMPTY_BUFFER || after == before {
                 continue;
             }
 
             // Looking for a loop is costly, so ask for it only when a count reaches 2, 4, 8, ….
-            let count = self.traffic.most(after);
+            let count = self.traffic.max_finite_count(after);
             let is_milestone = count >= 2 && count.is_power_of_two();
-            if is_milestone && count > self.traffic.most(before) {
+            if is_milestone && count > self.traffic.max_finite_count(before) {
                 return true;
             }
         }

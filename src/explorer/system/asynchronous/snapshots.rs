@@ -8,19 +8,19 @@
 //! Observer rules run on the slow reference evaluator, so the result for each snapshot is memoized.
 //! Properties are identified by their indices in [`Program::properties`].
 
-use super::Asynchronous;
+use super::AsynchronousSystem;
 use super::layout::adversary_index;
 use crate::system::local::{EMPTY_SNAPSHOT, UNDEFINED_SNAPSHOT};
 use dedalus::program::{Fact, Feature, NodeId, Program, PropertyKind};
 use rustc_hash::FxHashMap;
 use search::sorting::InsertAll;
-use search::system::{Outcomes as _, Stop};
+use search::system::{SystemOutcomes as _, TransitionError};
 use search::words::equal;
 use semantics::eval::naive::Naive;
 use semantics::snapshot::{Snapshot, contradicts};
 use std::collections::BTreeSet;
 
-/// The properties that each snapshot contradicts, by [`Asynchronous::snapshot_key`].
+/// The properties that each snapshot contradicts, by [`AsynchronousSystem::snapshot_key`].
 #[derive(Debug, Clone, Default)]
 pub(super) struct ContradictionMemo {
     /// For each key, its position in `results`.
@@ -40,19 +40,19 @@ pub(super) fn every_snapshot_matters(program: &Program) -> bool {
         || program.observers.iter().any(|rule| rule.can_err)
 }
 
-impl Asynchronous<'_> {
+impl AsynchronousSystem<'_> {
     /// Returns the global `never` properties that the snapshot of a state violates, as sorted
     /// indices into the program's properties.
     ///
     /// # Errors
     /// Fails if an observer rule raises a runtime error, or at a limit.
-    pub fn observed_violations(&mut self, state: &[u32]) -> Result<Vec<u32>, Stop> {
+    pub fn observed_violations(&mut self, state: &[u32]) -> Result<Vec<u32>, TransitionError> {
         self.contradictions_of_kind(state, |kind| kind == PropertyKind::Never)
     }
 
     /// Whether [`Self::observed_violations`] would find any. This is cheap enough for every step.
     #[inline(always)]
-    pub(super) fn snapshot_violates_invariant(&mut self, state: &[u32]) -> Result<bool, Stop> {
+    pub(super) fn snapshot_violates_invariant(&mut self, state: &[u32]) -> Result<bool, TransitionError> {
         if !self.tests_every_snapshot {
             return Ok(false);
         }
@@ -71,7 +71,7 @@ impl Asynchronous<'_> {
         &mut self,
         state: &[u32],
         is_wanted: impl Fn(PropertyKind) -> bool,
-    ) -> Result<Vec<u32>, Stop> {
+    ) -> Result<Vec<u32>, TransitionError> {
         let properties = &self.program.properties;
         let contradicted = self.contradictions(state)?.iter().copied();
         Ok(contradicted.filter(|&index| is_wanted(properties[index as usize].kind)).collect())
@@ -79,7 +79,7 @@ impl Asynchronous<'_> {
 
     /// Returns the properties that the snapshot of a state contradicts, sorted.
     #[inline]
-    pub(crate) fn contradictions(&mut self, state: &[u32]) -> Result<&[u32], Stop> {
+    pub(crate) fn contradictions(&mut self, state: &[u32]) -> Result<&[u32], TransitionError> {
         let key = self.snapshot_key(state);
         let is_latest = equal(&self.contradiction_memo.latest_key, key) && !key.is_empty();
         let position = if is_latest {
@@ -101,7 +101,7 @@ impl Asynchronous<'_> {
 
     /// Returns the position of a state's result in the memo, and computes it if it is missing.
     #[inline(never)]
-    fn look_up_contradictions(&mut self, state: &[u32], key: &[u32]) -> Result<usize, Stop> {
+    fn look_up_contradictions(&mut self, state: &[u32], key: &[u32]) -> Result<usize, TransitionError> {
         let position = match self.contradiction_memo.positions.get(key) {
             Some(&position) => position,
             None => {
@@ -122,14 +122,14 @@ impl Asynchronous<'_> {
     }
 
     fn count_observer_work(&mut self, state: &[u32]) {
-        self.observing += self.program.observers.len();
+        self.observer_work += self.program.observers.len();
         for &word in &state[self.snapshot_range()] {
-            self.observing += self.steps.snapshot_facts(word).len();
+            self.observer_work += self.steps.snapshot_facts(word).len();
         }
     }
 
     /// Computes [`Self::contradictions`] without the memo.
-    fn evaluate_properties(&self, state: &[u32]) -> Result<Vec<u32>, Stop> {
+    fn evaluate_properties(&self, state: &[u32]) -> Result<Vec<u32>, TransitionError> {
         let words = &state[self.snapshot_range()];
         if words.is_empty() || words.contains(&UNDEFINED_SNAPSHOT) {
             return Ok(Vec::new());
@@ -183,7 +183,7 @@ impl Asynchronous<'_> {
     /// It is kept if there is a global `never` property, the only kind that could read it.
     pub(super) fn clear_snapshot_if_crashed(&self, node: NodeId, state: &mut [u32]) {
         let program = self.program;
-        let has_global_never = program.nevers().any(|relation| program.relation(relation).observer);
+        let has_global_never = program.never_relations().any(|relation| program.relation(relation).observer);
         if !has_global_never && self.has_stopped(state, node) {
             state[self.snapshot_index(node)] = EMPTY_SNAPSHOT;
         }
@@ -192,7 +192,7 @@ impl Asynchronous<'_> {
     /// Returns all snapshots on which properties have been evaluated, so that tests can compare
     /// searches. Each lists the facts of every node, and then the history.
     pub fn tested_snapshots(&self) -> BTreeSet<Vec<BTreeSet<Fact>>> {
-        if !self.observers {
+        if !self.has_snapshots {
             return BTreeSet::new();
         }
         self.contradiction_memo.positions.keys().filter_map(|key| self.decode_key(key)).insert_all()

@@ -5,13 +5,13 @@
 //! and to cancel timers, it sends itself a *cancellation*, which is a fact of a helper relation.
 //! This file interprets both before anything is added to the buffer.
 
-use super::{Asynchronous, buffer, local};
+use super::{AsynchronousSystem, buffer, local};
 use crate::eval::store::FactId;
 use crate::system::local::LocalSteps;
 use dedalus::program::{NodeId, Program};
-use search::system::{BufferId, Choice, Outcomes as _, Stop};
+use search::system::{BufferId, TransitionChoice, SystemOutcomes as _, TransitionError};
 
-impl Asynchronous<'_> {
+impl AsynchronousSystem<'_> {
     pub(super) fn is_timer(&self, fact: FactId) -> bool {
         self.program.is_timer(self.steps.relation_of(fact))
     }
@@ -55,13 +55,13 @@ impl Asynchronous<'_> {
         })
     }
 
-    pub(super) fn fires_timer(&self, choice: Choice) -> bool {
+    pub(super) fn fires_timer(&self, choice: TransitionChoice) -> bool {
         self.traffic.inbox(choice.inbox).iter().any(|&fact| self.is_timer(fact))
     }
 
     /// Whether a state is *quiet* (semantics §2, `timely`): nothing more can happen at any running
     /// node without a timeout, a `may` step or a fault.
-    pub(super) fn is_quiet(&mut self, state: &[u32]) -> Result<bool, Stop> {
+    pub(super) fn is_quiet(&mut self, state: &[u32]) -> Result<bool, TransitionError> {
         for node in self.program.node_ids() {
             if !self.has_stopped(state, node) && !self.is_node_quiet(state, node)? {
                 return Ok(false);
@@ -70,7 +70,7 @@ impl Asynchronous<'_> {
         Ok(true)
     }
 
-    fn is_node_quiet(&mut self, state: &[u32], node: NodeId) -> Result<bool, Stop> {
+    fn is_node_quiet(&mut self, state: &[u32], node: NodeId) -> Result<bool, TransitionError> {
         let in_flight = self.traffic.facts(buffer(state, node));
         if in_flight.iter().any(|&fact| !self.is_timer(fact)) {
             return Ok(false);

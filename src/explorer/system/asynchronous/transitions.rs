@@ -7,25 +7,25 @@ use super::adversary::NO_INJECTIONS;
 use super::history::HistoryKey;
 use super::injections::InjectionCaches;
 use super::layout::adversary_state;
-use super::{Asynchronous, buffer, local, set_buffer, set_local};
+use super::{AsynchronousSystem, buffer, local, set_buffer, set_local};
 use crate::eval::store::FactId;
-use crate::system::cache::Cache;
-use crate::system::local::{LocalId, Moved, NOTHING_SENT, StepKey};
+use crate::system::cache::DirectMappedCache;
+use crate::system::local::{LocalId, LocalTransition, NOTHING_SENT, StepKey};
 use crate::system::network::EMPTY_INBOX;
 use crate::system::network::deliveries::BufferDelivery;
 use crate::system::network::lanes::{Lanes, unordered_link};
 use dedalus::program::{NodeId, PropertyKind};
-use search::system::{BufferId, Choice, OutputSet, Stop};
+use search::system::{BufferId, TransitionChoice, OutputSet, TransitionError};
 
 /// Results that many transitions have in common.
 #[derive(Debug, Default)]
 pub(super) struct TransitionCaches {
-    /// The results of [`Asynchronous::enqueue`].
-    enqueued: Cache<EnqueueKey, BufferId>,
+    /// The results of [`AsynchronousSystem::enqueue`].
+    enqueued: DirectMappedCache<EnqueueKey, BufferId>,
     /// The history after a step.
-    pub histories: Cache<HistoryKey, u32>,
+    pub histories: DirectMappedCache<HistoryKey, u32>,
     /// The output facts of a step.
-    pub outputs: Cache<StepKey, OutputSet>,
+    pub outputs: DirectMappedCache<StepKey, OutputSet>,
     pub injections: InjectionCaches,
 }
 
@@ -39,7 +39,7 @@ struct EnqueueKey {
     buffer: BufferId,
 }
 
-impl Asynchronous<'_> {
+impl AsynchronousSystem<'_> {
     /// Appends the choices of one node. Returns `false` if they are unknown, because its buffer has
     /// overflowed.
     #[inline(always)]
@@ -47,8 +47,8 @@ impl Asynchronous<'_> {
         &mut self,
         state: &[u32],
         node: NodeId,
-        choices: &mut Vec<Choice>,
-    ) -> Result<bool, Stop> {
+        choices: &mut Vec<TransitionChoice>,
+    ) -> Result<bool, TransitionError> {
         if let Some(adversary) = &self.adversary
             && !adversary.may_step(adversary_state(state), node)
         {
@@ -62,7 +62,7 @@ impl Asynchronous<'_> {
         }
 
         let first_choice = choices.len();
-        let to_choice = |&BufferDelivery { inbox, rest }| Choice {
+        let to_choice = |&BufferDelivery { inbox, rest }| TransitionChoice {
             node,
             inbox,
             rest,
@@ -77,14 +77,14 @@ impl Asynchronous<'_> {
 
     /// Takes the local step of a choice. Its faults play no role yet.
     #[inline(always)]
-    pub(super) fn local_step(&mut self, state: &[u32], choice: Choice) -> Result<Moved, Stop> {
-        let Choice { node, inbox, .. } = choice;
-        self.steps.moved(node, local(state, node), inbox, self.traffic.inbox(inbox))
+    pub(super) fn local_step(&mut self, state: &[u32], choice: TransitionChoice) -> Result<LocalTransition, TransitionError> {
+        let TransitionChoice { node, inbox, .. } = choice;
+        self.steps.step(node, local(state, node), inbox, self.traffic.inbox(inbox))
     }
 
     /// Whether a choice delivers something, and yet its local step has the same effects as the idle
     /// step, which neither fails nor violates an invariant.
-    pub(crate) fn is_like_idle(&mut self, state: &[u32], choice: Choice) -> bool {
+    pub(crate) fn is_like_idle(&mut self, state: &[u32], choice: TransitionChoice) -> bool {
         let Ok(idle) = self.steps.idle_step(choice.node, local(state, choice.node)) else {
             return false;
         };
@@ -100,11 +100,11 @@ impl Asynchronous<'_> {
     pub(crate) fn write_successor(
         &mut self,
         state: &[u32],
-        choice: Choice,
-        transition: Moved,
+        choice: TransitionChoice,
+        transition: LocalTransition,
         next: &mut Vec<u32>,
-    ) -> Result<bool, Stop> {
-        let Choice { node, rest, injections, .. } = choice;
+    ) -> Result<bool, TransitionError> {
+        let TransitionChoice { node, rest, injections, .. } = choice;
         next.clear();
         next.extend_from_slice(state);
         set_local(next, node, transition.next);
@@ -117,7 +117,7 @@ impl Asynchronous<'_> {
             self.send(node, transition.sent, next);
         }
 
-        if self.observers {
+        if self.has_snapshots {
             next[self.snapshot_index(node)] = if has_restarted {
                 self.steps.idle_snapshot(node, local(next, node))?
             } else {
@@ -174,13 +174,12 @@ impl Asynchronous<'_> {
 
     /// Returns the `never` properties of single nodes that a local step violates, as sorted indices
     /// into the program's properties.
-    // RENAME: local_violations
-    pub(crate) fn own_violated_invariants(
+    pub(crate) fn local_violations(
         &mut self,
         node: NodeId,
         local: LocalId,
         delivered: &[FactId],
-    ) -> Result<Vec<u32>, Stop> {
+    ) -> Result<Vec<u32>, TransitionError> {
         let derived = self.steps.derived(node, local, delivered)?;
         let has_fact =
             |relation| derived.iter().any(|&fact| self.steps.relation_of(fact) == relation);

@@ -20,7 +20,7 @@ use crate::eval::store::FactId;
 use dedalus::lattice::Lattice;
 use dedalus::program::{Fact, NodeId, Program, RelationId, Rule, RuleKind, Visibility};
 use search::sorting::InsertAll;
-use search::system::Stop;
+use search::system::TransitionError;
 use semantics::budget::Bound;
 use std::collections::BTreeSet;
 
@@ -39,8 +39,7 @@ const MAX_PREFETCHED_IDLE_STEPS: usize = 1 << 10;
 /// The relations that global properties and history rules read. To evaluate those, it is enough to
 /// remember the facts of these relations from each step.
 #[derive(Debug, Clone, Default)]
-// RENAME: ObservedRelations
-pub struct Observation {
+pub struct ObservedRelations {
     /// For each relation, the moment at which snapshots read it, or `None` if they do not need it.
     visibility: Vec<Option<Visibility>>,
     /// For each relation, whether history rules read it.
@@ -51,11 +50,10 @@ pub struct Observation {
     shows_only_state: bool,
 }
 
-impl Observation {
+impl ObservedRelations {
     /// Returns what a program observes, or `None` if it has no [global](Program::is_global)
     /// property.
-    // RENAME: for_program
-    pub fn of(program: &Program) -> Option<Self> {
+    pub fn for_program(program: &Program) -> Option<Self> {
         let mut shown: Vec<RelationId> = program
             .properties
             .iter()
@@ -106,8 +104,7 @@ impl Observation {
 impl LocalSteps {
     /// The set of observed facts with this number, sorted. For a snapshot word, use
     /// [`Self::snapshot_facts`].
-    // RENAME: observed_set
-    pub fn snapshot(&self, set: u32) -> &[FactId] {
+    pub fn observed_set(&self, set: u32) -> &[FactId] {
         self.observed_sets.get(set)
     }
 
@@ -132,7 +129,7 @@ impl LocalSteps {
     /// # Errors
     /// Fails at a limit on time or memory, and at an interrupt. If the step itself is at fault, the
     /// result is [`UNDEFINED_SNAPSHOT`] instead.
-    pub fn idle_snapshot(&mut self, node: NodeId, local: LocalId) -> Result<u32, Stop> {
+    pub fn idle_snapshot(&mut self, node: NodeId, local: LocalId) -> Result<u32, TransitionError> {
         if let Some(word) = self.idle_snapshots.get((node, local)) {
             return Ok(word);
         }
@@ -144,8 +141,8 @@ impl LocalSteps {
                 self.keep_idle_step(node, local, idle_step);
                 self.intern_snapshot(&shown)
             }
-            Err(Stop::RuntimeError { .. }) => UNDEFINED_SNAPSHOT,
-            Err(Stop::Bound(Bound::Facts | Bound::Integer | Bound::Value)) => UNDEFINED_SNAPSHOT,
+            Err(TransitionError::RuntimeError { .. }) => UNDEFINED_SNAPSHOT,
+            Err(TransitionError::Bound(Bound::Facts | Bound::Integer | Bound::Value)) => UNDEFINED_SNAPSHOT,
             Err(stop) => return Err(stop),
         };
         Ok(self.idle_snapshots.put((node, local), word))
@@ -173,7 +170,7 @@ impl LocalSteps {
         &mut self,
         node: NodeId,
         local: LocalId,
-    ) -> Result<u32, Stop> {
+    ) -> Result<u32, TransitionError> {
         let before = self.idle_snapshot(node, local)?;
         let after = self.idle_snapshot(node, self.latest_step.next)?;
         if before == UNDEFINED_SNAPSHOT || after == UNDEFINED_SNAPSHOT {
@@ -215,7 +212,7 @@ impl LocalSteps {
         if let Some(lattice) = &self.observation.lattices[self.relation_of(added).0 as usize] {
             for existing in facts.iter_mut() {
                 if let Some(joined) = join_facts(lattice, self.fact(added), self.fact(*existing)) {
-                    *existing = self.fact_id(&joined);
+                    *existing = self.intern_fact(&joined);
                     return;
                 }
             }

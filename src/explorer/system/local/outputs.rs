@@ -12,8 +12,8 @@ use dedalus::lattice::Lattice;
 use dedalus::program::{Fact, NodeId, Program, RelationId, Value};
 use rustc_hash::FxHashMap;
 use search::sorting::InsertAll;
-use search::system::{OutputBounds, OutputSet, Stop};
-use search::words::Sets;
+use search::system::{OutputBounds, OutputSet, TransitionError};
+use search::words::SetInterner;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A relation, with values for all columns but the last.
@@ -23,7 +23,7 @@ type Cell = (RelationId, Vec<Value>);
 #[derive(Debug)]
 pub(super) struct OutputTables {
     /// Indexed by node, because each node has its own numbering.
-    sets: Vec<Sets>,
+    sets: Vec<SetInterner>,
     /// For each relation, the lattice in which outcomes compare its values. Empty if the program
     /// has no lattices.
     lattices: Vec<Option<Lattice>>,
@@ -33,17 +33,17 @@ pub(super) struct OutputTables {
 
 impl OutputTables {
     pub fn new(program: &Program) -> Self {
-        let lattices = if program.merges() {
+        let lattices = if program.has_lattice_columns() {
             program.relations.iter().map(|relation| relation.outcome_lattice().cloned()).collect()
         } else {
             Vec::new()
         };
-        let sets = program.nodes.iter().map(|_| Sets::default()).collect();
+        let sets = program.nodes.iter().map(|_| SetInterner::default()).collect();
         OutputTables { sets, lattices, scratch: Vec::new() }
     }
 
     pub fn growth(&self) -> usize {
-        self.sets.iter().map(Sets::growth).sum()
+        self.sets.iter().map(SetInterner::growth).sum()
     }
 
     fn intern(&mut self, node: NodeId, sorted_facts: &[FactId]) -> OutputSet {
@@ -90,7 +90,7 @@ impl LocalSteps {
         node: NodeId,
         local: LocalId,
         delivered: &[FactId],
-    ) -> Result<OutputSet, Stop> {
+    ) -> Result<OutputSet, TransitionError> {
         self.run_evaluator(node, local, delivered)?;
 
         self.output_tables.scratch.clear();
@@ -108,8 +108,7 @@ impl LocalSteps {
     }
 
     /// Overwrites `facts` with the members of a set of output facts, sorted.
-    // RENAME: read_output_set
-    pub fn members(&self, node: NodeId, set: OutputSet, facts: &mut Vec<FactId>) {
+    pub fn read_output_set(&self, node: NodeId, set: OutputSet, facts: &mut Vec<FactId>) {
         facts.clear();
         facts.extend(self.output_tables.members(node, set));
     }
@@ -121,7 +120,7 @@ impl LocalSteps {
         let mut occurrences: FxHashMap<u32, usize> = FxHashMap::default();
         for &set in sets {
             members.clear();
-            table.read(set, members);
+            table.append_members(set, members);
             for &fact in members.iter() {
                 *occurrences.entry(fact).or_default() += 1;
             }
@@ -167,7 +166,7 @@ impl LocalSteps {
             }
 
             let parts: BTreeSet<Value> =
-                values.into_iter().flat_map(|value| lattice.parts(value)).insert_all();
+                values.into_iter().flat_map(|value| lattice.decompose(value)).insert_all();
             for part in parts {
                 let is_in_meet = meet.is_some_and(|meet| lattice.is_below(part, meet));
                 if !is_in_meet {

@@ -16,14 +16,14 @@ use super::{LocalId, LocalSteps};
 use crate::eval::store::{FactId, FactTable};
 use dedalus::program::{NodeId, Program, When};
 use rustc_hash::FxHashMap;
-use search::checkpoint::{Reader, Writer};
-use search::system::Stop;
-use search::words::Sets;
+use search::checkpoint::{CheckpointReader, CheckpointWriter};
+use search::system::TransitionError;
+use search::words::SetInterner;
 use semantics::budget::Bound;
 use std::collections::BTreeMap;
 use std::io;
 
-/// [`Sets`] has 31 bits for the mark in which the clock is stored.
+/// [`SetInterner`] has 31 bits for the mark in which the clock is stored.
 const MAX_CLOCK: u64 = (1 << 31) - 1;
 
 /// The local states of one node, and the facts that the program gives to this node.
@@ -40,7 +40,7 @@ pub(super) struct LocalStateTable {
 
     /// Each state is a set of *dense numbers*, marked with its clock. Dense numbers count only the
     /// facts that this node has ever carried, because sets of small numbers take less space.
-    states: Sets,
+    states: SetInterner,
     dense_by_fact: FxHashMap<FactId, u32>,
     fact_by_dense: Vec<FactId>,
     /// Space for the dense numbers of one state.
@@ -110,25 +110,25 @@ impl LocalStateTable {
         }
 
         self.scratch.clear();
-        self.states.read(local.0, &mut self.scratch);
+        self.states.append_members(local.0, &mut self.scratch);
         input.extend(self.scratch.iter().map(|&dense| self.fact_by_dense[dense as usize]));
     }
 
     /// Returns the state after a step that starts in `local` and keeps the facts `carried`.
-    pub fn successor(&mut self, local: LocalId, carried: &[FactId]) -> Result<LocalId, Stop> {
+    pub fn successor(&mut self, local: LocalId, carried: &[FactId]) -> Result<LocalId, TransitionError> {
         let mut clock = self.step_number(local);
         if self.has_clock() && clock < self.final_clock() {
             clock += 1;
         }
         if clock > MAX_CLOCK {
-            return Err(Stop::Bound(Bound::States));
+            return Err(TransitionError::Bound(Bound::States));
         }
         Ok(self.intern(clock as u32, carried))
     }
 
     fn after_restart(&mut self, local: LocalId, is_durable: impl Fn(FactId) -> bool) -> LocalId {
         self.scratch.clear();
-        self.states.read(local.0, &mut self.scratch);
+        self.states.append_members(local.0, &mut self.scratch);
         self.scratch.retain(|&dense| is_durable(self.fact_by_dense[dense as usize]));
 
         let mut clock = u64::from(self.clock(local));
@@ -155,12 +155,12 @@ impl LocalStateTable {
         self.states.growth()
     }
 
-    pub fn save(&self, writer: &mut Writer) -> io::Result<()> {
+    pub fn save(&self, writer: &mut CheckpointWriter) -> io::Result<()> {
         writer.put(&self.states)?;
         writer.put(&self.fact_by_dense)
     }
 
-    pub fn restore(&mut self, reader: &mut Reader) -> io::Result<()> {
+    pub fn restore(&mut self, reader: &mut CheckpointReader) -> io::Result<()> {
         self.states = reader.get()?;
         self.fact_by_dense = reader.get()?;
         self.dense_by_fact = self.fact_by_dense.iter().copied().zip(0..).collect();
@@ -190,8 +190,7 @@ impl LocalSteps {
     }
 
     /// Returns the clock and the carried facts of a local state.
-    // RENAME: clock_and_facts
-    pub fn carried(&self, node: NodeId, local: LocalId) -> (u32, Vec<FactId>) {
+    pub fn clock_and_facts(&self, node: NodeId, local: LocalId) -> (u32, Vec<FactId>) {
         let table = &self.states[node];
         let members = table.states.members(local.0).into_iter();
         let facts = members.map(|dense| table.fact_by_dense[dense as usize]).collect();
@@ -199,8 +198,7 @@ impl LocalSteps {
     }
 
     /// Returns the local state with this clock and these facts, which can have any order.
-    // RENAME: intern_local
-    pub fn local_with(&mut self, node: NodeId, clock: u32, facts: &[FactId]) -> LocalId {
+    pub fn intern_local(&mut self, node: NodeId, clock: u32, facts: &[FactId]) -> LocalId {
         self.states[node].intern(clock, facts)
     }
 }

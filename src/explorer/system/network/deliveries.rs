@@ -2,7 +2,7 @@
 
 use super::MAX_DELIVERIES;
 use dedalus::program::NodeId;
-use search::system::{BufferId, Copies, OMEGA, Stop};
+use search::system::{BufferId, CopyCount, OMEGA, TransitionError};
 use search::words::growth_of;
 use semantics::budget::{Bound, Budget};
 use std::ops::Range;
@@ -54,15 +54,15 @@ impl DeliveryTable {
     }
 
     /// Fails if independent choices with these numbers of options have too many combinations.
-    pub fn check_combinations(&self, option_counts: impl Iterator<Item = u64>) -> Result<(), Stop> {
+    pub fn check_combinations(&self, option_counts: impl Iterator<Item = u64>) -> Result<(), TransitionError> {
         if option_counts.fold(1, u64::saturating_mul) > self.max_per_buffer {
-            return Err(Stop::Bound(Bound::Transitions));
+            return Err(TransitionError::Bound(Bound::Transitions));
         }
         Ok(())
     }
 
     /// Appends a delivery, and checks the budget now and then.
-    pub fn push_within_budget(&mut self, delivery: BufferDelivery) -> Result<(), Stop> {
+    pub fn push_within_budget(&mut self, delivery: BufferDelivery) -> Result<(), TransitionError> {
         self.all.push(delivery);
         if self.all.len().is_multiple_of(DELIVERIES_PER_BUDGET_CHECK) {
             self.budget.check()?;
@@ -102,8 +102,8 @@ impl DeliveryTable {
 /// combination needs no allocation.
 pub(super) fn for_each_combination<T>(
     options: &[Vec<T>],
-    mut visit: impl FnMut(&[&T]) -> Result<(), Stop>,
-) -> Result<(), Stop> {
+    mut visit: impl FnMut(&[&T]) -> Result<(), TransitionError>,
+) -> Result<(), TransitionError> {
     // This is an odometer, with a digit for each list.
     let mut digits = vec![0; options.len()];
     let mut picks = Vec::with_capacity(options.len());
@@ -120,7 +120,7 @@ pub(super) fn for_each_combination<T>(
 }
 
 /// Returns the counts that can remain after taking exactly one of `copies`, greatest first.
-pub(super) fn counts_after_taking_one(copies: Copies, cap: Copies) -> Vec<Copies> {
+pub(super) fn counts_after_taking_one(copies: CopyCount, cap: CopyCount) -> Vec<CopyCount> {
     // ω stands for any count above the cap, so one less is still ω, or exactly the cap.
     if copies == OMEGA { vec![OMEGA, cap] } else { vec![copies - 1] }
 }
@@ -128,10 +128,10 @@ pub(super) fn counts_after_taking_one(copies: Copies, cap: Copies) -> Vec<Copies
 /// Returns the counts that can remain after taking at least `min_taken` of `copies`, greatest
 /// first.
 pub(super) fn counts_after_taking_at_least(
-    min_taken: Copies,
-    copies: Copies,
-    cap: Copies,
-) -> Vec<Copies> {
+    min_taken: CopyCount,
+    copies: CopyCount,
+    cap: CopyCount,
+) -> Vec<CopyCount> {
     if copies == OMEGA {
         std::iter::once(OMEGA).chain((0..=cap).rev()).collect()
     } else {

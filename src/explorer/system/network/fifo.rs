@@ -57,10 +57,10 @@ use crate::eval::store::FactId;
 use bytemuck::{Pod, Zeroable, cast_slice};
 use dedalus::program::NodeId;
 use rustc_hash::FxHashSet;
-use search::checkpoint::{Reader, Writer};
+use search::checkpoint::{CheckpointReader, CheckpointWriter};
 use search::sorting::SharedSort;
-use search::system::{BufferId, Copies, OMEGA};
-use search::words::{Lists, Slices};
+use search::system::{BufferId, CopyCount, OMEGA};
+use search::words::{ListInterner, SliceInterner};
 use semantics::budget::Budget;
 use std::io;
 
@@ -77,7 +77,7 @@ const EMPTY_SET: SetId = 0;
 #[repr(C)]
 struct Segment {
     set: SetId,
-    copies: Copies,
+    copies: CopyCount,
 }
 
 const WORDS_PER_SEGMENT: usize = 2;
@@ -94,44 +94,44 @@ struct Channel {
 pub struct LaneMessage {
     pub lane: Lane,
     pub fact: FactId,
-    pub copies: Copies,
+    pub copies: CopyCount,
 }
 
 /// Interns the buffers and inboxes of a network with ordered channels.
 #[derive(Debug, Clone)]
 pub struct FifoBuffers {
     /// Sorted sets of facts.
-    sets: Lists<FactId>,
+    sets: ListInterner<FactId>,
     /// Each buffer is `[max_finite_count, is_saturated, channels…]`, and each channel is
     /// `[lane, number of segments, segments…]`. [`OVERFLOW`] has no words at all.
-    buffers: Slices,
+    buffers: SliceInterner,
     /// Each inbox is `[number of facts, facts…, origins…]`, where an origin is `[lane, fact]`. The
     /// node sees only the facts, but fairness depends on the lanes from which they came.
-    inboxes: Slices,
+    inboxes: SliceInterner,
     pub(super) deliveries: DeliveryTable,
     /// The pumped messages, as lane, addressee and fact.
     pumped: FxHashSet<(Lane, NodeId, FactId)>,
-    cap: Copies,
+    cap: CopyCount,
 }
 
 impl FifoBuffers {
     /// Creates a table with only the empty buffer and [`OVERFLOW`]. The `pumped` messages are
     /// counted up to `cap`, and `is_serial` says which nodes receive at most one message in a step.
     pub fn new(
-        cap: Copies,
+        cap: CopyCount,
         pumped: FxHashSet<(Lane, NodeId, FactId)>,
         is_serial: &[bool],
         budget: &Budget,
     ) -> Self {
-        let mut buffers = Slices::starting_with(&encode(&[]));
+        let mut buffers = SliceInterner::starting_with(&encode(&[]));
         let overflow = BufferId(buffers.intern(&[]));
         debug_assert_eq!(overflow, OVERFLOW);
 
         let empty_inbox = [0];
         FifoBuffers {
-            sets: Lists::default(),
+            sets: ListInterner::default(),
             buffers,
-            inboxes: Slices::starting_with(&empty_inbox),
+            inboxes: SliceInterner::starting_with(&empty_inbox),
             deliveries: DeliveryTable::new(is_serial, budget),
             pumped,
             cap,
@@ -160,7 +160,7 @@ impl FifoBuffers {
     }
 
     /// How often the most frequent set occurs in one channel, not counting segments with ω.
-    pub fn max_finite_count(&self, buffer: BufferId) -> Copies {
+    pub fn max_finite_count(&self, buffer: BufferId) -> CopyCount {
         match *self.buffers.get(buffer.0) {
             [max_finite_count, ..] => max_finite_count,
             [] => 0,
@@ -378,7 +378,7 @@ impl FifoBuffers {
         delivery: BufferDelivery,
         lane: Lane,
         fact: FactId,
-    ) -> Copies {
+    ) -> CopyCount {
         let copies_before = self.count(before, lane, fact, OMEGA);
         if copies_before == OMEGA {
             return 1;
@@ -391,12 +391,12 @@ impl FifoBuffers {
     }
 
     /// Counts the copies of a fact on a lane, with each ω counting as `omega_value`.
-    fn count(&self, buffer: BufferId, lane: Lane, fact: FactId, omega_value: Copies) -> Copies {
+    fn count(&self, buffer: BufferId, lane: Lane, fact: FactId, omega_value: CopyCount) -> CopyCount {
         segments_on(&self.channels(buffer), lane)
             .iter()
             .filter(|segment| self.sets.get(segment.set).contains(&fact))
             .map(|segment| if segment.copies == OMEGA { omega_value } else { segment.copies })
-            .fold(0, Copies::saturating_add)
+            .fold(0, CopyCount::saturating_add)
     }
 
     /// The number of bytes that the tables may allocate at their next growth.
@@ -408,13 +408,13 @@ impl FifoBuffers {
     }
 
     /// Writes all buffers into a checkpoint.
-    pub fn save(&self, writer: &mut Writer) -> io::Result<()> {
+    pub fn save(&self, writer: &mut CheckpointWriter) -> io::Result<()> {
         writer.put(&self.sets)?;
         writer.put(&self.buffers)
     }
 
     /// Restores what [`Self::save`] wrote. `self` must be new, and created with the same arguments.
-    pub fn restore(&mut self, reader: &mut Reader) -> io::Result<()> {
+    pub fn restore(&mut self, reader: &mut CheckpointReader) -> io::Result<()> {
         self.sets = reader.get()?;
         self.buffers = reader.get()?;
         Ok(())
@@ -423,13 +423,13 @@ impl FifoBuffers {
 
 impl Channel {
     /// How often the most frequent set occurs, not counting segments with ω.
-    fn max_finite_count(&self) -> Copies {
+    fn max_finite_count(&self) -> CopyCount {
         let occurrences = |set: SetId| {
             self.segments
                 .iter()
                 .filter(|segment| segment.set == set && segment.copies != OMEGA)
                 .map(|segment| segment.copies)
-                .fold(0, Copies::saturating_add)
+                .fold(0, CopyCount::saturating_add)
         };
         self.segments.iter().map(|segment| occurrences(segment.set)).max().unwrap_or(0)
     }

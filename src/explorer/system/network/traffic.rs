@@ -9,9 +9,9 @@ use super::lanes::{Lane, Lanes, Link, unordered_link};
 use super::unordered::UnorderedBuffers;
 use crate::eval::store::FactId;
 use dedalus::program::NodeId;
-use search::checkpoint::{Reader, Writer};
+use search::checkpoint::{CheckpointReader, CheckpointWriter};
 use search::sorting::SharedSort;
-use search::system::{BufferId, Copies, Stop};
+use search::system::{BufferId, CopyCount, TransitionError};
 use std::collections::BTreeMap;
 use std::io;
 
@@ -19,8 +19,7 @@ use std::io;
 #[derive(Debug, Clone)]
 pub enum Traffic {
     /// Any message may overtake any other.
-    // RENAME: Unordered
-    Any(UnorderedBuffers),
+    Unordered(UnorderedBuffers),
     /// The messages on one lane arrive in the order in which they were sent.
     Fifo(FifoBuffers, Lanes),
 }
@@ -30,7 +29,7 @@ pub enum Traffic {
 #[derive(Debug, Clone)]
 pub(super) struct BufferEntry {
     pub lane: Lane,
-    pub copies: Copies,
+    pub copies: CopyCount,
     pub facts: Vec<FactId>,
 }
 
@@ -40,14 +39,14 @@ pub struct TakenCopies {
     pub sender: Option<NodeId>,
     pub fact: FactId,
     /// 1 if the buffer had ω copies.
-    pub copies: Copies,
+    pub copies: CopyCount,
 }
 
 impl Traffic {
     /// Returns the link of a message. `lane_of` is called only if the network has lanes.
     pub fn link(&self, addressee: NodeId, lane_of: impl FnOnce(&Lanes) -> Lane) -> Link {
         match self {
-            Traffic::Any(_) => unordered_link(addressee),
+            Traffic::Unordered(_) => unordered_link(addressee),
             Traffic::Fifo(_, lanes) => lanes.link(lane_of(lanes), addressee),
         }
     }
@@ -63,7 +62,7 @@ impl Traffic {
         lane_of: impl Fn(&Lanes, FactId) -> Lane,
     ) -> BufferId {
         match self {
-            Traffic::Any(buffers) => buffers.send(buffer, facts, is_pumped),
+            Traffic::Unordered(buffers) => buffers.send(buffer, facts, is_pumped),
             Traffic::Fifo(buffers, lanes) => {
                 let mut facts_by_lane: BTreeMap<Lane, Vec<FactId>> = BTreeMap::new();
                 for &fact in facts {
@@ -87,9 +86,9 @@ impl Traffic {
         &mut self,
         buffer: BufferId,
         addressee: NodeId,
-    ) -> Result<&[BufferDelivery], Stop> {
+    ) -> Result<&[BufferDelivery], TransitionError> {
         match self {
-            Traffic::Any(buffers) => buffers.deliveries(buffer, addressee),
+            Traffic::Unordered(buffers) => buffers.deliveries(buffer, addressee),
             Traffic::Fifo(buffers, _) => buffers.deliveries(buffer, addressee),
         }
     }
@@ -97,7 +96,7 @@ impl Traffic {
     /// Sets how many deliveries [`Self::deliveries`] may list for a buffer that is new to it.
     pub fn limit_deliveries(&mut self, max: u64) {
         match self {
-            Traffic::Any(buffers) => buffers.deliveries.max_per_buffer = max,
+            Traffic::Unordered(buffers) => buffers.deliveries.max_per_buffer = max,
             Traffic::Fifo(buffers, _) => buffers.deliveries.max_per_buffer = max,
         }
     }
@@ -106,7 +105,7 @@ impl Traffic {
     pub fn taken_copies(&self, before: BufferId, delivery: BufferDelivery) -> Vec<TakenCopies> {
         let mut taken = Vec::new();
         match self {
-            Traffic::Any(buffers) => {
+            Traffic::Unordered(buffers) => {
                 for &fact in buffers.inbox(delivery.inbox) {
                     let copies = buffers.copies_taken(before, delivery, fact);
                     taken.push(TakenCopies { sender: None, fact, copies });
@@ -126,7 +125,7 @@ impl Traffic {
     #[inline]
     pub fn inbox(&self, inbox: u32) -> &[FactId] {
         match self {
-            Traffic::Any(buffers) => buffers.inbox(inbox),
+            Traffic::Unordered(buffers) => buffers.inbox(inbox),
             Traffic::Fifo(buffers, _) => buffers.inbox(inbox),
         }
     }
@@ -135,7 +134,7 @@ impl Traffic {
     /// only fact, and comes from no buffer.
     pub fn offer_inbox(&mut self, offer: FactId) -> u32 {
         match self {
-            Traffic::Any(buffers) => buffers.singleton_inbox(offer),
+            Traffic::Unordered(buffers) => buffers.singleton_inbox(offer),
             Traffic::Fifo(buffers, _) => buffers.singleton_inbox(offer, None),
         }
     }
@@ -150,7 +149,7 @@ impl Traffic {
         mut visit: impl FnMut(Link, FactId),
     ) {
         match self {
-            Traffic::Any(buffers) => {
+            Traffic::Unordered(buffers) => {
                 for &fact in buffers.inbox(inbox) {
                     visit(unordered_link(addressee), fact);
                 }
@@ -169,15 +168,14 @@ impl Traffic {
     }
 
     /// Calls `visit` with each message in a buffer of `addressee`, and its number of copies.
-    // RENAME: for_each_message
-    pub fn messages(
+    pub fn for_each_message(
         &self,
         buffer: BufferId,
         addressee: NodeId,
-        mut visit: impl FnMut(Link, FactId, Copies),
+        mut visit: impl FnMut(Link, FactId, CopyCount),
     ) {
         match self {
-            Traffic::Any(buffers) => {
+            Traffic::Unordered(buffers) => {
                 for (fact, copies) in buffers.contents(buffer) {
                     visit(unordered_link(addressee), fact, copies);
                 }
@@ -193,16 +191,15 @@ impl Traffic {
     /// Returns the distinct facts in a buffer, sorted.
     pub fn facts(&self, buffer: BufferId) -> Vec<FactId> {
         match self {
-            Traffic::Any(buffers) => buffers.contents(buffer).map(|(fact, _)| fact).collect(),
+            Traffic::Unordered(buffers) => buffers.contents(buffer).map(|(fact, _)| fact).collect(),
             Traffic::Fifo(buffers, _) => buffers.facts(buffer),
         }
     }
 
     /// The greatest count in a buffer, apart from ω. Searches use it to notice that copies pile up.
-    // RENAME: max_finite_count
-    pub fn most(&self, buffer: BufferId) -> Copies {
+    pub fn max_finite_count(&self, buffer: BufferId) -> CopyCount {
         match self {
-            Traffic::Any(buffers) => buffers.max_finite_count(buffer),
+            Traffic::Unordered(buffers) => buffers.max_finite_count(buffer),
             Traffic::Fifo(buffers, _) => buffers.max_finite_count(buffer),
         }
     }
@@ -210,7 +207,7 @@ impl Traffic {
     /// Whether the buffer contains ω, or has overflowed.
     pub fn is_saturated(&self, buffer: BufferId) -> bool {
         match self {
-            Traffic::Any(buffers) => buffers.is_saturated(buffer),
+            Traffic::Unordered(buffers) => buffers.is_saturated(buffer),
             Traffic::Fifo(buffers, _) => buffers.is_saturated(buffer),
         }
     }
@@ -229,8 +226,8 @@ impl Traffic {
         addressee: NodeId,
     ) -> Option<Vec<(Link, FactId)>> {
         match self {
-            Traffic::Any(buffers) => {
-                let surplus = buffers.covered(earlier, later)?.into_iter();
+            Traffic::Unordered(buffers) => {
+                let surplus = buffers.surplus(earlier, later)?.into_iter();
                 Some(surplus.map(|fact| (unordered_link(addressee), fact)).collect())
             }
             Traffic::Fifo(buffers, lanes) => {
@@ -244,9 +241,9 @@ impl Traffic {
     /// timers are. To remove ordered messages, use [`Self::without`].
     pub fn retain(&mut self, buffer: BufferId, keeps: impl Fn(FactId) -> bool) -> BufferId {
         match self {
-            Traffic::Any(buffers) => {
+            Traffic::Unordered(buffers) => {
                 let kept = buffers.contents(buffer).filter(|&(fact, _)| keeps(fact)).collect();
-                buffers.number_of(kept)
+                buffers.intern(kept)
             }
             Traffic::Fifo(buffers, _) => buffers.retain_channels(buffer, keeps),
         }
@@ -254,7 +251,7 @@ impl Traffic {
 
     /// Returns a buffer without any copy of these facts.
     pub fn without(&mut self, buffer: BufferId, removed: &[FactId]) -> BufferId {
-        if let Traffic::Any(_) = self {
+        if let Traffic::Unordered(_) = self {
             return self.retain(buffer, |fact| !removed.contains(&fact));
         }
 
@@ -289,7 +286,7 @@ impl Traffic {
 
             let first_fact = entry.facts[0];
             entry.lane = match self {
-                Traffic::Any(_) => first_fact.0,
+                Traffic::Unordered(_) => first_fact.0,
                 Traffic::Fifo(_, lanes) => lanes.renamed(entry.lane, node_images, first_fact),
             };
         }
@@ -298,7 +295,7 @@ impl Traffic {
 
     fn entries(&self, buffer: BufferId) -> Vec<BufferEntry> {
         match self {
-            Traffic::Any(buffers) => buffers
+            Traffic::Unordered(buffers) => buffers
                 .contents(buffer)
                 .map(|(fact, copies)| BufferEntry { lane: fact.0, copies, facts: vec![fact] })
                 .collect(),
@@ -320,9 +317,9 @@ impl Traffic {
         });
 
         match self {
-            Traffic::Any(buffers) => {
+            Traffic::Unordered(buffers) => {
                 let contents = entries.iter().map(|entry| (entry.facts[0], entry.copies));
-                buffers.number_of(contents.collect())
+                buffers.intern(contents.collect())
             }
             Traffic::Fifo(buffers, _) => buffers.intern_entries(&entries),
         }
@@ -331,23 +328,23 @@ impl Traffic {
     /// The number of bytes that the tables may allocate at their next growth.
     pub fn growth(&self) -> usize {
         match self {
-            Traffic::Any(buffers) => buffers.growth(),
+            Traffic::Unordered(buffers) => buffers.growth(),
             Traffic::Fifo(buffers, _) => buffers.growth(),
         }
     }
 
     /// Writes all buffers into a checkpoint.
-    pub fn save(&self, writer: &mut Writer) -> io::Result<()> {
+    pub fn save(&self, writer: &mut CheckpointWriter) -> io::Result<()> {
         match self {
-            Traffic::Any(buffers) => buffers.save(writer),
+            Traffic::Unordered(buffers) => buffers.save(writer),
             Traffic::Fifo(buffers, _) => buffers.save(writer),
         }
     }
 
     /// Restores what [`Self::save`] wrote. `self` must be new, and created with the same arguments.
-    pub fn restore(&mut self, reader: &mut Reader) -> io::Result<()> {
+    pub fn restore(&mut self, reader: &mut CheckpointReader) -> io::Result<()> {
         match self {
-            Traffic::Any(buffers) => buffers.restore(reader),
+            Traffic::Unordered(buffers) => buffers.restore(reader),
             Traffic::Fifo(buffers, _) => buffers.restore(reader),
         }
     }

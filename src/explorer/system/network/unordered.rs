@@ -41,9 +41,9 @@ use super::deliveries::{
 use crate::eval::store::FactId;
 use bytemuck::{Pod, Zeroable};
 use dedalus::program::NodeId;
-use search::checkpoint::{Reader, Writer};
-use search::system::{BufferId, Copies, OMEGA, Stop};
-use search::words::Lists;
+use search::checkpoint::{CheckpointReader, CheckpointWriter};
+use search::system::{BufferId, CopyCount, OMEGA, TransitionError};
+use search::words::ListInterner;
 use semantics::budget::Budget;
 use std::io;
 use std::ops::Range;
@@ -52,10 +52,10 @@ use std::ops::Range;
 #[derive(Debug, Clone)]
 pub struct UnorderedBuffers {
     /// Each buffer is sorted by fact, and has no count of 0.
-    buffers: Lists<FactCount, BufferId>,
-    inboxes: Lists<FactId>,
+    buffers: ListInterner<FactCount, BufferId>,
+    inboxes: ListInterner<FactId>,
     pub(super) deliveries: DeliveryTable,
-    cap: Copies,
+    cap: CopyCount,
     /// Whether a delivery takes at most one copy of each message, and leaves ω as it is. That
     /// suffices for coverability, because any other delivery of the same facts leaves fewer
     /// messages in flight.
@@ -66,23 +66,23 @@ pub struct UnorderedBuffers {
 #[repr(C)]
 struct FactCount {
     fact: FactId,
-    copies: Copies,
+    copies: CopyCount,
 }
 
 /// What a delivery does with the copies of one fact.
 struct FactDelivery {
     fact: FactId,
     is_delivered: bool,
-    remaining: Copies,
+    remaining: CopyCount,
 }
 
 impl UnorderedBuffers {
     /// Creates a table with only the empty buffer. Pumped messages are counted up to `cap`, and
     /// `is_serial` says which nodes receive at most one message in a step.
-    pub fn new(cap: Copies, is_serial: &[bool], budget: &Budget) -> Self {
+    pub fn new(cap: CopyCount, is_serial: &[bool], budget: &Budget) -> Self {
         UnorderedBuffers {
-            buffers: Lists::default(),
-            inboxes: Lists::default(),
+            buffers: ListInterner::default(),
+            inboxes: ListInterner::default(),
             deliveries: DeliveryTable::new(is_serial, budget),
             cap,
             takes_single_copies: false,
@@ -90,25 +90,24 @@ impl UnorderedBuffers {
     }
 
     /// Returns the buffer with these facts and counts, which must be sorted by fact.
-    // RENAME: intern
-    pub fn number_of(&mut self, contents: Vec<(FactId, Copies)>) -> BufferId {
+    pub fn intern(&mut self, contents: Vec<(FactId, CopyCount)>) -> BufferId {
         let entries: Vec<FactCount> =
             contents.into_iter().map(|(fact, copies)| FactCount { fact, copies }).collect();
         self.buffers.intern(&entries)
     }
 
     /// Returns the facts in a buffer with their counts, sorted by fact.
-    pub fn contents(&self, buffer: BufferId) -> impl Iterator<Item = (FactId, Copies)> + '_ {
+    pub fn contents(&self, buffer: BufferId) -> impl Iterator<Item = (FactId, CopyCount)> + '_ {
         self.buffers.get(buffer).iter().map(|entry| (entry.fact, entry.copies))
     }
 
-    fn count(&self, buffer: BufferId, fact: FactId) -> Copies {
+    fn count(&self, buffer: BufferId, fact: FactId) -> CopyCount {
         let entry = self.buffers.get(buffer).iter().find(|entry| entry.fact == fact);
         entry.map_or(0, |entry| entry.copies)
     }
 
     /// The greatest count in a buffer, apart from ω.
-    pub fn max_finite_count(&self, buffer: BufferId) -> Copies {
+    pub fn max_finite_count(&self, buffer: BufferId) -> CopyCount {
         let counts = self.contents(buffer).map(|(_, copies)| copies);
         counts.filter(|&copies| copies != OMEGA).max().unwrap_or(0)
     }
@@ -119,8 +118,7 @@ impl UnorderedBuffers {
 
     /// If `later` *covers* `earlier`, meaning that it has at least as many copies of each fact,
     /// returns the facts of which it has more.
-    // RENAME: surplus
-    pub fn covered(&self, earlier: BufferId, later: BufferId) -> Option<Vec<FactId>> {
+    pub fn surplus(&self, earlier: BufferId, later: BufferId) -> Option<Vec<FactId>> {
         let mut surplus = Vec::new();
         let mut unmatched = self.buffers.get(earlier);
         for (fact, copies) in self.contents(later) {
@@ -176,7 +174,7 @@ impl UnorderedBuffers {
 
     /// Returns how many copies of a delivered fact the delivery takes from the buffer `before`, or
     /// 1 if that has ω copies.
-    pub fn copies_taken(&self, before: BufferId, delivery: BufferDelivery, fact: FactId) -> Copies {
+    pub fn copies_taken(&self, before: BufferId, delivery: BufferDelivery, fact: FactId) -> CopyCount {
         match self.count(before, fact) {
             OMEGA => 1,
             copies => copies - self.count(delivery.rest, fact),
@@ -192,7 +190,7 @@ impl UnorderedBuffers {
         &mut self,
         buffer: BufferId,
         addressee: NodeId,
-    ) -> Result<&[BufferDelivery], Stop> {
+    ) -> Result<&[BufferDelivery], TransitionError> {
         let range = match self.deliveries.find(buffer, addressee) {
             Some(range) => range,
             None => self.list_deliveries(buffer, addressee)?,
@@ -205,7 +203,7 @@ impl UnorderedBuffers {
         &mut self,
         buffer: BufferId,
         addressee: NodeId,
-    ) -> Result<Range<usize>, Stop> {
+    ) -> Result<Range<usize>, TransitionError> {
         let start = self.deliveries.all.len();
         if self.deliveries.is_serial(addressee) {
             self.push_serial_deliveries(buffer);
@@ -236,7 +234,7 @@ impl UnorderedBuffers {
     }
 
     /// Appends a delivery for each sub-multiset.
-    fn push_batch_deliveries(&mut self, buffer: BufferId) -> Result<(), Stop> {
+    fn push_batch_deliveries(&mut self, buffer: BufferId) -> Result<(), TransitionError> {
         let options: Vec<Vec<FactDelivery>> = self
             .contents(buffer)
             .map(|(fact, copies)| self.fact_deliveries(fact, copies))
@@ -264,7 +262,7 @@ impl UnorderedBuffers {
     }
 
     /// Lists the ways to deliver some copies of a fact, from none to the most.
-    fn fact_deliveries(&self, fact: FactId, copies: Copies) -> Vec<FactDelivery> {
+    fn fact_deliveries(&self, fact: FactId, copies: CopyCount) -> Vec<FactDelivery> {
         let remaining_counts = if self.takes_single_copies {
             self.counts_after_single_copy(copies)
         } else {
@@ -280,7 +278,7 @@ impl UnorderedBuffers {
     }
 
     /// Like [`counts_after_taking_one`], but respects [`Self::takes_single_copies`].
-    fn counts_after_single_copy(&self, copies: Copies) -> Vec<Copies> {
+    fn counts_after_single_copy(&self, copies: CopyCount) -> Vec<CopyCount> {
         if self.takes_single_copies && copies == OMEGA {
             return vec![OMEGA];
         }
@@ -293,12 +291,12 @@ impl UnorderedBuffers {
     }
 
     /// Writes all buffers into a checkpoint.
-    pub fn save(&self, writer: &mut Writer) -> io::Result<()> {
+    pub fn save(&self, writer: &mut CheckpointWriter) -> io::Result<()> {
         writer.put(&self.buffers)
     }
 
     /// Restores what [`Self::save`] wrote. `self` must be new, and have the same cap.
-    pub fn restore(&mut self, reader: &mut Reader) -> io::Result<()> {
+    pub fn restore(&mut self, reader: &mut CheckpointReader) -> io::Result<()> {
         self.buffers = reader.get()?;
         Ok(())
     }
@@ -307,23 +305,23 @@ impl UnorderedBuffers {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::system::network::EMPTY;
+    use crate::system::network::EMPTY_BUFFER;
 
     const PUMPED: fn(FactId) -> bool = |_| true;
     const NOT_PUMPED: fn(FactId) -> bool = |_| false;
 
-    fn with_cap(cap: Copies) -> UnorderedBuffers {
+    fn with_cap(cap: CopyCount) -> UnorderedBuffers {
         UnorderedBuffers::new(cap, &[], &Budget::default())
     }
 
-    fn contents(buffers: &UnorderedBuffers, buffer: BufferId) -> Vec<(u32, Copies)> {
+    fn contents(buffers: &UnorderedBuffers, buffer: BufferId) -> Vec<(u32, CopyCount)> {
         buffers.contents(buffer).map(|(fact, copies)| (fact.0, copies)).collect()
     }
 
     #[test]
     fn the_cap_applies_only_to_pumped_messages() {
         let mut buffers = with_cap(1);
-        let mut buffer = EMPTY;
+        let mut buffer = EMPTY_BUFFER;
         for _ in 0..3 {
             buffer = buffers.send(buffer, &[FactId(7)], NOT_PUMPED);
         }
@@ -341,7 +339,7 @@ mod tests {
     #[test]
     fn a_delivery_from_omega_can_leave_any_count() {
         let mut buffers = with_cap(1);
-        let sent_once = buffers.send(EMPTY, &[FactId(7)], PUMPED);
+        let sent_once = buffers.send(EMPTY_BUFFER, &[FactId(7)], PUMPED);
         let sent_twice = buffers.send(sent_once, &[FactId(7)], PUMPED);
         assert!(!buffers.is_saturated(sent_once));
         assert!(buffers.is_saturated(sent_twice));
@@ -357,7 +355,7 @@ mod tests {
     #[test]
     fn deliveries_are_the_sub_multisets() {
         let mut buffers = with_cap(1);
-        let buffer = buffers.send(EMPTY, &[1, 2, 3].map(FactId), NOT_PUMPED);
+        let buffer = buffers.send(EMPTY_BUFFER, &[1, 2, 3].map(FactId), NOT_PUMPED);
         let buffer = buffers.send(buffer, &[FactId(2)], NOT_PUMPED);
         assert_eq!(buffers.deliveries(buffer, NodeId(0)).expect("few deliveries").len(), 2 * 3 * 2);
     }
@@ -365,10 +363,10 @@ mod tests {
     #[test]
     fn the_surplus_of_a_covering_buffer_has_the_facts_that_grew() {
         let mut buffers = with_cap(9);
-        let small = buffers.send(EMPTY, &[FactId(1)], NOT_PUMPED);
+        let small = buffers.send(EMPTY_BUFFER, &[FactId(1)], NOT_PUMPED);
         let large = buffers.send(small, &[1, 2].map(FactId), NOT_PUMPED);
-        assert_eq!(buffers.covered(small, large), Some(vec![FactId(1), FactId(2)]));
-        assert_eq!(buffers.covered(large, small), None);
-        assert_eq!(buffers.covered(small, small), Some(vec![]));
+        assert_eq!(buffers.surplus(small, large), Some(vec![FactId(1), FactId(2)]));
+        assert_eq!(buffers.surplus(large, small), None);
+        assert_eq!(buffers.surplus(small, small), Some(vec![]));
     }
 }

@@ -1,16 +1,16 @@
 //! Computes the outcomes to which coordination may lead.
 
 use crate::coordinate::rewrite::with_permanent_inputs;
-use dedalus::program::{FaultLimits, LocatedFact, Order, Program, Rule, resolve};
+use dedalus::program::{FaultLimits, LocatedFact, DeliveryOrder, Program, Rule, resolve};
 use dedalus::syntax::ast::Ast;
-use dedalus::syntax::load::Input;
-use search::explore::Progress;
+use dedalus::syntax::load::SourceInput;
+use search::explore::SearchProgress;
 use semantics::budget::Budget;
 use std::collections::BTreeSet;
 use verify::datalog_model::stratified_model;
 use verify::instance::explore_instance;
 use verify::read::read;
-use verify::{Answer, Evidence, instance};
+use verify::{ProblemAnswer, Evidence, instance};
 
 /// The maximum number of states of the search for the outcomes of the program itself.
 const MAX_STATES: usize = 1 << 20;
@@ -96,8 +96,8 @@ pub fn stratified(program: &Program, trees: &[Ast], budget: &Budget) -> Option<P
     }
 
     let text = with_permanent_inputs(program, trees);
-    let input = Input::Text { name: "<lasting>".to_string(), text };
-    let options = resolve::Options { order: Some(Order::Any), ..resolve::Options::default() };
+    let input = SourceInput::Text { name: "<lasting>".to_string(), text };
+    let options = resolve::ResolveOptions { order: Some(DeliveryOrder::Any), ..resolve::ResolveOptions::default() };
     let (permanent, _) = read(&[input], &options).program?;
     let model = stratified_model(&permanent, budget)?.ok()?;
     Some(print_model(&permanent, &model))
@@ -107,21 +107,21 @@ pub fn stratified(program: &Program, trees: &[Ast], budget: &Budget) -> Option<P
 /// all of them, and searches for them otherwise.
 pub fn ultimate_models(
     program: &Program,
-    before: &Answer,
+    before: &ProblemAnswer,
     budget: &Budget,
-    options: instance::Options,
-    watch: &mut dyn FnMut(Progress),
+    options: instance::ExhaustiveOptions,
+    watch: &mut dyn FnMut(SearchProgress),
 ) -> KnownModels {
     if before.known.models_complete && !program.faults.allow_any() {
         return KnownModels::new(program, &before.known);
     }
 
     // The plans need most of the time, and work without all models.
-    let mut budget = budget.half();
+    let mut budget = budget.with_half_the_time();
     budget.max_states = budget.max_states.min(MAX_STATES);
 
     let fault_free =
         Program { faults: FaultLimits::default(), properties: Vec::new(), ..program.clone() };
-    let options = instance::Options { detail: instance::Detail::Models, ..options };
+    let options = instance::ExhaustiveOptions { detail: instance::Detail::Models, ..options };
     KnownModels::new(program, &explore_instance(&fault_free, &budget, options, watch))
 }

@@ -1,8 +1,8 @@
 //! Describes answers of `coordinate` in words, for all output formats.
 
-use crate::coordinate::rewrite::{Acknowledge, Channels, Plan, QueueSite, QueuedCopies, Sealing};
+use crate::coordinate::rewrite::{SealMethod, ChannelGraph, CoordinationPlan, QueueSite, QueuedCopies, Sealing};
 use crate::coordinate::{
-    Aim, Answered, Coordinated, KnownModels, Limits, Measured, PlanAttempt, PlanCheck, PlanResult,
+    Aim, CoordinateAnswer, Coordinated, KnownModels, PlanRobustness, MeasuredRun, PlanAttempt, PlanCheck, PlanResult,
     Price, Prices, PrintedModel,
 };
 use crate::keywords::CoordinateVerdict;
@@ -29,13 +29,12 @@ pub struct CoordinateCase<'a> {
     /// The prices of messages, rounds and waits.
     pub prices: Prices,
     /// The result of the search for a plan.
-    pub answered: &'a Answered,
+    pub answered: &'a CoordinateAnswer,
     /// The published rewrite P(S), with its price and the result of its check. `None` if it was not
     /// tried, or if the program has no stratified model.
     pub full: Option<&'a Coordinated>,
     /// What the chosen plan does for other networks, and with a lost message.
-    // RENAME: robustness
-    pub limits: Limits,
+    pub robustness: PlanRobustness,
     /// Whether the user requested the published rewrite (`--full`).
     pub wants_full: bool,
     /// The program as one text. It is printed if the program needs no plan.
@@ -94,7 +93,7 @@ impl CoordinateCase<'_> {
         if self.class <= Class::DedalusS && matches!(self.answered.aim, Some(Aim::Stratified(_))) {
             return Some(true);
         }
-        let known = match self.answered.own.clone() {
+        let known = match self.answered.original_models.clone() {
             Some((models, is_complete)) => KnownModels { models, is_complete },
             None => KnownModels::new(self.program, &self.answered.before.known),
         };
@@ -102,16 +101,16 @@ impl CoordinateCase<'_> {
     }
 
     /// Returns the changes that a plan makes, rule by rule.
-    pub fn changes(&self, plan: &Plan) -> Vec<PlanChange> {
+    pub fn changes(&self, plan: &CoordinationPlan) -> Vec<PlanChange> {
         let (chosen, effect) = match plan {
-            Plan::Nothing => return Vec::new(),
-            Plan::Seals(sealing) => return self.sealing_changes(sealing),
-            Plan::Once(chosen) => (chosen, "are sent once each"),
-            Plan::Order(chosen, QueueSite::Sender, _) => (
+            CoordinationPlan::Nothing => return Vec::new(),
+            CoordinationPlan::Seals(sealing) => return self.sealing_changes(sealing),
+            CoordinationPlan::Once(chosen) => (chosen, "are sent once each"),
+            CoordinationPlan::Order(chosen, QueueSite::Sender, _) => (
                 chosen,
                 "are numbered by their sender, and received in this order, one in each step",
             ),
-            Plan::Order(chosen, QueueSite::Sequencer, _) => (
+            CoordinationPlan::Order(chosen, QueueSite::Sequencer, _) => (
                 chosen,
                 "go through the smallest node, which waits for all of them and sends them on in a \
                  fixed order",
@@ -153,7 +152,7 @@ impl CoordinateCase<'_> {
         for channel in channels.awaited_by(&sealing.points) {
             let effect = if channels.channels[channel].group.is_some() {
                 "are acknowledged, and a vote detects termination"
-            } else if sealing.channels.get(&channel) == Some(&Acknowledge::Counts) {
+            } else if sealing.channels.get(&channel) == Some(&SealMethod::Counts) {
                 "are counted, and senders announce how many they have sent"
             } else {
                 "are acknowledged, and senders announce when none is outstanding"
@@ -170,35 +169,34 @@ impl CoordinateCase<'_> {
 }
 
 /// Returns a short name for a plan, such as ``seal `vote` by counts: 1 rule waits``.
-// RENAME: plan_name
-pub fn named(program: &Program, channels: &Channels, plan: &Plan) -> String {
+pub fn plan_name(program: &Program, channels: &ChannelGraph, plan: &CoordinationPlan) -> String {
     let messages = |chosen| list_messages(program, channels, chosen);
     match plan {
-        Plan::Nothing => "nothing".to_string(),
-        Plan::Once(chosen) => format!("send {} once", messages(chosen)),
-        Plan::Order(chosen, _, QueuedCopies::Retries) => {
+        CoordinationPlan::Nothing => "nothing".to_string(),
+        CoordinationPlan::Once(chosen) => format!("send {} once", messages(chosen)),
+        CoordinationPlan::Order(chosen, _, QueuedCopies::Retries) => {
             format!("number {} at the sender, once for all retries", messages(chosen))
         }
-        Plan::Order(chosen, QueueSite::Sender, _) => {
+        CoordinationPlan::Order(chosen, QueueSite::Sender, _) => {
             format!("number {} at the sender", messages(chosen))
         }
-        Plan::Order(chosen, QueueSite::Sequencer, _) => {
+        CoordinationPlan::Order(chosen, QueueSite::Sequencer, _) => {
             format!("order {} by a sequencer", messages(chosen))
         }
-        Plan::Seals(sealing) if sealing.points.is_empty() => {
+        CoordinationPlan::Seals(sealing) if sealing.points.is_empty() => {
             "keep events and messages, wait for nothing".to_string()
         }
-        Plan::Seals(sealing) => sealing_name(program, channels, sealing),
+        CoordinationPlan::Seals(sealing) => sealing_name(program, channels, sealing),
     }
 }
 
-fn sealing_name(program: &Program, channels: &Channels, sealing: &Sealing) -> String {
+fn sealing_name(program: &Program, channels: &ChannelGraph, sealing: &Sealing) -> String {
     let sealed = channels.awaited_by(&sealing.points);
     let mut methods = Vec::new();
-    if sealing.channels.values().any(|&method| method == Acknowledge::Counts) {
+    if sealing.channels.values().any(|&method| method == SealMethod::Counts) {
         methods.push("counts");
     }
-    if sealing.channels.values().any(|&method| method == Acknowledge::Messages) {
+    if sealing.channels.values().any(|&method| method == SealMethod::Acknowledgements) {
         methods.push("acknowledgements");
     }
     if sealed.iter().any(|&channel| channels.channels[channel].group.is_some()) {
@@ -221,7 +219,7 @@ fn sealing_name(program: &Program, channels: &Channels, sealing: &Sealing) -> St
 }
 
 /// Lists the relations that the chosen channels send, sorted by name.
-fn list_messages(program: &Program, channels: &Channels, chosen: &BTreeSet<usize>) -> String {
+fn list_messages(program: &Program, channels: &ChannelGraph, chosen: &BTreeSet<usize>) -> String {
     let relations = chosen.iter().map(|&channel| channels.channels[channel].relation);
     let names: BTreeSet<String> =
         relations.map(|id| format!("`{}`", program.relation(id).name)).collect();
@@ -237,7 +235,7 @@ pub fn describe_price(price: Price, prices: Prices) -> String {
 }
 
 /// Describes the cost of a run. `None` means that the run did not start to repeat itself.
-pub fn describe_run(run: Option<Measured>) -> String {
+pub fn describe_run(run: Option<MeasuredRun>) -> String {
     let Some(run) = run else { return "more than 400 rounds".to_string() };
     let messages = counted(run.messages as u64, "message");
     let rounds = counted(run.rounds as u64, "round");
@@ -299,9 +297,8 @@ pub fn aim_note(case: &CoordinateCase<'_>) -> Option<&'static str> {
 
 /// Returns a warning if the chosen plan fails with a lost message, and the program without it may
 /// not.
-// RENAME: loss_warning
-pub fn loss(case: &CoordinateCase<'_>) -> Option<String> {
-    let loss = case.limits.loss.as_ref()?;
+pub fn loss_warning(case: &CoordinateCase<'_>) -> Option<String> {
+    let loss = case.robustness.loss.as_ref()?;
     let effect = match &loss.property {
         Some(property) => format!("violates `{property}`"),
         None => "leads to a new outcome".to_string(),

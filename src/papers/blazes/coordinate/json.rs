@@ -1,7 +1,7 @@
 //! The JSON object of `coordinate`.
 
-use crate::coordinate::answer::{CoordinateCase, loss, named};
-use crate::coordinate::{Aim, Coordinated, Measured, PlanAttempt, Price};
+use crate::coordinate::answer::{CoordinateCase, loss_warning, plan_name};
+use crate::coordinate::{Aim, Coordinated, MeasuredRun, PlanAttempt, Price};
 use crate::keywords::CoordinateVerdict;
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -145,8 +145,8 @@ impl CoordinateObject {
                 None => None,
             },
             meets_aim: case.meets_aim(),
-            proved: case.limits.is_proved,
-            loss: loss(case),
+            proved: case.robustness.is_proved,
+            loss: loss_warning(case),
             plan: case.chosen().map(plan),
             full: case.full.map(plan),
             rejected: case.rejected().map(|attempt| rejected_object(case, attempt)).collect(),
@@ -157,7 +157,7 @@ impl CoordinateObject {
 
 fn rejected_object(case: &CoordinateCase<'_>, attempt: &PlanAttempt) -> RejectedObject {
     RejectedObject {
-        name: named(case.program, &case.answered.channels, &attempt.plan),
+        name: plan_name(case.program, &case.answered.channels, &attempt.plan),
         price: price_object(case, attempt.price),
         why: attempt.failure.as_ref().map(ToString::to_string).unwrap_or_default(),
     }
@@ -170,7 +170,7 @@ fn plan_object(case: &CoordinateCase<'_>, coordinated: &Coordinated) -> PlanObje
         what: change.description,
     });
     PlanObject {
-        name: named(case.program, &case.answered.channels, &coordinated.plan),
+        name: plan_name(case.program, &case.answered.channels, &coordinated.plan),
         measures: measures.collect(),
         price: price_object(case, coordinated.price),
         rules_added: trial.rules_added,
@@ -191,7 +191,7 @@ fn price_object(case: &CoordinateCase<'_>, price: Price) -> PriceObject {
     PriceObject { total: price.total(case.prices), messages, rounds, waits }
 }
 
-fn run_cost(measured: Measured) -> RunCost {
-    let Measured { messages, rounds, resent } = measured;
+fn run_cost(measured: MeasuredRun) -> RunCost {
+    let MeasuredRun { messages, rounds, resent } = measured;
     RunCost { messages, rounds, resent }
 }

@@ -4,9 +4,9 @@
 use crate::coordinate::trial::{PlanCheck, read_like};
 use dedalus::program::{FaultLimits, Program, PropertyKind};
 use semantics::budget::Budget;
-use verify::plan::{Clock, Until};
+use verify::plan::{WorkClock, StopCondition};
 use verify::scheduler::decide_by_rules;
-use verify::{Answer, Goal, GoalStatus, Plan, Problem, decide, instance};
+use verify::{ProblemAnswer, Goal, GoalStatus, Plan, Problem, decide, instance};
 
 /// A search with a lost message may have this many states, plus [`STATE_GROWTH`] for each state in
 /// the check of the plan.
@@ -16,8 +16,7 @@ const TRANSITIONS_PER_STATE: usize = 32;
 
 /// How far a plan holds beyond the instance on which it was checked.
 #[derive(Debug, Clone, Default)]
-// RENAME: PlanRobustness
-pub struct Limits {
+pub struct PlanRobustness {
     /// Whether it is proved for every network and every input.
     pub is_proved: bool,
     /// What a lost message breaks with the plan, but is not known to break without it.
@@ -36,27 +35,26 @@ pub struct LossRegression {
 
 /// Tries to prove a plan for every network and input. If the user asked for no faults, also looks
 /// for a goal that one lost message breaks with the plan, but not in `original`.
-// RENAME: check_robustness
-pub fn limits(
+pub fn check_robustness(
     original: &Program,
     trial: &PlanCheck,
     budget: &Budget,
-    options: instance::Options,
-) -> Limits {
+    options: instance::ExhaustiveOptions,
+) -> PlanRobustness {
     let Some((program, analysis)) = read_like(&trial.text, original).program else {
-        return Limits::default();
+        return PlanRobustness::default();
     };
     let problem = Problem::new(&program, &analysis).with_single_outcome().for_any_inputs();
     let is_proved =
-        decide_by_rules(&problem, Plan::RECHECK, Clock::default(), &budget.half()).is_some();
+        decide_by_rules(&problem, Plan::RECHECK, WorkClock::default(), &budget.with_half_the_time()).is_some();
     if original.faults.allow_any() || original.nodes.len() < 2 {
-        return Limits { is_proved, loss: None };
+        return PlanRobustness { is_proved, loss: None };
     }
 
     let max_states = budget.max_states.min(BASE_STATES + STATE_GROWTH * trial.search.states);
     let max_transitions = budget.max_transitions.min(TRANSITIONS_PER_STATE * max_states);
-    let budget = Budget { max_states, max_transitions, ..budget.half() };
-    Limits { is_proved, loss: find_regression(original, &program, &budget, options) }
+    let budget = Budget { max_states, max_transitions, ..budget.with_half_the_time() };
+    PlanRobustness { is_proved, loss: find_regression(original, &program, &budget, options) }
 }
 
 /// Returns a goal that a lost message breaks in `coordinated`, but is not known to break in
@@ -65,7 +63,7 @@ fn find_regression(
     original: &Program,
     coordinated: &Program,
     budget: &Budget,
-    options: instance::Options,
+    options: instance::ExhaustiveOptions,
 ) -> Option<LossRegression> {
     let after = check_with_one_omission(coordinated, budget, options)?;
     let broken: Vec<Goal> =
@@ -101,8 +99,8 @@ fn find_regression(
 fn check_with_one_omission(
     program: &Program,
     budget: &Budget,
-    options: instance::Options,
-) -> Option<Answer> {
+    options: instance::ExhaustiveOptions,
+) -> Option<ProblemAnswer> {
     // With its outputs as choices, a program is confluent if a fault leads to no new outcome.
     let program = Program {
         faults: FaultLimits { omissions: 1, ..FaultLimits::default() },
@@ -110,9 +108,9 @@ fn check_with_one_omission(
         outputs_declared: true,
         ..program.clone()
     };
-    let analysis = analysis::analyse(&program);
+    let analysis = analysis::analyze(&program);
     let problem = Problem::new(&program, &analysis)
         .with_properties(|property| property.kind != PropertyKind::Reachable);
-    let plan = Plan::CHECK.without_theorems().until(Until::AllDecided).searching(options);
+    let plan = Plan::CHECK.without_theorems().until(StopCondition::AllDecided).with_search_options(options);
     decide(&problem, plan, budget, &mut |_| ()).ok()
 }

@@ -1,13 +1,13 @@
 //! Estimates the price of a plan before it is written as a program, and measures the cost of a run
-//! afterwards. Both use a *run in rounds*, in which the nodes take turns ([`Policy::Fifo`]).
+//! afterwards. Both use a *run in rounds*, in which the nodes take turns ([`SchedulingPolicy::Fifo`]).
 
-use crate::coordinate::rewrite::{Acknowledge, Channels, Plan, QueueSite, RuleChannel, Sealing};
+use crate::coordinate::rewrite::{SealMethod, ChannelGraph, CoordinationPlan, QueueSite, RuleChannel, Sealing};
 use dedalus::program::{LocatedFact, NodeId, Program, RelationId};
 use semantics::StepRecord;
 use semantics::budget::Budget;
 use serde::Deserialize;
 use std::collections::{BTreeMap, BTreeSet};
-use witness::run::{End, Policy, run};
+use witness::run::{SimulationEnd, SchedulingPolicy, run};
 
 /// The prices of one message, one round and one wait. The user chooses the unit.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
@@ -71,9 +71,9 @@ impl CostModel {
 
     /// Simulates one run in rounds, and counts its messages. If the run does not start to repeat
     /// itself within the budget, only the messages of its beginning are counted.
-    pub fn new(program: &Program, channels: &Channels, budget: &Budget) -> Self {
+    pub fn new(program: &Program, channels: &ChannelGraph, budget: &Budget) -> Self {
         let mut sent: BTreeMap<RelationId, BTreeSet<(NodeId, LocatedFact)>> = BTreeMap::new();
-        for record in run(program, Policy::Fifo, &simulation_budget(program, budget)).records {
+        for record in run(program, SchedulingPolicy::Fifo, &simulation_budget(program, budget)).records {
             for fact in record.sent {
                 sent.entry(fact.fact.relation).or_default().insert((record.node, fact));
             }
@@ -88,11 +88,11 @@ impl CostModel {
     }
 
     /// Estimates the price of sealing one channel.
-    pub fn seal(&self, channel: usize, method: Acknowledge) -> Price {
+    pub fn seal(&self, channel: usize, method: SealMethod) -> Price {
         let announcements = self.nodes * self.nodes;
         match method {
-            Acknowledge::Counts => Price { messages: announcements, rounds: 1, waits: 0 },
-            Acknowledge::Messages => {
+            SealMethod::Counts => Price { messages: announcements, rounds: 1, waits: 0 },
+            SealMethod::Acknowledgements => {
                 Price { messages: announcements + self.messages[channel], rounds: 3, waits: 0 }
             }
         }
@@ -111,15 +111,15 @@ impl CostModel {
     }
 
     /// Estimates the price of a plan.
-    pub fn plan(&self, channels: &Channels, plan: &Plan) -> Price {
+    pub fn plan(&self, channels: &ChannelGraph, plan: &CoordinationPlan) -> Price {
         match plan {
-            Plan::Nothing | Plan::Once(_) => Price::default(),
-            Plan::Seals(sealing) => self.sealing(channels, sealing),
-            Plan::Order(chosen, site, _) => self.queue(chosen, *site),
+            CoordinationPlan::Nothing | CoordinationPlan::Once(_) => Price::default(),
+            CoordinationPlan::Seals(sealing) => self.sealing(channels, sealing),
+            CoordinationPlan::Order(chosen, site, _) => self.queue(chosen, *site),
         }
     }
 
-    fn sealing(&self, channels: &Channels, sealing: &Sealing) -> Price {
+    fn sealing(&self, channels: &ChannelGraph, sealing: &Sealing) -> Price {
         let waits = sealing.points.iter().map(|point| {
             if sealing.by_sender.contains(point) {
                 Self::WAIT_FOR_SENDER
@@ -157,7 +157,7 @@ impl CostModel {
 /// fact may hold from the first step on.
 pub fn silenced(
     before: &Program,
-    channels: &Channels,
+    channels: &ChannelGraph,
     after: &Program,
     budget: &Budget,
 ) -> Vec<RelationId> {
@@ -175,7 +175,7 @@ pub fn silenced(
 
 /// Returns the names of the relations that a run in rounds sends.
 fn sent_relations(program: &Program, budget: &Budget) -> BTreeSet<String> {
-    let records = run(program, Policy::Fifo, &simulation_budget(program, budget)).records;
+    let records = run(program, SchedulingPolicy::Fifo, &simulation_budget(program, budget)).records;
     let facts = records.iter().flat_map(|record| &record.sent);
     facts.map(|fact| program.relation(fact.fact.relation).name.clone()).collect()
 }
@@ -206,11 +206,11 @@ fn carries(rewritten: &str, original: &str) -> bool {
 /// Also returns `true` if the simulated run does not start to repeat itself within the budget.
 pub fn sending_once_loses_copies(
     program: &Program,
-    channels: &Channels,
+    channels: &ChannelGraph,
     chosen: &BTreeSet<usize>,
     budget: &Budget,
 ) -> bool {
-    let End::Closed(lasso) = run(program, Policy::Fifo, &simulation_budget(program, budget)).end
+    let SimulationEnd::Closed(lasso) = run(program, SchedulingPolicy::Fifo, &simulation_budget(program, budget)).end
     else {
         return true;
     };
@@ -238,8 +238,7 @@ fn sent_messages(records: &[StepRecord]) -> impl Iterator<Item = (NodeId, &Locat
 
 /// The cost of one simulated run in rounds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-// RENAME: MeasuredRun
-pub struct Measured {
+pub struct MeasuredRun {
     /// The number of messages before the run starts to repeat itself.
     pub messages: usize,
     /// The number of rounds before the run starts to repeat itself. Each node takes one step in
@@ -251,15 +250,15 @@ pub struct Measured {
 
 /// Simulates one run in rounds and measures it. Returns `None` if it does not start to repeat
 /// itself within the budget.
-pub fn measure(program: &Program, budget: &Budget) -> Option<Measured> {
-    let End::Closed(lasso) = run(program, Policy::Fifo, &simulation_budget(program, budget)).end
+pub fn measure(program: &Program, budget: &Budget) -> Option<MeasuredRun> {
+    let SimulationEnd::Closed(lasso) = run(program, SchedulingPolicy::Fifo, &simulation_budget(program, budget)).end
     else {
         return None;
     };
     let nodes = program.nodes.len().max(1);
     let (stem, cycle) = lasso.records.split_at(lasso.stem);
     let rounds_of_cycle = (cycle.len() / nodes).max(1);
-    Some(Measured {
+    Some(MeasuredRun {
         messages: sent_messages(stem).count(),
         rounds: stem.len() / nodes,
         resent: sent_messages(cycle).count().div_ceil(rounds_of_cycle),

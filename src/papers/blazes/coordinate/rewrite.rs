@@ -21,8 +21,8 @@ pub mod seal;
 mod vote;
 mod writer;
 
-pub use channels::{ChannelGroup, Channels, RuleChannel, WaitPoint};
-pub use plan::{Acknowledge, Plan, QueueSite, QueuedCopies, Sealing};
+pub use channels::{ChannelGroup, ChannelGraph, RuleChannel, WaitPoint};
+pub use plan::{SealMethod, CoordinationPlan, QueueSite, QueuedCopies, Sealing};
 
 use analysis::persistence;
 use context::RewriteContext;
@@ -31,8 +31,8 @@ use dedalus::syntax::ast::{Ast, Declaration, ItemKind};
 use dedalus::syntax::print::print;
 use editor::RuleEditor;
 use std::collections::BTreeSet;
-use watershed::rewrite::names::Names;
-use watershed::rewrite::{items, laid_out};
+use watershed::rewrite::names::UsedNames;
+use watershed::rewrite::{merged_items, format_rewritten};
 use writer::{CoordinationWriter, column_variables};
 
 /// A rewritten program.
@@ -46,23 +46,23 @@ pub struct Rewritten {
 
 /// Applies a plan to `program`, which was resolved from `trees`. The result has the same output
 /// relations.
-pub fn rewrite(program: &Program, trees: &[Ast], channels: &Channels, plan: &Plan) -> Rewritten {
-    let names = Names::of(program, trees);
+pub fn rewrite(program: &Program, trees: &[Ast], channels: &ChannelGraph, plan: &CoordinationPlan) -> Rewritten {
+    let names = UsedNames::of(program, trees);
     let context = RewriteContext::new(program, trees, &names, channels);
     let editor = RuleEditor::new(program, &names);
     let mut writer = CoordinationWriter::new(program, &names);
-    let mut tree = Ast { items: items(program, trees), ..Ast::default() };
+    let mut tree = Ast { items: merged_items(program, trees), ..Ast::default() };
 
     match plan {
-        Plan::Nothing => return Rewritten { text: laid_out(print(&tree)), rules_added: 0 },
-        Plan::Once(chosen) => {
+        CoordinationPlan::Nothing => return Rewritten { text: format_rewritten(print(&tree)), rules_added: 0 },
+        CoordinationPlan::Once(chosen) => {
             order::redirect_to_outboxes(&context, &editor, chosen, &mut tree.items);
             order::write_send_once(&context, chosen, &mut writer);
         }
-        Plan::Seals(sealing) => {
+        CoordinationPlan::Seals(sealing) => {
             seal::add_seals(&context, &editor, sealing, &mut tree.items, &mut writer);
         }
-        Plan::Order(chosen, queue, copies) => {
+        CoordinationPlan::Order(chosen, queue, copies) => {
             order::redirect_to_outboxes(&context, &editor, chosen, &mut tree.items);
             order::write_queues(&context, chosen, *queue, *copies, &mut writer);
         }
@@ -70,15 +70,15 @@ pub fn rewrite(program: &Program, trees: &[Ast], channels: &Channels, plan: &Pla
 
     let generated = writer.finish(&tree);
     let text = format!("{}{}", print(&tree), generated.text);
-    Rewritten { text: laid_out(text), rules_added: generated.rule_count }
+    Rewritten { text: format_rewritten(text), rules_added: generated.rule_count }
 }
 
 /// Returns the text of the program with permanent events and messages. Facts lose their `@k`, and
 /// message relations get their exact persistence rule if they have none. Seals lead to the
 /// stratified model of this program.
 pub fn with_permanent_inputs(program: &Program, trees: &[Ast]) -> String {
-    let names = Names::of(program, trees);
-    let mut items = items(program, trees);
+    let names = UsedNames::of(program, trees);
+    let mut items = merged_items(program, trees);
     items.retain(|item| !matches!(item.kind, ItemKind::Declaration(Declaration::Event(_))));
     for item in &mut items {
         if let ItemKind::Fact(fact) = &mut item.kind {

@@ -4,12 +4,12 @@
 use crate::coordinate::cheapest::{SelectionConstraint, cheapest_selection};
 use crate::coordinate::price::{CostModel, Prices};
 use crate::coordinate::rewrite::seal::named_sender;
-use crate::coordinate::rewrite::{Acknowledge, Channels, Sealing};
+use crate::coordinate::rewrite::{SealMethod, ChannelGraph, Sealing};
 use dedalus::program::Program;
 use itertools::Itertools;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// A binary variable of the integer program. The numbers are indexes into [`Channels`].
+/// A binary variable of the integer program. The numbers are indexes into [`ChannelGraph`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Choice {
     /// A point waits for all senders.
@@ -17,7 +17,7 @@ enum Choice {
     /// A point waits only for the sender that its rule names.
     WaitForSender(usize),
     /// A channel is sealed.
-    Seal(usize, Acknowledge),
+    Seal(usize, SealMethod),
     /// The channels of a group vote.
     Vote(usize),
 }
@@ -32,7 +32,7 @@ pub struct SealSelection {
 
 impl SealSelection {
     /// Creates the integer program in which no point has to wait yet.
-    pub fn new(program: &Program, channels: &Channels, model: &CostModel, prices: Prices) -> Self {
+    pub fn new(program: &Program, channels: &ChannelGraph, model: &CostModel, prices: Prices) -> Self {
         let choices = all_choices(program, channels);
         let price = |choice: Choice| match choice {
             Choice::WaitForAll(_) => model.wait_for_all(),
@@ -89,7 +89,7 @@ impl SealSelection {
     }
 }
 
-fn all_choices(program: &Program, channels: &Channels) -> Vec<Choice> {
+fn all_choices(program: &Program, channels: &ChannelGraph) -> Vec<Choice> {
     let mut choices = Vec::new();
     for point in 0..channels.points.len() {
         choices.push(Choice::WaitForAll(point));
@@ -98,15 +98,15 @@ fn all_choices(program: &Program, channels: &Channels) -> Vec<Choice> {
         }
     }
     for channel in channels.channels.iter().positions(|channel| channel.group.is_none()) {
-        choices.push(Choice::Seal(channel, Acknowledge::Counts));
-        choices.push(Choice::Seal(channel, Acknowledge::Messages));
+        choices.push(Choice::Seal(channel, SealMethod::Counts));
+        choices.push(Choice::Seal(channel, SealMethod::Acknowledgements));
     }
     choices.extend((0..channels.groups.len()).map(Choice::Vote));
     choices
 }
 
 /// Requires a seal for each channel that a selected choice waits for.
-fn dependency_constraints(channels: &Channels, choices: &[Choice]) -> Vec<SelectionConstraint> {
+fn dependency_constraints(channels: &ChannelGraph, choices: &[Choice]) -> Vec<SelectionConstraint> {
     let index_of: BTreeMap<Choice, usize> = choices.iter().copied().zip(0..).collect();
     let mut constraints = Vec::new();
     for (&choice, &index) in &index_of {
@@ -118,14 +118,14 @@ fn dependency_constraints(channels: &Channels, choices: &[Choice]) -> Vec<Select
             Choice::Vote(group) => &channels.groups[group].awaits,
         };
         for &channel in &awaits.channels {
-            let by_counts = Choice::Seal(channel, Acknowledge::Counts);
+            let by_counts = Choice::Seal(channel, SealMethod::Counts);
             let seals = if let Choice::WaitForSender(_) = choice {
                 // To wait for a single sender, a rule needs the number of its messages.
                 vec![by_counts]
             } else if let Some(group) = channels.channels[channel].group {
                 vec![Choice::Vote(group)]
             } else {
-                vec![by_counts, Choice::Seal(channel, Acknowledge::Messages)]
+                vec![by_counts, Choice::Seal(channel, SealMethod::Acknowledgements)]
             };
             let any_of = seals.iter().map(|seal| index_of[seal]).collect();
             constraints.push(SelectionConstraint { if_selected: Some(index), any_of });

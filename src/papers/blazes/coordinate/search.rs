@@ -5,36 +5,36 @@ use crate::coordinate::aim::{
     Aim, KnownModels, PrintedModel, has_all, print_model, stratified, ultimate_models,
 };
 use crate::coordinate::price::{
-    CostModel, Measured, Price, Prices, measure, sending_once_loses_copies,
+    CostModel, MeasuredRun, Price, Prices, measure, sending_once_loses_copies,
 };
 use crate::coordinate::rewrite::order::supports_sequencer;
-use crate::coordinate::rewrite::{Acknowledge, Channels, Plan, QueueSite, QueuedCopies, Sealing};
+use crate::coordinate::rewrite::{SealMethod, ChannelGraph, CoordinationPlan, QueueSite, QueuedCopies, Sealing};
 use crate::coordinate::seal_selection::SealSelection;
-use crate::coordinate::trial::{CoordinationProblem, Failure, PlanCheck, check_plan};
+use crate::coordinate::trial::{CoordinationProblem, PlanFailure, PlanCheck, check_plan};
 use analysis::Analysis;
 use dedalus::program::Program;
 use dedalus::syntax::ast::Ast;
-use search::explore::Progress;
+use search::explore::SearchProgress;
 use semantics::budget::{Bound, Budget};
 use std::collections::BTreeSet;
-use verify::{Answer, Problem, RuntimeFailure, Verdict, decide, instance};
+use verify::{ProblemAnswer, Problem, RuntimeFailure, Verdict, decide, instance};
 
 /// A plan that was checked.
 #[derive(Debug, Clone)]
 pub struct PlanAttempt {
     /// The plan.
-    pub plan: Plan,
+    pub plan: CoordinationPlan,
     /// Its estimated price.
     pub price: Price,
     /// Why the plan was rejected. `None` if it works.
-    pub failure: Option<Failure>,
+    pub failure: Option<PlanFailure>,
 }
 
 /// A plan that works.
 #[derive(Debug, Clone)]
 pub struct Coordinated {
     /// The plan.
-    pub plan: Plan,
+    pub plan: CoordinationPlan,
     /// Its estimated price.
     pub price: Price,
     /// The program with the plan, and the result of its check.
@@ -55,18 +55,16 @@ pub enum PlanResult {
 
 /// The answer of `coordinate`.
 #[derive(Debug, Clone)]
-// RENAME: CoordinateAnswer
-pub struct Answered {
+pub struct CoordinateAnswer {
     /// The channels of the program, and the rules that may have to wait.
-    pub channels: Channels,
+    pub channels: ChannelGraph,
     /// The answer of `check` for the program without a plan.
-    pub before: Answer,
+    pub before: ProblemAnswer,
     /// The cost of one run without a plan.
-    pub measured: Option<Measured>,
+    pub measured: Option<MeasuredRun>,
     /// The ultimate models of the program itself that have the requested facts, and whether these
     /// are all. `None` if they were not needed.
-    // RENAME: original_models
-    pub own: Option<(Vec<PrintedModel>, bool)>,
+    pub original_models: Option<(Vec<PrintedModel>, bool)>,
     /// The intended outcome. `None` if no plan was tried.
     pub aim: Option<Aim>,
     /// All plans that were checked, in this order. This includes the plan that works.
@@ -90,10 +88,10 @@ pub fn coordinate(
     trees: &[Ast],
     (prices, wanted): (Prices, &[String]),
     budget: &Budget,
-    options: instance::Options,
-    watch: &mut dyn FnMut(Progress),
-) -> Result<Answered, Box<RuntimeFailure>> {
-    let baseline = as_it_is(program, analysis, budget, options, watch)?;
+    options: instance::ExhaustiveOptions,
+    watch: &mut dyn FnMut(SearchProgress),
+) -> Result<CoordinateAnswer, Box<RuntimeFailure>> {
+    let baseline = check_without_plan(program, analysis, budget, options, watch)?;
     let certain = print_model(program, baseline.before.known.certain.iter().flatten());
     if baseline.before.verdict == Verdict::Confluent && has_all(&certain, wanted) {
         return Ok(baseline);
@@ -118,30 +116,29 @@ pub fn coordinate(
         None => PlanResult::NotFound(first_bound),
     };
     let own = original_models.map(|known| (known.models, known.is_complete));
-    Ok(Answered { attempts, own, aim: Some(aim), outcome, ..baseline })
+    Ok(CoordinateAnswer { attempts, original_models: own, aim: Some(aim), outcome, ..baseline })
 }
 
 /// Checks the program without a plan.
 ///
 /// # Errors
 /// Returns an error if a rule of the program fails in some step.
-// RENAME: check_without_plan
-pub fn as_it_is(
+pub fn check_without_plan(
     program: &Program,
     analysis: &Analysis,
     budget: &Budget,
-    options: instance::Options,
-    watch: &mut dyn FnMut(Progress),
-) -> Result<Answered, Box<RuntimeFailure>> {
-    let channels = Channels::of(program, &analysis.dependencies);
+    options: instance::ExhaustiveOptions,
+    watch: &mut dyn FnMut(SearchProgress),
+) -> Result<CoordinateAnswer, Box<RuntimeFailure>> {
+    let channels = ChannelGraph::new(program, &analysis.dependencies);
     let problem = Problem::new(program, analysis).with_single_outcome();
-    let before = decide(&problem, verify::Plan::CHECK.searching(options), budget, watch)?;
+    let before = decide(&problem, verify::Plan::CHECK.with_search_options(options), budget, watch)?;
     let measured = measure(program, budget);
-    Ok(Answered {
+    Ok(CoordinateAnswer {
         channels,
         before,
         measured,
-        own: None,
+        original_models: None,
         aim: None,
         attempts: Vec::new(),
         outcome: PlanResult::Unneeded,
@@ -150,18 +147,17 @@ pub fn as_it_is(
 
 /// Checks the published rewrite P(S), in which all points wait and all messages are acknowledged.
 /// Returns `None` if the program has no stratified model.
-// RENAME: check_full_rewrite
-pub fn full(
+pub fn check_full_rewrite(
     program: &Program,
     analysis: &Analysis,
     trees: &[Ast],
     budget: &Budget,
-    options: instance::Options,
-    watch: &mut dyn FnMut(Progress),
+    options: instance::ExhaustiveOptions,
+    watch: &mut dyn FnMut(SearchProgress),
 ) -> Option<Coordinated> {
     let aim = Aim::Stratified(stratified(program, trees, budget)?);
-    let channels = Channels::of(program, &analysis.dependencies);
-    let plan = Plan::Seals(everything(&channels, Acknowledge::Messages));
+    let channels = ChannelGraph::new(program, &analysis.dependencies);
+    let plan = CoordinationPlan::Seals(seal_everything(&channels, SealMethod::Acknowledgements));
     let problem = CoordinationProblem { program, trees, channels: &channels, wanted: &[] };
     let price = CostModel::new(program, &channels, budget).plan(&channels, &plan);
     let trial = check_plan(problem, &plan, &aim, budget, options, watch);
@@ -169,8 +165,7 @@ pub fn full(
 }
 
 /// Returns the plan in which all points wait, with seals of one kind.
-// RENAME: seal_everything
-pub fn everything(channels: &Channels, method: Acknowledge) -> Sealing {
+pub fn seal_everything(channels: &ChannelGraph, method: SealMethod) -> Sealing {
     let points: BTreeSet<usize> = (0..channels.points.len()).collect();
     let sealed = channels.awaited_by(&points).into_iter();
     let ungrouped = sealed.filter(|&channel| channels.channels[channel].group.is_none());
@@ -187,10 +182,10 @@ struct PlanSearch<'a, 'w> {
     costs: CostModel,
     prices: Prices,
     budget: &'a Budget,
-    options: instance::Options,
-    watch: &'w mut dyn FnMut(Progress),
+    options: instance::ExhaustiveOptions,
+    watch: &'w mut dyn FnMut(SearchProgress),
     attempts: Vec<PlanAttempt>,
-    /// See [`Answered::own`].
+    /// See [`CoordinateAnswer::own`].
     original_models: Option<KnownModels>,
     /// The first limit that stopped the check of a plan.
     first_bound: Option<Bound>,
@@ -205,7 +200,7 @@ enum InductiveRules {
 
 impl PlanSearch<'_, '_> {
     /// Returns the cheapest plan that works, if there is one, and the intended outcome.
-    fn run(&mut self, analysis: &Analysis, before: &Answer) -> (Option<Coordinated>, Aim) {
+    fn run(&mut self, analysis: &Analysis, before: &ProblemAnswer) -> (Option<Coordinated>, Aim) {
         let CoordinationProblem { program, trees, wanted, .. } = self.problem;
         let stratified_model =
             stratified(program, trees, self.budget).filter(|model| has_all(model, wanted));
@@ -237,7 +232,7 @@ impl PlanSearch<'_, '_> {
     }
 
     /// Checks a plan, and adds it to the attempts.
-    fn attempt(&mut self, plan: Plan, aim: &Aim) -> Result<Coordinated, Failure> {
+    fn attempt(&mut self, plan: CoordinationPlan, aim: &Aim) -> Result<Coordinated, PlanFailure> {
         let price = self.costs.plan(self.problem.channels, &plan);
         let share = self.budget.search_share();
         let mut trial = check_plan(self.problem, &plan, aim, &share, self.options, self.watch);
@@ -245,7 +240,7 @@ impl PlanSearch<'_, '_> {
             && self.must_keep_messages()
             && self.loses_messages(&plan, &trial)
         {
-            trial.failure = Some(Failure::Loses);
+            trial.failure = Some(PlanFailure::LosesMessages);
         }
         self.attempts.push(PlanAttempt {
             plan: plan.clone(),
@@ -269,11 +264,11 @@ impl PlanSearch<'_, '_> {
         self.problem.wanted.is_empty()
     }
 
-    fn loses_messages(&self, plan: &Plan, trial: &PlanCheck) -> bool {
+    fn loses_messages(&self, plan: &CoordinationPlan, trial: &PlanCheck) -> bool {
         if !trial.silenced.is_empty() {
             return true;
         }
-        let Plan::Once(chosen) = plan else { return false };
+        let CoordinationPlan::Once(chosen) = plan else { return false };
         sending_once_loses_copies(self.problem.program, self.problem.channels, chosen, self.budget)
     }
 
@@ -281,7 +276,7 @@ impl PlanSearch<'_, '_> {
     fn find_seals(&mut self, aim: &Aim) -> Option<Coordinated> {
         let sealed = self.find_seals_with(aim, InductiveRules::MakeDeductive);
         let lost_messages =
-            self.attempts.iter().any(|attempt| attempt.failure == Some(Failure::Loses));
+            self.attempts.iter().any(|attempt| attempt.failure == Some(PlanFailure::LosesMessages));
         if sealed.is_none() && lost_messages {
             tracing::info!("trying seals that keep `@next`, because messages are lost without it");
             return self.find_seals_with(aim, InductiveRules::Keep);
@@ -300,29 +295,29 @@ impl PlanSearch<'_, '_> {
                 return None;
             }
             let sealing = Sealing { keeps_next, ..selection.cheapest()? };
-            match self.attempt(Plan::Seals(sealing.clone()), aim) {
+            match self.attempt(CoordinationPlan::Seals(sealing.clone()), aim) {
                 Ok(coordinated) => return Some(coordinated),
                 // If a plan loses messages, more waiting does not bring them back.
-                Err(Failure::Loses) => return None,
+                Err(PlanFailure::LosesMessages) => return None,
                 Err(_) => selection.exclude(&sealing),
             }
         }
 
         tracing::info!(failed = MAX_ATTEMPTS, "sealing everything, because too many plans failed");
-        let sealing = Sealing { keeps_next, ..everything(channels, Acknowledge::Counts) };
-        self.attempt(Plan::Seals(sealing), aim).ok()
+        let sealing = Sealing { keeps_next, ..seal_everything(channels, SealMethod::Counts) };
+        self.attempt(CoordinationPlan::Seals(sealing), aim).ok()
     }
 
     /// Checks the plans that send messages once or fix their order, and that cost less than
     /// `price_to_beat`. Returns the cheapest one that works.
     fn find_order(&mut self, aim: &Aim, price_to_beat: Option<u64>) -> Option<Coordinated> {
         let channel_sets = self.channel_sets_to_order();
-        let mut plans: Vec<Plan> =
+        let mut plans: Vec<CoordinationPlan> =
             channel_sets.into_iter().flat_map(|chosen| self.ordering_plans(chosen)).collect();
         // The sort is stable: if two plans have the same price, the simpler one was created first.
         plans.sort_by_key(|plan| self.total_price(plan));
 
-        let mut tried: Vec<Plan> = Vec::new();
+        let mut tried: Vec<CoordinationPlan> = Vec::new();
         for plan in plans {
             let is_too_expensive =
                 price_to_beat.is_some_and(|price| self.total_price(&plan) >= price);
@@ -341,7 +336,7 @@ impl PlanSearch<'_, '_> {
         None
     }
 
-    fn total_price(&self, plan: &Plan) -> u64 {
+    fn total_price(&self, plan: &CoordinationPlan) -> u64 {
         self.costs.plan(self.problem.channels, plan).total(self.prices)
     }
 
@@ -366,21 +361,21 @@ impl PlanSearch<'_, '_> {
     }
 
     /// Returns the plans that send the chosen channels once or in order, simplest first.
-    fn ordering_plans(&self, chosen: BTreeSet<usize>) -> Vec<Plan> {
+    fn ordering_plans(&self, chosen: BTreeSet<usize>) -> Vec<CoordinationPlan> {
         let CoordinationProblem { program, channels, .. } = self.problem;
         let copies_matter = self.must_keep_messages()
             && sending_once_loses_copies(program, channels, &chosen, self.budget);
         let copies = if copies_matter { QueuedCopies::All } else { QueuedCopies::One };
 
         let mut plans = vec![
-            Plan::Once(chosen.clone()),
-            Plan::Order(chosen.clone(), QueueSite::Sender, copies),
+            CoordinationPlan::Once(chosen.clone()),
+            CoordinationPlan::Order(chosen.clone(), QueueSite::Sender, copies),
         ];
         if program.faults.omissions > 0 {
-            plans.push(Plan::Order(chosen.clone(), QueueSite::Sender, QueuedCopies::Retries));
+            plans.push(CoordinationPlan::Order(chosen.clone(), QueueSite::Sender, QueuedCopies::Retries));
         }
         if chosen.iter().all(|&channel| supports_sequencer(program, channels, channel)) {
-            plans.push(Plan::Order(chosen, QueueSite::Sequencer, copies));
+            plans.push(CoordinationPlan::Order(chosen, QueueSite::Sequencer, copies));
         }
         plans
     }

@@ -1,22 +1,21 @@
 //! Writes a plan as a program, and checks this program.
 
 use crate::coordinate::aim::{Aim, PrintedModel, has_all, print_model};
-use crate::coordinate::price::{Measured, measure, silenced};
-use crate::coordinate::rewrite::{Channels, Plan, Rewritten, rewrite};
+use crate::coordinate::price::{MeasuredRun, measure, silenced};
+use crate::coordinate::rewrite::{ChannelGraph, CoordinationPlan, Rewritten, rewrite};
 use analysis::Class;
 use dedalus::program::{Program, RelationId};
 use dedalus::syntax::ast::Ast;
-use dedalus::syntax::load::Input;
-use search::explore::Progress;
+use dedalus::syntax::load::SourceInput;
+use search::explore::SearchProgress;
 use semantics::budget::{Bound, Budget};
-use verify::read::{Read, read};
+use verify::read::{ReadResult, read};
 use verify::statistics::SearchStatistics;
-use verify::{Answer, Basis, Problem, Scope, Verdict, decide, instance};
+use verify::{ProblemAnswer, Basis, Problem, Scope, Verdict, decide, instance};
 
 /// Why a plan was rejected.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-// RENAME: PlanFailure
-pub enum Failure {
+pub enum PlanFailure {
     /// Two runs have different outcomes.
     #[error("still diffluent")]
     Diffluent,
@@ -25,29 +24,26 @@ pub enum Failure {
     Violated(String),
     /// Messages that the program sends get lost.
     #[error("losing messages that the program sends")]
-    // RENAME: LosesMessages
-    Loses,
+    LosesMessages,
     /// There is only one outcome, but it is not an intended one.
     #[error("confluent, but with a different outcome")]
     OtherModel,
     /// A limit stopped the check.
     #[error("not decided: bound `{0}`")]
-    // RENAME: Undecided
-    Open(Bound),
+    Undecided(Bound),
     /// A rule fails with a runtime error.
     #[error("a rule fails with a runtime error in some step")]
-    // RENAME: RuntimeError
-    Fault,
+    RuntimeError,
     /// The rewritten program has errors. This is a bug in the rewrite.
     #[error("the rewritten program is rejected: {0}")]
     Refused(String),
 }
 
-impl Failure {
+impl PlanFailure {
     /// Returns the limit that stopped the check, if there is one.
     pub fn bound(&self) -> Option<Bound> {
         match self {
-            Failure::Open(bound) => Some(*bound),
+            PlanFailure::Undecided(bound) => Some(*bound),
             _ => None,
         }
     }
@@ -69,11 +65,11 @@ pub struct PlanCheck {
     /// The outcome, if the program is confluent.
     pub model: Option<PrintedModel>,
     /// The cost of one run.
-    pub measured: Option<Measured>,
+    pub measured: Option<MeasuredRun>,
     /// The message relations that the original program sends and this one does not.
     pub silenced: Vec<RelationId>,
     /// Why the plan was rejected. `None` if it works.
-    pub failure: Option<Failure>,
+    pub failure: Option<PlanFailure>,
 }
 
 /// The program to coordinate.
@@ -84,14 +80,14 @@ pub struct CoordinationProblem<'a> {
     /// The syntax trees from which the program was resolved.
     pub trees: &'a [Ast],
     /// The channels of the program, and the rules that may have to wait.
-    pub channels: &'a Channels,
+    pub channels: &'a ChannelGraph,
     /// The facts that the outcome must have (`--aim`), written as in the program.
     pub wanted: &'a [String],
 }
 
 /// Reads the text of a program with a plan. It has the restrictions and the faults of `original`.
-pub fn read_like(text: &str, original: &Program) -> Read {
-    let input = Input::Text { name: "<coordinated>".to_string(), text: text.to_string() };
+pub fn read_like(text: &str, original: &Program) -> ReadResult {
+    let input = SourceInput::Text { name: "<coordinated>".to_string(), text: text.to_string() };
     let mut read = read(&[input], &watershed::rewrite::options_like(original));
     if let Some((program, _)) = &mut read.program {
         program.faults = original.faults.clone();
@@ -102,11 +98,11 @@ pub fn read_like(text: &str, original: &Program) -> Read {
 /// Writes a plan as a program, and checks this program on the instance.
 pub fn check_plan(
     subject: CoordinationProblem<'_>,
-    plan: &Plan,
+    plan: &CoordinationPlan,
     aim: &Aim,
     budget: &Budget,
-    options: instance::Options,
-    watch: &mut dyn FnMut(Progress),
+    options: instance::ExhaustiveOptions,
+    watch: &mut dyn FnMut(SearchProgress),
 ) -> PlanCheck {
     let Rewritten { text, rules_added } =
         rewrite(subject.program, subject.trees, subject.channels, plan);
@@ -126,16 +122,16 @@ pub fn check_plan(
     let Some((program, analysis)) = read.program else {
         let error = read.diagnostics.iter().find(|diagnostic| diagnostic.is_error());
         let message = error.map(|error| error.message.clone()).unwrap_or_default();
-        trial.failure = Some(Failure::Refused(message));
+        trial.failure = Some(PlanFailure::Refused(message));
         return trial;
     };
     trial.class = Some(analysis.classification.class);
 
     let problem = Problem::new(&program, &analysis).with_single_outcome();
     let Ok(answer) =
-        decide(&problem, verify::Plan::CHECK.without_proofs().searching(options), budget, watch)
+        decide(&problem, verify::Plan::CHECK.without_proofs().with_search_options(options), budget, watch)
     else {
-        trial.failure = Some(Failure::Fault);
+        trial.failure = Some(PlanFailure::RuntimeError);
         return trial;
     };
     trial.search = answer.known.statistics;
@@ -153,7 +149,7 @@ pub fn check_plan(
             if may_meet_aim && has_all(model, subject.wanted) {
                 None
             } else {
-                Some(Failure::OtherModel)
+                Some(PlanFailure::OtherModel)
             }
         }
         None => failure_without_model(&program, &answer),
@@ -166,18 +162,18 @@ pub fn check_plan(
 }
 
 /// Explains why the check of a plan did not end with a single outcome.
-fn failure_without_model(program: &Program, answer: &Answer) -> Option<Failure> {
+fn failure_without_model(program: &Program, answer: &ProblemAnswer) -> Option<PlanFailure> {
     match answer.verdict {
-        Verdict::Diffluent => Some(Failure::Diffluent),
+        Verdict::Diffluent => Some(PlanFailure::Diffluent),
         Verdict::Violated => {
             let mut properties = answer.known.properties.iter().zip(&program.properties);
             let (_, violated) = properties.find(|(status, _)| status.fails())?;
-            Some(Failure::Violated(program.show_property(violated)))
+            Some(PlanFailure::Violated(program.show_property(violated)))
         }
         Verdict::Inconclusive => match answer.basis {
-            Basis::Bound(bound) => Some(Failure::Open(bound)),
-            _ => Some(Failure::Open(Bound::Models)),
+            Basis::Bound(bound) => Some(PlanFailure::Undecided(bound)),
+            _ => Some(PlanFailure::Undecided(Bound::Models)),
         },
-        Verdict::Confluent | Verdict::Holds => Some(Failure::Open(Bound::Models)),
+        Verdict::Confluent | Verdict::Holds => Some(PlanFailure::Undecided(Bound::Models)),
     }
 }

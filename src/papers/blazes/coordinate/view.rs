@@ -2,16 +2,16 @@
 
 use crate::coordinate::answer::{
     CoordinateCase, PlanChange, aim_note, describe_aim, describe_check, describe_full_rewrite,
-    describe_model, describe_price, describe_run, loss, named,
+    describe_model, describe_price, describe_run, loss_warning, plan_name,
 };
 use crate::coordinate::{Coordinated, PlanResult};
 use analysis::Analysis;
 use dedalus::schedule::Schedule;
 use itertools::Itertools;
-use report::document::{Block, Document, Headline, Part, Row, Shown, Text};
+use report::document::{Block, Document, Headline, DocumentPart, LabeledRow, PartVisibility, Text};
 use report::style::{Style, Tone};
 use report::terminal;
-use report::words::shown;
+use report::words::show_facts;
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use watershed::view;
@@ -21,7 +21,7 @@ use watershed::view::{advice, runs};
 pub fn headline(case: &CoordinateCase<'_>) -> Headline {
     let verdict = case.verdict();
     if let Some(chosen) = case.chosen() {
-        let name = named(case.program, &case.answered.channels, &chosen.plan);
+        let name = plan_name(case.program, &case.answered.channels, &chosen.plan);
         return Headline::new(verdict, Tone::Good, name);
     }
     if matches!(case.answered.outcome, PlanResult::Unneeded) && !case.wants_full {
@@ -68,29 +68,29 @@ pub fn document<'a>(case: &'a CoordinateCase<'a>, analysis: Option<&'a Analysis>
     if let Some(analysis) = analysis {
         let points = analysis.points_of_order.iter().map(|point| point.span).collect();
         parts.push(
-            Part::new("program", vec![Block::Program(case.sources, points)]).shown(Shown::OnPage),
+            DocumentPart::new("program", vec![Block::Program(case.sources, points)]).with_visibility(PartVisibility::OnPage),
         );
     }
     if let Some(chosen) = case.chosen() {
         let written = Block::Marked(&chosen.trial.text, new_lines(case, &chosen.trial.text));
         let note = Block::Text("The plan adds the lines marked +.".into());
-        let part = Part::new("new program", vec![note, written]);
-        parts.push(part.heading("The program with the plan").shown(Shown::OnPage));
+        let part = DocumentPart::new("new program", vec![note, written]);
+        parts.push(part.heading("The program with the plan").with_visibility(PartVisibility::OnPage));
     }
     Document { headline: headline(case), parts, ..Document::default() }
 }
 
-fn rows(case: &CoordinateCase<'_>) -> Vec<Row> {
+fn rows(case: &CoordinateCase<'_>) -> Vec<LabeledRow> {
     let answered = case.answered;
     let before =
         format!("{}; a run takes {}", case.before().name(), describe_run(answered.measured));
-    let mut rows = vec![Row::new("before", before)];
-    let contested = shown(case.program, &answered.before.known.contested);
+    let mut rows = vec![LabeledRow::new("before", before)];
+    let contested = show_facts(case.program, &answered.before.known.contested);
     if !contested.is_empty() {
-        rows.push(Row::new("contested", Text::facts(contested)));
+        rows.push(LabeledRow::new("contested", Text::facts(contested)));
     }
     if let Some(aim) = &answered.aim {
-        rows.push(Row::new("aim", describe_aim(aim)));
+        rows.push(LabeledRow::new("aim", describe_aim(aim)));
     }
 
     if let Some(chosen) = case.chosen() {
@@ -100,51 +100,51 @@ fn rows(case: &CoordinateCase<'_>) -> Vec<Row> {
     if !case.wants_full
         && let Some(full) = case.full
     {
-        rows.push(Row::new("full P(S)", describe_full_rewrite(case, full)));
+        rows.push(LabeledRow::new("full P(S)", describe_full_rewrite(case, full)));
     }
     rows
 }
 
 /// Says what was checked about the chosen plan.
-fn check_rows(case: &CoordinateCase<'_>, chosen: &Coordinated) -> Vec<Row> {
+fn check_rows(case: &CoordinateCase<'_>, chosen: &Coordinated) -> Vec<LabeledRow> {
     let program = case.program;
     let trial = &chosen.trial;
     let after = format!("{}; a run takes {}", describe_check(trial), describe_run(trial.measured));
-    let scope = if case.limits.is_proved {
+    let scope = if case.robustness.is_proved {
         "any number of nodes and any input (proved)"
     } else {
         "this network and these facts"
     };
 
-    let mut rows = vec![Row::new("after", after), Row::new("holds for", scope)];
+    let mut rows = vec![LabeledRow::new("after", after), LabeledRow::new("holds for", scope)];
     if !program.properties.is_empty() {
         let properties =
             program.properties.iter().map(|property| program.show_property(property)).join(", ");
-        rows.push(Row::new("satisfies", properties));
+        rows.push(LabeledRow::new("satisfies", properties));
     }
     if program.faults.allow_any() {
-        rows.push(Row::new("faults", format!("at most {}", view::fault_limits(&program.faults))));
+        rows.push(LabeledRow::new("faults", format!("at most {}", view::fault_limits(&program.faults))));
     }
-    if let Some(loss) = loss(case) {
+    if let Some(loss) = loss_warning(case) {
         let warning = format!("{loss}; `--omissions 1` looks for a plan that survives it");
-        rows.push(Row::new("warning", warning));
+        rows.push(LabeledRow::new("warning", warning));
     }
     rows
 }
 
 /// Says what the chosen plan leads to, and what it costs.
-fn effect_rows(case: &CoordinateCase<'_>, chosen: &Coordinated) -> Vec<Row> {
+fn effect_rows(case: &CoordinateCase<'_>, chosen: &Coordinated) -> Vec<LabeledRow> {
     let trial = &chosen.trial;
     let mut rows = Vec::new();
     if let Some(outcome) = &trial.model {
-        rows.push(Row::new("outcome", describe_model(outcome)));
+        rows.push(LabeledRow::new("outcome", describe_model(outcome)));
     }
     let price = describe_price(chosen.price, case.prices);
-    rows.push(Row::new("price", format!("{price}, an estimate of what the plan adds")));
-    rows.push(Row::new("new rules", trial.rules_added.to_string()));
+    rows.push(LabeledRow::new("price", format!("{price}, an estimate of what the plan adds")));
+    rows.push(LabeledRow::new("new rules", trial.rules_added.to_string()));
 
     if let Some(note) = aim_note(case) {
-        rows.push(Row::new("note", note));
+        rows.push(LabeledRow::new("note", note));
     }
     for &relation in &trial.silenced {
         let name = &case.program.relation(relation).name;
@@ -152,23 +152,23 @@ fn effect_rows(case: &CoordinateCase<'_>, chosen: &Coordinated) -> Vec<Row> {
             "no message of `{name}` is sent any more: the plan decides what is absent before the \
              first step"
         );
-        rows.push(Row::new("note", note));
+        rows.push(LabeledRow::new("note", note));
     }
     rows
 }
 
-fn plan_part<'a>(case: &CoordinateCase<'_>, chosen: &Coordinated) -> Part<'a> {
+fn plan_part<'a>(case: &CoordinateCase<'_>, chosen: &Coordinated) -> DocumentPart<'a> {
     let describe = |change: PlanChange| {
         let span = case.program.rules[change.rule.0 as usize].span;
         Text::place(case.sources, span).and(format!(": {}", change.description))
     };
     let changes = case.changes(&chosen.plan).into_iter().map(describe).collect();
-    Part::new("plan", vec![Block::List(changes)]).heading("Plan")
+    DocumentPart::new("plan", vec![Block::List(changes)]).heading("Plan")
 }
 
-fn rejected_plans<'a>(case: &CoordinateCase<'_>) -> Option<Part<'a>> {
+fn rejected_plans<'a>(case: &CoordinateCase<'_>) -> Option<DocumentPart<'a>> {
     let lines = case.rejected().map(|attempt| {
-        let plan = named(case.program, &case.answered.channels, &attempt.plan);
+        let plan = plan_name(case.program, &case.answered.channels, &attempt.plan);
         let failure = attempt.failure.as_ref().map(ToString::to_string).unwrap_or_default();
         format!("{}: {plan}: {failure}", attempt.price.total(case.prices))
     });
@@ -178,11 +178,11 @@ fn rejected_plans<'a>(case: &CoordinateCase<'_>) -> Option<Part<'a>> {
     }
 
     let heading = "Cheaper plans that do not make the program confluent, or are not known to";
-    Some(Part::new("cheaper plans", vec![Block::List(items)]).heading(heading))
+    Some(DocumentPart::new("cheaper plans", vec![Block::List(items)]).heading(heading))
 }
 
 /// Returns the two runs of the program without the plan.
-fn diverging_runs<'a>(case: &'a CoordinateCase<'a>) -> Vec<Part<'a>> {
+fn diverging_runs<'a>(case: &'a CoordinateCase<'a>) -> Vec<DocumentPart<'a>> {
     let Some(witness) = &case.answered.before.witness else { return Vec::new() };
     let schedules =
         witness.schedules.each_ref().map(|schedule: &Schedule| schedule.show(case.program));
@@ -192,15 +192,15 @@ fn diverging_runs<'a>(case: &'a CoordinateCase<'a>) -> Vec<Part<'a>> {
     let items = runs.map(|(ends, schedule)| format!("{fact} {ends}: {schedule}").into()).collect();
     let heading = "Two runs of the program without the plan";
     let text =
-        Part::new("runs", vec![Block::List(items)]).heading(heading).shown(Shown::InTerminal);
+        DocumentPart::new("runs", vec![Block::List(items)]).heading(heading).with_visibility(PartVisibility::InTerminal);
 
-    let pictures = Block::Trace(witness::trace::Subject::new(
+    let pictures = Block::Trace(witness::trace::TraceSubject::new(
         case.program,
         case.sources,
-        runs::of_witness(case.program, witness),
+        runs::divergent_runs(case.program, witness),
     ));
-    let commands = Block::Commands(view::replays(case.shell_words, Some("check"), &schedules));
-    vec![text, Part::new("runs", vec![pictures, commands]).heading(heading).shown(Shown::OnPage)]
+    let commands = Block::Commands(view::replay_commands(case.shell_words, Some("check"), &schedules));
+    vec![text, DocumentPart::new("runs", vec![pictures, commands]).heading(heading).with_visibility(PartVisibility::OnPage)]
 }
 
 /// Returns the numbers of the lines that the original program does not have, counted from 1.

@@ -33,45 +33,42 @@ mod replicas;
 
 pub use replicas::{ReplicaDifference, compare_replicas};
 
-use analysis::analyse;
+use analysis::analyze;
 use dedalus::program::{
-    Atom, Destination, Expr, Fact, Head, HeadTerm, Kind, LocatedFact, Program, Relation,
+    Atom, Destination, Expr, Fact, Head, HeadTerm, RelationKind, LocatedFact, Program, Relation,
     RelationId, Rule, RuleKind, Term, VariableId,
 };
 use dedalus::schedule::Schedule;
-use search::explore::Progress;
+use search::explore::SearchProgress;
 use semantics::budget::{Bound, Budget};
 use semantics::replay::{LassoRun, check_lasso};
 use verify::statistics::SearchStatistics;
-use verify::{Answer, Basis, Plan, Problem, RuntimeFailure, Verdict, decide};
+use verify::{ProblemAnswer, Basis, Plan, Problem, RuntimeFailure, Verdict, decide};
 
 /// The result of exploring the contents of a stream.
 #[derive(Debug, Clone)]
 pub struct ExploredContents {
     /// Whether the contents are the same in every run.
-    // RENAME: determinism
-    pub found: Found,
+    pub determinism: StreamDeterminism,
     /// Search statistics.
     pub search: SearchStatistics,
 }
 
 /// Whether the contents of a stream are the same in every run.
 #[derive(Debug, Clone)]
-// RENAME: StreamDeterminism
-pub enum Found {
+pub enum StreamDeterminism {
     /// They are the same. Either a theorem shows it for all instances, or every message order of
     /// this instance was explored.
     Same(Basis),
     /// They differ in two runs.
-    Different(Box<Difference>),
+    Different(Box<ContentsDifference>),
     /// A limit was reached before two runs were found that differ.
     Open(Bound),
 }
 
 /// How two runs differ in a fact.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-// RENAME: ContentsComparison
-pub enum Claim {
+pub enum ContentsComparison {
     /// The stream carries the fact in the first run, and never in the second.
     Carried,
     /// The fact becomes permanently true in the first run (semantics §3), but not in the second.
@@ -80,10 +77,9 @@ pub enum Claim {
 
 /// Two replayed fair runs with different contents.
 #[derive(Debug, Clone)]
-// RENAME: ContentsDifference
-pub struct Difference {
+pub struct ContentsDifference {
     /// How the runs differ in the fact.
-    pub claim: Claim,
+    pub claim: ContentsComparison,
     /// The fact.
     pub fact: LocatedFact,
     /// The schedules of the runs.
@@ -92,13 +88,13 @@ pub struct Difference {
     pub runs: [LassoRun; 2],
 }
 
-impl Claim {
+impl ContentsComparison {
     /// Returns whether the fact is ever carried in this run, or becomes permanently true in it,
     /// respectively.
     fn holds(self, program: &Program, run: &LassoRun, fact: &LocatedFact) -> bool {
         match self {
-            Claim::Ultimate => run.holds(fact),
-            Claim::Carried => is_ever_carried(program, run, fact),
+            ContentsComparison::Ultimate => run.holds(fact),
+            ContentsComparison::Carried => is_ever_carried(program, run, fact),
         }
     }
 }
@@ -128,14 +124,12 @@ fn is_ever_carried(program: &Program, run: &LassoRun, located: &LocatedFact) -> 
 
 /// A question about the contents of a stream.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-// RENAME: ContentsQuery
-pub struct Asked {
+pub struct ContentsQuery {
     /// The relation that the stream carries.
     pub relation: RelationId,
     /// Whether to compare the facts that eventually remain too, which matters if rules can remove
     /// facts of the relation.
-    // RENAME: compare_ultimate
-    pub lasts: bool,
+    pub compare_ultimate: bool,
 }
 
 /// Explores the contents of a stream.
@@ -147,73 +141,73 @@ pub struct Asked {
 /// If evidence does not replay. An internal error is better than a wrong answer.
 pub fn contents(
     program: &Program,
-    query: Asked,
+    query: ContentsQuery,
     budget: &Budget,
     plan: Plan,
-    watch: &mut dyn FnMut(Progress),
+    watch: &mut dyn FnMut(SearchProgress),
 ) -> Result<ExploredContents, Box<RuntimeFailure>> {
     if let Err(bound) = budget.check() {
         return Ok(ExploredContents {
-            found: Found::Open(bound),
+            determinism: StreamDeterminism::Open(bound),
             search: SearchStatistics::default(),
         });
     }
 
-    let carried = compare_runs(program, query.relation, Claim::Carried, budget, plan, watch)?;
-    if !query.lasts || matches!(carried.found, Found::Different(_)) {
+    let carried = compare_runs(program, query.relation, ContentsComparison::Carried, budget, plan, watch)?;
+    if !query.compare_ultimate || matches!(carried.determinism, StreamDeterminism::Different(_)) {
         return Ok(carried);
     }
-    let ultimate = compare_runs(program, query.relation, Claim::Ultimate, budget, plan, watch)?;
+    let ultimate = compare_runs(program, query.relation, ContentsComparison::Ultimate, budget, plan, watch)?;
 
     let mut search = carried.search;
     search.add(&ultimate.search);
-    let result = match (carried.found, ultimate.found) {
-        (_, different @ Found::Different(_)) => different,
-        (open @ Found::Open(_), _) | (_, open @ Found::Open(_)) => open,
+    let result = match (carried.determinism, ultimate.determinism) {
+        (_, different @ StreamDeterminism::Different(_)) => different,
+        (open @ StreamDeterminism::Open(_), _) | (_, open @ StreamDeterminism::Open(_)) => open,
         // Both say `Same`. Report the weaker basis, which is a theorem only if both are.
-        (Found::Same(Basis::Theorem(_)), weaker) | (weaker, _) => weaker,
+        (StreamDeterminism::Same(Basis::Theorem(_)), weaker) | (weaker, _) => weaker,
     };
-    Ok(ExploredContents { found: result, search })
+    Ok(ExploredContents { determinism: result, search })
 }
 
 /// Looks for two runs that differ in `relation` in the way that `claim` describes.
 fn compare_runs(
     program: &Program,
     relation: RelationId,
-    claim: Claim,
+    claim: ContentsComparison,
     budget: &Budget,
     plan: Plan,
-    watch: &mut dyn FnMut(Progress),
+    watch: &mut dyn FnMut(SearchProgress),
 ) -> Result<ExploredContents, Box<RuntimeFailure>> {
     let instrumented = match claim {
-        Claim::Carried => with_history_output(program, relation),
-        Claim::Ultimate => with_only_output(program, relation),
+        ContentsComparison::Carried => with_history_output(program, relation),
+        ContentsComparison::Ultimate => with_only_output(program, relation),
     };
     let answer =
-        decide(&Problem::new(&instrumented, &analyse(&instrumented)), plan, budget, watch)?;
+        decide(&Problem::new(&instrumented, &analyze(&instrumented)), plan, budget, watch)?;
 
     let search = answer.known.statistics;
     let result = match (answer.verdict, answer.basis) {
         (Verdict::Diffluent, _) => {
-            Found::Different(Box::new(replay_witness(program, relation, claim, answer, budget)))
+            StreamDeterminism::Different(Box::new(replay_witness(program, relation, claim, answer, budget)))
         }
-        (Verdict::Confluent, basis) => Found::Same(basis),
-        (_, Basis::Bound(bound)) => Found::Open(bound),
+        (Verdict::Confluent, basis) => StreamDeterminism::Same(basis),
+        (_, Basis::Bound(bound)) => StreamDeterminism::Open(bound),
         (_, Basis::Explored | Basis::Runs | Basis::Theorem(_)) => {
             unreachable!("internal error: an answer without a bound is open")
         }
     };
-    Ok(ExploredContents { found: result, search })
+    Ok(ExploredContents { determinism: result, search })
 }
 
 /// Replays the two runs of an answer on the original program, and asserts that they differ.
 fn replay_witness(
     program: &Program,
     relation: RelationId,
-    claim: Claim,
-    answer: Answer,
+    claim: ContentsComparison,
+    answer: ProblemAnswer,
     budget: &Budget,
-) -> Difference {
+) -> ContentsDifference {
     let witness = answer.witness.expect("internal error: two runs differ, and there is no witness");
     // The replay must finish even if the search has used up the time.
     let replay_budget = Budget { max_facts: budget.max_facts, ..Budget::default() };
@@ -231,7 +225,7 @@ fn replay_witness(
         claim.holds(program, &runs[0], &fact) && !claim.holds(program, &runs[1], &fact),
         "internal error: two runs do not differ in the contents of a stream as claimed"
     );
-    Difference { claim, fact, schedules: witness.schedules, runs }
+    ContentsDifference { claim, fact, schedules: witness.schedules, runs }
 }
 
 /// Returns the program with `relation` as its only output, and without properties and observers.
@@ -262,7 +256,7 @@ fn with_history_output(program: &Program, relation: RelationId) -> Program {
     instrumented.relations.push(Relation {
         // No program can contain a relation with this name.
         name: format!("all that {} carries", source.name),
-        kind: Kind::Idb,
+        kind: RelationKind::Idb,
         builtin: false,
         normalised: false,
         ..source.clone()

@@ -26,9 +26,9 @@ mod paths;
 pub(crate) mod races;
 mod replication;
 
-use crate::flow::graph::{Component, Graph, Port, Stream};
+use crate::flow::graph::{FlowComponent, FlowGraph, Port, Stream};
 use crate::flow::infer::{Coordination, infer};
-use crate::flow::read::program::Description;
+use crate::flow::read::program::ProgramDescription;
 use crate::flow::read::shape::suggestion_or;
 use crate::flow::read::{MAX_GRAPH_SIZE, ineffective_seal_warnings};
 use crate::flow::yaml::clipped;
@@ -45,13 +45,11 @@ use std::collections::BTreeSet;
 
 /// A graph that was derived from a program.
 #[derive(Debug)]
-// RENAME: DerivedGraph
-pub struct Derived {
+pub struct DerivedGraph {
     /// The graph. Its interfaces and streams have the names of relations.
-    pub graph: Graph,
+    pub graph: FlowGraph,
     /// For each stream, the relation that it carries.
-    // RENAME: stream_relations
-    pub carries: Vec<RelationId>,
+    pub stream_relations: Vec<RelationId>,
     /// For each stream, whether it is state from which rules may remove facts, rather than a
     /// message or a relation that is kept forever.
     pub is_mutable_state: Vec<bool>,
@@ -67,8 +65,8 @@ pub struct Derived {
 pub fn derive(
     program: &Program,
     analysis: &Analysis,
-    description: &Description,
-) -> (Option<Derived>, Vec<Diagnostic>) {
+    description: &ProgramDescription,
+) -> (Option<DerivedGraph>, Vec<Diagnostic>) {
     let mut diagnostics = Vec::new();
     let owners = Ownership::new(program, analysis, description, &mut diagnostics);
     let streams = owners.streams(program);
@@ -94,7 +92,7 @@ pub fn derive(
         return (None, diagnostics);
     }
 
-    let labelling = infer(&derived.graph, &Coordination::none(&derived.graph));
+    let labelling = infer(&derived.graph, &Coordination::declared(&derived.graph));
     diagnostics.extend(ineffective_seal_warnings(&derived.graph, &labelling));
     check_against_polarity(program, analysis, &derived);
     (Some(derived), diagnostics)
@@ -103,7 +101,7 @@ pub fn derive(
 /// Reports the entries under `streams` that name no stream of the program.
 fn check_stream_names(
     program: &Program,
-    description: &Description,
+    description: &ProgramDescription,
     streams: &[StreamRelation],
     diagnostics: &mut Vec<Diagnostic>,
 ) {
@@ -126,7 +124,7 @@ fn check_stream_names(
 }
 
 /// Returns an error if the graph has no paths, or is too large.
-fn size_error(graph: &Graph, description: &Description) -> Option<Diagnostic> {
+fn size_error(graph: &FlowGraph, description: &ProgramDescription) -> Option<Diagnostic> {
     let span = description.span.unwrap_or(Span::new(FileId(0), 0, 0));
     let size = graph.path_count() + graph.streams.len();
     if graph.path_count() == 0 {
@@ -149,13 +147,13 @@ fn size_error(graph: &Graph, description: &Description) -> Option<Diagnostic> {
 ///
 /// # Panics
 /// If the two disagree. An internal error is better than a wrong label.
-fn check_against_polarity(program: &Program, analysis: &Analysis, derived: &Derived) {
+fn check_against_polarity(program: &Program, analysis: &Analysis, derived: &DerivedGraph) {
     let unsealed = Coordination {
         seals: vec![None; derived.graph.streams.len()],
-        ..Coordination::none(&derived.graph)
+        ..Coordination::declared(&derived.graph)
     };
     let labels = infer(&derived.graph, &unsealed).labels;
-    for (label, &relation) in labels.iter().zip(&derived.carries) {
+    for (label, &relation) in labels.iter().zip(&derived.stream_relations) {
         let name = &program.relation(relation).name;
         assert!(
             label.is_anomaly() || analysis.polarity.flags(relation).occurs,
@@ -168,7 +166,7 @@ fn check_against_polarity(program: &Program, analysis: &Analysis, derived: &Deri
 /// Assembles the graph from the analyses of the whole program.
 struct GraphBuilder<'a> {
     program: &'a Program,
-    description: &'a Description,
+    description: &'a ProgramDescription,
     owners: &'a Ownership,
     races: RaceAnalysis,
     placement: NodePlacement<'a>,
@@ -177,7 +175,7 @@ struct GraphBuilder<'a> {
 }
 
 impl GraphBuilder<'_> {
-    fn build(&self) -> Derived {
+    fn build(&self) -> DerivedGraph {
         let mut components = Vec::new();
         let mut nodes = Vec::new();
         let mut persisted = Vec::new();
@@ -194,14 +192,14 @@ impl GraphBuilder<'_> {
         let streams =
             self.streams.iter().map(|&stream| self.build_stream(stream, &components)).collect();
         let mut graph =
-            Graph { components, streams, injective: self.description.injective.clone() };
+            FlowGraph { components, streams, injective: self.description.injective.clone() };
         graph.mark_unreachable_streams_external();
 
         let is_mutable_state =
             self.stream_relations().map(|relation| self.is_mutable_state(relation)).collect();
-        Derived {
+        DerivedGraph {
             graph,
-            carries: self.stream_relations().collect(),
+            stream_relations: self.stream_relations().collect(),
             is_mutable_state,
             nodes,
             persisted,
@@ -233,7 +231,7 @@ impl GraphBuilder<'_> {
             .collect()
     }
 
-    fn build_component(&self, index: usize, inputs: &BTreeSet<RelationId>) -> Component {
+    fn build_component(&self, index: usize, inputs: &BTreeSet<RelationId>) -> FlowComponent {
         let rules: Vec<RuleId> = self.owners.rules(index).collect();
         let heads: BTreeSet<RelationId> =
             rules.iter().map(|id| self.program.rules[id.0 as usize].head.relation).collect();
@@ -244,7 +242,7 @@ impl GraphBuilder<'_> {
         let replicated =
             declared.replicated.unwrap_or_else(|| self.placement.is_replicated(index, inputs));
         let relation_name = |&relation: &RelationId| self.program.relation(relation).name.clone();
-        Component {
+        FlowComponent {
             name: declared.name.clone(),
             replicated,
             inputs: inputs.iter().map(relation_name).collect(),
@@ -254,7 +252,7 @@ impl GraphBuilder<'_> {
     }
 
     /// Connects all interfaces that have the name of the stream's relation.
-    fn build_stream(&self, stream: StreamRelation, components: &[Component]) -> Stream {
+    fn build_stream(&self, stream: StreamRelation, components: &[FlowComponent]) -> Stream {
         let relation = self.program.relation(stream.relation);
         let mut from = Vec::new();
         let mut to = Vec::new();

@@ -1,12 +1,12 @@
 //! Writes a labeled graph for Graphviz. Components are boxes, streams are arrows, and anomalies are
 //! red.
 
-use crate::flow::{Graph, Label, Labelling, Port, Stream};
+use crate::flow::{FlowGraph, StreamLabel, Labelling, Port, Stream};
 use dedalus::escape::dot as quoted;
 use std::fmt::Write as _;
 
 /// Returns the graph in the DOT language.
-pub fn to_dot(graph: &Graph, labelling: &Labelling) -> String {
+pub fn to_dot(graph: &FlowGraph, labelling: &Labelling) -> String {
     let mut dot = String::from(
         "digraph flow {\n  rankdir=LR;\n  node [shape=box, fontname=\"sans-serif\"];\n",
     );
@@ -22,7 +22,7 @@ pub fn to_dot(graph: &Graph, labelling: &Labelling) -> String {
 }
 
 /// Draws an arrow from each producer to each consumer. A point stands for the outside world.
-fn write_stream(dot: &mut String, index: usize, stream: &Stream, label: &Label) {
+fn write_stream(dot: &mut String, index: usize, stream: &Stream, label: &StreamLabel) {
     let vertex = |port: &Port| format!("c{}", port.component);
     let mut producers: Vec<String> = stream.from.iter().map(vertex).collect();
     let mut consumers: Vec<String> = stream.to.iter().map(vertex).collect();

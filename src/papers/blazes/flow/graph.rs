@@ -16,8 +16,7 @@ pub type ColumnSet = BTreeSet<String>;
 /// The partitions within which the order of inputs matters to a path. For example, a path that
 /// counts clicks per campaign has the gate `campaign`.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-// RENAME: PathGate
-pub enum Gate {
+pub enum PathGate {
     /// The partitions are unknown, written `*`.
     Unknown,
     /// There is one partition for each combination of values of these columns. Without columns, the
@@ -25,11 +24,11 @@ pub enum Gate {
     Columns(ColumnSet),
 }
 
-impl fmt::Display for Gate {
+impl fmt::Display for PathGate {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Gate::Unknown => f.write_str("*"),
-            Gate::Columns(columns) => f.write_str(&show_columns(columns)),
+            PathGate::Unknown => f.write_str("*"),
+            PathGate::Columns(columns) => f.write_str(&show_columns(columns)),
         }
     }
 }
@@ -44,7 +43,7 @@ pub fn show_columns(columns: &ColumnSet) -> String {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Annotation {
     /// The gate of an order-sensitive path. `None` if the path is confluent.
-    pub gate: Option<Gate>,
+    pub gate: Option<PathGate>,
     /// Whether inputs change the state of the component.
     pub writes: bool,
 }
@@ -73,16 +72,16 @@ impl fmt::Display for Annotation {
 /// A path from an input of a component to one of its outputs.
 #[derive(Debug, Clone)]
 pub struct ComponentPath {
-    /// The input, as an index into [`Component::inputs`].
+    /// The input, as an index into [`FlowComponent::inputs`].
     pub from: usize,
-    /// The output, as an index into [`Component::outputs`].
+    /// The output, as an index into [`FlowComponent::outputs`].
     pub to: usize,
     /// What the path does.
     pub annotation: Annotation,
     /// Maps each input column that reaches the output unchanged to its name there.
     pub keeps: BTreeMap<String, String>,
     /// The inputs that can affect what this path sees, if a program's rules reveal them. Read them
-    /// through [`Component::racing_inputs`].
+    /// through [`FlowComponent::racing_inputs`].
     pub racing_inputs: Option<Vec<usize>>,
     /// The path's annotation, or the head or literal from which it was derived.
     pub span: Span,
@@ -91,16 +90,15 @@ pub struct ComponentPath {
 /// Identifies a path within a graph.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct PathId {
-    /// The index into [`Graph::components`].
+    /// The index into [`FlowGraph::components`].
     pub component: usize,
-    /// The index into [`Component::paths`].
+    /// The index into [`FlowComponent::paths`].
     pub index: usize,
 }
 
 /// A unit of computation and storage, such as a cache or a stage of a pipeline.
 #[derive(Debug, Clone)]
-// RENAME: FlowComponent
-pub struct Component {
+pub struct FlowComponent {
     /// The name of the component.
     pub name: String,
     /// Whether several replicas of the component run, and each sees all inputs.
@@ -113,7 +111,7 @@ pub struct Component {
     pub paths: Vec<ComponentPath>,
 }
 
-impl Component {
+impl FlowComponent {
     /// Returns the inputs that can affect what an order-sensitive path sees, as ascending indices
     /// into [`Self::inputs`].
     ///
@@ -139,7 +137,7 @@ impl Component {
 /// An input or output of a component.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Port {
-    /// The component, as an index into [`Graph::components`].
+    /// The component, as an index into [`FlowGraph::components`].
     pub component: usize,
     /// The index into the inputs or outputs of the component.
     pub interface: usize,
@@ -188,17 +186,16 @@ pub struct InjectiveDependency {
 
 /// The dataflow of a whole system.
 #[derive(Debug, Clone, Default)]
-// RENAME: FlowGraph
-pub struct Graph {
+pub struct FlowGraph {
     /// The components.
-    pub components: Vec<Component>,
+    pub components: Vec<FlowComponent>,
     /// The streams between the components.
     pub streams: Vec<Stream>,
     /// The one-to-one dependencies between columns.
     pub injective: Vec<InjectiveDependency>,
 }
 
-impl Graph {
+impl FlowGraph {
     /// Looks up a path.
     pub fn path(&self, id: PathId) -> &ComponentPath {
         &self.components[id.component].paths[id.index]

@@ -2,7 +2,7 @@
 //!
 //! By an [`InferenceRule`], a path turns the label of its input into a *contribution* to its
 //! output. An output joins the contributions of its paths, and a stream joins the labels of its
-//! producers. All these functions are monotonic in the order of [`Label`], which has finite height,
+//! producers. All these functions are monotonic in the order of [`StreamLabel`], which has finite height,
 //! so raising labels until none changes gives the least fixpoint.
 //!
 //! All streams on a cycle get the most severe label of the cycle, as in the paper. None of them is
@@ -43,9 +43,9 @@ mod topology;
 
 pub use rules::InferenceRule;
 
-use crate::flow::graph::{ColumnSet, ComponentPath, Graph, PathId, Port};
+use crate::flow::graph::{ColumnSet, ComponentPath, FlowGraph, PathId, Port};
 use crate::flow::keys::is_compatible;
-use crate::flow::label::Label;
+use crate::flow::label::StreamLabel;
 use rules::PathContext;
 use std::collections::{BTreeMap, BTreeSet};
 use topology::Topology;
@@ -72,8 +72,7 @@ pub struct Coordination {
 
 impl Coordination {
     /// Returns only the coordination that the graph declares: its seals, and no ordering.
-    // RENAME: declared
-    pub fn none(graph: &Graph) -> Self {
+    pub fn declared(graph: &FlowGraph) -> Self {
         Coordination {
             seals: graph.streams.iter().map(|stream| stream.seal.clone()).collect(),
             orders: vec![DeliveryOrder::Free; graph.components.len()],
@@ -87,18 +86,18 @@ pub struct InferenceStep {
     /// The path that the step is about.
     pub path: PathId,
     /// The label of the input.
-    pub input: Label,
+    pub input: StreamLabel,
     /// The rule that applies.
     pub rule: InferenceRule,
     /// The contribution to the output. It takes into account whether the output is replicated.
-    pub contribution: Label,
+    pub contribution: StreamLabel,
 }
 
 /// The labels of a graph, and their derivation.
 #[derive(Debug, Clone)]
 pub struct Labelling {
     /// The label of each stream.
-    pub labels: Vec<Label>,
+    pub labels: Vec<StreamLabel>,
     /// One step for each path, in the order of components and paths. A later step replaces an
     /// earlier one only if it changes the contribution or has a harmless input, so an anomaly that
     /// returns around a cycle is not given as its own reason.
@@ -111,18 +110,18 @@ pub struct Labelling {
 
 impl Labelling {
     /// Returns the most severe label, or `None` without streams.
-    pub fn worst(&self) -> Option<&Label> {
+    pub fn worst(&self) -> Option<&StreamLabel> {
         self.labels.iter().max()
     }
 
     /// Returns whether the contents of some stream may depend on message order.
     pub fn is_anomalous(&self) -> bool {
-        self.labels.iter().any(Label::is_anomaly)
+        self.labels.iter().any(StreamLabel::is_anomaly)
     }
 }
 
 /// Labels all streams of a graph, assuming the given seals and orders.
-pub fn infer(graph: &Graph, coordination: &Coordination) -> Labelling {
+pub fn infer(graph: &FlowGraph, coordination: &Coordination) -> Labelling {
     let wirings: Vec<Wiring> =
         (0..graph.components.len()).map(|component| Wiring::new(graph, component)).collect();
     let Topology { component_order, cycles } = Topology::new(graph);
@@ -143,7 +142,7 @@ pub fn infer(graph: &Graph, coordination: &Coordination) -> Labelling {
 
     // No label is missing in a graph that was read or derived, because each of its streams is
     // reachable from an external one.
-    let labels = inference.labels.into_iter().map(|label| label.unwrap_or(Label::Async)).collect();
+    let labels = inference.labels.into_iter().map(|label| label.unwrap_or(StreamLabel::Async)).collect();
     Labelling {
         labels,
         steps: inference.steps.into_values().collect(),
@@ -154,21 +153,21 @@ pub fn infer(graph: &Graph, coordination: &Coordination) -> Labelling {
 
 /// The state of the fixpoint iteration.
 struct Inference<'a> {
-    graph: &'a Graph,
+    graph: &'a FlowGraph,
     coordination: &'a Coordination,
     /// The label of each stream. `None`, the bottom element, means that no data has reached it yet.
-    labels: Vec<Option<Label>>,
+    labels: Vec<Option<StreamLabel>>,
     steps: BTreeMap<PathId, InferenceStep>,
     races: BTreeSet<PathId>,
 }
 
 impl<'a> Inference<'a> {
     /// Starts with labels on the external streams only.
-    fn new(graph: &'a Graph, coordination: &'a Coordination) -> Self {
+    fn new(graph: &'a FlowGraph, coordination: &'a Coordination) -> Self {
         let mut labels = vec![None; graph.streams.len()];
         for (index, stream) in graph.streams.iter().enumerate() {
             if stream.external {
-                labels[index] = Some(with_seal(Label::Async, coordination.seals[index].as_ref()));
+                labels[index] = Some(with_seal(StreamLabel::Async, coordination.seals[index].as_ref()));
             }
         }
         Inference { graph, coordination, labels, steps: BTreeMap::new(), races: BTreeSet::new() }
@@ -195,19 +194,19 @@ impl<'a> Inference<'a> {
     /// Gives all streams of a cycle its most severe label, and at least `Async`.
     fn label_cycle(&mut self, cycle: &[usize]) {
         let Some(worst) = self.joined_label(cycle) else { return };
-        let label = worst.max(Label::Async);
+        let label = worst.max(StreamLabel::Async);
         for &stream in cycle {
             self.labels[stream] = Some(label.clone());
         }
     }
 
-    fn joined_label(&self, streams: &[usize]) -> Option<Label> {
-        streams.iter().filter_map(|&stream| self.labels[stream].clone()).reduce(Label::join)
+    fn joined_label(&self, streams: &[usize]) -> Option<StreamLabel> {
+        streams.iter().filter_map(|&stream| self.labels[stream].clone()).reduce(StreamLabel::join)
     }
 
     /// Applies the rules to each path of a component whose input has a label.
     fn steps_through(&self, component: usize, wiring: &Wiring) -> Vec<InferenceStep> {
-        let inputs: Vec<Option<Label>> =
+        let inputs: Vec<Option<StreamLabel>> =
             wiring.input_streams.iter().map(|streams| self.joined_label(streams)).collect();
 
         let mut steps = Vec::new();
@@ -235,14 +234,14 @@ impl<'a> Inference<'a> {
         &self,
         path: &ComponentPath,
         wiring: &Wiring,
-        inputs: &[Option<Label>],
+        inputs: &[Option<StreamLabel>],
     ) -> bool {
         let Some(gate) = &path.annotation.gate else { return false };
         let racing_inputs = path.racing_inputs.as_ref().unwrap_or(&wiring.default_racing_inputs);
         racing_inputs.iter().all(|&input| match &inputs[input] {
             // Labels only rise, so we must be optimistic until the input has one.
             None => true,
-            Some(Label::Seal(key)) => is_compatible(gate, key, &self.graph.injective),
+            Some(StreamLabel::Seal(key)) => is_compatible(gate, key, &self.graph.injective),
             Some(_) => false,
         })
     }
@@ -264,7 +263,7 @@ impl<'a> Inference<'a> {
 }
 
 /// Joins `label` into `target`.
-fn raise(target: &mut Option<Label>, label: Label) {
+fn raise(target: &mut Option<StreamLabel>, label: StreamLabel) {
     *target = match target.take() {
         Some(old) => Some(old.join(label)),
         None => Some(label),
@@ -272,9 +271,9 @@ fn raise(target: &mut Option<Label>, label: Label) {
 }
 
 /// Applies a stream's seal to its label. A seal has no effect on contents that depend on order.
-fn with_seal(label: Label, seal: Option<&ColumnSet>) -> Label {
+fn with_seal(label: StreamLabel, seal: Option<&ColumnSet>) -> StreamLabel {
     match seal {
-        Some(key) if !label.is_anomaly() => Label::Seal(key.clone()),
+        Some(key) if !label.is_anomaly() => StreamLabel::Seal(key.clone()),
         _ => label,
     }
 }
@@ -291,7 +290,7 @@ struct Wiring {
 }
 
 impl Wiring {
-    fn new(graph: &Graph, component: usize) -> Self {
+    fn new(graph: &FlowGraph, component: usize) -> Self {
         let definition = &graph.components[component];
         let mut input_streams = vec![Vec::new(); definition.inputs.len()];
         let mut output_streams = vec![Vec::new(); definition.outputs.len()];

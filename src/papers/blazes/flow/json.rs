@@ -4,9 +4,9 @@ pub mod contents;
 
 use crate::flow::infer::{DeliveryOrder, InferenceStep};
 use crate::flow::json::contents::{ContentsObject, contents_by_stream};
-use crate::flow::question::{Described, Examined};
-use crate::flow::strategy::{Measure, RaceStrategy};
-use crate::flow::{Answer, Graph, Label, PathId};
+use crate::flow::question::{DescribedGraph, FlowAnswer};
+use crate::flow::strategy::{RaceMeasure, RaceStrategy};
+use crate::flow::{FlowAnalysis, FlowGraph, StreamLabel, PathId};
 use crate::keywords::{FlowVerdict, MeasureKind};
 use dedalus::source::SourceMap;
 use schemars::JsonSchema;
@@ -121,14 +121,14 @@ pub struct MeasureObject {
 impl FlowObject {
     /// Creates the object for the answer of `flow`.
     pub fn new(
-        (described, examined): (&Described, &Examined),
+        (described, examined): (&DescribedGraph, &FlowAnswer),
         sources: &SourceMap,
         files: Vec<String>,
         diagnostics: Vec<DiagnosticObject>,
         statistics: Statistics,
     ) -> Self {
         let graph = described.graph();
-        let Answer { labelling, plan } = &examined.answer;
+        let FlowAnalysis { labelling, plan } = &examined.analysis;
         let strategies =
             plan.strategies.iter().map(|strategy| StrategyObject::new(graph, sources, strategy));
         let steps = labelling.steps.iter().map(|step| StepObject::new(graph, sources, step));
@@ -154,32 +154,32 @@ impl FlowObject {
     }
 }
 
-fn labels_by_stream(graph: &Graph, labels: &[Label]) -> BTreeMap<String, &'static str> {
+fn labels_by_stream(graph: &FlowGraph, labels: &[StreamLabel]) -> BTreeMap<String, &'static str> {
     let names = graph.streams.iter().map(|stream| stream.name.clone());
-    names.zip(labels.iter().map(Label::name)).collect()
+    names.zip(labels.iter().map(StreamLabel::name)).collect()
 }
 
-fn seals_by_stream(graph: &Graph, labels: &[Label]) -> BTreeMap<String, Vec<String>> {
+fn seals_by_stream(graph: &FlowGraph, labels: &[StreamLabel]) -> BTreeMap<String, Vec<String>> {
     let mut seals = BTreeMap::new();
     for (stream, label) in graph.streams.iter().zip(labels) {
-        if let Label::Seal(key) = label {
+        if let StreamLabel::Seal(key) = label {
             seals.insert(stream.name.clone(), key.iter().cloned().collect());
         }
     }
     seals
 }
 
-fn program_files(described: &Described) -> Vec<String> {
+fn program_files(described: &DescribedGraph) -> Vec<String> {
     match described {
-        Described::Annotated(_) => Vec::new(),
-        Described::Derived(white_box) => {
+        DescribedGraph::Annotated(_) => Vec::new(),
+        DescribedGraph::Derived(white_box) => {
             white_box.files.iter().map(|file| file.display().to_string()).collect()
         }
     }
 }
 
 impl PathObject {
-    fn new(graph: &Graph, sources: &SourceMap, id: PathId) -> Self {
+    fn new(graph: &FlowGraph, sources: &SourceMap, id: PathId) -> Self {
         let component = &graph.components[id.component];
         let path = graph.path(id);
         PathObject {
@@ -193,7 +193,7 @@ impl PathObject {
 }
 
 impl StepObject {
-    fn new(graph: &Graph, sources: &SourceMap, step: &InferenceStep) -> Self {
+    fn new(graph: &FlowGraph, sources: &SourceMap, step: &InferenceStep) -> Self {
         StepObject {
             path: PathObject::new(graph, sources, step.path),
             input: step.input.to_string(),
@@ -205,7 +205,7 @@ impl StepObject {
 }
 
 impl StrategyObject {
-    fn new(graph: &Graph, sources: &SourceMap, strategy: &RaceStrategy) -> Self {
+    fn new(graph: &FlowGraph, sources: &SourceMap, strategy: &RaceStrategy) -> Self {
         let component = strategy.path.component;
         let measures = strategy
             .measures
@@ -217,16 +217,16 @@ impl StrategyObject {
 }
 
 impl MeasureObject {
-    fn new(graph: &Graph, component: usize, measure: &Measure, label_after: &Label) -> Self {
+    fn new(graph: &FlowGraph, component: usize, measure: &RaceMeasure, label_after: &StreamLabel) -> Self {
         let leaves = label_after.to_string();
         match measure {
-            Measure::Seal { streams, key } => MeasureObject {
+            RaceMeasure::Seal { streams, key } => MeasureObject {
                 kind: MeasureKind::Seal,
                 streams: graph.stream_names(streams),
                 key: key.iter().cloned().collect(),
                 leaves,
             },
-            Measure::Order(order) => {
+            RaceMeasure::Order(order) => {
                 let kind = if *order == DeliveryOrder::Fixed {
                     MeasureKind::Sequence
                 } else {

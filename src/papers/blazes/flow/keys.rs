@@ -12,14 +12,14 @@
 //! function has an inverse, so these columns determine k. The identity is injective, so the usual
 //! case is k ⊆ g. Other cases follow from the dependencies that the description declares.
 
-use crate::flow::graph::{ColumnSet, Gate, InjectiveDependency};
+use crate::flow::graph::{ColumnSet, PathGate, InjectiveDependency};
 
 /// Returns whether `key` completes the partitions of `gate`. No key completes the partitions of an
 /// unknown gate.
-pub fn is_compatible(gate: &Gate, key: &ColumnSet, injective: &[InjectiveDependency]) -> bool {
+pub fn is_compatible(gate: &PathGate, key: &ColumnSet, injective: &[InjectiveDependency]) -> bool {
     match gate {
-        Gate::Unknown => false,
-        Gate::Columns(columns) => key.is_subset(&determined_columns(columns, injective)),
+        PathGate::Unknown => false,
+        PathGate::Columns(columns) => key.is_subset(&determined_columns(columns, injective)),
     }
 }
 
@@ -53,7 +53,7 @@ mod tests {
 
     #[test]
     fn each_partition_of_the_gate_lies_in_one_of_the_key() {
-        let gate = Gate::Columns(key(&["id", "campaign"]));
+        let gate = PathGate::Columns(key(&["id", "campaign"]));
         assert!(is_compatible(&gate, &key(&["campaign"]), &[]));
         assert!(is_compatible(&gate, &key(&["campaign", "id"]), &[]));
         assert!(!is_compatible(&gate, &key(&["window"]), &[]));
@@ -61,9 +61,9 @@ mod tests {
             !is_compatible(&gate, &key(&["campaign", "window"]), &[]),
             "the window of a group is not known"
         );
-        assert!(!is_compatible(&Gate::Unknown, &key(&["campaign"]), &[]));
+        assert!(!is_compatible(&PathGate::Unknown, &key(&["campaign"]), &[]));
         assert!(
-            !is_compatible(&Gate::Columns(ColumnSet::new()), &key(&["campaign"]), &[]),
+            !is_compatible(&PathGate::Columns(ColumnSet::new()), &key(&["campaign"]), &[]),
             "one group, many partitions"
         );
     }
@@ -74,14 +74,14 @@ mod tests {
             InjectiveDependency { from: key(&["company"]), to: key(&["symbol"]) },
             InjectiveDependency { from: key(&["symbol", "day"]), to: key(&["sheet"]) },
         ];
-        let gate = Gate::Columns(key(&["symbol"]));
+        let gate = PathGate::Columns(key(&["symbol"]));
         assert!(is_compatible(&gate, &key(&["company"]), &injective));
         assert!(!is_compatible(&gate, &key(&["sheet"]), &injective), "the day is missing");
         assert!(is_compatible(
-            &Gate::Columns(key(&["company", "day"])),
+            &PathGate::Columns(key(&["company", "day"])),
             &key(&["sheet"]),
             &injective
         ));
-        assert!(is_compatible(&Gate::Columns(key(&["sheet"])), &key(&["company"]), &injective));
+        assert!(is_compatible(&PathGate::Columns(key(&["sheet"])), &key(&["company"]), &injective));
     }
 }

@@ -5,11 +5,10 @@ use std::fmt;
 
 /// What is known about the contents of a stream, from the least severe label to the most severe.
 ///
-/// Combine labels with [`Label::join`] rather than `max`, because the derived order also ranks
+/// Combine labels with [`StreamLabel::join`] rather than `max`, because the derived order also ranks
 /// seals with different keys, neither of which implies the other.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-// RENAME: StreamLabel
-pub enum Label {
+pub enum StreamLabel {
     /// Like `Async`, and each partition by this key ends with a punctuation.
     Seal(ColumnSet),
     /// The contents are the same in every run, although their order may differ.
@@ -22,39 +21,39 @@ pub enum Label {
     Diverge,
 }
 
-impl Label {
+impl StreamLabel {
     /// Returns the name without the key.
     pub fn name(&self) -> &'static str {
         match self {
-            Label::Seal(_) => "Seal",
-            Label::Async => "Async",
-            Label::Run => "Run",
-            Label::Inst => "Inst",
-            Label::Diverge => "Diverge",
+            StreamLabel::Seal(_) => "Seal",
+            StreamLabel::Async => "Async",
+            StreamLabel::Run => "Run",
+            StreamLabel::Inst => "Inst",
+            StreamLabel::Diverge => "Diverge",
         }
     }
 
     /// Returns whether the contents may depend on message order.
     pub fn is_anomaly(&self) -> bool {
-        *self > Label::Async
+        *self > StreamLabel::Async
     }
 
     /// Returns the least label that is as severe as both. If two producers seal a stream by the
     /// same key, it is sealed by this key once both have sealed it. If their keys differ, it is not
     /// sealed.
     #[must_use]
-    pub fn join(self, other: Label) -> Label {
+    pub fn join(self, other: StreamLabel) -> StreamLabel {
         match (self, other) {
-            (Label::Seal(a), Label::Seal(b)) if a != b => Label::Async,
+            (StreamLabel::Seal(a), StreamLabel::Seal(b)) if a != b => StreamLabel::Async,
             (a, b) => a.max(b),
         }
     }
 }
 
-impl fmt::Display for Label {
+impl fmt::Display for StreamLabel {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Label::Seal(key) => write!(f, "Seal[{}]", show_columns(key)),
+            StreamLabel::Seal(key) => write!(f, "Seal[{}]", show_columns(key)),
             other => f.write_str(other.name()),
         }
     }

@@ -11,14 +11,14 @@
 
 mod load;
 
-pub use load::{Described, Read, WhiteBox, read};
+pub use load::{DescribedGraph, LoadedFlow, WhiteBox, read};
 
 use crate::flow::contents::{
-    Asked, ExploredContents, Found, ReplicaDifference, compare_replicas, contents,
+    ContentsQuery, ExploredContents, StreamDeterminism, ReplicaDifference, compare_replicas, contents,
 };
-use crate::flow::{Answer, Graph, Stream, analyse};
+use crate::flow::{FlowAnalysis, FlowGraph, Stream, analyse};
 use dedalus::diagnostic::{Diagnostic, codes};
-use search::explore::Progress;
+use search::explore::SearchProgress;
 use semantics::budget::{Bound, Budget};
 use verify::statistics::SearchStatistics;
 use verify::{Plan, RuntimeFailure};
@@ -30,8 +30,7 @@ pub struct StreamEvidence {
     pub contents: ExploredContents,
     /// How the replicas of the component that derives the stream differ in the two runs. Empty if
     /// they do not differ, or if there are no replicas.
-    // RENAME: replica_differences
-    pub apart: Vec<ReplicaDifference>,
+    pub replica_differences: Vec<ReplicaDifference>,
     /// Whether a replicated component derives the stream.
     pub is_replicated: bool,
 }
@@ -43,8 +42,8 @@ impl StreamEvidence {
         let replicated_producer =
             producers.find(|&component| derived.graph.components[component].replicated);
 
-        let differences = match (&contents.found, replicated_producer) {
-            (Found::Different(difference), Some(component)) => compare_replicas(
+        let differences = match (&contents.determinism, replicated_producer) {
+            (StreamDeterminism::Different(difference), Some(component)) => compare_replicas(
                 program,
                 difference,
                 &derived.nodes[component],
@@ -54,7 +53,7 @@ impl StreamEvidence {
         };
         StreamEvidence {
             contents,
-            apart: differences,
+            replica_differences: differences,
             is_replicated: replicated_producer.is_some(),
         }
     }
@@ -62,11 +61,9 @@ impl StreamEvidence {
 
 /// The complete answer about a graph.
 #[derive(Debug)]
-// RENAME: FlowAnswer
-pub struct Examined {
+pub struct FlowAnswer {
     /// The labels, and the coordination that the graph needs.
-    // RENAME: analysis
-    pub answer: Answer,
+    pub analysis: FlowAnalysis,
     /// The evidence for each stream. `None` for a graph from annotations.
     pub evidence: Option<Vec<StreamEvidence>>,
     /// Search statistics.
@@ -75,8 +72,7 @@ pub struct Examined {
 
 /// The verdict about a graph.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-// RENAME: AnomalyVerdict
-pub enum Verdict {
+pub enum AnomalyVerdict {
     /// No stream has contents that depend on message order.
     NoAnomaly,
     /// The contents of some stream may depend on message order, according to its label or to two
@@ -87,46 +83,46 @@ pub enum Verdict {
     Inconclusive(Bound),
 }
 
-impl Examined {
+impl FlowAnswer {
     /// Returns the indices of the streams with an anomaly. Where exploration has decided whether a
     /// stream is the same in every run, this overrules its label.
     pub fn anomalies(&self) -> Vec<usize> {
-        let labels = &self.answer.labelling.labels;
+        let labels = &self.analysis.labelling.labels;
         let has_anomaly = |&stream: &usize| {
-            let explored = self.evidence.as_ref().map(|evidence| &evidence[stream].contents.found);
+            let explored = self.evidence.as_ref().map(|evidence| &evidence[stream].contents.determinism);
             match explored {
-                Some(Found::Same(_)) => false,
-                Some(Found::Different(_)) => true,
-                Some(Found::Open(_)) | None => labels[stream].is_anomaly(),
+                Some(StreamDeterminism::Same(_)) => false,
+                Some(StreamDeterminism::Different(_)) => true,
+                Some(StreamDeterminism::Open(_)) | None => labels[stream].is_anomaly(),
             }
         };
         (0..labels.len()).filter(has_anomaly).collect()
     }
 
     /// Returns the verdict.
-    pub fn verdict(&self) -> Verdict {
+    pub fn verdict(&self) -> AnomalyVerdict {
         if !self.anomalies().is_empty() {
-            return Verdict::Anomaly;
+            return AnomalyVerdict::Anomaly;
         }
         for evidence in self.evidence.iter().flatten() {
-            if let Found::Open(bound) = evidence.contents.found {
-                return Verdict::Inconclusive(bound);
+            if let StreamDeterminism::Open(bound) = evidence.contents.determinism {
+                return AnomalyVerdict::Inconclusive(bound);
             }
         }
-        Verdict::NoAnomaly
+        AnomalyVerdict::NoAnomaly
     }
 
     /// Returns the streams whose label is refuted: it says that the contents are the same in every
     /// run, but two runs differ.
     pub fn refuted(&self) -> Vec<usize> {
-        let labels = &self.answer.labelling.labels;
+        let labels = &self.analysis.labelling.labels;
         self.anomalies().into_iter().filter(|&stream| !labels[stream].is_anomaly()).collect()
     }
 
     /// Returns a warning for each stream whose label is refuted.
-    pub fn warnings(&self, graph: &Graph) -> Vec<Diagnostic> {
+    pub fn warnings(&self, graph: &FlowGraph) -> Vec<Diagnostic> {
         let warning = |index: usize| {
-            let label = &self.answer.labelling.labels[index];
+            let label = &self.analysis.labelling.labels[index];
             let stream = &graph.streams[index];
             let message = format!(
                 "the label {label} says that `{}` is the same in every run, but two runs differ",
@@ -147,31 +143,31 @@ impl Examined {
 /// # Panics
 /// If evidence does not replay. An internal error is better than a wrong answer.
 pub fn examine(
-    described: &Described,
+    described: &DescribedGraph,
     budget: &Budget,
     plan: Plan,
-    watch: &mut dyn FnMut(Progress),
-) -> Result<Examined, Box<RuntimeFailure>> {
+    watch: &mut dyn FnMut(SearchProgress),
+) -> Result<FlowAnswer, Box<RuntimeFailure>> {
     let graph_analysis = analyse(described.graph());
     let mut search = SearchStatistics::default();
-    let Described::Derived(white_box) = described else {
-        return Ok(Examined { answer: graph_analysis, evidence: None, search });
+    let DescribedGraph::Derived(white_box) = described else {
+        return Ok(FlowAnswer { analysis: graph_analysis, evidence: None, search });
     };
     let WhiteBox { program, derived, analysis, .. } = &**white_box;
 
     let mut evidence = Vec::new();
     for (index, stream) in derived.graph.streams.iter().enumerate() {
-        let relation = derived.carries[index];
+        let relation = derived.stream_relations[index];
         // If the type system proves that the same facts appear in every run, the label claims
         // nothing about which of them remain.
         let needs_ultimate =
             derived.is_mutable_state[index] && !analysis.polarity.flags(relation).occurs;
-        let query = Asked { relation, lasts: needs_ultimate };
+        let query = ContentsQuery { relation, compare_ultimate: needs_ultimate };
 
         tracing::debug!(stream = %stream.name, "exploring a stream");
         let contents = contents(program, query, budget, plan, watch)?;
         search.add(&contents.search);
         evidence.push(StreamEvidence::new(white_box, stream, contents));
     }
-    Ok(Examined { answer: graph_analysis, evidence: Some(evidence), search })
+    Ok(FlowAnswer { analysis: graph_analysis, evidence: Some(evidence), search })
 }

@@ -16,15 +16,15 @@ pub mod program;
 pub(super) mod shape;
 mod wiring;
 
-use crate::flow::graph::{Graph, InjectiveDependency, show_columns};
+use crate::flow::graph::{FlowGraph, InjectiveDependency, show_columns};
 use crate::flow::infer::{Coordination, InferenceRule, Labelling, infer};
-use crate::flow::label::Label;
+use crate::flow::label::StreamLabel;
 use crate::flow::yaml;
 use crate::flow::yaml::YamlNode;
 use component::{COMPONENT_HELP, read_component};
 use dedalus::diagnostic::{Diagnostic, any_error, codes};
 use dedalus::source::{SourceMap, Span};
-use dedalus::syntax::load::{Input, read_text};
+use dedalus::syntax::load::{SourceInput, read_text};
 use shape::{Spellings, YamlEntry, YamlReader};
 use wiring::DeclaredStream;
 
@@ -37,7 +37,7 @@ pub struct ParsedDescription {
     /// The text of the file.
     pub sources: SourceMap,
     /// The graph. `None` if there is an error, or if the graph must be derived from a program.
-    pub graph: Option<Graph>,
+    pub graph: Option<FlowGraph>,
     /// The program files that the description names, with the spans of their names. The graph is
     /// derived from them.
     pub program: Option<Vec<(String, Span)>>,
@@ -46,7 +46,7 @@ pub struct ParsedDescription {
 }
 
 /// Reads a description, but not the program that it may name. [`super::question::read`] does both.
-pub fn read(input: &Input) -> ParsedDescription {
+pub fn read(input: &SourceInput) -> ParsedDescription {
     let mut sources = SourceMap::new();
     let (name, text) = match read_text(input) {
         Ok(read) => read,
@@ -84,7 +84,7 @@ pub fn read(input: &Input) -> ParsedDescription {
         return ParsedDescription { sources, diagnostics, ..ParsedDescription::default() };
     }
 
-    let labelling = infer(&graph, &Coordination::none(&graph));
+    let labelling = infer(&graph, &Coordination::declared(&graph));
     diagnostics.extend(ineffective_seal_warnings(&graph, &labelling));
     diagnostics.extend(lost_seal_warnings(&graph, &labelling));
     ParsedDescription { sources, graph: Some(graph), program: None, diagnostics }
@@ -94,14 +94,14 @@ const TOP_HELP: &str =
     "the top level has `components`, `streams` and `injective`, or the components themselves";
 
 /// Reads a graph with annotated paths. It may be incomplete if an error is reported.
-fn read_graph(root: &YamlNode, reader: &mut YamlReader) -> Graph {
+fn read_graph(root: &YamlNode, reader: &mut YamlReader) -> FlowGraph {
     if !root.is_mapping() {
         reader.report_wrong_shape(root, "a mapping of components", TOP_HELP);
-        return Graph::default();
+        return FlowGraph::default();
     }
     let Sections { components, streams, injective } = read_sections(root, reader);
 
-    let mut graph = Graph { injective, ..Graph::default() };
+    let mut graph = FlowGraph { injective, ..FlowGraph::default() };
     let mut port_spans = Vec::new();
     for entry in components {
         let (component, spans) = read_component(entry.name, entry.value, reader);
@@ -186,10 +186,10 @@ fn read_dependencies(node: &YamlNode, reader: &mut YamlReader) -> Vec<InjectiveD
 }
 
 /// Warns about streams that are declared with a seal, but are not labeled `Seal`.
-pub(super) fn ineffective_seal_warnings(graph: &Graph, labelling: &Labelling) -> Vec<Diagnostic> {
+pub(super) fn ineffective_seal_warnings(graph: &FlowGraph, labelling: &Labelling) -> Vec<Diagnostic> {
     let mut warnings = Vec::new();
     for (stream, label) in graph.streams.iter().zip(&labelling.labels) {
-        if stream.seal.is_some() && !matches!(label, Label::Seal(_)) {
+        if stream.seal.is_some() && !matches!(label, StreamLabel::Seal(_)) {
             let message = format!(
                 "the seal on `{}` has no effect, because the stream is labeled {label}",
                 stream.name
@@ -204,10 +204,10 @@ pub(super) fn ineffective_seal_warnings(graph: &Graph, labelling: &Labelling) ->
 }
 
 /// Warns about paths that lose a seal because they do not say that they keep its columns.
-fn lost_seal_warnings(graph: &Graph, labelling: &Labelling) -> Vec<Diagnostic> {
+fn lost_seal_warnings(graph: &FlowGraph, labelling: &Labelling) -> Vec<Diagnostic> {
     let mut warnings = Vec::new();
     for step in labelling.steps.iter().filter(|step| step.rule == InferenceRule::LostSeal) {
-        let Label::Seal(key) = &step.input else { continue };
+        let StreamLabel::Seal(key) = &step.input else { continue };
         let key = show_columns(key);
         let name = graph.path_name(step.path);
         let span = graph.path(step.path).span;

@@ -12,9 +12,9 @@
 //! because a component then waits for one partition only, and not for all messages. The plan
 //! continues with the next race until none is left.
 
-use crate::flow::graph::{ColumnSet, Gate, Graph, PathId, Port};
+use crate::flow::graph::{ColumnSet, PathGate, FlowGraph, PathId, Port};
 use crate::flow::infer::{Coordination, DeliveryOrder, Labelling, infer};
-use crate::flow::label::Label;
+use crate::flow::label::StreamLabel;
 use itertools::Itertools;
 use std::collections::BTreeSet;
 
@@ -24,12 +24,11 @@ const MAX_RACES_WITH_SEALS: usize = 64;
 
 /// A way to remove a race.
 #[derive(Debug, Clone, PartialEq, Eq)]
-// RENAME: RaceMeasure
-pub enum Measure {
+pub enum RaceMeasure {
     /// The producers of these streams signal which partitions by this key are complete. The
     /// component waits for these signals.
     Seal {
-        /// The streams, as indices into [`Graph::streams`].
+        /// The streams, as indices into [`FlowGraph::streams`].
         streams: Vec<usize>,
         /// The columns of the key.
         key: ColumnSet,
@@ -45,7 +44,7 @@ pub struct RaceStrategy {
     pub path: PathId,
     /// The measures, each with the label that the path then contributes. The plan takes the first
     /// one.
-    pub measures: Vec<(Measure, Label)>,
+    pub measures: Vec<(RaceMeasure, StreamLabel)>,
 }
 
 /// The measures that remove all anomalies.
@@ -58,8 +57,8 @@ pub struct FlowPlan {
 }
 
 /// Looks for measures that remove all anomalies.
-pub fn plan(graph: &Graph, labelling: &Labelling) -> FlowPlan {
-    let mut coordination = Coordination::none(graph);
+pub fn plan(graph: &FlowGraph, labelling: &Labelling) -> FlowPlan {
+    let mut coordination = Coordination::declared(graph);
     let mut after = labelling.clone();
     let mut strategies = Vec::new();
 
@@ -82,38 +81,38 @@ pub fn plan(graph: &Graph, labelling: &Labelling) -> FlowPlan {
     FlowPlan { strategies, after }
 }
 
-impl Measure {
+impl RaceMeasure {
     /// Adds this measure against a race in `component` to `coordination`.
     fn apply(&self, component: usize, coordination: &mut Coordination) {
         match self {
-            Measure::Seal { streams, key } => {
+            RaceMeasure::Seal { streams, key } => {
                 for &stream in streams {
                     coordination.seals[stream] = Some(key.clone());
                 }
             }
-            Measure::Order(order) => coordination.orders[component] = *order,
+            RaceMeasure::Order(order) => coordination.orders[component] = *order,
         }
     }
 }
 
 /// Returns the orderings that counter a race, with the resulting labels. The first is a fixed
 /// order, which always works.
-fn orderings(graph: &Graph, race: PathId) -> Vec<(Measure, Label)> {
-    let mut measures = vec![(Measure::Order(DeliveryOrder::Fixed), Label::Async)];
+fn orderings(graph: &FlowGraph, race: PathId) -> Vec<(RaceMeasure, StreamLabel)> {
+    let mut measures = vec![(RaceMeasure::Order(DeliveryOrder::Fixed), StreamLabel::Async)];
     let output = Port { component: race.component, interface: graph.path(race).to };
     if graph.is_replicated(output) {
-        measures.push((Measure::Order(DeliveryOrder::Agreed), Label::Run));
+        measures.push((RaceMeasure::Order(DeliveryOrder::Agreed), StreamLabel::Run));
     }
     measures
 }
 
 /// Returns the candidate seals that do remove a race, with the resulting labels.
 fn effective_seals(
-    graph: &Graph,
+    graph: &FlowGraph,
     coordination: &Coordination,
     race: PathId,
-) -> Vec<(Measure, Label)> {
-    let mut seals: Vec<(Measure, Label)> = Vec::new();
+) -> Vec<(RaceMeasure, StreamLabel)> {
+    let mut seals: Vec<(RaceMeasure, StreamLabel)> = Vec::new();
     for candidate in candidate_seals(graph, coordination, race) {
         if seals.iter().any(|(seal, _)| *seal == candidate) {
             continue;
@@ -134,9 +133,9 @@ fn effective_seals(
 
 /// Returns up to two seals for each column of the gate: one on the external streams that lead to
 /// the racing inputs, and one on the streams that feed these inputs directly.
-fn candidate_seals(graph: &Graph, coordination: &Coordination, race: PathId) -> Vec<Measure> {
+fn candidate_seals(graph: &FlowGraph, coordination: &Coordination, race: PathId) -> Vec<RaceMeasure> {
     let path = graph.path(race);
-    let Some(Gate::Columns(columns)) = &path.annotation.gate else { return Vec::new() };
+    let Some(PathGate::Columns(columns)) = &path.annotation.gate else { return Vec::new() };
     let racing_inputs = graph.components[race.component].racing_inputs(path);
     let direct_streams = streams_into(graph, race.component, &racing_inputs);
 
@@ -146,7 +145,7 @@ fn candidate_seals(graph: &Graph, coordination: &Coordination, race: PathId) -> 
             // An existing seal is not replaced, because other components may depend on it.
             streams.retain(|&stream| coordination.seals[stream].is_none());
             if !streams.is_empty() {
-                candidates.push(Measure::Seal { streams, key: ColumnSet::from([column.clone()]) });
+                candidates.push(RaceMeasure::Seal { streams, key: ColumnSet::from([column.clone()]) });
             }
         };
         if let Some(sources) = external_sources(graph, &direct_streams, column) {
@@ -158,7 +157,7 @@ fn candidate_seals(graph: &Graph, coordination: &Coordination, race: PathId) -> 
 }
 
 /// Returns the streams that feed any of these inputs of a component. `inputs` must be sorted.
-fn streams_into(graph: &Graph, component: usize, inputs: &[usize]) -> Vec<usize> {
+fn streams_into(graph: &FlowGraph, component: usize, inputs: &[usize]) -> Vec<usize> {
     let is_target =
         |port: &Port| port.component == component && inputs.binary_search(&port.interface).is_ok();
     graph.streams.iter().positions(|stream| stream.to.iter().any(is_target)).collect()
@@ -166,7 +165,7 @@ fn streams_into(graph: &Graph, component: usize, inputs: &[usize]) -> Vec<usize>
 
 /// Returns the external streams that lead to `streams`, or `None` if a path in between is
 /// order-sensitive, drops `column` or renames it.
-fn external_sources(graph: &Graph, streams: &[usize], column: &str) -> Option<Vec<usize>> {
+fn external_sources(graph: &FlowGraph, streams: &[usize], column: &str) -> Option<Vec<usize>> {
     let mut upstream: BTreeSet<usize> = streams.iter().copied().collect();
     let mut pending = streams.to_vec();
     while let Some(stream) = pending.pop() {

@@ -5,12 +5,12 @@ mod contents;
 
 use crate::flow::graph::show_columns;
 use crate::flow::infer::{DeliveryOrder, InferenceStep, Labelling};
-use crate::flow::question::{Described, Examined, Verdict};
-use crate::flow::strategy::{FlowPlan, Measure, RaceStrategy};
-use crate::flow::{Answer, Graph, Label};
+use crate::flow::question::{DescribedGraph, FlowAnswer, AnomalyVerdict};
+use crate::flow::strategy::{FlowPlan, RaceMeasure, RaceStrategy};
+use crate::flow::{FlowAnalysis, FlowGraph, StreamLabel};
 use crate::keywords::FlowVerdict;
 use dedalus::source::SourceMap;
-use report::document::{Block, Document, Headline, Part, Text};
+use report::document::{Block, Document, Headline, DocumentPart, Text};
 use report::style::Tone;
 use report::words::{counted, listed};
 use watershed::json::SpanObject;
@@ -21,21 +21,21 @@ use watershed::view::advice;
 const MAX_STREAMS: usize = 4;
 
 /// Returns the first line of the answer.
-pub fn headline(graph: &Graph, examined: &Examined) -> Headline {
+pub fn headline(graph: &FlowGraph, examined: &FlowAnswer) -> Headline {
     let verdict = examined.verdict();
     let (tone, meaning) = match verdict {
-        Verdict::Anomaly => {
+        AnomalyVerdict::Anomaly => {
             let anomalies = describe_anomalies(graph, examined);
             (Tone::Bad, format!("timing may change the contents of a stream: {anomalies}"))
         }
-        Verdict::NoAnomaly => {
+        AnomalyVerdict::NoAnomaly => {
             let streams = match graph.streams.len() {
                 1 => "the stream".to_string(),
                 streams => format!("all {streams} streams"),
             };
             (Tone::Good, format!("the contents of {streams} do not depend on when messages arrive"))
         }
-        Verdict::Inconclusive(bound) => {
+        AnomalyVerdict::Inconclusive(bound) => {
             let meaning = format!(
                 "the labels show no anomaly, but not all runs were explored, because {}",
                 advice::meaning(bound)
@@ -46,11 +46,11 @@ pub fn headline(graph: &Graph, examined: &Examined) -> Headline {
     Headline::new(FlowVerdict::from(verdict), tone, meaning)
 }
 
-fn describe_anomalies(graph: &Graph, examined: &Examined) -> String {
+fn describe_anomalies(graph: &FlowGraph, examined: &FlowAnswer) -> String {
     let mut phrases = Vec::new();
     for stream in examined.anomalies() {
         let name = &graph.streams[stream].name;
-        let label = &examined.answer.labelling.labels[stream];
+        let label = &examined.analysis.labelling.labels[stream];
         if label.is_anomaly() {
             phrases.push(format!("{name} is {label}"));
         } else {
@@ -62,13 +62,13 @@ fn describe_anomalies(graph: &Graph, examined: &Examined) -> String {
 
 /// Returns the whole answer. `verbose` adds the traces of the runs that differ.
 pub fn document<'a>(
-    described: &'a Described,
+    described: &'a DescribedGraph,
     sources: &'a SourceMap,
-    examined: &'a Examined,
+    examined: &'a FlowAnswer,
     verbose: bool,
 ) -> Document<'a> {
     let graph = described.graph();
-    let Answer { labelling, plan } = &examined.answer;
+    let FlowAnalysis { labelling, plan } = &examined.analysis;
     let mut parts = vec![streams_part(graph, labelling), derivation_part(graph, labelling)];
     if !plan.strategies.is_empty() {
         parts.push(coordination_part(graph, sources, plan));
@@ -80,7 +80,7 @@ pub fn document<'a>(
     Document { headline: headline(graph, examined), parts, ..Document::default() }
 }
 
-fn streams_part<'a>(graph: &Graph, labelling: &Labelling) -> Part<'a> {
+fn streams_part<'a>(graph: &FlowGraph, labelling: &Labelling) -> DocumentPart<'a> {
     let header = ["stream", "label", ""].map(str::to_string).to_vec();
     let mut rows = Vec::new();
     for (stream, label) in graph.streams.iter().zip(&labelling.labels) {
@@ -94,17 +94,17 @@ fn streams_part<'a>(graph: &Graph, labelling: &Labelling) -> Part<'a> {
         let tone = if label.is_anomaly() { Tone::Bad } else { Tone::Strong };
         rows.push((tone, vec![stream.name.clone(), label.to_string(), role.to_string()]));
     }
-    Part::new("streams", vec![Block::Table(header, rows)])
+    DocumentPart::new("streams", vec![Block::Table(header, rows)])
 }
 
-fn derivation_part<'a>(graph: &Graph, labelling: &Labelling) -> Part<'a> {
+fn derivation_part<'a>(graph: &FlowGraph, labelling: &Labelling) -> DocumentPart<'a> {
     let steps = labelling.steps.iter().map(|step| describe_step(graph, step));
     let cycles = labelling.cycles.iter().map(|cycle| describe_cycle(graph, labelling, cycle));
     let items = steps.chain(cycles).map(Text::from).collect();
-    Part::new("derivation", vec![Block::List(items)]).heading("How the labels are derived")
+    DocumentPart::new("derivation", vec![Block::List(items)]).heading("How the labels are derived")
 }
 
-fn describe_step(graph: &Graph, step: &InferenceStep) -> String {
+fn describe_step(graph: &FlowGraph, step: &InferenceStep) -> String {
     let InferenceStep { path, input, rule, contribution } = step;
     let name = graph.path_name(*path);
     let annotation = &graph.path(*path).annotation;
@@ -113,29 +113,29 @@ fn describe_step(graph: &Graph, step: &InferenceStep) -> String {
     format!("{name} {annotation}: {input} gives {contribution}, because {reason} (rule {number})")
 }
 
-fn describe_cycle(graph: &Graph, labelling: &Labelling, cycle: &[usize]) -> String {
+fn describe_cycle(graph: &FlowGraph, labelling: &Labelling, cycle: &[usize]) -> String {
     let names = listed(&graph.stream_names(cycle), MAX_STREAMS);
     let label = cycle.first().map_or(String::new(), |&stream| labelling.labels[stream].to_string());
     format!("cycle {names}: all of it gets its most severe label, {label}")
 }
 
-fn coordination_part<'a>(graph: &Graph, sources: &SourceMap, plan: &FlowPlan) -> Part<'a> {
+fn coordination_part<'a>(graph: &FlowGraph, sources: &SourceMap, plan: &FlowPlan) -> DocumentPart<'a> {
     let items = plan
         .strategies
         .iter()
         .flat_map(|strategy| describe_strategy(graph, sources, strategy))
         .collect();
-    let worst = plan.after.worst().map_or(String::new(), Label::to_string);
+    let worst = plan.after.worst().map_or(String::new(), StreamLabel::to_string);
     let measures = counted(plan.strategies.len() as u64, "measure");
     let summary =
         format!("With the first choice at each place ({measures}), the worst label is {worst}.");
 
     let blocks = vec![Block::List(items), Block::Text(summary.into())];
-    Part::new("coordination", blocks).heading("Where to add sealing or ordering")
+    DocumentPart::new("coordination", blocks).heading("Where to add sealing or ordering")
 }
 
 /// Returns one line for each of the alternative measures against a race.
-fn describe_strategy(graph: &Graph, sources: &SourceMap, strategy: &RaceStrategy) -> Vec<Text> {
+fn describe_strategy(graph: &FlowGraph, sources: &SourceMap, strategy: &RaceStrategy) -> Vec<Text> {
     let span = graph.path(strategy.path).span;
     let location = SpanObject::new(sources, span).short().unwrap_or_default();
     let name = graph.path_name(strategy.path);
@@ -149,17 +149,17 @@ fn describe_strategy(graph: &Graph, sources: &SourceMap, strategy: &RaceStrategy
     lines
 }
 
-fn describe_measure(graph: &Graph, component: usize, measure: &Measure) -> String {
+fn describe_measure(graph: &FlowGraph, component: usize, measure: &RaceMeasure) -> String {
     let component = &graph.components[component].name;
     match measure {
-        Measure::Seal { streams, key } => {
+        RaceMeasure::Seal { streams, key } => {
             let names = graph.stream_names(streams);
             format!("seal {} by {}", names.join(" and "), show_columns(key))
         }
-        Measure::Order(DeliveryOrder::Agreed) => {
+        RaceMeasure::Order(DeliveryOrder::Agreed) => {
             format!("let the replicas of {component} agree on the order of messages")
         }
-        Measure::Order(_) => {
+        RaceMeasure::Order(_) => {
             format!("send all messages to {component} through one sequencer with a fixed order")
         }
     }

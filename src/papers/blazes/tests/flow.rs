@@ -3,24 +3,24 @@
 
 mod white_box;
 
-use blazes::flow::strategy::Measure;
-use blazes::flow::{Answer, Graph, Label, analyse, read};
-use dedalus::syntax::load::Input;
+use blazes::flow::strategy::RaceMeasure;
+use blazes::flow::{FlowAnalysis, FlowGraph, StreamLabel, analyse, read};
+use dedalus::syntax::load::SourceInput;
 use proptest::prelude::*;
 use support::repository::root;
 use support::seeds;
 
-fn graph_of(text: &str) -> Graph {
-    let read = read(&Input::Text { name: "graph.yaml".to_string(), text: text.to_string() });
+fn graph_of(text: &str) -> FlowGraph {
+    let read = read(&SourceInput::Text { name: "graph.yaml".to_string(), text: text.to_string() });
     read.graph.unwrap_or_else(|| panic!("{:#?}\n{text}", read.diagnostics))
 }
 
 fn codes(text: &str) -> Vec<&'static str> {
-    let read = read(&Input::Text { name: "graph.yaml".to_string(), text: text.to_string() });
+    let read = read(&SourceInput::Text { name: "graph.yaml".to_string(), text: text.to_string() });
     read.diagnostics.iter().map(|diagnostic| diagnostic.code.0).collect()
 }
 
-fn label(graph: &Graph, answer: &Answer, stream: &str) -> String {
+fn label(graph: &FlowGraph, answer: &FlowAnalysis, stream: &str) -> String {
     let at = graph
         .streams
         .iter()
@@ -206,11 +206,11 @@ streams: { a: { to: A.a }, w: { from: A.out, to: B.w }, q: { to: B.q }, out: { f
     let measures: Vec<String> =
         strategy.measures.iter().map(|measure| format!("{measure:?}")).collect();
     assert_eq!(measures.len(), 4, "the source, the stream before it, two orders: {measures:?}");
-    let Measure::Seal { streams, .. } = &strategy.measures[0].0 else { panic!("{measures:?}") };
+    let RaceMeasure::Seal { streams, .. } = &strategy.measures[0].0 else { panic!("{measures:?}") };
     assert_eq!(graph.streams[streams[0]].name, "a", "{measures:?}");
     assert_eq!(
         strategy.measures[3].1,
-        Label::Run,
+        StreamLabel::Run,
         "copies that agree still differ from run to run"
     );
 }
@@ -325,13 +325,13 @@ fn graphs() -> impl Strategy<Value = (String, Vec<usize>)> {
     )
 }
 
-fn severity(label: &Label) -> usize {
+fn severity(label: &StreamLabel) -> usize {
     match label {
-        Label::Seal(_) => 0,
-        Label::Async => 1,
-        Label::Run => 2,
-        Label::Inst => 3,
-        Label::Diverge => 4,
+        StreamLabel::Seal(_) => 0,
+        StreamLabel::Async => 1,
+        StreamLabel::Run => 2,
+        StreamLabel::Inst => 3,
+        StreamLabel::Diverge => 4,
     }
 }
 
@@ -358,7 +358,7 @@ proptest! {
         let after = analyse(&graph).labelling.labels;
         // If the stream already has a key, the declared key replaces it. That is a change, and not
         // an additional seal.
-        prop_assume!(!matches!(before[stream], Label::Seal(_)));
+        prop_assume!(!matches!(before[stream], StreamLabel::Seal(_)));
         for (before, after) in before.iter().zip(&after) {
             prop_assert!(severity(after) <= severity(before), "{} sealed in\n{}", graph.streams[stream].name, text);
         }
@@ -386,7 +386,7 @@ proptest! {
         let at = text.char_indices().nth(at.index(text.len())).map_or(0, |(at, _)| at);
         let mut mangled = text.clone();
         mangled.replace_range(at..(at + 1).min(text.len()), &with);
-        let read = read(&Input::Text { name: "graph.yaml".to_string(), text: mangled });
+        let read = read(&SourceInput::Text { name: "graph.yaml".to_string(), text: mangled });
         if let Some(graph) = read.graph {
             let _ = analyse(&graph);
         }

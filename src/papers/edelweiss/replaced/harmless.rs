@@ -9,7 +9,7 @@
 use super::layout::{Layout, Stamp, VersionComparison};
 use super::{Logs, VersionedLogs};
 use crate::clause::{Column, TextAtom, TextClause, TextLiteral};
-use crate::uses::Mutation;
+use crate::uses::ReclaimMutation;
 use dedalus::plant_bug;
 use dedalus::program::RuleKind;
 use itertools::Itertools;
@@ -64,7 +64,7 @@ impl<'a> VersionedLogs<'a> {
 
         plant_bug!(
             self.mutation,
-            Mutation::OneReader,
+            ReclaimMutation::OneReader,
             if logs.is_empty() {
                 logs.extend(self.covers.keys());
             }
@@ -195,7 +195,7 @@ impl<'a> VersionedLogs<'a> {
 
     /// Returns whether a message is a memory, or its readers only copy it into local memories.
     fn is_stored_on_arrival(&self, message: &str) -> bool {
-        plant_bug!(self.mutation, Mutation::Forgotten, return true);
+        plant_bug!(self.mutation, ReclaimMutation::AcknowledgeForgotten, return true);
         let stores = |reader: &TextClause| {
             self.is_copy(reader)
                 && self.is_memory(&reader.head.relation)

@@ -2,7 +2,7 @@
 
 use crate::keywords::{RoundsCause, RoundsClaim, RoundsRun};
 use crate::view::reasons::sentence;
-use crate::why::{Claim, How, Reason, When, Why};
+use crate::why::{LineageClaim, LineageCause, LineageReason, RunPoint, RoundsExplanation};
 use dedalus::program::Program;
 use dedalus::source::SourceMap;
 use schemars::JsonSchema;
@@ -49,7 +49,7 @@ impl WhyObject {
         sources: &SourceMap,
         fact: String,
         run: RoundsRun,
-        why: &Why,
+        why: &RoundsExplanation,
     ) -> Self {
         let reasons = why.reasons.iter().map(|reason| ClaimObject::new(program, sources, reason));
         WhyObject { fact, run, holds: why.holds(), reasons: reasons.collect() }
@@ -57,29 +57,29 @@ impl WhyObject {
 }
 
 impl ClaimObject {
-    fn new(program: &Program, sources: &SourceMap, reason: &Reason) -> Self {
+    fn new(program: &Program, sources: &SourceMap, reason: &LineageReason) -> Self {
         let (claim, when, place) = match &reason.claim {
-            Claim::Holds(_, when) => (RoundsClaim::Holds, *when, None),
-            Claim::Absent(_, when) => (RoundsClaim::Absent, *when, None),
-            Claim::Fails(span, _, when) => (RoundsClaim::Fails, *when, Some(*span)),
-            Claim::Lost(_, round) => (RoundsClaim::Lost, When::Round(*round), None),
-            Claim::Condition(span) => (RoundsClaim::Condition, When::End, Some(*span)),
+            LineageClaim::Holds(_, when) => (RoundsClaim::Holds, *when, None),
+            LineageClaim::Absent(_, when) => (RoundsClaim::Absent, *when, None),
+            LineageClaim::Fails(span, _, when) => (RoundsClaim::Fails, *when, Some(*span)),
+            LineageClaim::Lost(_, round) => (RoundsClaim::Lost, RunPoint::Round(*round), None),
+            LineageClaim::Condition(span) => (RoundsClaim::Condition, RunPoint::End, Some(*span)),
         };
         let (how, rule) = match reason.how {
-            How::Given => (RoundsCause::Given, None),
-            How::Rule(span) => (RoundsCause::Rule, Some(span)),
-            How::Sent(_, _, span) => (RoundsCause::Sent, Some(span)),
-            How::Kept(_, span) => (RoundsCause::Kept, Some(span)),
-            How::Fault => (RoundsCause::Fault, None),
-            How::Observed => (RoundsCause::Observed, None),
-            How::Nothing => (RoundsCause::Nothing, None),
-            How::NoRule => (RoundsCause::NoRule, None),
-            How::Literal => (RoundsCause::Literal, None),
-            How::Cut => (RoundsCause::Cut, None),
+            LineageCause::Given => (RoundsCause::Given, None),
+            LineageCause::Rule(span) => (RoundsCause::Rule, Some(span)),
+            LineageCause::Sent(_, _, span) => (RoundsCause::Sent, Some(span)),
+            LineageCause::Kept(_, span) => (RoundsCause::Kept, Some(span)),
+            LineageCause::Fault => (RoundsCause::Fault, None),
+            LineageCause::Observed => (RoundsCause::Observed, None),
+            LineageCause::Nothing => (RoundsCause::Nothing, None),
+            LineageCause::NoRule => (RoundsCause::NoRule, None),
+            LineageCause::Literal => (RoundsCause::Literal, None),
+            LineageCause::Cut => (RoundsCause::Cut, None),
         };
         let round = match when {
-            When::Round(round) | When::Observed(round) | When::Later(round) => Some(round),
-            When::End => None,
+            RunPoint::Round(round) | RunPoint::Observed(round) | RunPoint::Later(round) => Some(round),
+            RunPoint::End => None,
         };
 
         ClaimObject {
@@ -88,7 +88,7 @@ impl ClaimObject {
             text: sentence(program, sources, 0, reason).plain(usize::MAX),
             round,
             place: place.or(rule).map(|span| SpanObject::new(sources, span)),
-            parts: reason.parts.clone(),
+            parts: reason.premises.clone(),
         }
     }
 }

@@ -4,14 +4,14 @@
 use crate::running::{node, run_of, specification};
 use dedalus::program::{Fact, Program, RelationId};
 use dedalus::source::SourceMap;
-use ldfi::view::reasons::of_rounds;
-use ldfi::why::{Claim, How, When, Why, why};
-use ldfi::{Crash, CrashMode, FaultSet, Omission, Run, Specification};
+use ldfi::view::reasons::explanation_tree;
+use ldfi::why::{LineageClaim, LineageCause, RunPoint, RoundsExplanation, why};
+use ldfi::{Crash, CrashMode, FaultSet, Omission, SynchronousRun, Specification};
 use proptest::prelude::*;
 use report::reasons::tree;
 use semantics::budget::Budget;
-use semantics::rounds::global::Global;
-use semantics::rounds::specification::Fault;
+use semantics::rounds::global::RoundProgram;
+use semantics::rounds::specification::RoundFault;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Mutex;
 use support::generators::local_steps::{self, Choices, Fragment};
@@ -48,7 +48,7 @@ fn shown(
     };
     let found =
         why(&program, spec, (&run, faults), &fact, &Budget::default()).expect("within bounds");
-    let (branches, _) = tree(&of_rounds(&program, &sources, 0, &found), true);
+    let (branches, _) = tree(&explanation_tree(&program, &sources, 0, &found), true);
     branches
         .iter()
         .map(|line| format!("{}{}\n", "  ".repeat(line.depth), line.text.plain(usize::MAX)))
@@ -76,7 +76,7 @@ fn a_fact_is_explained_by_rules_messages_and_given_facts() {
 fn a_missing_fact_is_explained_by_lost_messages_and_failing_rules() {
     let text = synchronous_program(RETRY);
     let lost = Omission { time: 1, from: node(&text, "a"), to: node(&text, "b") };
-    let faults = FaultSet::new([Fault::Omission(lost)]);
+    let faults = FaultSet::new([RoundFault::Omission(lost)]);
     let found = shown(RETRY, &specification(3, 2, 0), &faults, "post", ["b", "x"]);
     for part in [
         "no post(b, x) in the outcome\n  rule p.ded:8 fails in the outcome\n    no log(b, x) in round 3\n",
@@ -86,7 +86,7 @@ fn a_missing_fact_is_explained_by_lost_messages_and_failing_rules() {
         assert!(found.contains(part), "{part}\nis not in\n{found}");
     }
     // If b crashes instead, the rule fails earlier, and its other atoms are not explained.
-    let crash = FaultSet::new([Fault::Crash(Crash { time: 1, node: node(&text, "b") })]);
+    let crash = FaultSet::new([RoundFault::Crash(Crash { time: 1, node: node(&text, "b") })]);
     let found = shown(RETRY, &specification(3, 2, 1), &crash, "post", ["b", "x"]);
     assert!(
         found.contains(
@@ -98,38 +98,38 @@ fn a_missing_fact_is_explained_by_lost_messages_and_failing_rules() {
 
 /// Returns whether a claim is true of a run. Runs do not record what observers saw before the last
 /// round. So claims about that count as true.
-fn is_true(program: &Program, run: &Run, claim: &Claim) -> bool {
-    let facts = |when: When| match when {
-        When::Round(round) => &run.rounds[round as usize - 1].derived,
-        When::Observed(_) | When::Later(_) | When::End => &run.outcome,
+fn is_true(program: &Program, run: &SynchronousRun, claim: &LineageClaim) -> bool {
+    let facts = |when: RunPoint| match when {
+        RunPoint::Round(round) => &run.rounds[round as usize - 1].derived,
+        RunPoint::Observed(_) | RunPoint::Later(_) | RunPoint::End => &run.outcome,
     };
-    if let Claim::Holds(_, When::Observed(_))
-    | Claim::Absent(_, When::Observed(_) | When::Later(_)) = claim
+    if let LineageClaim::Holds(_, RunPoint::Observed(_))
+    | LineageClaim::Absent(_, RunPoint::Observed(_) | RunPoint::Later(_)) = claim
     {
         return true;
     }
     let known = |relation: RelationId| (relation.0 as usize) < program.relations.len();
     match claim {
-        Claim::Holds(fact, when) => facts(*when).contains(fact),
-        Claim::Absent(pattern, when) => {
+        LineageClaim::Holds(fact, when) => facts(*when).contains(fact),
+        LineageClaim::Absent(pattern, when) => {
             !known(pattern.relation) || !facts(*when).iter().any(|fact| pattern.matches(fact))
         }
-        Claim::Lost(sent, round) => {
+        LineageClaim::Lost(sent, round) => {
             sent.lost && run.rounds[*round as usize - 1].sent.contains(sent)
         }
-        Claim::Fails(..) | Claim::Condition(_) => true,
+        LineageClaim::Fails(..) | LineageClaim::Condition(_) => true,
     }
 }
 
 /// Checks that no claim that a fact holds depends on itself. Each of these claims also needs a
 /// rule, a message or a given fact as its reason.
-fn is_well_founded(why: &Why) -> Result<(), TestCaseError> {
+fn is_well_founded(why: &RoundsExplanation) -> Result<(), TestCaseError> {
     let mut done: BTreeSet<usize> = BTreeSet::new();
-    let positive = |at: &usize| matches!(why.reasons[*at].claim, Claim::Holds(..));
+    let positive = |at: &usize| matches!(why.reasons[*at].claim, LineageClaim::Holds(..));
     loop {
         let ready = |at: &usize| {
             why.reasons[*at]
-                .parts
+                .premises
                 .iter()
                 .filter(|part| positive(part))
                 .all(|part| done.contains(part))
@@ -146,9 +146,9 @@ fn is_well_founded(why: &Why) -> Result<(), TestCaseError> {
     }
     prop_assert_eq!(done.len(), (0..why.reasons.len()).filter(positive).count(), "a circle");
     for reason in &why.reasons {
-        if let Claim::Holds(..) = reason.claim {
+        if let LineageClaim::Holds(..) = reason.claim {
             prop_assert!(
-                !matches!(reason.how, How::Nothing | How::NoRule | How::Literal),
+                !matches!(reason.how, LineageCause::Nothing | LineageCause::NoRule | LineageCause::Literal),
                 "{:?}",
                 reason
             );
@@ -158,10 +158,10 @@ fn is_well_founded(why: &Why) -> Result<(), TestCaseError> {
 }
 
 /// Returns all losses of messages, except the messages that the explanation needs.
-fn all_other_losses(program: &Program, why: &Why, eot: u64) -> FaultSet {
+fn all_other_losses(program: &Program, why: &RoundsExplanation, eot: u64) -> FaultSet {
     let mut needed: BTreeSet<Omission> = BTreeSet::new();
     for reason in &why.reasons {
-        if let (Claim::Holds(fact, _), How::Sent(from, time, _)) = (&reason.claim, reason.how) {
+        if let (LineageClaim::Holds(fact, _), LineageCause::Sent(from, time, _)) = (&reason.claim, reason.how) {
             let to = program.node_of(fact.values[0]).expect("an addressee");
             needed.insert(Omission { time, from, to });
         }
@@ -169,7 +169,7 @@ fn all_other_losses(program: &Program, why: &Why, eot: u64) -> FaultSet {
     let all = Specification { eot, eff: eot, crashes: 0, crash_mode: CrashMode::LosesSends }
         .faults(program.nodes.len());
     let is_needed =
-        |fault: &Fault| matches!(fault, Fault::Omission(omission) if needed.contains(omission));
+        |fault: &RoundFault| matches!(fault, RoundFault::Omission(omission) if needed.contains(omission));
     FaultSet::new(all.into_iter().filter(|fault| !is_needed(fault)))
 }
 
@@ -177,7 +177,7 @@ fn all_other_losses(program: &Program, why: &Why, eot: u64) -> FaultSet {
 fn explained(
     program: &Program,
     spec: &Specification,
-    of: (&Run, &FaultSet),
+    of: (&SynchronousRun, &FaultSet),
     fact: &Fact,
     positive: bool,
 ) -> Result<(), TestCaseError> {
@@ -185,14 +185,14 @@ fn explained(
     let (run, faults) = of;
     let found = why(program, spec, of, fact, &budget).expect("within bounds");
     prop_assert!(found.holds());
-    if found.reasons.iter().any(|reason| reason.how == How::Cut) {
+    if found.reasons.iter().any(|reason| reason.how == LineageCause::Cut) {
         return Ok(());
     }
     for reason in &found.reasons {
         prop_assert!(is_true(program, run, &reason.claim), "{:?}", reason);
     }
     is_well_founded(&found)?;
-    let sent = found.reasons.iter().any(|reason| matches!(reason.how, How::Sent(..)));
+    let sent = found.reasons.iter().any(|reason| matches!(reason.how, LineageCause::Sent(..)));
     let deep = if sent {
         "with deliveries"
     } else if found.reasons.len() > 1 {
@@ -208,7 +208,7 @@ fn explained(
             .or_default() += 1;
         let rest = all_other_losses(program, &found, spec.eot);
         let again =
-            ldfi::run(program, &Global::new(program), spec, &rest, &budget).expect("fewer facts");
+            ldfi::run(program, &RoundProgram::new(program), spec, &rest, &budget).expect("fewer facts");
         prop_assert!(again.outcome.contains(fact), "{} is gone", program.show_global_fact(fact));
     }
     Ok(())
@@ -232,7 +232,7 @@ proptest! {
         let all = spec.faults(program.nodes.len());
         let faults = FaultSet::new(all.iter().enumerate().filter(|(at, _)| chosen >> at & 7 == 7).map(|(_, &fault)| fault));
         let budget = Budget { max_facts: 150, ..Budget::default() };
-        let global = Global::new(&program);
+        let global = RoundProgram::new(&program);
         let Ok(run) = ldfi::run(&program, &global, &spec, &faults, &budget) else { return Ok(()) };
         for fact in run.outcome.iter().take(40) {
             explained(&program, &spec, (&run, &faults), fact, !full)?;
@@ -243,10 +243,10 @@ proptest! {
         other.values[0] = program.nodes[picked as usize % program.nodes.len()];
         let found = why(&program, &spec, (&run, &faults), &other, &budget).expect("within bounds");
         prop_assert_eq!(found.holds(), run.outcome.contains(&other));
-        if found.reasons.iter().all(|reason| reason.how != How::Cut) {
+        if found.reasons.iter().all(|reason| reason.how != LineageCause::Cut) {
             for reason in &found.reasons {
                 prop_assert!(is_true(&program, &run, &reason.claim), "{:?}", reason);
-                prop_assert!(!matches!(reason.claim, Claim::Fails(..)) || !reason.parts.is_empty(), "{:?}", reason);
+                prop_assert!(!matches!(reason.claim, LineageClaim::Fails(..)) || !reason.premises.is_empty(), "{:?}", reason);
             }
             is_well_founded(&found)?;
         }

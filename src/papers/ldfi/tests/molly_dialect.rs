@@ -2,12 +2,12 @@
 //! on (semantics §5), with results that were derived by hand.
 
 use crate::running::{outcome, round};
-use dedalus::program::resolve::Options;
+use dedalus::program::resolve::ResolveOptions;
 use dedalus::program::{NodeId, Program};
-use ldfi::{Crash, CrashMode, FaultSet, Omission, Run, Specification, run};
+use ldfi::{Crash, CrashMode, FaultSet, Omission, SynchronousRun, Specification, run};
 use semantics::budget::Budget;
-use semantics::rounds::global::Global;
-use semantics::rounds::specification::Fault;
+use semantics::rounds::global::RoundProgram;
+use semantics::rounds::specification::RoundFault;
 use std::fs;
 use std::path::Path;
 use support::load::Source;
@@ -15,17 +15,17 @@ use support::load::Source;
 /// Reads a program for the nodes `a`, `b` and `c`.
 fn given(source: Source) -> Program {
     let nodes = Some(["a", "b", "c"].map(str::to_string).to_vec());
-    source.with_options(&Options { synchronous: true, nodes, ..Options::default() }).analyzed().0
+    source.with_options(&ResolveOptions { synchronous: true, nodes, ..ResolveOptions::default() }).analyzed().0
 }
 
 fn of_text(text: &str) -> Program {
     given(Source::text(text))
 }
 
-fn run_with(program: &Program, faults: &FaultSet) -> Run {
+fn run_with(program: &Program, faults: &FaultSet) -> SynchronousRun {
     let specification =
         Specification { eot: 4, eff: 3, crashes: 1, crash_mode: CrashMode::LosesSends };
-    run(program, &Global::new(program), &specification, faults, &Budget::default())
+    run(program, &RoundProgram::new(program), &specification, faults, &Budget::default())
         .expect("no rule errs")
 }
 
@@ -34,7 +34,7 @@ fn node(program: &Program, name: &str) -> NodeId {
 }
 
 fn omission(program: &Program, time: u64, from: &str, to: &str) -> FaultSet {
-    FaultSet::new([Fault::Omission(Omission {
+    FaultSet::new([RoundFault::Omission(Omission {
         time,
         from: node(program, from),
         to: node(program, to),
@@ -42,7 +42,7 @@ fn omission(program: &Program, time: u64, from: &str, to: &str) -> FaultSet {
 }
 
 /// Returns the facts of a relation in one round of a run.
-fn in_round(program: &Program, run: &Run, time: usize, relation: &str) -> Vec<String> {
+fn in_round(program: &Program, run: &SynchronousRun, time: usize, relation: &str) -> Vec<String> {
     let named = format!("{relation}(");
     round(program, run, time).into_iter().filter(|fact| fact.starts_with(&named)).collect()
 }
@@ -174,7 +174,7 @@ fn crashes_are_seen_by_observers() {
         r#"log("a", "x")@1; log(N, P)@next :- log(N, P); log("b", "x")@1;
         pre(N, P) :- log(N, P), notin crash(N, N, _); post(N, P) :- log(N, P); late(N, T) :- crash(N, _, T), T > 1;"#,
     );
-    let crash = |time| FaultSet::new([Fault::Crash(Crash { time, node: node(&program, "b") })]);
+    let crash = |time| FaultSet::new([RoundFault::Crash(Crash { time, node: node(&program, "b") })]);
     let run = run_with(&program, &crash(2));
     assert_eq!(outcome(&program, &run, "pre"), ["pre(a, x)"]);
     assert_eq!(outcome(&program, &run, "late"), ["late(a, 2)", "late(b, 2)", "late(c, 2)"]);

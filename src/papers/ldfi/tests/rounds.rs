@@ -3,13 +3,13 @@
 
 use crate::running::{node, outcome, round, run_of, specification};
 use dedalus::program::{Fact, LocatedFact, NodeId, Program, When};
-use ldfi::{Crash, CrashMode, FaultSet, Judgement, Omission, Specification, VerdictRule, run};
+use ldfi::{Crash, CrashMode, FaultSet, RunCriteria, Omission, Specification, VerdictRule, run};
 use proptest::prelude::*;
 use semantics::budget::Budget;
 use semantics::eval::naive::Naive;
 use semantics::eval::{EvalError, LocalStep};
-use semantics::rounds::global::Global;
-use semantics::rounds::specification::Fault;
+use semantics::rounds::global::RoundProgram;
+use semantics::rounds::specification::RoundFault;
 use std::collections::BTreeSet;
 use support::generators::local_steps::{self, Choices, Fragment};
 use support::load::synchronous_program;
@@ -25,12 +25,12 @@ const RETRY: &str = "peer(a, b); peer(a, c); bcast(a, x)@1;
     post(P) :- log(a, P), log(b, P), log(c, P);
     nodes a, b, c;";
 
-fn omission(program: &Program, time: u64, from: &str, to: &str) -> Fault {
-    Fault::Omission(Omission { time, from: node(program, from), to: node(program, to) })
+fn omission(program: &Program, time: u64, from: &str, to: &str) -> RoundFault {
+    RoundFault::Omission(Omission { time, from: node(program, from), to: node(program, to) })
 }
 
-fn crash(program: &Program, time: u64, at: &str) -> Fault {
-    Fault::Crash(Crash { time, node: node(program, at) })
+fn crash(program: &Program, time: u64, at: &str) -> RoundFault {
+    RoundFault::Crash(Crash { time, node: node(program, at) })
 }
 
 #[test]
@@ -74,11 +74,11 @@ fn a_crashed_node_sends_nothing_and_computes_or_stops() {
 #[test]
 fn all_fault_sets_are_tried() {
     let program = synchronous_program(RETRY);
-    let global = Global::new(&program);
+    let global = RoundProgram::new(&program);
     for (eot, eff, crashes, expected) in [(4, 2, 0, 0), (4, 2, 1, 2), (4, 0, 1, 0), (3, 3, 0, 2)] {
         let spec = specification(eot, eff, crashes);
         let free = run_of(&program, &spec, &FaultSet::none());
-        let judgement = Judgement::new(&program, VerdictRule::Invariant, &free);
+        let judgement = RunCriteria::new(&program, VerdictRule::Invariant, &free);
         assert!(!judgement.is_vacuous());
         let found =
             minimal_counterexamples(&program, &global, &spec, &judgement, &Budget::default())
@@ -108,7 +108,7 @@ fn the_two_rules_of_judgement_differ() {
         (vec!["pre(kept)".into()], vec!["post(kept)".into()])
     );
     let lost = run_of(&program, &spec, &FaultSet::new([omission(&program, 1, "a", "b")]));
-    let bad = |rule| !Judgement::new(&program, rule, &free).lost(&lost).is_empty();
+    let bad = |rule| !RunCriteria::new(&program, rule, &free).missing_tuples(&lost).is_empty();
     assert!(bad(VerdictRule::Invariant) && !bad(VerdictRule::Baseline));
 }
 
@@ -211,7 +211,7 @@ proptest! {
         let all = spec.faults(program.nodes.len());
         let picked = FaultSet::new(all.iter().enumerate().filter(|(at, _)| chosen >> at & 3 == 3).map(|(_, &fault)| fault));
         let budget = Budget { max_facts: 400, ..Budget::default() };
-        let global = run(&program, &Global::new(&program), &spec, &picked, &budget);
+        let global = run(&program, &RoundProgram::new(&program), &spec, &picked, &budget);
         match (node_by_node(&program, &spec, &picked), global) {
             (Ok(expected), Ok(found)) => {
                 for (expected, found) in expected.iter().zip(&found.rounds) {

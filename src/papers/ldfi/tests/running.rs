@@ -1,26 +1,26 @@
 //! Runs programs in synchronous rounds, for the other tests.
 
 use dedalus::program::{NodeId, Program};
-use ldfi::{CrashMode, FaultSet, Run, Specification, run};
+use ldfi::{CrashMode, FaultSet, SynchronousRun, Specification, run};
 use semantics::budget::Budget;
-use semantics::rounds::global::Global;
+use semantics::rounds::global::RoundProgram;
 
 pub fn specification(eot: u64, eff: u64, crashes: usize) -> Specification {
     Specification { eot, eff, crashes, crash_mode: CrashMode::default() }
 }
 
-pub fn run_of(program: &Program, specification: &Specification, faults: &FaultSet) -> Run {
-    run(program, &Global::new(program), specification, faults, &Budget::default())
+pub fn run_of(program: &Program, specification: &Specification, faults: &FaultSet) -> SynchronousRun {
+    run(program, &RoundProgram::new(program), specification, faults, &Budget::default())
         .expect("a run without mistakes")
 }
 
 /// Returns the facts of one round, as the program writes them.
-pub fn round(program: &Program, run: &Run, time: usize) -> Vec<String> {
+pub fn round(program: &Program, run: &SynchronousRun, time: usize) -> Vec<String> {
     run.rounds[time - 1].derived.iter().map(|fact| program.show_global_fact(fact)).collect()
 }
 
 /// Returns the outcome of a relation, as the program writes it.
-pub fn outcome(program: &Program, run: &Run, relation: &str) -> Vec<String> {
+pub fn outcome(program: &Program, run: &SynchronousRun, relation: &str) -> Vec<String> {
     let of = program.relation_named(relation).expect("a relation");
     run.outcome
         .iter()

@@ -4,7 +4,7 @@
 //! computes whether the gate depends on the faults at all, simplifies it, and gives it a place in
 //! the order of evaluation.
 
-use crate::circuit::{Bounds, Circuit, Gate, GateId, Literal, Switch, row_bounds, rules_bounds};
+use crate::circuit::{TruthBounds, Circuit, CircuitGate, GateId, GateLiteral, Switch, row_bounds, rules_bounds};
 use petgraph::algo::kosaraju_scc;
 use petgraph::graph::{DiGraph, NodeIndex};
 use rustc_hash::FxHashMap;
@@ -14,17 +14,17 @@ use semantics::rounds::specification::{Crash, CrashMode, Omission, Specification
 pub const ALWAYS: GateId = 0;
 
 /// A gate whose only rule has an empty body.
-fn constant_true() -> Gate {
-    Gate::Rules(vec![Vec::new()])
+fn constant_true() -> CircuitGate {
+    CircuitGate::Rules(vec![Vec::new()])
 }
 
 /// A circuit under construction, whose gates are numbered in the order of creation.
 #[derive(Debug)]
 pub struct CircuitBuilder {
     specification: Specification,
-    gates: Vec<Gate>,
+    gates: Vec<CircuitGate>,
     /// The bounds of settled gates if nothing is known about the switches.
-    bounds: Vec<Bounds>,
+    bounds: Vec<TruthBounds>,
     settled: Vec<bool>,
     switches: FxHashMap<Switch, GateId>,
     /// Settled gates in order of evaluation. Gates on a cycle form one group.
@@ -48,30 +48,30 @@ impl CircuitBuilder {
     }
 
     /// Adds a gate, which is not settled yet.
-    pub fn add(&mut self, gate: Gate) -> GateId {
+    pub fn add(&mut self, gate: CircuitGate) -> GateId {
         self.gates.push(gate);
-        self.bounds.push(Bounds::known(false));
+        self.bounds.push(TruthBounds::known(false));
         self.settled.push(false);
         self.gates.len() as GateId - 1
     }
 
     /// Adds a gate without rules.
     pub fn add_disjunction(&mut self) -> GateId {
-        self.add(Gate::Rules(Vec::new()))
+        self.add(CircuitGate::Rules(Vec::new()))
     }
 
     /// Adds a rule to a gate, which must not be settled.
-    pub fn add_rule(&mut self, gate: GateId, body: Vec<Literal>) {
+    pub fn add_rule(&mut self, gate: GateId, body: Vec<GateLiteral>) {
         assert!(!self.settled[gate as usize], "internal error: a rule for a gate that is settled");
-        if let Gate::Rules(rules) = &mut self.gates[gate as usize] {
+        if let CircuitGate::Rules(rules) = &mut self.gates[gate as usize] {
             rules.push(body);
         }
     }
 
     /// Returns the bounds of a gate if nothing is known about the faults. If the gate is not
     /// settled, nothing is known about it.
-    pub fn bounds(&self, gate: GateId) -> Bounds {
-        if self.settled[gate as usize] { self.bounds[gate as usize] } else { Bounds::OPEN }
+    pub fn bounds(&self, gate: GateId) -> TruthBounds {
+        if self.settled[gate as usize] { self.bounds[gate as usize] } else { TruthBounds::UNKNOWN }
     }
 
     /// Returns the gate of a switch, or `None` if the specification never allows the fault.
@@ -99,10 +99,10 @@ impl CircuitBuilder {
         if let Some(&gate) = self.switches.get(&switch) {
             return Some(gate);
         }
-        let gate = self.add(Gate::Switch(switch));
+        let gate = self.add(CircuitGate::Switch(switch));
         self.switches.insert(switch, gate);
         self.settled[gate as usize] = true;
-        self.bounds[gate as usize] = Bounds::OPEN;
+        self.bounds[gate as usize] = TruthBounds::UNKNOWN;
         self.order.push(vec![gate]);
         Some(gate)
     }
@@ -148,9 +148,9 @@ impl CircuitBuilder {
             let mut changed = false;
             for &gate in &members {
                 let bounds = match &self.gates[gate as usize] {
-                    Gate::Switch(_) => Bounds::OPEN,
-                    Gate::Rules(rules) => rules_bounds(rules, &self.bounds),
-                    Gate::Row(row) => row_bounds(row, &self.bounds),
+                    CircuitGate::Switch(_) => TruthBounds::UNKNOWN,
+                    CircuitGate::Rules(rules) => rules_bounds(rules, &self.bounds),
+                    CircuitGate::Row(row) => row_bounds(row, &self.bounds),
                 };
                 if self.bounds[gate as usize] != bounds {
                     self.bounds[gate as usize] = bounds;
@@ -178,14 +178,14 @@ impl CircuitBuilder {
             return;
         }
         if !bounds.possible {
-            self.gates[gate as usize] = Gate::Rules(Vec::new());
+            self.gates[gate as usize] = CircuitGate::Rules(Vec::new());
             return;
         }
 
         let known = &self.bounds;
         match &mut self.gates[gate as usize] {
-            Gate::Switch(_) => {}
-            Gate::Rules(rules) => {
+            CircuitGate::Switch(_) => {}
+            CircuitGate::Rules(rules) => {
                 rules.retain(|rule| rule.iter().all(|literal| literal.bounds(known).possible));
                 for rule in rules.iter_mut() {
                     rule.retain(|literal| !literal.bounds(known).certain);
@@ -195,7 +195,7 @@ impl CircuitBuilder {
                 rules.sort_unstable();
                 rules.dedup();
             }
-            Gate::Row(row) => {
+            CircuitGate::Row(row) => {
                 for aggregate in row {
                     aggregate.members.retain(|&(_, gate)| known[gate as usize].possible);
                 }

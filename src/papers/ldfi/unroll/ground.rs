@@ -5,7 +5,7 @@ use super::join::{BodyMatch, JoinPlan, PartialBinding};
 use super::rows::{GroupMembers, possible_rows};
 use super::table::{ColumnSet, EntryId, PossibleFacts};
 use super::{Consequence, Unroller};
-use crate::circuit::{Gate, GateId, Literal};
+use crate::circuit::{CircuitGate, GateId, GateLiteral};
 use dedalus::program::rule::Aggregate;
 use dedalus::program::{
     Condition, Expr, Fact, HeadTerm, NegatedAtom, NegatedTerm, Program, RelationId, Rule, RuleKind,
@@ -28,7 +28,7 @@ struct GroundRule {
     binding: PartialBinding,
     /// The columns of the head that are not aggregates.
     head: Vec<Value>,
-    body: Vec<Literal>,
+    body: Vec<GateLiteral>,
 }
 
 impl Unroller<'_> {
@@ -172,11 +172,11 @@ impl Unroller<'_> {
             let group: Vec<_> = functions.zip(members).collect();
             for row in possible_rows(&group)? {
                 self.count_work()?;
-                let gate = self.builder.add(Gate::Row(row.conditions));
+                let gate = self.builder.add(CircuitGate::Row(row.conditions));
                 self.pending.push(gate);
                 if let Some(results) = row.values {
                     let fact = aggregated_head(rule, &key, &results);
-                    consequences.push((fact, vec![Literal::positive(gate)]));
+                    consequences.push((fact, vec![GateLiteral::positive(gate)]));
                 } else {
                     self.error_gates.push(gate);
                 }
@@ -223,7 +223,7 @@ impl Unroller<'_> {
         for id in entries {
             let gate = table.entry(id).gate;
             if !self.builder.bounds(gate).certain {
-                body.push(Literal::positive(gate));
+                body.push(GateLiteral::positive(gate));
             }
         }
         body.sort_unstable();
@@ -248,7 +248,7 @@ impl Unroller<'_> {
         rule: &Rule,
         table: &mut PossibleFacts,
         binding: &mut PartialBinding,
-        body: &mut Vec<Literal>,
+        body: &mut Vec<GateLiteral>,
     ) -> Result<Option<Vec<Value>>, RuntimeError> {
         if !apply_conditions(rule, binding)? {
             return Ok(None);
@@ -259,7 +259,7 @@ impl Unroller<'_> {
                 if self.builder.bounds(gate).certain {
                     return Ok(None);
                 }
-                body.push(Literal::negative(gate));
+                body.push(GateLiteral::negative(gate));
             }
         }
         plain_head_columns(rule, binding).map(Some)

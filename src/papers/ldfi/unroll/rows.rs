@@ -1,7 +1,7 @@
 //! Computes the rows that a rule with aggregates may derive for one group.
 
-use crate::circuit::{Aggregated, GateId};
-use dedalus::aggregate::{AggregateFunction, Behavior, Totals};
+use crate::circuit::{AggregateCondition, GateId};
+use dedalus::aggregate::{AggregateFunction, AggregateBehavior, AggregateTotals};
 use dedalus::program::Value;
 use semantics::budget::Bound;
 use std::collections::{BTreeMap, BTreeSet};
@@ -18,7 +18,7 @@ pub struct PossibleRow {
     /// The value of each aggregate, or `None` if one fails with a runtime error.
     pub values: Option<Vec<Value>>,
     /// The group has this row if all of these hold.
-    pub conditions: Vec<Aggregated>,
+    pub conditions: Vec<AggregateCondition>,
 }
 
 /// What an aggregate may yield for the nonempty subsets of a group.
@@ -35,13 +35,13 @@ pub fn possible_rows(
     aggregates: &[(AggregateFunction, GroupMembers)],
 ) -> Result<Vec<PossibleRow>, Bound> {
     // The Cartesian product of the results of the aggregates so far.
-    let mut rows: Vec<Vec<Aggregated>> = vec![Vec::new()];
+    let mut rows: Vec<Vec<AggregateCondition>> = vec![Vec::new()];
     let mut failing = Vec::new();
     for (function, members) in aggregates {
         let results = possible_results(*function, members)?;
         let members: Vec<(Value, GateId)> =
             members.iter().map(|(tuple, &gate)| (tuple[0], gate)).collect();
-        let yields = |value| Aggregated { function: *function, value, members: members.clone() };
+        let yields = |value| AggregateCondition { function: *function, value, members: members.clone() };
         if results.may_fail {
             failing.push(vec![yields(None)]);
         }
@@ -71,9 +71,9 @@ fn possible_results(
 ) -> Result<PossibleResults, Bound> {
     let operands = members.keys().map(|tuple| tuple[0]);
     let values = match function.behavior() {
-        Behavior::Count => (1..=members.len() as i64).map(Value::Int).collect(),
-        Behavior::Best(_) => operands.collect(),
-        Behavior::Arithmetic => return arithmetic_results(function, operands),
+        AggregateBehavior::Count => (1..=members.len() as i64).map(Value::Int).collect(),
+        AggregateBehavior::Best(_) => operands.collect(),
+        AggregateBehavior::Arithmetic => return arithmetic_results(function, operands),
     };
     Ok(PossibleResults { values, may_fail: false })
 }
@@ -83,17 +83,17 @@ fn arithmetic_results(
     function: AggregateFunction,
     operands: impl Iterator<Item = Value>,
 ) -> Result<PossibleResults, Bound> {
-    let mut subset_totals: BTreeSet<Totals> = BTreeSet::new();
+    let mut subset_totals: BTreeSet<AggregateTotals> = BTreeSet::new();
     let mut may_fail = false;
     for operand in operands {
         let Some(operand) = operand.integer() else {
             may_fail = true;
             continue;
         };
-        let with_operand: Vec<Totals> =
+        let with_operand: Vec<AggregateTotals> =
             subset_totals.iter().map(|&totals| function.add(totals, operand)).collect();
         subset_totals.extend(with_operand);
-        subset_totals.insert(function.add(Totals::default(), operand));
+        subset_totals.insert(function.add(AggregateTotals::default(), operand));
         if subset_totals.len() > MAX_ROWS {
             return Err(Bound::Facts);
         }

@@ -1,16 +1,15 @@
 //! Explanations of facts in synchronous runs with faults.
 
-use crate::why::{Claim, How, Pattern, Reason, When, Why};
+use crate::why::{LineageClaim, LineageCause, FactPattern, LineageReason, RunPoint, RoundsExplanation};
 use dedalus::program::{Fact, Program};
 use dedalus::source::{SourceMap, Span};
-use report::document::{Piece, Target, Text};
-use report::reasons::{Reasons, nothing_derives, show_pattern};
+use report::document::{TextPiece, LinkTarget, Text};
+use report::reasons::{ExplanationGraph, nothing_derives, show_pattern};
 
 /// Returns all claims of an explanation. `run` is the number of the run on the page, counted
 /// from 0.
-// RENAME: explanation_tree
-pub fn of_rounds(program: &Program, sources: &SourceMap, run: usize, why: &Why) -> Reasons {
-    let line = |reason: &Reason| {
+pub fn explanation_tree(program: &Program, sources: &SourceMap, run: usize, why: &RoundsExplanation) -> ExplanationGraph {
+    let line = |reason: &LineageReason| {
         (sentence(program, sources, run, reason), without_helpers(program, why, reason))
     };
     why.reasons.iter().map(line).collect()
@@ -18,17 +17,17 @@ pub fn of_rounds(program: &Program, sources: &SourceMap, run: usize, why: &Why) 
 
 /// Returns the claims on which a claim rests. Those about generated relations are replaced by what
 /// they rest on in turn.
-fn without_helpers(program: &Program, why: &Why, reason: &Reason) -> Vec<usize> {
+fn without_helpers(program: &Program, why: &RoundsExplanation, reason: &LineageReason) -> Vec<usize> {
     let mut parts = Vec::new();
     let mut seen = std::collections::BTreeSet::new();
-    let mut worklist = Vec::from_iter(reason.parts.iter().rev());
+    let mut worklist = Vec::from_iter(reason.premises.iter().rev());
     while let Some(&index) = worklist.pop() {
         if !seen.insert(index) {
             continue;
         }
         let premise = &why.reasons[index];
         if is_about_helper(program, &premise.claim) {
-            worklist.extend(premise.parts.iter().rev());
+            worklist.extend(premise.premises.iter().rev());
         } else {
             parts.push(index);
         }
@@ -36,29 +35,29 @@ fn without_helpers(program: &Program, why: &Why, reason: &Reason) -> Vec<usize> 
     parts
 }
 
-fn is_about_helper(program: &Program, claim: &Claim) -> bool {
+fn is_about_helper(program: &Program, claim: &LineageClaim) -> bool {
     match claim {
-        Claim::Holds(fact, _) => program.helpers.contains(&fact.relation),
-        Claim::Absent(pattern, _) | Claim::Fails(_, pattern, _) => {
+        LineageClaim::Holds(fact, _) => program.helpers.contains(&fact.relation),
+        LineageClaim::Absent(pattern, _) | LineageClaim::Fails(_, pattern, _) => {
             program.helpers.contains(&pattern.relation)
         }
-        Claim::Lost(..) | Claim::Condition(_) => false,
+        LineageClaim::Lost(..) | LineageClaim::Condition(_) => false,
     }
 }
 
 /// Returns a claim in words. Its rounds link to the picture of the run with the index `run`.
-pub fn sentence(program: &Program, sources: &SourceMap, run: usize, reason: &Reason) -> Text {
+pub fn sentence(program: &Program, sources: &SourceMap, run: usize, reason: &LineageReason) -> Text {
     let phrases = Phrases { program, sources, run };
     match &reason.claim {
-        Claim::Holds(fact, when) => phrases.presence(fact, *when, reason.how),
-        Claim::Absent(pattern, when) => phrases.absence(pattern, *when, reason.how),
-        Claim::Fails(span, _, when) => phrases.rule(*span).and(" fails").and(phrases.when(*when)),
-        Claim::Lost(sent, round) => {
+        LineageClaim::Holds(fact, when) => phrases.presence(fact, *when, reason.how),
+        LineageClaim::Absent(pattern, when) => phrases.absence(pattern, *when, reason.how),
+        LineageClaim::Fails(span, _, when) => phrases.rule(*span).and(" fails").and(phrases.when(*when)),
+        LineageClaim::Lost(sent, round) => {
             let message = program.show_fact(sent.to, &sent.fact);
             let start = format!("{message}, sent by {} in ", program.show_node(sent.from));
             Text::from(start).and(phrases.round(*round)).and(", is lost")
         }
-        Claim::Condition(span) => {
+        LineageClaim::Condition(span) => {
             Text::linked(format!("`{}`", sources.text(*span)), sources, *span).and(" does not hold")
         }
     }
@@ -72,25 +71,25 @@ struct Phrases<'a> {
 }
 
 impl Phrases<'_> {
-    fn presence(&self, fact: &Fact, when: When, how: How) -> Text {
+    fn presence(&self, fact: &Fact, when: RunPoint, how: LineageCause) -> Text {
         let claim = Text::from(self.program.show_global_fact(fact)).and(self.when(when));
         match how {
-            How::Given => claim.and(": given"),
-            How::Rule(span) => claim.and(": ").and(self.rule(span)),
-            How::Sent(from, round, span) => {
+            LineageCause::Given => claim.and(": given"),
+            LineageCause::Rule(span) => claim.and(": ").and(self.rule(span)),
+            LineageCause::Sent(from, round, span) => {
                 let sender = format!(": sent by {} in ", self.program.show_node(from));
                 claim.and(sender).and(self.round(round)).and(", ").and(self.rule(span))
             }
-            How::Kept(since, span) => {
+            LineageCause::Kept(since, span) => {
                 claim.and(": kept since ").and(self.round(since)).and(", ").and(self.rule(span))
             }
-            How::Fault => claim.and(": a fault"),
-            How::Cut => claim.and(": not explained further"),
-            How::Observed | How::Nothing | How::NoRule | How::Literal => claim,
+            LineageCause::Fault => claim.and(": a fault"),
+            LineageCause::Cut => claim.and(": not explained further"),
+            LineageCause::Observed | LineageCause::Nothing | LineageCause::NoRule | LineageCause::Literal => claim,
         }
     }
 
-    fn absence(&self, pattern: &Pattern, when: When, how: How) -> Text {
+    fn absence(&self, pattern: &FactPattern, when: RunPoint, how: LineageCause) -> Text {
         let Some(atom) = show_pattern(self.program, pattern) else {
             // The pattern is a guard that the translation to rounds has added.
             let node = match pattern.values.first() {
@@ -100,19 +99,19 @@ impl Phrases<'_> {
             return Text::from(format!("{node} takes no step")).and(self.when(when));
         };
         let cause = match how {
-            How::Nothing => nothing_derives(self.program, pattern),
-            How::Cut => ": not explained further",
+            LineageCause::Nothing => nothing_derives(self.program, pattern),
+            LineageCause::Cut => ": not explained further",
             _ => "",
         };
         Text::from(format!("no {atom}")).and(self.when(when)).and(cause)
     }
 
-    fn when(&self, when: When) -> Text {
+    fn when(&self, when: RunPoint) -> Text {
         match when {
-            When::Round(round) => Text::from(" in ").and(self.round(round)),
-            When::Observed(round) => Text::from(" as observers saw it in ").and(self.round(round)),
-            When::Later(round) => Text::from(" of ").and(self.round(round)).and(" yet"),
-            When::End => " in the outcome".into(),
+            RunPoint::Round(round) => Text::from(" in ").and(self.round(round)),
+            RunPoint::Observed(round) => Text::from(" as observers saw it in ").and(self.round(round)),
+            RunPoint::Later(round) => Text::from(" of ").and(self.round(round)).and(" yet"),
+            RunPoint::End => " in the outcome".into(),
         }
     }
 
@@ -123,7 +122,7 @@ impl Phrases<'_> {
         if let Some(index) = index
             && index * self.program.nodes.len() < report::trace::MAX_STEPS
         {
-            Text(vec![Piece::Link(name, Target::Round(self.run, index))])
+            Text(vec![TextPiece::Link(name, LinkTarget::Round(self.run, index))])
         } else {
             name.into()
         }

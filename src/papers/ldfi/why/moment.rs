@@ -1,22 +1,22 @@
 //! The facts of each round, and of the snapshot that observer rules see after the last one. They
-//! include the auxiliary relations of [`Global`] and the facts that atoms such as `log(N, X)@2`
+//! include the auxiliary relations of [`RoundProgram`] and the facts that atoms such as `log(N, X)@2`
 //! read.
 
 use dedalus::program::{Fact, NodeId, Program};
-use semantics::rounds::global::Global;
+use semantics::rounds::global::RoundProgram;
 use semantics::rounds::specification::{CrashMode, FaultSet};
-use semantics::rounds::{Run, alone, given, located, named};
+use semantics::rounds::{SynchronousRun, unary_fact, given_facts, located, earlier_round_facts};
 use std::collections::BTreeSet;
-use witness::provenance::Moment;
+use witness::provenance::RankedMoment;
 use witness::provenance::rules::firings;
 
 /// All points of a run that an explanation can refer to.
 #[derive(Debug)]
 pub struct Moments<'g> {
     /// The facts of rounds 1 to EOT.
-    pub rounds: Vec<Moment<'g>>,
+    pub rounds: Vec<RankedMoment<'g>>,
     /// The snapshot after the last round.
-    pub end: Moment<'g>,
+    pub end: RankedMoment<'g>,
     /// The last round in which each node takes a step, or 0 if there is none.
     last_steps: Vec<usize>,
 }
@@ -26,14 +26,14 @@ impl<'g> Moments<'g> {
     /// rules name.
     pub fn new(
         program: &Program,
-        global: &'g Global,
-        run: &Run,
+        global: &'g RoundProgram,
+        run: &SynchronousRun,
         faults: &FaultSet,
         crash_mode: CrashMode,
         observed: &[BTreeSet<Fact>],
     ) -> Self {
         let builder = MomentBuilder { program, global, run, faults, crash_mode, observed };
-        let mut rounds: Vec<Moment<'g>> = Vec::new();
+        let mut rounds: Vec<RankedMoment<'g>> = Vec::new();
         for index in 0..run.rounds.len() {
             rounds.push(builder.round(index, rounds.last()));
         }
@@ -52,8 +52,8 @@ impl<'g> Moments<'g> {
 /// The arguments of [`Moments::new`].
 struct MomentBuilder<'a, 'g> {
     program: &'a Program,
-    global: &'g Global,
-    run: &'a Run,
+    global: &'g RoundProgram,
+    run: &'a SynchronousRun,
     faults: &'a FaultSet,
     crash_mode: CrashMode,
     observed: &'a [BTreeSet<Fact>],
@@ -69,19 +69,19 @@ impl<'g> MomentBuilder<'_, 'g> {
     }
 
     /// Returns the moment of round `index + 1`.
-    fn round(&self, index: usize, previous: Option<&Moment<'g>>) -> Moment<'g> {
+    fn round(&self, index: usize, previous: Option<&RankedMoment<'g>>) -> RankedMoment<'g> {
         let MomentBuilder { program, global, run, observed, .. } = *self;
         let time = index as u64 + 1;
         let mut auxiliary = BTreeSet::new();
         for node in program.node_ids() {
             let status = if self.takes_step(node, time) { global.stepping } else { global.stopped };
-            auxiliary.insert(alone(status, program.node_value(node)));
-            auxiliary.insert(alone(global.network, program.node_value(node)));
+            auxiliary.insert(unary_fact(status, program.node_value(node)));
+            auxiliary.insert(unary_fact(global.network, program.node_value(node)));
         }
         let earlier_snapshots = &observed[..index.min(observed.len())];
-        auxiliary.extend(named(program, global, time, &run.rounds[..index], earlier_snapshots));
+        auxiliary.extend(earlier_round_facts(program, global, time, &run.rounds[..index], earlier_snapshots));
 
-        let mut initial = given(program, time);
+        let mut initial = given_facts(program, time);
         if let Some(previous) = previous {
             let inductive_rules = previous
                 .deriving(false)
@@ -104,7 +104,7 @@ impl<'g> MomentBuilder<'_, 'g> {
 
     /// Returns the moment of the final snapshot, given the last round in which each node takes a
     /// step.
-    fn end(&self, last_steps: &[usize]) -> Moment<'g> {
+    fn end(&self, last_steps: &[usize]) -> RankedMoment<'g> {
         let MomentBuilder { program, global, run, observed, .. } = *self;
         let eot = run.rounds.len();
         let mut initial = BTreeSet::new();
@@ -121,10 +121,10 @@ impl<'g> MomentBuilder<'_, 'g> {
         let crashes = run.outcome.iter().filter(|fact| Some(fact.relation) == global.crash);
         initial.extend(crashes.cloned());
         for &node in &program.nodes {
-            initial.insert(alone(global.stepping, node));
-            initial.insert(alone(global.network, node));
+            initial.insert(unary_fact(global.stepping, node));
+            initial.insert(unary_fact(global.network, node));
         }
-        initial.extend(named(program, global, eot as u64, &run.rounds, observed));
+        initial.extend(earlier_round_facts(program, global, eot as u64, &run.rounds, observed));
 
         let facts = run.outcome.iter().chain(&initial).cloned().collect();
         global_moment(global.observing(eot as u64), facts, initial)
@@ -133,6 +133,6 @@ impl<'g> MomentBuilder<'_, 'g> {
 
 /// Creates a moment for rules whose atoms have their location as first argument. The `initial`
 /// facts hold before any rule is applied.
-fn global_moment(rules: &Program, facts: BTreeSet<Fact>, initial: BTreeSet<Fact>) -> Moment<'_> {
-    Moment::new(&rules.rules, &rules.strata, None, facts, initial)
+fn global_moment(rules: &Program, facts: BTreeSet<Fact>, initial: BTreeSet<Fact>) -> RankedMoment<'_> {
+    RankedMoment::new(&rules.rules, &rules.strata, None, facts, initial)
 }

@@ -3,10 +3,10 @@
 //! The `Written…` types mirror the file, so Serde rejects unknown keys and wrong types.
 //! [`Validator`] checks the rest, such as which keys each kind of row needs.
 
-use super::{Artifact, Chart, ExpectedResult, Figure, Row, SourceMaterial, file_name};
+use super::{Artifact, Chart, ExpectedResult, Figure, ArtifactRow, SourceMaterial, artifact_file_name};
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::source::{FileId, SourceMap, Span};
-use dedalus::syntax::load::{Input, read_text};
+use dedalus::syntax::load::{SourceInput, read_text};
 use serde::Deserialize;
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -60,7 +60,7 @@ struct WrittenRow {
     published: String,
     #[serde(default)]
     command: Vec<String>,
-    /// See [`Row::value`].
+    /// See [`ArtifactRow::value`].
     value: Option<String>,
     exit: Option<u8>,
     /// The value that we expect instead of the published one.
@@ -96,8 +96,7 @@ enum WrittenKind {
 /// # Errors
 /// Returns all mistakes in the description, each with its place, or an error if the clone does not
 /// have the programs.
-// RENAME: read_artifact
-pub fn read(
+pub fn read_artifact(
     directory: &Path,
     name: &str,
     programs: Option<&Path>,
@@ -105,7 +104,7 @@ pub fn read(
     sources: &mut SourceMap,
 ) -> Result<Artifact, Vec<Diagnostic>> {
     let artifact_folder = directory.join(name);
-    let input = Input::Path(artifact_folder.join(file_name(programs)));
+    let input = SourceInput::Path(artifact_folder.join(artifact_file_name(programs)));
     let (display_name, text) = read_text(&input).map_err(|error| vec![*error])?;
     let file = sources.add(display_name, text.clone());
     let written: Written = toml::from_str(&text).map_err(|error| {
@@ -194,7 +193,7 @@ impl Validator<'_> {
     }
 
     /// Returns the valid rows, with the published ones first.
-    fn convert_rows(&mut self, written: Vec<WrittenRow>, default_source: &str) -> Vec<Row> {
+    fn convert_rows(&mut self, written: Vec<WrittenRow>, default_source: &str) -> Vec<ArtifactRow> {
         if written.is_empty() {
             self.report(&START_OF_FILE, "expected at least one row (`[[row]]`), found none");
         }
@@ -324,7 +323,7 @@ impl Validator<'_> {
         }
     }
 
-    fn check_chart(&mut self, chart: &Chart, span: &Range<usize>, rows: &[Row]) {
+    fn check_chart(&mut self, chart: &Chart, span: &Range<usize>, rows: &[ArtifactRow]) {
         if chart.groups.is_empty() || chart.series.is_empty() {
             self.report(span, "expected `groups` and `series` of a chart, found an empty list");
         }
@@ -342,7 +341,7 @@ impl Validator<'_> {
             for name in &series.rows {
                 let message = match rows.iter().find(|row| row.name == *name) {
                     None => format!("expected the name of a row, found `{name}`"),
-                    Some(Row { expectation: ExpectedResult::NotYet { .. }, .. }) => {
+                    Some(ArtifactRow { expectation: ExpectedResult::NotYet { .. }, .. }) => {
                         format!("expected a row with a value, found `{name}`, which is not yet")
                     }
                     Some(_) => continue,
@@ -355,7 +354,7 @@ impl Validator<'_> {
 
 impl WrittenRow {
     /// Fills in the defaults of a row that has been validated.
-    fn into_row(self, default_source: &str) -> Row {
+    fn into_row(self, default_source: &str) -> ArtifactRow {
         let here = self.here.unwrap_or_default();
         let expectation = match self.kind {
             WrittenKind::Verdict => ExpectedResult::Published,
@@ -375,14 +374,14 @@ impl WrittenRow {
             self.source.unwrap_or_else(|| default_source.to_string())
         };
 
-        Row {
+        ArtifactRow {
             name: self.name.into_inner(),
             source,
             place: self.place,
             claim: self.claim,
             published: self.published,
             command: self.command,
-            value: self.value.unwrap_or_else(|| "/verdict".to_string()),
+            pointer: self.value.unwrap_or_else(|| "/verdict".to_string()),
             exit: self.exit,
             expectation,
             note: self.note,

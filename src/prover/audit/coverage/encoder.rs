@@ -7,31 +7,31 @@
 
 use super::{Effect, EffectCopies, Item, Subject, Translation, Usage};
 use crate::audit::evaluate::ClauseEvaluator;
-use crate::induction::encoding::{Encoding, State, anywhere};
-use crate::induction::system::{START, System};
+use crate::induction::encoding::{StepEncoding, EncodedFacts, anywhere};
+use crate::induction::system::{START, SymbolicSystem};
 use crate::translate::fact_as_rule;
-use crate::translate::rules::{Assumption, Literal, Role, Statement, Time};
+use crate::translate::rules::{ProofAssumption, ClauseLiteral, PredicateKind, Statement, TimeDomain};
 use dedalus::program::{Premise, Program, RelationId, Rule, RuleKind, When};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Encodes a separate step for each relation.
 pub(super) struct SubjectEncoder<'e> {
     evaluator: ClauseEvaluator<'e>,
-    system: &'e System,
-    pub encoding: Encoding,
+    system: &'e SymbolicSystem,
+    pub encoding: StepEncoding,
     /// The copies that get their rows from the test state.
-    pub given: State,
+    pub given: EncodedFacts,
 }
 
 impl<'e> SubjectEncoder<'e> {
-    pub fn new(evaluator: ClauseEvaluator<'e>, system: &'e System) -> Self {
+    pub fn new(evaluator: ClauseEvaluator<'e>, system: &'e SymbolicSystem) -> Self {
         let rules = evaluator.rules;
         let mut encoding = system.encoding.clone();
-        let mut given = State::new();
+        let mut given = EncodedFacts::new();
         for predicate in 0..rules.predicates.len() {
             let is_about_restarts = [rules.restarts, rules.restarted].contains(&Some(predicate));
             if evaluator.relation(predicate).is_some() || is_about_restarts {
-                let copy = encoding.declare(predicate, Role::Input, &encoding.row(predicate));
+                let copy = encoding.declare(predicate, PredicateKind::Input, &encoding.row(predicate));
                 given.insert(predicate, copy);
             }
         }
@@ -43,10 +43,10 @@ impl<'e> SubjectEncoder<'e> {
         let ClauseEvaluator { program, rules } = self.evaluator;
         let mut subjects = Vec::new();
         for (relation, items) in items_by_head(program) {
-            let role = rules.predicates[rules.written(relation.0 as usize)].role;
+            let role = rules.predicates[rules.head_predicate(relation.0 as usize)].kind;
             // An arbitrary relation has no clauses, and `between` has the axioms about rings
             // instead.
-            if role == Role::Arbitrary || program.premises.between == Some(relation) {
+            if role == PredicateKind::Arbitrary || program.premises.between == Some(relation) {
                 continue;
             }
 
@@ -59,7 +59,7 @@ impl<'e> SubjectEncoder<'e> {
         }
 
         for (assumption, statement) in &rules.assumptions {
-            if let (Assumption::Declared(index), Statement::Never(body)) = (assumption, statement)
+            if let (ProofAssumption::Declared(index), Statement::Never(body)) = (assumption, statement)
                 && let (Premise::Never(rule), _) = &program.premises.assumptions[*index]
             {
                 subjects.push(self.encode_forbidden_body(rule, body));
@@ -70,7 +70,7 @@ impl<'e> SubjectEncoder<'e> {
 
     /// Encodes a lemma or an assumption. The facts of a state then stand for those that hold at
     /// some time.
-    fn encode_forbidden_body(&mut self, rule: &Rule, body: &[Literal]) -> Subject {
+    fn encode_forbidden_body(&mut self, rule: &Rule, body: &[ClauseLiteral]) -> Subject {
         // A lemma reads helpers that remember the facts of relations. Read those relations instead.
         let mut rule = rule.clone();
         let remembered: BTreeMap<_, _> =
@@ -94,17 +94,17 @@ impl<'e> SubjectEncoder<'e> {
 
     fn encode_relation(&mut self, relation: RelationId, items: &[Item]) -> Translation {
         let ClauseEvaluator { program, rules } = self.evaluator;
-        let written = rules.written(relation.0 as usize);
+        let written = rules.head_predicate(relation.0 as usize);
         let mut copies = match rules.predicates[written].time {
-            Time::Static => {
+            TimeDomain::Static => {
                 self.include_given(written, written);
                 EffectCopies::from([(Effect::Holds, Some(written))])
             }
-            Time::Local => self.encode_step(relation, items),
-            Time::Global if program.is_history(relation) => {
+            TimeDomain::Local => self.encode_step(relation, items),
+            TimeDomain::Global if program.is_history(relation) => {
                 EffectCopies::from([(Effect::Holds, self.encode_history(written))])
             }
-            Time::Global => EffectCopies::from([(Effect::Holds, self.encode_observer(relation))]),
+            TimeDomain::Global => EffectCopies::from([(Effect::Holds, self.encode_observer(relation))]),
         };
 
         copies.insert(Effect::Given(1), self.system.kept(START).get(&written).copied());
@@ -126,17 +126,17 @@ impl<'e> SubjectEncoder<'e> {
                 definitions.push(self.encoding.instantiate(
                     clause,
                     &self.system.actor,
-                    &State::new(),
+                    &EncodedFacts::new(),
                 ));
             }
         }
-        self.encoding.define(written, Role::Derived, definitions)
+        self.encoding.define(written, PredicateKind::Derived, definitions)
     }
 
     /// Encodes a step of the actor in which only the clauses of this relation apply.
     fn encode_step(&mut self, relation: RelationId, items: &[Item]) -> EffectCopies {
         let ClauseEvaluator { program, rules } = self.evaluator;
-        let written = rules.written(relation.0 as usize);
+        let written = rules.head_predicate(relation.0 as usize);
         let input_guard = rules.predicates[written].enabled;
 
         let mut cone = BTreeSet::from([relation.0 as usize, written]);
@@ -151,12 +151,12 @@ impl<'e> SubjectEncoder<'e> {
         if !reads_itself {
             state.retain(|predicate, _| !cone.contains(predicate));
         }
-        let at_actor = self.encoding.at(&self.system.actor);
-        let step = self.encoding.step(&at_actor, &state, &State::new(), &cone);
+        let at_actor = self.encoding.guard_at(&self.system.actor);
+        let step = self.encoding.step(&at_actor, &state, &EncodedFacts::new(), &cone);
 
         // Offers and cancellations are facts of the step here, but the reference evaluator sends
         // them.
-        let copy = |state: &State| state.get(&written).copied();
+        let copy = |state: &EncodedFacts| state.get(&written).copied();
         if let Some(guard) = input_guard {
             EffectCopies::from([(Effect::Sent, step.facts.get(&guard).copied())])
         } else if program.cancellation(relation).is_some() {
@@ -171,7 +171,7 @@ impl<'e> SubjectEncoder<'e> {
     }
 
     fn encode_observer(&mut self, relation: RelationId) -> Option<usize> {
-        let written = self.evaluator.rules.written(relation.0 as usize);
+        let written = self.evaluator.rules.head_predicate(relation.0 as usize);
         let mut cone = BTreeSet::from([relation.0 as usize, written]);
         cone.extend(self.helpers_read_by(&cone));
 
@@ -191,9 +191,9 @@ impl<'e> SubjectEncoder<'e> {
     }
 
     /// Evaluates the predicates in `cone` at all nodes, and returns them together with the state.
-    fn encode_everywhere(&mut self, state: &State, cone: &BTreeSet<usize>) -> State {
-        let guard = self.encoding.at(&anywhere(self.evaluator.rules));
-        self.encoding.step(&guard, state, &State::new(), cone).facts
+    fn encode_everywhere(&mut self, state: &EncodedFacts, cone: &BTreeSet<usize>) -> EncodedFacts {
+        let guard = self.encoding.guard_at(&anywhere(self.evaluator.rules));
+        self.encoding.step(&guard, state, &EncodedFacts::new(), cone).facts
     }
 
     /// Returns the helpers through which some predicates read relations, such as the groups of
@@ -209,7 +209,7 @@ impl<'e> SubjectEncoder<'e> {
     fn include_given(&mut self, predicate: usize, copy: usize) {
         let row = self.encoding.row(predicate);
         let is_given = self.encoding.has(self.given.get(&predicate), &row);
-        self.encoding.derive(copy, (row, vec![is_given]));
+        self.encoding.add_clause(copy, (row, vec![is_given]));
     }
 }
 

@@ -42,7 +42,7 @@ impl ReferenceRunner<'_> {
         } else {
             let can_restart = program.has(Feature::Restarts);
             let mut input = state.local_facts(program);
-            let is_reinitialized = can_restart && state.has_restarted && program.boots(relation);
+            let is_reinitialized = can_restart && state.has_restarted && program.reinitializes_on_restart(relation);
             if is_reinitialized && let Some(initial_facts) = effects.get(&Effect::Given(1)) {
                 input.extend(initial_facts.iter().map(without_location));
             }
@@ -55,7 +55,7 @@ impl ReferenceRunner<'_> {
 
         // Drop the facts of other relations, and merge the values of a lattice column.
         for facts in effects.values_mut() {
-            *facts = program.joined(of_relation(facts, relation)).into_iter().collect();
+            *facts = program.join_cells(of_relation(facts, relation)).into_iter().collect();
         }
         Some(effects)
     }

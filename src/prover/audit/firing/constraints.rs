@@ -7,7 +7,7 @@
 //! A method returns `None` for what it cannot describe, which is then left unconstrained.
 
 use crate::audit::evaluate::ClauseEvaluator;
-use crate::smt::terms::{Operator, Sort, Term};
+use crate::smt::terms::{SmtOperator, Sort, SmtTerm};
 use dedalus::function::Function;
 use dedalus::lattice::Lattice;
 use dedalus::program::rule::BinaryOperator;
@@ -15,7 +15,7 @@ use dedalus::program::{
     self as checked, Comparator, Condition, Destination, Expr, HeadTerm, NegatedTerm, Pattern,
     RelationId, Rule, RuleKind, Value,
 };
-use dedalus::value::Shape;
+use dedalus::value::CompoundShape;
 use std::collections::BTreeMap;
 
 /// The solver sees symbols as the integers from this one on, which keeps the order of values.
@@ -36,17 +36,17 @@ const ANY_SCALAR: &Lattice = &Lattice::Max;
 /// A value whose shape is fixed, and whose integers and symbols the solver chooses.
 #[derive(Clone)]
 pub enum SymbolicValue {
-    Scalar(Term),
+    Scalar(SmtTerm),
     /// The parts of a map are its keys and values in turn.
-    Compound(Shape, Vec<SymbolicValue>),
+    Compound(CompoundShape, Vec<SymbolicValue>),
 }
 
 impl SymbolicValue {
     fn constant(value: Value) -> SymbolicValue {
         match value {
-            Value::Int(integer) => SymbolicValue::Scalar(Term::integer(integer)),
+            Value::Int(integer) => SymbolicValue::Scalar(SmtTerm::integer(integer)),
             Value::Symbol(symbol) => {
-                SymbolicValue::Scalar(Term::integer(FIRST_SYMBOL + i64::from(symbol.0)))
+                SymbolicValue::Scalar(SmtTerm::integer(FIRST_SYMBOL + i64::from(symbol.0)))
             }
             Value::Compound(compound) => SymbolicValue::Compound(
                 compound.shape(),
@@ -56,7 +56,7 @@ impl SymbolicValue {
     }
 
     /// Returns the integers and symbols in the value, from left to right.
-    fn scalars(&self) -> Vec<Term> {
+    fn scalars(&self) -> Vec<SmtTerm> {
         match self {
             SymbolicValue::Scalar(term) => vec![term.clone()],
             SymbolicValue::Compound(_, parts) => {
@@ -75,31 +75,31 @@ pub struct SymbolicFact {
 /// A comparison of two values by their [scalars](SymbolicValue::scalars), in lexicographic order.
 struct Comparison {
     comparator: Comparator,
-    left: Vec<Term>,
-    right: Vec<Term>,
+    left: Vec<SmtTerm>,
+    right: Vec<SmtTerm>,
 }
 
 impl Comparison {
-    fn formula(&self) -> Term {
-        let is_equal = Term::equal_rows(&self.left, &self.right);
-        let is_less = Term::any(self.at_each_position(Term::less));
+    fn formula(&self) -> SmtTerm {
+        let is_equal = SmtTerm::equal_rows(&self.left, &self.right);
+        let is_less = SmtTerm::any(self.at_each_position(SmtTerm::less));
         match self.comparator {
             Comparator::Eq => is_equal,
             Comparator::Ne => is_equal.negated(),
             Comparator::Lt => is_less,
-            Comparator::Le => Term::any([is_less, is_equal]),
-            Comparator::Gt => Term::any([is_less, is_equal]).negated(),
+            Comparator::Le => SmtTerm::any([is_less, is_equal]),
+            Comparator::Gt => SmtTerm::any([is_less, is_equal]).negated(),
             Comparator::Ge => is_less.negated(),
         }
     }
 
     /// Returns, for each position, the formula that both sides agree before it and are related at
     /// it.
-    fn at_each_position(&self, related: impl Fn(Term, Term) -> Term) -> Vec<Term> {
+    fn at_each_position(&self, related: impl Fn(SmtTerm, SmtTerm) -> SmtTerm) -> Vec<SmtTerm> {
         let mut formulas = Vec::new();
         for (position, (left, right)) in self.left.iter().zip(&self.right).enumerate() {
-            let agree_before = Term::equal_rows(&self.left[..position], &self.right[..position]);
-            formulas.push(Term::all([agree_before, related(left.clone(), right.clone())]));
+            let agree_before = SmtTerm::equal_rows(&self.left[..position], &self.right[..position]);
+            formulas.push(SmtTerm::all([agree_before, related(left.clone(), right.clone())]));
         }
         formulas
     }
@@ -112,7 +112,7 @@ struct Boundary {
     comparison: usize,
     /// The index of the scalar.
     position: usize,
-    formula: Term,
+    formula: SmtTerm,
 }
 
 /// One match of the body of a rule, with the constraints on its values.
@@ -121,7 +121,7 @@ pub struct BodyConstraints<'c> {
     /// The number of elements in each set or map that is guessed.
     set_size: usize,
     /// The scalars that the solver chooses.
-    pub unknowns: Vec<Term>,
+    pub unknowns: Vec<SmtTerm>,
     /// The value of each variable of the rule, if it is bound and can be described.
     variables: Vec<Option<SymbolicValue>>,
     /// The node that evaluates the rule.
@@ -133,7 +133,7 @@ pub struct BodyConstraints<'c> {
     pub negative: Vec<SymbolicFact>,
     comparisons: Vec<Comparison>,
     /// The constraints from types and patterns, and the definitions of intermediate results.
-    required: Vec<Term>,
+    required: Vec<SmtTerm>,
     /// Whether every real match satisfies the constraints, because no shape was guessed and nothing
     /// was rounded.
     pub is_exact: bool,
@@ -141,7 +141,7 @@ pub struct BodyConstraints<'c> {
 
 impl<'c> BodyConstraints<'c> {
     pub fn new(evaluator: ClauseEvaluator<'c>, rule: &Rule, set_size: usize) -> Self {
-        let actor = Term::apply("actor", Vec::new(), Sort::Int);
+        let actor = SmtTerm::apply("actor", Vec::new(), Sort::Int);
         let mut body = BodyConstraints {
             evaluator,
             set_size,
@@ -165,13 +165,13 @@ impl<'c> BodyConstraints<'c> {
     }
 
     /// Returns the formulas under which the rule fires, starting with one for each comparison.
-    pub fn conditions(&self) -> Vec<Term> {
+    pub fn conditions(&self) -> Vec<SmtTerm> {
         let comparisons = self.comparisons.iter().map(Comparison::formula);
         comparisons.chain(self.required.iter().cloned()).collect()
     }
 
     /// Returns variants of [`Self::conditions`] in which a [`Boundary`] replaces its comparison.
-    pub fn boundaries(&self) -> Vec<Vec<Term>> {
+    pub fn boundaries(&self) -> Vec<Vec<SmtTerm>> {
         let mut boundaries = Vec::new();
         for (index, comparison) in self.comparisons.iter().enumerate() {
             for offset in [-1, 0, 1] {
@@ -345,7 +345,7 @@ impl<'c> BodyConstraints<'c> {
             }
             (Pattern::Equal(expr), _) => {
                 let wanted = self.expression(expr)?;
-                self.required.push(Term::equal_rows(&wanted.scalars(), &value.scalars()));
+                self.required.push(SmtTerm::equal_rows(&wanted.scalars(), &value.scalars()));
             }
             (Pattern::Tuple(patterns), SymbolicValue::Compound(_, fields)) => {
                 for (pattern, field) in patterns.iter().zip(fields) {
@@ -366,7 +366,7 @@ impl<'c> BodyConstraints<'c> {
                 compound @ SymbolicValue::Compound(..) => return Some(compound),
             },
             Expr::Negate(operand) => {
-                Term::operation(Operator::Subtract, [Term::integer(0), self.scalar(operand)?])
+                SmtTerm::operation(SmtOperator::Subtract, [SmtTerm::integer(0), self.scalar(operand)?])
             }
             Expr::Binary(operator, left, right) => {
                 let left = self.scalar(left)?;
@@ -377,31 +377,31 @@ impl<'c> BodyConstraints<'c> {
 
         // Without a name, each use would copy the term, which is exponential in a chain of
         // bindings.
-        let name = Term::apply(format!("result{}", self.required.len()), Vec::new(), Sort::Int);
+        let name = SmtTerm::apply(format!("result{}", self.required.len()), Vec::new(), Sort::Int);
         self.required.push(name.clone().equals(term));
         Some(SymbolicValue::Scalar(name))
     }
 
-    fn arithmetic(&mut self, operator: BinaryOperator, left: Term, right: Term) -> Term {
+    fn arithmetic(&mut self, operator: BinaryOperator, left: SmtTerm, right: SmtTerm) -> SmtTerm {
         // The solver rounds negative quotients differently.
         if matches!(operator, BinaryOperator::Divide | BinaryOperator::Remainder) {
             self.is_exact = false;
         }
 
         match operator {
-            BinaryOperator::Add => Term::operation(Operator::Add, [left, right]),
-            BinaryOperator::Subtract => Term::operation(Operator::Subtract, [left, right]),
-            BinaryOperator::Multiply => Term::operation(Operator::Multiply, [left, right]),
-            BinaryOperator::Divide => Term::operation(Operator::Divide, [left, right]),
+            BinaryOperator::Add => SmtTerm::operation(SmtOperator::Add, [left, right]),
+            BinaryOperator::Subtract => SmtTerm::operation(SmtOperator::Subtract, [left, right]),
+            BinaryOperator::Multiply => SmtTerm::operation(SmtOperator::Multiply, [left, right]),
+            BinaryOperator::Divide => SmtTerm::operation(SmtOperator::Divide, [left, right]),
             BinaryOperator::Remainder => {
-                let quotient = Term::operation(Operator::Divide, [left.clone(), right.clone()]);
-                let multiple = Term::operation(Operator::Multiply, [right, quotient]);
-                Term::operation(Operator::Subtract, [left, multiple])
+                let quotient = SmtTerm::operation(SmtOperator::Divide, [left.clone(), right.clone()]);
+                let multiple = SmtTerm::operation(SmtOperator::Multiply, [right, quotient]);
+                SmtTerm::operation(SmtOperator::Subtract, [left, multiple])
             }
         }
     }
 
-    fn scalar(&mut self, expr: &Expr) -> Option<Term> {
+    fn scalar(&mut self, expr: &Expr) -> Option<SmtTerm> {
         if let SymbolicValue::Scalar(term) = self.expression(expr)? { Some(term) } else { None }
     }
 
@@ -412,14 +412,14 @@ impl<'c> BodyConstraints<'c> {
             arguments.iter().map(|argument| self.expression(argument)).collect::<Option<_>>()?;
 
         Some(match (function, &arguments[..]) {
-            (Function::Tuple, _) => Compound(Shape::Tuple, arguments),
-            (Function::Set, _) => Compound(Shape::Set, arguments),
-            (Function::Map, _) => Compound(Shape::Map, arguments),
-            (Function::Size, [Compound(Shape::Set, elements)]) => {
-                Scalar(Term::integer(elements.len() as i64))
+            (Function::Tuple, _) => Compound(CompoundShape::Tuple, arguments),
+            (Function::Set, _) => Compound(CompoundShape::Set, arguments),
+            (Function::Map, _) => Compound(CompoundShape::Map, arguments),
+            (Function::Size, [Compound(CompoundShape::Set, elements)]) => {
+                Scalar(SmtTerm::integer(elements.len() as i64))
             }
-            (Function::Size, [Compound(Shape::Map, parts)]) => {
-                Scalar(Term::integer(parts.len() as i64 / 2))
+            (Function::Size, [Compound(CompoundShape::Map, parts)]) => {
+                Scalar(SmtTerm::integer(parts.len() as i64 / 2))
             }
             (Function::Min, [Scalar(left), Scalar(right)]) => {
                 if_then_else(left.clone().at_most(right.clone()), left, right)
@@ -427,21 +427,21 @@ impl<'c> BodyConstraints<'c> {
             (Function::Max, [Scalar(left), Scalar(right)]) => {
                 if_then_else(left.clone().at_most(right.clone()), right, left)
             }
-            (Function::Entries, [Compound(Shape::Map, parts)]) => {
-                let entries = parts.chunks(2).map(|entry| Compound(Shape::Tuple, entry.to_vec()));
-                Compound(Shape::Set, entries.collect())
+            (Function::Entries, [Compound(CompoundShape::Map, parts)]) => {
+                let entries = parts.chunks(2).map(|entry| Compound(CompoundShape::Tuple, entry.to_vec()));
+                Compound(CompoundShape::Set, entries.collect())
             }
             (Function::Above(_), [value, threshold]) => {
                 // Equality is one way to reach a threshold, and one way is all that we need.
-                let is_reached = Term::equal_rows(&value.scalars(), &threshold.scalars());
-                if_then_else(is_reached, &Term::integer(1), &Term::integer(0))
+                let is_reached = SmtTerm::equal_rows(&value.scalars(), &threshold.scalars());
+                if_then_else(is_reached, &SmtTerm::integer(1), &SmtTerm::integer(0))
             }
             _ => return None,
         })
     }
 
     fn fresh_scalar(&mut self) -> SymbolicValue {
-        let unknown = Term::apply(format!("unknown{}", self.unknowns.len()), Vec::new(), Sort::Int);
+        let unknown = SmtTerm::apply(format!("unknown{}", self.unknowns.len()), Vec::new(), Sort::Int);
         self.unknowns.push(unknown.clone());
         SymbolicValue::Scalar(unknown)
     }
@@ -477,12 +477,12 @@ impl<'c> BodyConstraints<'c> {
         match fields.first_key_value() {
             Some((&(0, _), &elements)) => {
                 let elements = (0..self.set_size).map(|_| self.fresh_in_class(elements, depth + 1));
-                SymbolicValue::Compound(Shape::Set, elements.collect())
+                SymbolicValue::Compound(CompoundShape::Set, elements.collect())
             }
             Some((&(width, _), _)) => {
                 let fields =
                     fields.values().take(width).map(|&field| self.fresh_in_class(field, depth + 1));
-                SymbolicValue::Compound(Shape::Tuple, fields.collect())
+                SymbolicValue::Compound(CompoundShape::Tuple, fields.collect())
             }
             None => self.fresh_scalar(),
         }
@@ -490,24 +490,24 @@ impl<'c> BodyConstraints<'c> {
 
     fn fresh_in_lattice(&mut self, lattice: &Lattice) -> SymbolicValue {
         self.is_exact = false;
-        let (shape, types): (Shape, Vec<&Lattice>) = match lattice {
+        let (shape, types): (CompoundShape, Vec<&Lattice>) = match lattice {
             Lattice::Max | Lattice::Min => return self.fresh_scalar(),
             Lattice::Bool(only) => return SymbolicValue::constant(*only),
-            Lattice::Order(order) => {
+            Lattice::Finite(order) => {
                 let value = self.fresh_scalar();
                 let equals = |element: &Value| {
-                    Term::equal_rows(&value.scalars(), &SymbolicValue::constant(*element).scalars())
+                    SmtTerm::equal_rows(&value.scalars(), &SymbolicValue::constant(*element).scalars())
                 };
-                self.required.push(Term::any(order.meaning.elements().iter().map(equals)));
+                self.required.push(SmtTerm::any(order.definition.elements().iter().map(equals)));
                 return value;
             }
-            Lattice::Set => (Shape::Set, vec![ANY_SCALAR; self.set_size]),
-            Lattice::Map(values) => (Shape::Map, [ANY_SCALAR, values].repeat(self.set_size)),
-            Lattice::Dom(types) => (Shape::Map, vec![&types.0, &types.1]),
-            Lattice::Record(fields) => (Shape::Tuple, fields.iter().collect()),
-            Lattice::Own(declared) => {
-                let fields = declared.meaning.fields.iter();
-                (Shape::Tuple, fields.map(|field| field.as_ref().unwrap_or(ANY_SCALAR)).collect())
+            Lattice::Set => (CompoundShape::Set, vec![ANY_SCALAR; self.set_size]),
+            Lattice::Map(values) => (CompoundShape::Map, [ANY_SCALAR, values].repeat(self.set_size)),
+            Lattice::Dom(types) => (CompoundShape::Map, vec![&types.0, &types.1]),
+            Lattice::Record(fields) => (CompoundShape::Tuple, fields.iter().collect()),
+            Lattice::UserDefined(declared) => {
+                let fields = declared.definition.fields.iter();
+                (CompoundShape::Tuple, fields.map(|field| field.as_ref().unwrap_or(ANY_SCALAR)).collect())
             }
         };
         let parts = types.into_iter().map(|part| self.fresh_in_lattice(part)).collect();
@@ -515,7 +515,7 @@ impl<'c> BodyConstraints<'c> {
     }
 }
 
-fn if_then_else(condition: Term, then: &Term, otherwise: &Term) -> SymbolicValue {
+fn if_then_else(condition: SmtTerm, then: &SmtTerm, otherwise: &SmtTerm) -> SymbolicValue {
     let operands = [condition, then.clone(), otherwise.clone()];
-    SymbolicValue::Scalar(Term::operation(Operator::IfThenElse, operands))
+    SymbolicValue::Scalar(SmtTerm::operation(SmtOperator::IfThenElse, operands))
 }

@@ -13,14 +13,14 @@
 //! | It is an aggregate with `Complete`, and its members have `Stays`. | `Stays` |
 
 use super::ClaimKind;
-use crate::claims::{Claim, ClaimIndex, Evidence, Prover};
-use crate::translate::rules::{PredicateIndex, Role, Time, predicate_of};
+use crate::claims::{ProofClaim, ClaimIndex, ClaimEvidence, Prover};
+use crate::translate::rules::{PredicateIndex, PredicateKind, TimeDomain, predicate_of};
 use analysis::Polarity;
 use dedalus::program::{Feature, Program, RelationId};
 
 /// Returns whether the flags of temporal polarity are true of all instances of a program.
 pub fn trusts_polarity(program: &Program, polarity: &Polarity) -> bool {
-    program.is_within(analysis::theorem::supports)
+    program.is_supported_by(analysis::theorem::supports)
         && program.computed_facts.is_none()
         && polarity.is_valid(program)
 }
@@ -37,7 +37,7 @@ impl Prover<'_> {
         let claim = self.find_or_add_claim(kind, predicate);
         if !self.is_proved(claim) {
             self.entries[claim].evidence =
-                Some(Evidence::Argument { reason, premises: premises.to_vec() });
+                Some(ClaimEvidence::Argument { reason, premises: premises.to_vec() });
         }
     }
 
@@ -53,7 +53,7 @@ impl Prover<'_> {
             // Compared runs have the same ultimate facts of it, and if it grows, it has no others.
             if self.structure.grows[choice] {
                 let reason = "only runs with the same choices are compared";
-                self.argue(Claim::Ever, choice, reason, &[]);
+                self.argue(ProofClaim::Ever, choice, reason, &[]);
             }
         }
     }
@@ -69,9 +69,9 @@ impl Prover<'_> {
             // With several rules for a relation, two runs can get one fact from different rules.
             let rules_of_relation = inputs.iter().filter(|input| input.relation == rule.relation);
             if rules_of_relation.count() == 1 {
-                self.argue(Claim::Ever, offer, "only runs with the same inputs are compared", &[]);
+                self.argue(ProofClaim::Ever, offer, "only runs with the same inputs are compared", &[]);
             }
-            self.argue(Claim::Late, offer, "inputs end", &[]);
+            self.argue(ProofClaim::Late, offer, "inputs end", &[]);
         }
     }
 
@@ -84,16 +84,16 @@ impl Prover<'_> {
 
         for relation in (0..).map(RelationId).take(program.relations.len()) {
             let predicate = predicate_of(relation);
-            let is_local = self.rules.predicates[predicate].time == Time::Local;
-            if !is_local || self.structure.is_common[predicate] {
+            let is_local = self.rules.predicates[predicate].time == TimeDomain::Local;
+            if !is_local || self.structure.is_deterministic[predicate] {
                 continue;
             }
             let flags = polarity.flags(relation);
             if flags.occurs || flags.up {
-                self.argue(Claim::Ever, predicate, "by temporal polarity", &[]);
+                self.argue(ProofClaim::Ever, predicate, "by temporal polarity", &[]);
             }
             if polarity.standing(relation).settles() && self.structure.is_finite[predicate] {
-                self.argue(Claim::Late, predicate, "by temporal polarity", &[]);
+                self.argue(ProofClaim::Late, predicate, "by temporal polarity", &[]);
             }
         }
     }
@@ -105,7 +105,7 @@ impl Prover<'_> {
         {
             let reason = "a step computes it from relations that agree";
             for &predicate in component {
-                self.argue(Claim::Late, predicate, reason, &premises);
+                self.argue(ProofClaim::Late, predicate, reason, &premises);
             }
         }
         for &predicate in component {
@@ -115,7 +115,7 @@ impl Prover<'_> {
 
     fn is_computed_in_each_step(&self, index: PredicateIndex) -> bool {
         let predicate = &self.rules.predicates[index];
-        matches!(predicate.role, Role::Derived | Role::Aggregate(..))
+        matches!(predicate.kind, PredicateKind::Derived | PredicateKind::Aggregate(..))
             && !predicate.is_kept
             && self.rules.has_only_deductive_clauses(index)
     }
@@ -132,21 +132,21 @@ impl Prover<'_> {
     }
 
     fn convert_between_ever_and_late(&mut self, predicate: PredicateIndex) {
-        let ever = self.proved_claim(Claim::Ever, predicate);
-        let late = self.proved_claim(Claim::Late, predicate);
-        let stays = self.proved_claim(Claim::Stays, predicate);
+        let ever = self.proved_claim(ProofClaim::Ever, predicate);
+        let late = self.proved_claim(ProofClaim::Late, predicate);
+        let stays = self.proved_claim(ProofClaim::Stays, predicate);
         // If it settles, the late steps have exactly the facts that ever hold.
         let settles = self.structure.grows[predicate] && self.structure.is_finite[predicate];
 
         match (ever, late, stays) {
             (Some(ever), None, _) if settles => {
-                self.argue(Claim::Late, predicate, "it only grows, and is finite", &[ever])
+                self.argue(ProofClaim::Late, predicate, "it only grows, and is finite", &[ever])
             }
             (None, Some(late), _) if settles => {
-                self.argue(Claim::Ever, predicate, "it only grows, and is finite", &[late])
+                self.argue(ProofClaim::Ever, predicate, "it only grows, and is finite", &[late])
             }
             (None, Some(late), Some(stays)) => {
-                self.argue(Claim::Ever, predicate, "its facts hold in late steps", &[late, stays])
+                self.argue(ProofClaim::Ever, predicate, "its facts hold in late steps", &[late, stays])
             }
             _ => {}
         }
@@ -155,10 +155,10 @@ impl Prover<'_> {
     /// Adds `Stays` for an aggregate if it is proved that its groups never change.
     pub(super) fn conclude_aggregate_stays(&mut self, predicate: PredicateIndex) {
         if let Some(members) = self.rules.predicates[predicate].members()
-            && let Some(stays) = self.proved_claim(Claim::Stays, members)
-            && let Some(complete) = self.proved_claim(Claim::Complete, predicate)
+            && let Some(stays) = self.proved_claim(ProofClaim::Stays, members)
+            && let Some(complete) = self.proved_claim(ProofClaim::Complete, predicate)
         {
-            self.argue(Claim::Stays, predicate, "its groups never change", &[stays, complete]);
+            self.argue(ProofClaim::Stays, predicate, "its groups never change", &[stays, complete]);
         }
     }
 
@@ -166,7 +166,7 @@ impl Prover<'_> {
     /// Returns the reason if it does.
     pub fn recheck_argument(&mut self, claim: ClaimIndex) -> Option<&'static str> {
         let predicate = match self.entries[claim].claim {
-            Claim::Ever(predicate) | Claim::Late(predicate) | Claim::Stays(predicate) => predicate,
+            ProofClaim::Ever(predicate) | ProofClaim::Late(predicate) | ProofClaim::Stays(predicate) => predicate,
             _ => return None,
         };
         let component = self.structure.components[self.structure.component[predicate]].clone();
@@ -175,7 +175,7 @@ impl Prover<'_> {
         self.conclude_aggregate_stays(predicate);
 
         match self.entries[claim].evidence {
-            Some(Evidence::Argument { reason, .. }) => Some(reason),
+            Some(ClaimEvidence::Argument { reason, .. }) => Some(reason),
             _ => None,
         }
     }
@@ -183,10 +183,10 @@ impl Prover<'_> {
     /// Returns the claims which show that all runs agree on a predicate in late steps, or `None` if
     /// that is not proved. A deterministic predicate needs no claim.
     pub(super) fn late_agreement(&self, predicate: PredicateIndex) -> Option<Vec<ClaimIndex>> {
-        if self.structure.is_common[predicate] {
+        if self.structure.is_deterministic[predicate] {
             Some(Vec::new())
         } else {
-            self.proved_claim(Claim::Late, predicate).map(|claim| vec![claim])
+            self.proved_claim(ProofClaim::Late, predicate).map(|claim| vec![claim])
         }
     }
 
@@ -204,7 +204,7 @@ impl Prover<'_> {
         if let Some(claims) = self.late_agreement(predicate) {
             Some(claims)
         } else if self.structure.grows[predicate] {
-            self.proved_claim(Claim::Ever, predicate).map(|claim| vec![claim])
+            self.proved_claim(ProofClaim::Ever, predicate).map(|claim| vec![claim])
         } else {
             None
         }

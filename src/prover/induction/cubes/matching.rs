@@ -3,18 +3,17 @@
 //! A model has only integers, so simulated values are mapped to integers too. That mapping may
 //! confuse two values, which is harmless because matches only guide guesses and explanations.
 
-use super::{Test, renumbered};
-use crate::smt::instantiation::Picture;
-use crate::smt::terms::Head;
-use crate::translate::rules::Rules;
-use dedalus::program::cube::{Aspect, Cube, Operand, Table};
+use super::{CubeComparison, renumbered};
+use crate::smt::instantiation::PartialModel;
+use crate::smt::terms::TermHead;
+use crate::translate::rules::ClausalProgram;
+use dedalus::program::cube::{Aspect, Cube, Operand, RelationAspect};
 use dedalus::program::{Comparator, Value};
 use std::collections::BTreeMap;
 
 /// A fact of a table.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-// RENAME: NumericRow
-pub struct Row {
+pub struct NumericRow {
     /// Its columns, as integers.
     pub values: Vec<i64>,
     /// In a run, the first step in which it holds. In a state, 0.
@@ -25,18 +24,17 @@ pub struct Row {
 
 /// The facts of a run or of a state, with integers for their values.
 #[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord)]
-// RENAME: NumericFacts
-pub struct Facts {
-    pub rows: BTreeMap<Table, Vec<Row>>,
+pub struct NumericFacts {
+    pub rows: BTreeMap<RelationAspect, Vec<NumericRow>>,
     /// The integers that stand for the constants of the program, if a solver has chosen them.
     pub constants: BTreeMap<Value, i64>,
 }
 
-impl Facts {
+impl NumericFacts {
     /// Returns the facts that a model of the solver has in the copies of some tables.
-    pub fn in_model(rules: &Rules, copies: &BTreeMap<Table, usize>, picture: &Picture) -> Facts {
+    pub fn in_model(rules: &ClausalProgram, copies: &BTreeMap<RelationAspect, usize>, picture: &PartialModel) -> NumericFacts {
         let rows = copies.keys().map(|&table| (table, Vec::new())).collect();
-        let mut facts = Facts { rows, constants: BTreeMap::new() };
+        let mut facts = NumericFacts { rows, constants: BTreeMap::new() };
         for entry in &picture.facts {
             // The solver knows the predicate `p` as the function `r.p`, and "true" as 1.
             if let Some(name) = entry.function.name.strip_prefix("r.")
@@ -50,7 +48,7 @@ impl Facts {
             }
 
             for constant in &rules.constants {
-                if let Head::Function(function) = constant.term.head()
+                if let TermHead::Function(function) = constant.term.head()
                     && *function == entry.function
                 {
                     facts.constants.insert(constant.value, entry.value);
@@ -73,22 +71,21 @@ impl Facts {
     }
 
     /// Returns the facts of a table.
-    // RENAME: rows_of
-    pub fn of(&self, table: Table) -> &[Row] {
+    pub fn rows_of(&self, table: RelationAspect) -> &[NumericRow] {
         self.rows.get(&table).map_or(&[], Vec::as_slice)
     }
 
     /// Adds a fact whose step does not matter.
-    pub fn add(&mut self, table: Table, values: Vec<i64>) {
+    pub fn add(&mut self, table: RelationAspect, values: Vec<i64>) {
         self.add_in_step(table, values, 0);
     }
 
     /// Notes that a fact holds in a step, which becomes its last one.
-    pub fn add_in_step(&mut self, table: Table, values: Vec<i64>, step: u64) {
+    pub fn add_in_step(&mut self, table: RelationAspect, values: Vec<i64>, step: u64) {
         let rows = self.rows.entry(table).or_default();
         match rows.binary_search_by(|row| row.values.cmp(&values)) {
             Ok(index) => rows[index].last_step = step,
-            Err(index) => rows.insert(index, Row { values, first_step: step, last_step: step }),
+            Err(index) => rows.insert(index, NumericRow { values, first_step: step, last_step: step }),
         }
     }
 
@@ -99,15 +96,15 @@ impl Facts {
             && !cube.absent.iter().any(|(table, row)| self.contains(*table, row, binding))
     }
 
-    fn contains(&self, table: Table, operands: &[Operand], binding: &[i64]) -> bool {
+    fn contains(&self, table: RelationAspect, operands: &[Operand], binding: &[i64]) -> bool {
         let fits = |(&operand, &value): (&Operand, &i64)| {
             self.evaluate(operand, binding).is_none_or(|expected| expected == value)
         };
-        self.of(table).iter().any(|row| operands.iter().zip(&row.values).all(fits))
+        self.rows_of(table).iter().any(|row| operands.iter().zip(&row.values).all(fits))
     }
 
     /// Whether a comparison is true, or has a variable that is still unbound.
-    fn may_pass(&self, &(comparator, left, right): &Test, binding: &[i64]) -> bool {
+    fn may_pass(&self, &(comparator, left, right): &CubeComparison, binding: &[i64]) -> bool {
         let Some(left) = self.evaluate(left, binding) else { return true };
         let Some(right) = self.evaluate(right, binding) else { return true };
         match comparator {
@@ -125,7 +122,7 @@ impl Facts {
         Some(match operand {
             Operand::Variable(variable) => *binding.get(variable)?,
             Operand::Constant(value) => {
-                self.constants.get(&value).copied().unwrap_or_else(|| Facts::encode(value))
+                self.constants.get(&value).copied().unwrap_or_else(|| NumericFacts::encode(value))
             }
             Operand::Plus(variable, offset) => binding.get(variable)?.saturating_add(offset),
             Operand::Remainder(variable, divisor) => binding.get(variable)? % divisor,
@@ -155,8 +152,7 @@ fn encode_compound(value: Value) -> i64 {
 }
 
 /// Finds matches of a cube, with a nested-loop join.
-// RENAME: CubeMatcher
-pub struct Matcher {
+pub struct CubeMatcher {
     /// Its variables are numbered in the order in which atoms bind them.
     cube: Cube,
     /// The values of these variables, after a successful match.
@@ -165,25 +161,25 @@ pub struct Matcher {
     pub visits: u64,
 }
 
-impl Matcher {
-    pub fn new(cube: &Cube) -> Matcher {
-        Matcher { cube: renumbered(cube.clone()), binding: Vec::new(), visits: 0 }
+impl CubeMatcher {
+    pub fn new(cube: &Cube) -> CubeMatcher {
+        CubeMatcher { cube: renumbered(cube.clone()), binding: Vec::new(), visits: 0 }
     }
 
     /// Whether the cube has a match among some facts.
-    pub fn matches(&mut self, facts: &Facts) -> bool {
+    pub fn matches(&mut self, facts: &NumericFacts) -> bool {
         self.binding.clear();
         self.matches_from(facts, 0, u64::MAX)
     }
 
     /// Whether the cube has a match in one of the states. It gives up after `max_visits`.
-    pub fn matches_any(&mut self, states: &[Facts], max_visits: u64) -> bool {
+    pub fn matches_any(&mut self, states: &[NumericFacts], max_visits: u64) -> bool {
         states.iter().any(|state| self.visits < max_visits && self.matches(state))
     }
 
     /// Extends the binding to the positive atoms from the index `atom` on. An `earlier` atom must
     /// hold by `deadline`, the last step in which the first atom does.
-    fn matches_from(&mut self, facts: &Facts, atom: usize, deadline: u64) -> bool {
+    fn matches_from(&mut self, facts: &NumericFacts, atom: usize, deadline: u64) -> bool {
         self.visits += 2;
         let Some(&((aspect, predicate), _)) = self.cube.present.get(atom) else {
             return facts.satisfies(&self.cube, &self.binding);
@@ -192,7 +188,7 @@ impl Matcher {
         let table = if is_earlier { (Aspect::Plain, predicate) } else { (aspect, predicate) };
 
         let bound_count = self.binding.len();
-        for row in facts.of(table) {
+        for row in facts.rows_of(table) {
             self.visits += 1;
             if is_earlier && row.first_step > deadline {
                 continue;
@@ -211,7 +207,7 @@ impl Matcher {
 
     /// Binds the new variables of an atom to the values of a row. Returns whether its other columns
     /// agree with the row, and no comparison is false so far.
-    fn bind(&mut self, facts: &Facts, atom: usize, row: &Row) -> bool {
+    fn bind(&mut self, facts: &NumericFacts, atom: usize, row: &NumericRow) -> bool {
         let (_, operands) = &self.cube.present[atom];
         for (&operand, &value) in operands.iter().zip(&row.values) {
             match facts.evaluate(operand, &self.binding) {

@@ -1,8 +1,8 @@
 //! Prints cubes in the syntax of lemmas, so that users can paste them into their programs.
 
 use super::{tables, variables_mut};
-use crate::translate::rules::Rules;
-use dedalus::program::cube::{Cube, Operand, Table};
+use crate::translate::rules::ClausalProgram;
+use dedalus::program::cube::{Cube, Operand, RelationAspect};
 use dedalus::program::{Expr, HeadTerm, Program, RelationId, Rule, Spelling, Term, VariableId};
 use itertools::Itertools as _;
 use std::collections::BTreeMap;
@@ -12,13 +12,13 @@ const STAMP_KEYWORDS: [&str; 2] = ["from", "at"];
 const STAMP_VARIABLES: [&str; 2] = ["From", "At"];
 
 /// Whether a cube is about states and names no generated relation, so that a lemma can state it.
-pub fn is_writable(cube: &Cube, rules: &Rules) -> bool {
+pub fn is_writable(cube: &Cube, rules: &ClausalProgram) -> bool {
     cube.is_about_states()
         && tables(cube).all(|(_, predicate)| rules.predicates[predicate].relation.is_some())
 }
 
 /// Returns a cube as a lemma would write it, such as `flying grant(#N), notin kept token(#N)`.
-pub fn show(cube: &Cube, program: &Program, rules: &Rules) -> String {
+pub fn show(cube: &Cube, program: &Program, rules: &ClausalProgram) -> String {
     let names = variable_names(cube, program, rules);
     let operand = |operand: &Operand| match operand {
         Operand::Variable(variable) => names[variable].clone(),
@@ -26,7 +26,7 @@ pub fn show(cube: &Cube, program: &Program, rules: &Rules) -> String {
         Operand::Plus(variable, offset) => format!("{} + {offset}", names[variable]),
         Operand::Remainder(variable, divisor) => format!("{} % {divisor}", names[variable]),
     };
-    let atom = |(table, row): &(Table, Vec<Operand>)| {
+    let atom = |(table, row): &(RelationAspect, Vec<Operand>)| {
         show_atom(program, rules, *table, row.iter().map(operand).collect())
     };
 
@@ -44,8 +44,8 @@ pub fn show(cube: &Cube, program: &Program, rules: &Rules) -> String {
 /// may be followed by its stamp, as in `sent vote(#N, X) from M at 3`.
 pub fn show_atom(
     program: &Program,
-    rules: &Rules,
-    (aspect, predicate): Table,
+    rules: &ClausalProgram,
+    (aspect, predicate): RelationAspect,
     mut columns: Vec<String>,
 ) -> String {
     let width = rules.predicates[predicate].sorts.len();
@@ -73,7 +73,7 @@ pub fn show_atom(
 }
 
 /// Names each variable after the first column in which it occurs, or `_` if it occurs only once.
-fn variable_names(cube: &Cube, program: &Program, rules: &Rules) -> BTreeMap<usize, String> {
+fn variable_names(cube: &Cube, program: &Program, rules: &ClausalProgram) -> BTreeMap<usize, String> {
     let occurrences = variables_mut(&mut cube.clone()).map(|variable| *variable).counts();
     let mut names = BTreeMap::new();
     for ((_, predicate), row) in cube.atoms() {
@@ -107,7 +107,7 @@ fn unused_name(stem: &str, names: &BTreeMap<usize, String>) -> String {
 /// Returns a name for a variable in a column, if possible one that the program's rules use there.
 fn column_name<'p>(
     program: &'p Program,
-    rules: &Rules,
+    rules: &ClausalProgram,
     predicate: usize,
     column: usize,
 ) -> &'p str {

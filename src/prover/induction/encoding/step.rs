@@ -1,26 +1,25 @@
 //! Encodes one step of a node (semantics §2): first its deductive rules, stratum by stratum, and
 //! then its `@next` and `@async` rules. [`super`] defines copies, guards and parameters.
 
-use super::{Definition, Encoding, State, equal, guarded, insert_copy, simplified_clauses};
-use crate::smt::terms::Term;
-use crate::translate::rules::{Atom, Clause, Literal, Role};
+use super::{CopyClause, StepEncoding, EncodedFacts, equal, guarded, insert_copy, simplified_clauses};
+use crate::smt::terms::SmtTerm;
+use crate::translate::rules::{ClauseAtom, NormalClause, ClauseLiteral, PredicateKind};
 use dedalus::program::RuleKind;
 use std::collections::BTreeSet;
 
 /// What a step derives. The copies in `facts` and `carried` may also have facts at other nodes than
 /// the one that takes the step, and these mean nothing.
 #[derive(Debug, Clone, Default)]
-// RENAME: EncodedStep
-pub struct Step {
+pub struct EncodedStep {
     /// The facts that hold during the step.
-    pub facts: State,
+    pub facts: EncodedFacts,
     /// The facts that the node carries into its next step.
-    pub carried: State,
+    pub carried: EncodedFacts,
     /// What its `@async` rules derive, located at the addressees.
-    pub sent: State,
+    pub sent: EncodedFacts,
 }
 
-impl Encoding {
+impl StepEncoding {
     /// Encodes a step for each match of `guard`, which starts in `state` and receives `batch`.
     ///
     /// Only the rules for the predicates in `cone` apply. A fact for a numbered step does not count
@@ -28,15 +27,15 @@ impl Encoding {
     /// number by an event.
     pub fn step(
         &mut self,
-        guard: &Atom,
-        state: &State,
-        batch: &State,
+        guard: &ClauseAtom,
+        state: &EncodedFacts,
+        batch: &EncodedFacts,
         cone: &BTreeSet<usize>,
-    ) -> Step {
+    ) -> EncodedStep {
         let structure = self.structure.clone();
         let mut order: Vec<usize> =
             cone.iter().copied().filter(|&predicate| !self.is_static(predicate)).collect();
-        order.sort_by_key(|&predicate| structure.within_step[predicate]);
+        order.sort_by_key(|&predicate| structure.deductive_component[predicate]);
 
         let node = &guard.arguments[0];
         let mut encoder =
@@ -54,37 +53,37 @@ impl Encoding {
             }
         }
 
-        let mut carried = State::new();
-        let mut sent = State::new();
+        let mut carried = EncodedFacts::new();
+        let mut sent = EncodedFacts::new();
         for predicate in order {
             insert_copy(&mut carried, predicate, encoder.define_carried(predicate));
             insert_copy(&mut sent, predicate, encoder.define_sent(predicate));
         }
-        Step { facts: encoder.facts, carried, sent }
+        EncodedStep { facts: encoder.facts, carried, sent }
     }
 
     /// Like [`Self::step`], when nothing arrives.
-    pub fn idle_step(&mut self, guard: &Atom, state: &State, cone: &BTreeSet<usize>) -> Step {
-        self.step(guard, state, &State::new(), cone)
+    pub fn idle_step(&mut self, guard: &ClauseAtom, state: &EncodedFacts, cone: &BTreeSet<usize>) -> EncodedStep {
+        self.step(guard, state, &EncodedFacts::new(), cone)
     }
 
     /// Returns the copy of a history predicate after a step of `actor`. `facts` has the facts of
     /// this step, and the history before it.
-    pub fn history_after(&mut self, history: usize, actor: &Term, facts: &State) -> Option<usize> {
+    pub fn history_after(&mut self, history: usize, actor: &SmtTerm, facts: &EncodedFacts) -> Option<usize> {
         let row = self.row(history);
         let was_recorded = self.has(facts.get(&history), &row);
         let mut clauses = vec![(row, vec![was_recorded])];
         for clause in self.program.clauses_of(history) {
             clauses.push(self.instantiate(clause, actor, facts));
         }
-        self.define(history, Role::Derived, clauses)
+        self.define(history, PredicateKind::Derived, clauses)
     }
 
     /// Returns a clause of the program as `node` evaluates it, with atoms that read `facts`.
-    pub fn instantiate(&self, clause: &Clause, node: &Term, facts: &State) -> Definition {
+    pub fn instantiate(&self, clause: &NormalClause, node: &SmtTerm, facts: &EncodedFacts) -> CopyClause {
         let mut substitution = Vec::new();
         let mut body = Vec::new();
-        if let Some(location) = &clause.place {
+        if let Some(location) = &clause.location {
             if location.is_variable() {
                 substitution.push((location.clone(), node.clone()));
             }
@@ -97,9 +96,9 @@ impl Encoding {
                 *term = term.replacing(&substitution);
             }
             body.push(match literal {
-                Literal::Positive(atom) => self.holds_in(facts, atom.predicate, &atom.arguments),
-                Literal::Negative(atom) => !self.holds_in(facts, atom.predicate, &atom.arguments),
-                Literal::Test(_) | Literal::Match(..) => literal,
+                ClauseLiteral::Positive(atom) => self.holds_in(facts, atom.predicate, &atom.arguments),
+                ClauseLiteral::Negative(atom) => !self.holds_in(facts, atom.predicate, &atom.arguments),
+                ClauseLiteral::Test(_) | ClauseLiteral::Match(..) => literal,
             });
         }
 
@@ -108,36 +107,36 @@ impl Encoding {
     }
 }
 
-/// A call of [`Encoding::step`] in progress.
+/// A call of [`StepEncoding::step`] in progress.
 struct StepEncoder<'e> {
-    encoding: &'e mut Encoding,
-    guard: &'e Atom,
+    encoding: &'e mut StepEncoding,
+    guard: &'e ClauseAtom,
     /// The node that takes the step, which is the first column of the guard.
-    node: &'e Term,
-    state: &'e State,
-    batch: &'e State,
+    node: &'e SmtTerm,
+    state: &'e EncodedFacts,
+    batch: &'e EncodedFacts,
     /// The facts during the step, as far as they are encoded.
-    facts: State,
+    facts: EncodedFacts,
 }
 
 impl StepEncoder<'_> {
     fn declare_recursive(&mut self, predicate: usize) {
         let parameters = &self.guard.arguments[1..];
         let row = [parameters, &self.encoding.row(predicate)].concat();
-        self.facts.insert(predicate, self.encoding.declare(predicate, Role::Derived, &row));
+        self.facts.insert(predicate, self.encoding.declare(predicate, PredicateKind::Derived, &row));
     }
 
     fn define_recursive(&mut self, predicate: usize) {
         let copy = self.facts[&predicate];
-        let role = self.encoding.program.predicates[predicate].role;
-        if let Role::Aggregate(summary, members) = role {
+        let role = self.encoding.program.predicates[predicate].kind;
+        if let PredicateKind::Aggregate(summary, members) = role {
             // Without members, the copy stays as it was declared, which is empty.
             if let Some(&members_copy) = self.facts.get(&members) {
-                self.encoding.rules.predicates[copy].role = Role::Aggregate(summary, members_copy);
+                self.encoding.rules.predicates[copy].kind = PredicateKind::Aggregate(summary, members_copy);
             }
         } else {
             for clause in self.deductive_clauses(predicate) {
-                self.encoding.derive(copy, guarded(self.guard, clause));
+                self.encoding.add_clause(copy, guarded(self.guard, clause));
             }
         }
     }
@@ -145,14 +144,14 @@ impl StepEncoder<'_> {
     /// Defines the facts during the step, for a predicate that is not recursive.
     fn define_deduced(&mut self, predicate: usize) -> Option<usize> {
         let predicates = &self.encoding.program.predicates;
-        let Role::Aggregate(summary, members) = predicates[predicate].role else {
+        let PredicateKind::Aggregate(summary, members) = predicates[predicate].kind else {
             return self.define_at_node(predicate, self.deductive_clauses(predicate));
         };
 
         let members_copy = *self.facts.get(&members)?;
         let mut row = self.encoding.parameters_of(members_copy, predicates[members].sorts.len());
         row.extend(self.encoding.row(predicate));
-        self.encoding.define(predicate, Role::Aggregate(summary, members_copy), [(row, Vec::new())])
+        self.encoding.define(predicate, PredicateKind::Aggregate(summary, members_copy), [(row, Vec::new())])
     }
 
     fn define_carried(&mut self, predicate: usize) -> Option<usize> {
@@ -174,7 +173,7 @@ impl StepEncoder<'_> {
     }
 
     /// Returns the clauses by which a fact holds if it was carried, has arrived or is deduced.
-    fn deductive_clauses(&self, predicate: usize) -> Vec<Definition> {
+    fn deductive_clauses(&self, predicate: usize) -> Vec<CopyClause> {
         let mut clauses = Vec::new();
         clauses.extend(self.import_clause(predicate, self.state));
         clauses.extend(self.import_clause(predicate, self.batch));
@@ -183,14 +182,14 @@ impl StepEncoder<'_> {
     }
 
     /// Returns a clause that derives the node's facts in `source`, unless there are none.
-    fn import_clause(&self, predicate: usize, source: &State) -> Option<Definition> {
+    fn import_clause(&self, predicate: usize, source: &EncodedFacts) -> Option<CopyClause> {
         let copy = source.get(&predicate)?;
         let row = self.encoding.row_at(predicate, self.node);
         let body = vec![self.encoding.is_node(self.node), self.encoding.has(Some(copy), &row)];
         Some((row, body))
     }
 
-    fn rule_clauses(&self, predicate: usize, kind: RuleKind) -> Vec<Definition> {
+    fn rule_clauses(&self, predicate: usize, kind: RuleKind) -> Vec<CopyClause> {
         let clauses = self.encoding.program.clauses_of(predicate);
         clauses
             .filter(|clause| clause.kind == kind && clause.step.is_none())
@@ -200,7 +199,7 @@ impl StepEncoder<'_> {
 
     /// Defines a copy of which only the facts at the node matter. If it would merely repeat another
     /// predicate there, that predicate serves as the copy.
-    fn define_at_node(&mut self, predicate: usize, clauses: Vec<Definition>) -> Option<usize> {
+    fn define_at_node(&mut self, predicate: usize, clauses: Vec<CopyClause>) -> Option<usize> {
         let clauses = simplified_clauses(clauses);
         if let [only_clause] = &clauses[..]
             && let Some(repeated) = self.repeated_predicate(only_clause)
@@ -211,8 +210,8 @@ impl StepEncoder<'_> {
     }
 
     /// Returns q if a clause has the form `p(n, X, Y) :- node(n), q(n, X, Y)` for the node n.
-    fn repeated_predicate(&self, (row, body): &Definition) -> Option<usize> {
-        let [location, Literal::Positive(atom)] = &body[..] else { return None };
+    fn repeated_predicate(&self, (row, body): &CopyClause) -> Option<usize> {
+        let [location, ClauseLiteral::Positive(atom)] = &body[..] else { return None };
         let has_form = *location == self.encoding.is_node(self.node)
             && atom.arguments == *row
             && row[0] == *self.node;
@@ -232,16 +231,16 @@ impl StepEncoder<'_> {
     fn define_with_parameters(
         &mut self,
         predicate: usize,
-        mut clauses: Vec<Definition>,
+        mut clauses: Vec<CopyClause>,
     ) -> Option<usize> {
         // A copy has all parameters or none, so it is enough to look for the first one.
         let reads_parameters = self.guard.arguments.get(1).is_some_and(|parameter| {
-            let mut atoms = clauses.iter().flat_map(|(_, body)| body).filter_map(Literal::atom);
+            let mut atoms = clauses.iter().flat_map(|(_, body)| body).filter_map(ClauseLiteral::atom);
             atoms.any(|atom| atom.arguments.contains(parameter))
         });
         if reads_parameters {
             clauses = clauses.into_iter().map(|clause| guarded(self.guard, clause)).collect();
         }
-        self.encoding.define(predicate, Role::Derived, clauses)
+        self.encoding.define(predicate, PredicateKind::Derived, clauses)
     }
 }

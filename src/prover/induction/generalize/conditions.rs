@@ -5,13 +5,13 @@
 
 use super::{BadState, NEGATION_COST, ROLE_COST};
 use crate::commutativity::is_role;
-use crate::induction::cubes::{self, Column, Test};
+use crate::induction::cubes::{self, Column, CubeComparison};
 use crate::smt::terms::Sort;
-use crate::translate::rules::{Rules, STAMP};
+use crate::translate::rules::{ClausalProgram, STAMP};
 use dedalus::program::Comparator::{Eq, Gt, Le, Lt, Ne};
 use dedalus::program::Value;
 use dedalus::program::cube::Operand::{Constant, Plus, Remainder, Variable};
-use dedalus::program::cube::{Cube, Operand, Table};
+use dedalus::program::cube::{Cube, Operand, RelationAspect};
 use itertools::Itertools as _;
 
 /// The costs of comparing two columns: `X != Y`, and `X != Y + 1`.
@@ -38,7 +38,7 @@ pub(super) struct Condition {
 
 /// Returns the conditions on some atoms, whether true or not. The columns of the atoms must be the
 /// variables 0, 1, 2, …. Of two conditions with the same cost, the weaker one comes first.
-pub(super) fn candidates(rules: &Rules, atoms: &Cube, state: &BadState<'_>) -> Vec<Condition> {
+pub(super) fn candidates(rules: &ClausalProgram, atoms: &Cube, state: &BadState<'_>) -> Vec<Condition> {
     let columns: Vec<Column> =
         cubes::tables(atoms).flat_map(|table| rules.columns(table)).collect();
     let mut builder =
@@ -54,7 +54,7 @@ pub(super) fn candidates(rules: &Rules, atoms: &Cube, state: &BadState<'_>) -> V
 }
 
 struct Builder<'b> {
-    rules: &'b Rules,
+    rules: &'b ClausalProgram,
     /// The column that binds each variable. Greater variables are wildcards.
     columns: &'b [Column],
     next_wildcard: usize,
@@ -71,7 +71,7 @@ impl<'b> Builder<'b> {
         constants.map(|constant| constant.value)
     }
 
-    fn add_comparison(&mut self, cost: usize, comparison: Test) {
+    fn add_comparison(&mut self, cost: usize, comparison: CubeComparison) {
         let literal = Cube { tests: vec![comparison], ..Cube::default() };
         self.conditions.push(Condition { cost, literal });
     }
@@ -140,7 +140,7 @@ impl<'b> Builder<'b> {
     }
 
     /// Adds the negated atoms of a table.
-    fn negate(&mut self, table: Table, state: &BadState<'_>) {
+    fn negate(&mut self, table: RelationAspect, state: &BadState<'_>) {
         let (_, predicate) = table;
         for row in self.negated_rows(table) {
             // Each wildcard makes the invariant weaker, so it has a cost.
@@ -159,7 +159,7 @@ impl<'b> Builder<'b> {
 
     /// Returns the ways to fill each column of a table with a bound variable, a symbol or a
     /// wildcard. The stamp of a message gets only wildcards.
-    fn negated_rows(&mut self, table: Table) -> Vec<Vec<Operand>> {
+    fn negated_rows(&mut self, table: RelationAspect) -> Vec<Vec<Operand>> {
         let (_, predicate) = table;
         let width = self.rules.predicates[predicate].sorts.len();
         let mut rows = vec![Vec::new()];

@@ -2,14 +2,14 @@
 //! `assume once`, the keys of events, `serial` and `fifo`. Each becomes a list of *violations*,
 //! which are bodies that must have no match.
 
-use super::{AFTER, BEFORE, System, Version};
+use super::{AFTER, BEFORE, SymbolicSystem, Version};
 use crate::induction::encoding::{equal, truth};
-use crate::smt::terms::{Source, Term};
-use crate::translate::rules::{Literal, Statement};
-use dedalus::program::cube::{Aspect, Table};
+use crate::smt::terms::{AxiomSource, SmtTerm};
+use crate::translate::rules::{ClauseLiteral, Statement};
+use dedalus::program::cube::{Aspect, RelationAspect};
 use dedalus::program::{Program, RelationId};
 
-impl System {
+impl SymbolicSystem {
     pub(super) fn add_assumptions(&mut self, program: &Program) {
         let rules = self.encoding.program.clone();
         for (number, (_, statement)) in rules.assumptions.iter().enumerate() {
@@ -28,7 +28,7 @@ impl System {
                 _ => continue,
             };
             for body in violations {
-                self.encoding.forbid(Source::Assumption(number), body);
+                self.encoding.forbid(AxiomSource::Assumption(number), body);
             }
 
             // The original would mean something else now that all predicates are static. It becomes
@@ -39,13 +39,13 @@ impl System {
     }
 
     /// Returns the literal that a table has a row, which is `false` if the system lacks the table.
-    fn has_row(&self, table: Table, version: Version, row: &[Term]) -> Literal {
+    fn has_row(&self, table: RelationAspect, version: Version, row: &[SmtTerm]) -> ClauseLiteral {
         let copy = self.tables.get(&table).and_then(|copies| copies[version]);
         self.encoding.has(copy.as_ref(), row)
     }
 
     /// Returns the body in which a node's next step has an event that has already happened.
-    fn happens_again(&self, event: usize, version: Version) -> Vec<Literal> {
+    fn happens_again(&self, event: usize, version: Version) -> Vec<ClauseLiteral> {
         let row = self.encoding.row(event);
         vec![
             self.has_row((Aspect::Kept, event), version, &row),
@@ -54,7 +54,7 @@ impl System {
     }
 
     /// Returns the body in which a node's next step has two different events with the same key.
-    fn violates_key(&self, event: usize, key: &[usize]) -> Vec<Literal> {
+    fn violates_key(&self, event: usize, key: &[usize]) -> Vec<ClauseLiteral> {
         let first = self.encoding.row(event);
         let mut second = self.stamped_row(event, "Y");
         for &column in key {
@@ -63,13 +63,13 @@ impl System {
         vec![
             self.has_row((Aspect::Kept, event), BEFORE, &first),
             self.has_row((Aspect::Kept, event), BEFORE, &second),
-            !Literal::Test(Term::equal_rows(&first, &second)),
+            !ClauseLiteral::Test(SmtTerm::equal_rows(&first, &second)),
         ]
     }
 
     /// Returns literals of which one is true if the actor has one of the roles or is one of the
     /// nodes.
-    fn actor_is_among(&self, roles: &[usize], nodes: &[Term]) -> Vec<Literal> {
+    fn actor_is_among(&self, roles: &[usize], nodes: &[SmtTerm]) -> Vec<ClauseLiteral> {
         let actor = std::slice::from_ref(&self.actor);
         let has_role = roles.iter().map(|role| self.encoding.has(Some(role), actor));
         has_role.chain(nodes.iter().map(|node| equal(node, &self.actor))).collect()
@@ -84,7 +84,7 @@ impl System {
 
     /// Returns the bodies in which the actor receives a second message or timer, although one of
     /// the `serial_cases` is true.
-    fn serial_violations(&mut self, serial_cases: &[Literal]) -> Vec<Vec<Literal>> {
+    fn serial_violations(&mut self, serial_cases: &[ClauseLiteral]) -> Vec<Vec<ClauseLiteral>> {
         let mut violations = Vec::new();
         for predicate in self.single_row_deliveries() {
             let stamped = self.stamped_row(predicate, "X");
@@ -97,7 +97,7 @@ impl System {
         violations
     }
 
-    fn fifo_violations(&self, program: &Program) -> Vec<Vec<Literal>> {
+    fn fifo_violations(&self, program: &Program) -> Vec<Vec<ClauseLiteral>> {
         let connection = |message: usize| program.connection(RelationId(message as u32));
         let messages = self.single_row_deliveries();
         let mut violations = Vec::new();
@@ -113,7 +113,7 @@ impl System {
 
     /// Returns the body in which a message arrives, and an older one on the same channel is still
     /// in flight afterwards.
-    fn overtakes(&self, newer: usize, older: usize) -> Vec<Literal> {
+    fn overtakes(&self, newer: usize, older: usize) -> Vec<ClauseLiteral> {
         let newer_row = self.stamped_row(newer, "X");
         let older_row = self.stamped_row(older, "Y");
         let newer_envelope = Envelope::new(&newer_row);
@@ -123,20 +123,20 @@ impl System {
             self.has_row((Aspect::Flying, older), AFTER, &older_row),
             equal(&newer_envelope.addressee, &older_envelope.addressee),
             equal(&newer_envelope.sender, &older_envelope.sender),
-            Literal::Test(older_envelope.sent_at.less(newer_envelope.sent_at)),
+            ClauseLiteral::Test(older_envelope.sent_at.less(newer_envelope.sent_at)),
         ]
     }
 }
 
 /// The columns of a stamped message apart from its payload.
 struct Envelope {
-    addressee: Term,
-    sender: Term,
-    sent_at: Term,
+    addressee: SmtTerm,
+    sender: SmtTerm,
+    sent_at: SmtTerm,
 }
 
 impl Envelope {
-    fn new(stamped: &[Term]) -> Envelope {
+    fn new(stamped: &[SmtTerm]) -> Envelope {
         let [addressee, .., sender, sent_at] = stamped else {
             unreachable!("internal error: a message without a stamp")
         };

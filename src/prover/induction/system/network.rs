@@ -7,28 +7,28 @@
 //! Unless the program has omissions, a lost message counts as one that stays in flight, which is
 //! why a proof covers omissions if it does not use `fifo`.
 
-use super::{AFTER, BEFORE, System};
+use super::{AFTER, BEFORE, SymbolicSystem};
 use crate::axioms::now;
-use crate::induction::encoding::{Definition, State, anywhere, equal, insert_copy};
-use crate::smt::terms::{Sort, Source, Term};
-use crate::translate::rules::{Arrival, Clause, Literal, Role, Time};
+use crate::induction::encoding::{CopyClause, EncodedFacts, anywhere, equal, insert_copy};
+use crate::smt::terms::{Sort, AxiomSource, SmtTerm};
+use crate::translate::rules::{ArrivalKind, NormalClause, ClauseLiteral, PredicateKind, TimeDomain};
 use dedalus::program::cube::Aspect;
 use dedalus::program::{Feature, Program, RelationId, RuleKind};
 
 /// Returns the literal that the step takes a `may` or `must` input, and so receives no message.
-fn takes_input() -> Literal {
-    Literal::Test(Term::apply("takes-an-input", Vec::new(), Sort::Bool))
+fn takes_input() -> ClauseLiteral {
+    ClauseLiteral::Test(SmtTerm::apply("takes-an-input", Vec::new(), Sort::Bool))
 }
 
-impl System {
+impl SymbolicSystem {
     /// Returns the variables `{letter}.0`, `{letter}.1`, … for the columns of a predicate, and for
     /// its stamp if it is a message. With the letter `X`, this extends the row of the encoding.
-    pub fn stamped_row(&self, predicate: usize, letter: &str) -> Vec<Term> {
+    pub fn stamped_row(&self, predicate: usize, letter: &str) -> Vec<SmtTerm> {
         let columns = self.encoding.program.columns((Aspect::Flying, predicate));
         columns
             .into_iter()
             .enumerate()
-            .map(|(index, (_, sort))| Term::variable(format!("{letter}.{index}"), sort))
+            .map(|(index, (_, sort))| SmtTerm::variable(format!("{letter}.{index}"), sort))
             .collect()
     }
 
@@ -46,8 +46,8 @@ impl System {
         let rules = self.encoding.program.clone();
         let mut causes = Vec::new();
         for clause in rules.clauses_of(predicate).filter(|clause| clause.kind == kind) {
-            for read in clause.body.iter().filter_map(Literal::atom).map(|atom| atom.predicate) {
-                let is_local = rules.predicates[read].time == Time::Local;
+            for read in clause.body.iter().filter_map(ClauseLiteral::atom).map(|atom| atom.predicate) {
+                let is_local = rules.predicates[read].time == TimeDomain::Local;
                 if is_local && self.is_derived_event(read) && !self.past.contains_key(&read) {
                     self.add_past_facts(read, RuleKind::Deductive);
                 }
@@ -55,9 +55,9 @@ impl System {
             causes.push(self.past_cause(clause));
         }
 
-        let past = self.encoding.define(predicate, Role::Subset, causes);
+        let past = self.encoding.define(predicate, PredicateKind::Subset, causes);
         insert_copy(&mut self.past, predicate, past);
-        if rules.predicates[predicate].arrival == Some(Arrival::Message) {
+        if rules.predicates[predicate].arrival == Some(ArrivalKind::Message) {
             self.set_copy((Aspect::Sent, predicate), BEFORE, past);
         }
     }
@@ -65,29 +65,29 @@ impl System {
     /// Returns what is still known if a clause has fired in an earlier step. For example, after
     /// `m(#P, X)@async :- put(X), peer(P), notin done();`, the static fact `peer(P)` holds and the
     /// event `put(X)` has happened, whereas `done()` may have changed.
-    fn past_cause(&self, clause: &Clause) -> Definition {
+    fn past_cause(&self, clause: &NormalClause) -> CopyClause {
         let encoding = &self.encoding;
         let predicates = &encoding.program.predicates;
         let mut clause = clause.clone();
         clause.body.retain(|literal| match literal {
-            Literal::Positive(atom) => {
+            ClauseLiteral::Positive(atom) => {
                 encoding.is_static(atom.predicate)
-                    || predicates[atom.predicate].role == Role::Input
+                    || predicates[atom.predicate].kind == PredicateKind::Input
                     || self.is_derived_event(atom.predicate)
             }
-            Literal::Negative(atom) => encoding.is_static(atom.predicate),
-            Literal::Test(_) | Literal::Match(..) => true,
+            ClauseLiteral::Negative(atom) => encoding.is_static(atom.predicate),
+            ClauseLiteral::Test(_) | ClauseLiteral::Match(..) => true,
         });
 
         let sender = anywhere(&encoding.program);
         let (mut head, mut body) = encoding.instantiate(&clause, &sender, &self.past);
         body.push(encoding.is_node(&head[0]));
 
-        if predicates[clause.head.predicate].arrival == Some(Arrival::Message) {
+        if predicates[clause.head.predicate].arrival == Some(ArrivalKind::Message) {
             // The stamp is from an earlier step, and only one node took that step.
-            let sent_at = Term::variable("At_", Sort::Int);
-            let actor_then = Term::apply("actor-at", vec![sent_at.clone()], sender.sort());
-            body.push(Literal::Test(sent_at.clone().less(now())));
+            let sent_at = SmtTerm::variable("At_", Sort::Int);
+            let actor_then = SmtTerm::apply("actor-at", vec![sent_at.clone()], sender.sort());
+            body.push(ClauseLiteral::Test(sent_at.clone().less(now())));
             body.push(equal(&sender, &actor_then));
             head.extend([sender, sent_at]);
         }
@@ -99,20 +99,20 @@ impl System {
         let rules = &self.encoding.program;
         let declaration = &rules.predicates[predicate];
         declaration.is_event
-            && declaration.role == Role::Derived
+            && declaration.kind == PredicateKind::Derived
             && declaration.arrival.is_none()
             && !rules.has_state(predicate)
             && !self.encoding.structure.is_recursive[predicate]
     }
 
     /// Adds what the actor receives in its step, along with these `events`.
-    pub(super) fn add_batch(&mut self, events: &State) {
+    pub(super) fn add_batch(&mut self, events: &EncodedFacts) {
         for predicate in self.local.clone() {
             let declaration = &self.encoding.program.predicates[predicate];
             let arriving = match declaration.arrival {
-                Some(Arrival::Offer) => self.choose_input(predicate),
-                Some(Arrival::Message | Arrival::Timer) => self.choose_deliveries(predicate),
-                None if declaration.role == Role::Arbitrary => self.arbitrary_facts(predicate),
+                Some(ArrivalKind::Offer) => self.choose_input(predicate),
+                Some(ArrivalKind::Message | ArrivalKind::Timer) => self.choose_deliveries(predicate),
+                None if declaration.kind == PredicateKind::Arbitrary => self.arbitrary_facts(predicate),
                 None => events.get(&predicate).copied(),
             };
             insert_copy(&mut self.batch, predicate, arriving);
@@ -125,7 +125,7 @@ impl System {
         let mut body =
             vec![equal(&row[0], &self.actor), takes_input(), self.is_only_arrival(predicate, &row)];
         if let Some(enabled) = self.encoding.program.predicates[predicate].enabled {
-            body.push(self.had(self.idle(enabled), &row));
+            body.push(self.had(self.idle_table(enabled), &row));
         }
         self.encoding.subset(predicate, &row, body)
     }
@@ -149,18 +149,18 @@ impl System {
     }
 
     /// Returns the literal that a timer, or a message with its stamp, arrives in the step.
-    pub fn is_delivered(&self, predicate: usize, stamped: &[Term]) -> Literal {
+    pub fn is_delivered(&self, predicate: usize, stamped: &[SmtTerm]) -> ClauseLiteral {
         self.encoding.has(self.delivered.get(&predicate), stamped)
     }
 
     /// Returns a test that only one row of one predicate can pass, because it compares both with
     /// constants.
-    pub(super) fn is_only_arrival(&mut self, predicate: usize, row: &[Term]) -> Literal {
-        let only_predicate = Term::apply("only-arrival", Vec::new(), Sort::Int);
+    pub(super) fn is_only_arrival(&mut self, predicate: usize, row: &[SmtTerm]) -> ClauseLiteral {
+        let only_predicate = SmtTerm::apply("only-arrival", Vec::new(), Sort::Int);
         let only_row = self.encoding.fresh_constants(row);
-        Literal::Test(Term::all([
-            only_predicate.equals(Term::integer(predicate as i64)),
-            Term::equal_rows(row, &only_row),
+        ClauseLiteral::Test(SmtTerm::all([
+            only_predicate.equals(SmtTerm::integer(predicate as i64)),
+            SmtTerm::equal_rows(row, &only_row),
         ]))
     }
 
@@ -183,7 +183,7 @@ impl System {
         let duplicated = encoding.subset(message, &stamped, vec![is_delivered.clone()]);
         let is_duplicated = encoding.has(duplicated.as_ref(), &stamped);
         if !program.has(Feature::Duplications) {
-            encoding.forbid(Source::NoDuplicates, vec![is_duplicated.clone()]);
+            encoding.forbid(AxiomSource::NoDuplicates, vec![is_duplicated.clone()]);
         }
 
         // What a node sends to itself is never lost.
@@ -209,7 +209,7 @@ impl System {
         // A `delete` rule cancels a timer, and so does a restart unless the timer is durable.
         let mut survives = Vec::new();
         for (deletion, columns) in &encoding.program.predicates[timer].cancellations {
-            let key: Vec<Term> = columns.iter().map(|&column| row[column].clone()).collect();
+            let key: Vec<SmtTerm> = columns.iter().map(|&column| row[column].clone()).collect();
             survives.push(!encoding.has(self.step.facts.get(deletion), &key));
         }
         if let Some(restarts) = encoding.program.restarts

@@ -6,21 +6,21 @@
 //! an arrival has changed. The real snapshot results from one of these choices, and a goal must
 //! hold for all of them.
 
-use super::{AFTER, BEFORE, START, System, Version, Versions, insert_versions};
-use crate::axioms::snapshots::ReadAt;
-use crate::induction::encoding::{State, insert_copy};
+use super::{AFTER, BEFORE, START, SymbolicSystem, Version, Versions, insert_versions};
+use crate::axioms::snapshots::SnapshotStep;
+use crate::induction::encoding::{EncodedFacts, insert_copy};
 use dedalus::program::cube::Aspect;
 use std::collections::BTreeSet;
 
-impl System {
+impl SymbolicSystem {
     /// Whether a snapshot may show facts of a predicate from the latest step.
     pub fn shows_latest(&self, predicate: usize) -> bool {
-        self.snapshot.contains_key(&predicate) && self.read_at(predicate) != ReadAt::Next
+        self.snapshot.contains_key(&predicate) && self.read_at(predicate) != SnapshotStep::Next
     }
 
-    fn read_at(&self, predicate: usize) -> ReadAt {
+    fn read_at(&self, predicate: usize) -> SnapshotStep {
         let is_fair = false;
-        self.encoding.structure.read_at(&self.encoding.program, predicate, is_fair)
+        self.encoding.structure.snapshot_step(&self.encoding.program, predicate, is_fair)
     }
 
     /// Adds the history and the facts of the observers, as [`Aspect::Plain`].
@@ -49,8 +49,8 @@ impl System {
     }
 
     /// Evaluates the observers on a snapshot, and adds their tables and those of the history.
-    fn add_observers(&mut self, version: Version, snapshot: &State, history: &BTreeSet<usize>) {
-        let guard = self.encoding.at(&self.actor);
+    fn add_observers(&mut self, version: Version, snapshot: &EncodedFacts, history: &BTreeSet<usize>) {
+        let guard = self.encoding.guard_at(&self.actor);
         let facts = self.encoding.idle_step(&guard, snapshot, &self.observers).facts;
         for predicate in &self.observers | history {
             self.set_copy((Aspect::Plain, predicate), version, facts.get(&predicate).copied());
@@ -58,20 +58,20 @@ impl System {
     }
 
     /// Returns what snapshots show of the local predicates that are wanted or that observers read.
-    fn local_snapshots(&mut self, wanted: &BTreeSet<usize>) -> Versions<State> {
+    fn local_snapshots(&mut self, wanted: &BTreeSet<usize>) -> Versions<EncodedFacts> {
         let mut read = wanted.clone();
         for &observer in &self.observers {
             read.extend(self.encoding.structure.reads(observer));
         }
 
         let just_started = self.arbitrary_versions(self.encoding.program.node);
-        let mut snapshots = Versions::<State>::default();
+        let mut snapshots = Versions::<EncodedFacts>::default();
         for predicate in &read & &self.local {
             let mut copies = match self.read_at(predicate) {
-                ReadAt::Next => self.tables[&self.idle(predicate)],
+                SnapshotStep::Next => self.tables[&self.idle_table(predicate)],
                 // The location alone decides: a node that has just started shows its idle step.
-                ReadAt::During => self.idle_or_latest(predicate, just_started, 1),
-                ReadAt::Either => {
+                SnapshotStep::During => self.idle_or_latest(predicate, just_started, 1),
+                SnapshotStep::Either => {
                     let selector = self.arbitrary_versions(predicate);
                     let width = self.encoding.program.predicates[predicate].sorts.len();
                     self.idle_or_latest(predicate, selector, width)
@@ -94,7 +94,7 @@ impl System {
         selector: Versions<Option<usize>>,
         key_width: usize,
     ) -> Versions<Option<usize>> {
-        let idle = self.tables[&self.idle(predicate)];
+        let idle = self.tables[&self.idle_table(predicate)];
         let latest = self.tables[&(Aspect::Latest, predicate)];
         let encoding = &mut self.encoding;
         let row = encoding.row(predicate);

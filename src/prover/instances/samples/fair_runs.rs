@@ -1,9 +1,9 @@
 //! Compares simulated fair runs, so that a proof of confluence skips the claims that they refute.
 
 use super::WORK_PER_FACT;
-use crate::instances::Generator;
-use crate::instances::trace::{Trace, agree};
-use crate::translate::rules::Rules;
+use crate::instances::InstanceGenerator;
+use crate::instances::trace::{RandomRun, agree};
+use crate::translate::rules::ClausalProgram;
 use dedalus::program::{Program, RelationId};
 use rand::SeedableRng as _;
 use rand::rngs::ChaCha8Rng;
@@ -24,8 +24,7 @@ const MAX_RUN_WORK: usize = 1 << 13;
 /// For the claims `Ever`, `Late` and `Stays`, the numbers of the relations for which simulated fair
 /// runs refute them.
 #[derive(Debug, Default)]
-// RENAME: RefutedClaims
-pub struct Doubts {
+pub struct RefutedClaims {
     /// Two runs differ in the facts that hold at some time.
     pub ever: BTreeSet<usize>,
     /// Two runs differ in the facts that become permanently true.
@@ -36,11 +35,11 @@ pub struct Doubts {
     pub work: u64,
 }
 
-impl Doubts {
+impl RefutedClaims {
     /// Simulates a few fair runs of some random instances.
-    pub fn simulate(program: &Program, rules: &Rules, budget: &Budget) -> Doubts {
-        let generator = Generator::with_rules(program, rules);
-        let mut refuted = Doubts::default();
+    pub fn simulate(program: &Program, rules: &ClausalProgram, budget: &Budget) -> RefutedClaims {
+        let generator = InstanceGenerator::with_rules(program, rules);
+        let mut refuted = RefutedClaims::default();
         for seed in 0..INSTANCES {
             if refuted.work >= MAX_WORK || budget.check().is_err() {
                 break;
@@ -51,15 +50,15 @@ impl Doubts {
             let random = &mut ChaCha8Rng::seed_from_u64(seed);
             let is_watched = &|_| false;
             let simulate =
-                |rate| Trace::simulate(instance, rate, MAX_RUN_WORK, is_watched, random, budget);
-            let runs: Vec<Trace> = DELIVERY_RATES.into_iter().map_while(simulate).collect();
+                |rate| RandomRun::simulate(instance, rate, MAX_RUN_WORK, is_watched, random, budget);
+            let runs: Vec<RandomRun> = DELIVERY_RATES.into_iter().map_while(simulate).collect();
             refuted.work += WORK_PER_FACT * runs.iter().map(|run| run.work as u64).sum::<u64>();
             refuted.compare(instance, &runs);
         }
         refuted
     }
 
-    fn compare(&mut self, instance: &Program, runs: &[Trace]) {
+    fn compare(&mut self, instance: &Program, runs: &[RandomRun]) {
         // Runs with other inputs or choices may differ.
         let are_comparable = instance.choices.is_empty() && !instance.compares_inputs();
         for number in 0..instance.relations.len() {
@@ -67,10 +66,10 @@ impl Doubts {
             if runs.iter().any(|run| run.occurring(relation) != run.ultimate(relation)) {
                 self.stays.insert(number);
             }
-            if are_comparable && !agree(runs, relation, Trace::occurring) {
+            if are_comparable && !agree(runs, relation, RandomRun::occurring) {
                 self.ever.insert(number);
             }
-            if are_comparable && !agree(runs, relation, Trace::ultimate) {
+            if are_comparable && !agree(runs, relation, RandomRun::ultimate) {
                 self.late.insert(number);
             }
         }

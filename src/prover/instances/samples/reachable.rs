@@ -2,12 +2,12 @@
 //! [transition system](crate::induction::system). A cube that one of them matches is no invariant.
 
 use super::{MAX_WORK, encode_fact};
-use crate::induction::cubes::{Facts, Row};
-use crate::instances::Generator;
+use crate::induction::cubes::{NumericFacts, NumericRow};
+use crate::instances::InstanceGenerator;
 use crate::instances::random_steps::{STEPS_PER_NODE, Scheduler};
-use crate::translate::rules::{Role, Rules, Summary, Time};
+use crate::translate::rules::{PredicateKind, ClausalProgram, AggregateKind, TimeDomain};
 use dedalus::program::cube::Aspect;
-use dedalus::program::{Fact, Kind, NodeId, Program, When};
+use dedalus::program::{Fact, RelationKind, NodeId, Program, When};
 use rand::SeedableRng as _;
 use rand::rngs::ChaCha8Rng;
 use rand::seq::SliceRandom as _;
@@ -30,8 +30,7 @@ const WORK_PER_ROW: u64 = 2;
 
 /// One of two sets of sampled states.
 #[derive(Clone, Copy)]
-// RENAME: SampleSet
-pub enum Batch {
+pub enum SampleSet {
     /// The states to which guesses are fitted.
     Training,
     /// States of other and longer runs, which test a guess before it is suggested to the user.
@@ -39,15 +38,14 @@ pub enum Batch {
 }
 
 /// Returns distinct states of random runs in a random order, and the work that they took.
-// RENAME: sample_states
-pub fn states(
+pub fn sample_states(
     program: &Program,
-    rules: &Rules,
-    set: Batch,
+    rules: &ClausalProgram,
+    set: SampleSet,
     max_work: u64,
     budget: &Budget,
-) -> (Vec<Facts>, u64) {
-    let mut generator = Generator::with_rules(program, rules);
+) -> (Vec<NumericFacts>, u64) {
+    let mut generator = InstanceGenerator::with_rules(program, rules);
     let random = &mut ChaCha8Rng::seed_from_u64(set as u64);
     let max_work = max_work.min(MAX_WORK);
     let budget = Budget { max_facts: budget.max_facts.min(MAX_FACTS_PER_STEP), ..budget.clone() };
@@ -62,10 +60,10 @@ pub fn states(
         let extra_steps = 4 * (seed as usize % 7);
         let steps_per_node = STEPS_PER_NODE + extra_steps;
         let scheduler = match set {
-            Batch::Training => Scheduler::new(&instance, steps_per_node, seed),
-            Batch::HeldOut => Scheduler::new(&instance, 2 * steps_per_node, MAX_RUNS + seed),
+            SampleSet::Training => Scheduler::new(&instance, steps_per_node, seed),
+            SampleSet::HeldOut => Scheduler::new(&instance, 2 * steps_per_node, MAX_RUNS + seed),
         };
-        let simulation = Simulation::remembering(&instance, &budget);
+        let simulation = Simulation::memoizing(&instance, &budget);
         work += add_states_of_run(&mut states, simulation, scheduler, rules);
     }
     tracing::debug!(states = states.len(), work, "sampled reachable states");
@@ -78,7 +76,7 @@ pub fn states(
 /// Returns the instance for the run with this seed. As in the transition system, `may` rules have
 /// no limit, and the network may have an outsider, which is a node without a role.
 fn instance_for_run(
-    generator: &mut Generator,
+    generator: &mut InstanceGenerator,
     seed: u64,
     random: &mut ChaCha8Rng,
 ) -> Option<Program> {
@@ -99,13 +97,13 @@ fn instance_for_run(
 
 /// Adds the first state of a run and the one after each step. Returns the work that this took.
 fn add_states_of_run(
-    states: &mut BTreeSet<Facts>,
+    states: &mut BTreeSet<NumericFacts>,
     mut simulation: Simulation<'_>,
     mut scheduler: Scheduler,
-    rules: &Rules,
+    rules: &ClausalProgram,
 ) -> u64 {
     let program = simulation.program();
-    let mut recorder = Recorder { program, rules, past: Facts::default(), position: 0 };
+    let mut recorder = Recorder { program, rules, past: NumericFacts::default(), position: 0 };
     states.insert(recorder.current_state(&mut simulation));
 
     let mut work = 0;
@@ -125,9 +123,9 @@ fn add_states_of_run(
 /// Follows a run, and describes its states as tables.
 struct Recorder<'r> {
     program: &'r Program,
-    rules: &'r Rules,
+    rules: &'r ClausalProgram,
     /// The tables that are built up step by step: events, history, and messages with their stamps.
-    past: Facts,
+    past: NumericFacts,
     /// The number of steps so far.
     position: i64,
 }
@@ -138,13 +136,13 @@ impl Recorder<'_> {
     }
 
     fn encode_node(&self, node: NodeId) -> i64 {
-        Facts::encode(self.program.node_value(node))
+        NumericFacts::encode(self.program.node_value(node))
     }
 
     fn record_step(&mut self, record: &StepRecord) {
         self.position += 1;
         for fact in &record.derived {
-            if self.program.relation(fact.relation).kind == Kind::Event {
+            if self.program.relation(fact.relation).kind == RelationKind::Event {
                 let (predicate, values) = self.encode_at(record.node, fact);
                 self.past.add((Aspect::Happened, predicate), values);
             }
@@ -188,14 +186,14 @@ impl Recorder<'_> {
             // duplicates.
             let flying = self.past.rows.entry((Aspect::Flying, predicate)).or_default();
             for _ in 0..record.copies(message) {
-                flying.push(Row { values: values.clone(), first_step: 0, last_step: 0 });
+                flying.push(NumericRow { values: values.clone(), first_step: 0, last_step: 0 });
             }
             self.past.add((Aspect::Sent, predicate), values);
         }
     }
 
     /// Returns the past, along with what the nodes have now.
-    fn current_state(&self, simulation: &mut Simulation<'_>) -> Facts {
+    fn current_state(&self, simulation: &mut Simulation<'_>) -> NumericFacts {
         let mut state = self.past.clone();
         for node in self.program.node_ids() {
             self.add_kept(&mut state, simulation, node);
@@ -210,7 +208,7 @@ impl Recorder<'_> {
     }
 
     /// Adds what `kept` reads at a node (semantics §1, *Lemmas*).
-    fn add_kept(&self, state: &mut Facts, simulation: &mut Simulation<'_>, node: NodeId) {
+    fn add_kept(&self, state: &mut NumericFacts, simulation: &mut Simulation<'_>, node: NodeId) {
         // The next idle step has the views, and after a restart also the initial facts.
         let idle = simulation.idle_facts(node).unwrap_or_default();
         let has_restarted = simulation.boots(node);
@@ -232,21 +230,21 @@ impl Recorder<'_> {
         }
     }
 
-    fn add_fact(&self, state: &mut Facts, aspect: Aspect, node: NodeId, fact: &Fact) {
+    fn add_fact(&self, state: &mut NumericFacts, aspect: Aspect, node: NodeId, fact: &Fact) {
         let (predicate, values) = self.encode_at(node, fact);
         let declaration = &self.rules.predicates[predicate];
 
         // If the last column merges as a set, the prover also has a row for each of its elements.
-        if let Role::Aggregate(Summary::Collection, elements) = declaration.role
+        if let PredicateKind::Aggregate(AggregateKind::Collection, elements) = declaration.kind
             && let Some(set) = fact.values.last().and_then(|set| set.compound())
         {
             let key = &values[..values.len() - 1];
             for &element in set.parts() {
-                state.add((aspect, elements), [key, &[Facts::encode(element)]].concat());
+                state.add((aspect, elements), [key, &[NumericFacts::encode(element)]].concat());
             }
         }
 
-        let aspect = if declaration.time == Time::Static { Aspect::Plain } else { aspect };
+        let aspect = if declaration.time == TimeDomain::Static { Aspect::Plain } else { aspect };
         state.add((aspect, predicate), values);
     }
 }

@@ -6,9 +6,9 @@
 
 use super::{Binding, Mode, Site, SymbolicEvaluator, TermRow};
 use crate::path_conditions::condition::ValueQuestion;
-use crate::path_conditions::oracle::Halt;
+use crate::path_conditions::oracle::SymbolicHalt;
 use crate::path_conditions::term::{SymbolicTerm, TermId};
-use dedalus::program::rule::{AggregateFunction, Behavior, BinaryOperator};
+use dedalus::program::rule::{AggregateFunction, AggregateBehavior, BinaryOperator};
 use dedalus::program::{Aggregate, HeadTerm, Rule};
 use itertools::Itertools as _;
 use semantics::budget::Bound;
@@ -39,7 +39,7 @@ impl SymbolicEvaluator<'_, '_> {
         rule: &Rule,
         site: Site,
         bindings: &[Binding],
-    ) -> Result<(), Halt> {
+    ) -> Result<(), SymbolicHalt> {
         for group in self.group_matches(rule, site, bindings)? {
             let mut results = Vec::new();
             for (aggregate, tuples) in aggregates_of(rule).zip(&group.tuples) {
@@ -49,7 +49,7 @@ impl SymbolicEvaluator<'_, '_> {
 
             let row_count: usize = results.iter().map(Vec::len).product();
             if row_count > MAX_ROWS {
-                return Err(Halt::Stopped(Bound::Facts));
+                return Err(SymbolicHalt::Stopped(Bound::Facts));
             }
             for combination in results.into_iter().multi_cartesian_product() {
                 let row = head_row(rule, &group.key, &combination);
@@ -64,7 +64,7 @@ impl SymbolicEvaluator<'_, '_> {
         rule: &Rule,
         site: Site,
         bindings: &[Binding],
-    ) -> Result<Vec<Group>, Halt> {
+    ) -> Result<Vec<Group>, SymbolicHalt> {
         let mut groups = Vec::new();
         for binding in bindings {
             let Some(key) = self.unaggregated_columns(rule, binding)? else { continue };
@@ -90,7 +90,7 @@ impl SymbolicEvaluator<'_, '_> {
         groups: &[Group],
         destination: Site,
         key: &[TermId],
-    ) -> Result<Option<usize>, Halt> {
+    ) -> Result<Option<usize>, SymbolicHalt> {
         for (index, group) in groups.iter().enumerate() {
             if group.destination == destination && self.oracle.equal_rows(&group.key, key)? {
                 return Ok(Some(index));
@@ -99,7 +99,7 @@ impl SymbolicEvaluator<'_, '_> {
         Ok(None)
     }
 
-    fn add_if_distinct(&mut self, tuples: &mut Vec<Tuple>, tuple: Tuple) -> Result<(), Halt> {
+    fn add_if_distinct(&mut self, tuples: &mut Vec<Tuple>, tuple: Tuple) -> Result<(), SymbolicHalt> {
         for existing in tuples.iter() {
             if self.oracle.equal_rows(existing, &tuple)? {
                 return Ok(());
@@ -114,26 +114,26 @@ impl SymbolicEvaluator<'_, '_> {
         &mut self,
         function: AggregateFunction,
         values: &[TermId],
-    ) -> Result<Vec<TermId>, Halt> {
+    ) -> Result<Vec<TermId>, SymbolicHalt> {
         let size = values.len() as i64;
         match (function.behavior(), self.mode) {
-            (Behavior::Count, Mode::OneStep) => Ok(vec![self.integer_term(size)]),
-            (Behavior::Count, Mode::AllRuns) => {
+            (AggregateBehavior::Count, Mode::OneStep) => Ok(vec![self.integer_term(size)]),
+            (AggregateBehavior::Count, Mode::AllRuns) => {
                 Ok((1..=size).map(|count| self.integer_term(count)).collect())
             }
-            (Behavior::Best(direction), Mode::OneStep) => {
+            (AggregateBehavior::Best(direction), Mode::OneStep) => {
                 Ok(vec![self.extremum(direction, values)?])
             }
-            (Behavior::Best(_), Mode::AllRuns) => self.possible_extrema(values),
-            (Behavior::Arithmetic, _) if function == AggregateFunction::Sum => {
+            (AggregateBehavior::Best(_), Mode::AllRuns) => self.possible_extrema(values),
+            (AggregateBehavior::Arithmetic, _) if function == AggregateFunction::Sum => {
                 self.possible_sums(values)
             }
-            (Behavior::Arithmetic, _) => Err(Halt::Stopped(Bound::Integer)),
+            (AggregateBehavior::Arithmetic, _) => Err(SymbolicHalt::Stopped(Bound::Integer)),
         }
     }
 
     /// Returns the minimum of a nonempty list if `direction` is `Less`, and otherwise its maximum.
-    fn extremum(&mut self, direction: Ordering, values: &[TermId]) -> Result<TermId, Halt> {
+    fn extremum(&mut self, direction: Ordering, values: &[TermId]) -> Result<TermId, SymbolicHalt> {
         let mut best = values[0];
         for &value in &values[1..] {
             let is_less = self.oracle.less(value, best)?;
@@ -147,7 +147,7 @@ impl SymbolicEvaluator<'_, '_> {
     }
 
     /// Returns the distinct values, because each is the minimum and the maximum of some subset.
-    fn possible_extrema(&mut self, values: &[TermId]) -> Result<Vec<TermId>, Halt> {
+    fn possible_extrema(&mut self, values: &[TermId]) -> Result<Vec<TermId>, SymbolicHalt> {
         let mut distinct = Vec::new();
         for &value in values {
             let mut is_new = true;
@@ -167,9 +167,9 @@ impl SymbolicEvaluator<'_, '_> {
 
     /// Returns the sums of all nonempty subsets of `values`, or in [`Mode::OneStep`] only the
     /// total. Symbols and sums that overflow are left out.
-    fn possible_sums(&mut self, values: &[TermId]) -> Result<Vec<TermId>, Halt> {
+    fn possible_sums(&mut self, values: &[TermId]) -> Result<Vec<TermId>, SymbolicHalt> {
         if self.mode == Mode::AllRuns && values.len() > MAX_SUMMED {
-            return Err(Halt::Stopped(Bound::Facts));
+            return Err(SymbolicHalt::Stopped(Bound::Facts));
         }
 
         let mut sums = Vec::new();
@@ -190,7 +190,7 @@ impl SymbolicEvaluator<'_, '_> {
     }
 
     /// Returns the possible sums after one more value, given those before it.
-    fn extend_sums(&mut self, sums: &[TermId], value: TermId) -> Result<Vec<TermId>, Halt> {
+    fn extend_sums(&mut self, sums: &[TermId], value: TermId) -> Result<Vec<TermId>, SymbolicHalt> {
         if sums.is_empty() {
             return Ok(vec![value]);
         }
@@ -209,11 +209,11 @@ impl SymbolicEvaluator<'_, '_> {
 
     /// Adds two terms without asking about overflow, because only the final sum must fit in 64
     /// bits. But a term cannot hold a known integer beyond 64 bits, so that ends the evaluation.
-    fn partial_sum(&mut self, left: TermId, right: TermId) -> Result<TermId, Halt> {
+    fn partial_sum(&mut self, left: TermId, right: TermId) -> Result<TermId, SymbolicHalt> {
         if let Some(left) = self.oracle.terms.known_integer(left)
             && let Some(right) = self.oracle.terms.known_integer(right)
         {
-            let sum = left.checked_add(right).ok_or(Halt::Stopped(Bound::Integer))?;
+            let sum = left.checked_add(right).ok_or(SymbolicHalt::Stopped(Bound::Integer))?;
             return Ok(self.integer_term(sum));
         }
         Ok(self.oracle.terms.intern(SymbolicTerm::Binary(BinaryOperator::Add, left, right)))

@@ -6,9 +6,9 @@
 
 use super::{Binding, Mode, Site, SymbolicEvaluator};
 use crate::path_conditions::condition::ValueQuestion;
-use crate::path_conditions::oracle::{Halt, Oracle};
+use crate::path_conditions::oracle::{SymbolicHalt, CaseOracle};
 use crate::path_conditions::term::{SymbolicTerm, TermId};
-use dedalus::program::rule::{BinaryOperator, Comparator, refused_before};
+use dedalus::program::rule::{BinaryOperator, Comparator, unreachable_compound};
 use dedalus::program::{Atom, Condition, Expr, NegatedAtom, NegatedTerm, Rule, Term, Value};
 use semantics::budget::Bound;
 
@@ -26,7 +26,7 @@ enum NegatedColumn {
 
 impl SymbolicEvaluator<'_, '_> {
     /// Returns the bindings that may satisfy the body of a rule.
-    pub(super) fn match_body(&mut self, rule: &Rule, site: Site) -> Result<Vec<Binding>, Halt> {
+    pub(super) fn match_body(&mut self, rule: &Rule, site: Site) -> Result<Vec<Binding>, SymbolicHalt> {
         let Some(start) = self.bind_location(rule, site) else { return Ok(Vec::new()) };
         let mut bindings = vec![start];
         for atom in &rule.positive {
@@ -66,7 +66,7 @@ impl SymbolicEvaluator<'_, '_> {
         bindings: &[Binding],
         atom: &Atom,
         site: Site,
-    ) -> Result<Vec<Binding>, Halt> {
+    ) -> Result<Vec<Binding>, SymbolicHalt> {
         let mut joined = Vec::new();
         for binding in bindings {
             self.oracle.check_budget()?;
@@ -84,7 +84,7 @@ impl SymbolicEvaluator<'_, '_> {
         &mut self,
         rule: &Rule,
         mut binding: Binding,
-    ) -> Result<Option<Binding>, Halt> {
+    ) -> Result<Option<Binding>, SymbolicHalt> {
         for condition in &rule.conditions {
             match condition {
                 Condition::Compare { comparator, left, right, checked, .. } => {
@@ -107,7 +107,7 @@ impl SymbolicEvaluator<'_, '_> {
                     let Some(value) = self.evaluate(value, &binding)? else { return Ok(None) };
                     binding[variable.0 as usize] = Some(value);
                 }
-                Condition::Member { .. } => refused_before(),
+                Condition::Member { .. } => unreachable_compound(),
             }
         }
         Ok(Some(binding))
@@ -118,7 +118,7 @@ impl SymbolicEvaluator<'_, '_> {
         comparator: Comparator,
         left: TermId,
         right: TermId,
-    ) -> Result<bool, Halt> {
+    ) -> Result<bool, SymbolicHalt> {
         Ok(match comparator {
             Comparator::Eq => self.oracle.equal(left, right)?,
             Comparator::Ne => !self.oracle.equal(left, right)?,
@@ -135,7 +135,7 @@ impl SymbolicEvaluator<'_, '_> {
         rule: &Rule,
         site: Site,
         binding: &Binding,
-    ) -> Result<bool, Halt> {
+    ) -> Result<bool, SymbolicHalt> {
         for atom in &rule.negative {
             let Some(columns) = self.negated_columns(atom, binding)? else { return Ok(false) };
             // Runs ask these questions, so we must ask them even if we ignore the result.
@@ -157,7 +157,7 @@ impl SymbolicEvaluator<'_, '_> {
         &mut self,
         atom: &NegatedAtom,
         binding: &Binding,
-    ) -> Result<Option<Vec<NegatedColumn>>, Halt> {
+    ) -> Result<Option<Vec<NegatedColumn>>, SymbolicHalt> {
         let mut columns = Vec::new();
         for term in &atom.terms {
             match term {
@@ -178,7 +178,7 @@ impl SymbolicEvaluator<'_, '_> {
         atom: &NegatedAtom,
         columns: &[NegatedColumn],
         site: Site,
-    ) -> Result<bool, Halt> {
+    ) -> Result<bool, SymbolicHalt> {
         // An atom such as `r(X)@3` is about synchronous rounds, and matches nothing here.
         if atom.time.is_some() {
             return Ok(false);
@@ -199,7 +199,7 @@ impl SymbolicEvaluator<'_, '_> {
         &mut self,
         expr: &Expr,
         binding: &Binding,
-    ) -> Result<Option<TermId>, Halt> {
+    ) -> Result<Option<TermId>, SymbolicHalt> {
         match expr {
             Expr::Constant(value) => Ok(Some(self.oracle.term(*value))),
             Expr::Variable(variable) => {
@@ -216,11 +216,11 @@ impl SymbolicEvaluator<'_, '_> {
                 let Some(right) = self.evaluate(right, binding)? else { return Ok(None) };
                 self.apply_operator(*operator, left, right)
             }
-            Expr::Apply(..) => refused_before(),
+            Expr::Apply(..) => unreachable_compound(),
         }
     }
 
-    fn negate(&mut self, operand: TermId) -> Result<Option<TermId>, Halt> {
+    fn negate(&mut self, operand: TermId) -> Result<Option<TermId>, SymbolicHalt> {
         if !self.is_integer(operand)? {
             return Ok(None);
         }
@@ -235,7 +235,7 @@ impl SymbolicEvaluator<'_, '_> {
         operator: BinaryOperator,
         left: TermId,
         right: TermId,
-    ) -> Result<Option<TermId>, Halt> {
+    ) -> Result<Option<TermId>, SymbolicHalt> {
         if !self.is_integer(left)? || !self.is_integer(right)? {
             return Ok(None);
         }
@@ -256,18 +256,18 @@ impl SymbolicEvaluator<'_, '_> {
     }
 
     /// Interns the result of arithmetic on unknowns, and returns it unless it overflows.
-    fn computed_term(&mut self, term: SymbolicTerm) -> Result<Option<TermId>, Halt> {
+    fn computed_term(&mut self, term: SymbolicTerm) -> Result<Option<TermId>, SymbolicHalt> {
         let term = self.oracle.terms.intern(term);
         self.computed_terms.insert(term);
         if self.computed_terms.len() > MAX_COMPUTED_TERMS {
-            return Err(Halt::Stopped(Bound::Facts));
+            return Err(SymbolicHalt::Stopped(Bound::Facts));
         }
 
         let fits = self.oracle.ask(ValueQuestion::Fits(term))?;
         Ok(if fits { Some(term) } else { None })
     }
 
-    pub(super) fn is_integer(&mut self, term: TermId) -> Result<bool, Halt> {
+    pub(super) fn is_integer(&mut self, term: TermId) -> Result<bool, SymbolicHalt> {
         self.oracle.ask(ValueQuestion::Integer(term))
     }
 
@@ -281,8 +281,8 @@ fn match_atom(
     atom: &Atom,
     row: &[TermId],
     binding: &Binding,
-    oracle: &mut Oracle<'_>,
-) -> Result<Option<Binding>, Halt> {
+    oracle: &mut CaseOracle<'_>,
+) -> Result<Option<Binding>, SymbolicHalt> {
     // An atom such as `r(X)@3` is about synchronous rounds, and matches nothing here.
     if atom.time.is_some() {
         return Ok(None);

@@ -3,7 +3,7 @@
 //!
 //! Variables lose their names here and become *slots*, which are numbered within each axiom.
 
-use crate::smt::terms::{Function, Head, Operator, Sort, Term};
+use crate::smt::terms::{FunctionSymbol, TermHead, SmtOperator, Sort, SmtTerm};
 use rustc_hash::{FxHashMap, FxHashSet};
 use std::rc::Rc;
 
@@ -28,7 +28,7 @@ pub enum InternedHead {
     Slot(usize),
     Integer(i64),
     Function(FunctionId),
-    Operator(Operator),
+    Operator(SmtOperator),
 }
 
 #[derive(Debug)]
@@ -43,7 +43,7 @@ struct InternedTerm {
 pub struct TermArena {
     terms: Vec<InternedTerm>,
     term_refs: FxHashMap<(InternedHead, Box<[TermRef]>), TermRef>,
-    functions: Vec<Rc<Function>>,
+    functions: Vec<Rc<FunctionSymbol>>,
     functions_by_name: FxHashMap<String, FunctionId>,
 }
 
@@ -66,7 +66,7 @@ impl TermArena {
         self.terms[term.index()].is_ground
     }
 
-    pub fn function(&self, FunctionId(index): FunctionId) -> &Rc<Function> {
+    pub fn function(&self, FunctionId(index): FunctionId) -> &Rc<FunctionSymbol> {
         &self.functions[index]
     }
 
@@ -79,13 +79,13 @@ impl TermArena {
     /// # Panics
     /// Panics at a quantifier, or if different functions have the same name. Both are internal
     /// errors.
-    pub fn add(&mut self, term: &Term, slots: &mut Vec<Term>) -> TermRef {
+    pub fn add(&mut self, term: &SmtTerm, slots: &mut Vec<SmtTerm>) -> TermRef {
         let head = match term.head() {
-            Head::Variable(..) => InternedHead::Slot(assign_slot(term, slots)),
-            Head::Integer(value) => InternedHead::Integer(*value),
-            Head::Operator(operator) => InternedHead::Operator(*operator),
-            Head::Function(function) => InternedHead::Function(self.intern_function(function)),
-            Head::Exists => unreachable!("internal error: a quantifier in a premise"),
+            TermHead::Variable(..) => InternedHead::Slot(assign_slot(term, slots)),
+            TermHead::Integer(value) => InternedHead::Integer(*value),
+            TermHead::Operator(operator) => InternedHead::Operator(*operator),
+            TermHead::Function(function) => InternedHead::Function(self.intern_function(function)),
+            TermHead::Exists => unreachable!("internal error: a quantifier in a premise"),
         };
         let parts = term.parts().iter().map(|part| self.add(part, slots)).collect();
         self.intern(head, parts)
@@ -109,7 +109,7 @@ impl TermArena {
     }
 
     /// Calls `visit` at least once for each function in a term.
-    pub fn visit_functions(&self, term: TermRef, visit: &mut dyn FnMut(&Function)) {
+    pub fn visit_functions(&self, term: TermRef, visit: &mut dyn FnMut(&FunctionSymbol)) {
         let mut pending = vec![term];
         let mut seen = FxHashSet::default();
         while let Some(term) = pending.pop() {
@@ -135,7 +135,7 @@ impl TermArena {
         })
     }
 
-    fn intern_function(&mut self, function: &Rc<Function>) -> FunctionId {
+    fn intern_function(&mut self, function: &Rc<FunctionSymbol>) -> FunctionId {
         let name = &function.name;
         if let Some(&id) = self.functions_by_name.get(name) {
             assert!(
@@ -152,7 +152,7 @@ impl TermArena {
     }
 }
 
-fn assign_slot(variable: &Term, slots: &mut Vec<Term>) -> usize {
+fn assign_slot(variable: &SmtTerm, slots: &mut Vec<SmtTerm>) -> usize {
     if let Some(slot) = slots.iter().position(|known| known == variable) {
         return slot;
     }

@@ -6,7 +6,7 @@
 //! matching it is a join over facts.
 
 use super::arena::{FunctionId, InternedHead, TermArena, TermRef};
-use crate::smt::terms::{Axiom, Head, Operator, Term, Trigger};
+use crate::smt::terms::{Axiom, TermHead, SmtOperator, SmtTerm, Trigger};
 use std::rc::Rc;
 
 /// The variant of a [`Trigger`].
@@ -50,7 +50,7 @@ pub struct CompiledAxiom {
     pub symmetric: Option<[usize; 2]>,
     pub cost: u32,
     pub is_lazy: bool,
-    /// Whether the conclusion contains an [`Operator::Ask`].
+    /// Whether the conclusion contains an [`SmtOperator::Ask`].
     pub asks_for_causes: bool,
 }
 
@@ -82,7 +82,7 @@ impl CompiledAxiom {
         }
 
         let slot_of =
-            |variable: &Term| slots.iter().position(|slot| slot == variable).unwrap_or_default();
+            |variable: &SmtTerm| slots.iter().position(|slot| slot == variable).unwrap_or_default();
         CompiledAxiom {
             variable_count,
             slot_count: slots.len(),
@@ -126,14 +126,14 @@ impl CompiledAxiom {
     }
 }
 
-fn contains_ask(term: &Term) -> bool {
-    matches!(term.head(), Head::Operator(Operator::Ask(_))) || term.parts().iter().any(contains_ask)
+fn contains_ask(term: &SmtTerm) -> bool {
+    matches!(term.head(), TermHead::Operator(SmtOperator::Ask(_))) || term.parts().iter().any(contains_ask)
 }
 
 /// Flattens the triggers of one multi-pattern.
 struct Flattener<'f> {
     arena: &'f mut TermArena,
-    slots: &'f mut Vec<Term>,
+    slots: &'f mut Vec<SmtTerm>,
     patterns: Vec<FlatPattern>,
 }
 
@@ -149,7 +149,7 @@ impl Flattener<'_> {
     }
 
     /// Appends a pattern for a term, followed by those for its nested terms.
-    fn add_term(&mut self, term: &Term, kind: TriggerKind, result_slot: Option<usize>) {
+    fn add_term(&mut self, term: &SmtTerm, kind: TriggerKind, result_slot: Option<usize>) {
         let interned = self.arena.add(term, self.slots);
         let InternedHead::Function(function) = self.arena.head(interned) else {
             panic!("internal error: {term} is no trigger")

@@ -3,7 +3,7 @@
 use super::arena::{InternedHead, TermArena, TermRef};
 use super::table::{AxiomInstance, InstanceTable};
 use crate::smt::ground::GroundSolver;
-use crate::smt::terms::{Axiom, Function, Head, Sort, Source, Term, binders};
+use crate::smt::terms::{Axiom, FunctionSymbol, TermHead, Sort, AxiomSource, SmtTerm, binders};
 use itertools::Itertools as _;
 use rustc_hash::FxHashMap;
 use semantics::budget::Budget;
@@ -49,7 +49,7 @@ impl Refutation {
     }
 
     /// Returns the sources of the axioms that the refutation uses.
-    pub fn sources(&self) -> BTreeSet<Source> {
+    pub fn sources(&self) -> BTreeSet<AxiomSource> {
         self.instances.iter().map(|instance| self.axioms[instance.axiom].source).collect()
     }
 
@@ -58,7 +58,7 @@ impl Refutation {
     pub fn script(&self) -> String {
         let used: BTreeSet<usize> = self.instances.iter().map(|instance| instance.axiom).collect();
         let used_axioms = used.into_iter().map(|axiom| &self.axioms[axiom]);
-        let preamble = definitions(used_axioms, |declare| {
+        let preamble = axiom_definitions(used_axioms, |declare| {
             // These terms can contain functions that occur in none of the used axioms.
             for &term in self.instances.iter().flat_map(|instance| &instance.terms) {
                 self.arena.visit_functions(term, declare);
@@ -103,7 +103,7 @@ impl Abbreviations {
 
         let parts = arena.parts(term);
         let (head, sort) = match arena.head(term) {
-            InternedHead::Integer(value) => return Term::integer(value).to_string(),
+            InternedHead::Integer(value) => return SmtTerm::integer(value).to_string(),
             InternedHead::Function(function) => {
                 let function = arena.function(function);
                 if parts.is_empty() {
@@ -114,7 +114,7 @@ impl Abbreviations {
             InternedHead::Operator(operator) => {
                 // `Ask` has no name. Like `(and true x)`, it just means `x`.
                 let name = operator.name().unwrap_or("and true");
-                (name, Term::operation(operator, []).sort())
+                (name, SmtTerm::operation(operator, []).sort())
             }
             InternedHead::Slot(_) => unreachable!("internal error: an instance with a variable"),
         };
@@ -130,10 +130,9 @@ impl Abbreviations {
 /// Returns SMT-LIB commands that declare the sorts and functions of some axioms, and define each
 /// axiom as a function of its variables. `declare_more` gets a callback with which it can have
 /// further functions declared.
-// RENAME: axiom_definitions
-pub fn definitions<'a>(
+pub fn axiom_definitions<'a>(
     axioms: impl Iterator<Item = &'a Axiom>,
-    declare_more: impl FnOnce(&mut dyn FnMut(&Function)),
+    declare_more: impl FnOnce(&mut dyn FnMut(&FunctionSymbol)),
 ) -> String {
     let mut signature = Signature::default();
     declare_more(&mut |function| signature.add_function(function));
@@ -142,7 +141,7 @@ pub fn definitions<'a>(
     for axiom in axioms {
         let variables = axiom.variables();
         let formula = axiom.premise.clone().implies(axiom.skolemized());
-        signature.sorts.extend(variables.iter().map(Term::sort));
+        signature.sorts.extend(variables.iter().map(SmtTerm::sort));
         signature.add_symbols_of(&formula);
 
         if !axiom.comment.is_empty() {
@@ -158,20 +157,20 @@ pub fn definitions<'a>(
 #[derive(Default)]
 struct Signature {
     sorts: BTreeSet<Sort>,
-    functions: BTreeSet<Function>,
+    functions: BTreeSet<FunctionSymbol>,
 }
 
 impl Signature {
-    fn add_function(&mut self, function: &Function) {
+    fn add_function(&mut self, function: &FunctionSymbol) {
         if self.functions.insert(function.clone()) {
             self.sorts.extend(function.parameters.iter().cloned());
             self.sorts.insert(function.result.clone());
         }
     }
 
-    fn add_symbols_of(&mut self, formula: &Term) {
+    fn add_symbols_of(&mut self, formula: &SmtTerm) {
         formula.visit(&mut |term| {
-            if let Head::Function(function) = term.head() {
+            if let TermHead::Function(function) = term.head() {
                 self.add_function(function);
             } else {
                 self.sorts.insert(term.sort());
@@ -186,7 +185,7 @@ impl Signature {
                 let _ = writeln!(commands, "(declare-sort {name} 0)");
             }
         }
-        for Function { name, parameters, result } in &self.functions {
+        for FunctionSymbol { name, parameters, result } in &self.functions {
             let parameters = parameters.iter().join(" ");
             let _ = writeln!(commands, "(declare-fun {name} ({parameters}) {result})");
         }

@@ -17,12 +17,12 @@
 mod evaluation;
 mod matching;
 
-use super::Effort;
+use super::QueryLimits;
 use super::arena::{FunctionId, InternedHead, TermRef};
 use super::compile::{CompiledAxiom, TriggerKind};
 use super::table::{AxiomInstance, InstanceIndex, InstanceTable, cost_of_asking};
 use crate::smt::ground::GroundSolver;
-use crate::smt::terms::{Function, Operator};
+use crate::smt::terms::{FunctionSymbol, SmtOperator};
 use evaluation::{FALSE, TRUE, World};
 use rustc_hash::FxHashMap;
 use std::collections::{BTreeMap, VecDeque};
@@ -39,19 +39,17 @@ const BLOCKER_COST: u8 = 3;
 
 /// The part of a model that a round has found relevant.
 #[derive(Debug, Clone, Default)]
-// RENAME: PartialModel
-pub struct Picture {
+pub struct PartialModel {
     /// The facts, in the order in which they were noted.
-    pub facts: Vec<Shown>,
+    pub facts: Vec<ModelFact>,
 }
 
 /// The value of a function for some arguments. False is 0, true is 1, and each value of an
 /// uninterpreted sort has a number of its own.
 #[derive(Debug, Clone)]
-// RENAME: ModelFact
-pub struct Shown {
+pub struct ModelFact {
     /// The function or the predicate.
-    pub function: Rc<Function>,
+    pub function: Rc<FunctionSymbol>,
     /// The values of its arguments.
     pub arguments: Rc<[i64]>,
     /// Its value.
@@ -126,10 +124,10 @@ pub struct InstantiationRound<'r> {
     number: u32,
     /// The limits. The one on work applies to [`InstanceTable::work`], so it includes earlier
     /// rounds.
-    limits: Effort,
+    limits: QueryLimits,
 
     /// The noted facts.
-    facts: Vec<Shown>,
+    facts: Vec<ModelFact>,
     /// The origin of each of them.
     origins: Vec<Origin>,
     facts_by_arguments: FxHashMap<FunctionId, FxHashMap<Rc<[i64]>, FactIndex>>,
@@ -155,7 +153,7 @@ impl<'r> InstantiationRound<'r> {
         table: &'r mut InstanceTable,
         solver: &'r mut GroundSolver,
         number: u32,
-        limits: Effort,
+        limits: QueryLimits,
     ) -> Self {
         InstantiationRound {
             table,
@@ -187,7 +185,7 @@ impl<'r> InstantiationRound<'r> {
         {
             self.cost = *cheapest.key();
             let is_cut_off = self.cutoff.is_some_and(|cutoff| self.cost > cutoff);
-            if is_cut_off || self.cost > self.limits.depth {
+            if is_cut_off || self.cost > self.limits.max_cost {
                 break;
             }
             match cheapest.get_mut().pop_front() {
@@ -205,8 +203,8 @@ impl<'r> InstantiationRound<'r> {
         self.cutoff.is_none() && self.has_work_left()
     }
 
-    pub fn into_model(self) -> Picture {
-        Picture { facts: self.facts }
+    pub fn into_model(self) -> PartialModel {
+        PartialModel { facts: self.facts }
     }
 
     fn has_work_left(&self) -> bool {
@@ -314,11 +312,11 @@ impl InstantiationRound<'_> {
         let value = self.model_value(term);
         let parts = self.table.arena.parts(term).to_vec();
         match self.table.arena.head(term) {
-            InternedHead::Operator(Operator::Or) if value == TRUE => self.note_one_of(parts, TRUE),
-            InternedHead::Operator(Operator::And) if value == FALSE => {
+            InternedHead::Operator(SmtOperator::Or) if value == TRUE => self.note_one_of(parts, TRUE),
+            InternedHead::Operator(SmtOperator::And) if value == FALSE => {
                 self.note_one_of(parts, FALSE)
             }
-            InternedHead::Operator(Operator::Ask(extra_cost)) => {
+            InternedHead::Operator(SmtOperator::Ask(extra_cost)) => {
                 self.note(parts[0]);
                 self.ask_for_causes(parts[0], NO_VARIABLES, extra_cost);
             }
@@ -376,7 +374,7 @@ impl InstantiationRound<'_> {
         let fact = self.facts.len();
         let arguments: Rc<[i64]> = arguments.into();
         self.facts_by_arguments.entry(function).or_default().insert(arguments.clone(), fact);
-        self.facts.push(Shown {
+        self.facts.push(ModelFact {
             function: self.table.arena.function(function).clone(),
             arguments,
             value,
@@ -394,7 +392,7 @@ impl InstantiationRound<'_> {
     }
 }
 
-/// Asking for causes ([`Operator::Ask`]).
+/// Asking for causes ([`SmtOperator::Ask`]).
 impl InstantiationRound<'_> {
     /// If an atom is noted as true, schedules it to be matched against the `Asked` triggers.
     fn ask_for_causes(&mut self, atom: TermRef, binding: &Binding, extra_cost: u8) {
@@ -421,17 +419,17 @@ impl InstantiationRound<'_> {
     fn follow_asks(&mut self, formula: TermRef) {
         let parts = self.table.arena.parts(formula).to_vec();
         match self.table.arena.head(formula) {
-            InternedHead::Operator(Operator::And) => {
+            InternedHead::Operator(SmtOperator::And) => {
                 for part in parts {
                     self.follow_asks(part);
                 }
             }
-            InternedHead::Operator(Operator::Or) => {
+            InternedHead::Operator(SmtOperator::Or) => {
                 if let Some(part) = self.first_with_noted_value(&parts, TRUE) {
                     self.follow_asks(part);
                 }
             }
-            InternedHead::Operator(Operator::Ask(extra_cost)) => {
+            InternedHead::Operator(SmtOperator::Ask(extra_cost)) => {
                 self.ask_for_causes(parts[0], NO_VARIABLES, extra_cost);
             }
             _ => {}
@@ -443,7 +441,7 @@ impl InstantiationRound<'_> {
     /// Otherwise, the solver could keep `grant() :- request(), notin locked();` from firing by
     /// making up `locked()`.
     fn ask_about_blocker(&mut self, premise: TermRef, binding: &Binding) {
-        if self.table.arena.head(premise) != InternedHead::Operator(Operator::And) {
+        if self.table.arena.head(premise) != InternedHead::Operator(SmtOperator::And) {
             return;
         }
         let mut false_literals = self.table.arena.parts(premise).to_vec();
@@ -464,11 +462,11 @@ impl InstantiationRound<'_> {
     /// If a literal is `(not (ask atom))`, returns the atom and the extra cost of the `ask`.
     fn as_negated_ask(&self, literal: TermRef) -> Option<(TermRef, u8)> {
         let arena = &self.table.arena;
-        if arena.head(literal) != InternedHead::Operator(Operator::Not) {
+        if arena.head(literal) != InternedHead::Operator(SmtOperator::Not) {
             return None;
         }
         let operand = arena.parts(literal)[0];
-        let InternedHead::Operator(Operator::Ask(extra_cost)) = arena.head(operand) else {
+        let InternedHead::Operator(SmtOperator::Ask(extra_cost)) = arena.head(operand) else {
             return None;
         };
         Some((arena.parts(operand)[0], extra_cost))

@@ -5,7 +5,7 @@
 
 use super::arena::{FunctionId, InternedHead, TermArena, TermRef};
 use super::compile::{CompiledAxiom, TriggerKind};
-use crate::smt::terms::{Axiom, Operator};
+use crate::smt::terms::{Axiom, SmtOperator};
 use rustc_hash::{FxHashMap, FxHashSet};
 
 /// An index into [`InstanceTable::instances`].
@@ -139,12 +139,12 @@ impl InstanceTable {
     pub fn look_ahead(&mut self, formula: TermRef, max_cost: u32) {
         let parts = self.arena.parts(formula).to_vec();
         match self.arena.head(formula) {
-            InternedHead::Operator(Operator::And | Operator::Or) => {
+            InternedHead::Operator(SmtOperator::And | SmtOperator::Or) => {
                 for part in parts {
                     self.look_ahead(part, max_cost);
                 }
             }
-            InternedHead::Operator(Operator::Ask(extra_cost)) => {
+            InternedHead::Operator(SmtOperator::Ask(extra_cost)) => {
                 if let Some(remaining) = max_cost.checked_sub(cost_of_asking(extra_cost)) {
                     self.select_causes(parts[0], remaining);
                 }
@@ -172,7 +172,7 @@ impl InstanceTable {
     }
 }
 
-/// Returns the cost of following an [`Operator::Ask`]. It is never free, so that a limit on the
+/// Returns the cost of following an [`SmtOperator::Ask`]. It is never free, so that a limit on the
 /// cost ends each chain of causes.
 pub fn cost_of_asking(extra_cost: u8) -> u32 {
     1 + u32::from(extra_cost)

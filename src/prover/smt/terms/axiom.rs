@@ -2,7 +2,7 @@
 //! [quantifier instantiation](crate::smt::instantiation) which instances are worth trying. Hints
 //! never affect what an axiom means.
 
-use super::{Head, Operator, Term};
+use super::{TermHead, SmtOperator, SmtTerm};
 
 /// A term with variables, like a `:pattern` in SMT-LIB. Matching it binds the variables of an
 /// axiom.
@@ -10,19 +10,19 @@ use super::{Head, Operator, Term};
 pub enum Trigger {
     /// Matches an atom that is true in the solver's model, or any other term whose value was read
     /// from it.
-    Present(Term),
+    Present(SmtTerm),
     /// Matches an atom that is false in the model.
-    Absent(Term),
-    /// Matches a true atom whose causes the prover asks for ([`Operator::Ask`]).
-    Asked(Term),
+    Absent(SmtTerm),
+    /// Matches a true atom whose causes the prover asks for ([`SmtOperator::Ask`]).
+    Asked(SmtTerm),
     /// Matches a term as soon as it occurs in an asserted instance, whatever its value is. The
     /// arguments of the pattern must be exactly the variables of the axiom.
-    Mentioned(Term),
+    Mentioned(SmtTerm),
 }
 
 impl Trigger {
     /// Returns the pattern.
-    pub fn term(&self) -> &Term {
+    pub fn term(&self) -> &SmtTerm {
         let (Trigger::Present(term)
         | Trigger::Absent(term)
         | Trigger::Asked(term)
@@ -33,8 +33,7 @@ impl Trigger {
 
 /// What justifies an axiom. The sources of the axioms in a proof tell the user what it rests on.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-// RENAME: AxiomSource
-pub enum Source {
+pub enum AxiomSource {
     /// It is true in every run.
     Runs,
     /// It is true unless messages are duplicated.
@@ -57,17 +56,17 @@ pub struct Axiom {
     /// Where it comes from, for readers of a certificate.
     pub comment: String,
     /// Why it may be used.
-    pub source: Source,
+    pub source: AxiomSource,
     /// A formula without quantifiers.
-    pub premise: Term,
+    pub premise: SmtTerm,
     /// A formula. Its quantifiers must not be negated.
-    pub conclusion: Term,
+    pub conclusion: SmtTerm,
     /// Alternative *multi-patterns*. An instance is tried if all triggers of one multi-pattern
     /// match, so each multi-pattern must bind all variables.
     pub triggers: Vec<Vec<Trigger>>,
     /// Two variables that can be swapped without changing the meaning. Of the instances for
     /// `(a, b)` and `(b, a)`, only one is tried, and the one for `(a, a)` is skipped.
-    pub symmetric: Option<[Term; 2]>,
+    pub symmetric: Option<[SmtTerm; 2]>,
     /// How much an instance costs on top of the facts that trigger it. Cheaper ones are tried
     /// first.
     pub cost: u8,
@@ -81,13 +80,13 @@ impl Axiom {
     pub fn new(
         name: impl Into<String>,
         triggers: Vec<Trigger>,
-        premise: Term,
-        conclusion: Term,
+        premise: SmtTerm,
+        conclusion: SmtTerm,
     ) -> Axiom {
         Axiom {
             name: name.into(),
             comment: String::new(),
-            source: Source::Runs,
+            source: AxiomSource::Runs,
             premise,
             conclusion,
             triggers: vec![triggers],
@@ -98,21 +97,21 @@ impl Axiom {
     }
 
     /// Creates an axiom without variables.
-    pub fn fact(name: impl Into<String>, formula: Term) -> Axiom {
-        Axiom::new(name, Vec::new(), Term::truth(true), formula)
+    pub fn fact(name: impl Into<String>, formula: SmtTerm) -> Axiom {
+        Axiom::new(name, Vec::new(), SmtTerm::truth(true), formula)
     }
 
     /// Sets the source and the comment.
     #[must_use]
-    pub fn because(self, source: Source, comment: impl Into<String>) -> Axiom {
+    pub fn because(self, source: AxiomSource, comment: impl Into<String>) -> Axiom {
         Axiom { source, comment: comment.into(), ..self }
     }
 
     /// Returns the free variables, in the order in which they first occur.
-    pub fn variables(&self) -> Vec<Term> {
+    pub fn variables(&self) -> Vec<SmtTerm> {
         let mut variables = Vec::new();
-        self.premise.add_variables(&mut variables);
-        self.conclusion.add_variables(&mut variables);
+        self.premise.collect_free_variables(&mut variables);
+        self.conclusion.collect_free_variables(&mut variables);
         variables
     }
 
@@ -121,7 +120,7 @@ impl Axiom {
     ///
     /// # Panics
     /// Panics if a quantifier is negated, which is an internal error.
-    pub fn skolemized(&self) -> Term {
+    pub fn skolemized(&self) -> SmtTerm {
         let mut skolemizer = Skolemizer {
             axiom_name: &self.name,
             free_variables: self.variables(),
@@ -140,14 +139,14 @@ enum Polarity {
 
 struct Skolemizer<'a> {
     axiom_name: &'a str,
-    free_variables: Vec<Term>,
+    free_variables: Vec<SmtTerm>,
     function_count: usize,
 }
 
 impl Skolemizer<'_> {
-    fn rewrite(&mut self, formula: &Term, polarity: Polarity) -> Term {
+    fn rewrite(&mut self, formula: &SmtTerm, polarity: Polarity) -> SmtTerm {
         match (formula.head(), formula.parts()) {
-            (Head::Exists, [bound @ .., body]) => {
+            (TermHead::Exists, [bound @ .., body]) => {
                 assert!(
                     polarity == Polarity::Positive,
                     "internal error: the axiom {} negates a quantifier",
@@ -159,25 +158,25 @@ impl Skolemizer<'_> {
                 }
                 self.rewrite(&body.replacing(&substitution), polarity)
             }
-            (Head::Operator(Operator::Not), [operand]) => {
+            (TermHead::Operator(SmtOperator::Not), [operand]) => {
                 let opposite = match polarity {
                     Polarity::Positive => Polarity::Negative,
                     Polarity::Negative => Polarity::Positive,
                 };
-                Term::operation(Operator::Not, [self.rewrite(operand, opposite)])
+                SmtTerm::operation(SmtOperator::Not, [self.rewrite(operand, opposite)])
             }
-            (Head::Operator(operator @ (Operator::And | Operator::Or)), operands) => {
-                let operands: Vec<Term> =
+            (TermHead::Operator(operator @ (SmtOperator::And | SmtOperator::Or)), operands) => {
+                let operands: Vec<SmtTerm> =
                     operands.iter().map(|operand| self.rewrite(operand, polarity)).collect();
-                Term::operation(*operator, operands)
+                SmtTerm::operation(*operator, operands)
             }
             _ => formula.clone(),
         }
     }
 
-    fn fresh_skolem_term(&mut self, variable: &Term) -> Term {
+    fn fresh_skolem_term(&mut self, variable: &SmtTerm) -> SmtTerm {
         self.function_count += 1;
         let name = format!("{}?{variable}.{}", self.axiom_name, self.function_count);
-        Term::apply(name, self.free_variables.clone(), variable.sort())
+        SmtTerm::apply(name, self.free_variables.clone(), variable.sort())
     }
 }

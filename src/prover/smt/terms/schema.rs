@@ -7,24 +7,23 @@
 //!   :pattern ((r x t)))) :named facts-hold-at-some-time))
 //! ```
 //!
-//! A [`Scope`] says what its sorts and functions mean for one relation. Since relations differ in
+//! A [`SchemaScope`] says what its sorts and functions mean for one relation. Since relations differ in
 //! their arity, each sort stands for a list of sorts, and each term for a list of terms. For a
 //! relation `vote(#Node, Ballot)`, `Row` stands for two sorts, and `x` for the variables `x!0` and
 //! `x!1`.
 
-use super::{Axiom, Operator, Sort, Term, Trigger};
+use super::{Axiom, SmtOperator, Sort, SmtTerm, Trigger};
 use itertools::Itertools as _;
 use std::collections::BTreeMap;
 
 /// What the names in a schema stand for.
-// RENAME: SchemaScope
-pub trait Scope {
+pub trait SchemaScope {
     /// Returns the list of sorts that a sort of the file stands for.
     fn sorts(&self, name: &str) -> Vec<Sort>;
 
     /// Applies a function that the file declares. If its result stands for several sorts, this is
     /// called once for each, with names such as `only-row!0` and `only-row!1`.
-    fn apply(&self, name: &str, arguments: Vec<Term>, result: Sort) -> Term;
+    fn apply(&self, name: &str, arguments: Vec<SmtTerm>, result: Sort) -> SmtTerm;
 }
 
 /// The axiom schemas of a file.
@@ -63,7 +62,7 @@ impl Theory {
     ///
     /// # Panics
     /// Panics if there is no such schema, or if it is malformed. That is an internal error.
-    pub fn axiom(&self, name: &str, suffix: &str, scope: &dyn Scope) -> Axiom {
+    pub fn axiom(&self, name: &str, suffix: &str, scope: &dyn SchemaScope) -> Axiom {
         let Some([binders, body]) = self.schemas[name].operands_of("forall") else {
             panic!("internal error: `{name}` is no schema")
         };
@@ -97,9 +96,9 @@ impl Theory {
 /// Turns the expressions of one schema into terms.
 struct Expander<'e> {
     theory: &'e Theory,
-    scope: &'e dyn Scope,
+    scope: &'e dyn SchemaScope,
     /// The variables that each variable of the schema stands for.
-    variables: BTreeMap<String, Vec<Term>>,
+    variables: BTreeMap<String, Vec<SmtTerm>>,
 }
 
 impl Expander<'_> {
@@ -122,14 +121,14 @@ impl Expander<'_> {
     }
 
     /// Declares the variables of a list such as `((x Row) (t Time))`, and returns their expansion.
-    fn bind(&mut self, binders: &SExpr) -> Vec<Term> {
+    fn bind(&mut self, binders: &SExpr) -> Vec<SmtTerm> {
         let mut bound = Vec::new();
         for binder in binders.list() {
             let name = binder.list()[0].word();
             let sort = binder.list()[1].word();
             let components = self.components(name, sort).into_iter();
-            let variables: Vec<Term> =
-                components.map(|(name, sort)| Term::variable(name, sort)).collect();
+            let variables: Vec<SmtTerm> =
+                components.map(|(name, sort)| SmtTerm::variable(name, sort)).collect();
             bound.extend_from_slice(&variables);
             self.variables.insert(name.to_string(), variables);
         }
@@ -162,11 +161,11 @@ impl Expander<'_> {
     }
 
     /// Expands an expression that stands for one term, such as a formula.
-    fn single_term(&mut self, expr: &SExpr) -> Term {
+    fn single_term(&mut self, expr: &SExpr) -> SmtTerm {
         self.terms(expr).swap_remove(0)
     }
 
-    fn terms(&mut self, expr: &SExpr) -> Vec<Term> {
+    fn terms(&mut self, expr: &SExpr) -> Vec<SmtTerm> {
         if let Some([binders, body]) = expr.operands_of("exists") {
             let bound = self.bind(binders);
             return vec![self.single_term(body).for_some(bound)];
@@ -177,7 +176,7 @@ impl Expander<'_> {
             return variables.clone();
         }
 
-        let operands: Vec<Vec<Term>> = operands.iter().map(|operand| self.terms(operand)).collect();
+        let operands: Vec<Vec<SmtTerm>> = operands.iter().map(|operand| self.terms(operand)).collect();
         let Some(result_sort) = self.theory.result_sorts.get(name) else {
             return vec![apply_built_in(name, &operands)];
         };
@@ -187,27 +186,27 @@ impl Expander<'_> {
 }
 
 /// Returns the term for an operator or a literal. `operands` has the expansion of each operand.
-fn apply_built_in(name: &str, operands: &[Vec<Term>]) -> Term {
+fn apply_built_in(name: &str, operands: &[Vec<SmtTerm>]) -> SmtTerm {
     let terms = operands.concat();
     let first = || terms[0].clone();
     let second = || terms[1].clone();
     match name {
-        "true" => Term::truth(true),
-        "false" => Term::truth(false),
-        "and" => Term::all(terms),
-        "or" => Term::any(terms),
+        "true" => SmtTerm::truth(true),
+        "false" => SmtTerm::truth(false),
+        "and" => SmtTerm::all(terms),
+        "or" => SmtTerm::any(terms),
         "not" => first().negated(),
         "=>" => first().implies(second()),
-        "=" => Term::equal_rows(&operands[0], &operands[1]),
+        "=" => SmtTerm::equal_rows(&operands[0], &operands[1]),
         "<=" => first().at_most(second()),
         "<" => first().less(second()),
         ">=" => second().at_most(first()),
         ">" => second().less(first()),
-        "+" => Term::operation(Operator::Add, terms),
-        "-" => Term::operation(Operator::Subtract, terms),
+        "+" => SmtTerm::operation(SmtOperator::Add, terms),
+        "-" => SmtTerm::operation(SmtOperator::Subtract, terms),
         "ask" => first().asked(0),
         _ => match name.parse() {
-            Ok(integer) => Term::integer(integer),
+            Ok(integer) => SmtTerm::integer(integer),
             Err(_) => panic!("internal error: a theory has `{name}`"),
         },
     }

@@ -4,24 +4,24 @@
 //! being translated.
 
 use super::{ClauseBuilder, TypedTerm};
-use crate::obstacle::Unsupported;
-use crate::smt::terms::{Sort, Term};
+use crate::obstacle::TranslationError;
+use crate::smt::terms::{Sort, SmtTerm};
 use crate::translate::operations::{arithmetic, bottom, compare, if_then_else, membership, minus};
-use crate::translate::rules::{Constant, Literal, escaped};
+use crate::translate::rules::{ClauseConstant, ClauseLiteral, escaped};
 use crate::translate::sorts::{ClassIndex, Classes};
 use crate::translate::{Translator, UninterpretedFunction};
 use dedalus::function::Function;
 use dedalus::lattice::Lattice;
 use dedalus::program::rule::BinaryOperator;
 use dedalus::program::{self as source, Comparator, Condition, Expr, Pattern, Value, VariableId};
-use dedalus::value::Shape;
+use dedalus::value::CompoundShape;
 
 impl ClauseBuilder<'_, '_> {
     pub(super) fn expression(
         &mut self,
         expr: &Expr,
         class: ClassIndex,
-    ) -> Result<Term, Unsupported> {
+    ) -> Result<SmtTerm, TranslationError> {
         if expr.is_arithmetic() || matches!(expr, Expr::Apply(Function::Size, _)) {
             self.translator.classes.mark_numeric(class);
         }
@@ -46,7 +46,7 @@ impl ClauseBuilder<'_, '_> {
         function: &Function,
         operands: &[Expr],
         class: ClassIndex,
-    ) -> Result<Term, Unsupported> {
+    ) -> Result<SmtTerm, TranslationError> {
         match function {
             Function::Tuple => {
                 let mut fields = Vec::new();
@@ -54,7 +54,7 @@ impl ClauseBuilder<'_, '_> {
                     let field_class = self.translator.classes.field(class, operands.len(), index);
                     fields.push(self.expression(operand, field_class)?);
                 }
-                Ok(Term::apply("tuple", fields, Classes::placeholder(class)))
+                Ok(SmtTerm::apply("tuple", fields, Classes::placeholder(class)))
             }
             Function::Set => {
                 let element_class = self.translator.classes.elements(class);
@@ -62,13 +62,13 @@ impl ClauseBuilder<'_, '_> {
                 for operand in operands {
                     elements.push(self.expression(operand, element_class)?);
                 }
-                Ok(Term::apply("set", elements, Classes::placeholder(class)))
+                Ok(SmtTerm::apply("set", elements, Classes::placeholder(class)))
             }
             Function::Size => {
                 let set_class = self.translator.classes.fresh();
                 // This marks it as a class of sets.
                 self.translator.classes.elements(set_class);
-                Ok(Term::apply("size", vec![self.expression(&operands[0], set_class)?], Sort::Int))
+                Ok(SmtTerm::apply("size", vec![self.expression(&operands[0], set_class)?], Sort::Int))
             }
             Function::Min | Function::Max | Function::Join(Lattice::Min | Lattice::Max) => {
                 self.min_or_max(function, operands, class)
@@ -82,9 +82,9 @@ impl ClauseBuilder<'_, '_> {
         function: &Function,
         operands: &[Expr],
         class: ClassIndex,
-    ) -> Result<Term, Unsupported> {
+    ) -> Result<SmtTerm, TranslationError> {
         self.translator.classes.mark_ordered(class);
-        let [left, right] = operands else { return Err(Unsupported::JoinOfMany) };
+        let [left, right] = operands else { return Err(TranslationError::JoinOfMany) };
         let left = self.expression(left, class)?;
         let right = self.expression(right, class)?;
 
@@ -99,7 +99,7 @@ impl ClauseBuilder<'_, '_> {
         }
 
         // A join ignores `{}`, although comparisons put it above all integers.
-        let is_bottom = |value: &Term| value.clone().equals(bottom(Classes::placeholder(class)));
+        let is_bottom = |value: &SmtTerm| value.clone().equals(bottom(Classes::placeholder(class)));
         let otherwise = if_then_else(is_bottom(&right), left.clone(), extremum);
         Ok(if_then_else(is_bottom(&left), right, otherwise))
     }
@@ -109,11 +109,11 @@ impl ClauseBuilder<'_, '_> {
         function: &Function,
         operands: &[Expr],
         class: ClassIndex,
-    ) -> Result<Term, Unsupported> {
+    ) -> Result<SmtTerm, TranslationError> {
         // If a function is wrongly declared monotone, a step depends on intermediate lattice
         // values, which no clause reads.
         if function.has_unproved_law() {
-            return Err(Unsupported::UnprovedLaw);
+            return Err(TranslationError::UnprovedLaw);
         }
         let index = self.translator.intern_function(function, operands.len());
         let signature = &self.translator.functions[index];
@@ -123,10 +123,10 @@ impl ClauseBuilder<'_, '_> {
         for (operand, parameter_class) in operands.iter().zip(signature.parameters.clone()) {
             arguments.push(self.expression(operand, parameter_class)?);
         }
-        Ok(Term::apply(format!("function!{index}"), arguments, Classes::placeholder(class)))
+        Ok(SmtTerm::apply(format!("function!{index}"), arguments, Classes::placeholder(class)))
     }
 
-    pub(super) fn add_condition(&mut self, condition: &Condition) -> Result<(), Unsupported> {
+    pub(super) fn add_condition(&mut self, condition: &Condition) -> Result<(), TranslationError> {
         let class = self.translator.classes.fresh();
         match condition {
             Condition::Compare { comparator, left, right, .. } => {
@@ -135,7 +135,7 @@ impl ClauseBuilder<'_, '_> {
                 if !matches!(comparator, Comparator::Eq | Comparator::Ne) {
                     self.translator.classes.mark_ordered(class);
                 }
-                self.literals.push(Literal::Test(compare(*comparator, left, right)));
+                self.literals.push(ClauseLiteral::Test(compare(*comparator, left, right)));
             }
             Condition::Bind { variable, value, .. } => {
                 let variable_class = self.binding(*variable).class;
@@ -160,14 +160,14 @@ impl ClauseBuilder<'_, '_> {
     }
 
     /// Substitutes `value` for a variable in the rest of the rule.
-    fn bind(&mut self, variable: VariableId, value: Term, class: ClassIndex) {
+    fn bind(&mut self, variable: VariableId, value: SmtTerm, class: ClassIndex) {
         let previous = self.binding(variable).clone();
         *self.binding(variable) = TypedTerm { term: value.clone(), class };
         self.translator.classes.unify(previous.class, class);
 
         // Earlier atoms already use the location of the rule, so it needs an equation.
         if self.location.as_ref() == Some(&previous.term) {
-            self.literals.push(Literal::Test(previous.term.equals(value)));
+            self.literals.push(ClauseLiteral::Test(previous.term.equals(value)));
         }
     }
 
@@ -175,24 +175,24 @@ impl ClauseBuilder<'_, '_> {
     fn match_pattern(
         &mut self,
         pattern: &Pattern,
-        value: Term,
+        value: SmtTerm,
         class: ClassIndex,
-    ) -> Result<(), Unsupported> {
+    ) -> Result<(), TranslationError> {
         match pattern {
             Pattern::Any => {}
             Pattern::Bind(variable) => self.bind(*variable, value, class),
             Pattern::Equal(expr) => {
                 let expected = self.expression(expr, class)?;
-                self.literals.push(Literal::Test(value.equals(expected)));
+                self.literals.push(ClauseLiteral::Test(value.equals(expected)));
             }
             Pattern::Tuple(patterns) => {
                 let classes: Vec<ClassIndex> = (0..patterns.len())
                     .map(|index| self.translator.classes.field(class, patterns.len(), index))
                     .collect();
-                let fields: Vec<Term> =
+                let fields: Vec<SmtTerm> =
                     classes.iter().map(|&class| self.fresh_variable("F", class)).collect();
-                let tuple = Term::apply("tuple", fields.clone(), Classes::placeholder(class));
-                self.literals.push(Literal::Match(value.equals(tuple.clone()), tuple));
+                let tuple = SmtTerm::apply("tuple", fields.clone(), Classes::placeholder(class));
+                self.literals.push(ClauseLiteral::Match(value.equals(tuple.clone()), tuple));
 
                 for (pattern, field, class) in itertools::izip!(patterns, fields, classes) {
                     self.match_pattern(pattern, field, class)?;
@@ -206,38 +206,38 @@ impl ClauseBuilder<'_, '_> {
 impl Translator<'_> {
     /// Returns the term for a constant, and records it for the axioms about values. Of tuples and
     /// sets, only the contents are recorded.
-    pub fn constant(&mut self, value: Value, class: ClassIndex) -> Term {
+    pub fn constant(&mut self, value: Value, class: ClassIndex) -> SmtTerm {
         let sort = Classes::placeholder(class);
         match value.compound().map(|compound| (compound.shape(), compound.parts())) {
-            Some((Shape::Tuple, parts)) => {
+            Some((CompoundShape::Tuple, parts)) => {
                 let mut fields = Vec::new();
                 for (index, &part) in parts.iter().enumerate() {
                     let field_class = self.classes.field(class, parts.len(), index);
                     fields.push(self.constant(part, field_class));
                 }
-                Term::apply("tuple", fields, sort)
+                SmtTerm::apply("tuple", fields, sort)
             }
-            Some((Shape::Set, parts)) => {
+            Some((CompoundShape::Set, parts)) => {
                 let mut elements = Vec::new();
                 for &part in parts {
                     let element_class = self.classes.elements(class);
                     elements.push(self.constant(part, element_class));
                 }
-                Term::apply("set", elements, sort)
+                SmtTerm::apply("set", elements, sort)
             }
             _ => self.atomic_constant(value, class),
         }
     }
 
-    fn atomic_constant(&mut self, value: Value, class: ClassIndex) -> Term {
+    fn atomic_constant(&mut self, value: Value, class: ClassIndex) -> SmtTerm {
         let term = if let Value::Int(integer) = value {
             self.classes.mark_numeric(class);
-            Term::integer(integer)
+            SmtTerm::integer(integer)
         } else {
             let name = format!("^{}", escaped(&self.program.show_value(value)));
-            Term::apply(name, Vec::new(), Classes::placeholder(class))
+            SmtTerm::apply(name, Vec::new(), Classes::placeholder(class))
         };
-        self.rules.constants.push(Constant { class, value, term: term.clone() });
+        self.rules.constants.push(ClauseConstant { class, value, term: term.clone() });
         term
     }
 

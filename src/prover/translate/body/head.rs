@@ -10,12 +10,12 @@
 //! `votes.result` has no clause, because the axioms about aggregates relate it to `votes.of`.
 
 use super::{ClauseBuilder, TypedTerm, Viewpoint, split_terms_and_classes};
-use crate::obstacle::Unsupported;
-use crate::smt::terms::{Sort, Term};
+use crate::obstacle::TranslationError;
+use crate::smt::terms::{Sort, SmtTerm};
 use crate::translate::Translator;
 use crate::translate::operations::{arguments_of, bottom, membership};
 use crate::translate::rules::{
-    Atom, Clause, Literal, PredicateIndex, Role, Summary, Time, escaped, predicate_of,
+    ClauseAtom, NormalClause, ClauseLiteral, PredicateIndex, PredicateKind, AggregateKind, TimeDomain, escaped, predicate_of,
 };
 use crate::translate::sorts::{ClassIndex, NODES};
 use dedalus::program::rule::AggregateFunction;
@@ -32,7 +32,7 @@ struct AggregateColumn<'r> {
 impl ClauseBuilder<'_, '_> {
     /// Adds the clauses that derive the head from the body. With `step`, they apply only in the
     /// step with this number.
-    pub fn add_clauses(mut self, kind: RuleKind, step: Option<u64>) -> Result<(), Unsupported> {
+    pub fn add_clauses(mut self, kind: RuleKind, step: Option<u64>) -> Result<(), TranslationError> {
         let mut arguments = self.head_arguments(step)?;
         let copied_atom = self.find_copied_lattice_atom(&arguments);
         self.literals.extend(self.restart_guard.take());
@@ -40,7 +40,7 @@ impl ClauseBuilder<'_, '_> {
         let rows = if let Some(index) = copied_atom {
             self.copy_parts(index, &mut arguments);
             vec![arguments]
-        } else if matches!(self.head_kind(), Role::Aggregate(Summary::Collection, _)) {
+        } else if matches!(self.head_kind(), PredicateKind::Aggregate(AggregateKind::Collection, _)) {
             self.split_into_elements(arguments)
         } else {
             if let Some(value) = arguments.last() {
@@ -51,10 +51,10 @@ impl ClauseBuilder<'_, '_> {
 
         let predicate = self.translator.head_predicate(self.rule.head.relation);
         for arguments in rows {
-            self.translator.rules.clauses.push(Clause {
-                head: Atom { predicate, arguments },
+            self.translator.rules.clauses.push(NormalClause {
+                head: ClauseAtom { predicate, arguments },
                 kind,
-                place: self.location.clone(),
+                location: self.location.clone(),
                 step,
                 body: self.literals.clone(),
                 span: Some(self.rule.span),
@@ -64,12 +64,12 @@ impl ClauseBuilder<'_, '_> {
     }
 
     /// Returns the kind of the head's relation, which is an aggregate if it merges parts.
-    fn head_kind(&self) -> Role {
-        self.translator.rules.predicates[predicate_of(self.rule.head.relation)].role
+    fn head_kind(&self) -> PredicateKind {
+        self.translator.rules.predicates[predicate_of(self.rule.head.relation)].kind
     }
 
     /// Translates the columns of the head, including its location and its aggregates.
-    fn head_arguments(&mut self, step: Option<u64>) -> Result<Vec<Term>, Unsupported> {
+    fn head_arguments(&mut self, step: Option<u64>) -> Result<Vec<SmtTerm>, TranslationError> {
         let head = &self.rule.head;
         let mut terms = head.terms.iter().zip(self.term_classes(head.relation));
         if self.translator.program.environment.unlocated.contains(&head.relation) {
@@ -107,7 +107,7 @@ impl ClauseBuilder<'_, '_> {
 
     /// Returns the node at which the head holds. For a broadcast, the body gets a literal that
     /// ranges over all nodes.
-    fn destination(&mut self) -> Result<Term, Unsupported> {
+    fn destination(&mut self) -> Result<SmtTerm, TranslationError> {
         Ok(match &self.rule.head.destination {
             Destination::At(expr) => self.expression(expr, NODES)?,
             Destination::Everywhere => {
@@ -123,9 +123,9 @@ impl ClauseBuilder<'_, '_> {
 
     /// Turns a row that ends with a set into rows for its elements. `r({X, Y})` gives `r.part(X)`
     /// and `r.part(Y)`, whereas `r(S)` gives `r.part(E)` and adds `E in S` to the body.
-    fn split_into_elements(&mut self, mut row: Vec<Term>) -> Vec<Vec<Term>> {
+    fn split_into_elements(&mut self, mut row: Vec<SmtTerm>) -> Vec<Vec<SmtTerm>> {
         let set = row.pop().expect("internal error: a lattice relation without columns");
-        let row_with = |element: &Term| row.iter().chain([element]).cloned().collect();
+        let row_with = |element: &SmtTerm| row.iter().chain([element]).cloned().collect();
         if let Some(elements) = arguments_of("set", &set) {
             return elements.iter().map(row_with).collect();
         }
@@ -139,7 +139,7 @@ impl ClauseBuilder<'_, '_> {
 
     /// If the head is a lattice relation, requires that its value is not ⊥, which yields no fact.
     /// Even a value that comes from an input can be `{}`.
-    fn exclude_bottom(&mut self, value: Term) {
+    fn exclude_bottom(&mut self, value: SmtTerm) {
         let head = &self.rule.head;
         if self.translator.program.relation(head.relation).lattice.is_none() {
             return;
@@ -150,18 +150,18 @@ impl ClauseBuilder<'_, '_> {
             _ => false,
         };
 
-        if let Role::Aggregate(Summary::Join(lattice), _) = self.head_kind() {
-            let is_fact = Term::apply(format!("is-fact!{lattice}"), vec![value], Sort::Bool);
-            self.literals.push(Literal::Test(is_fact));
+        if let PredicateKind::Aggregate(AggregateKind::Join(lattice), _) = self.head_kind() {
+            let is_fact = SmtTerm::apply(format!("is-fact!{lattice}"), vec![value], Sort::Bool);
+            self.literals.push(ClauseLiteral::Test(is_fact));
         } else if !is_scalar {
-            self.literals.push(Literal::Test(bottom(value.sort()).equals(value).negated()));
+            self.literals.push(ClauseLiteral::Test(bottom(value.sort()).equals(value).negated()));
         }
     }
 
     /// Recognizes a rule such as `gossip(#P, S)@async :- state(S), peer(P)`, which copies a value
     /// between relations with the same lattice, and uses it for nothing else. Returns the index of
     /// the literal that supplies the value.
-    fn find_copied_lattice_atom(&self, head_row: &[Term]) -> Option<usize> {
+    fn find_copied_lattice_atom(&self, head_row: &[SmtTerm]) -> Option<usize> {
         let value = head_row.last()?;
         if self.viewpoint == Viewpoint::Observer || !value.is_variable() {
             return None;
@@ -184,8 +184,8 @@ impl ClauseBuilder<'_, '_> {
         }
     }
 
-    fn count_occurrences(&self, variable: &Term, head_row: &[Term]) -> usize {
-        let body_terms = self.literals.iter().flat_map(Literal::terms);
+    fn count_occurrences(&self, variable: &SmtTerm, head_row: &[SmtTerm]) -> usize {
+        let body_terms = self.literals.iter().flat_map(ClauseLiteral::terms);
         let mut count = 0;
         for term in body_terms.chain(head_row).chain(&self.location) {
             term.visit(&mut |subterm| {
@@ -199,10 +199,10 @@ impl ClauseBuilder<'_, '_> {
 
     /// Replaces the merged value by a part, in the head and in the literal that
     /// [`Self::find_copied_lattice_atom`] has found.
-    fn copy_parts(&mut self, literal: usize, head_row: &mut [Term]) {
+    fn copy_parts(&mut self, literal: usize, head_row: &mut [SmtTerm]) {
         let mut atom =
             self.literals[literal].atom().expect("internal error: no atom to copy").clone();
-        atom.predicate = self.translator.rules.written(atom.predicate);
+        atom.predicate = self.translator.rules.head_predicate(atom.predicate);
 
         let classes = &self.translator.rules.predicates[atom.predicate].classes;
         let part_class = classes[classes.len() - 1];
@@ -210,7 +210,7 @@ impl ClauseBuilder<'_, '_> {
         for row in [&mut atom.arguments[..], head_row] {
             row[row.len() - 1] = part.clone();
         }
-        self.literals[literal] = Literal::Positive(atom);
+        self.literals[literal] = ClauseLiteral::Positive(atom);
     }
 
     /// Moves the body into helpers, and replaces it by an atom for the result of each aggregate.
@@ -219,7 +219,7 @@ impl ClauseBuilder<'_, '_> {
         &mut self,
         plain: Vec<TypedTerm>,
         aggregates: &[AggregateColumn<'_>],
-    ) -> Vec<Term> {
+    ) -> Vec<SmtTerm> {
         // The key of a group consists of the node and the distinct plain columns. The new body
         // names these columns by variables, since it cannot evaluate their expressions.
         let mut key = Vec::new();
@@ -245,7 +245,7 @@ impl ClauseBuilder<'_, '_> {
             let predicate = self.declare_aggregate(column, &key, &body);
             let result = self.fresh_variable("Result", column.class);
             let arguments = key_variables.iter().chain([&result]).cloned().collect();
-            self.literals.push(Literal::Positive(Atom { predicate, arguments }));
+            self.literals.push(ClauseLiteral::Positive(ClauseAtom { predicate, arguments }));
             head_row.insert(column.index, result);
         }
         head_row
@@ -256,23 +256,23 @@ impl ClauseBuilder<'_, '_> {
         &mut self,
         column: &AggregateColumn<'_>,
         key: &[TypedTerm],
-        body: &[Literal],
+        body: &[ClauseLiteral],
     ) -> PredicateIndex {
         let aggregate = column.aggregate;
         let function = match aggregate.function {
-            AggregateFunction::Count => Summary::Count,
-            AggregateFunction::Sum => Summary::Sum,
-            AggregateFunction::Min => Summary::Least,
-            AggregateFunction::Max => Summary::Greatest,
+            AggregateFunction::Count => AggregateKind::Count,
+            AggregateFunction::Sum => AggregateKind::Sum,
+            AggregateFunction::Min => AggregateKind::Least,
+            AggregateFunction::Max => AggregateKind::Greatest,
         };
 
         let value = self.binding(aggregate.variable).clone();
-        if function != Summary::Count {
+        if function != AggregateKind::Count {
             self.translator.classes.unify(column.class, value.class);
         }
         let mut member_row = key.to_vec();
         member_row.push(value);
-        if matches!(function, Summary::Least | Summary::Greatest) {
+        if matches!(function, AggregateKind::Least | AggregateKind::Greatest) {
             self.translator.classes.mark_ordered(column.class);
         } else {
             self.translator.classes.mark_numeric(column.class);
@@ -284,8 +284,8 @@ impl ClauseBuilder<'_, '_> {
 
         let translator = &mut *self.translator;
         let is_static =
-            body.iter().all(|literal| translator.rules.time_of(literal) == Time::Static);
-        let time = if self.time == Time::Local && is_static { Time::Static } else { self.time };
+            body.iter().all(|literal| translator.rules.time_of(literal) == TimeDomain::Static);
+        let time = if self.time == TimeDomain::Local && is_static { TimeDomain::Static } else { self.time };
         let is_located = self.location.is_some();
         let name = escaped(&translator.program.relation(self.rule.head.relation).name);
 
@@ -294,14 +294,14 @@ impl ClauseBuilder<'_, '_> {
             &format!("{name}.of"),
             time,
             is_located,
-            Role::Derived,
+            PredicateKind::Derived,
             classes,
         );
-        let head = Atom { predicate: members, arguments };
-        let clause = Clause::deductive(head, self.location.clone(), body.to_vec());
-        translator.rules.clauses.push(Clause { span: Some(self.rule.span), ..clause });
+        let head = ClauseAtom { predicate: members, arguments };
+        let clause = NormalClause::deductive(head, self.location.clone(), body.to_vec());
+        translator.rules.clauses.push(NormalClause { span: Some(self.rule.span), ..clause });
 
-        let kind = Role::Aggregate(function, members);
+        let kind = PredicateKind::Aggregate(function, members);
         let classes = key.iter().map(|field| field.class).chain([column.class]).collect();
         translator.add_predicate(&format!("{name}.result"), time, is_located, kind, classes)
     }

@@ -4,21 +4,21 @@
 //! `vote.some(B) :- vote(B, V)`. So no body needs a quantifier under a negation.
 
 use super::{ClauseBuilder, TypedTerm, Viewpoint, split_terms_and_classes};
-use crate::smt::terms::Term;
-use crate::translate::rules::{Atom, Clause, Literal, Role, Time};
+use crate::smt::terms::SmtTerm;
+use crate::translate::rules::{ClauseAtom, NormalClause, ClauseLiteral, PredicateKind, TimeDomain};
 use crate::translate::sorts::{ClassIndex, NODES};
 use dedalus::program::RelationId;
 
 /// An argument of an atom that is to be projected.
 #[derive(PartialEq)]
 pub(super) enum Argument {
-    Given(Term),
+    Given(SmtTerm),
     /// A wildcard. Those with the same number stand for the same value.
     Any(u32),
 }
 
 impl Argument {
-    pub fn term(&self) -> Option<Term> {
+    pub fn term(&self) -> Option<SmtTerm> {
         if let Argument::Given(term) = self { Some(term.clone()) } else { None }
     }
 
@@ -33,33 +33,33 @@ pub struct ProjectionKey {
     relation: RelationId,
     /// For each argument, its number if it is a wildcard.
     wildcards: Vec<Option<u32>>,
-    time: Time,
+    time: TimeDomain,
     viewpoint: Viewpoint,
 }
 
 impl ClauseBuilder<'_, '_> {
     /// Returns an atom that is true if a relation has a fact which matches the arguments. Adds the
     /// projection if it is new.
-    pub(super) fn project(&mut self, relation: RelationId, arguments: Vec<Argument>) -> Atom {
+    pub(super) fn project(&mut self, relation: RelationId, arguments: Vec<Argument>) -> ClauseAtom {
         let classes = self.term_classes(relation);
         let original = self.translator.rules.predicates[self.predicate_to_read(relation)].clone();
 
         // An observer's projection belongs to a node if it is about one step of one node.
-        let is_in_step = original.time == Time::Local && self.reads_single_step(relation);
+        let is_in_step = original.time == TimeDomain::Local && self.reads_single_step(relation);
         let is_located = match self.viewpoint {
             Viewpoint::Node => true,
             Viewpoint::Observer => is_in_step && matches!(arguments[0], Argument::Given(_)),
         };
         // Any other one is evaluated like the body. But in a history rule, whose body is local, it
         // reads history or a static relation, and so needs no step.
-        let time = if is_located || self.time == Time::Local { original.time } else { self.time };
+        let time = if is_located || self.time == TimeDomain::Local { original.time } else { self.time };
 
         let wildcards = arguments.iter().map(Argument::wildcard).collect();
         let key = ProjectionKey { relation, wildcards, time, viewpoint: self.viewpoint };
         let given = arguments.iter().filter_map(Argument::term);
         let arguments = self.implicit_location().into_iter().chain(given).collect();
         if let Some(&predicate) = self.translator.projections.get(&key) {
-            return Atom { predicate, arguments };
+            return ClauseAtom { predicate, arguments };
         }
 
         let builder = ClauseBuilder::new(self.translator, self.rule, time, self.viewpoint);
@@ -68,16 +68,16 @@ impl ClauseBuilder<'_, '_> {
 
         let name = format!("{}.some", original.name);
         let predicate =
-            self.translator.add_predicate(&name, time, is_located, Role::Derived, head_classes);
+            self.translator.add_predicate(&name, time, is_located, PredicateKind::Derived, head_classes);
         self.translator.projections.insert(key, predicate);
         let rules = &mut self.translator.rules;
         rules.predicates[predicate].is_projection = true;
         rules.predicates[predicate].is_event = original.is_event;
 
         let location = if is_located { head_terms.first().cloned() } else { None };
-        let head = Atom { predicate, arguments: head_terms };
-        rules.clauses.push(Clause::deductive(head, location, body));
-        Atom { predicate, arguments }
+        let head = ClauseAtom { predicate, arguments: head_terms };
+        rules.clauses.push(NormalClause::deductive(head, location, body));
+        ClauseAtom { predicate, arguments }
     }
 
     /// Returns the arguments of the head, and the body, of the clause that defines a projection.
@@ -85,7 +85,7 @@ impl ClauseBuilder<'_, '_> {
         mut self,
         key: &ProjectionKey,
         classes: &[ClassIndex],
-    ) -> (Vec<TypedTerm>, Vec<Literal>) {
+    ) -> (Vec<TypedTerm>, Vec<ClauseLiteral>) {
         let mut head_row = Vec::new();
         if self.viewpoint == Viewpoint::Node {
             // Other rules reuse the projection, so it applies at every node.
@@ -94,7 +94,7 @@ impl ClauseBuilder<'_, '_> {
             head_row.push(TypedTerm { term: node, class: NODES });
         }
 
-        let mut body_terms: Vec<Term> = Vec::new();
+        let mut body_terms: Vec<SmtTerm> = Vec::new();
         for (column, (&wildcard, &class)) in key.wildcards.iter().zip(classes).enumerate() {
             let earlier_columns = &key.wildcards[..column];
             if wildcard.is_none() {

@@ -15,16 +15,16 @@
 
 use crate::explore::components::components;
 use crate::sorting::SharedSort;
-use crate::system::Message;
+use crate::system::MessageNumber;
 use crate::ultimate::adjacency::EdgeOffsets;
-use crate::ultimate::fairness::{Component, ComponentEdge};
-use crate::words::Sets;
+use crate::ultimate::fairness::{GraphComponent, ComponentEdge};
+use crate::words::SetInterner;
 use rustc_hash::FxHashMap;
 
 /// The quotient of a component.
 pub struct Quotient {
     /// The messages that may have a price, sorted.
-    pub messages: Vec<Message>,
+    pub messages: Vec<MessageNumber>,
     /// The distinct gains of transitions, each with one number per message.
     pub gains: Vec<Vec<i64>>,
     /// For each state of the component, its state in the quotient.
@@ -47,7 +47,7 @@ pub struct QuotientArc {
 impl Quotient {
     /// Creates the quotient of `part`. `omega` contains the messages whose count is ω in some
     /// state, sorted. Returns `None` if no message can run short. Then nothing can be dropped.
-    pub fn new(part: &Component, omega: &[Message], message_sets: &Sets) -> Option<Quotient> {
+    pub fn new(part: &GraphComponent, omega: &[MessageNumber], message_sets: &SetInterner) -> Option<Quotient> {
         let kinds = EdgeKinds::new(part, omega, message_sets);
 
         // Step 1. The messages that may run short are called scarce, and are indices into `omega`.
@@ -164,7 +164,7 @@ struct EdgeKinds {
 
 impl EdgeKinds {
     /// Makes a kind for each distinct pair of delivered and sent messages.
-    fn new(part: &Component, omega: &[Message], message_sets: &Sets) -> Self {
+    fn new(part: &GraphComponent, omega: &[MessageNumber], message_sets: &SetInterner) -> Self {
         let mut kinds = FxHashMap::default();
         let mut gains = Vec::new();
         let mut by_edge = Vec::with_capacity(part.edges.len());
@@ -187,7 +187,7 @@ impl EdgeKinds {
     /// transition lies on such a cycle if it stays within its group.
     fn gains_on_free_cycles(
         &self,
-        part: &Component,
+        part: &GraphComponent,
         is_free: &[bool],
         group_of: &[u32],
     ) -> Vec<&[i64]> {
@@ -227,7 +227,7 @@ impl EdgeKinds {
 }
 
 /// Returns how many copies of each message in `omega` a transition gains: −1, 0 or 1.
-fn edge_gain(edge: &ComponentEdge, omega: &[Message], message_sets: &Sets) -> Vec<i64> {
+fn edge_gain(edge: &ComponentEdge, omega: &[MessageNumber], message_sets: &SetInterner) -> Vec<i64> {
     let mut gain = vec![0; omega.len()];
     for (set, copies) in [(edge.delivered, -1), (edge.sent, 1)] {
         for message in message_sets.members(set) {
@@ -249,7 +249,7 @@ struct Condensation {
 
 /// Computes the strongly connected components of `part`, using only the transitions whose index
 /// `keep` accepts.
-fn condense(part: &Component, keep: impl Fn(usize) -> bool) -> Condensation {
+fn condense(part: &GraphComponent, keep: impl Fn(usize) -> bool) -> Condensation {
     let count = part.states.len();
     let kept = (0..part.edges.len()).filter(|&index| keep(index)).map(|index| &part.edges[index]);
     let offsets = EdgeOffsets::new(count, kept.clone().map(|edge| edge.from));

@@ -2,7 +2,7 @@
 //! cycles, and finds prices by Fourier-Motzkin elimination.
 
 use super::*;
-use crate::system::{BufferId, Choice, NodeId};
+use crate::system::{BufferId, TransitionChoice, NodeId};
 use crate::ultimate::fairness::split;
 use proptest::prelude::*;
 use std::collections::BTreeSet;
@@ -25,9 +25,9 @@ fn step(from: u32, to: u32, delivered: MessageSet, sent: MessageSet) -> Step {
 }
 
 /// Creates a component. Each transition carries the index of its step in `choice.rest`.
-fn component(states: u32, steps: &[Step], message_sets: &mut Sets) -> Component {
+fn component(states: u32, steps: &[Step], message_sets: &mut SetInterner) -> GraphComponent {
     let mut intern = |set: MessageSet| {
-        let members: Vec<Message> =
+        let members: Vec<MessageNumber> =
             (0..MESSAGES as u32).filter(|&message| set[message as usize]).collect();
         message_sets.intern(&members)
     };
@@ -37,14 +37,14 @@ fn component(states: u32, steps: &[Step], message_sets: &mut Sets) -> Component 
         edges.push(ComponentEdge {
             from: step.from,
             to: step.to,
-            choice: Choice { node: NodeId(0), inbox: 0, rest: id, injections: 0 },
+            choice: TransitionChoice { node: NodeId(0), inbox: 0, rest: id, injections: 0 },
             delivered: intern(step.delivered),
             sent: intern(step.sent),
             outputs: 0,
         });
     }
     edges.sort_by_key(|edge| edge.from);
-    Component { states: (0..states).collect(), edges }
+    GraphComponent { states: (0..states).collect(), edges }
 }
 
 fn step_indices(edges: &[ComponentEdge]) -> BTreeSet<usize> {
@@ -58,18 +58,18 @@ fn select(edges: &[ComponentEdge], is_selected: &[bool]) -> Vec<ComponentEdge> {
 /// Repeats [`prune`] as the search for fair components does. Returns the remaining transitions,
 /// and the greatest number of nested rounds that dropped something.
 fn by_certificates(
-    part: Component,
+    part: GraphComponent,
     omega: &MessageSet,
-    message_sets: &Sets,
+    message_sets: &SetInterner,
 ) -> (BTreeSet<usize>, usize) {
-    let in_flight: Vec<(Message, MessagePresence)> = (0u32..)
+    let in_flight: Vec<(MessageNumber, MessagePresence)> = (0u32..)
         .zip(omega)
         .map(|(message, &has_omega)| (message, MessagePresence { states: 1, has_omega }))
         .collect();
 
     let mut remaining = BTreeSet::new();
     let mut max_rounds = 0;
-    let mut worklist: Vec<(Component, usize)> =
+    let mut worklist: Vec<(GraphComponent, usize)> =
         split(&part).into_iter().map(|part| (part, 0)).collect();
     while let Some((part, rounds)) = worklist.pop() {
         max_rounds = max_rounds.max(rounds);
@@ -77,7 +77,7 @@ fn by_certificates(
             None => remaining.extend(step_indices(&part.edges)),
             Some(edges) => {
                 assert!(edges.len() < part.edges.len());
-                let parts = split(&Component { states: part.states, edges });
+                let parts = split(&GraphComponent { states: part.states, edges });
                 worklist.extend(parts.into_iter().map(|part| (part, rounds + 1)));
                 max_rounds = max_rounds.max(rounds + 1);
             }
@@ -88,7 +88,7 @@ fn by_certificates(
 
 /// Computes the remaining transitions from the definition: in each strongly connected part, drops
 /// the transitions whose cycles are all in no balanced circulation.
-fn by_definition(part: &Component, steps: &[Step], omega: &MessageSet) -> BTreeSet<usize> {
+fn by_definition(part: &GraphComponent, steps: &[Step], omega: &MessageSet) -> BTreeSet<usize> {
     let mut remaining = BTreeSet::new();
     let mut worklist = split(part);
     while let Some(part) = worklist.pop() {
@@ -108,14 +108,14 @@ fn by_definition(part: &Component, steps: &[Step], omega: &MessageSet) -> BTreeS
             remaining.extend(step_indices(&part.edges));
         } else {
             let edges = select(&part.edges, &used);
-            worklist.extend(split(&Component { states: part.states, edges }));
+            worklist.extend(split(&GraphComponent { states: part.states, edges }));
         }
     }
     remaining
 }
 
 /// Returns the gain of each message along a cycle. Only the messages in `omega` count.
-fn cycle_gain(part: &Component, cycle: &[usize], steps: &[Step], omega: &MessageSet) -> Vec<i128> {
+fn cycle_gain(part: &GraphComponent, cycle: &[usize], steps: &[Step], omega: &MessageSet) -> Vec<i128> {
     let mut gain = vec![0; MESSAGES];
     for &edge in cycle {
         let step = steps[part.edges[edge].choice.rest];
@@ -132,7 +132,7 @@ fn cycle_gain(part: &Component, cycle: &[usize], steps: &[Step], omega: &Message
 }
 
 /// Lists all cycles that visit no state twice. Each one starts at its smallest state.
-fn simple_cycles(part: &Component) -> Vec<Vec<usize>> {
+fn simple_cycles(part: &GraphComponent) -> Vec<Vec<usize>> {
     let mut cycles = Vec::new();
     let mut worklist: Vec<Vec<usize>> = (0..part.edges.len()).map(|edge| vec![edge]).collect();
     while let Some(path) = worklist.pop() {
@@ -230,7 +230,7 @@ proptest! {
         (states, steps) in small_graph(),
         omega in prop::array::uniform4(prop::bool::weighted(0.9))
     ) {
-        let mut message_sets = Sets::default();
+        let mut message_sets = SetInterner::default();
         let part = component(states, &steps, &mut message_sets);
         let expected = by_definition(&part, &steps, &omega);
         let (remaining, rounds) = by_certificates(part, &omega, &message_sets);
@@ -246,7 +246,7 @@ proptest! {
         prices in prop::array::uniform4(-1i64..4),
         heights in prop::collection::vec(-3i64..4, 4),
     ) {
-        let mut message_sets = Sets::default();
+        let mut message_sets = SetInterner::default();
         let part = component(states, &steps, &mut message_sets);
         let used = by_definition(&part, &steps, &[true; MESSAGES]);
         let certificate = Certificate {
@@ -271,9 +271,9 @@ fn every_second_step() -> Vec<Step> {
 
 #[test]
 fn planted_certificates_are_refused() {
-    let mut message_sets = Sets::default();
+    let mut message_sets = SetInterner::default();
     let whole = component(2, &every_second_step(), &mut message_sets);
-    let tight = |prices: &[(Message, i64)], heights: &[i64]| {
+    let tight = |prices: &[(MessageNumber, i64)], heights: &[i64]| {
         Certificate { prices: prices.to_vec(), heights: heights.to_vec() }
             .tight(&whole, &message_sets)
     };
@@ -333,7 +333,7 @@ fn prices_other_than_one_are_found() {
         );
         let states = steps.len() as u32 - 1;
 
-        let mut message_sets = Sets::default();
+        let mut message_sets = SetInterner::default();
         let part = component(states, &steps, &mut message_sets);
         let (remaining, rounds) = by_certificates(part.clone(), &[true; MESSAGES], &message_sets);
         assert_eq!(remaining.len(), if kept { steps.len() } else { 0 });
@@ -363,7 +363,7 @@ fn a_long_ring_is_decided() {
         }
         steps.push(step(length, 0, NONE, resent));
 
-        let mut message_sets = Sets::default();
+        let mut message_sets = SetInterner::default();
         let part = component(length + 1, &steps, &mut message_sets);
         let (remaining, _) = by_certificates(part, &[true; MESSAGES], &message_sets);
         assert_eq!(remaining.is_empty(), !kept, "{} of {} remain", remaining.len(), steps.len());

@@ -1,22 +1,22 @@
 //! Decides confluence on the graph of a reference search, and lists its facts and ultimate models.
 //!
-//! The search refers to an output fact by a number ([`Output`]), and to a model by its index in
-//! [`Models`]. The [parent module](super) explains `exact`.
+//! The search refers to an output fact by a number ([`OutputNumber`]), and to a model by its index in
+//! [`UltimateModels`]. The [parent module](super) explains `exact`.
 
 use super::{FairRuns, Judge};
-use crate::knowledge::{Divergence, Ending, Evidence, Status, UltimateModel};
+use crate::knowledge::{DivergentRuns, RunEnding, Evidence, KnownStatus, UltimateModel};
 use crate::task::WantedRun;
 use bitvec::vec::BitVec;
 use dedalus::program::LocatedFact;
 use dedalus::schedule::Schedule;
-use search::system::{Outcomes as _, Output, Stop};
-use search::ultimate::{Analysis, Models};
+use search::system::{SystemOutcomes as _, OutputNumber, TransitionError};
+use search::ultimate::{FairRunAnalysis, UltimateModels};
 
 /// A fact that is in the model `holds`, but not in the model `lacks`.
 struct Difference {
     fact: LocatedFact,
     /// The number of `fact`.
-    output: Output,
+    output: OutputNumber,
     holds: usize,
     lacks: usize,
 }
@@ -32,20 +32,20 @@ impl Judge<'_> {
         self.classify_facts(evidence, fair_runs);
         self.list_models(evidence, fair_runs);
         let all_runs_agree = evidence.contested.is_empty() && evidence.undecided.is_empty();
-        if evidence.cut.is_none() && all_runs_agree {
-            evidence.outcome = Status::EXPLORED;
+        if evidence.stop_reason.is_none() && all_runs_agree {
+            evidence.outcome = KnownStatus::EXPLORED;
         }
 
         if let Some(wanted) = &self.task.wanted_run {
             evidence.run = self.find_wanted_run(wanted, &fair_runs.real.models, exact);
         } else if let Ok(Some(divergence)) = self.find_divergence(&fair_runs.real, exact) {
-            evidence.outcome = Status::Fails(divergence);
+            evidence.outcome = KnownStatus::Fails(divergence);
         }
     }
 
     /// Sets the certain, contested and undecided facts.
     fn classify_facts(&self, evidence: &mut Evidence, fair_runs: &FairRuns) {
-        if evidence.cut.is_none() {
+        if evidence.stop_reason.is_none() {
             evidence.certain = Some(self.sorted_facts(&fair_runs.widest().certain));
         }
         evidence.contested = self.sorted_facts(&fair_runs.real.contested());
@@ -68,7 +68,7 @@ impl Judge<'_> {
         let listed = if has_single_model { widest } else { &fair_runs.real.models };
 
         let has_all_models = listed.complete && widest.complete && widest.len() == listed.len();
-        evidence.models_complete = evidence.cut.is_none()
+        evidence.models_complete = evidence.stop_reason.is_none()
             && are_facts_decided
             && has_all_models
             && listed.len() <= max_models;
@@ -88,32 +88,32 @@ impl Judge<'_> {
         evidence.models_found = if has_endings { evidence.models.len() } else { listed.len() };
     }
 
-    fn sorted_facts(&self, outputs: &[Output]) -> Vec<LocatedFact> {
+    fn sorted_facts(&self, outputs: &[OutputNumber]) -> Vec<LocatedFact> {
         let mut facts: Vec<_> = outputs.iter().map(|&output| self.system.output(output)).collect();
         facts.sort();
         facts
     }
 
-    fn ultimate_model(&mut self, models: &Models, model: usize) -> UltimateModel {
+    fn ultimate_model(&mut self, models: &UltimateModels, model: usize) -> UltimateModel {
         let outputs = models.facts(&mut self.system, model);
         outputs.into_iter().map(|output| self.system.output(output)).collect()
     }
 
     /// Returns a model together with the crashed nodes and the inputs of its runs.
-    fn ending(&mut self, models: &Models, model: usize) -> Ending {
+    fn ending(&mut self, models: &UltimateModels, model: usize) -> RunEnding {
         let nodes = self.task.program.node_ids();
         let crashed = nodes.filter(|&node| models.has_stopped(model, node)).collect();
         let inputs = match models.inputs(model) {
             Some(number) => self.system.inputs_of(number),
             None => Vec::new(),
         };
-        Ending { crashed, inputs, model: self.ultimate_model(models, model) }
+        RunEnding { crashed, inputs, model: self.ultimate_model(models, model) }
     }
 
     fn find_wanted_run(
         &mut self,
         wanted: &WantedRun,
-        models: &Models,
+        models: &UltimateModels,
         exact: Option<&BitVec>,
     ) -> Option<Schedule> {
         let model = (0..models.len()).find(|&model| wanted.accepts(&self.ending(models, model)))?;
@@ -123,9 +123,9 @@ impl Judge<'_> {
     /// Returns two real runs with different outcomes, if there are any.
     fn find_divergence(
         &mut self,
-        real: &Analysis,
+        real: &FairRunAnalysis,
         exact: Option<&BitVec>,
-    ) -> Result<Option<Divergence>, Stop> {
+    ) -> Result<Option<DivergentRuns>, TransitionError> {
         let Some(Difference { fact, output, holds, lacks }) = self.choose_difference(real) else {
             return Ok(None);
         };
@@ -143,12 +143,12 @@ impl Judge<'_> {
             holding_run = self.run_with_fact(output, models.first_state(holds), exact)?;
             lacking_run = self.run_without_fact(output, models.first_state(lacks), exact)?;
         }
-        Ok(holding_run.zip(lacking_run).map(|(holds, lacks)| Divergence { fact, holds, lacks }))
+        Ok(holding_run.zip(lacking_run).map(|(holds, lacks)| DivergentRuns { fact, holds, lacks }))
     }
 
     /// Returns a difference between two models. To get short runs, it prefers the two that are
     /// nearest to the initial state.
-    fn choose_difference(&mut self, real: &Analysis) -> Option<Difference> {
+    fn choose_difference(&mut self, real: &FairRunAnalysis) -> Option<Difference> {
         let models = &real.models;
         let (nearest, second_nearest) = models.nearest_two()?;
         if let Some(difference) = self.compare_models(models, nearest, second_nearest) {
@@ -173,13 +173,13 @@ impl Judge<'_> {
     /// has. A fact does not count as missing from a model in which its node has crashed.
     fn compare_models(
         &mut self,
-        models: &Models,
+        models: &UltimateModels,
         first: usize,
         second: usize,
     ) -> Option<Difference> {
         let first_outputs = models.facts(&mut self.system, first);
         let second_outputs = models.facts(&mut self.system, second);
-        let least_missing = |candidates: &[Output], model: usize, model_outputs: &[Output]| {
+        let least_missing = |candidates: &[OutputNumber], model: usize, model_outputs: &[OutputNumber]| {
             candidates
                 .iter()
                 .copied()

@@ -4,18 +4,18 @@
 //! complete and not even the whole graph does. Otherwise it stays open.
 
 use super::{FairRuns, Judge};
-use crate::knowledge::{Evidence, Status};
+use crate::knowledge::{Evidence, KnownStatus};
 use bitvec::vec::BitVec;
 use dedalus::program::PropertyKind;
 use dedalus::schedule::Schedule;
 use itertools::Either;
 use search::system::System;
-use search::ultimate::lasso::{self, Path};
+use search::ultimate::lasso::{self, ChoicePath};
 
 /// The violations of `never` properties in a part of the graph.
 struct Violations {
     /// For each property, a shortest path to a violation, if one was found.
-    paths: Vec<Option<Path>>,
+    paths: Vec<Option<ChoicePath>>,
     /// False if a limit or an error ended the scan, so that violations may be missing.
     is_exhaustive: bool,
 }
@@ -33,7 +33,7 @@ impl Judge<'_> {
         &mut self,
         exact: Option<&BitVec>,
         is_complete: bool,
-    ) -> Vec<Status<Schedule>> {
+    ) -> Vec<KnownStatus<Schedule>> {
         let real = self.find_violations(exact);
         let mut approximate = None;
         if exact.is_some() && is_complete {
@@ -46,9 +46,9 @@ impl Judge<'_> {
             let is_satisfied =
                 is_complete && real.is_satisfied(index) && widest.is_satisfied(index);
             statuses.push(match &real.paths[index] {
-                Some(path) => Status::Fails(self.finite_schedule(path)),
-                None if is_satisfied && property.kind == PropertyKind::Never => Status::EXPLORED,
-                None => Status::Open,
+                Some(path) => KnownStatus::Fails(self.finite_schedule(path)),
+                None if is_satisfied && property.kind == PropertyKind::Never => KnownStatus::EXPLORED,
+                None => KnownStatus::Open,
             });
         }
         statuses
@@ -57,7 +57,7 @@ impl Judge<'_> {
     /// Scans the states in breadth-first order. The graph only marks those from which a step
     /// violates some property, so their steps are taken again to find out which.
     fn find_violations(&mut self, exact: Option<&BitVec>) -> Violations {
-        let mut paths: Vec<Option<Path>> = vec![None; self.task.program.properties.len()];
+        let mut paths: Vec<Option<ChoicePath>> = vec![None; self.task.program.properties.len()];
         if !self.exploration.statistics.violates_invariant {
             return Violations { paths, is_exhaustive: true };
         }
@@ -65,7 +65,7 @@ impl Judge<'_> {
         // The whole graph is already numbered in breadth-first order, and knows the parent of each
         // state. The exact part needs a traversal of its own.
         let graph = &self.exploration.graph;
-        let traversal = exact.map(|exact| lasso::reach(graph, |state| exact[state as usize]));
+        let traversal = exact.map(|exact| lasso::breadth_first_tree(graph, |state| exact[state as usize]));
         let states = match &traversal {
             Some(traversal) => Either::Left(traversal.order.iter().copied()),
             None => Either::Right(0..graph.states.len() as u32),
@@ -75,7 +75,7 @@ impl Judge<'_> {
             None => graph.parent(state),
         };
 
-        let never_count = self.task.program.nevers().count();
+        let never_count = self.task.program.never_relations().count();
         let mut choices = Vec::new();
         let mut successor = Vec::new();
         for state in states {
@@ -121,7 +121,7 @@ impl Judge<'_> {
         fair_runs: &FairRuns,
         exact: Option<&BitVec>,
     ) {
-        let is_complete = evidence.cut.is_none();
+        let is_complete = evidence.stop_reason.is_none();
         for (index, status) in (0u32..).zip(&mut evidence.properties) {
             if !self.task.program.properties[index as usize].kind.is_eventual() {
                 continue;
@@ -130,11 +130,11 @@ impl Judge<'_> {
             let may_be_violated = fair_runs.widest().contradicted.contains_key(&index);
             *status = match fair_runs.real.contradicted.get(&index) {
                 Some(&state) => match self.run_revisiting(state, exact) {
-                    Ok(Some(run)) => Status::Fails(run),
-                    Ok(None) | Err(_) => Status::Open,
+                    Ok(Some(run)) => KnownStatus::Fails(run),
+                    Ok(None) | Err(_) => KnownStatus::Open,
                 },
-                None if is_complete && !may_be_violated => Status::EXPLORED,
-                None => Status::Open,
+                None if is_complete && !may_be_violated => KnownStatus::EXPLORED,
+                None => KnownStatus::Open,
             };
         }
     }

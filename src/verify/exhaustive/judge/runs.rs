@@ -8,15 +8,15 @@
 use super::Judge;
 use bitvec::vec::BitVec;
 use dedalus::schedule::{Delivered, Schedule, ScheduledStep};
-use search::system::{Choice, Outcomes as _, Output, Stop};
-use search::ultimate::fairness::{Component, Region};
-use search::ultimate::lasso::{Claim, Path};
+use search::system::{TransitionChoice, SystemOutcomes as _, OutputNumber, TransitionError};
+use search::ultimate::fairness::{GraphComponent, GraphRegion};
+use search::ultimate::lasso::{LoopClaim, ChoicePath};
 use search::ultimate::timely::waiting_loops;
-use search::ultimate::{Models, common, keeping, lasso, with_model};
+use search::ultimate::{UltimateModels, component_outputs, fair_parts_keeping, lasso, find_part_with_model};
 
 struct LassoPath {
-    stem: Path,
-    cycle: Path,
+    stem: ChoicePath,
+    cycle: ChoicePath,
 }
 
 impl Judge<'_> {
@@ -25,14 +25,14 @@ impl Judge<'_> {
         &mut self,
         target: u32,
         exact: Option<&BitVec>,
-    ) -> Result<Option<Schedule>, Stop> {
+    ) -> Result<Option<Schedule>, TransitionError> {
         let mut region = self.region(exact);
         let components = fair_components_near(&mut region, target)?;
         let Some(component) = components.iter().find(|part| contains(part, target)) else {
             return Ok(None);
         };
 
-        let cycle = lasso::cycle(&mut region, component, target, Claim::Holds);
+        let cycle = lasso::cycle(&mut region, component, target, LoopClaim::Holds);
         let is_target = |state| state == target;
         let Some((stem, _)) = lasso::stem(region.graph, region.system, exact, is_target) else {
             return Ok(None);
@@ -43,15 +43,15 @@ impl Judge<'_> {
     /// Returns a fair run with exactly the ultimate model that has this index.
     pub(super) fn run_with_model(
         &mut self,
-        models: &Models,
+        models: &UltimateModels,
         model: usize,
         exact: Option<&BitVec>,
-    ) -> Result<Option<Schedule>, Stop> {
+    ) -> Result<Option<Schedule>, TransitionError> {
         let facts = models.facts(&mut self.system, model);
         let mut region = self.region(exact);
         for component in fair_components_near(&mut region, models.first_state(model))? {
-            if let Some(component) = with_model(&mut region, component, &facts)? {
-                let path = lasso_into(&mut region, exact, &component, Claim::Exactly);
+            if let Some(component) = find_part_with_model(&mut region, component, &facts)? {
+                let path = lasso_into(&mut region, exact, &component, LoopClaim::Exactly);
                 return Ok(path.and_then(|path| self.lasso_schedule(&path)));
             }
         }
@@ -62,23 +62,23 @@ impl Judge<'_> {
     /// with the state `anchor`.
     pub(super) fn run_with_fact(
         &mut self,
-        fact: Output,
+        fact: OutputNumber,
         anchor: u32,
         exact: Option<&BitVec>,
-    ) -> Result<Option<Schedule>, Stop> {
+    ) -> Result<Option<Schedule>, TransitionError> {
         let mut region = self.region(exact);
         let components = fair_components_near(&mut region, anchor)?;
         let Some(mut component) = choose_component(components, anchor) else { return Ok(None) };
 
         // The loop must avoid the steps in which the fact is false.
-        let always_holds = common(&mut region, &component).keeps(region.system, fact);
+        let always_holds = component_outputs(&mut region, &component).always_holds(region.system, fact);
         if !always_holds {
-            let parts = keeping(&mut region, &component, fact)?;
+            let parts = fair_parts_keeping(&mut region, &component, fact)?;
             let Some(part) = choose_component(parts, anchor) else { return Ok(None) };
             component = part;
         }
 
-        let path = lasso_into(&mut region, exact, &component, Claim::Holds);
+        let path = lasso_into(&mut region, exact, &component, LoopClaim::Holds);
         Ok(path.and_then(|path| self.lasso_schedule(&path)))
     }
 
@@ -86,19 +86,19 @@ impl Judge<'_> {
     /// with the state `anchor`.
     pub(super) fn run_without_fact(
         &mut self,
-        fact: Output,
+        fact: OutputNumber,
         anchor: u32,
         exact: Option<&BitVec>,
-    ) -> Result<Option<Schedule>, Stop> {
+    ) -> Result<Option<Schedule>, TransitionError> {
         let mut region = self.region(exact);
         let components = fair_components_near(&mut region, anchor)?;
         let Some(component) = choose_component(components, anchor) else { return Ok(None) };
 
-        let path = lasso_into(&mut region, exact, &component, Claim::Lacks(fact));
+        let path = lasso_into(&mut region, exact, &component, LoopClaim::Lacks(fact));
         Ok(path.and_then(|path| self.lasso_schedule(&path)))
     }
 
-    pub(super) fn finite_schedule(&mut self, path: &[(u32, Choice)]) -> Schedule {
+    pub(super) fn finite_schedule(&mut self, path: &[(u32, TransitionChoice)]) -> Schedule {
         Schedule { stem: self.scheduled_steps(path), cycle: Vec::new() }
     }
 
@@ -130,42 +130,42 @@ impl Judge<'_> {
         Some(schedule)
     }
 
-    fn scheduled_steps(&mut self, path: &[(u32, Choice)]) -> Vec<ScheduledStep> {
+    fn scheduled_steps(&mut self, path: &[(u32, TransitionChoice)]) -> Vec<ScheduledStep> {
         path.iter().map(|&(state, choice)| self.scheduled_step(state, choice)).collect()
     }
 
-    fn scheduled_step(&mut self, state: u32, choice: Choice) -> ScheduledStep {
+    fn scheduled_step(&mut self, state: u32, choice: TransitionChoice) -> ScheduledStep {
         let words = self.exploration.graph.states.get(state);
-        let (input, faults) = self.system.injections(words, choice);
+        let (input, faults) = self.system.input_and_faults(words, choice);
         let messages = self.system.delivered_copies(words, choice).into_iter();
         let deliveries = messages.map(|(fact, from, copies)| Delivered { fact, from, copies });
-        ScheduledStep::of(choice.node, deliveries).with_input(input).with_faults(faults)
+        ScheduledStep::new(choice.node, deliveries).with_input(input).with_faults(faults)
     }
 }
 
 /// Returns the maximal fair components within the strongly connected component of `state`.
-fn fair_components_near(region: &mut Region<'_>, state: u32) -> Result<Vec<Component>, Stop> {
+fn fair_components_near(region: &mut GraphRegion<'_>, state: u32) -> Result<Vec<GraphComponent>, TransitionError> {
     let states = region.strongly_connected_with(state);
     let connected = region.component(states)?;
     region.fair_parts(connected)
 }
 
 /// Returns the component that contains `anchor`, or else the first one.
-fn choose_component(components: Vec<Component>, anchor: u32) -> Option<Component> {
+fn choose_component(components: Vec<GraphComponent>, anchor: u32) -> Option<GraphComponent> {
     let index = components.iter().position(|component| contains(component, anchor));
     components.into_iter().nth(index.unwrap_or(0))
 }
 
-fn contains(component: &Component, state: u32) -> bool {
+fn contains(component: &GraphComponent, state: u32) -> bool {
     component.states.binary_search(&state).is_ok()
 }
 
 /// Returns a stem that leads into a fair component, and a fair loop in it that shows `claim`.
 fn lasso_into(
-    region: &mut Region<'_>,
+    region: &mut GraphRegion<'_>,
     exact: Option<&BitVec>,
-    component: &Component,
-    claim: Claim,
+    component: &GraphComponent,
+    claim: LoopClaim,
 ) -> Option<LassoPath> {
     let is_inside = |state| contains(component, state);
     let (stem, entry) = lasso::stem(region.graph, region.system, exact, is_inside)?;

@@ -3,12 +3,12 @@
 //! An *ending* is the ultimate model of a run, together with the nodes that crash in it and the
 //! inputs that it takes. The [parent module](super) says which endings must agree.
 
-use crate::knowledge::{Ending, Evidence};
+use crate::knowledge::{RunEnding, Evidence};
 use dedalus::program::{FaultLimits, LocatedFact, Program};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Endings, grouped by their inputs. Each group is sorted.
-pub(super) type EndingsByInputs = BTreeMap<Vec<LocatedFact>, Vec<Ending>>;
+pub(super) type EndingsByInputs = BTreeMap<Vec<LocatedFact>, Vec<RunEnding>>;
 
 /// Returns the endings that a search has listed.
 pub(super) fn endings_by_inputs(evidence: &Evidence) -> EndingsByInputs {
@@ -20,7 +20,7 @@ pub(super) fn endings_by_inputs(evidence: &Evidence) -> EndingsByInputs {
     // Without crashes and inputs, a search lists only the models.
     if evidence.endings.is_empty() {
         for model in &evidence.models {
-            let ending = Ending { model: model.clone(), ..Ending::default() };
+            let ending = RunEnding { model: model.clone(), ..RunEnding::default() };
             groups.entry(Vec::new()).or_default().push(ending);
         }
     }
@@ -30,7 +30,7 @@ pub(super) fn endings_by_inputs(evidence: &Evidence) -> EndingsByInputs {
 /// A run that has yet to be found: how it ends, and which faults it may have.
 pub(super) struct RunSpec {
     pub faults: FaultLimits,
-    pub ending: Ending,
+    pub ending: RunEnding,
 }
 
 /// Two runs that should agree on `fact`, but of which only `holds` ends with it.
@@ -87,13 +87,13 @@ impl Differences {
     }
 
     /// Compares each ending without crashes to the first one that makes the same choices.
-    fn compare_equal_choices(&mut self, program: &Program, group: &[Ending]) {
-        let run_to = |ending: &Ending| RunSpec {
+    fn compare_equal_choices(&mut self, program: &Program, group: &[RunEnding]) {
+        let run_to = |ending: &RunEnding| RunSpec {
             faults: FaultLimits { crashes: 0, ..program.faults.clone() },
             ending: ending.clone(),
         };
 
-        let mut first_by_choices: BTreeMap<Vec<&LocatedFact>, &Ending> = BTreeMap::new();
+        let mut first_by_choices: BTreeMap<Vec<&LocatedFact>, &RunEnding> = BTreeMap::new();
         for ending in group.iter().filter(|ending| ending.crashed.is_empty()) {
             let choices = ending.model.iter().filter(|fact| is_choice(program, fact)).collect();
             let first = *first_by_choices.entry(choices).or_insert(ending);
@@ -110,15 +110,15 @@ impl Differences {
     fn compare_with_fault_free(
         &mut self,
         program: &Program,
-        ending: &Ending,
-        fault_free: &[Ending],
+        ending: &RunEnding,
+        fault_free: &[RunEnding],
     ) {
         if fault_free.binary_search_by(|candidate| candidate.model.cmp(&ending.model)).is_ok() {
             return;
         }
 
         // Equal choices count first, because different choices may explain the other differences.
-        let distance = |candidate: &&Ending| {
+        let distance = |candidate: &&RunEnding| {
             let facts = differing_facts(ending, candidate);
             let choices = facts.iter().filter(|fact| is_choice(program, fact)).count();
             (choices, facts.len())
@@ -139,7 +139,7 @@ impl Differences {
 }
 
 /// Returns the facts that only one of two endings has, apart from those of crashed nodes.
-fn differing_facts<'e>(ending: &'e Ending, fault_free: &'e Ending) -> Vec<&'e LocatedFact> {
+fn differing_facts<'e>(ending: &'e RunEnding, fault_free: &'e RunEnding) -> Vec<&'e LocatedFact> {
     let facts = ending.model.symmetric_difference(&fault_free.model);
     facts.filter(|fact| !ending.crashed.contains(&fact.node)).collect()
 }

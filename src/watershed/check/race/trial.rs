@@ -11,10 +11,10 @@ use dedalus::program::{Fact, HeadTerm, LocatedFact, NodeId, Program, Rule, Value
 use itertools::{Itertools, izip};
 use semantics::StepRecord;
 use std::collections::BTreeSet;
-use witness::provenance::Pattern;
-use witness::provenance::rules::{bodies, denied_bodies, firings};
-use witness::reorder::{Causes, Until, Variation, later, sooner};
-use witness::why::readings::{Arrival, Does, Reader, Reading};
+use witness::provenance::FactPattern;
+use witness::provenance::rules::{bodies, blocked_bodies, firings};
+use witness::reorder::{HappensBefore, DelayUntil, Variation, deliver_later, deliver_earlier};
+use witness::why::readings::{MessageArrival, RuleOutcome, ReadingFinder, RuleReading};
 
 /// The maximum number of sets of deliveries to move from each side of a step.
 const MAX_MOVES_PER_SIDE: usize = 6;
@@ -23,8 +23,8 @@ const MAX_MOVES_PER_SIDE: usize = 6;
 pub struct BaseRun<'r> {
     pub program: &'r Program,
     pub records: &'r [StepRecord],
-    pub causes: Causes,
-    pub reader: Reader<'r>,
+    pub causes: HappensBefore,
+    pub reader: ReadingFinder<'r>,
 }
 
 /// A variation of a run, and what must be different in it.
@@ -34,9 +34,9 @@ pub struct RaceTrial {
     /// What the rule must read differently.
     pub flip: Flip,
     /// The deliveries that are moved.
-    pub moved: BTreeSet<Arrival>,
+    pub moved: BTreeSet<MessageArrival>,
     /// The other deliveries on which the rule depends.
-    pub against: BTreeSet<Arrival>,
+    pub against: BTreeSet<MessageArrival>,
 }
 
 /// What a rule reads differently in a variation than in the base run.
@@ -47,11 +47,11 @@ pub struct RaceTrial {
 pub enum Flip {
     /// The rule fires in the base run. In the corresponding step of the variation, the same facts
     /// are true, but a negated literal is false.
-    Denied { holding: Vec<Fact>, pattern: Pattern },
+    Denied { holding: Vec<Fact>, pattern: FactPattern },
     /// A negated literal prevents the rule from firing in the base run. In the corresponding step
     /// of the variation, the same facts are true and the rule fires. What the literal negates is
     /// true at the node in other steps.
-    Fires { holding: Vec<Fact>, pattern: Pattern },
+    Fires { holding: Vec<Fact>, pattern: FactPattern },
     /// In the corresponding step of the variation, the same facts are true. But there are other
     /// facts of their group, so the rule derives another fact.
     Group { holding: BTreeSet<Fact>, head: Fact },
@@ -120,15 +120,15 @@ struct Application<'a> {
 
 impl BaseRun<'_> {
     /// Returns the trials for a site, in the step in which its rule fires or fails.
-    pub fn trials(&mut self, site: &RaceSite, reading: &Reading) -> Vec<RaceTrial> {
+    pub fn trials(&mut self, site: &RaceSite, reading: &RuleReading) -> Vec<RaceTrial> {
         let rule = &self.program.rules[reading.rule.0 as usize];
         let step = reading.step;
-        let application = match (&reading.does, site) {
-            (Does::Fires { head, holding }, _) => Application { rule, step, head, holding },
-            (Does::Fails(wanted), RaceSite::Literal(point)) => {
+        let application = match (&reading.outcome, site) {
+            (RuleOutcome::Fires { head, holding }, _) => Application { rule, step, head, holding },
+            (RuleOutcome::Fails(wanted), RaceSite::Literal(point)) => {
                 return self.unblock_rule(rule, step, point, wanted);
             }
-            (Does::Fails(_), RaceSite::Meeting(_)) => return Vec::new(),
+            (RuleOutcome::Fails(_), RaceSite::Meeting(_)) => return Vec::new(),
         };
         match site {
             RaceSite::Literal(point) => match point.sign {
@@ -146,21 +146,21 @@ impl BaseRun<'_> {
         rule: &Rule,
         step: usize,
         point: &PointOfOrder,
-        wanted: &Pattern,
+        wanted: &FactPattern,
     ) -> Vec<RaceTrial> {
         let Some(negated) = negated_index(rule, point) else { return Vec::new() };
         let records = self.records;
         let derived = &records[step].derived;
 
         let mut trials = Vec::new();
-        for body in denied_bodies(rule, self.location(step), wanted, derived) {
+        for body in blocked_bodies(rule, self.location(step), wanted, derived) {
             let pattern = body.denied[negated].clone();
             let blocking = derived.iter().filter(|fact| pattern.matches(fact));
             let moved = self.deliveries_behind(step, blocking);
-            let mut variations = later(records, step, &moved, Until::After);
+            let mut variations = deliver_later(records, step, &moved, DelayUntil::After);
             // These are needed if the negated fact becomes true one step after messages that the
             // rule also reads.
-            variations.extend(later(records, step, &moved, Until::Step));
+            variations.extend(deliver_later(records, step, &moved, DelayUntil::Step));
 
             let holding = body.positive.iter().cloned().collect();
             let flip = Flip::Fires { holding: body.positive, pattern };
@@ -239,7 +239,7 @@ impl BaseRun<'_> {
             let flip = Flip::Apart { facts: facts.clone() };
             for delayed in &facts {
                 let moved = self.deliveries_behind(step, [delayed]);
-                let variations = later(self.records, step, &moved, Until::After);
+                let variations = deliver_later(self.records, step, &moved, DelayUntil::After);
                 let mut rest = facts.clone();
                 rest.remove(delayed);
                 trials.extend(self.make_trials(variations, step, &rest, &flip, &moved));
@@ -276,16 +276,16 @@ impl BaseRun<'_> {
                     let mut moved = self.deliveries_behind(source, &facts);
                     if source > step {
                         // What has arrived by `step` need not come any sooner.
-                        moved.retain(|arrival| arrival.at > step);
+                        moved.retain(|arrival| arrival.received > step);
                     }
                     if !tried.insert(moved.clone()) {
                         continue;
                     }
 
                     let variations = if source > step {
-                        sooner(records, &self.causes, step, &moved)
+                        deliver_earlier(records, &self.causes, step, &moved)
                     } else {
-                        later(records, step, &moved, Until::Step)
+                        deliver_later(records, step, &moved, DelayUntil::Step)
                     };
                     trials.extend(self.make_trials(variations, step, holding, flip, &moved));
                 }
@@ -302,12 +302,12 @@ impl BaseRun<'_> {
         step: usize,
         holding: &BTreeSet<Fact>,
         flip: &Flip,
-        moved: &BTreeSet<Arrival>,
+        moved: &BTreeSet<MessageArrival>,
     ) -> Vec<RaceTrial> {
         let mut against = self.deliveries_behind(step, holding);
         against.retain(|rival| moved.iter().all(|arrival| arrival.message != rival.message));
-        let latest = against.iter().map(|rival| rival.at).max();
-        against.retain(|rival| Some(rival.at) == latest);
+        let latest = against.iter().map(|rival| rival.received).max();
+        against.retain(|rival| Some(rival.received) == latest);
 
         let trial = |variation| RaceTrial {
             variation,
@@ -323,7 +323,7 @@ impl BaseRun<'_> {
         &mut self,
         step: usize,
         facts: impl IntoIterator<Item = &'f Fact>,
-    ) -> BTreeSet<Arrival> {
+    ) -> BTreeSet<MessageArrival> {
         let node = self.records[step].node;
         let mut deliveries = BTreeSet::new();
         for fact in facts {
@@ -363,7 +363,7 @@ fn is_same_group(rule: &Rule, first: &Fact, second: &Fact) -> bool {
 /// Returns the messages of some deliveries, each with its sender.
 pub fn messages(
     records: &[StepRecord],
-    arrivals: &BTreeSet<Arrival>,
+    arrivals: &BTreeSet<MessageArrival>,
 ) -> BTreeSet<(LocatedFact, NodeId)> {
     arrivals.iter().map(|arrival| (arrival.message.clone(), records[arrival.sent].node)).collect()
 }

@@ -5,14 +5,14 @@
 //! matters for liveness, because the limit may end a livelock, or prevent a retry that would
 //! succeed.
 
-use crate::check::Case;
+use crate::check::CheckCase;
 use analysis::{Analysis, infinite};
 use dedalus::program::{Comparator, Condition, Program, Rule, RuleKind};
 use dedalus::source::Span;
 use std::collections::BTreeSet;
 use verify::answer::ReplayedViolation;
-use verify::probe::{Prober, Truth, last_step_with};
-use verify::simplify::relevant::needed_for;
+use verify::probe::{Prober, BodyTruth, last_step_with};
+use verify::simplify::relevant::slice_for;
 
 /// Returns the limits that some run is known to reach, in the order of the source.
 pub fn reached_limits(analysis: &Analysis, prober: &Prober<'_>) -> Vec<Span> {
@@ -20,7 +20,7 @@ pub fn reached_limits(analysis: &Analysis, prober: &Prober<'_>) -> Vec<Span> {
         limit_probes(prober.program, analysis).into_iter().unzip();
     let mut reached = BTreeSet::new();
     for (limit, truth) in limits.into_iter().zip(prober.probe(&probes)) {
-        if matches!(truth, Truth::Sometimes(_)) {
+        if matches!(truth, BodyTruth::Sometimes(_)) {
             reached.insert(limit);
         }
     }
@@ -29,12 +29,12 @@ pub fn reached_limits(analysis: &Analysis, prober: &Prober<'_>) -> Vec<Span> {
 
 /// Returns the limit that a counterexample to liveness reaches last. Only rules on which the
 /// property depends count.
-pub fn limit_in_run(case: &Case<'_>, run: &ReplayedViolation) -> Option<Span> {
+pub fn limit_in_run(case: &CheckCase<'_>, run: &ReplayedViolation) -> Option<Span> {
     if run.schedule.cycle.is_empty() {
         return None;
     }
 
-    let slice = needed_for(case.program, std::iter::once(run.property.relation));
+    let slice = slice_for(case.program, std::iter::once(run.property.relation));
     let mut reached = Vec::new();
     for (limit, probe) in limit_probes(case.program, case.analysis) {
         let is_relevant = slice.rules.iter().any(|rule| rule.span == probe.span);

@@ -7,7 +7,7 @@ use super::DeadRule;
 use super::rules::{contributing_rules, isolate_atom, written_rules};
 use dedalus::program::{Condition, Program, RelationId, Rule};
 use dedalus::source::Span;
-use verify::probe::{Probed, Prober, Truth};
+use verify::probe::{SampledProbes, Prober, BodyTruth};
 
 /// A possible explanation for a dead rule, which is right if the body of `probe` is never true.
 struct Hypothesis<'p> {
@@ -21,7 +21,7 @@ pub fn find<'p>(
     prober: &Prober<'_>,
     rules: &[&'p Rule],
     counts_firings: bool,
-) -> (Probed, Vec<DeadRule<'p>>) {
+) -> (SampledProbes, Vec<DeadRule<'p>>) {
     let bodies: Vec<Rule> = rules.iter().map(|&rule| rule.clone()).collect();
     let mut probed = prober.sample(&bodies, counts_firings);
 
@@ -29,7 +29,7 @@ pub fn find<'p>(
     let mut missed = Vec::new();
     let mut probes = Vec::new();
     for (rule, fires) in rules.iter().zip(&mut probed.truths) {
-        if *fires == Truth::Unknown {
+        if *fires == BodyTruth::Unknown {
             let hypotheses = hypotheses(prober.program, rule);
             probes.extend(hypotheses.iter().map(|hypothesis| hypothesis.probe.clone()));
             missed.push((hypotheses, fires));
@@ -39,13 +39,13 @@ pub fn find<'p>(
 
     let mut dead = Vec::new();
     for (hypotheses, fires) in missed {
-        let truths: Vec<Truth> = results.by_ref().take(hypotheses.len()).collect();
-        if let Some(first) = truths.iter().position(|&truth| truth == Truth::Never) {
-            *fires = Truth::Never;
+        let truths: Vec<BodyTruth> = results.by_ref().take(hypotheses.len()).collect();
+        if let Some(first) = truths.iter().position(|&truth| truth == BodyTruth::Never) {
+            *fires = BodyTruth::Never;
             dead.push(hypotheses[first].explanation);
-        } else if truths.last() != Some(&Truth::Unknown) {
+        } else if truths.last() != Some(&BodyTruth::Unknown) {
             // The last probe is the whole body.
-            *fires = Truth::Sometimes(0);
+            *fires = BodyTruth::Sometimes(0);
         }
     }
     (probed, dead)
@@ -56,7 +56,7 @@ pub fn not_seen_firing<'p>(variant: &Prober<'_>, dead: &[DeadRule<'p>]) -> Vec<D
     let bodies: Vec<Rule> = dead.iter().map(|dead| dead.rule.clone()).collect();
     dead.iter()
         .zip(variant.probe(&bodies))
-        .filter(|(_, truth)| !matches!(truth, Truth::Sometimes(_)))
+        .filter(|(_, truth)| !matches!(truth, BodyTruth::Sometimes(_)))
         .map(|(dead, _)| *dead)
         .collect()
 }

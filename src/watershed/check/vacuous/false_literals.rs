@@ -8,7 +8,7 @@ use super::rules::{contributing_rules, isolate_atom};
 use dedalus::program::{Condition, Property, RelationId, Rule, Term, Value, VariableId, scalar};
 use itertools::iproduct;
 use std::collections::{BTreeMap, BTreeSet};
-use verify::probe::{Prober, Truth, Values};
+use verify::probe::{Prober, BodyTruth, VariableValues};
 
 /// A comparison with more combinations of values is not examined.
 const MAX_COMBINATIONS: usize = 1 << 12;
@@ -30,14 +30,14 @@ pub fn find<'p>(
         rule.positive.iter().map(|atom| isolate_atom(program, rule, atom)).collect();
     let truths = prober.probe(&atom_probes);
 
-    if let Some(index) = truths.iter().position(|&truth| truth == Truth::Never) {
+    if let Some(index) = truths.iter().position(|&truth| truth == BodyTruth::Never) {
         let atom = &rule.positive[index];
         let depends_on_dead_rule = contributing_rules(program, program.original(atom.relation))
             .iter()
             .any(|rule| dead_heads.contains(&rule.head.relation));
         let probe = std::slice::from_ref(&atom_probes[index]);
         let is_true_in =
-            |variant: &Prober<'_>| matches!(variant.probe(probe)[0], Truth::Sometimes(_));
+            |variant: &Prober<'_>| matches!(variant.probe(probe)[0], BodyTruth::Sometimes(_));
         if depends_on_dead_rule || variants.iter().any(is_true_in) {
             return None;
         }
@@ -49,7 +49,7 @@ pub fn find<'p>(
         let variables = left.variables().chain(right.variables()).collect();
         let Some(columns) = binding_atoms(&atom_probes, variables) else { continue };
 
-        let satisfy = |values: &Values| may_hold(condition, values);
+        let satisfy = |values: &VariableValues| may_hold(condition, values);
         let Some(values) = prober.values(&columns, satisfy) else { continue };
         let may_hold_in =
             |variant: &Prober<'_>| variant.values(&columns, satisfy).as_ref().is_some_and(satisfy);
@@ -82,7 +82,7 @@ fn binding_atoms(
 }
 
 /// Returns `false` only if a comparison is false for each combination of these values.
-fn may_hold(comparison: &Condition, values: &Values) -> bool {
+fn may_hold(comparison: &Condition, values: &VariableValues) -> bool {
     let Condition::Compare { comparator, left, right, checked, .. } = comparison else {
         return true;
     };

@@ -2,8 +2,8 @@
 //! scope.
 
 use super::{MAX_NAMES, divergence_has_faults, property_names, property_noun, valuations};
-use crate::check::sizes::{self, Sizes};
-use crate::check::{Case, properties_with_status};
+use crate::check::sizes::{self, SizeSweep};
+use crate::check::{CheckCase, properties_with_status};
 use crate::view::{self, advice, scope};
 use dedalus::program::{Promise, PropertyKind};
 use itertools::Itertools;
@@ -13,7 +13,7 @@ use report::words::{counted, listed};
 use verify::{Basis, GoalStatus, Scope, Verdict};
 
 /// Returns the first line of the answer.
-pub fn headline(case: &Case<'_>) -> Headline {
+pub fn headline(case: &CheckCase<'_>) -> Headline {
     let verdict = case.answer.verdict;
     let (tone, mut meaning) = match verdict {
         Verdict::Confluent => (Tone::Good, confluence(case)),
@@ -39,8 +39,8 @@ pub fn headline(case: &Case<'_>) -> Headline {
 }
 
 /// Returns a clause that says which runs have the same outcome.
-fn confluence(case: &Case<'_>) -> String {
-    let Case { program, answer, .. } = *case;
+fn confluence(case: &CheckCase<'_>) -> String {
+    let CheckCase { program, answer, .. } = *case;
     let mut text = String::new();
     if program.compares_inputs() {
         text += "for the same inputs, ";
@@ -65,8 +65,8 @@ fn confluence(case: &Case<'_>) -> String {
 
 /// Returns a clause that names the properties that hold. The implicit keys of tables are named only
 /// if there is nothing else.
-fn holding_properties(case: &Case<'_>) -> String {
-    let Case { program, answer, .. } = *case;
+fn holding_properties(case: &CheckCase<'_>) -> String {
+    let CheckCase { program, answer, .. } = *case;
     let mut holding =
         properties_with_status(program, answer, |status| matches!(status, GoalStatus::Holds(_)));
     if holding.iter().any(|property| !program.is_implicit_key(property)) {
@@ -78,8 +78,8 @@ fn holding_properties(case: &Case<'_>) -> String {
 
 /// Returns a clause that says what can go wrong, or that lists the violated properties if there are
 /// several.
-pub fn violated_properties(case: &Case<'_>) -> String {
-    let Case { program, answer, .. } = *case;
+pub fn violated_properties(case: &CheckCase<'_>) -> String {
+    let CheckCase { program, answer, .. } = *case;
     let violated = properties_with_status(program, answer, |status| status == GoalStatus::Fails);
     let [property] = violated[..] else {
         let names = property_names(program, &violated);
@@ -89,7 +89,7 @@ pub fn violated_properties(case: &Case<'_>) -> String {
         return format!("the replicas can fail to converge on `{}`", convergence.relation);
     }
 
-    let name = &program.relation(property.about()).name;
+    let name = &program.relation(property.declared_relation()).name;
     let run = answer.violations.iter().find(|run| run.property == *property);
     let when = match run.map(|run| run.violation.records.len()) {
         None => String::new(),
@@ -111,14 +111,14 @@ pub fn violated_properties(case: &Case<'_>) -> String {
     }
 }
 
-fn reached_limit(case: &Case<'_>) -> String {
+fn reached_limit(case: &CheckCase<'_>) -> String {
     let Basis::Bound(bound) = case.answer.basis else { return "a limit was reached".to_string() };
     let meaning = advice::detailed_meaning(case.program, bound, &case.answer.known.statistics);
     advice::no_answer(bound, &meaning)
 }
 
 /// Returns the end of a positive verdict, which is empty unless it is about particular instances.
-fn scope_suffix(case: &Case<'_>) -> String {
+fn scope_suffix(case: &CheckCase<'_>) -> String {
     match case.sizes {
         Some(sizes) => for_all_sizes(case, sizes),
         None if case.answer.scope == Scope::ThisInstance => on_this_instance(case),
@@ -127,7 +127,7 @@ fn scope_suffix(case: &Case<'_>) -> String {
 }
 
 /// Returns a suffix such as ` on this instance (3 nodes, at most 1 restart)`.
-fn on_this_instance(case: &Case<'_>) -> String {
+fn on_this_instance(case: &CheckCase<'_>) -> String {
     let program = case.program;
     let mut parts = vec![counted(program.nodes.len() as u64, "node")];
     parts.extend(scope::highlights(program, &case.answer.restrictions));
@@ -149,7 +149,7 @@ fn on_this_instance(case: &Case<'_>) -> String {
 
 /// Returns a suffix such as ` for n=2..5 (no faults)`. It names no nodes, since they vary with the
 /// size.
-fn for_all_sizes(case: &Case<'_>, sizes: &Sizes) -> String {
+fn for_all_sizes(case: &CheckCase<'_>, sizes: &SizeSweep) -> String {
     let faults = &case.program.faults;
     let mut parts = scope::highlights_of_range(case.program, &case.answer.restrictions);
     if faults.allow_any() {

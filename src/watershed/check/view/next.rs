@@ -1,17 +1,17 @@
 //! The end of the answer of `check` and `explore`: replay commands, and what to try next.
 
 use super::divergence_has_faults;
-use crate::check::Case;
+use crate::check::CheckCase;
 use crate::view::{self, advice};
 use dedalus::program::{Program, Promise, unsupported};
 use itertools::Itertools;
-use report::document::Part;
+use report::document::DocumentPart;
 use report::words::counted;
 use verify::answer::ReplayedViolation;
 use verify::{Basis, GoalStatus, Scope, Verdict};
 
 /// Returns the last part of the answer.
-pub fn part<'a>(case: &Case<'_>) -> Part<'a> {
+pub fn part<'a>(case: &CheckCase<'_>) -> DocumentPart<'a> {
     let mut steps = Vec::new();
     steps.extend(view::wrong_lemma(case));
     steps.extend(advice_on_limit(case));
@@ -26,8 +26,8 @@ pub fn part<'a>(case: &Case<'_>) -> Part<'a> {
 }
 
 /// Returns labeled commands that replay the runs about properties, or else those of a divergence.
-fn replay_commands(case: &Case<'_>) -> Vec<(String, String)> {
-    let Case { program, answer, .. } = *case;
+fn replay_commands(case: &CheckCase<'_>) -> Vec<(String, String)> {
+    let CheckCase { program, answer, .. } = *case;
     let property_runs = answer.property_runs();
     let schedules: Vec<String> = if !property_runs.is_empty() {
         property_runs.iter().map(|run| run.schedule.show(program)).collect()
@@ -38,7 +38,7 @@ fn replay_commands(case: &Case<'_>) -> Vec<(String, String)> {
     };
 
     let finder = format!("{}{}", case.command, view::fault_options(program));
-    let mut commands = view::replays(case.shell_words, Some(&finder), &schedules);
+    let mut commands = view::replay_commands(case.shell_words, Some(&finder), &schedules);
     // The name of its property identifies a run better than "run A" does.
     for ((label, _), run) in commands.iter_mut().zip(property_runs) {
         if label.starts_with("Replay run") {
@@ -48,7 +48,7 @@ fn replay_commands(case: &Case<'_>) -> Vec<(String, String)> {
     commands
 }
 
-fn advice_on_limit(case: &Case<'_>) -> Vec<String> {
+fn advice_on_limit(case: &CheckCase<'_>) -> Vec<String> {
     let Basis::Bound(bound) = case.answer.basis else { return Vec::new() };
     let mut steps = Vec::new();
     if let Some(sizes) = case.sizes {
@@ -59,7 +59,7 @@ fn advice_on_limit(case: &Case<'_>) -> Vec<String> {
     steps
 }
 
-fn advice_on_verdict(case: &Case<'_>) -> Option<&'static str> {
+fn advice_on_verdict(case: &CheckCase<'_>) -> Option<&'static str> {
     match case.answer.verdict {
         Verdict::Diffluent if coordinate_may_help(case) => {
             Some("`watershed coordinate` looks for a fix")
@@ -75,7 +75,7 @@ fn advice_on_verdict(case: &Case<'_>) -> Option<&'static str> {
     }
 }
 
-fn coordinate_may_help(case: &Case<'_>) -> bool {
+fn coordinate_may_help(case: &CheckCase<'_>) -> bool {
     !divergence_has_faults(case) && unsupported::COORDINATE.refusal(case.program).is_none()
 }
 
@@ -87,7 +87,7 @@ fn breaks_key_in_batch(run: &ReplayedViolation) -> bool {
 
 /// Returns whether `prove` has a good chance of extending confluence to all instances. With faults,
 /// for example, it cannot prove confluence.
-fn prove_may_help(case: &Case<'_>) -> bool {
+fn prove_may_help(case: &CheckCase<'_>) -> bool {
     let program = case.program;
     let is_single_instance = case.answer.scope == Scope::ThisInstance && case.valuations.is_none();
     is_single_instance
@@ -97,8 +97,8 @@ fn prove_may_help(case: &Case<'_>) -> bool {
 }
 
 /// Suggests options with which the same command would show or check more.
-fn useful_options(case: &Case<'_>) -> Vec<String> {
-    let Case { program, answer, .. } = *case;
+fn useful_options(case: &CheckCase<'_>) -> Vec<String> {
+    let CheckCase { program, answer, .. } = *case;
     let mut steps = Vec::new();
     let has_trace = answer.witness.is_some()
         || answer.violations.iter().any(|run| !run.violation.records.is_empty());

@@ -1,6 +1,6 @@
 //! The race behind a divergence, in words.
 
-use crate::check::race::{Race, RacingMessage};
+use crate::check::race::{MessageRace, RacingMessage};
 use dedalus::program::Program;
 use report::words::listed;
 use std::collections::BTreeSet;
@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 const MAX_MESSAGES: usize = 8;
 
 /// Returns which messages race, as a sentence without a full stop.
-pub fn describe(program: &Program, race: &Race) -> String {
+pub fn describe(program: &Program, race: &MessageRace) -> String {
     let moved = list_messages(program, &race.moved);
     let against = list_messages(program, &race.against);
     format!("at {}, {moved} races with {against}", program.show_node(race.node))

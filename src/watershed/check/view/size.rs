@@ -1,18 +1,18 @@
 //! Explains why a state space is large: what varies most in it, and what prevents symmetry
 //! reduction.
 
-use crate::check::Case;
+use crate::check::CheckCase;
 use crate::view::advice::large_search;
 use dedalus::program::RelationId;
 use explorer::reduction::symmetry;
 use itertools::Itertools;
-use report::document::{Block, Part, Row};
+use report::document::{Block, DocumentPart, LabeledRow};
 
 /// The maximum number of names in a row.
 const MAX_NAMES: usize = 3;
 
 /// Returns the messages, relations and nodes with the most variants, if the answer is inconclusive.
-pub(super) fn part<'a>(case: &Case<'_>) -> Option<Part<'a>> {
+pub(super) fn part<'a>(case: &CheckCase<'_>) -> Option<DocumentPart<'a>> {
     let profile = large_search(case.answer)?;
     let relation_name = |relation: RelationId| case.program.relation(relation).name.clone();
     let node_name = |node| case.program.show_node(node);
@@ -24,7 +24,7 @@ pub(super) fn part<'a>(case: &Case<'_>) -> Option<Part<'a>> {
 
     let rows = Block::Rows(rows.into_iter().flatten().collect());
     let heading = format!("What drives the state space, in a sample of {} states", profile.states);
-    Some(Part::new("size", vec![rows]).heading(heading))
+    Some(DocumentPart::new("size", vec![rows]).heading(heading))
 }
 
 /// Returns a row with the first few `counts`, such as "`a` has 90 local states, `b` 12".
@@ -33,17 +33,17 @@ fn ranking<Id: Copy>(
     counts: &[(Id, usize)],
     name: impl Fn(Id) -> String,
     noun: &str,
-) -> Option<Row> {
+) -> Option<LabeledRow> {
     let (&(first, count), rest) = counts.split_first()?;
     let mut text = format!("`{}` has {count} {noun}", name(first));
     for &(id, count) in rest.iter().take(MAX_NAMES - 1) {
         text += &format!(", `{}` {count}", name(id));
     }
-    Some(Row::new(label, text))
+    Some(LabeledRow::new(label, text))
 }
 
 /// Says why nodes with the same facts are not interchangeable.
-pub(super) fn symmetry_obstacles(case: &Case<'_>) -> Vec<Row> {
+pub(super) fn symmetry_obstacles(case: &CheckCase<'_>) -> Vec<LabeledRow> {
     // Only the searches on tables could have used the symmetry.
     if case.answer.known.statistics.tables.is_none() {
         return Vec::new();
@@ -52,9 +52,9 @@ pub(super) fn symmetry_obstacles(case: &Case<'_>) -> Vec<Row> {
     let mut rows = Vec::new();
     for obstacle in symmetry::obstacles(case.program) {
         let nodes = obstacle.nodes.iter().map(|&node| case.program.symbols.show(node)).join(", ");
-        let place = case.sources.place(obstacle.span);
+        let place = case.sources.file_and_line(obstacle.span);
         let text = format!("{nodes} have the same facts, but {place} {}", obstacle.verb());
-        rows.push(Row::new("no symmetry", text));
+        rows.push(LabeledRow::new("no symmetry", text));
     }
     rows
 }

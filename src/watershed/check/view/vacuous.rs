@@ -2,16 +2,16 @@
 //! violated.
 
 use super::property_names;
-use crate::check::Case;
-use crate::check::vacuous::{DeadRule, FalseLiteral, Vacuity, doubtful, limit_in_run, unreached};
+use crate::check::CheckCase;
+use crate::check::vacuous::{DeadRule, FalseLiteral, Vacuity, possibly_vacuous, limit_in_run, unreached};
 use crate::check::wrong_node::WrongNode;
 use crate::view::scope::on_one_line;
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::Property;
 use dedalus::source::{SourceMap, Span};
-use report::document::{Block, Part, Row, Shown, Text};
+use report::document::{Block, DocumentPart, LabeledRow, PartVisibility, Text};
 use report::words::{counted, listed};
-use verify::probe::Truth;
+use verify::probe::BodyTruth;
 
 /// The maximum number of rules, values, nodes or limits that a warning lists.
 const MAX_LISTED: usize = 12;
@@ -48,7 +48,7 @@ fn never_fires(sources: &SourceMap, dead: &DeadRule<'_>) -> String {
 }
 
 /// Returns the warning about rules that never fire.
-pub fn dead_rules(case: &Case<'_>) -> Option<Diagnostic> {
+pub fn dead_rules(case: &CheckCase<'_>) -> Option<Diagnostic> {
     let (first, others) = case.vacuity?.dead.split_first()?;
     let label = |dead: &DeadRule<'_>| match dead.lacking {
         Some(_) => "never true",
@@ -66,10 +66,10 @@ pub fn dead_rules(case: &Case<'_>) -> Option<Diagnostic> {
     }
     let mut warning = Diagnostic::at(codes::VACUOUS_PROPERTY, first.literal, message, label(first));
     for dead in others.iter().take(MAX_LISTED - 1) {
-        warning = warning.with(dead.literal, label(dead));
+        warning = warning.with_label(dead.literal, label(dead));
     }
 
-    let names = property_names(case.program, &doubtful(case.program, case.answer));
+    let names = property_names(case.program, &possibly_vacuous(case.program, case.answer));
     warning = warning.help(format!(
         "{names} may hold only because of that: check the names and numbers, and where messages \
          are sent"
@@ -82,7 +82,7 @@ pub fn dead_rules(case: &Case<'_>) -> Option<Diagnostic> {
 
 /// Returns the warning about a literal that makes a property hold.
 pub fn false_literal(
-    case: &Case<'_>,
+    case: &CheckCase<'_>,
     FalseLiteral { property, rule, literal, values }: &FalseLiteral<'_>,
 ) -> Diagnostic {
     let label = if values.is_some() {
@@ -117,7 +117,7 @@ pub fn false_literal(
 }
 
 /// Returns the warning about a property that reads a relation at a node that never has it.
-pub fn wrong_node(case: &Case<'_>, WrongNode { read, holders }: &WrongNode<'_>) -> Diagnostic {
+pub fn wrong_node(case: &CheckCase<'_>, WrongNode { read, holders }: &WrongNode<'_>) -> Diagnostic {
     let program = case.program;
     let property = program.show_property(read.property);
     let relation = &program.relation(read.relation).name;
@@ -132,12 +132,12 @@ pub fn wrong_node(case: &Case<'_>, WrongNode { read, holders }: &WrongNode<'_>) 
 }
 
 /// Returns the warning about limits that may end a livelock.
-pub fn reached_limits(case: &Case<'_>) -> Option<Diagnostic> {
+pub fn reached_limits(case: &CheckCase<'_>) -> Option<Diagnostic> {
     const LABEL: &str = "stops the counter in some run";
     let limits = &case.vacuity?.limits;
     let (&first, others) = limits.split_first()?;
 
-    let mut eventual = doubtful(case.program, case.answer);
+    let mut eventual = possibly_vacuous(case.program, case.answer);
     eventual.retain(|property| property.kind.is_eventual());
     let names = property_names(case.program, &eventual);
     let texts: Vec<String> = limits.iter().map(|&limit| quoted(case.sources, limit)).collect();
@@ -149,7 +149,7 @@ pub fn reached_limits(case: &Case<'_>) -> Option<Diagnostic> {
 
     let mut warning = Diagnostic::at(codes::LIMIT_ENDS_RUN, first, message, LABEL);
     for &limit in others {
-        warning = warning.with(limit, LABEL);
+        warning = warning.with_label(limit, LABEL);
     }
     Some(warning.help(
         "if the real system has no such limit, it may go on forever: model it without the \
@@ -158,7 +158,7 @@ pub fn reached_limits(case: &Case<'_>) -> Option<Diagnostic> {
 }
 
 /// Returns the sentence about a limit that the first violating run reaches.
-pub(super) fn limit_of_violation(case: &Case<'_>) -> Option<Text> {
+pub(super) fn limit_of_violation(case: &CheckCase<'_>) -> Option<Text> {
     let limit = limit_in_run(case, case.answer.violations.first()?)?;
     let start =
         format!("In this run, a counter reaches its limit {} at ", quoted(case.sources, limit));
@@ -167,7 +167,7 @@ pub(super) fn limit_of_violation(case: &Case<'_>) -> Option<Text> {
 }
 
 /// Returns how often each rule fires.
-pub(super) fn firing_counts<'a>(case: &Case<'_>) -> Option<Part<'a>> {
+pub(super) fn firing_counts<'a>(case: &CheckCase<'_>) -> Option<DocumentPart<'a>> {
     let Vacuity { counts, steps, .. } = case.vacuity?;
     if counts.is_empty() {
         return None;
@@ -177,13 +177,13 @@ pub(super) fn firing_counts<'a>(case: &Case<'_>) -> Option<Part<'a>> {
     for &(rule, truth) in counts {
         let count = match truth {
             // The search saw the rule fire, but no random run did.
-            Truth::Sometimes(0) => "rarely".to_string(),
-            Truth::Sometimes(steps) => steps.to_string(),
-            Truth::Never => "never".to_string(),
-            Truth::Unknown => "unknown".to_string(),
+            BodyTruth::Sometimes(0) => "rarely".to_string(),
+            BodyTruth::Sometimes(steps) => steps.to_string(),
+            BodyTruth::Never => "never".to_string(),
+            BodyTruth::Unknown => "unknown".to_string(),
         };
         let head = quoted(case.sources, rule.head.span);
-        rows.push(Row::new(count, Text::place(case.sources, rule.span).and(format!(" {head}"))));
+        rows.push(LabeledRow::new(count, Text::place(case.sources, rule.span).and(format!(" {head}"))));
     }
 
     let steps = counted(*steps as u64, "distinct local step");
@@ -191,11 +191,11 @@ pub(super) fn firing_counts<'a>(case: &Case<'_>) -> Option<Part<'a>> {
         "How often each rule fires, in {steps} of random runs (`never`: in no step of any \
          run)"
     );
-    Some(Part::new("rules", vec![Block::Rows(rows)]).heading(heading).shown(Shown::Verbose))
+    Some(DocumentPart::new("rules", vec![Block::Rows(rows)]).heading(heading).with_visibility(PartVisibility::Verbose))
 }
 
 /// Returns the sentences that say why a `reachable` property is violated.
-pub fn why_unreached(case: &Case<'_>, property: &Property) -> Vec<Text> {
+pub fn why_unreached(case: &CheckCase<'_>, property: &Property) -> Vec<Text> {
     let name = &case.program.relation(property.relation).name;
     let mut sentences = vec![format!("No run has a fact of `{name}`.").into()];
     let Some(vacuity) = case.vacuity else { return sentences };
@@ -209,7 +209,7 @@ pub fn why_unreached(case: &Case<'_>, property: &Property) -> Vec<Text> {
 }
 
 /// Returns the sentences about all violated `reachable` properties.
-pub fn all_unreached(case: &Case<'_>) -> Vec<Text> {
+pub fn all_unreached(case: &CheckCase<'_>) -> Vec<Text> {
     unreached(case.program, case.answer)
         .into_iter()
         .flat_map(|property| why_unreached(case, property))

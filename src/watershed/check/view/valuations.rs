@@ -1,17 +1,17 @@
 //! Describes a search of unknown inputs. It splits their values into *cases*, such as `?a < ?b`,
 //! and explores one valuation of each.
 
-use report::document::Row;
+use report::document::LabeledRow;
 use report::words::counted;
 use verify::Verdict::{Confluent, Diffluent, Holds, Inconclusive, Violated};
-use verify::valuations::{Decided, Searched};
+use verify::valuations::{DecidedCase, SearchedCases};
 
 /// The maximum number of cases that are listed.
 const MAX_CASES: usize = 12;
 
 /// Returns the start of a positive verdict, which says for which values it holds. It is empty
 /// without unknown inputs.
-pub fn scope(searched: Option<&Searched>) -> &'static str {
+pub fn scope(searched: Option<&SearchedCases>) -> &'static str {
     match searched {
         Some(searched) if searched.has_assumptions => {
             "for all values of the unknown inputs that satisfy the assumptions, "
@@ -22,20 +22,20 @@ pub fn scope(searched: Option<&Searched>) -> &'static str {
 }
 
 /// Returns the rows that name the unknown inputs and the case of the answer, and count all cases.
-pub fn summary_rows(searched: &Searched) -> Vec<Row> {
-    let mut rows = vec![Row::new("unknown", searched.unknowns.as_str())];
+pub fn summary_rows(searched: &SearchedCases) -> Vec<LabeledRow> {
+    let mut rows = vec![LabeledRow::new("unknown", searched.unknowns.as_str())];
     if let Some(case) = searched.answered() {
-        rows.push(Row::new("case", conditions(case)));
-        rows.push(Row::new("values", case.valuation.as_str()));
+        rows.push(LabeledRow::new("case", conditions(case)));
+        rows.push(LabeledRow::new("values", case.valuation.as_str()));
     }
     if !searched.cases.is_empty() {
-        rows.push(Row::new("cases", count_by_verdict(searched)));
+        rows.push(LabeledRow::new("cases", count_by_verdict(searched)));
     }
     rows
 }
 
 /// Returns a text such as `3 cases, 2 confluent, 1 diffluent`.
-fn count_by_verdict(searched: &Searched) -> String {
+fn count_by_verdict(searched: &SearchedCases) -> String {
     let mut text = counted(searched.cases.len() as u64, "case");
     for verdict in [Confluent, Holds, Diffluent, Violated, Inconclusive] {
         let cases = searched.cases.iter().filter(|case| case.verdict == verdict).count();
@@ -50,18 +50,18 @@ fn count_by_verdict(searched: &Searched) -> String {
 }
 
 /// Lists the first cases with their verdicts.
-pub fn case_rows(searched: &Searched) -> Vec<Row> {
+pub fn case_rows(searched: &SearchedCases) -> Vec<LabeledRow> {
     let mut rows = Vec::new();
     for case in searched.cases.iter().take(MAX_CASES) {
-        rows.push(Row::new("", format!("{}: {}", case.verdict.name(), conditions(case))));
+        rows.push(LabeledRow::new("", format!("{}: {}", case.verdict.name(), conditions(case))));
     }
     let omitted = searched.cases.len().saturating_sub(MAX_CASES);
     if omitted > 0 {
-        rows.push(Row::new("", format!("and {omitted} more (`--format json` lists them)")));
+        rows.push(LabeledRow::new("", format!("and {omitted} more (`--format json` lists them)")));
     }
     rows
 }
 
-fn conditions(case: &Decided) -> String {
+fn conditions(case: &DecidedCase) -> String {
     if case.conditions.is_empty() { "all values".to_string() } else { case.conditions.join(", ") }
 }

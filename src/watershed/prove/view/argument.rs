@@ -1,27 +1,27 @@
 //! What the web page of a proof adds to its text: the claims, the assumptions and the argument.
 
-use crate::prove::proof::{Proof, covered_faults};
+use crate::prove::proof::{ProveCase, covered_faults};
 use crate::view::{self, classification, scope};
 use dedalus::program::{Program, Promise, PropertyKind};
 use itertools::{Itertools, chain};
-use prover::{Assumption, THEOREM};
-use report::document::{Block, Part, Shown, Text};
-use verify::knowledge::Reason;
+use prover::{ProofAssumption, THEOREM};
+use report::document::{Block, DocumentPart, PartVisibility, Text};
+use verify::knowledge::HoldsBy;
 use verify::restriction::Restriction;
 use verify::{Goal, GoalStatus};
 
 /// Returns the parts that only a page has, if all goals are proved.
-pub fn parts<'a>(proof: &Proof<'a>) -> Vec<Part<'a>> {
+pub fn parts<'a>(proof: &ProveCase<'a>) -> Vec<DocumentPart<'a>> {
     if !proof.is_proved() {
         return Vec::new();
     }
 
-    let goals = &proof.found.own.goals;
+    let goals = &proof.found.own_answer.goals;
     let claims = goals.iter().map(|goal| claim(proof, goal)).collect();
     let mut arguments: Vec<Block<'a>> =
         goals.iter().flat_map(|goal| argument(proof, goal)).collect();
     let is_by_prover =
-        |goal| proof.goal_status(goal) == GoalStatus::Holds(Reason::Theorem(THEOREM));
+        |goal| proof.goal_status(goal) == GoalStatus::Holds(HoldsBy::Theorem(THEOREM));
     if goals.iter().any(is_by_prover) {
         let advice = "To check the solver's work, save it with `--certificate FILE` and pass that \
             to `--recheck`.";
@@ -29,7 +29,7 @@ pub fn parts<'a>(proof: &Proof<'a>) -> Vec<Part<'a>> {
     }
 
     let part =
-        |name, heading, blocks| Part::new(name, blocks).heading(heading).shown(Shown::OnPage);
+        |name, heading, blocks| DocumentPart::new(name, blocks).heading(heading).with_visibility(PartVisibility::OnPage);
     vec![
         part("claims", "What was proved", vec![Block::List(claims)]),
         part("assumptions", "What the proof assumes", vec![Block::List(assumptions(proof))]),
@@ -37,11 +37,11 @@ pub fn parts<'a>(proof: &Proof<'a>) -> Vec<Part<'a>> {
     ]
 }
 
-fn assumptions(proof: &Proof<'_>) -> Vec<Text> {
+fn assumptions(proof: &ProveCase<'_>) -> Vec<Text> {
     let mut assumptions = Vec::new();
-    for restriction in &proof.found.own.restrictions {
+    for restriction in &proof.found.own_answer.restrictions {
         let mut text = scope::with_place(proof.program, proof.sources, restriction);
-        if matches!(restriction, Restriction::Assumed(Assumption::Serial(..))) {
+        if matches!(restriction, Restriction::Assumed(ProofAssumption::Serial(..))) {
             text = text.and(": these nodes handle one message at a time");
         }
         assumptions.push(text);
@@ -50,13 +50,13 @@ fn assumptions(proof: &Proof<'_>) -> Vec<Text> {
     assumptions
 }
 
-fn claim(proof: &Proof<'_>, goal: Goal) -> Text {
+fn claim(proof: &ProveCase<'_>, goal: Goal) -> Text {
     let name = proof.goal_name(goal);
     format!("`{name}`: {}. {}", meaning(proof, goal), coverage(proof, goal)).into()
 }
 
 /// Says what a goal means, for a reader who does not know the language.
-fn meaning(proof: &Proof<'_>, goal: Goal) -> String {
+fn meaning(proof: &ProveCase<'_>, goal: Goal) -> String {
     let program = proof.program;
     let Goal::Property(index) = goal else {
         return "all fair runs with the same inputs and choices end with the same outputs"
@@ -70,7 +70,7 @@ fn meaning(proof: &Proof<'_>, goal: Goal) -> String {
         );
     }
 
-    let name = &program.relation(property.about()).name;
+    let name = &program.relation(property.declared_relation()).name;
     match (property.promise, property.kind) {
         (Some(Promise::Key(_)), _) => {
             format!("no node ever has two rows of `{name}` with the same key")
@@ -90,7 +90,7 @@ fn meaning(proof: &Proof<'_>, goal: Goal) -> String {
 }
 
 /// Says under which faults a goal is proved.
-fn coverage(proof: &Proof<'_>, goal: Goal) -> String {
+fn coverage(proof: &ProveCase<'_>, goal: Goal) -> String {
     let faults = match proof.finding(goal).and_then(|finding| finding.proof()) {
         Some(goal_proof) => covered_faults(goal_proof.coverage),
         None => Vec::new(),
@@ -103,9 +103,9 @@ fn coverage(proof: &Proof<'_>, goal: Goal) -> String {
 }
 
 /// Says why a goal holds, and lists the invariants that its proof uses.
-fn argument<'a>(proof: &Proof<'_>, goal: Goal) -> Vec<Block<'a>> {
+fn argument<'a>(proof: &ProveCase<'_>, goal: Goal) -> Vec<Block<'a>> {
     let sentence = |how: &str| Block::Text(format!("`{}` {how}", proof.goal_name(goal)).into());
-    let GoalStatus::Holds(Reason::Theorem(theorem)) = proof.goal_status(goal) else {
+    let GoalStatus::Holds(HoldsBy::Theorem(theorem)) = proof.goal_status(goal) else {
         return vec![sentence("is shown by a replayed run.")];
     };
     let goal_proof = match proof.finding(goal).and_then(|finding| finding.proof()) {
@@ -126,7 +126,7 @@ fn argument<'a>(proof: &Proof<'_>, goal: Goal) -> Vec<Block<'a>> {
     blocks
 }
 
-fn why_it_holds(program: &Program, proof: &prover::Proof) -> String {
+fn why_it_holds(program: &Program, proof: &prover::ProofBasis) -> String {
     if !proof.reasons.is_empty() {
         format!("holds because {}.", proof.reasons.join("; "))
     } else if !proof.agreed.is_empty() {

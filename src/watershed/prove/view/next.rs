@@ -1,23 +1,23 @@
 //! What to try after `prove`, above all if it has found neither a proof nor a counterexample.
 
 use super::failed_proofs;
-use crate::prove::proof::Proof;
+use crate::prove::proof::ProveCase;
 use crate::view;
 use dedalus::aggregate::AggregateFunction;
 use dedalus::program::{HeadTerm, Property, PropertyKind, Rule};
 use dedalus::source::Span;
-use prover::Story;
+use prover::CandidateCounterexample;
 use verify::{Goal, GoalStatus, Verdict};
 
 /// Returns the suggestions, as clauses without a full stop.
-pub fn steps(proof: &Proof<'_>) -> Vec<String> {
+pub fn steps(proof: &ProveCase<'_>) -> Vec<String> {
     let mut steps = Vec::from_iter(view::wrong_lemma(&proof.case()));
     if may_extend_to_restarts(proof) {
         let step =
             "add `--restarts 1` to try extending this proof to any finite number of restarts";
         steps.push(step.to_string());
     }
-    if let Some(counterexample) = &proof.found.others.counterexample
+    if let Some(counterexample) = &proof.found.other_instances.counterexample
         && counterexample.assumption.is_some()
     {
         let step = "if such inputs cannot occur, add the suggested assumption to the program";
@@ -29,17 +29,17 @@ pub fn steps(proof: &Proof<'_>) -> Vec<String> {
     steps
 }
 
-fn may_extend_to_restarts(proof: &Proof<'_>) -> bool {
+fn may_extend_to_restarts(proof: &ProveCase<'_>) -> bool {
     if proof.program.faults.restarts > 0 || proof.verdict() != Verdict::Holds {
         return false;
     }
     proof.proofs().all(|(goal, goal_proof)| goal != Goal::Outcome && !goal_proof.coverage.restarts)
 }
 
-fn steps_toward_proof(proof: &Proof<'_>) -> Vec<String> {
+fn steps_toward_proof(proof: &ProveCase<'_>) -> Vec<String> {
     let program = proof.program;
     let mut steps = Vec::new();
-    if let Some(attempt) = proof.found.own.known.findings.last()
+    if let Some(attempt) = proof.found.own_answer.known.findings.last()
         && let Some(relation) = attempt.differing
     {
         let name = &program.relation(relation).name;
@@ -49,7 +49,7 @@ fn steps_toward_proof(proof: &Proof<'_>) -> Vec<String> {
         steps.push(format!(
             "the prover does no arithmetic on the `sum` at {}, so if the property depends on its \
              value, keep a running total instead",
-            proof.sources.place(span)
+            proof.sources.file_and_line(span)
         ));
     }
 
@@ -76,11 +76,11 @@ fn steps_toward_proof(proof: &Proof<'_>) -> Vec<String> {
 }
 
 /// Returns what to do about a failed proof.
-fn advice_on_story(story: &Story) -> String {
+fn advice_on_story(story: &CandidateCounterexample) -> String {
     let text = if story.is_reached == Some(true) {
         "change the rules so that both results agree, which the proof needs even if later \
          messages repair the difference"
-    } else if let Some(lemma) = &story.candidate {
+    } else if let Some(lemma) = &story.suggested_lemma {
         &format!(
             "`lemma never {lemma};` would exclude this state, but it is only a guess from \
              simulation; if it looks right, add it to see what its proof needs"
@@ -98,7 +98,7 @@ fn advice_on_story(story: &Story) -> String {
     text.to_string()
 }
 
-fn open_properties<'a>(proof: &Proof<'a>) -> impl Iterator<Item = &'a Property> {
+fn open_properties<'a>(proof: &ProveCase<'a>) -> impl Iterator<Item = &'a Property> {
     let properties = proof.program.properties.iter().enumerate();
     properties
         .filter(|&(index, _)| proof.goal_status(Goal::Property(index)) == GoalStatus::Open)
@@ -106,7 +106,7 @@ fn open_properties<'a>(proof: &Proof<'a>) -> impl Iterator<Item = &'a Property> 
 }
 
 /// Returns a rule with a `sum` aggregate that an unproved invariant may depend on.
-fn needed_sum(proof: &Proof<'_>) -> Option<Span> {
+fn needed_sum(proof: &ProveCase<'_>) -> Option<Span> {
     let program = proof.program;
     let invariants = open_properties(proof).filter(|property| property.kind == PropertyKind::Never);
     let is_needed = program.cone_of_influence(invariants.map(|property| property.relation));

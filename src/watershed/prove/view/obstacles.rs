@@ -3,7 +3,7 @@
 use crate::view::{MAX_GOALS, quoted_goal};
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::{Program, PropertyKind};
-use prover::obstacle::{MAX_CLAUSES, Obstacle, Untranslated, untranslated};
+use prover::obstacle::{MAX_CLAUSES, ProofObstacle, UntranslatedItem, untranslated};
 use report::words::conjoined;
 use std::collections::BTreeMap;
 use verify::problem::Goals;
@@ -15,12 +15,12 @@ pub fn warnings(problem: &Problem<'_>) -> Vec<Diagnostic> {
     let Problem { program, analysis, .. } = problem;
     let needs_prover = |goal: &Goal| match *goal {
         Goal::Outcome => {
-            analysis.theorem.is_none() || !program.is_within(analysis::theorem::supports)
+            analysis.theorem.is_none() || !program.is_supported_by(analysis::theorem::supports)
         }
         Goal::Property(index) => program.properties[index].kind != PropertyKind::Reachable,
     };
 
-    let mut blocked: BTreeMap<Obstacle, Vec<Goal>> = BTreeMap::new();
+    let mut blocked: BTreeMap<ProofObstacle, Vec<Goal>> = BTreeMap::new();
     let mut attempted = Goals::default();
     for goal in problem.goals.iter().filter(needs_prover) {
         match (problem.obstacle(goal), goal) {
@@ -41,31 +41,31 @@ pub fn warnings(problem: &Problem<'_>) -> Vec<Diagnostic> {
 }
 
 /// Warns that an obstacle rules out a proof of these goals, of which there must be at least one.
-fn cannot_prove(program: &Program, obstacle: Obstacle, goals: &[Goal]) -> Diagnostic {
+fn cannot_prove(program: &Program, obstacle: ProofObstacle, goals: &[Goal]) -> Diagnostic {
     let too_large = format!("in a program with more than {MAX_CLAUSES} rules and initial facts");
     let use_check = "`watershed check` decides it for one network";
     let (reason, help) = match obstacle {
-        Obstacle::NoSolver => ("in a build without Z3", "build watershed with the feature `z3`"),
-        Obstacle::TooLarge => (too_large.as_str(), use_check),
-        Obstacle::NoInstance => (
+        ProofObstacle::NoSolver => ("in a build without Z3", "build watershed with the feature `z3`"),
+        ProofObstacle::TooLarge => (too_large.as_str(), use_check),
+        ProofObstacle::NoInstance => (
             "without an instance that satisfies the assumptions",
             "add a network and facts that satisfy them",
         ),
-        Obstacle::Synchronous(_) => {
+        ProofObstacle::Synchronous(_) => {
             ("in synchronous rounds", "`watershed faults` checks such programs")
         }
-        Obstacle::EndlessRecursion(_) => {
+        ProofObstacle::EndlessRecursion(_) => {
             ("if a recursion may compute new values forever", use_check)
         }
-        Obstacle::ConfluenceWithoutFairness => (
+        ProofObstacle::ConfluenceWithoutFairness => (
             "with faults, `timely` or `must`",
             "for replicas, `converge` can be proved with all of these but crashes",
         ),
-        Obstacle::HistoryWithoutFairness => (
+        ProofObstacle::HistoryWithoutFairness => (
             "on history if there are faults, `timely`, `must` or a `may` rule without a limit",
             "state the property in terms of what nodes keep",
         ),
-        Obstacle::LivenessWithCrashes => {
+        ProofObstacle::LivenessWithCrashes => {
             ("if nodes can crash", "with `--crashes`, only `never` can be proved")
         }
     };
@@ -73,7 +73,7 @@ fn cannot_prove(program: &Program, obstacle: Obstacle, goals: &[Goal]) -> Diagno
     let names: Vec<String> = goals.iter().map(|&goal| quoted_goal(program, goal)).collect();
     let message = format!("the prover cannot handle {} {reason}", conjoined(&names, MAX_GOALS));
     let warning = match (obstacle, goals[0]) {
-        (Obstacle::Synchronous(span) | Obstacle::EndlessRecursion(span), _) => {
+        (ProofObstacle::Synchronous(span) | ProofObstacle::EndlessRecursion(span), _) => {
             Diagnostic::at(codes::CANNOT_PROVE, span, message, "in this rule")
         }
         (_, Goal::Property(index)) => Diagnostic::at(
@@ -91,7 +91,7 @@ fn cannot_prove(program: &Program, obstacle: Obstacle, goals: &[Goal]) -> Diagno
 /// proof fail.
 fn left_out(
     program: &Program,
-    Untranslated { span, reason, relation }: Untranslated,
+    UntranslatedItem { span, reason, relation }: UntranslatedItem,
 ) -> Diagnostic {
     let help = match relation {
         Some(relation) if !program.helpers.contains(&relation) && !program.is_hidden(relation) => {

@@ -2,34 +2,34 @@
 //! instances that were searched for a counterexample.
 
 use crate::check::view::outcome_rows;
-use crate::prove::proof::{Proof, covered_faults};
+use crate::prove::proof::{ProveCase, covered_faults};
 use crate::view::{self, MAX_NAMES, classification, labeled, scope};
 use dedalus::program::Promise;
-use prover::{Finding, Story};
-use report::document::{Row, Text};
+use prover::{ProofStatus, CandidateCounterexample};
+use report::document::{LabeledRow, Text};
 use report::words::{conjoined, counted, listed};
 use std::collections::BTreeSet;
-use verify::knowledge::Reason;
+use verify::knowledge::HoldsBy;
 use verify::problem::Goals;
 use verify::{Goal, GoalStatus, Problem, Verdict};
 
 /// Returns the rows that are shown without `--verbose`.
-pub fn rows(proof: &Proof<'_>) -> Vec<Row> {
+pub fn rows(proof: &ProveCase<'_>) -> Vec<LabeledRow> {
     let mut rows = basis_rows(proof);
     rows.extend(goal_rows(proof));
     rows.extend(own_instance_rows(proof));
     rows.extend(other_instance_rows(proof));
 
     let case = proof.case();
-    if searched_for_divergence(proof) || case.instance.is_some() || !proof.found.own.goals.outcome {
+    if searched_for_divergence(proof) || case.instance.is_some() || !proof.found.own_answer.goals.outcome {
         rows.extend(outcome_rows(&case));
     }
     rows
 }
 
 /// Says how goals were proved, and under which assumptions. There are no rows if none was.
-fn basis_rows(proof: &Proof<'_>) -> Vec<Row> {
-    let Proof { program, sources, .. } = *proof;
+fn basis_rows(proof: &ProveCase<'_>) -> Vec<LabeledRow> {
+    let ProveCase { program, sources, .. } = *proof;
     let mut theorems = Vec::from_iter(proof.found.theorem());
     let used_prover = proof.proofs().next().is_some();
     if used_prover && !theorems.contains(&prover::THEOREM) {
@@ -42,12 +42,12 @@ fn basis_rows(proof: &Proof<'_>) -> Vec<Row> {
     let mut rows = Vec::new();
     let proviso = if proof.is_proved() { "" } else { "only for the goals marked `proved`: " };
     for theorem in &theorems {
-        rows.push(Row::new("basis", format!("{proviso}{}", view::theorem(theorem))));
+        rows.push(LabeledRow::new("basis", format!("{proviso}{}", view::theorem(theorem))));
     }
-    let answer = &proof.found.own;
-    rows.push(Row::new("inputs", classification::inputs(program)));
+    let answer = &proof.found.own_answer;
+    rows.push(LabeledRow::new("inputs", classification::inputs(program)));
     rows.extend(scope::rows(program, sources, &answer.restrictions));
-    rows.extend(scope::audit_row(&scope::unexamined(sources, &answer.known.unexamined)));
+    rows.extend(scope::audit_row(&scope::unexamined(sources, &answer.known.unaudited_rules)));
 
     // The lemmas for other goals would distract from a counterexample.
     if !matches!(proof.verdict(), Verdict::Diffluent | Verdict::Violated) {
@@ -59,7 +59,7 @@ fn basis_rows(proof: &Proof<'_>) -> Vec<Row> {
 }
 
 /// Lists the reasons, guessed lemmas and invariants of all proofs, without repetitions.
-fn lemma_rows(proof: &Proof<'_>) -> Vec<Row> {
+fn lemma_rows(proof: &ProveCase<'_>) -> Vec<LabeledRow> {
     let mut reasons = BTreeSet::new();
     let mut guessed = BTreeSet::new();
     let mut invariants = BTreeSet::new();
@@ -77,18 +77,18 @@ fn lemma_rows(proof: &Proof<'_>) -> Vec<Row> {
 }
 
 /// Names the relations on which all runs agree, if a proof of confluence gives no other reason.
-fn agreement_row(proof: &Proof<'_>) -> Option<Row> {
+fn agreement_row(proof: &ProveCase<'_>) -> Option<LabeledRow> {
     let (_, confluence) = proof.proofs().find(|(goal, _)| *goal == Goal::Outcome)?;
     if confluence.agreed.is_empty() || !confluence.reasons.is_empty() {
         return None;
     }
     let names: Vec<String> =
         confluence.agreed.iter().map(|&id| proof.program.relation(id).name.clone()).collect();
-    Some(Row::new("because", format!("all runs agree on {}", listed(&names, MAX_NAMES))))
+    Some(LabeledRow::new("because", format!("all runs agree on {}", listed(&names, MAX_NAMES))))
 }
 
 /// Says which faults each proof covers, except for those of lemmas.
-fn coverage_rows(proof: &Proof<'_>) -> Vec<Row> {
+fn coverage_rows(proof: &ProveCase<'_>) -> Vec<LabeledRow> {
     let mut texts = Vec::new();
     for (goal, goal_proof) in proof.proofs() {
         if let Goal::Property(index) = goal
@@ -108,7 +108,7 @@ fn coverage_rows(proof: &Proof<'_>) -> Vec<Row> {
 }
 
 /// Returns a row for each property and lemma, and for confluence unless it is the only goal.
-fn goal_rows(proof: &Proof<'_>) -> Vec<Row> {
+fn goal_rows(proof: &ProveCase<'_>) -> Vec<LabeledRow> {
     let program = proof.program;
     let default_goals = Problem::new(program, proof.analysis).for_any_inputs().goals;
     let mut rows = Vec::new();
@@ -119,36 +119,36 @@ fn goal_rows(proof: &Proof<'_>) -> Vec<Row> {
 
     for (span, finding) in proof.hints() {
         let status = match finding {
-            Some(Finding::Proved(_)) => ": proved under the program's assumptions",
-            Some(Finding::Open(Some(Story { is_reached: Some(true), .. }))) => {
+            Some(ProofStatus::Proved(_)) => ": proved under the program's assumptions",
+            Some(ProofStatus::Open(Some(CandidateCounterexample { is_reached: Some(true), .. }))) => {
                 ": false in a simulated run, and not used"
             }
             _ => ": not proved, and not used",
         };
-        rows.push(Row::new("lemma", Text::place(proof.sources, span).and(status)));
+        rows.push(LabeledRow::new("lemma", Text::place(proof.sources, span).and(status)));
     }
 
     if default_goals.outcome && !default_goals.properties.is_empty() {
-        rows.push(Row::new("outcome", describe_status(proof, Goal::Outcome, &default_goals)));
+        rows.push(LabeledRow::new("outcome", describe_status(proof, Goal::Outcome, &default_goals)));
     }
     rows
 }
 
 /// `default_goals` are those that `prove` has without `--property`. It assumes the others, which
 /// are keys of inputs.
-fn describe_status(proof: &Proof<'_>, goal: Goal, default_goals: &Goals) -> &'static str {
+fn describe_status(proof: &ProveCase<'_>, goal: Goal, default_goals: &Goals) -> &'static str {
     let has_valuation = proof.valuation.is_some();
     match proof.goal_status(goal) {
         GoalStatus::NotAsked if default_goals.iter().any(|default| default == goal) => {
             "not checked, because `--property` does not select it"
         }
         GoalStatus::NotAsked => "assumed",
-        GoalStatus::Holds(Reason::Explored) if has_valuation => "holds for the values below",
-        GoalStatus::Holds(Reason::Explored) => "holds on the program's own network",
+        GoalStatus::Holds(HoldsBy::Explored) if has_valuation => "holds for the values below",
+        GoalStatus::Holds(HoldsBy::Explored) => "holds on the program's own network",
         GoalStatus::Holds(_) => "proved",
         GoalStatus::Fails | GoalStatus::FailsFor(_) if goal == Goal::Outcome => "diffluent",
         GoalStatus::Fails | GoalStatus::FailsFor(_) => "violated",
-        GoalStatus::Open => match proof.found.own.goal_status(goal) {
+        GoalStatus::Open => match proof.found.own_answer.goal_status(goal) {
             GoalStatus::Holds(_) if has_valuation => "not proved; it holds for the values below",
             GoalStatus::Holds(_) => "not proved; it holds on the program's own network",
             _ => "not proved",
@@ -157,13 +157,13 @@ fn describe_status(proof: &Proof<'_>, goal: Goal, default_goals: &Goals) -> &'st
 }
 
 /// Returns whether confluence of the program's own instance was left to a search.
-fn searched_for_divergence(proof: &Proof<'_>) -> bool {
-    proof.found.own.goals.outcome
+fn searched_for_divergence(proof: &ProveCase<'_>) -> bool {
+    proof.found.own_answer.goals.outcome
         && proof.found.theorem().is_none()
         && !proof.program.nodes.is_empty()
 }
 
-fn own_instance_rows(proof: &Proof<'_>) -> Vec<Row> {
+fn own_instance_rows(proof: &ProveCase<'_>) -> Vec<LabeledRow> {
     let mut rows = Vec::new();
     if searched_for_divergence(proof) {
         let answer = match proof.instance_confluence() {
@@ -171,29 +171,29 @@ fn own_instance_rows(proof: &Proof<'_>) -> Vec<Row> {
             Some(false) => "diffluent",
             None => "not explored completely",
         };
-        rows.push(Row::new("this input", answer));
+        rows.push(LabeledRow::new("this input", answer));
     }
     if let Some(values) = proof.valuation {
-        rows.push(Row::new("values", values));
+        rows.push(LabeledRow::new("values", values));
     }
     if proof.program.breaks_key() {
-        rows.push(Row::new("this input", "left out, because its facts break a `key`"));
+        rows.push(LabeledRow::new("this input", "left out, because its facts break a `key`"));
     }
     rows
 }
 
 /// Describes the random instances that were searched, and then the enumerated small ones.
-fn other_instance_rows(proof: &Proof<'_>) -> Vec<Row> {
-    let instances = &proof.found.others;
+fn other_instance_rows(proof: &ProveCase<'_>) -> Vec<LabeledRow> {
+    let instances = &proof.found.other_instances;
     let mut rows = Vec::new();
-    if instances.random > 0 && !proof.is_proved() {
-        let count = counted(instances.random as u64, "random instance");
-        rows.push(Row::new("searched", format!("{count}, with up to 5 nodes or similar to yours")));
+    if instances.random_count > 0 && !proof.is_proved() {
+        let count = counted(instances.random_count as u64, "random instance");
+        rows.push(LabeledRow::new("searched", format!("{count}, with up to 5 nodes or similar to yours")));
     }
     if let Some(counterexample) = &instances.counterexample {
-        rows.push(Row::new("instance", counterexample.found.text.as_str()));
+        rows.push(LabeledRow::new("instance", counterexample.instance.text.as_str()));
         if let Some(assumption) = &counterexample.assumption {
-            rows.push(Row::new("suggestion", assumption.as_str()));
+            rows.push(LabeledRow::new("suggestion", assumption.as_str()));
         }
     }
 
@@ -205,7 +205,7 @@ fn other_instance_rows(proof: &Proof<'_>) -> Vec<Row> {
         if refuting.is_none()
             && let Some(bound) = small.bound
         {
-            rows.push(Row::new("", format!("not all of them completely: bound:{bound}")));
+            rows.push(LabeledRow::new("", format!("not all of them completely: bound:{bound}")));
         }
     }
     rows

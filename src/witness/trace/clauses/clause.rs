@@ -2,15 +2,15 @@
 
 use super::Literal;
 use super::literal::{evaluate, expression};
-use crate::provenance::Pattern;
+use crate::provenance::FactPattern;
 use crate::trace::facts::{Located, Relations};
-use dedalus::program::columns::Change;
+use dedalus::program::columns::TableUpdate;
 use dedalus::program::{
     Destination, Expr, Fact, HeadTerm, NegatedTerm, Program, RelationId, Rule, RuleKind, Term,
     Value, VariableId,
 };
 use dedalus::source::Span;
-use semantics::eval::naive::{Binding, add_member, matches_term, row};
+use semantics::eval::naive::{Binding, add_member, matches_term, row_of_group};
 
 /// What a clause does with its head.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -125,14 +125,14 @@ impl Clause {
     pub(super) fn restore_head(&mut self, program: &Program) {
         let helper = self.target;
         if let Some(&(table, change)) = program.table_writes.get(&helper) {
-            if let Change::Column(skipped) = change {
+            if let TableUpdate::Column(skipped) = change {
                 // The helper has only the key and the new value. Move that value to its column.
                 let last = self.head.len() - 1;
                 self.head.splice(last..last, vec![None; skipped]);
             }
             self.head.resize(1 + program.relation(table).arity, None);
             self.target = table;
-            self.action = if change == Change::Deletion { Action::Delete } else { Action::Write };
+            self.action = if change == TableUpdate::Deletion { Action::Delete } else { Action::Write };
         }
 
         let sends_helper =
@@ -175,7 +175,7 @@ impl Clause {
     /// Unifies the head with `wanted`, and the evaluating node with `node` if that is given.
     /// Returns the binding from which to solve the body, or `None` on a conflict. Computed columns
     /// such as `X + 1` are ignored.
-    pub fn unify_head(&self, wanted: &Pattern, node: Option<Value>) -> Option<Binding> {
+    pub fn unify_head(&self, wanted: &FactPattern, node: Option<Value>) -> Option<Binding> {
         let mut binding = vec![None; self.variables.len()];
         let columns = self.head.iter().map(as_term).zip(wanted.values.iter().copied());
         for (term, value) in columns.chain([(self.node, node)]) {
@@ -189,9 +189,9 @@ impl Clause {
     }
 
     /// Returns its head, as far as the variables are bound.
-    pub fn head(&self, binding: &Binding) -> Pattern {
+    pub fn head(&self, binding: &Binding) -> FactPattern {
         let values = self.head.iter().map(|expr| evaluate(expr.as_ref()?, binding)).collect();
-        Pattern { relation: self.target, values, equal: Vec::new() }
+        FactPattern { relation: self.target, values, equal: Vec::new() }
     }
 
     /// Whether `fact` has the values that the aggregates take over the matches in `group`. This is
@@ -207,18 +207,18 @@ impl Clause {
             let mut columns = self.head.iter().zip(&fact.values);
             columns.any(|(expr, value)| expr.is_none() && value == aggregate)
         };
-        row(rule, &[], &members).is_ok_and(|aggregates| aggregates.iter().all(is_in_fact))
+        row_of_group(rule, &[], &members).is_ok_and(|aggregates| aggregates.iter().all(is_in_fact))
     }
 
     /// Replaces the aggregated columns of a fact by wildcards. Returns `None` if the head has no
     /// aggregate.
-    pub(super) fn group_of(&self, fact: &Fact) -> Option<Pattern> {
+    pub(super) fn group_of(&self, fact: &Fact) -> Option<FactPattern> {
         self.aggregating.as_ref()?;
         let mut values = vec![Some(fact.location())];
         for (&value, expr) in fact.values.iter().zip(&self.head).skip(1) {
             values.push(if expr.is_some() { Some(value) } else { None });
         }
-        Some(Pattern { values, ..Pattern::of(fact) })
+        Some(FactPattern { values, ..FactPattern::from_fact(fact) })
     }
 
     /// Whether it reads a snapshot of all nodes, instead of the facts of one step.

@@ -1,8 +1,8 @@
 //! The literals of a rule's body. They are evaluated one at a time, so that a trace can say which
 //! of them fails.
 
-use crate::provenance::Pattern;
-use crate::provenance::rules::{equal, of_negated};
+use crate::provenance::FactPattern;
+use crate::provenance::rules::{equal_columns, forbidden_pattern};
 use crate::trace::facts::{Facts, Relations, has_match};
 use dedalus::program::{
     Atom, Condition, Expr, NegatedAtom, NegatedTerm, RelationId, Rule, Term, Value, VariableId,
@@ -128,15 +128,15 @@ impl Literal {
 
     /// Substitutes a binding into an atom, leaving wildcards for unbound variables. Returns `None`
     /// for a test.
-    pub fn pattern(&self, binding: &Binding) -> Option<Pattern> {
+    pub fn pattern(&self, binding: &Binding) -> Option<FactPattern> {
         let values: Vec<_> =
             self.operands().into_iter().map(|expr| evaluate(&expr?, binding)).collect();
         let unbound_variable = |column: usize| match values[column] {
             Some(_) => None,
             None => self.variable_in_column(column),
         };
-        let equal = equal(values.len(), &unbound_variable);
-        Some(Pattern { relation: self.relation()?, values, equal })
+        let equal = equal_columns(values.len(), &unbound_variable);
+        Some(FactPattern { relation: self.relation()?, values, equal })
     }
 
     /// Returns the number of the variable that ranges over a column of an atom.
@@ -160,7 +160,7 @@ impl Literal {
             Literal::Positive(atom) => of_relation(facts, atom.relation)
                 .filter_map(|fact| match_atom(atom, fact, binding))
                 .collect(),
-            Literal::Negative(atom) => match of_negated(atom, binding) {
+            Literal::Negative(atom) => match forbidden_pattern(atom, binding) {
                 Some(forbidden) if !has_match(facts, &forbidden) => vec![binding.clone()],
                 _ => Vec::new(),
             },

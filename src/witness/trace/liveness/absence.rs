@@ -3,7 +3,7 @@
 
 use super::findings::FindingKind;
 use super::{LIKELY, Path, Question, Search, UNLIKELY, Window};
-use crate::provenance::Pattern;
+use crate::provenance::FactPattern;
 use crate::trace::clauses::{Action, Clause};
 use crate::trace::facts::{Located, first_match, matching};
 use crate::trace::steps::Step;
@@ -13,7 +13,7 @@ use itertools::Itertools;
 
 impl<'a> Search<'a> {
     /// Answers [`Question::Lacks`].
-    pub(super) fn explain_absence(&mut self, path: Path, pattern: &Pattern, moment: usize) {
+    pub(super) fn explain_absence(&mut self, path: Path, pattern: &FactPattern, moment: usize) {
         let Search { clauses, run, .. } = *self;
         if moment == self.end {
             let has_crashed = pattern.location().is_some_and(|node| run.has_crashed(node));
@@ -55,7 +55,7 @@ impl<'a> Search<'a> {
     }
 
     /// Asks about the row that occupies the slot of a wanted one.
-    fn ask_about_rival(&mut self, path: Path, wanted: &Pattern, moment: usize) {
+    fn ask_about_rival(&mut self, path: Path, wanted: &FactPattern, moment: usize) {
         let Search { clauses, run, .. } = *self;
         let table = clauses.wildcard(wanted.relation, wanted.location());
         let is_rival = |row: &&Fact| !wanted.matches(row) && clauses.slot(row).overlaps(wanted);
@@ -79,7 +79,7 @@ impl<'a> Search<'a> {
     }
 
     /// Notes the last step with an event that the property expects to last.
-    fn note_not_stored(&mut self, path: Path, pattern: &Pattern) {
+    fn note_not_stored(&mut self, path: Path, pattern: &FactPattern) {
         let Search { clauses, run, .. } = *self;
         if clauses.is_generated(pattern.relation) {
             return;
@@ -97,7 +97,7 @@ impl<'a> Search<'a> {
 
     /// Returns the last step that removed such a fact which is still gone at `moment`, and that
     /// fact.
-    fn last_removal(&self, pattern: &Pattern, moment: usize) -> Option<(&'a Step<'a>, &'a Fact)> {
+    fn last_removal(&self, pattern: &FactPattern, moment: usize) -> Option<(&'a Step<'a>, &'a Fact)> {
         let run = self.run;
         let is_gone =
             |fact: &&Fact| pattern.matches(fact) && !run.scope_at(moment).facts.contains(fact);
@@ -113,7 +113,7 @@ impl<'a> Search<'a> {
     pub(super) fn note_removal(
         &mut self,
         path: Path,
-        pattern: &Pattern,
+        pattern: &FactPattern,
         moment: usize,
     ) -> Option<&'a Step<'a>> {
         let clauses = self.clauses;
@@ -155,7 +155,7 @@ impl<'a> Search<'a> {
     pub(super) fn explain_missing_event(
         &mut self,
         mut path: Path,
-        wanted: &Pattern,
+        wanted: &FactPattern,
         window: Window,
     ) {
         let Search { clauses, run, .. } = *self;
@@ -186,7 +186,7 @@ impl<'a> Search<'a> {
     fn note_cancellation(&mut self, path: Path, step: &Step<'_>, timer: &Fact) {
         let Search { clauses, run, .. } = *self;
         if let Some(clause) = clauses.cancelling_clause(run.scope(step.index), timer) {
-            let support = self.support_of_firing(step, clause, &Pattern::of(timer));
+            let support = self.support_of_firing(step, clause, &FactPattern::from_fact(timer));
             let text = format!("cancels {}", clauses.show_fact(timer));
             self.note_effect(path, FindingKind::Obstacle, step, &text, support);
         } else if step.restarts() {

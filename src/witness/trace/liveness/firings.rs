@@ -2,7 +2,7 @@
 
 use super::findings::FindingKind;
 use super::{LIKELY, POSSIBLE, Path, Question, Search, UNLIKELY, Window};
-use crate::provenance::Pattern;
+use crate::provenance::FactPattern;
 use crate::trace::clauses::{Action, Clause};
 use crate::trace::facts::{Located, has_match, matching};
 use crate::trace::steps::Step;
@@ -14,13 +14,13 @@ use itertools::Itertools;
 struct Firing<'a> {
     step: &'a Step<'a>,
     clause: &'a Clause,
-    head: Pattern,
+    head: FactPattern,
     support: Support<'a>,
 }
 
 /// How the head of a firing differs from the wanted one.
 struct NearMiss<'w> {
-    wanted: &'w Pattern,
+    wanted: &'w FactPattern,
     /// The columns with other values, in ascending order.
     columns: Vec<usize>,
     /// Whether the head of any rule fits the wanted effect.
@@ -36,7 +36,7 @@ impl NearMiss<'_> {
     }
 
     /// Whether two arguments seem to be exchanged, as in `ack(1, 2)` for `ack(2, 1)`.
-    fn is_swap(&self, head: &Pattern) -> bool {
+    fn is_swap(&self, head: &FactPattern) -> bool {
         let [first, second] = self.columns[..] else { return false };
         first != LOCATION && head.values[first] == self.wanted.values[second]
     }
@@ -48,7 +48,7 @@ impl<'a> Search<'a> {
         &self,
         step: &Step<'_>,
         clause: &'a Clause,
-        head: &Pattern,
+        head: &FactPattern,
     ) -> Support<'a> {
         let scope = self.run.scope(step.index);
         let solutions = self.clauses.solutions(scope, clause, head);
@@ -56,7 +56,7 @@ impl<'a> Search<'a> {
         self.clauses.support(scope, &Derivation { clause, bindings: Vec::from_iter(binding) })
     }
 
-    fn firing(&self, step: &'a Step<'a>, clause: &'a Clause, head: Pattern) -> Firing<'a> {
+    fn firing(&self, step: &'a Step<'a>, clause: &'a Clause, head: FactPattern) -> Firing<'a> {
         let support = self.support_of_firing(step, clause, &head);
         Firing { step, clause, head, support }
     }
@@ -68,7 +68,7 @@ impl<'a> Search<'a> {
         path: Path,
         step: &'a Step<'a>,
         clause: &'a Clause,
-        wanted: &Pattern,
+        wanted: &FactPattern,
         window: Window,
     ) -> Path {
         let Search { clauses, run, .. } = *self;
@@ -139,7 +139,7 @@ impl<'a> Search<'a> {
         &mut self,
         path: Path,
         firing: Firing<'a>,
-        wanted: &Pattern,
+        wanted: &FactPattern,
         window: Window,
     ) -> Path {
         let Search { clauses, run, .. } = *self;
@@ -175,13 +175,13 @@ impl<'a> Search<'a> {
         &mut self,
         path: Path,
         clause: &'a Clause,
-        wanted: &Pattern,
+        wanted: &FactPattern,
         window: Window,
         is_derivable: bool,
     ) {
         let Search { clauses, run, .. } = *self;
         let keeps_coming =
-            run.loop_steps().flat_map(Step::outgoing).any(|sent| Pattern::of(sent) == *wanted);
+            run.loop_steps().flat_map(Step::outgoing).any(|sent| FactPattern::from_fact(sent) == *wanted);
         if keeps_coming || !self.can_nearly_miss(clause) {
             return;
         }
@@ -324,7 +324,7 @@ impl<'a> Search<'a> {
 }
 
 /// Returns the columns in which both patterns have a value, but not the same one.
-fn differing_columns(head: &Pattern, wanted: &Pattern) -> Vec<usize> {
+fn differing_columns(head: &FactPattern, wanted: &FactPattern) -> Vec<usize> {
     let columns = head.values.iter().zip(&wanted.values);
     columns
         .positions(|(actual, wanted)| actual.is_some() && wanted.is_some() && actual != wanted)

@@ -3,7 +3,7 @@
 
 use super::findings::FindingKind;
 use super::{LIKELY, MAX_DISTANCE, POSSIBLE, Path, Question, Search, UNLIKELY};
-use crate::provenance::Pattern;
+use crate::provenance::FactPattern;
 use crate::trace::clauses::{Action, BodyFailure, Clause, Literal};
 use crate::trace::facts::{Located, first_match, ground_fact, has_match, matching};
 use crate::trace::refusal::{MAX_BINDINGS, Refusal};
@@ -19,10 +19,10 @@ const MAX_SHORTFALL: i64 = 9;
 const WRONG_NODE_WEIGHT: usize = 3;
 
 /// Fills the wildcards of a pattern with the values of a head.
-fn narrowed(pattern: &Pattern, head: &Pattern) -> Pattern {
+fn narrowed(pattern: &FactPattern, head: &FactPattern) -> FactPattern {
     let columns = pattern.values.iter().zip(&head.values);
     let values = columns.map(|(value, fallback)| value.or(*fallback)).collect();
-    Pattern { values, ..pattern.clone() }
+    FactPattern { values, ..pattern.clone() }
 }
 
 /// Whether not even the first atom of a rule holds, so that the cause lies further back.
@@ -35,7 +35,7 @@ impl<'a> Search<'a> {
     pub(super) fn refusals(
         &self,
         clause: &'a Clause,
-        wanted: &Pattern,
+        wanted: &FactPattern,
         start: Binding,
         moment: usize,
     ) -> Vec<Refusal<'a>> {
@@ -336,7 +336,7 @@ impl<'a> Search<'a> {
         has_message && self.steps_back_from(step.index).any(has_acted)
     }
 
-    fn never_has(&self, node: Value, pattern: &Pattern) -> bool {
+    fn never_has(&self, node: Value, pattern: &FactPattern) -> bool {
         let mut steps = self.steps_back_from(self.end).filter(|step| step.node == node);
         !steps.any(|step| has_match(self.run.facts_in(step), pattern))
     }

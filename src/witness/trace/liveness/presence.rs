@@ -2,7 +2,7 @@
 
 use super::findings::FindingKind;
 use super::{LIKELY, POSSIBLE, Path, Question, Search, UNLIKELY, Window};
-use crate::provenance::Pattern;
+use crate::provenance::FactPattern;
 use crate::trace::clauses::Action;
 use crate::trace::facts::{Located, first_match, has_match};
 use crate::trace::steps::Step;
@@ -16,7 +16,7 @@ impl<'a> Search<'a> {
         let Search { clauses, run, .. } = *self;
         if clauses.is_stored(fact.relation) {
             self.explain_write(path, fact, moment);
-            if moment < self.end || !self.is_stuck(&Pattern::of(fact)) {
+            if moment < self.end || !self.is_stuck(&FactPattern::from_fact(fact)) {
                 self.explain_persistence(path, fact, moment);
             }
         } else if clauses.is_event(fact.relation) && !clauses.is_observer(fact.relation) {
@@ -122,7 +122,7 @@ impl<'a> Search<'a> {
         for clause in clauses.with_head(fact.relation) {
             let head = clause.unify_head(&slot, None).map(|start| clause.head(&start));
             let can_replace =
-                clauses.is_replaceable(fact) && head.is_some_and(|head| head != Pattern::of(fact));
+                clauses.is_replaceable(fact) && head.is_some_and(|head| head != FactPattern::from_fact(fact));
             if clause.action == Action::Delete || can_replace {
                 self.explain_not_firing(path, clause, &slot, window);
             }
@@ -158,7 +158,7 @@ impl<'a> Search<'a> {
         {
             let text = format!(
                 "{} keeps {} unconditionally",
-                clauses.quote(rule.span).place,
+                clauses.quote(rule.span).line,
                 clauses.name(fact.relation)
             );
             self.note(path, FindingKind::Link, None, text, Vec::new());
@@ -195,7 +195,7 @@ impl<'a> Search<'a> {
         let window = Window { begin: sender.index.min(step.index), end: step.index };
         for clause in &clauses.cancellations {
             if clause.target == message.relation {
-                self.explain_not_firing(path.plus(POSSIBLE), clause, &Pattern::of(message), window);
+                self.explain_not_firing(path.plus(POSSIBLE), clause, &FactPattern::from_fact(message), window);
             }
         }
 
@@ -231,7 +231,7 @@ impl<'a> Search<'a> {
         }
         for fact in support.facts {
             let path = path.plus(self.distance_to_read(step, &fact));
-            let moment = self.moment_of_read(step, &Pattern::of(&fact));
+            let moment = self.moment_of_read(step, &FactPattern::from_fact(&fact));
             self.ask(path, Question::Wrote { fact: fact.clone(), moment });
             self.ask(path.plus(POSSIBLE), Question::Has { fact, moment });
         }
@@ -260,7 +260,7 @@ impl<'a> Search<'a> {
     }
 
     /// Returns the moment at which to ask about state that a step reads.
-    fn moment_of_read(&self, step: &Step<'_>, pattern: &Pattern) -> usize {
+    fn moment_of_read(&self, step: &Step<'_>, pattern: &FactPattern) -> usize {
         if step.in_loop { self.last_moment(step.index, pattern) } else { step.index }
     }
 }

@@ -3,7 +3,7 @@
 
 use super::findings::FindingKind;
 use super::{LIKELY, POSSIBLE, Path, Question, Search, UNLIKELY};
-use crate::provenance::Pattern;
+use crate::provenance::FactPattern;
 use crate::trace::claim::{Claim, ONLY_RUN, UnwantedFact};
 use crate::trace::clauses::Action;
 use crate::trace::facts::{Facts, Located, first_match};
@@ -29,14 +29,14 @@ pub(super) struct DifferingRow {
 }
 
 /// Returns a pattern with another location.
-fn at_node(pattern: &Pattern, node: Value) -> Pattern {
+fn at_node(pattern: &FactPattern, node: Value) -> FactPattern {
     let mut moved = pattern.clone();
     moved.values[0] = Some(node);
     moved
 }
 
 /// Returns the columns of the row that a node has under some key.
-fn row<'f>(facts: &'f Facts, slot: &Pattern, node: Value) -> Option<&'f [Value]> {
+fn row<'f>(facts: &'f Facts, slot: &FactPattern, node: Value) -> Option<&'f [Value]> {
     first_match(facts, &at_node(slot, node)).map(|fact| fact.arguments())
 }
 
@@ -86,12 +86,12 @@ impl<'a> Search<'a> {
         rows
     }
 
-    fn final_fact(&self, slot: &Pattern, node: Value) -> Option<&'a Fact> {
+    fn final_fact(&self, slot: &FactPattern, node: Value) -> Option<&'a Fact> {
         first_match(&self.run.last, &at_node(slot, node))
     }
 
     /// Whether two nodes end with the same row in a slot, or both with none.
-    fn agree(&self, slot: &Pattern, node: Value, peer: Value) -> bool {
+    fn agree(&self, slot: &FactPattern, node: Value, peer: Value) -> bool {
         row(&self.run.last, slot, node) == row(&self.run.last, slot, peer)
     }
 
@@ -119,7 +119,7 @@ impl<'a> Search<'a> {
     }
 
     /// Returns the keys of the stored rows behind a fact on which its node and a peer differ.
-    fn differing_slots(&self, fact: &Fact, peer: Value) -> Vec<Pattern> {
+    fn differing_slots(&self, fact: &Fact, peer: Value) -> Vec<FactPattern> {
         let Search { clauses, run, .. } = *self;
         let node = fact.location();
         if clauses.is_stored(fact.relation) {
@@ -135,9 +135,9 @@ impl<'a> Search<'a> {
 
         // Prefer the slots that the derivation of this very fact reads.
         let support = clauses.support_of_fact(run.snapshot(), fact);
-        let is_used = |slot: &Pattern| {
+        let is_used = |slot: &FactPattern| {
             let negates_it =
-                |absent: &Pattern| absent.relation == slot.relation && absent.overlaps(slot);
+                |absent: &FactPattern| absent.relation == slot.relation && absent.overlaps(slot);
             support.facts.iter().any(|used| slot.matches(used))
                 || support.absent.iter().any(negates_it)
         };
@@ -148,7 +148,7 @@ impl<'a> Search<'a> {
     }
 
     /// Guesses whether a node ends with a newer row than its peer.
-    fn is_ahead(&self, slot: &Pattern, node: Value, peer: Value) -> bool {
+    fn is_ahead(&self, slot: &FactPattern, node: Value, peer: Value) -> bool {
         let Search { clauses, run, .. } = *self;
         // A lattice value is ahead if it absorbs the other.
         let cell = |node| {
@@ -157,7 +157,7 @@ impl<'a> Search<'a> {
         if clauses.is_lattice(slot.relation)
             && let (Some(ours), Some(theirs)) = (cell(node), cell(peer))
         {
-            return clauses.program.joined([&ours, &theirs]).contains(&ours);
+            return clauses.program.join_cells([&ours, &theirs]).contains(&ours);
         }
 
         let has_overtaken = self.has_overtaken(slot, node, peer);
@@ -181,13 +181,13 @@ impl<'a> Search<'a> {
     }
 
     /// Whether a node once had the row with which its peer ends.
-    fn has_overtaken(&self, slot: &Pattern, node: Value, peer: Value) -> bool {
+    fn has_overtaken(&self, slot: &FactPattern, node: Value, peer: Value) -> bool {
         let peer_row = row(&self.run.last, slot, peer);
         let mut steps = self.run.steps.iter().filter(|step| step.node == node);
         steps.any(|step| row(&step.before, slot, node) == peer_row)
     }
 
-    fn last_change(&self, slot: &Pattern, node: Value) -> Option<&'a Step<'a>> {
+    fn last_change(&self, slot: &FactPattern, node: Value) -> Option<&'a Step<'a>> {
         self.run
             .steps
             .iter()
@@ -195,14 +195,14 @@ impl<'a> Search<'a> {
     }
 
     /// Whether a node has made the last change to its row without a message.
-    fn is_origin(&self, slot: &Pattern, node: Value) -> bool {
+    fn is_origin(&self, slot: &FactPattern, node: Value) -> bool {
         self.last_change(slot, node)
             .is_some_and(|step| step.received.is_empty() && !step.restarts())
     }
 
     /// Returns the distance at which to doubt the row of a node. If neither is ahead, the majority
     /// is probably right, or else the origin.
-    fn credibility(&self, slot: &Pattern, node: Value, peer: Value) -> usize {
+    fn credibility(&self, slot: &FactPattern, node: Value, peer: Value) -> usize {
         let nodes = &self.clauses.program.nodes;
         let copies =
             |node| nodes.iter().filter(|&&replica| self.agree(slot, replica, node)).count();
@@ -308,7 +308,7 @@ impl<'a> Search<'a> {
         &mut self,
         explanation: &mut Explanation<'_>,
         path: Path,
-        slot: &Pattern,
+        slot: &FactPattern,
         node: Value,
     ) {
         let clauses = self.clauses;
@@ -334,7 +334,7 @@ impl<'a> Search<'a> {
         &mut self,
         explanation: &mut Explanation<'_>,
         path: Path,
-        slot: &Pattern,
+        slot: &FactPattern,
         node: Value,
         peer: Value,
     ) {
@@ -353,7 +353,7 @@ impl<'a> Search<'a> {
                 && !matches!(theirs.values.last(), Some(Value::Int(_)));
             let question = match ours {
                 Some(ours) if is_collection => Question::Has { fact: ours.clone(), moment },
-                _ => Question::Lacks { pattern: at_node(&Pattern::of(theirs), node), moment },
+                _ => Question::Lacks { pattern: at_node(&FactPattern::from_fact(theirs), node), moment },
             };
             self.ask(path, question);
         } else if let Some(ours) = ours {

@@ -4,7 +4,7 @@
 
 use super::findings::FindingKind;
 use super::{LIKELY, POSSIBLE, Path, Question, Search, UNLIKELY, Window};
-use crate::provenance::Pattern;
+use crate::provenance::FactPattern;
 use crate::trace::clauses::{Action, Clause, Literal};
 use crate::trace::facts::{Facts, Located, has_match, matching};
 use crate::trace::refusal::Refusal;
@@ -46,7 +46,7 @@ impl<'a> Search<'a> {
         &mut self,
         path: Path,
         clause: &'a Clause,
-        wanted: &Pattern,
+        wanted: &FactPattern,
         window: Window,
     ) {
         let clauses = self.clauses;
@@ -94,9 +94,9 @@ impl<'a> Search<'a> {
     pub(super) fn trigger_for(
         &self,
         clause: &'a Clause,
-        wanted: &Pattern,
+        wanted: &FactPattern,
         node: Value,
-    ) -> Option<Pattern> {
+    ) -> Option<FactPattern> {
         let start = clause.unify_head(wanted, Some(node))?;
         self.trigger(clause)?.pattern(&start)
     }
@@ -106,8 +106,8 @@ impl<'a> Search<'a> {
         &mut self,
         path: Path,
         clause: &'a Clause,
-        wanted: &Pattern,
-        event: &Pattern,
+        wanted: &FactPattern,
+        event: &FactPattern,
         window: Window,
     ) {
         let attempts = self.best_attempts(clause, wanted, event, window);
@@ -118,7 +118,7 @@ impl<'a> Search<'a> {
         for (rank, attempt) in attempts.iter().enumerate() {
             let path = self.note_attempt(path.plus(rank * LIKELY), attempt, clause, wanted, window);
             if !attempt.step.in_loop {
-                let event = Pattern::of(attempt.trigger);
+                let event = FactPattern::from_fact(attempt.trigger);
                 let window = Window { begin: attempt.step.index + 1, ..window };
                 self.ask(path.plus(to_trigger), Question::Misses { event, window });
             }
@@ -147,7 +147,7 @@ impl<'a> Search<'a> {
         mut path: Path,
         attempt: &Attempt<'a>,
         clause: &'a Clause,
-        wanted: &Pattern,
+        wanted: &FactPattern,
         window: Window,
     ) -> Path {
         let step = attempt.step;
@@ -172,7 +172,7 @@ impl<'a> Search<'a> {
     fn adjust_for_attempts(
         &self,
         distance: usize,
-        event: &Pattern,
+        event: &FactPattern,
         attempts: &[Attempt<'_>],
     ) -> usize {
         if attempts.is_empty() {
@@ -199,8 +199,8 @@ impl<'a> Search<'a> {
     fn distance_to_trigger(
         &self,
         clause: &Clause,
-        wanted: &Pattern,
-        event: &Pattern,
+        wanted: &FactPattern,
+        event: &FactPattern,
         window: Window,
     ) -> usize {
         let Search { clauses, run, .. } = *self;
@@ -235,7 +235,7 @@ impl<'a> Search<'a> {
         &mut self,
         path: Path,
         clause: &'a Clause,
-        wanted: &Pattern,
+        wanted: &FactPattern,
         window: Window,
     ) {
         let Search { clauses, run, .. } = *self;
@@ -272,8 +272,8 @@ impl<'a> Search<'a> {
     fn best_attempts(
         &self,
         clause: &'a Clause,
-        wanted: &Pattern,
-        event: &Pattern,
+        wanted: &FactPattern,
+        event: &FactPattern,
         window: Window,
     ) -> Vec<Attempt<'a>> {
         let mut attempts = self.latest_attempts(clause, wanted, event, window);
@@ -300,8 +300,8 @@ impl<'a> Search<'a> {
     fn latest_attempts(
         &self,
         clause: &'a Clause,
-        wanted: &Pattern,
-        event: &Pattern,
+        wanted: &FactPattern,
+        event: &FactPattern,
         window: Window,
     ) -> Vec<Attempt<'a>> {
         if clause.observes() {
@@ -338,7 +338,7 @@ impl<'a> Search<'a> {
 
     /// Returns the trigger that fits the state of a node, such as `release(a)` for
     /// `release(C), holder(C)`.
-    fn awaited_trigger(&self, clause: &Clause, wanted: &Pattern, moment: usize) -> Option<Pattern> {
+    fn awaited_trigger(&self, clause: &Clause, wanted: &FactPattern, moment: usize) -> Option<FactPattern> {
         let mut binding = clause.unify_head(wanted, None)?;
         for literal in clause.body.iter().filter(|literal| literal.needs(&self.clauses.varying)) {
             let is_located = literal.pattern(&binding)?.location().is_some();
@@ -356,7 +356,7 @@ impl<'a> Search<'a> {
         &mut self,
         path: Path,
         clause: &'a Clause,
-        event: &Pattern,
+        event: &FactPattern,
         window: Window,
     ) -> Path {
         let Search { clauses, run, .. } = *self;
@@ -382,7 +382,7 @@ impl<'a> Search<'a> {
         &mut self,
         path: Path,
         clause: &'a Clause,
-        wanted: &Pattern,
+        wanted: &FactPattern,
         moment: usize,
     ) {
         let clauses = self.clauses;
@@ -446,7 +446,7 @@ impl<'a> Search<'a> {
 
     /// Whether a rule over the final state fails at its first literal, while another for the same
     /// fact gets further.
-    fn has_closer_rule(&self, clause: &Clause, wanted: &Pattern) -> bool {
+    fn has_closer_rule(&self, clause: &Clause, wanted: &FactPattern) -> bool {
         let Search { clauses, run, .. } = *self;
         let fails_at =
             |rule: &Clause| Some(clauses.failure(run.snapshot(), rule, wanted)?.guard_index);
@@ -522,7 +522,7 @@ impl<'a> Search<'a> {
 
     /// Whether this clause, or another with the same action, may have such an effect at some
     /// moment.
-    pub(super) fn may_have_effect(&self, clause: &Clause, effect: &Pattern, moment: usize) -> bool {
+    pub(super) fn may_have_effect(&self, clause: &Clause, effect: &FactPattern, moment: usize) -> bool {
         let Search { clauses, run, .. } = *self;
         let scope = run.scope_at(moment);
         if clause.action == Action::Derive && !clauses.is_offer(clause) {

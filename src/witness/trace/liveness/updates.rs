@@ -3,7 +3,7 @@
 use super::findings::FindingKind;
 use super::replicas::DifferingRow;
 use super::{LIKELY, Path, Question, Search};
-use crate::provenance::Pattern;
+use crate::provenance::FactPattern;
 use crate::trace::clauses::{Action, Clause};
 use crate::trace::facts::{Located, Relations, has_match};
 use crate::trace::steps::{Received, Step};
@@ -20,7 +20,7 @@ impl<'a> Search<'a> {
 
     /// Whether another node has had the same row at some time.
     pub(super) fn was_shared(&self, row: &Fact) -> bool {
-        let mut anywhere = Pattern::of(row);
+        let mut anywhere = FactPattern::from_fact(row);
         anywhere.values[0] = None;
         let mut others = self.run.steps.iter().filter(|step| step.node != row.location());
         others.any(|step| has_match(&step.written, &anywhere))
@@ -53,8 +53,8 @@ impl<'a> Search<'a> {
         &mut self,
         path: Path,
         clause: &'a Clause,
-        wanted: &Pattern,
-        event: &Pattern,
+        wanted: &FactPattern,
+        event: &FactPattern,
     ) {
         let Search { clauses, run, .. } = *self;
         if clause.action != Action::Send || !self.is_write_request(event.relation) {

@@ -1,7 +1,7 @@
 //! Why a fact is missing: it was lost, removed or refused, or what it needs is missing in turn.
 
 use super::{Explanation, Question, SearchRange};
-use crate::provenance::Pattern;
+use crate::provenance::FactPattern;
 use crate::trace::clauses::{Action, Clause, Literal};
 use crate::trace::facts::{Located, first_match, has_match, matching};
 use crate::trace::refusal::Refusal;
@@ -18,7 +18,7 @@ const MAX_REFUSING_NODES: usize = 2;
 const MAX_BLOCKERS: usize = 2;
 
 impl<'a> Explanation<'a> {
-    pub(super) fn explain_absence(&mut self, pattern: &Pattern, range: SearchRange) {
+    pub(super) fn explain_absence(&mut self, pattern: &FactPattern, range: SearchRange) {
         let clauses = self.clauses;
         let what = clauses.show_pattern(pattern);
         let (earlier, later) = self.run().steps.split_at(range.end);
@@ -50,7 +50,7 @@ impl<'a> Explanation<'a> {
 
     /// Cites the last step that lost or removed such a fact, if any, and narrows the search to the
     /// steps after it.
-    fn cite_disappearance(&mut self, pattern: &Pattern, range: SearchRange) -> SearchRange {
+    fn cite_disappearance(&mut self, pattern: &FactPattern, range: SearchRange) -> SearchRange {
         let clauses = self.clauses;
         let run = self.run();
         for step in run.steps[..range.end].iter().rev() {
@@ -82,7 +82,7 @@ impl<'a> Explanation<'a> {
     }
 
     /// Cites each restart before `end` that erases such a fact.
-    pub(super) fn cite_erasing_restarts(&mut self, pattern: &Pattern, end: usize) {
+    pub(super) fn cite_erasing_restarts(&mut self, pattern: &FactPattern, end: usize) {
         for step in self.run().steps[..end].iter().filter(|step| step.has_fault()) {
             if let Some(fact) = step.forgotten().find(|fact| pattern.matches(fact)) {
                 self.cite_loss(step, fact);
@@ -91,7 +91,7 @@ impl<'a> Explanation<'a> {
     }
 
     /// Cites the last change to such a fact before `end`, if it leaves the slot empty.
-    pub(super) fn cite_last_deletion(&mut self, pattern: &Pattern, end: usize) {
+    pub(super) fn cite_last_deletion(&mut self, pattern: &FactPattern, end: usize) {
         for step in self.run().steps[..end].iter().rev() {
             if let Some(fact) = step.changes().find(|fact| pattern.matches(fact)) {
                 if !has_match(&step.written, &self.clauses.slot(fact)) {
@@ -127,7 +127,7 @@ impl<'a> Explanation<'a> {
     /// else by what the rules need.
     pub(super) fn explain_not_firing(
         &mut self,
-        wanted: &Pattern,
+        wanted: &FactPattern,
         rules: &[&'a Clause],
         range: SearchRange,
     ) {
@@ -158,7 +158,7 @@ impl<'a> Explanation<'a> {
 
     /// Returns the steps that have a trigger, but neither write nor send such a fact, the most
     /// promising first.
-    fn refusal_candidates(&self, wanted: &Pattern, range: SearchRange) -> Vec<&'a Step<'a>> {
+    fn refusal_candidates(&self, wanted: &FactPattern, range: SearchRange) -> Vec<&'a Step<'a>> {
         if self.clauses.is_generated(wanted.relation) {
             return Vec::new();
         }
@@ -227,7 +227,7 @@ impl<'a> Explanation<'a> {
 
     /// Cites a step in which a test of the destination stops such a message, as when a broadcast
     /// skips a peer.
-    fn cite_skipped_destination(&mut self, clause: &'a Clause, wanted: &Pattern) {
+    fn cite_skipped_destination(&mut self, clause: &'a Clause, wanted: &FactPattern) {
         let clauses = self.clauses;
         let run = self.run();
         let Some(destination) = wanted.location() else { return };
@@ -269,7 +269,7 @@ impl<'a> Explanation<'a> {
 
     /// No step came close to using a clause, so this asks about its triggers, or else about the
     /// literal that fails in the end.
-    fn ask_what_is_missing(&mut self, clause: &'a Clause, wanted: &Pattern, range: SearchRange) {
+    fn ask_what_is_missing(&mut self, clause: &'a Clause, wanted: &FactPattern, range: SearchRange) {
         let clauses = self.clauses;
         let Some(start) = clause.unify_head(wanted, None) else { return };
         if clause.action == Action::Send {
@@ -278,7 +278,7 @@ impl<'a> Explanation<'a> {
 
         let triggers =
             clause.positive_atoms().filter(|atom| clause.gathers || atom.needs(&clauses.events));
-        let mut missing: Vec<Pattern> = triggers.filter_map(|atom| atom.pattern(&start)).collect();
+        let mut missing: Vec<FactPattern> = triggers.filter_map(|atom| atom.pattern(&start)).collect();
         if missing.is_empty()
             && let Err(failure) = clauses.solve(clause, start.clone(), &self.run().last)
         {
@@ -300,9 +300,9 @@ impl<'a> Explanation<'a> {
     fn follow_failed_negation(
         &mut self,
         clause: &'a Clause,
-        negated: &Pattern,
+        negated: &FactPattern,
         end: usize,
-    ) -> Vec<Pattern> {
+    ) -> Vec<FactPattern> {
         let clauses = self.clauses;
         let run = self.run();
         let is_users_view = clause.action == Action::Derive && !clauses.is_generated(clause.target);
@@ -327,7 +327,7 @@ impl<'a> Explanation<'a> {
 
     /// Asks about the table rows that a clause with a failed test reads. Returns its other atoms,
     /// of which further facts might pass the test.
-    fn follow_failed_test(&mut self, clause: &Clause, start: &Binding, end: usize) -> Vec<Pattern> {
+    fn follow_failed_test(&mut self, clause: &Clause, start: &Binding, end: usize) -> Vec<FactPattern> {
         let mut missing = Vec::new();
         for pattern in clause.positive_atoms().filter_map(|atom| atom.pattern(start)) {
             if !self.clauses.is_table(pattern.relation) {

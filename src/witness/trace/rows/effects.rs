@@ -2,29 +2,29 @@
 //! order.
 
 use super::{TraceWriter, grouped};
-use crate::provenance::Pattern;
-use crate::trace::Effect;
+use crate::provenance::FactPattern;
+use crate::trace::StepEffectKind;
 use crate::trace::clauses::Action;
 use crate::trace::facts::{first_match, has_match};
 use crate::trace::steps::{Run, Sent, Step};
 use dedalus::program::Property;
 
 impl TraceWriter<'_> {
-    pub(super) fn effects(&self, run_index: usize, step: &Step<'_>) -> Vec<(Effect, String)> {
+    pub(super) fn effects(&self, run_index: usize, step: &Step<'_>) -> Vec<(StepEffectKind, String)> {
         let clauses = self.clauses;
         let run = &self.runs[run_index];
         let mut effects = Vec::new();
         for change in clauses.show_changes(&step.before, &step.written) {
-            effects.push((Effect::Plain, change));
+            effects.push((StepEffectKind::Plain, change));
         }
         effects.extend(self.describe_messages(step));
         if step.sets_timer() {
             let timers = clauses.show_facts(step.new_timers());
-            effects.push((Effect::Plain, format!("sets timer {timers}")));
+            effects.push((StepEffectKind::Plain, format!("sets timer {timers}")));
         }
         if !step.cancelled.is_empty() {
             let timers = clauses.show_facts(&step.cancelled);
-            effects.push((Effect::Plain, format!("cancels {timers}")));
+            effects.push((StepEffectKind::Plain, format!("cancels {timers}")));
         }
 
         if let Some(refusal) = self.explanation.refusals.get(&(run_index, step.index)) {
@@ -36,21 +36,21 @@ impl TraceWriter<'_> {
                 "ignored".to_string()
             };
             let guard = clauses.describe_failed_guard(refusal, Some(step));
-            effects.push((Effect::Refusal, format!("{lead}: {guard}")));
+            effects.push((StepEffectKind::Refusal, format!("{lead}: {guard}")));
         }
 
         // Progress often depends on whether a timer keeps going.
         if self.claim.is_liveness && !step.in_loop {
             for timer in step.timers.iter().filter(|timer| step.triggers.contains(timer)) {
-                effects.push((Effect::Plain, format!("sets {} again", clauses.show_fact(timer))));
+                effects.push((StepEffectKind::Plain, format!("sets {} again", clauses.show_fact(timer))));
             }
         }
 
         if step.restarts() {
-            effects.push((Effect::Fault, self.describe_restart(step)));
+            effects.push((StepEffectKind::Fault, self.describe_restart(step)));
         }
         if step.record.crashes() {
-            effects.push((Effect::Fault, "CRASHES".to_string()));
+            effects.push((StepEffectKind::Fault, "CRASHES".to_string()));
         }
         if effects.is_empty() {
             let remark = if step.triggers.is_empty() {
@@ -58,14 +58,14 @@ impl TraceWriter<'_> {
             } else {
                 self.describe_futile_deletion(run, step)
             };
-            effects.push((Effect::Plain, remark.unwrap_or_else(|| "no change".to_string())));
+            effects.push((StepEffectKind::Plain, remark.unwrap_or_else(|| "no change".to_string())));
         }
         effects
     }
 
     /// Combines messages with the same destinations and the same fate, as in
     /// `sends ask, ping to a, b (lost)`.
-    fn describe_messages(&self, step: &Step<'_>) -> Vec<(Effect, String)> {
+    fn describe_messages(&self, step: &Step<'_>) -> Vec<(StepEffectKind, String)> {
         let clauses = self.clauses;
         let mut by_message = Vec::new();
         for Sent { message, copies } in &step.sent {
@@ -81,9 +81,9 @@ impl TraceWriter<'_> {
         for ((destinations, copies), messages) in grouped(by_destinations) {
             let text = format!("sends {} to {}", messages.join(", "), destinations.join(", "));
             effects.push(match copies {
-                0 => (Effect::Fault, format!("{text} (lost)")),
-                1 => (Effect::Plain, text),
-                _ => (Effect::Fault, format!("{text} (duplicated)")),
+                0 => (StepEffectKind::Fault, format!("{text} (lost)")),
+                1 => (StepEffectKind::Plain, text),
+                _ => (StepEffectKind::Fault, format!("{text} (duplicated)")),
             });
         }
         effects
@@ -91,7 +91,7 @@ impl TraceWriter<'_> {
 
     /// Whether the claim is about this step or one of its events, so that "ignored" would mislead.
     fn is_observed(&self, run: &Run<'_>, step: &Step<'_>) -> bool {
-        let occurs = |pattern: &Pattern| {
+        let occurs = |pattern: &FactPattern| {
             self.clauses.is_event(pattern.relation) && has_match(run.facts_in(step), pattern)
         };
         property_decided_in(run, step).is_some() || self.claim.patterns.iter().any(occurs)

@@ -2,8 +2,8 @@
 //! steps, and as a list at the end.
 
 use super::{TraceWriter, grouped};
-use crate::provenance::Pattern;
-use crate::trace::Cell;
+use crate::provenance::FactPattern;
+use crate::trace::StateCell;
 use crate::trace::facts::{Facts, Located, matching};
 use crate::trace::selection::Visibility;
 use crate::trace::steps::{Run, Step};
@@ -82,7 +82,7 @@ impl TraceWriter<'_> {
 
         let facts = states.flat_map(|state| matching(state, &column));
         let widest_fact = facts.map(|fact| clauses.show_arguments(fact).len()).max();
-        let is_about_column = |pattern: &Pattern| {
+        let is_about_column = |pattern: &FactPattern| {
             pattern.relation == relation && pattern.location() == column.location()
         };
         let is_asked = clauses.is_stored(relation) && claim.patterns.iter().any(is_about_column);
@@ -96,10 +96,10 @@ impl TraceWriter<'_> {
 
     /// Returns the table row for the `states` of all nodes after a step, and marks what the step
     /// has changed.
-    pub(super) fn cells_after(&self, step: &Step<'_>, states: &[&Facts]) -> Vec<Cell> {
+    pub(super) fn cells_after(&self, step: &Step<'_>, states: &[&Facts]) -> Vec<StateCell> {
         let cell = |&(node, relation): &(NodeId, RelationId)| {
             let mut changes = step.before.symmetric_difference(&step.after);
-            Cell {
+            StateCell {
                 facts: self.cell_facts(states[node], node, relation),
                 is_marked: node == step.record.node
                     && changes.any(|fact| fact.relation == relation),
@@ -110,11 +110,11 @@ impl TraceWriter<'_> {
 
     /// Returns the table row for the final state, if the run has one, and marks what the conditions
     /// read.
-    pub(super) fn final_cells(&self, run: &Run<'_>) -> Vec<Cell> {
+    pub(super) fn final_cells(&self, run: &Run<'_>) -> Vec<StateCell> {
         if run.loop_changes_state() {
             return Vec::new();
         }
-        let cell = |&(node, relation): &(NodeId, RelationId)| Cell {
+        let cell = |&(node, relation): &(NodeId, RelationId)| StateCell {
             facts: self.cell_facts(&run.last, node, relation),
             is_marked: self.is_read_by_condition(node, relation),
         };

@@ -3,14 +3,14 @@
 use super::TraceWriter;
 use crate::trace::reasons::Citation;
 use crate::trace::words::distinct;
-use crate::trace::{Reason, Topic};
+use crate::trace::{TraceReason, TraceTopic};
 use dedalus::source::Span;
 use itertools::Itertools;
 use std::collections::BTreeSet;
 
 impl TraceWriter<'_> {
     /// Returns the topics that have reasons. No reason appears twice, and no rule is quoted twice.
-    pub(super) fn topics(&self) -> Vec<Topic> {
+    pub(super) fn topics(&self) -> Vec<TraceTopic> {
         let TraceWriter { explanation, claim, .. } = *self;
         // If a run is stuck, the missing facts say more than those that make a node wait for them.
         let is_missing = |index: usize| claim.wanted.iter().any(|wanted| wanted.topic == index);
@@ -37,7 +37,7 @@ impl TraceWriter<'_> {
     }
 
     /// Adds the label and the node of its step to a citation, but no rules yet.
-    fn reason(&self, run_index: usize, citation: &Citation<'_>) -> Reason {
+    fn reason(&self, run_index: usize, citation: &Citation<'_>) -> TraceReason {
         let mut label = "-".to_string();
         let mut text = citation.text.clone();
         if let Some(step) = citation.step {
@@ -45,14 +45,14 @@ impl TraceWriter<'_> {
             label = self.selection.labels[run_index][&step].clone();
             text = format!("{} {text}", self.clauses.program.show_value(node));
         }
-        Reason { step: citation.step, label, text, quoted: Vec::new(), mentioned: Vec::new() }
+        TraceReason { step: citation.step, label, text, quoted: Vec::new(), mentioned: Vec::new() }
     }
 
     /// Quotes the rules of a citation that deserve it and are not among `quoted_rules` yet, and
     /// mentions the others.
     fn attach_rules(
         &self,
-        reason: &mut Reason,
+        reason: &mut TraceReason,
         citation: &Citation<'_>,
         quoted_rules: &mut BTreeSet<Span>,
     ) {

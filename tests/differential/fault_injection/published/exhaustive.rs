@@ -8,16 +8,16 @@
 
 use super::table::{Row, checked, enumerated};
 use dedalus::program::{Program, Value};
-use ldfi::circuit::{Aggregated, Circuit, Gate, GateId, Literal, Switch};
+use ldfi::circuit::{AggregateCondition, Circuit, CircuitGate, GateId, GateLiteral, Switch};
 use ldfi::unroll::unroll;
 use ldfi::{
-    FaultSet, Judgement, MAX_LINEAGE_RUNS, Omission, Question, Specification, VerdictRule,
+    FaultSet, RunCriteria, MAX_LINEAGE_RUNS, Omission, FaultsQuestion, Specification, VerdictRule,
     investigate, run,
 };
 use semantics::budget::Budget;
 use semantics::eval::scalar;
-use semantics::rounds::global::Global;
-use semantics::rounds::specification::Fault;
+use semantics::rounds::global::RoundProgram;
+use semantics::rounds::specification::RoundFault;
 use std::collections::BTreeSet;
 use support::oracles::fault_sets::{fault_sets, number_of_fault_sets};
 use support::seeds;
@@ -50,10 +50,10 @@ struct Lanes<'a> {
 
 impl Lanes<'_> {
     /// Returns the fault sets of the word that contain a fault.
-    fn with(&self, fault: Fault) -> u64 {
+    fn with(&self, fault: RoundFault) -> u64 {
         match fault {
-            Fault::Crash(_) => all(self.crashes.iter().any(|crash| crash == fault)),
-            Fault::Omission(omission) => {
+            RoundFault::Crash(_) => all(self.crashes.iter().any(|crash| crash == fault)),
+            RoundFault::Omission(omission) => {
                 match self.omissions.iter().position(|&other| other == omission) {
                     Some(at) if at < LANES => PATTERNS[at],
                     Some(at) => all(self.chosen >> (at - LANES) & 1 == 1),
@@ -66,7 +66,7 @@ impl Lanes<'_> {
     fn switch(&self, switch: Switch) -> u64 {
         match switch {
             Switch::Lost(lost) => {
-                all(self.crashes.crashed(lost.from, lost.time)) | self.with(Fault::Omission(lost))
+                all(self.crashes.crashed(lost.from, lost.time)) | self.with(RoundFault::Omission(lost))
             }
             Switch::Crashed(crash) => all(self.crashes.crashed(crash.node, crash.time)),
             Switch::Crashes(crash) => all(self.crashes.crashes().any(|other| other == crash)),
@@ -80,7 +80,7 @@ impl Lanes<'_> {
         };
         let lost = (0..self.omissions.len())
             .filter(|&at| has(at))
-            .map(|at| Fault::Omission(self.omissions[at]));
+            .map(|at| RoundFault::Omission(self.omissions[at]));
         FaultSet::new(lost.chain(self.crashes.iter()))
     }
 }
@@ -92,16 +92,16 @@ fn all(is: bool) -> u64 {
 fn evaluate(circuit: &Circuit, lanes: &Lanes<'_>, words: &mut Vec<u64>) {
     words.clear();
     words.resize(circuit.len(), 0);
-    for (part, cyclic) in circuit.parts() {
+    for (part, cyclic) in circuit.components() {
         loop {
             let mut changed = false;
             for gate in part.clone() {
                 let word = match circuit.gate(gate) {
-                    Gate::Switch(switch) => lanes.switch(*switch),
-                    Gate::Rules(rules) => {
+                    CircuitGate::Switch(switch) => lanes.switch(*switch),
+                    CircuitGate::Rules(rules) => {
                         rules.iter().fold(0, |any, rule| any | conjunction(rule, words))
                     }
-                    Gate::Row(row) => {
+                    CircuitGate::Row(row) => {
                         row.iter().fold(u64::MAX, |all, part| all & aggregated(part, words))
                     }
                 };
@@ -115,7 +115,7 @@ fn evaluate(circuit: &Circuit, lanes: &Lanes<'_>, words: &mut Vec<u64>) {
     }
 }
 
-fn conjunction(rule: &[Literal], words: &[u64]) -> u64 {
+fn conjunction(rule: &[GateLiteral], words: &[u64]) -> u64 {
     rule.iter().fold(u64::MAX, |all, literal| {
         let word = words[literal.gate() as usize];
         all & if literal.is_negative() { !word } else { word }
@@ -123,7 +123,7 @@ fn conjunction(rule: &[Literal], words: &[u64]) -> u64 {
 }
 
 /// Returns the fault sets for which the aggregate has its value. An empty group has no value.
-fn aggregated(part: &Aggregated, words: &[u64]) -> u64 {
+fn aggregated(part: &AggregateCondition, words: &[u64]) -> u64 {
     let of_set = |lane: usize| {
         let there = part.members.iter().filter(|(_, gate)| words[*gate as usize] >> lane & 1 == 1);
         let values: Vec<Value> = there.map(|&(value, _)| value).collect();
@@ -147,7 +147,7 @@ struct Posed {
 }
 
 fn pose(program: &Program, specification: &Specification) -> Posed {
-    let global = Global::new(program);
+    let global = RoundProgram::new(program);
     let unrolled =
         unroll(program, &global, specification, &Budget::default()).expect("small enough");
     let [pre, post] = ["pre", "post"].map(|name| program.relation_named(name).expect("a relation"));
@@ -161,7 +161,7 @@ fn pose(program: &Program, specification: &Specification) -> Posed {
         .iter()
         .flat_map(|&(_, pre, post)| [Some(pre), post])
         .flatten()
-        .chain(unrolled.errs.clone())
+        .chain(unrolled.error_gates.clone())
         .collect();
     let (circuit, number) = unrolled.circuit.cone(&roots);
     let renumbered = |gate: GateId| number[gate as usize].expect("a root is in its cone");
@@ -170,7 +170,7 @@ fn pose(program: &Program, specification: &Specification) -> Posed {
             .into_iter()
             .map(|(tuple, pre, post)| (tuple, renumbered(pre), post.map(renumbered)))
             .collect(),
-        errs: unrolled.errs.iter().map(|&gate| renumbered(gate)).collect(),
+        errs: unrolled.error_gates.iter().map(|&gate| renumbered(gate)).collect(),
         circuit,
     }
 }
@@ -188,14 +188,14 @@ struct Tried {
 fn exhaust(program: &Program, specification: Specification, row: &Row) -> [Tried; 2] {
     let posed = pose(program, &specification);
     let budget = Budget::default();
-    let global = Global::new(program);
+    let global = RoundProgram::new(program);
     let free =
         run(program, &global, &specification, &FaultSet::none(), &budget).expect("no rule errs");
     let rules = [VerdictRule::Invariant, VerdictRule::Baseline];
-    let judgements = rules.map(|rule| Judgement::new(program, rule, &free));
+    let judgements = rules.map(|rule| RunCriteria::new(program, rule, &free));
     let found = rules.map(|rule| {
         let [taught, told] = [MAX_LINEAGE_RUNS, 0].map(|max_lineage_runs| {
-            let question = Question { specification, rule, most: usize::MAX, max_lineage_runs };
+            let question = FaultsQuestion { specification, rule, max_counterexamples: usize::MAX, max_lineage_runs };
             let answer = investigate(program, &question, &budget).expect("no rule errs");
             assert!(answer.complete, "{}", row.name);
             answer.counterexamples.into_iter().map(|found| found.faults).collect::<Vec<FaultSet>>()
@@ -212,7 +212,7 @@ fn exhaust(program: &Program, specification: Specification, row: &Row) -> [Tried
     let faults = specification.faults(program.nodes.len());
     let omissions: Vec<Omission> = faults
         .into_iter()
-        .filter_map(|fault| if let Fault::Omission(lost) = fault { Some(lost) } else { None })
+        .filter_map(|fault| if let RoundFault::Omission(lost) = fault { Some(lost) } else { None })
         .collect();
     let in_word = omissions.len().min(LANES);
     // With fewer omissions than [`LANES`], the combinations repeat. Then only the first bits count.
@@ -232,7 +232,7 @@ fn exhaust(program: &Program, specification: Specification, row: &Row) -> [Tried
             let sample = chosen.wrapping_mul(0x9E37_79B9_7F4A_7C15).is_multiple_of(1 << 12);
             for (at, judgement) in judgements.iter().enumerate() {
                 let concerned =
-                    posed.promises.iter().filter(|(tuple, ..)| judgement.concerns(tuple));
+                    posed.promises.iter().filter(|(tuple, ..)| judgement.is_checked(tuple));
                 let bad = concerned.fold(0, |bad, &(_, pre, post)| {
                     bad | words[pre as usize] & !post.map_or(0, |post| words[post as usize])
                 }) & counted;
@@ -261,7 +261,7 @@ fn exhaust(program: &Program, specification: Specification, row: &Row) -> [Tried
                         run(program, &global, &specification, &lanes.set(lane), &budget)
                             .expect("no rule errs");
                     assert_eq!(
-                        !judgement.lost(&by_definition).is_empty(),
+                        !judgement.missing_tuples(&by_definition).is_empty(),
                         bad >> lane & 1 == 1,
                         "{}",
                         row.name

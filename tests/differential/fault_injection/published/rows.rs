@@ -6,10 +6,10 @@
 
 use super::table::{Row, checked, enumerated};
 use ldfi::{
-    FaultSet, Judgement, MAX_LINEAGE_RUNS, Question, Specification, VerdictRule, investigate, run,
+    FaultSet, RunCriteria, MAX_LINEAGE_RUNS, FaultsQuestion, Specification, VerdictRule, investigate, run,
 };
 use semantics::budget::Budget;
-use semantics::rounds::global::Global;
+use semantics::rounds::global::RoundProgram;
 use support::oracles::fault_sets::{minimal_counterexamples, number_of_fault_sets};
 use support::seeds;
 
@@ -39,16 +39,16 @@ fn rows_have_the_counterexamples_that_all_fault_sets_have() {
             let specification = Specification { crash_mode, ..specification };
             for rule in [VerdictRule::Invariant, VerdictRule::Baseline] {
                 let budget = Budget::default();
-                let global = Global::new(&program);
+                let global = RoundProgram::new(&program);
                 let free = run(&program, &global, &specification, &FaultSet::none(), &budget)
                     .expect("no rule errs");
-                let judgement = Judgement::new(&program, rule, &free);
+                let judgement = RunCriteria::new(&program, rule, &free);
                 let all =
                     minimal_counterexamples(&program, &global, &specification, &judgement, &budget);
                 let all = all.expect("no rule errs");
                 for max_lineage_runs in [MAX_LINEAGE_RUNS, 0] {
                     let question =
-                        Question { specification, rule, most: usize::MAX, max_lineage_runs };
+                        FaultsQuestion { specification, rule, max_counterexamples: usize::MAX, max_lineage_runs };
                     let answer = investigate(&program, &question, &budget).expect("no rule errs");
                     let found: Vec<FaultSet> =
                         answer.counterexamples.iter().map(|found| found.faults.clone()).collect();

@@ -9,16 +9,16 @@
 //! not runs and sizes.
 
 use dedalus::program::{Program, RelationId, Value};
-use ldfi::unroll::{Unrolled, unroll};
+use ldfi::unroll::{UnrolledProgram, unroll};
 use ldfi::{
-    Answer, Counterexample, CrashMode, FaultSet, Judgement, MAX_LINEAGE_RUNS, Question,
+    FaultsAnswer, FaultCounterexample, CrashMode, FaultSet, RunCriteria, MAX_LINEAGE_RUNS, FaultsQuestion,
     Specification, VerdictRule, investigate,
 };
 use rand::rngs::ChaCha8Rng;
 use rand::{RngExt, SeedableRng};
 use semantics::budget::Budget;
-use semantics::rounds::global::Global;
-use semantics::rounds::specification::Fault;
+use semantics::rounds::global::RoundProgram;
+use semantics::rounds::specification::RoundFault;
 use std::fmt::Write as _;
 use std::path::PathBuf;
 use std::time::Instant;
@@ -128,9 +128,9 @@ const SEEDS: u64 = 25;
 fn at_random(
     program: &Program,
     specification: &Specification,
-    judgement: &Judgement,
+    judgement: &RunCriteria,
 ) -> (f64, u64) {
-    let unrolled = unroll(program, &Global::new(program), specification, &Budget::default())
+    let unrolled = unroll(program, &RoundProgram::new(program), specification, &Budget::default())
         .expect("small enough");
     let (mut runs, mut without) = (0, 0);
     for seed in 0..SEEDS {
@@ -149,16 +149,16 @@ fn at_random(
 fn injected(program: &Program, specification: &Specification, rng: &mut ChaCha8Rng) -> FaultSet {
     let nodes = program.nodes.len();
     let chance: f64 = rng.random();
-    let mut faults: Vec<Fault> = Vec::new();
-    let (omissions, crashes): (Vec<Fault>, Vec<Fault>) = specification
+    let mut faults: Vec<RoundFault> = Vec::new();
+    let (omissions, crashes): (Vec<RoundFault>, Vec<RoundFault>) = specification
         .faults(nodes)
         .into_iter()
-        .partition(|fault| matches!(fault, Fault::Omission(_)));
+        .partition(|fault| matches!(fault, RoundFault::Omission(_)));
     faults.extend(omissions.into_iter().filter(|_| rng.random_bool(chance)));
     for _ in 0..specification.crashes {
         let crash = crashes[rng.random_range(0..crashes.len())];
         let node =
-            |fault: &Fault| if let Fault::Crash(crash) = fault { Some(crash.node) } else { None };
+            |fault: &RoundFault| if let RoundFault::Crash(crash) = fault { Some(crash.node) } else { None };
         if faults.iter().all(|other| node(other) != node(&crash)) {
             faults.push(crash);
         }
@@ -166,7 +166,7 @@ fn injected(program: &Program, specification: &Specification, rng: &mut ChaCha8R
     FaultSet::new(faults)
 }
 
-fn is_bad(unrolled: &Unrolled, judgement: &Judgement, faults: &FaultSet) -> bool {
+fn is_bad(unrolled: &UnrolledProgram, judgement: &RunCriteria, faults: &FaultSet) -> bool {
     let holds = unrolled.circuit.evaluate(faults);
     let of = |relation: Option<RelationId>| -> Vec<&[Value]> {
         let of = unrolled
@@ -178,10 +178,10 @@ fn is_bad(unrolled: &Unrolled, judgement: &Judgement, faults: &FaultSet) -> bool
     let post = of(judgement.post);
     of(judgement.pre)
         .into_iter()
-        .any(|tuple| judgement.concerns(&tuple.into()) && !post.contains(&tuple))
+        .any(|tuple| judgement.is_checked(&tuple.into()) && !post.contains(&tuple))
 }
 
-fn shown(program: &Program, found: &Counterexample) -> String {
+fn shown(program: &Program, found: &FaultCounterexample) -> String {
     let node = |node| program.show_node(node);
     let omissions =
         found.faults.omissions().map(|o| format!("{}→{} in {}", node(o.from), node(o.to), o.time));
@@ -210,13 +210,13 @@ fn the_published_table() {
             [VerdictRule::Invariant, VerdictRule::Baseline].into_iter().zip(row.expected)
         {
             let start = Instant::now();
-            let question = Question {
+            let question = FaultsQuestion {
                 specification: row.specification(),
                 rule,
-                most: 1,
+                max_counterexamples: 1,
                 max_lineage_runs: MAX_LINEAGE_RUNS,
             };
-            let Answer { verdict, judgement, counterexamples, effort, .. } =
+            let FaultsAnswer { verdict, criteria: judgement, counterexamples, statistics: effort, .. } =
                 investigate(&program, &question, &Budget::default()).expect("no rule errs");
             let seconds = start.elapsed().as_secs_f64();
             searching += seconds;

@@ -6,7 +6,7 @@
 //! only approximate the semantics, which cannot make the test wrong.
 
 use dedalus::program::{Fact, LocatedFact, NodeId, Program, Relation, Value, When};
-use dedalus::value::Shape;
+use dedalus::value::CompoundShape;
 use explorer::reduction::symmetry::{classes, exchange, renamed};
 use rand::RngExt;
 use rand::rngs::ChaCha8Rng;
@@ -78,13 +78,13 @@ fn run(program: &Program, random: &mut ChaCha8Rng) -> Vec<Seen> {
             }
             let can_double = program.is_message(sent.fact.relation)
                 && sent.node != node
-                && program.faults.allow(node);
+                && program.faults.allow_at(node);
             if duplications > 0 && can_double && random.random_bool(0.4) {
                 duplications -= 1;
                 flying.push(sent.clone());
             }
         }
-        if restarts > 0 && delivers && program.faults.allow(node) && random.random_bool(0.3) {
+        if restarts > 0 && delivers && program.faults.allow_at(node) && random.random_bool(0.3) {
             restarts -= 1;
             latest[at].next.retain(|fact| program.is_durable(fact.relation));
             latest[at].next.extend(program.boot_facts(node));
@@ -173,7 +173,7 @@ impl Body<'_> {
     fn term(&mut self, value: Value) -> String {
         if let Some(compound) = value.compound() {
             let parts: Vec<String> = compound.parts().iter().map(|&part| self.term(part)).collect();
-            return if compound.shape() == Shape::Tuple {
+            return if compound.shape() == CompoundShape::Tuple {
                 format!("({})", parts.join(", "))
             } else {
                 "_".to_string()

@@ -10,7 +10,7 @@
 //! generated ones, start with `_`.
 
 use super::{MAX_TERM, MOST, Unsupported, fact_of, value_term};
-use dedalus::program::rule::{Behavior, BinaryOperator, Comparator};
+use dedalus::program::rule::{AggregateBehavior, BinaryOperator, Comparator};
 use dedalus::program::{
     Aggregate, Condition, Destination, Expr, HeadTerm, NegatedAtom, NegatedTerm, Program, Rule,
     RuleKind, Term, VariableId,
@@ -97,7 +97,7 @@ impl Writer<'_> {
 
     fn condition(&mut self, condition: &Condition) -> Result<(), Unsupported> {
         match condition {
-            Condition::Member { .. } => dedalus::program::rule::refused_before(),
+            Condition::Member { .. } => dedalus::program::rule::unreachable_compound(),
             Condition::Bind { variable, value, .. } => {
                 let value = self.operand(value)?.term;
                 self.body.push(format!("{} = {value}", variable_name(self.rule, *variable)));
@@ -168,7 +168,7 @@ impl Writer<'_> {
             Expr::Variable(variable) => {
                 Ok(Operand { term: variable_name(self.rule, *variable), integer: false })
             }
-            Expr::Apply(..) => dedalus::program::rule::refused_before(),
+            Expr::Apply(..) => dedalus::program::rule::unreachable_compound(),
             Expr::Negate(operand) => {
                 let operand = self.operand(operand)?;
                 self.must_be_integer(&operand);
@@ -307,10 +307,10 @@ impl Writer<'_> {
             let tuple: Vec<String> = range.clone().map(|at| format!("_V{at}")).collect();
             let mut among = atom(&range);
             let function = match aggregate.function.behavior() {
-                Behavior::Count => "#count",
-                Behavior::Best(Ordering::Less) => "#min",
-                Behavior::Best(_) => "#max",
-                Behavior::Arithmetic => {
+                AggregateBehavior::Count => "#count",
+                AggregateBehavior::Best(Ordering::Less) => "#min",
+                AggregateBehavior::Best(_) => "#max",
+                AggregateBehavior::Arithmetic => {
                     let _ = writeln!(self.text, "fault(_T) :- {among}, {}.", is_symbol(&first));
                     let _ = writeln!(self.text, "beyond(_T) :- {among}, |{first}| > {MAX_TERM}.");
                     let _ = write!(among, ", |{first}| <= {MAX_TERM}");

@@ -17,13 +17,13 @@ use super::{
 };
 use crate::diagnostic::{Diagnostic, codes};
 use crate::program::resolve::drafts::location_arguments;
-use crate::program::{Kind, Program, RelationId, RuleKind};
+use crate::program::{RelationKind, Program, RelationId, RuleKind};
 use crate::source::Span;
 use crate::syntax::ast::{
     Argument, Ast, Atom, Comparator, ExprKind, Item, ItemKind, Literal, LiteralKind, Rule, Term,
     TermKind, Time,
 };
-use crate::syntax::expand::{Relations, item, plain_at, term};
+use crate::syntax::expand::{RelationCatalog, generated_item, parse_generated, as_term};
 use itertools::Itertools;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -52,7 +52,7 @@ pub struct ForallWriter<'p> {
     /// The relations of the outline, by name.
     ids: BTreeMap<&'p str, RelationId>,
     /// The source of fresh names for relations.
-    relations: Relations,
+    relations: RelationCatalog,
     /// The rules that were generated for the current item.
     generated: Vec<Item>,
 }
@@ -61,7 +61,7 @@ impl<'p> ForallWriter<'p> {
     pub fn new(outline: &'p Program, trees: &[Ast]) -> Self {
         let named = outline.relations.iter().zip(0..).filter(|(relation, _)| !relation.builtin);
         let ids = named.map(|(relation, id)| (relation.name.as_str(), RelationId(id))).collect();
-        ForallWriter { outline, ids, relations: Relations::of(trees), generated: Vec::new() }
+        ForallWriter { outline, ids, relations: RelationCatalog::collect(trees), generated: Vec::new() }
     }
 
     /// Writes out all rules, and returns the errors.
@@ -383,7 +383,7 @@ impl<'p> ForallWriter<'p> {
         };
         let rule =
             Rule { shorthand: None, head: helper_atom("0"), body, closing_comments: Vec::new() };
-        self.generated.push(item(ItemKind::Rule(Box::new(rule)), span));
+        self.generated.push(generated_item(ItemKind::Rule(Box::new(rule)), span));
         Ok(helper_atom("_"))
     }
 
@@ -430,14 +430,14 @@ impl<'p> ForallWriter<'p> {
         let arity = event.arguments.len() - location_arguments(spelling_of(&self.relations));
         let columns = ", _".repeat(arity);
         let rule = format!("{marker}({hash}N) :- {}({hash}N{columns}), N != N;", event.name);
-        self.generated.extend(plain_at(&rule, event.span));
+        self.generated.extend(parse_generated(&rule, event.span));
         parse_literal(&format!("notin {marker}({hash}{location})"), span)
     }
 
     /// Returns the literal `running(#node)`, which holds at every node, and defines it if
     /// necessary.
     fn running(&mut self, node: &TermKind, span: Span) -> Option<Literal> {
-        let name = self.relations.running(Span { end: span.start, ..span }, &mut self.generated);
+        let name = self.relations.running_relation(Span { end: span.start, ..span }, &mut self.generated);
         parse_literal(&format!("{name}({}{node})", self.relations.location_mark()), span)
     }
 
@@ -449,7 +449,7 @@ impl<'p> ForallWriter<'p> {
     }
 
     fn changes(&self, atom: &Atom) -> bool {
-        self.id(atom).is_some_and(|id| self.outline.relation(id).kind != Kind::Static)
+        self.id(atom).is_some_and(|id| self.outline.relation(id).kind != RelationKind::Static)
     }
 
     fn is_among(&self, atom: &Atom, relations: &[RelationId]) -> bool {
@@ -537,7 +537,7 @@ fn matched_variables(body: &[Literal]) -> BTreeSet<String> {
 fn computes(literal: &Literal) -> bool {
     match &literal.kind {
         LiteralKind::Positive(atom) | LiteralKind::Negative(atom) => {
-            atom.arguments.iter().any(|argument| term(argument).is_none())
+            atom.arguments.iter().any(|argument| as_term(argument).is_none())
         }
         LiteralKind::Comparison(left, Comparator::Eq | Comparator::Ne, right) => {
             !matches!((&left.kind, &right.kind), (ExprKind::Term(_), ExprKind::Term(_)))

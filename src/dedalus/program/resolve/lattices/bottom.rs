@@ -52,14 +52,14 @@ impl Checker<'_> {
     pub(super) fn ordered_operands<'e>(&self, expr: &'e Expr) -> Vec<&'e Expr> {
         let mut operands = Vec::new();
         for part in
-            expr.parts().filter(|part| self.infer(part).is_ok_and(|inferred| inferred.grows))
+            expr.subexpressions().filter(|part| self.infer(part).is_ok_and(|inferred| inferred.grows))
         {
             match part {
                 Expr::Apply(Function::Min | Function::Max, _) => {
                     operands.extend(self.parts_to_guard(part))
                 }
-                Expr::Apply(Function::Own(declared), arguments) => {
-                    for (argument, lattice) in arguments.iter().zip(&declared.meaning.parameters) {
+                Expr::Apply(Function::UserDefined(declared), arguments) => {
+                    for (argument, lattice) in arguments.iter().zip(&declared.definition.parameters) {
                         if lattice.as_ref().is_some_and(Lattice::is_total) {
                             operands.extend(self.parts_to_guard(argument));
                         }

@@ -81,7 +81,7 @@ impl Checker<'_> {
                 self.report_nonmonotonic(span, "a pattern");
                 return;
             }
-            Some(Lattice::Own(declared)) => declared.meaning.fields.clone(),
+            Some(Lattice::UserDefined(declared)) => declared.definition.fields.clone(),
             _ => Vec::new(),
         };
         self.require_final_pattern(pattern, span);
@@ -143,7 +143,7 @@ impl Checker<'_> {
         for (side_type, opposite) in [(&left_type, &*right), (&right_type, &*left)] {
             if let Some(expected) = &side_type.lattice
                 && let Expr::Constant(value) = opposite
-                && expected.admit(*value).is_err()
+                && expected.normalize(*value).is_err()
             {
                 self.diagnostics.push(type_mismatch(expected, span));
             }

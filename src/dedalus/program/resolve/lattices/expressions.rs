@@ -67,13 +67,13 @@ impl Checker<'_> {
         arguments: &[Expr],
     ) -> Result<ValueType, NotMonotone> {
         let mut result = ValueType::default();
-        if let Function::Own(declared) = function {
-            result.lattice = declared.meaning.result.clone();
+        if let Function::UserDefined(declared) = function {
+            result.lattice = declared.definition.result.clone();
         }
 
         for (position, argument) in arguments.iter().enumerate() {
             let ValueType { lattice, grows } = self.infer(argument)?;
-            let image = lattice.and_then(|lattice| function.of_lattice(position, &lattice));
+            let image = lattice.and_then(|lattice| function.monotonicity_in(position, &lattice));
             let result_lattice = image.map(|(lattice, _)| lattice);
             if grows {
                 let disagrees = result.grows && result.lattice != result_lattice;
@@ -104,7 +104,7 @@ impl Checker<'_> {
                 if matches!(function, Function::Merge | Function::Versions(None)) {
                     let lattice =
                         arguments.iter().find_map(|argument| self.infer(argument).ok()?.lattice);
-                    match lattice.and_then(|lattice| function.for_type(&lattice)) {
+                    match lattice.and_then(|lattice| function.specialize(&lattice)) {
                         Some(typed) => *function = typed,
                         None => self.diagnostics.push(untyped(function, span)),
                     }
@@ -139,7 +139,7 @@ impl Checker<'_> {
         }
 
         let is_empty = match expr {
-            Expr::Constant(value) => lattice.admit(*value) == Ok(None),
+            Expr::Constant(value) => lattice.normalize(*value) == Ok(None),
             Expr::Apply(Function::Set | Function::Map, elements) => elements.is_empty(),
             _ => false,
         };
@@ -188,15 +188,15 @@ fn shape_fits_column(expr: &Expr, column: &Lattice) -> bool {
         (Expr::Constant(value), Lattice::Max | Lattice::Min) => {
             value.compound().is_none() || value.fields().is_some()
         }
-        (Expr::Constant(value), _) => column.admit(*value).is_ok(),
+        (Expr::Constant(value), _) => column.normalize(*value).is_ok(),
         (Expr::Apply(Function::Set, elements), _) => {
             *column == Lattice::Set || (elements.is_empty() && !column.is_total())
         }
         (Expr::Apply(Function::Map, _), _) => matches!(column, Lattice::Map(_) | Lattice::Dom(_)),
-        (Expr::Apply(Function::Tuple, fields), Lattice::Own(declared)) => {
-            fields.len() == declared.meaning.fields.len()
+        (Expr::Apply(Function::Tuple, fields), Lattice::UserDefined(declared)) => {
+            fields.len() == declared.definition.fields.len()
         }
-        (Expr::Variable(_) | Expr::Apply(Function::Own(_), _), _) => true,
+        (Expr::Variable(_) | Expr::Apply(Function::UserDefined(_), _), _) => true,
         (Expr::Apply(..) | Expr::Negate(_) | Expr::Binary(..), _) => is_max_or_min(column),
     }
 }

@@ -11,7 +11,7 @@
 
 use super::{Checker, ValueType, bottom};
 use crate::diagnostic::Diagnostic;
-use crate::function::{Function, OwnFunction, Role};
+use crate::function::{Function, UserFunction, Monotonicity};
 use crate::lattice::Lattice;
 use crate::program::{Condition, Expr, HeadTerm, Pattern, Rule, Term, VariableId};
 
@@ -39,8 +39,8 @@ pub fn check_clause(
 }
 
 /// Returns whether a function with only this clause provably keeps its promise for all values.
-pub fn keeps_promise(clause: &Rule, function: &OwnFunction) -> bool {
-    let (Some(promise), Some(result_type)) = (function.role, &function.result) else {
+pub fn keeps_promise(clause: &Rule, function: &UserFunction) -> bool {
+    let (Some(promise), Some(result_type)) = (function.monotonicity, &function.result) else {
         return false;
     };
     // The only conditions allowed are those for `at(M, k)`.
@@ -78,7 +78,7 @@ pub fn keeps_promise(clause: &Rule, function: &OwnFunction) -> bool {
         return false;
     }
 
-    promise == Role::Monotone
+    promise == Monotonicity::Monotone
         || growing
             .iter()
             .all(|&(parameter, lattice)| is_morphism_in(result, parameter, lattice, &lookups))
@@ -106,9 +106,9 @@ fn as_lookup(condition: &Condition) -> Option<Lookup> {
 }
 
 /// Returns whether the laws are proved for the types of a function, and for all that it calls.
-fn uses_only_proved(clause: &Rule, function: &OwnFunction) -> bool {
-    let calls_are_proved = clause.exprs().flat_map(Expr::parts).all(|part| match part {
-        Expr::Apply(Function::Own(callee), _) => callee.meaning.proved.get().is_some(),
+fn uses_only_proved(clause: &Rule, function: &UserFunction) -> bool {
+    let calls_are_proved = clause.exprs().flat_map(Expr::subexpressions).all(|part| match part {
+        Expr::Apply(Function::UserDefined(callee), _) => callee.definition.proved.get().is_some(),
         _ => true,
     });
     let mut types = function.parameters.iter().flatten().chain(&function.result);
@@ -126,7 +126,7 @@ fn is_morphism_in(
     // In a total order, the join of two values is one of them, so monotonicity is enough.
     let preserves_joins = |variable, lattice: &Lattice| {
         lattice.is_total()
-            || (occurrences(variable) <= 1 && result.keeps_joins(variable, lattice).is_some())
+            || (occurrences(variable) <= 1 && result.morphism_result(variable, lattice).is_some())
     };
 
     let lookups: Vec<_> = lookups.iter().filter(|lookup| lookup.map == parameter).collect();

@@ -173,7 +173,7 @@ fn all_constants(program: &Program) -> Vec<(Value, Span)> {
                 constants.push((*value, rule.span));
             }
         }
-        for value in rule.exprs().flat_map(Expr::parts).filter_map(as_constant) {
+        for value in rule.exprs().flat_map(Expr::subexpressions).filter_map(as_constant) {
             constants.push((value, rule.span));
         }
     }

@@ -118,7 +118,7 @@ fn may_have_crashed(program: &Program, rule: &Rule, node: Term) -> bool {
     let can_crash = match node {
         Term::Anonymous => false,
         Term::Constant(value) => {
-            program.node_of(value).is_some_and(|node| program.faults.allow(node))
+            program.node_of(value).is_some_and(|node| program.faults.allow_at(node))
         }
         Term::Variable(_) => rule.positive.iter().any(|atom| atom.terms.contains(&node)),
     };

@@ -93,7 +93,7 @@ fn underivable_property(drafts: &Drafts<'_>, property: &Property) -> Diagnostic 
     };
     match entry.first_head {
         Some(head) => warning(message, label)
-            .with(head, "this rule needs a fact that nothing derives first")
+            .with_label(head, "this rule needs a fact that nothing derives first")
             .help(ADD_BASE_CASE),
         None => warning(message, label).help(add_rule),
     }

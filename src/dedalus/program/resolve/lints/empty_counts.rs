@@ -25,7 +25,7 @@ pub fn check(program: &Program, diagnostics: &mut Vec<Diagnostic>) {
             if requires_zero(rule, count) {
                 let name = &program.relation(atom.relation).name;
                 let warning = no_zero(AggregateFunction::Count, name, head.span, "is at least 1");
-                diagnostics.push(warning.with(atom.span, "this rule needs the result 0"));
+                diagnostics.push(warning.with_label(atom.span, "this rule needs the result 0"));
                 // One warning for each relation is enough.
                 heads.remove(&atom.relation);
             }

@@ -35,7 +35,7 @@ pub fn check(program: &Program, drafts: &Drafts<'_>, diagnostics: &mut Vec<Diagn
 }
 
 fn ineffective_choice(program: &Program, _: RelationId) -> Option<Reason> {
-    if program.asks_for_outcome() {
+    if program.asks_for_confluence() {
         return None;
     }
     Some(Reason {

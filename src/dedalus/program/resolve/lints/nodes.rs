@@ -92,7 +92,7 @@ pub fn lost_messages(address: &OutsideAddress, nodes: &[Value], symbols: &Symbol
     let mut warning =
         Diagnostic::at(codes::RULE_OUTSIDE, address.sender, message, "messages to it are lost");
     if address.origin != address.sender {
-        warning = warning.with(address.origin, "the address comes from here");
+        warning = warning.with_label(address.origin, "the address comes from here");
     }
 
     let near = similar_node(address, nodes, symbols);

@@ -3,7 +3,7 @@
 //! `sum<X>` adds the distinct values of X in a group. So two deposits of 5 have the sum 5 if the
 //! head drops the variables that distinguish them (semantics §1, *Aggregates*).
 
-use crate::aggregate::Behavior;
+use crate::aggregate::AggregateBehavior;
 use crate::diagnostic::{Diagnostic, codes};
 use crate::program::{Aggregate, Condition, Destination, Expr, HeadTerm, Rule, Term, VariableId};
 use crate::source::Span;
@@ -16,7 +16,7 @@ use rustc_hash::FxHashSet;
 pub fn check(rule: &Rule, diagnostics: &mut Vec<Diagnostic>) {
     for term in &rule.head.terms {
         if let HeadTerm::Aggregate(aggregate) = term
-            && aggregate.function.behavior() == Behavior::Arithmetic
+            && aggregate.function.behavior() == AggregateBehavior::Arithmetic
             && aggregate.keys.is_empty()
             && let Some((dropped, atom)) = first_undetermined_term(rule, aggregate.variable)
         {
@@ -81,6 +81,6 @@ fn warning(rule: &Rule, aggregate: &Aggregate, dropped: Term, atom: Span) -> Dia
 
     let message = format!("`{function}<{summed}>` counts equal values of `{summed}` once");
     Diagnostic::at(codes::SUM_OF_DISTINCT_VALUES, rule.head.span, message, "reads distinct values")
-        .with(atom, format!("rows that differ only in `{name}` count once"))
+        .with_label(atom, format!("rows that differ only in `{name}` count once"))
         .help(format!("`{function}<{summed}; {key}>` reads one value for each pair"))
 }

@@ -67,7 +67,7 @@ fn check_readers(program: &Program, diagnostics: &mut Vec<Diagnostic>) {
         let help =
             format!("rules read `{name}` at {read_at}: send it there, or read it at {sent_to}");
         let warning = Diagnostic::at(codes::NO_RECEIVER, rule.head.span, message, label);
-        diagnostics.push(warning.with(readers.first.span, "this rule reads it").help(help));
+        diagnostics.push(warning.with_label(readers.first.span, "this rule reads it").help(help));
     }
 }
 
@@ -137,7 +137,7 @@ pub fn check_undeclared_timers(program: &Program, diagnostics: &mut Vec<Diagnost
             senders.add(placement.body_nodes(rule));
         }
         let can_restart =
-            has_restarts && senders.members(program).any(|node| program.faults.allow(node));
+            has_restarts && senders.members(program).any(|node| program.faults.allow_at(node));
         let difference = if can_restart && !program.is_durable(relation) {
             "survives a restart"
         } else if program.connection(relation).is_some() && !senders.is_empty() {

@@ -10,7 +10,7 @@ use crate::program::{
     Comparator, Condition, Expr, HeadTerm, Program, RelationId, Rule, Term, Value,
 };
 use crate::source::Span;
-use crate::value::Shape;
+use crate::value::CompoundShape;
 use rustc_hash::FxHashSet;
 
 /// The columns that may have sets or maps. They are counted from the end, because observer rules
@@ -63,7 +63,7 @@ fn set_columns(program: &Program) -> SetColumns {
 }
 
 fn is_set(value: Value) -> bool {
-    value.compound().is_some_and(|value| value.shape() != Shape::Tuple)
+    value.compound().is_some_and(|value| value.shape() != CompoundShape::Tuple)
 }
 
 /// Returns whether an expression of a rule may have a set or a map as its value.

@@ -21,7 +21,7 @@ pub fn check(program: &Program, diagnostics: &mut Vec<Diagnostic>) {
             format!("`{fact}` is true in every step, so no rule can remove or replace it");
         diagnostics.push(
             Diagnostic::at(codes::STATIC_STATE, given.span, message, "missing `@1`")
-                .with(rule.span, "this rule computes the next state")
+                .with_label(rule.span, "this rule computes the next state")
                 .help("if the fact is the initial state, write `@1` after it"),
         );
         // One warning for each relation is enough.

@@ -3,7 +3,7 @@
 //! effect.
 
 use crate::diagnostic::{Diagnostic, codes};
-use crate::program::resolve::Options;
+use crate::program::resolve::ResolveOptions;
 use crate::program::resolve::all_rules;
 use crate::program::resolve::suggest::is_one_typo_apart;
 use crate::program::{Program, Relation, RelationId, Rule, RuleKind, Spelling};
@@ -19,7 +19,7 @@ const MAX_UNREAD: usize = 64;
 const SHORT_NAME_BYTES: usize = 3;
 
 /// Warns about each unread relation, at its first rule. The program must have no errors.
-pub fn check(program: &Program, options: &Options, diagnostics: &mut Vec<Diagnostic>) {
+pub fn check(program: &Program, options: &ResolveOptions, diagnostics: &mut Vec<Diagnostic>) {
     let uses = Uses::new(program);
     let first_rules = all_rules(program)
         .filter(|rule| !rule.is_exact_persistence())
@@ -70,7 +70,7 @@ impl Uses {
         let stated =
             program.properties.iter().filter(|property| !program.is_implicit_key(property));
         roots.extend(stated.map(|property| property.relation));
-        if program.asks_for_outcome() {
+        if program.asks_for_confluence() {
             roots.extend(&program.outputs);
         }
         roots.extend(&program.choices);

@@ -69,7 +69,7 @@ impl StepMachine {
         if let Some(lattice) = self.cells.lattice(head.relation)
             && let Some(value) = self.head_row.last_mut()
         {
-            match lattice.admit(*value) {
+            match lattice.normalize(*value) {
                 Ok(Some(normalized)) => *value = normalized,
                 // The value is the bottom of the lattice, for which no fact is stored.
                 Ok(None) => return Ok(()),

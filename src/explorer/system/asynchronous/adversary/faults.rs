@@ -5,9 +5,9 @@
 //! crash loses any subset of all messages, and excludes other faults.
 
 use super::{Adversary, Injections, by_addressee};
-use crate::system::network::{Addressed, MAX_DELIVERIES};
+use crate::system::network::{AddressedFact, MAX_DELIVERIES};
 use dedalus::program::NodeId;
-use search::system::Stop;
+use search::system::TransitionError;
 use semantics::budget::Bound;
 
 /// Limits the number of ways to lose and duplicate the messages of one step.
@@ -26,9 +26,9 @@ impl Adversary {
         state: u32,
         node: NodeId,
         base: &Injections,
-        sent: &[Addressed],
-    ) -> Result<Vec<Injections>, Stop> {
-        if !self.limits.allow(node) {
+        sent: &[AddressedFact],
+    ) -> Result<Vec<Injections>, TransitionError> {
+        if !self.limits.allow_at(node) {
             return Ok(Vec::new());
         }
         let budget = self.fault_budget(state);
@@ -59,9 +59,9 @@ impl Adversary {
 /// For each variant that can afford another omission, adds those that also lose some of `messages`.
 fn add_omissions(
     variants: &mut Vec<Injections>,
-    messages: &[Addressed],
+    messages: &[AddressedFact],
     max_omissions: u32,
-) -> Result<(), Stop> {
+) -> Result<(), TransitionError> {
     for index in 0..variants.len() {
         let is_affordable = variants[index].omission_count() < max_omissions;
         let candidates = if is_affordable { messages } else { &[] };
@@ -74,22 +74,22 @@ fn add_omissions(
 /// `messages` which are not lost.
 fn add_duplications(
     variants: &mut Vec<Injections>,
-    messages: &[Addressed],
+    messages: &[AddressedFact],
     max_duplications: u32,
-) -> Result<(), Stop> {
+) -> Result<(), TransitionError> {
     for index in 0..variants.len() {
         let original = &variants[index];
         let mut candidates = Vec::new();
         if original.duplication_count() < max_duplications {
             candidates.extend(messages.iter().filter(|message| !original.lost.contains(message)));
         }
-        add_subsets(variants, index, &candidates, |variant| &mut variant.doubled)?;
+        add_subsets(variants, index, &candidates, |variant| &mut variant.duplicated)?;
     }
     Ok(())
 }
 
 /// Returns a crash for each subset of `sent` that it can lose.
-fn crash_variants(base: &Injections, sent: &[Addressed]) -> Result<Vec<Injections>, Stop> {
+fn crash_variants(base: &Injections, sent: &[AddressedFact]) -> Result<Vec<Injections>, TransitionError> {
     let mut variants = vec![Injections { crashes: true, ..base.clone() }];
     add_subsets(&mut variants, 0, sent, |variant| &mut variant.lost)?;
     // Move the crash that loses nothing to the end.
@@ -102,12 +102,12 @@ fn crash_variants(base: &Injections, sent: &[Addressed]) -> Result<Vec<Injection
 fn add_subsets(
     variants: &mut Vec<Injections>,
     original: usize,
-    candidates: &[Addressed],
-    affected: fn(&mut Injections) -> &mut Vec<Addressed>,
-) -> Result<(), Stop> {
+    candidates: &[AddressedFact],
+    affected: fn(&mut Injections) -> &mut Vec<AddressedFact>,
+) -> Result<(), TransitionError> {
     let subset_count = 2u64.saturating_pow(candidates.len() as u32);
     if subset_count.saturating_add(variants.len() as u64) > MAX_VARIANTS {
-        return Err(Stop::Bound(Bound::Transitions));
+        return Err(TransitionError::Bound(Bound::Transitions));
     }
 
     for mask in (1..subset_count).rev() {

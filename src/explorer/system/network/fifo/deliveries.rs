@@ -11,7 +11,7 @@ use crate::system::network::deliveries::{
     BufferDelivery, counts_after_taking_at_least, counts_after_taking_one, for_each_combination,
 };
 use dedalus::program::NodeId;
-use search::system::{BufferId, Copies, OMEGA, Stop};
+use search::system::{BufferId, CopyCount, OMEGA, TransitionError};
 use std::ops::Range;
 
 /// One way to deliver messages from a channel.
@@ -27,7 +27,7 @@ struct CutPoint {
     /// The rest of a partly delivered set, or else the empty set.
     leftover: SetId,
     /// How many whole sets of the segment stay in flight.
-    remaining: Copies,
+    remaining: CopyCount,
 }
 
 impl FifoBuffers {
@@ -40,7 +40,7 @@ impl FifoBuffers {
         &mut self,
         buffer: BufferId,
         addressee: NodeId,
-    ) -> Result<&[BufferDelivery], Stop> {
+    ) -> Result<&[BufferDelivery], TransitionError> {
         let range = match self.deliveries.find(buffer, addressee) {
             Some(range) => range,
             None => self.list_deliveries(buffer, addressee)?,
@@ -53,7 +53,7 @@ impl FifoBuffers {
         &mut self,
         buffer: BufferId,
         addressee: NodeId,
-    ) -> Result<Range<usize>, Stop> {
+    ) -> Result<Range<usize>, TransitionError> {
         let start = self.deliveries.all.len();
         if buffer != OVERFLOW {
             if self.deliveries.is_serial(addressee) {
@@ -90,7 +90,7 @@ impl FifoBuffers {
     }
 
     /// Appends a delivery for each combination of cuts.
-    fn push_batch_deliveries(&mut self, buffer: BufferId, addressee: NodeId) -> Result<(), Stop> {
+    fn push_batch_deliveries(&mut self, buffer: BufferId, addressee: NodeId) -> Result<(), TransitionError> {
         let channels = self.channels(buffer);
         self.deliveries
             .check_combinations(channels.iter().map(|channel| self.max_cuts(channel)))?;

@@ -2,7 +2,7 @@
 //! a channel is written as the list of its sets, oldest first.
 
 use super::*;
-use crate::system::network::{EMPTY, EMPTY_INBOX};
+use crate::system::network::{EMPTY_BUFFER, EMPTY_INBOX};
 use itertools::Itertools;
 use std::collections::BTreeSet;
 
@@ -16,7 +16,7 @@ struct PlainDelivery {
     rest: Vec<Vec<u32>>,
 }
 
-fn capped_buffers(cap: Copies, pumped: &[u32]) -> FifoBuffers {
+fn capped_buffers(cap: CopyCount, pumped: &[u32]) -> FifoBuffers {
     let pumped = pumped.iter().map(|&fact| (LANE, ADDRESSEE, FactId(fact))).collect();
     FifoBuffers::new(cap, pumped, &[], &Budget::default())
 }
@@ -26,7 +26,7 @@ fn exact_buffers() -> FifoBuffers {
 }
 
 fn send_all(buffers: &mut FifoBuffers, sets: &[&[u32]]) -> BufferId {
-    sets.iter().fold(EMPTY, |buffer, set| buffers.send(buffer, LANE, ADDRESSEE, cast_slice(set)))
+    sets.iter().fold(EMPTY_BUFFER, |buffer, set| buffers.send(buffer, LANE, ADDRESSEE, cast_slice(set)))
 }
 
 fn list_deliveries(buffers: &mut FifoBuffers, buffer: BufferId) -> Vec<BufferDelivery> {
@@ -102,8 +102,8 @@ fn deliveries_are_those_that_overtake_nothing() {
 fn different_lanes_have_no_order() {
     let mut buffers = exact_buffers();
     let fact = FactId(7);
-    let on_lane_0 = buffers.send(EMPTY, 0, ADDRESSEE, &[fact]);
-    let on_lane_2 = buffers.send(EMPTY, 2, ADDRESSEE, &[fact]);
+    let on_lane_0 = buffers.send(EMPTY_BUFFER, 0, ADDRESSEE, &[fact]);
+    let on_lane_2 = buffers.send(EMPTY_BUFFER, 2, ADDRESSEE, &[fact]);
     let on_both = buffers.send(on_lane_2, 0, ADDRESSEE, &[fact]);
     assert_eq!(buffers.send(on_lane_0, 2, ADDRESSEE, &[fact]), on_both);
 

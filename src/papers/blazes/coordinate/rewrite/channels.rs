@@ -16,13 +16,13 @@
 //! with `exact`, if the relation is not complete from the first step on.
 
 use analysis::{Dependencies, Sign};
-use dedalus::program::{InitialFact, Kind, Program, RelationId, RuleId, RuleKind, When};
+use dedalus::program::{InitialFact, RelationKind, Program, RelationId, RuleId, RuleKind, When};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// What must end before a relation is complete at a node.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Awaits {
-    /// The channels that must be complete, as indexes into [`Channels::channels`].
+    /// The channels that must be complete, as indexes into [`ChannelGraph::channels`].
     pub channels: BTreeSet<usize>,
     /// Whether the events of the node must be over.
     pub events: bool,
@@ -51,7 +51,7 @@ pub struct RuleChannel {
     /// What must end before a sender has sent all messages of the channel. Channels of the same
     /// group are not included.
     pub awaits: Awaits,
-    /// The index of the channel's group in [`Channels::groups`], if its messages can lead to more
+    /// The index of the channel's group in [`ChannelGraph::groups`], if its messages can lead to more
     /// messages of the channel.
     pub group: Option<usize>,
 }
@@ -59,7 +59,7 @@ pub struct RuleChannel {
 /// Channels that feed each other, and so end together.
 #[derive(Debug, Clone)]
 pub struct ChannelGroup {
-    /// The channels, as indexes into [`Channels::channels`].
+    /// The channels, as indexes into [`ChannelGraph::channels`].
     pub channels: Vec<usize>,
     /// What must end before these channels can end. Channels of the group itself are not included.
     pub awaits: Awaits,
@@ -77,8 +77,7 @@ pub struct WaitPoint {
 
 /// The channels, groups and points of a program.
 #[derive(Debug, Clone)]
-// RENAME: ChannelGraph
-pub struct Channels {
+pub struct ChannelGraph {
     /// All channels, in the order of their rules.
     pub channels: Vec<RuleChannel>,
     /// All groups, sorted by their first channel.
@@ -87,11 +86,10 @@ pub struct Channels {
     pub points: Vec<WaitPoint>,
 }
 
-impl Channels {
+impl ChannelGraph {
     /// Finds the channels, groups and points of a program. The time is quadratic in the number of
     /// relations.
-    // RENAME: new
-    pub fn of(program: &Program, dependencies: &Dependencies) -> Self {
+    pub fn new(program: &Program, dependencies: &Dependencies) -> Self {
         let mut channel_of_rule = BTreeMap::new();
         for (id, rule) in (0..).map(RuleId).zip(&program.rules) {
             if rule.kind == RuleKind::Async && program.is_message(rule.head.relation) {
@@ -116,7 +114,7 @@ impl Channels {
         }
 
         let groups = form_groups(program, dependencies, &mut channels);
-        Channels { channels, groups, points: find_points(dependencies, &relation_awaits) }
+        ChannelGraph { channels, groups, points: find_points(dependencies, &relation_awaits) }
     }
 
     /// Maps the async rule of each chosen channel to the index of the channel.
@@ -163,7 +161,7 @@ impl WaitPoint {
 /// instances. Indexed by [`RelationId`].
 pub fn given_as_events(program: &Program) -> Vec<bool> {
     let mut given: Vec<bool> =
-        program.relations.iter().map(|relation| relation.kind == Kind::Event).collect();
+        program.relations.iter().map(|relation| relation.kind == RelationKind::Event).collect();
     let is_event = |fact: &&InitialFact| {
         matches!(fact.when, When::Step(_)) && !program.relation(fact.fact.relation).normalised
     };

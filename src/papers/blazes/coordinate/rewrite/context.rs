@@ -4,19 +4,19 @@
 //! `vote(X1)`, the outbox `vote_to(N, X1)` has the role `to`. In all generated rules, `L` is the
 //! sender, `N` the addressee, and `F` the smallest node.
 
-use crate::coordinate::rewrite::channels::{Awaits, Channels};
+use crate::coordinate::rewrite::channels::{Awaits, ChannelGraph};
 use crate::coordinate::rewrite::writer::{CoordinationWriter, NodeOrder, column_variables};
 use dedalus::program::{Program, Relation, RelationId, Spelling};
 use dedalus::syntax::ast::{self, Ast, Declaration, ItemKind};
 use itertools::Itertools;
 use std::collections::{BTreeMap, BTreeSet};
-use watershed::rewrite::names::Names;
+use watershed::rewrite::names::UsedNames;
 
 /// The program and its channels, with the names of generated relations.
 pub(super) struct RewriteContext<'p> {
     pub(super) program: &'p Program,
-    pub(super) names: &'p Names,
-    pub(super) channels: &'p Channels,
+    pub(super) names: &'p UsedNames,
+    pub(super) channels: &'p ChannelGraph,
     /// For each channel, the prefix of the names of its generated relations.
     channel_prefixes: Vec<String>,
     /// The same for each relation. No two relations have the same prefix.
@@ -29,8 +29,8 @@ impl<'p> RewriteContext<'p> {
     pub(super) fn new(
         program: &'p Program,
         trees: &[Ast],
-        names: &'p Names,
-        channels: &'p Channels,
+        names: &'p UsedNames,
+        channels: &'p ChannelGraph,
     ) -> Self {
         let mut taken: BTreeSet<String> =
             program.relations.iter().map(|relation| relation.name.clone()).collect();

@@ -7,7 +7,7 @@ use dedalus::syntax::ast::{
     Argument, Atom, Comparator, Expr, ExprKind, Literal, LiteralKind, Name, Rule, Term, TermKind,
 };
 use std::collections::BTreeMap;
-use watershed::rewrite::names::Names;
+use watershed::rewrite::names::UsedNames;
 
 /// The position of generated syntax. Nobody sees it, because the syntax is printed and the text is
 /// parsed again.
@@ -26,14 +26,14 @@ pub struct SealGuard {
 #[derive(Debug)]
 pub struct RuleEditor<'p> {
     program: &'p Program,
-    names: &'p Names,
+    names: &'p UsedNames,
     by_head: BTreeMap<Span, RuleId>,
 }
 
 impl<'p> RuleEditor<'p> {
     /// Prepares changes to a program that was resolved from syntax trees. `names` are the names
     /// that it uses.
-    pub fn new(program: &'p Program, names: &'p Names) -> Self {
+    pub fn new(program: &'p Program, names: &'p UsedNames) -> Self {
         let by_head = (0..)
             .map(RuleId)
             .zip(program.visible_rules())

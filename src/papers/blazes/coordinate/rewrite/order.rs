@@ -26,7 +26,7 @@
 //! supports only channels that do not depend on other messages, or on what a node remembers
 //! ([`supports_sequencer`]).
 
-use crate::coordinate::rewrite::channels::Channels;
+use crate::coordinate::rewrite::channels::ChannelGraph;
 use crate::coordinate::rewrite::context::RewriteContext;
 use crate::coordinate::rewrite::editor::RuleEditor;
 use crate::coordinate::rewrite::plan::{QueueSite, QueuedCopies};
@@ -41,7 +41,7 @@ use std::collections::BTreeSet;
 /// There is an exception: a rule that negates an event may send its first message after the last
 /// event. Then the sequencer may start too early. As with all plans, the check of the rewritten
 /// program detects this.
-pub fn supports_sequencer(program: &Program, channels: &Channels, channel: usize) -> bool {
+pub fn supports_sequencer(program: &Program, channels: &ChannelGraph, channel: usize) -> bool {
     let sending_rule = &program.rules[channels.channels[channel].rule.0 as usize];
     let mut stack: Vec<_> = sending_rule.reads().collect();
     let mut seen = BTreeSet::new();

@@ -8,12 +8,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// How nodes learn that a channel is complete.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
-// RENAME: SealMethod
-pub enum Acknowledge {
+pub enum SealMethod {
     /// Addressees acknowledge each message, and a sender tells all nodes when all its messages are
     /// acknowledged. The published rewrite P(S) does this.
-    // RENAME: Acknowledgements
-    Messages,
+    Acknowledgements,
     /// Senders announce how many messages they have sent, and addressees count.
     Counts,
 }
@@ -29,7 +27,7 @@ pub struct Sealing {
     pub by_sender: BTreeSet<usize>,
     /// How each needed channel is sealed, by index. Channels of a group are not included, because
     /// they vote.
-    pub channels: BTreeMap<usize, Acknowledge>,
+    pub channels: BTreeMap<usize, SealMethod>,
     /// Whether inductive rules keep their `@next`. P(S) reads them as deductive rules, which
     /// silences some programs: a fact that means "already sent" then holds from the first step on.
     /// If they keep `@next`, the proof for seals does not apply. Then only the check of the
@@ -70,8 +68,7 @@ pub enum QueuedCopies {
 
 /// A way to coordinate a program.
 #[derive(Debug, Clone, PartialEq, Eq)]
-// RENAME: CoordinationPlan
-pub enum Plan {
+pub enum CoordinationPlan {
     /// No coordination.
     Nothing,
     /// Each message of these channels is sent only once.

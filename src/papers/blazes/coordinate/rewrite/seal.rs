@@ -44,10 +44,10 @@
 //! need no seals. Messages carry their sender. A vote compares the numbers of received messages,
 //! not rounds without news.
 
-use crate::coordinate::rewrite::channels::{Awaits, Channels, given_as_events};
+use crate::coordinate::rewrite::channels::{Awaits, ChannelGraph, given_as_events};
 use crate::coordinate::rewrite::context::RewriteContext;
 use crate::coordinate::rewrite::editor::{RuleEditor, SealGuard, term_expr};
-use crate::coordinate::rewrite::plan::{Acknowledge, Sealing};
+use crate::coordinate::rewrite::plan::{SealMethod, Sealing};
 use crate::coordinate::rewrite::writer::{CoordinationWriter, column_variables};
 use crate::coordinate::rewrite::{order, vote};
 use analysis::persistence;
@@ -196,7 +196,7 @@ fn write_seals(
     guards: &Guards,
     writer: &mut CoordinationWriter<'_>,
 ) {
-    let Channels { channels, groups, .. } = context.channels;
+    let ChannelGraph { channels, groups, .. } = context.channels;
     // This leaves out the channels on which rules wait only for single senders.
     let awaited_from_all_senders: BTreeSet<&usize> = sealed
         .iter()
@@ -214,7 +214,7 @@ fn write_seals(
                 }
                 vote::write_vote(context, &groups[group], writer);
             }
-        } else if plan.channels.get(&channel) == Some(&Acknowledge::Counts) {
+        } else if plan.channels.get(&channel) == Some(&SealMethod::Counts) {
             seal_by_counts(context, plan, channel, writer);
             if awaited_from_all_senders.contains(&channel) {
                 context.write_completion(channel, &context.name(channel, "whole"), "N", writer);
@@ -326,7 +326,7 @@ fn count_aggregate(arity: usize) -> String {
 /// This requires that all facts of the relation are messages of one channel, which is in no group
 /// and sends its sender in a column. All atoms of the rule on this relation must have the same
 /// sender there. If the rule aggregates them, it must group by the sender.
-pub fn named_sender(program: &Program, channels: &Channels, point: usize) -> Option<ast::Expr> {
+pub fn named_sender(program: &Program, channels: &ChannelGraph, point: usize) -> Option<ast::Expr> {
     let point = &channels.points[point];
     let [(relation, awaits)] = point.reads.as_slice() else { return None };
     let column = sender_column(program, channels, *relation, awaits)?;
@@ -359,7 +359,7 @@ pub fn named_sender(program: &Program, channels: &Channels, point: usize) -> Opt
 /// that is in no group.
 fn sender_column(
     program: &Program,
-    channels: &Channels,
+    channels: &ChannelGraph,
     relation: RelationId,
     awaits: &Awaits,
 ) -> Option<usize> {

@@ -15,8 +15,8 @@ use dedalus::syntax::visit::read::{Part, parts};
 use itertools::Itertools;
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
-use watershed::rewrite::comments;
-use watershed::rewrite::names::Names;
+use watershed::rewrite::wrap_as_comments;
+use watershed::rewrite::names::UsedNames;
 
 /// Returns a variable for each column, such as `, X1, X2`.
 pub fn column_variables(arity: usize) -> String {
@@ -47,7 +47,7 @@ pub struct GeneratedText {
 #[derive(Debug)]
 pub struct CoordinationWriter<'p> {
     program: &'p Program,
-    names: &'p Names,
+    names: &'p UsedNames,
     text: String,
     rule_count: usize,
     /// The generated relations that are carried to the next step.
@@ -58,7 +58,7 @@ pub struct CoordinationWriter<'p> {
 
 impl<'p> CoordinationWriter<'p> {
     /// Creates an empty text for a program. `names` are the names that the program uses.
-    pub fn new(program: &'p Program, names: &'p Names) -> Self {
+    pub fn new(program: &'p Program, names: &'p UsedNames) -> Self {
         CoordinationWriter {
             program,
             names,
@@ -73,7 +73,7 @@ impl<'p> CoordinationWriter<'p> {
     /// Writes an empty line and a comment, and wraps the comment.
     pub fn comment(&mut self, text: &str) {
         self.text.push('\n');
-        for line in comments(text) {
+        for line in wrap_as_comments(text) {
             let _ = writeln!(self.text, "{}", line.text);
         }
     }
@@ -98,7 +98,7 @@ impl<'p> CoordinationWriter<'p> {
     pub fn declare(&mut self, declaration: Declaration) {
         let span = Span::new(FileId(0), 0, 0);
         let kind = ItemKind::Declaration(declaration);
-        let item = Item { kind, span, leading: Vec::new(), trailing: Vec::new(), spaced: false };
+        let item = Item { kind, span, leading: Vec::new(), trailing: Vec::new(), follows_empty_line: false };
         self.text.push_str(&print(&Ast { items: vec![item], ..Ast::default() }));
     }
 

@@ -3,7 +3,7 @@
 //! Two different runs confirm only the label `Run`. For `Inst`, two replicas must produce different
 //! facts in the same run, and for `Diverge` they must also end in different states.
 
-use super::Difference;
+use super::ContentsDifference;
 use dedalus::program::{Fact, LocatedFact, NodeId, Program, RelationId, RuleKind};
 use itertools::iproduct;
 use semantics::replay::LassoRun;
@@ -15,17 +15,14 @@ pub struct ReplicaDifference {
     /// The index of the run: 0 or 1.
     pub run: usize,
     /// The replica that has an extra fact.
-    // RENAME: replica
-    pub one: NodeId,
+    pub replica: NodeId,
     /// The replica that lacks it.
-    // RENAME: peer
-    pub other: NodeId,
+    pub peer: NodeId,
     /// A fact that the first replica puts on the stream in this run, and the other replica never
     /// does. Includes its addressee.
     pub extra_output: Option<LocatedFact>,
     /// A fact that the first replica keeps forever, and the other replica does not.
-    // RENAME: extra_state
-    pub keeps: Option<Fact>,
+    pub extra_state: Option<Fact>,
 }
 
 /// Returns at most one pair of differing replicas for each of the two runs.
@@ -35,7 +32,7 @@ pub struct ReplicaDifference {
 /// difference is permanent.
 pub fn compare_replicas(
     program: &Program,
-    difference: &Difference,
+    difference: &ContentsDifference,
     nodes: &[NodeId],
     persisted: &[RelationId],
 ) -> Vec<ReplicaDifference> {
@@ -54,7 +51,7 @@ pub fn compare_replicas(
             .filter_map(|(replica, peer)| replica.compare(peer, index))
             .collect();
 
-        let permanent = pairs.iter().find(|pair| pair.keeps.is_some());
+        let permanent = pairs.iter().find(|pair| pair.extra_state.is_some());
         if let Some(pair) = permanent.or(pairs.first()) {
             differences.push(pair.clone());
         }
@@ -81,11 +78,11 @@ impl Replica<'_> {
         }
         Some(ReplicaDifference {
             run,
-            one: self.node,
-            other: peer.node,
+            replica: self.node,
+            peer: peer.node,
             extra_output: extra_output
                 .map(|(&fact, &node)| LocatedFact { node, fact: fact.clone() }),
-            keeps: extra_state.map(|&fact| fact.clone()),
+            extra_state: extra_state.map(|&fact| fact.clone()),
         })
     }
 }

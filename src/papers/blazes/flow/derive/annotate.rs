@@ -8,7 +8,7 @@ use super::columns::StreamColumns;
 use super::lineage::ColumnLineage;
 use super::paths::{InputRoutes, RaceMark};
 use super::races::RaceScope;
-use crate::flow::graph::{Annotation, ColumnSet, ComponentPath, Gate};
+use crate::flow::graph::{Annotation, ColumnSet, ComponentPath, PathGate};
 use dedalus::program::{Program, RelationId, RuleId};
 use dedalus::source::Span;
 use std::collections::{BTreeMap, BTreeSet};
@@ -53,7 +53,7 @@ struct Ends {
 /// Races that agree on these fields share one path.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 struct RaceSummary {
-    gate: Gate,
+    gate: PathGate,
     racing_inputs: Option<Vec<usize>>,
     writes: bool,
 }
@@ -134,7 +134,7 @@ impl Annotator<'_> {
         let point = &self.routes.points[mark.point];
         let writes = mark.is_stored;
         let RaceScope::Within(fixed_columns) = &point.race else {
-            return RaceSummary { gate: Gate::Unknown, racing_inputs: None, writes };
+            return RaceSummary { gate: PathGate::Unknown, racing_inputs: None, writes };
         };
 
         let relation = point.literal.relation;
@@ -151,7 +151,7 @@ impl Annotator<'_> {
 
         let common_columns = input_gates.into_iter().reduce(|a, b| &a & &b).unwrap_or_default();
         RaceSummary {
-            gate: Gate::Columns(common_columns),
+            gate: PathGate::Columns(common_columns),
             racing_inputs: Some(racing_inputs),
             writes,
         }

@@ -5,7 +5,7 @@
 //! own gets its number, counted from 1.
 
 use crate::flow::derive::owners::StreamRelation;
-use crate::flow::read::program::{Description, StreamAnnotation};
+use crate::flow::read::program::{ProgramDescription, StreamAnnotation};
 use crate::flow::read::shape::suggestion_or;
 use crate::flow::yaml::clipped;
 use dedalus::diagnostic::{Diagnostic, codes};
@@ -20,7 +20,7 @@ pub type StreamColumns = BTreeMap<RelationId, Vec<String>>;
 /// columns.
 pub fn name_columns(
     program: &Program,
-    description: &Description,
+    description: &ProgramDescription,
     streams: &[StreamRelation],
     diagnostics: &mut Vec<Diagnostic>,
 ) -> StreamColumns {

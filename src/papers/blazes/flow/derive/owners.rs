@@ -13,7 +13,7 @@
 //! - It leaves the system: it is declared as an output. If no outputs are declared, it leaves if
 //!   nothing reads it.
 
-use crate::flow::read::program::Description;
+use crate::flow::read::program::ProgramDescription;
 use crate::flow::read::shape::suggestion_or;
 use crate::flow::yaml::clipped;
 use analysis::Analysis;
@@ -57,7 +57,7 @@ impl Ownership {
     pub fn new(
         program: &Program,
         analysis: &Analysis,
-        description: &Description,
+        description: &ProgramDescription,
         diagnostics: &mut Vec<Diagnostic>,
     ) -> Ownership {
         let relation_count = program.relations.len();
@@ -224,7 +224,7 @@ impl Ownership {
 /// that are used twice.
 fn assign_relations(
     program: &Program,
-    description: &Description,
+    description: &ProgramDescription,
     diagnostics: &mut Vec<Diagnostic>,
 ) -> Vec<Option<usize>> {
     let heads: BTreeSet<RelationId> = program.rules.iter().map(|rule| rule.head.relation).collect();
@@ -262,6 +262,6 @@ fn no_such_rules(
 fn in_two_components(name: &str, span: Span, earlier: Span) -> Diagnostic {
     let message = format!("`{name}` is in two components");
     Diagnostic::at(codes::IN_TWO_COMPONENTS, span, message, "second component")
-        .with(earlier, "first component")
+        .with_label(earlier, "first component")
         .help("components cannot share rules: keep the relation in one of them")
 }

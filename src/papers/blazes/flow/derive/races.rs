@@ -37,7 +37,7 @@
 use crate::flow::derive::owners::{Ownership, StreamRelation};
 use analysis::polarity::Granted;
 use analysis::recurrence::Recurrence;
-use analysis::{Analysis, Flags, Polarity};
+use analysis::{Analysis, PolarityFlags, Polarity};
 use dedalus::program::{
     Expr, HeadTerm, NegatedTerm, Program, RelationId, Rule, RuleId, RuleKind, Term, VariableId,
     When,
@@ -103,7 +103,7 @@ impl RaceAnalysis {
         let mut granted = Granted::nothing(program);
         let mut is_assumed = owners.is_guarded.clone();
         for (flags, &is_guarded) in granted.relations.iter_mut().zip(&owners.is_guarded) {
-            *flags = Flags { up: is_guarded, occurs: is_guarded, ..Flags::default() };
+            *flags = PolarityFlags { up: is_guarded, occurs: is_guarded, ..PolarityFlags::default() };
         }
         for stream in streams {
             granted.relations[stream.relation.0 as usize].occurs = true;

@@ -3,7 +3,7 @@
 
 use super::DeliveryOrder;
 use crate::flow::graph::{ColumnSet, ComponentPath};
-use crate::flow::label::Label;
+use crate::flow::label::StreamLabel;
 
 /// The rule that turns the label of a path's input into its contribution. The numbers are those of
 /// `docs/flow.md`.
@@ -83,35 +83,35 @@ pub(super) struct PathContext<'a> {
 impl PathContext<'_> {
     /// Returns the rule that applies to an input with this label, and the label that the path then
     /// contributes to its output.
-    pub fn apply_rules(&self, input: &Label) -> (InferenceRule, Label) {
+    pub fn apply_rules(&self, input: &StreamLabel) -> (InferenceRule, StreamLabel) {
         let annotation = &self.path.annotation;
         match input {
-            Label::Inst if annotation.writes => (InferenceRule::TaintedState, self.anomaly()),
-            Label::Inst | Label::Diverge => (InferenceRule::Unchanged, input.clone()),
+            StreamLabel::Inst if annotation.writes => (InferenceRule::TaintedState, self.anomaly()),
+            StreamLabel::Inst | StreamLabel::Diverge => (InferenceRule::Unchanged, input.clone()),
             _ if annotation.gate.is_some() => self.apply_order_sensitive_rules(input),
-            Label::Seal(key) => match self.output_key(key) {
-                Some(key) => (InferenceRule::KeptSeal, Label::Seal(key)),
-                None => (InferenceRule::LostSeal, Label::Async),
+            StreamLabel::Seal(key) => match self.output_key(key) {
+                Some(key) => (InferenceRule::KeptSeal, StreamLabel::Seal(key)),
+                None => (InferenceRule::LostSeal, StreamLabel::Async),
             },
-            Label::Async | Label::Run => (InferenceRule::Unchanged, input.clone()),
+            StreamLabel::Async | StreamLabel::Run => (InferenceRule::Unchanged, input.clone()),
         }
     }
 
-    fn apply_order_sensitive_rules(&self, input: &Label) -> (InferenceRule, Label) {
+    fn apply_order_sensitive_rules(&self, input: &StreamLabel) -> (InferenceRule, StreamLabel) {
         let writes = self.path.annotation.writes;
         // `Seal` becomes `Async`, and `Run` stays `Run` (corrections 3 to 5).
-        let unsealed_input = input.clone().max(Label::Async);
+        let unsealed_input = input.clone().max(StreamLabel::Async);
 
         if self.order == DeliveryOrder::Fixed {
             (InferenceRule::Ordered, unsealed_input)
         } else if self.is_protected && writes {
             // The path's own input is one of those that must be sealed, so it is not `Run`.
-            (InferenceRule::SealedWrite, Label::Async)
+            (InferenceRule::SealedWrite, StreamLabel::Async)
         } else if self.is_protected {
             (InferenceRule::ProtectedRead, unsealed_input)
         } else if self.order == DeliveryOrder::Agreed {
             // The replicas cannot differ from each other, but runs still can.
-            (InferenceRule::Ordered, Label::Run)
+            (InferenceRule::Ordered, StreamLabel::Run)
         } else if writes {
             (InferenceRule::RacingWrite, self.anomaly())
         } else {
@@ -122,13 +122,13 @@ impl PathContext<'_> {
     /// Returns the contribution of a path whose result depends on message order (the paper's
     /// *reconciliation*). Replicas differ forever if the result is written (`Taint` in the paper),
     /// and otherwise only for a while (`NDRead`).
-    fn anomaly(&self) -> Label {
+    fn anomaly(&self) -> StreamLabel {
         if !self.is_replicated {
-            Label::Run
+            StreamLabel::Run
         } else if self.path.annotation.writes {
-            Label::Diverge
+            StreamLabel::Diverge
         } else {
-            Label::Inst
+            StreamLabel::Inst
         }
     }
 

@@ -3,7 +3,7 @@
 //! Cycles run through interfaces rather than whole components. A cache that forwards requests to a
 //! server on one path and receives the responses on another, unrelated one is not on a cycle.
 
-use crate::flow::graph::Graph;
+use crate::flow::graph::FlowGraph;
 use itertools::Itertools;
 use petgraph::algo::kosaraju_scc;
 use petgraph::graph::DiGraph;
@@ -22,7 +22,7 @@ enum Vertex {
 }
 
 impl Topology {
-    pub fn new(graph: &Graph) -> Self {
+    pub fn new(graph: &FlowGraph) -> Self {
         let vertices = interface_graph(graph);
         let mut interface_owners = Vec::new();
         let mut cycles = Vec::new();
@@ -52,7 +52,7 @@ impl Topology {
 }
 
 /// Builds a graph with the edges stream → input → output → stream.
-fn interface_graph(graph: &Graph) -> DiGraph<Vertex, ()> {
+fn interface_graph(graph: &FlowGraph) -> DiGraph<Vertex, ()> {
     let mut digraph = DiGraph::new();
     let streams: Vec<_> =
         (0..graph.streams.len()).map(|index| digraph.add_node(Vertex::Stream(index))).collect();

@@ -1,11 +1,11 @@
 //! The result of exploring each stream, as JSON. The doc comments of these types are published in
 //! the schema of `flow`.
 
-use crate::flow::contents::{Claim, Difference, Found, ReplicaDifference};
-use crate::flow::question::{Described, Examined, StreamEvidence};
+use crate::flow::contents::{ContentsComparison, ContentsDifference, StreamDeterminism, ReplicaDifference};
+use crate::flow::question::{DescribedGraph, FlowAnswer, StreamEvidence};
 use crate::keywords::{ContentsClaim, ContentsVerdict};
 use dedalus::program::Program;
-use dedalus::schedule::critical;
+use dedalus::schedule::common_prefix_length;
 use schemars::JsonSchema;
 use serde::Serialize;
 use std::collections::BTreeMap;
@@ -73,10 +73,10 @@ pub struct ApartObject {
 
 /// Returns the answer for each stream, or `None` if there is no program.
 pub fn contents_by_stream(
-    described: &Described,
-    examined: &Examined,
+    described: &DescribedGraph,
+    examined: &FlowAnswer,
 ) -> Option<BTreeMap<String, ContentsObject>> {
-    let Described::Derived(white_box) = described else { return None };
+    let DescribedGraph::Derived(white_box) = described else { return None };
     let streams = white_box.derived.graph.streams.iter().zip(examined.evidence.as_ref()?);
     let objects = streams.map(|(stream, evidence)| {
         (stream.name.clone(), contents_object(&white_box.program, evidence))
@@ -86,24 +86,24 @@ pub fn contents_by_stream(
 
 fn contents_object(program: &Program, evidence: &StreamEvidence) -> ContentsObject {
     let copies = if evidence.is_replicated {
-        Some(evidence.apart.iter().map(|pair| apart_object(program, pair)).collect())
+        Some(evidence.replica_differences.iter().map(|pair| apart_object(program, pair)).collect())
     } else {
         None
     };
-    match &evidence.contents.found {
-        Found::Same(basis) => ContentsObject {
+    match &evidence.contents.determinism {
+        StreamDeterminism::Same(basis) => ContentsObject {
             found: ContentsVerdict::Same,
             basis: basis.to_string(),
             witness: None,
             copies,
         },
-        Found::Different(difference) => ContentsObject {
+        StreamDeterminism::Different(difference) => ContentsObject {
             found: ContentsVerdict::Different,
             basis: "explored".to_string(),
             witness: Some(carried_object(program, difference)),
             copies,
         },
-        Found::Open(bound) => ContentsObject {
+        StreamDeterminism::Open(bound) => ContentsObject {
             found: ContentsVerdict::Open,
             basis: format!("bound:{bound}"),
             witness: None,
@@ -113,7 +113,7 @@ fn contents_object(program: &Program, evidence: &StreamEvidence) -> ContentsObje
 }
 
 /// Converts the first (`index` 0) or second run of a difference.
-fn run_object(program: &Program, difference: &Difference, index: usize) -> CarryingObject {
+fn run_object(program: &Program, difference: &ContentsDifference, index: usize) -> CarryingObject {
     let run = &difference.runs[index];
     let (stem, cycle) = run.records.split_at(run.stem);
     CarryingObject {
@@ -124,25 +124,25 @@ fn run_object(program: &Program, difference: &Difference, index: usize) -> Carry
     }
 }
 
-fn carried_object(program: &Program, difference: &Difference) -> CarriedObject {
+fn carried_object(program: &Program, difference: &ContentsDifference) -> CarriedObject {
     let [first, second] = &difference.schedules;
     CarriedObject {
         fact: program.show_fact(difference.fact.node, &difference.fact.fact),
         claim: match difference.claim {
-            Claim::Carried => ContentsClaim::Carried,
-            Claim::Ultimate => ContentsClaim::Ultimate,
+            ContentsComparison::Carried => ContentsClaim::Carried,
+            ContentsComparison::Ultimate => ContentsClaim::Ultimate,
         },
         schedules: vec![run_object(program, difference, 0), run_object(program, difference, 1)],
-        critical: critical(first, second),
+        critical: common_prefix_length(first, second),
     }
 }
 
 fn apart_object(program: &Program, pair: &ReplicaDifference) -> ApartObject {
     ApartObject {
         run: pair.run,
-        one: program.show_node(pair.one),
-        other: program.show_node(pair.other),
+        one: program.show_node(pair.replica),
+        other: program.show_node(pair.peer),
         answers: pair.extra_output.as_ref().map(|fact| program.show_fact(fact.node, &fact.fact)),
-        keeps: pair.keeps.as_ref().map(|fact| program.show_fact(pair.one, fact)),
+        keeps: pair.extra_state.as_ref().map(|fact| program.show_fact(pair.replica, fact)),
     }
 }

@@ -1,34 +1,32 @@
 //! Loads a description and, if it names a program, derives the graph from that program.
 
 use crate::flow::derive::races::strict_polarity;
-use crate::flow::read::program::{Description, read_description};
-use crate::flow::{self, Derived, Graph, ParsedDescription, derive};
+use crate::flow::read::program::{ProgramDescription, read_description};
+use crate::flow::{self, DerivedGraph, FlowGraph, ParsedDescription, derive};
 use analysis::Analysis;
 use dedalus::diagnostic::{Diagnostic, any_error, codes};
 use dedalus::program::{Program, resolve, unsupported};
 use dedalus::source::{SourceMap, Span};
-use dedalus::syntax::load::{Input, Readable};
+use dedalus::syntax::load::{SourceInput, ReadableDirectories};
 use std::path::{Path, PathBuf};
 use verify::read::read as read_program;
 
 /// The result of loading a description together with its program.
 #[derive(Debug, Default)]
-// RENAME: LoadedFlow
-pub struct Read {
+pub struct LoadedFlow {
     /// The text of the description. If it names a program, the program's texts come first.
     pub sources: SourceMap,
     /// The graph, unless there is an error.
-    pub described: Option<Described>,
+    pub described: Option<DescribedGraph>,
     /// Errors and warnings about the description and the program.
     pub diagnostics: Vec<Diagnostic>,
 }
 
 /// A graph and its origin.
 #[derive(Debug)]
-// RENAME: DescribedGraph
-pub enum Described {
+pub enum DescribedGraph {
     /// A graph from annotations.
-    Annotated(Graph),
+    Annotated(FlowGraph),
     /// A graph from the rules of a program.
     Derived(Box<WhiteBox>),
 }
@@ -43,35 +41,35 @@ pub struct WhiteBox {
     /// The static analysis of the program.
     pub analysis: Analysis,
     /// The graph.
-    pub derived: Derived,
+    pub derived: DerivedGraph,
 }
 
-impl Described {
+impl DescribedGraph {
     /// Returns the graph.
-    pub fn graph(&self) -> &Graph {
+    pub fn graph(&self) -> &FlowGraph {
         match self {
-            Described::Annotated(graph) => graph,
-            Described::Derived(white_box) => &white_box.derived.graph,
+            DescribedGraph::Annotated(graph) => graph,
+            DescribedGraph::Derived(white_box) => &white_box.derived.graph,
         }
     }
 }
 
 /// Reads a description, and the program that it names, if any. The files of the program must be
 /// below the directory of the description, or below one of the directories `includes`.
-pub fn read(input: &Input, includes: &[PathBuf]) -> Read {
+pub fn read(input: &SourceInput, includes: &[PathBuf]) -> LoadedFlow {
     let ParsedDescription { sources, graph, program, diagnostics } = flow::read(input);
     match program {
-        None => Read { sources, described: graph.map(Described::Annotated), diagnostics },
+        None => LoadedFlow { sources, described: graph.map(DescribedGraph::Annotated), diagnostics },
         Some(names) => load_white_box(sources, &names, &base_directory(input), includes),
     }
 }
 
 /// Returns the directory to which the file names in a description are relative.
-fn base_directory(input: &Input) -> PathBuf {
+fn base_directory(input: &SourceInput) -> PathBuf {
     let path = match input {
-        Input::Path(path) | Input::Includes(path) | Input::Edited { path, .. } => path.as_path(),
-        Input::Text { name, .. } | Input::Isolated { name, .. } => Path::new(name),
-        Input::Stdin | Input::Constant(_) => Path::new(""),
+        SourceInput::Path(path) | SourceInput::Includes(path) | SourceInput::Edited { path, .. } => path.as_path(),
+        SourceInput::Text { name, .. } | SourceInput::Isolated { name, .. } => Path::new(name),
+        SourceInput::Stdin | SourceInput::Constant(_) => Path::new(""),
     };
     path.parent().map(Path::to_path_buf).unwrap_or_default()
 }
@@ -82,19 +80,19 @@ fn load_white_box(
     names: &[(String, Span)],
     base: &Path,
     includes: &[PathBuf],
-) -> Read {
+) -> LoadedFlow {
     let files: Vec<PathBuf> = names.iter().map(|(name, _)| base.join(name)).collect();
     let spans: Vec<Span> = names.iter().map(|&(_, span)| span).collect();
     let mut directories = vec![base.to_path_buf()];
     directories.extend_from_slice(includes);
     let errors = check_files(&files, &spans, &directories);
     if !errors.is_empty() {
-        return Read { sources: yaml_sources, described: None, diagnostics: errors };
+        return LoadedFlow { sources: yaml_sources, described: None, diagnostics: errors };
     }
 
-    let mut inputs: Vec<Input> = files.iter().cloned().map(Input::Path).collect();
-    inputs.extend(directories.into_iter().map(Input::Includes));
-    let options = resolve::Options { gap: Some(&unsupported::FLOW), ..Default::default() };
+    let mut inputs: Vec<SourceInput> = files.iter().cloned().map(SourceInput::Path).collect();
+    inputs.extend(directories.into_iter().map(SourceInput::Includes));
+    let options = resolve::ResolveOptions { gap: Some(&unsupported::FLOW), ..Default::default() };
     let loaded = read_program(&inputs, &options);
     let mut sources = loaded.sources;
     let mut diagnostics = loaded.diagnostics;
@@ -104,7 +102,7 @@ fn load_white_box(
     // All spans must refer to one source map, so add the description to the program's and parse it
     // again.
     let Some((_, yaml)) = yaml_sources.files().next() else {
-        return Read { sources, described: None, diagnostics };
+        return LoadedFlow { sources, described: None, diagnostics };
     };
     let yaml_file = sources.add(yaml.name.clone(), yaml.text.clone());
     let (description, yaml_diagnostics) = read_description(&sources, yaml_file);
@@ -116,7 +114,7 @@ fn load_white_box(
         }
         _ => None,
     };
-    Read { sources, described, diagnostics }
+    LoadedFlow { sources, described, diagnostics }
 }
 
 /// Reports the files that do not exist or, if all do, those that are not below an allowed
@@ -136,7 +134,7 @@ fn check_files(
         return errors;
     }
 
-    let mut readable = Readable::default();
+    let mut readable = ReadableDirectories::default();
     for directory in allowed_directories {
         readable.allow(directory);
     }
@@ -152,27 +150,27 @@ fn check_files(
 fn derive_graph(
     mut program: Program,
     files: Vec<PathBuf>,
-    description: &Description,
+    description: &ProgramDescription,
     diagnostics: &mut Vec<Diagnostic>,
-) -> Option<Described> {
+) -> Option<DescribedGraph> {
     if program.nodes.is_empty() {
         diagnostics.push(no_nodes(description.span));
         return None;
     }
-    if let Some(refusal) = program.refuses_all_instances("`flow`") {
+    if let Some(refusal) = program.computed_facts_error("`flow`") {
         diagnostics.push(refusal);
         return None;
     }
 
     // Hidden rules belong to properties, which no component owns and `flow` does not check.
     program.rules = program.visible_rules().cloned().collect();
-    let mut analysis = analysis::analyse(&program);
+    let mut analysis = analysis::analyze(&program);
     analysis.polarity = strict_polarity(&program, &analysis);
 
     let (derived, graph_diagnostics) = derive(&program, &analysis, description);
     diagnostics.extend(graph_diagnostics);
     let white_box = WhiteBox { files, program, analysis, derived: derived? };
-    Some(Described::Derived(Box::new(white_box)))
+    Some(DescribedGraph::Derived(Box::new(white_box)))
 }
 
 fn missing_file(file: &Path, span: Span) -> Diagnostic {

@@ -1,7 +1,7 @@
 //! Reads a component whose paths the user has annotated. Its interfaces are not declared: they are
 //! whatever its paths name in `from` and `to`.
 
-use crate::flow::graph::{Annotation, Component, ComponentPath, Gate};
+use crate::flow::graph::{Annotation, FlowComponent, ComponentPath, PathGate};
 use crate::flow::read::shape::{REPLICATED, Spellings, YamlFields, YamlReader};
 use crate::flow::yaml::{YamlNode, clipped};
 use dedalus::diagnostic::codes;
@@ -42,7 +42,7 @@ pub fn read_component(
     name: &str,
     node: &YamlNode,
     reader: &mut YamlReader,
-) -> (Component, PortSpans) {
+) -> (FlowComponent, PortSpans) {
     const FIELDS: &[Spellings] = &[&["paths", "annotation", "annotations"], REPLICATED];
     const EXPECTED: &str = "a mapping that describes a component";
 
@@ -59,7 +59,7 @@ pub fn read_component(
         }
     }
 
-    let component = Component {
+    let component = FlowComponent {
         name: name.to_string(),
         replicated,
         inputs: inputs.names,
@@ -118,8 +118,8 @@ fn read_annotation(fields: &YamlFields<'_>, reader: &mut YamlReader) -> Option<A
     let mut annotation = match label {
         "CR" => Annotation { gate: None, writes: false },
         "CW" => Annotation { gate: None, writes: true },
-        "OR" => Annotation { gate: Some(Gate::Unknown), writes: false },
-        "OW" => Annotation { gate: Some(Gate::Unknown), writes: true },
+        "OR" => Annotation { gate: Some(PathGate::Unknown), writes: false },
+        "OW" => Annotation { gate: Some(PathGate::Unknown), writes: true },
         _ => {
             let message = format!("expected CR, CW, OR or OW, found `{}`", clipped(label));
             let help =
@@ -155,11 +155,11 @@ fn read_annotation(fields: &YamlFields<'_>, reader: &mut YamlReader) -> Option<A
     Some(annotation)
 }
 
-fn read_gate(node: &YamlNode, reader: &mut YamlReader) -> Gate {
+fn read_gate(node: &YamlNode, reader: &mut YamlReader) -> PathGate {
     const HELP: &str = "`gate: [id, window]`, or `gate: \"*\"` if it is not known";
     match node.text() {
-        Some("*") => Gate::Unknown,
-        _ => Gate::Columns(reader.columns(node, HELP)),
+        Some("*") => PathGate::Unknown,
+        _ => PathGate::Columns(reader.columns(node, HELP)),
     }
 }
 

@@ -11,8 +11,7 @@ use dedalus::source::{FileId, SourceMap, Span};
 
 /// The description of a program's components.
 #[derive(Debug, Default)]
-// RENAME: ProgramDescription
-pub struct Description {
+pub struct ProgramDescription {
     /// The components, in order.
     pub components: Vec<ComponentRules>,
     /// The streams about which the description says something.
@@ -23,7 +22,7 @@ pub struct Description {
     pub span: Option<Span>,
 }
 
-impl Description {
+impl ProgramDescription {
     /// Returns what the description says about the stream of a relation, if anything.
     pub fn stream(&self, relation: &str) -> Option<&StreamAnnotation> {
         self.streams.iter().find(|stream| stream.relation == relation)
@@ -80,9 +79,9 @@ pub fn named_files(root: &YamlNode) -> Option<Vec<(String, Span)>> {
 }
 
 /// Reads the description in `file`. It is incomplete if one of the diagnostics is an error.
-pub fn read_description(sources: &SourceMap, file: FileId) -> (Description, Vec<Diagnostic>) {
+pub fn read_description(sources: &SourceMap, file: FileId) -> (ProgramDescription, Vec<Diagnostic>) {
     let mut reader = YamlReader::default();
-    let mut description = Description::default();
+    let mut description = ProgramDescription::default();
     let root = match yaml::parse(sources, file) {
         Ok(root) => root,
         Err(problem) => return (description, vec![*problem]),

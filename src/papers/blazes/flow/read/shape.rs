@@ -131,7 +131,7 @@ impl YamlReader {
         let message = format!("the name `{}` is used twice", clipped(name));
         self.push(
             Diagnostic::at(codes::NAMED_TWICE, span, message, "second use")
-                .with(first_use, "first use")
+                .with_label(first_use, "first use")
                 .help("use another name, or merge the two entries"),
         );
     }

@@ -3,7 +3,7 @@
 //! A stream such as `words: { from: Split.out, to: Count.in }` names its ends. If no stream does,
 //! as in the paper's format, then interfaces with the same name are connected.
 
-use crate::flow::graph::{ColumnSet, Component, Graph, Port, Stream};
+use crate::flow::graph::{ColumnSet, FlowComponent, FlowGraph, Port, Stream};
 use crate::flow::read::component::PortSpans;
 use crate::flow::read::shape::{
     REPLICATED, SEAL, Spellings, YamlFields, YamlReader, suggestion_or,
@@ -91,7 +91,7 @@ fn read_fields<'n>(node: &'n YamlNode, reader: &mut YamlReader) -> Option<YamlFi
 /// Adds the streams to a graph that has only components so far. `port_spans` has an entry for each
 /// component.
 pub fn connect(
-    graph: &mut Graph,
+    graph: &mut FlowGraph,
     declarations: &[DeclaredStream<'_>],
     port_spans: &[PortSpans],
     reader: &mut YamlReader,
@@ -107,7 +107,7 @@ pub fn connect(
 }
 
 fn connect_declared_ends(
-    graph: &mut Graph,
+    graph: &mut FlowGraph,
     declarations: &[DeclaredStream<'_>],
     reader: &mut YamlReader,
 ) {
@@ -137,7 +137,7 @@ enum Side {
 }
 
 impl Side {
-    fn interfaces(self, component: &Component) -> &[String] {
+    fn interfaces(self, component: &FlowComponent) -> &[String] {
         match self {
             Side::Input => &component.inputs,
             Side::Output => &component.outputs,
@@ -155,7 +155,7 @@ impl Side {
 /// Resolves names of the form `Component.interface`. Reports unknown ones, and skips duplicates.
 fn resolve_ports(
     nodes: &[YamlNode],
-    components: &[Component],
+    components: &[FlowComponent],
     side: Side,
     reader: &mut YamlReader,
 ) -> Vec<Port> {
@@ -176,7 +176,7 @@ fn resolve_ports(
     ports
 }
 
-fn find_port(name: &str, components: &[Component], side: Side) -> Option<Port> {
+fn find_port(name: &str, components: &[FlowComponent], side: Side) -> Option<Port> {
     // Both parts of the name may contain dots, so we cannot simply split it.
     components.iter().enumerate().find_map(|(index, component)| {
         let suffix = name.strip_prefix(component.name.as_str())?.strip_prefix('.')?;
@@ -185,7 +185,7 @@ fn find_port(name: &str, components: &[Component], side: Side) -> Option<Port> {
     })
 }
 
-fn unknown_port_help(name: &str, components: &[Component], side: Side) -> String {
+fn unknown_port_help(name: &str, components: &[FlowComponent], side: Side) -> String {
     let mut port_names = Vec::new();
     for component in components {
         for interface in side.interfaces(component) {
@@ -198,7 +198,7 @@ fn unknown_port_help(name: &str, components: &[Component], side: Side) -> String
 }
 
 /// Connects each interface without a stream to the outside world, with a warning if it is an input.
-fn connect_remaining_ports(graph: &mut Graph, port_spans: &[PortSpans], reader: &mut YamlReader) {
+fn connect_remaining_ports(graph: &mut FlowGraph, port_spans: &[PortSpans], reader: &mut YamlReader) {
     for (component, spans) in port_spans.iter().enumerate() {
         for (interface, &span) in spans.inputs.iter().enumerate() {
             let port = Port { component, interface };
@@ -226,7 +226,7 @@ fn connect_remaining_ports(graph: &mut Graph, port_spans: &[PortSpans], reader: 
 }
 
 /// Appends primes to a name until no stream has it.
-fn unused_name(graph: &Graph, mut name: String) -> String {
+fn unused_name(graph: &FlowGraph, mut name: String) -> String {
     while graph.streams.iter().any(|stream| stream.name == name) {
         name.push('\'');
     }
@@ -247,7 +247,7 @@ fn unconnected_stream(name: String, span: Span) -> Stream {
 
 /// Creates one stream for each interface name, from all outputs to all inputs with that name.
 fn streams_by_interface_name(
-    components: &[Component],
+    components: &[FlowComponent],
     port_spans: &[PortSpans],
 ) -> BTreeMap<String, Stream> {
     let mut streams: BTreeMap<String, Stream> = BTreeMap::new();

@@ -1,37 +1,37 @@
 //! Shows whether the runs of a program confirm each label, with the runs that differ.
 
-use crate::flow::Label;
-use crate::flow::contents::{Claim, Difference, Found, ReplicaDifference};
-use crate::flow::question::{Described, Examined, StreamEvidence};
+use crate::flow::StreamLabel;
+use crate::flow::contents::{ContentsComparison, ContentsDifference, StreamDeterminism, ReplicaDifference};
+use crate::flow::question::{DescribedGraph, FlowAnswer, StreamEvidence};
 use dedalus::escape;
 use dedalus::program::Program;
 use dedalus::source::SourceMap;
 use itertools::Itertools;
-use report::document::{Part, Row};
+use report::document::{DocumentPart, LabeledRow};
 use semantics::budget::Bound;
 use std::path::PathBuf;
 use verify::Basis;
 use watershed::view;
 use watershed::view::advice;
-use witness::trace::{Recorded, Subject};
+use witness::trace::{RecordedRun, TraceSubject};
 
 const SYNTACTIC_ONLY: &str = "the label rests on syntactic analysis alone";
 
 #[derive(Default)]
 pub struct EvidenceView<'a> {
-    pub parts: Vec<Part<'a>>,
+    pub parts: Vec<DocumentPart<'a>>,
     /// A caption and a shell command for each run that the parts mention.
     pub replay_commands: Vec<(String, String)>,
 }
 
 /// Returns the evidence for all labels, which is empty for a graph without a program.
 pub fn evidence_view<'a>(
-    described: &'a Described,
+    described: &'a DescribedGraph,
     sources: &'a SourceMap,
-    examined: &'a Examined,
+    examined: &'a FlowAnswer,
     verbose: bool,
 ) -> EvidenceView<'a> {
-    let (Described::Derived(white_box), Some(all_evidence)) = (described, &examined.evidence)
+    let (DescribedGraph::Derived(white_box), Some(all_evidence)) = (described, &examined.evidence)
     else {
         return EvidenceView::default();
     };
@@ -42,17 +42,17 @@ pub fn evidence_view<'a>(
     let mut traces = Vec::new();
     for (stream, evidence) in all_evidence.iter().enumerate() {
         let name = white_box.derived.graph.streams[stream].name.as_str();
-        let label = &examined.answer.labelling.labels[stream];
-        match &evidence.contents.found {
-            Found::Same(basis) => rows.push(Row::new(name, describe_same(label, basis))),
-            Found::Open(bound) => rows.push(Row::new(name, describe_open(label, *bound))),
-            Found::Different(difference) => {
+        let label = &examined.analysis.labelling.labels[stream];
+        match &evidence.contents.determinism {
+            StreamDeterminism::Same(basis) => rows.push(LabeledRow::new(name, describe_same(label, basis))),
+            StreamDeterminism::Open(bound) => rows.push(LabeledRow::new(name, describe_open(label, *bound))),
+            StreamDeterminism::Different(difference) => {
                 let schedules = difference.schedules.each_ref();
                 let run_numbers = schedules.map(|schedule| runs.intern(schedule.show(program)));
                 let summary = describe_difference(program, label, difference, run_numbers);
-                rows.push(Row::new(name, summary));
+                rows.push(LabeledRow::new(name, summary));
                 for line in describe_replicas(program, label, evidence, run_numbers) {
-                    rows.push(Row::new("", line));
+                    rows.push(LabeledRow::new("", line));
                 }
                 if verbose {
                     traces.push(traces_part(program, sources, difference, run_numbers));
@@ -97,7 +97,7 @@ impl NumberedRuns {
     }
 }
 
-fn describe_same(label: &Label, basis: &Basis) -> String {
+fn describe_same(label: &StreamLabel, basis: &Basis) -> String {
     if matches!(basis, Basis::Theorem(_)) {
         format!("the same in every run, for any number of nodes and any input ({basis})")
     } else if label.is_anomaly() {
@@ -107,7 +107,7 @@ fn describe_same(label: &Label, basis: &Basis) -> String {
     }
 }
 
-fn describe_open(label: &Label, bound: Bound) -> String {
+fn describe_open(label: &StreamLabel, bound: Bound) -> String {
     let result = format!("no difference found up to bound:{bound} ({})", advice::meaning(bound));
     if label.is_anomaly() {
         format!("{result}: {SYNTACTIC_ONLY}")
@@ -118,15 +118,15 @@ fn describe_open(label: &Label, bound: Bound) -> String {
 
 fn describe_difference(
     program: &Program,
-    label: &Label,
-    difference: &Difference,
+    label: &StreamLabel,
+    difference: &ContentsDifference,
     [first, second]: [usize; 2],
 ) -> String {
     let fact = program.show_fact(difference.fact.node, &difference.fact.fact);
     let refuted = if label.is_anomaly() { "" } else { ": the label is wrong" };
     let detail = match difference.claim {
-        Claim::Carried => format!("{fact} is carried in run {first}, but never in run {second}"),
-        Claim::Ultimate => {
+        ContentsComparison::Carried => format!("{fact} is carried in run {first}, but never in run {second}"),
+        ContentsComparison::Ultimate => {
             format!("{fact} becomes permanently true in run {first}, but not in run {second}")
         }
     };
@@ -137,16 +137,16 @@ fn describe_difference(
 fn traces_part<'a>(
     program: &'a Program,
     sources: &'a SourceMap,
-    difference: &'a Difference,
+    difference: &'a ContentsDifference,
     [first, second]: [usize; 2],
-) -> Part<'a> {
+) -> DocumentPart<'a> {
     let fact = program.show_fact(difference.fact.node, &difference.fact.fact);
     let titles = match difference.claim {
-        Claim::Carried => [
+        ContentsComparison::Carried => [
             format!("Run {first} (A): {fact} is carried"),
             format!("Run {second} (B): it never is"),
         ],
-        Claim::Ultimate => [
+        ContentsComparison::Ultimate => [
             format!("Run {first} (A): {fact} becomes permanently true"),
             format!("Run {second} (B): it does not"),
         ],
@@ -155,49 +155,49 @@ fn traces_part<'a>(
         .runs
         .iter()
         .zip(titles)
-        .map(|(run, title)| Recorded { title, ..Recorded::new(&run.records, run.stem) });
-    view::runs::part(Subject::new(program, sources, Vec::from_iter(runs)))
+        .map(|(run, title)| RecordedRun { title, ..RecordedRun::new(&run.records, run.stem) });
+    view::runs::part(TraceSubject::new(program, sources, Vec::from_iter(runs)))
 }
 
 /// Describes how replicas differ within each run, if the label (`Inst` or `Diverge`) says they may.
 fn describe_replicas(
     program: &Program,
-    label: &Label,
+    label: &StreamLabel,
     evidence: &StreamEvidence,
     run_numbers: [usize; 2],
 ) -> Vec<String> {
     const NO_DIFFERENCE: &str =
         "in each of these runs, all replicas send the same messages and end with the same facts";
 
-    if !evidence.is_replicated || *label < Label::Inst {
+    if !evidence.is_replicated || *label < StreamLabel::Inst {
         return Vec::new();
     }
-    if evidence.apart.is_empty() {
+    if evidence.replica_differences.is_empty() {
         return vec![NO_DIFFERENCE.to_string()];
     }
 
     let mut lines = Vec::new();
-    for pair in &evidence.apart {
+    for pair in &evidence.replica_differences {
         lines.push(format!("in run {}: {}", run_numbers[pair.run], describe_pair(program, pair)));
     }
-    let states_converge = evidence.apart.iter().all(|pair| pair.keeps.is_none());
-    if *label == Label::Diverge && states_converge {
+    let states_converge = evidence.replica_differences.iter().all(|pair| pair.extra_state.is_none());
+    if *label == StreamLabel::Diverge && states_converge {
         lines.push("the replicas converge in every run here".to_string());
     }
     lines
 }
 
 fn describe_pair(program: &Program, pair: &ReplicaDifference) -> String {
-    let replica = program.show_node(pair.one);
-    let peer = program.show_node(pair.other);
+    let replica = program.show_node(pair.replica);
+    let peer = program.show_node(pair.peer);
 
     let mut clauses = Vec::new();
     if let Some(output) = &pair.extra_output {
         let fact = program.show_fact(output.node, &output.fact);
         clauses.push(format!("replica {replica} sends {fact}, but replica {peer} never does"));
     }
-    if let Some(fact) = &pair.keeps {
-        let fact = program.show_fact(pair.one, fact);
+    if let Some(fact) = &pair.extra_state {
+        let fact = program.show_fact(pair.replica, fact);
         clauses
             .push(format!("replica {replica} keeps {fact} forever, but replica {peer} does not"));
     } else {

@@ -2,10 +2,10 @@
 //! too. Other tests cover each rule of the derivation, and runs that confirm or refute labels.
 
 use super::{graph_of, label};
-use blazes::flow::contents::{Claim, Difference, Found};
-use blazes::flow::question::{Described, Examined, Read, Verdict, WhiteBox, examine};
+use blazes::flow::contents::{ContentsComparison, ContentsDifference, StreamDeterminism};
+use blazes::flow::question::{DescribedGraph, FlowAnswer, LoadedFlow, AnomalyVerdict, WhiteBox, examine};
 use blazes::flow::{analyse, question};
-use dedalus::syntax::load::Input;
+use dedalus::syntax::load::SourceInput;
 use semantics::budget::Budget;
 use semantics::replay::check_lasso;
 use std::path::PathBuf;
@@ -13,7 +13,7 @@ use support::repository::root;
 use support::seeds;
 use verify::Plan;
 
-fn read(input: &Input) -> Read {
+fn read(input: &SourceInput) -> LoadedFlow {
     question::read(input, &[])
 }
 
@@ -24,7 +24,7 @@ fn corpus(file: &str) -> PathBuf {
 /// The result of reading a description with a program. Keeps the folder of both files.
 struct Written {
     _folder: tempfile::TempDir,
-    read: Read,
+    read: LoadedFlow,
 }
 
 fn written(program: &str, description: &str) -> Written {
@@ -32,11 +32,11 @@ fn written(program: &str, description: &str) -> Written {
     std::fs::write(folder.path().join("p.ded"), program).expect("a program");
     let path = folder.path().join("p.yaml");
     std::fs::write(&path, format!("program: p.ded\n{description}")).expect("a description");
-    Written { read: read(&Input::Path(path)), _folder: folder }
+    Written { read: read(&SourceInput::Path(path)), _folder: folder }
 }
 
 impl Written {
-    fn described(&self) -> &Described {
+    fn described(&self) -> &DescribedGraph {
         self.read.described.as_ref().unwrap_or_else(|| panic!("{:#?}", self.read.diagnostics))
     }
 
@@ -54,7 +54,7 @@ impl Written {
     /// Returns the annotations of the paths from one stream to another.
     fn paths(&self, from: &str, to: &str) -> Vec<String> {
         let graph = self.described().graph();
-        let between = |component: &blazes::flow::Component| {
+        let between = |component: &blazes::flow::FlowComponent| {
             let paths = component.paths.iter();
             let mine = paths.filter(|path| {
                 component.inputs[path.from] == from && component.outputs[path.to] == to
@@ -70,36 +70,36 @@ impl Written {
     }
 }
 
-fn examined(described: &Described) -> Examined {
+fn examined(described: &DescribedGraph) -> FlowAnswer {
     let budget = Budget { max_transitions: 1 << 19, ..Budget::default() };
     examine(described, &budget, Plan::CHECK.without_proofs(), &mut |_| ()).expect("no rule errs")
 }
 
-fn white(described: &Described) -> &WhiteBox {
+fn white(described: &DescribedGraph) -> &WhiteBox {
     match described {
-        Described::Derived(white) => white,
-        Described::Annotated(_) => panic!("a graph from annotations"),
+        DescribedGraph::Derived(white) => white,
+        DescribedGraph::Annotated(_) => panic!("a graph from annotations"),
     }
 }
 
-fn found<'e>(described: &Described, examined: &'e Examined, stream: &str) -> &'e Found {
+fn found<'e>(described: &DescribedGraph, examined: &'e FlowAnswer, stream: &str) -> &'e StreamDeterminism {
     let at = described
         .graph()
         .streams
         .iter()
         .position(|known| known.name == stream)
         .expect("the stream");
-    &examined.evidence.as_ref().expect("a program")[at].contents.found
+    &examined.evidence.as_ref().expect("a program")[at].contents.determinism
 }
 
 /// Replays both runs again, and checks that the fact distinguishes them.
-fn check_runs(white: &WhiteBox, difference: &Difference) {
+fn check_runs(white: &WhiteBox, difference: &ContentsDifference) {
     let fact = &difference.fact;
     let carried = difference.schedules.each_ref().map(|schedule| {
         let run = check_lasso(&white.program, schedule, &Budget::default()).expect("a fair run");
         match difference.claim {
-            Claim::Ultimate => run.ultimate.contains(fact),
-            Claim::Carried => run
+            ContentsComparison::Ultimate => run.ultimate.contains(fact),
+            ContentsComparison::Carried => run
                 .records
                 .iter()
                 .any(|record| record.node == fact.node && record.derived.contains(&fact.fact)),
@@ -124,27 +124,27 @@ fn rules_have_the_labels_of_the_annotations() {
             std::fs::read_to_string(corpus(&format!("{file}.yaml"))).expect("the annotations");
         let annotated = graph_of(&text);
         let by_annotations = analyse(&annotated);
-        let read = read(&Input::Path(corpus(&format!("{file}-rules.yaml"))));
+        let read = read(&SourceInput::Path(corpus(&format!("{file}-rules.yaml"))));
         let described = read.described.unwrap_or_else(|| panic!("{:#?}", read.diagnostics));
         let examined = examined(&described);
         let graph = described.graph();
         assert_eq!(graph.streams.len(), annotated.streams.len(), "{file}");
         for stream in &annotated.streams {
-            let [expected, derived] = [(&annotated, &by_annotations), (graph, &examined.answer)]
+            let [expected, derived] = [(&annotated, &by_annotations), (graph, &examined.analysis)]
                 .map(|(graph, answer)| label(graph, answer, &stream.name));
             assert_eq!(derived, expected, "{file}, {}", stream.name);
             match found(&described, &examined, &stream.name) {
-                Found::Different(difference) => {
+                StreamDeterminism::Different(difference) => {
                     assert!(differ.contains(&stream.name.as_str()), "{file}, {}", stream.name);
                     check_runs(white(&described), difference);
                 }
-                Found::Same(_) => {
+                StreamDeterminism::Same(_) => {
                     assert!(!differ.contains(&stream.name.as_str()), "{file}, {}", stream.name)
                 }
-                Found::Open(bound) => panic!("{file}, {}: {bound}", stream.name),
+                StreamDeterminism::Open(bound) => panic!("{file}, {}: {bound}", stream.name),
             }
         }
-        let expected = if differ.is_empty() { Verdict::NoAnomaly } else { Verdict::Anomaly };
+        let expected = if differ.is_empty() { AnomalyVerdict::NoAnomaly } else { AnomalyVerdict::Anomaly };
         assert_eq!(examined.verdict(), expected, "{file}");
     }
 }
@@ -266,7 +266,7 @@ fn a_seal_protects_only_gates_that_determine_its_key() {
     let described = sealed("g");
     let examined = examined(described.described());
     assert!(
-        matches!(found(described.described(), &examined, "seen"), Found::Same(_)),
+        matches!(found(described.described(), &examined, "seen"), StreamDeterminism::Same(_)),
         "both facts of group a arrive in each run"
     );
 }
@@ -284,7 +284,7 @@ streams: { tweets: { seal: [batch] } }";
         ("Seal[batch]".to_string(), "Async".to_string())
     );
     let examined = examined(described);
-    assert_eq!(examined.verdict(), Verdict::Anomaly);
+    assert_eq!(examined.verdict(), AnomalyVerdict::Anomaly);
     let names: Vec<&str> = examined
         .refuted()
         .into_iter()
@@ -295,7 +295,7 @@ streams: { tweets: { seal: [batch] } }";
         examined.warnings(described.graph()).iter().map(|warning| warning.code.0).collect();
     assert_eq!(warnings, ["W1004", "W1004"]);
     for name in names {
-        let Found::Different(difference) = found(described, &examined, name) else {
+        let StreamDeterminism::Different(difference) = found(described, &examined, name) else {
             panic!("{name}")
         };
         check_runs(white(described), difference);
@@ -354,17 +354,17 @@ replaced(X) :- value(X), set(Y), X != Y;";
     let described = written.described();
     assert_eq!(written.label("value"), "Diverge");
     let examined = examined(described);
-    let Found::Different(difference) = found(described, &examined, "value") else {
+    let StreamDeterminism::Different(difference) = found(described, &examined, "value") else {
         panic!("two puts in two orders")
     };
-    assert_eq!(difference.claim, Claim::Ultimate);
+    assert_eq!(difference.claim, ContentsComparison::Ultimate);
     check_runs(white(described), difference);
     count_runs_with_different_copies(&written, &examined, "value");
 }
 
 /// Checks that the evidence names a kept fact in exactly those runs in which the copies `a` and `b`
 /// end differently. Returns the number of these runs.
-fn count_runs_with_different_copies(written: &Written, examined: &Examined, stream: &str) -> usize {
+fn count_runs_with_different_copies(written: &Written, examined: &FlowAnswer, stream: &str) -> usize {
     let described = written.described();
     let at = described
         .graph()
@@ -373,7 +373,7 @@ fn count_runs_with_different_copies(written: &Written, examined: &Examined, stre
         .position(|known| known.name == stream)
         .expect("the stream");
     let evidence = &examined.evidence.as_ref().expect("a program")[at];
-    let Found::Different(difference) = &evidence.contents.found else {
+    let StreamDeterminism::Different(difference) = &evidence.contents.determinism else {
         panic!("{stream} does not differ")
     };
     let program = &white(described).program;
@@ -388,7 +388,7 @@ fn count_runs_with_different_copies(written: &Written, examined: &Examined, stre
     let differing = (0..2).filter(|&run| {
         let differ = state(run, "a") != state(run, "b");
         assert_eq!(
-            evidence.apart.iter().any(|apart| apart.run == run && apart.keeps.is_some()),
+            evidence.replica_differences.iter().any(|apart| apart.run == run && apart.extra_state.is_some()),
             differ,
             "run {run}"
         );
@@ -429,22 +429,22 @@ first(X)@next :- first(X);";
     let described = written.described();
     assert_eq!(written.label("first"), "Diverge");
     let examined = examined(described);
-    let Found::Different(difference) = found(described, &examined, "first") else {
+    let StreamDeterminism::Different(difference) = found(described, &examined, "first") else {
         panic!("two puts in two orders")
     };
-    assert_eq!(difference.claim, Claim::Carried);
+    assert_eq!(difference.claim, ContentsComparison::Carried);
     let at =
         described.graph().streams.iter().position(|stream| stream.name == "first").expect("first");
-    let apart = &examined.evidence.as_ref().expect("a program")[at].apart;
+    let apart = &examined.evidence.as_ref().expect("a program")[at].replica_differences;
     let differing = apart
         .iter()
-        .find(|apart| apart.keeps.is_some())
+        .find(|apart| apart.extra_state.is_some())
         .expect("a run in which copies end differently");
     let run = &difference.runs[differing.run];
-    let kept = differing.keeps.clone().expect("what one of them keeps");
+    let kept = differing.extra_state.clone().expect("what one of them keeps");
     let holds =
         |node| run.ultimate.contains(&dedalus::program::LocatedFact { node, fact: kept.clone() });
-    assert!(holds(differing.one) && !holds(differing.other), "{differing:?}");
+    assert!(holds(differing.replica) && !holds(differing.peer), "{differing:?}");
 }
 
 #[test]
@@ -455,18 +455,18 @@ seen(X)@next :- seen(X);";
     let written = written(program, "components: { K: { rules: [seen] } }");
     assert_eq!(written.label("seen"), "Run");
     let examined = examined(written.described());
-    assert!(matches!(found(written.described(), &examined, "seen"), Found::Same(_)));
-    assert_eq!(examined.verdict(), Verdict::NoAnomaly, "no two runs of this instance differ");
+    assert!(matches!(found(written.described(), &examined, "seen"), StreamDeterminism::Same(_)));
+    assert_eq!(examined.verdict(), AnomalyVerdict::NoAnomaly, "no two runs of this instance differ");
 }
 
 #[test]
 fn a_bound_leaves_sealed_labels_open() {
-    let read = read(&Input::Path(corpus("ads-campaign-sealed-rules.yaml")));
+    let read = read(&SourceInput::Path(corpus("ads-campaign-sealed-rules.yaml")));
     let described = read.described.expect("a graph");
     let budget = Budget { max_states: 2, ..Budget::default() };
     let examined = examine(&described, &budget, Plan::CHECK.without_proofs(), &mut |_| ())
         .expect("no rule errs");
-    assert!(matches!(examined.verdict(), Verdict::Inconclusive(_)), "{:?}", examined.verdict());
+    assert!(matches!(examined.verdict(), AnomalyVerdict::Inconclusive(_)), "{:?}", examined.verdict());
 }
 
 #[test]
@@ -508,7 +508,7 @@ fn mistakes_have_codes() {
     );
     let raced = "nodes w, k; e(#w, a)@1; e(#w, b)@1; x(#w, X)@async :- e(X); m(#k, X)@async :- x(X), x(Y), X != Y; k(X) :- m(X); k(X)@next :- k(X);";
     assert_eq!(written(raced, parts).codes(), ["E1014"]);
-    let missing = read(&Input::Text {
+    let missing = read(&SourceInput::Text {
         name: "p.yaml".to_string(),
         text: format!("program: no/such.ded\n{parts}"),
     });
@@ -529,7 +529,7 @@ proptest::proptest! {
         let at = text.char_indices().nth(at.index(text.chars().count())).map_or(0, |(at, _)| at);
         let end = at + text[at..].chars().next().map_or(0, char::len_utf8);
         text.replace_range(at..end, &with);
-        let read = read(&Input::Text { name: file.display().to_string(), text });
+        let read = read(&SourceInput::Text { name: file.display().to_string(), text });
         proptest::prop_assert!(read.described.is_some() || !read.diagnostics.is_empty());
     }
 }

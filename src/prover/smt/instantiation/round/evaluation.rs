@@ -3,7 +3,7 @@
 
 use super::{Binding, CachedValue, InstantiationRound};
 use crate::smt::instantiation::arena::{FunctionId, InternedHead, TermRef};
-use crate::smt::terms::Operator;
+use crate::smt::terms::SmtOperator;
 
 // All values of a model are encoded as integers, including truth values.
 pub(super) const FALSE: i64 = 0;
@@ -34,10 +34,10 @@ impl InstantiationRound<'_> {
         let parts = self.table.arena.parts(term).to_vec();
         let value = match self.table.arena.head(term) {
             InternedHead::Integer(value) => value,
-            InternedHead::Operator(Operator::And) => {
+            InternedHead::Operator(SmtOperator::And) => {
                 truth_value(parts.iter().all(|&part| self.model_value(part) == TRUE))
             }
-            InternedHead::Operator(Operator::Or) => {
+            InternedHead::Operator(SmtOperator::Or) => {
                 truth_value(parts.iter().any(|&part| self.model_value(part) == TRUE))
             }
             InternedHead::Operator(operator) => {
@@ -77,10 +77,10 @@ impl InstantiationRound<'_> {
         match self.table.arena.head(term) {
             InternedHead::Slot(slot) => binding[slot].map(|bound| bound.value),
             InternedHead::Integer(value) => Some(value),
-            InternedHead::Operator(Operator::And) => {
+            InternedHead::Operator(SmtOperator::And) => {
                 self.evaluate_connective(term, FALSE, binding, world)
             }
-            InternedHead::Operator(Operator::Or) => {
+            InternedHead::Operator(SmtOperator::Or) => {
                 self.evaluate_connective(term, TRUE, binding, world)
             }
             InternedHead::Operator(operator) => {
@@ -155,17 +155,17 @@ impl InstantiationRound<'_> {
 
 /// Applies an operator other than `and` and `or`. Saturating is harmless, because these values only
 /// guide the selection of instances.
-fn apply_operator(operator: Operator, operands: &[i64]) -> i64 {
+fn apply_operator(operator: SmtOperator, operands: &[i64]) -> i64 {
     match (operator, operands) {
-        (Operator::Not, &[operand]) => negate(operand),
-        (Operator::Equal, &[left, right]) => truth_value(left == right),
-        (Operator::AtMost, &[left, right]) => truth_value(left <= right),
-        (Operator::Add, &[left, right]) => left.saturating_add(right),
-        (Operator::Subtract, &[left, right]) => left.saturating_sub(right),
-        (Operator::Multiply, &[left, right]) => left.saturating_mul(right),
-        (Operator::Divide, &[left, right]) => left.div_euclid(right),
-        (Operator::IfThenElse, &[TRUE, then, _]) => then,
-        (Operator::IfThenElse, &[_, _, otherwise]) => otherwise,
+        (SmtOperator::Not, &[operand]) => negate(operand),
+        (SmtOperator::Equal, &[left, right]) => truth_value(left == right),
+        (SmtOperator::AtMost, &[left, right]) => truth_value(left <= right),
+        (SmtOperator::Add, &[left, right]) => left.saturating_add(right),
+        (SmtOperator::Subtract, &[left, right]) => left.saturating_sub(right),
+        (SmtOperator::Multiply, &[left, right]) => left.saturating_mul(right),
+        (SmtOperator::Divide, &[left, right]) => left.div_euclid(right),
+        (SmtOperator::IfThenElse, &[TRUE, then, _]) => then,
+        (SmtOperator::IfThenElse, &[_, _, otherwise]) => otherwise,
         // This leaves `Ask`, which has the value of its operand.
         _ => operands[0],
     }
