@@ -39,7 +39,7 @@ use dedalus::program::rule::{BinaryOperator, Comparator};
 use dedalus::program::{
     Condition, Expr, Program, RelationId, Rule, RuleId, RuleKind, Term, VariableId,
 };
-use flows::{Flow, FlowGraph, Growth};
+use flows::{Flow, ValueFlowGraph, Growth};
 use petgraph::graph::EdgeIndex;
 use petgraph::visit::EdgeRef;
 use std::collections::BTreeSet;
@@ -118,7 +118,7 @@ fn counters_among(
     };
     let rules =
         RuleId::enumerate(&program.rules).filter(|&(id, rule)| wanted(id) && is_recursive(rule));
-    let flows = FlowGraph::new(program, rules);
+    let flows = ValueFlowGraph::new(program, rules);
     let creates_values = |flow: &Flow| flow.over_time != Growth::Never || flow.nesting > 0;
     if !flows.graph.edge_weights().any(creates_values) {
         return Vec::new();
@@ -191,7 +191,7 @@ pub fn limits<'p>(program: &'p Program, dependencies: &Dependencies) -> Vec<(&'p
     for rule in &mut without_comparisons {
         rule.conditions.retain(|condition| !matches!(condition, Condition::Compare { .. }));
     }
-    let flows = FlowGraph::new(program, RuleId::enumerate(&without_comparisons));
+    let flows = ValueFlowGraph::new(program, RuleId::enumerate(&without_comparisons));
     let cycles = FlowCycles::new(&flows, |_| true);
     let recurrence = Recurrence::of(program, dependencies);
 

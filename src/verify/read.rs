@@ -139,6 +139,15 @@ fn read_open(mut loaded: LoadedSources, unknowns: Unknowns, options: &resolve::R
     read.diagnostics.retain(|diagnostic| !is_about_stand_in(diagnostic, &read.sources));
 
     let Some((program, analysis)) = read.program.take() else { return read };
+// Each valuation gets this network by the names of its nodes, which a tuple does not have.
+if let Some(&node) = program.nodes.iter().find(|node| node.compound().is_some()) {
+let node = program.show_value(node);
+let message = format!("the program has unknown inputs, so `{node}` cannot be a node");
+let error = Diagnostic::new(codes::ENDLESS_NETWORK, message);
+read.diagnostics.push(error.help("use symbols or integers as addresses"));
+return read;
+}
+
     read.diagnostics.push(values_needed_error(&unknowns));
     let options = options.clone();
     read.open = Some(Box::new(OpenProgram { loaded, options, unknowns, stand_ins, program, analysis }));

@@ -1,7 +1,7 @@
 //! The strongly connected components of the graph of flows, and what can happen to values that go
 //! around in them. Each method that returns a list has an entry for each component.
 
-use super::flows::{Column, Flow, FlowGraph};
+use super::flows::{Column, Flow, ValueFlowGraph};
 use dedalus::lattice::Lattice;
 use dedalus::program::{Program, RuleKind};
 use petgraph::algo::kosaraju_scc;
@@ -9,7 +9,7 @@ use petgraph::graph::{EdgeReference, NodeIndex};
 use petgraph::visit::{EdgeFiltered, EdgeRef};
 
 pub struct FlowCycles<'g> {
-    flows: &'g FlowGraph,
+    flows: &'g ValueFlowGraph,
     is_included: fn(&Flow) -> bool,
     components: Vec<Vec<NodeIndex>>,
     /// For each node, its index in `components`.
@@ -18,7 +18,7 @@ pub struct FlowCycles<'g> {
 
 impl<'g> FlowCycles<'g> {
     /// Finds the components of the part of the graph whose edges `is_included` selects.
-    pub fn new(flows: &'g FlowGraph, is_included: fn(&Flow) -> bool) -> Self {
+    pub fn new(flows: &'g ValueFlowGraph, is_included: fn(&Flow) -> bool) -> Self {
         let part = EdgeFiltered::from_fn(&flows.graph, |edge| is_included(edge.weight()));
         let components = kosaraju_scc(&part);
         let mut component = vec![0; flows.graph.node_count()];

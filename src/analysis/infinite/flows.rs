@@ -45,7 +45,7 @@ impl Flow {
     }
 }
 
-pub struct FlowGraph {
+pub struct ValueFlowGraph {
     /// Each node is a column, or `None` for a variable of a rule.
     pub graph: DiGraph<Option<Column>, Flow>,
     /// For each relation, the index of the node of its first column. Its other columns follow.
@@ -53,7 +53,7 @@ pub struct FlowGraph {
     guarded: Vec<bool>,
 }
 
-impl FlowGraph {
+impl ValueFlowGraph {
     /// Builds the graph of some rules over the relations of `program`.
     pub fn new<'r>(program: &Program, rules: impl Iterator<Item = (RuleId, &'r Rule)>) -> Self {
         let mut graph = DiGraph::new();
@@ -65,7 +65,7 @@ impl FlowGraph {
             }
         }
 
-        let mut flows = FlowGraph { graph, first_column, guarded: persistence::guarded(program) };
+        let mut flows = ValueFlowGraph { graph, first_column, guarded: persistence::guarded(program) };
         for (id, rule) in rules {
             flows.add_rule(program, id, rule);
         }

@@ -85,6 +85,7 @@ pub fn run(arguments: &ConformArguments, session: &mut Session) -> Result<Exit, 
     let budget = session.budget(&limits);
 
     options.reading.symbols = log.symbols();
+options.reading.replaces_events = log.has_inputs();
     let Model { program, sources, .. } = &load_program(&options, session)?;
     let steps = log.steps(program).map_err(|errors| Error::new(&log.sources, errors))?;
     session.report_without_span(log.warning_if_empty().as_slice());

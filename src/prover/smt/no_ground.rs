@@ -8,7 +8,7 @@ use semantics::budget::Budget;
 pub const IS_AVAILABLE: bool = false;
 
 /// Just calls `body`, because there is no Z3 context to replace.
-pub fn afresh<T: Send + Sync>(body: impl FnOnce() -> T + Send + Sync) -> T {
+pub fn with_fresh_context<T: Send + Sync>(body: impl FnOnce() -> T + Send + Sync) -> T {
     body()
 }
 

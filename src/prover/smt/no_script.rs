@@ -1,22 +1,22 @@
 //! Replaces `script.rs` in builds without Z3. Every answer is unknown.
 
-pub use crate::smt::answer::Answer;
+pub use crate::smt::answer::ScriptAnswer;
 use semantics::budget::Budget;
 
 /// Placeholder for the default work limit of a query.
-pub const WORK: u32 = 0;
+pub const DEFAULT_WORK_LIMIT: u32 = 0;
 
-/// Returns [`Answer::Unknown`], because there is no solver.
-pub fn satisfiable(_script: &str, _assertions: usize, _work: u32, _budget: &Budget) -> Answer {
-    Answer::Unknown("built without a solver".to_string())
+/// Returns [`ScriptAnswer::Unknown`], because there is no solver.
+pub fn satisfiable(_script: &str, _assertions: usize, _work: u32, _budget: &Budget) -> ScriptAnswer {
+    ScriptAnswer::Unknown("built without a solver".to_string())
 }
 
-/// Returns [`Answer::Unknown`], because there is no solver.
+/// Returns [`ScriptAnswer::Unknown`], because there is no solver.
 pub fn try_satisfiable(
     script: &str,
     assertions: usize,
     work: u32,
     budget: &Budget,
-) -> Option<Answer> {
+) -> Option<ScriptAnswer> {
     Some(satisfiable(script, assertions, work, budget))
 }

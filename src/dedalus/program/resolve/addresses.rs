@@ -70,7 +70,9 @@ pub struct Addresses {
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum NetworkMode {
     /// It becomes a node, which may send messages itself.
-    Growing,
+    Growing {
+/// Whether input events can have any values, instead of those in the program.
+any_events: bool },
     /// It stays outside.
     Fixed,
 }
@@ -198,7 +200,7 @@ impl AddressSearch<'_> {
 
         let is_unknown = |value: Value| {
             let name = value.symbol().map(|symbol| constants.symbols.name(symbol));
-            self.mode == NetworkMode::Growing && name.is_some_and(is_stand_in)
+            self.mode != NetworkMode::Fixed && name.is_some_and(is_stand_in)
         };
         for fact in self.drafts.facts.iter().filter(|fact| fact.is_valid) {
             let atom = &fact.atom;
@@ -253,7 +255,7 @@ impl AddressSearch<'_> {
                         origin,
                         is_placeholder: false,
                     });
-                    if self.mode == NetworkMode::Growing {
+                    if self.mode != NetworkMode::Fixed {
                         self.nodes.insert(value, origin);
                         changed = true;
                     }
@@ -334,6 +336,15 @@ impl AddressSearch<'_> {
         Ok(domains)
     }
 
+/// Returns whether the facts of a relation come from somewhere else than the program text.
+fn can_have_any_fact(&self, relation: RelationId) -> bool {
+let entry = self.drafts.entry(relation);
+let is_event = entry.has_timed_fact() || entry.declared_event.is_some();
+let is_input_event = is_event && !self.derived.contains(&relation);
+let any_events = self.mode == NetworkMode::Growing { any_events: true };
+self.restarted == Some(relation) || (any_events && is_input_event)
+}
+
     /// Restricts the variables of the rule with this index to the values that an atom allows.
     fn match_atom(
         &self,
@@ -341,7 +352,7 @@ impl AddressSearch<'_> {
         atom: &Atom,
         domains: &mut Domains,
     ) -> Result<(), CannotFire> {
-        if self.restarted == Some(atom.relation) {
+if self.can_have_any_fact(atom.relation) {
             return Ok(());
         }
 
@@ -352,7 +363,7 @@ impl AddressSearch<'_> {
         };
         // Unless a lattice is a total order, a join can differ from all the values that were
         // merged.
-        if self.mode == NetworkMode::Growing
+        if self.mode != NetworkMode::Fixed
             && let Some((lattice, _)) = &self.drafts.entry(atom.relation).lattice
             && !lattice.is_total()
             && let [key @ .., _] = terms

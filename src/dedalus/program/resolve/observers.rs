@@ -274,13 +274,13 @@ fn nonlocal_access<'a>(
             return Some(NonlocalAccess::Global(atom.span, atom.relation));
         }
     }
+if let Some(atom) = draft.atoms().find(|atom| Some(atom.relation) == crash) { return Some(NonlocalAccess::MollyCrash(atom.span)); }
+
+// Synchronous rounds allow the remaining kinds, so these must not hide those above.
     if let Some(remote) = location.across {
         return Some(NonlocalAccess::OtherNode(remote));
     }
     for atom in draft.atoms() {
-        if Some(atom.relation) == crash {
-            return Some(NonlocalAccess::MollyCrash(atom.span));
-        }
         if let Some((Time::At(_), span)) = atom.time {
             return Some(NonlocalAccess::Round(span));
         }

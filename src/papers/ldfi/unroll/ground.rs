@@ -1,8 +1,8 @@
 //! Grounds the rules of one round: each binding of a rule to facts that may hold becomes a
 //! conjunction of literals.
 
-use super::join::{BodyMatch, JoinPlan, PartialBinding};
-use super::rows::{GroupMembers, possible_rows};
+use super::join::{BodyMatch, GateJoinPlan, PartialBinding};
+use super::rows::{GatedMembers, possible_rows};
 use super::table::{ColumnSet, EntryId, PossibleFacts};
 use super::{Consequence, Unroller};
 use crate::circuit::{CircuitGate, GateId, GateLiteral};
@@ -64,7 +64,7 @@ impl Unroller<'_> {
             if rule.head.is_aggregated() {
                 consequences.extend(self.ground_aggregated(rule, table)?);
             } else {
-                self.ground_plain(&JoinPlan::new(rule, None), table, None, &mut consequences)?;
+                self.ground_plain(&GateJoinPlan::new(rule, None), table, None, &mut consequences)?;
             }
         }
         self.settle_pending();
@@ -101,14 +101,14 @@ impl Unroller<'_> {
         rules: &[&Rule],
         table: &mut PossibleFacts,
     ) -> Result<(), Bound> {
-        let mut readers: Vec<Vec<JoinPlan<'_>>> = vec![Vec::new(); table.relation_count()];
+        let mut readers: Vec<Vec<GateJoinPlan<'_>>> = vec![Vec::new(); table.relation_count()];
         let mut consequences = Vec::new();
         for &rule in rules {
             for (index, atom) in rule.positive.iter().enumerate() {
-                readers[atom.relation.0 as usize].push(JoinPlan::new(rule, Some(index)));
+                readers[atom.relation.0 as usize].push(GateJoinPlan::new(rule, Some(index)));
             }
             if rule.positive.is_empty() {
-                self.ground_plain(&JoinPlan::new(rule, None), table, None, &mut consequences)?;
+                self.ground_plain(&GateJoinPlan::new(rule, None), table, None, &mut consequences)?;
             }
         }
 
@@ -138,7 +138,7 @@ impl Unroller<'_> {
     /// Adds what a rule without aggregates derives from the matches of a plan.
     fn ground_plain(
         &mut self,
-        plan: &JoinPlan<'_>,
+        plan: &GateJoinPlan<'_>,
         table: &mut PossibleFacts,
         start_fact: Option<EntryId>,
         consequences: &mut Vec<Consequence>,
@@ -191,14 +191,14 @@ impl Unroller<'_> {
         rule: &Rule,
         aggregates: &[&Aggregate],
         table: &mut PossibleFacts,
-    ) -> Result<BTreeMap<Vec<Value>, Vec<GroupMembers>>, Bound> {
+    ) -> Result<BTreeMap<Vec<Value>, Vec<GatedMembers>>, Bound> {
         let mut groups = BTreeMap::new();
-        for body_match in JoinPlan::new(rule, None).matches(table, None) {
+        for body_match in GateJoinPlan::new(rule, None).matches(table, None) {
             self.count_work()?;
             let Some(ground) = self.instantiate(rule, table, body_match) else { continue };
             let group = groups
                 .entry(ground.head)
-                .or_insert_with(|| vec![GroupMembers::new(); aggregates.len()]);
+                .or_insert_with(|| vec![GatedMembers::new(); aggregates.len()]);
             for (members, aggregate) in group.iter_mut().zip(aggregates) {
                 let variables = std::iter::once(&aggregate.variable).chain(&aggregate.keys);
                 let tuple =

@@ -22,7 +22,7 @@ pub struct BodyMatch {
 
 /// The order in which the atoms of a rule are joined.
 #[derive(Debug, Clone)]
-pub struct JoinPlan<'r> {
+pub struct GateJoinPlan<'r> {
     pub rule: &'r Rule,
     /// The atom that must match the given fact, if there is one.
     start: Option<usize>,
@@ -39,7 +39,7 @@ struct Level {
     trail_length: usize,
 }
 
-impl<'r> JoinPlan<'r> {
+impl<'r> GateJoinPlan<'r> {
     /// Creates the plan for a rule. `start` is the atom that must match the given fact.
     pub fn new(rule: &'r Rule, start: Option<usize>) -> Self {
         let terms = |atom: usize| &rule.positive[atom].terms;
@@ -56,7 +56,7 @@ impl<'r> JoinPlan<'r> {
             let options =
                 remaining.iter().map(|&atom| (atom, known_columns(terms(atom), &is_bound)));
             let best = options.min_by_key(|(_, columns)| Reverse(columns.count()));
-            let Some((atom, columns)) = best else { return JoinPlan { rule, start, order } };
+            let Some((atom, columns)) = best else { return GateJoinPlan { rule, start, order } };
             order.push((atom, columns));
             remaining.retain(|&candidate| candidate != atom);
             mark_bound(terms(atom), &mut is_bound);

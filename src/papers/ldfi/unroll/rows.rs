@@ -11,7 +11,7 @@ const MAX_ROWS: usize = 100_000;
 
 /// The distinct tuples that a group may contain for one aggregate, with their gates. The first
 /// value of each tuple is aggregated.
-pub type GroupMembers = BTreeMap<Vec<Value>, GateId>;
+pub type GatedMembers = BTreeMap<Vec<Value>, GateId>;
 
 /// A possible row of a group.
 pub struct PossibleRow {
@@ -32,7 +32,7 @@ struct PossibleResults {
 /// # Errors
 /// Returns [`Bound::Facts`] if there are more than [`MAX_ROWS`].
 pub fn possible_rows(
-    aggregates: &[(AggregateFunction, GroupMembers)],
+    aggregates: &[(AggregateFunction, GatedMembers)],
 ) -> Result<Vec<PossibleRow>, Bound> {
     // The Cartesian product of the results of the aggregates so far.
     let mut rows: Vec<Vec<AggregateCondition>> = vec![Vec::new()];
@@ -67,7 +67,7 @@ pub fn possible_rows(
 
 fn possible_results(
     function: AggregateFunction,
-    members: &GroupMembers,
+    members: &GatedMembers,
 ) -> Result<PossibleResults, Bound> {
     let operands = members.keys().map(|tuple| tuple[0]);
     let values = match function.behavior() {
