@@ -10,7 +10,7 @@
 use crate::dependency::{CycleFinder, Dependencies, Dependency, Sign};
 use crate::persistence;
 use dedalus::program::{
-    InitialFact, RelationKind, Program, RelationId, RuleId, RuleKind, Spelling, Value, When,
+    InitialFact, Program, RelationId, RelationKind, RuleId, RuleKind, Spelling, Value, When,
 };
 use dedalus::source::Span;
 use std::collections::BTreeMap;

@@ -10,7 +10,7 @@ use crate::dependency::{Dependencies, Dependency, Sign};
 use crate::order::asynchronous;
 use crate::persistence;
 use dedalus::escape;
-use dedalus::program::{RelationKind, Program, RelationId, RuleKind};
+use dedalus::program::{Program, RelationId, RelationKind, RuleKind};
 use std::collections::BTreeSet;
 
 /// An edge of the drawing. It stands for all dependencies that look the same.

@@ -39,7 +39,7 @@ use dedalus::program::rule::{BinaryOperator, Comparator};
 use dedalus::program::{
     Condition, Expr, Program, RelationId, Rule, RuleId, RuleKind, Term, VariableId,
 };
-use flows::{Flow, ValueFlowGraph, Growth};
+use flows::{Flow, Growth, ValueFlowGraph};
 use petgraph::graph::EdgeIndex;
 use petgraph::visit::EdgeRef;
 use std::collections::BTreeSet;
@@ -96,11 +96,14 @@ pub fn unlimited(
         program.may_rules().any(|input| input.offer == rule.head.relation && input.limit.is_some())
     };
     let recurrence = Recurrence::assuming(program, dependencies, is_limited);
-    let mut unlimited =
-        counters_among(program, dependencies, &recurrence, |rule| recurrence.is_recurrent_rule(rule));
+    let mut unlimited = counters_among(program, dependencies, &recurrence, |rule| {
+        recurrence.is_recurrent_rule(rule)
+    });
     // A single input is enough to start an endless step.
     unlimited.retain(|counter| counter.extent == CounterExtent::OverTime);
-    unlimited.extend(counters.iter().filter(|counter| counter.extent == CounterExtent::OneStep).cloned());
+    unlimited.extend(
+        counters.iter().filter(|counter| counter.extent == CounterExtent::OneStep).cloned(),
+    );
     unlimited.sort_unstable();
     unlimited
 }

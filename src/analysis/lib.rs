@@ -42,7 +42,7 @@ pub mod theorem;
 pub use classify::{Class, Classification, Exclusion, ExclusionKind, classify};
 pub use dependency::{Dependencies, Dependency, Sign};
 pub use order::{Meeting, MeetingKind, PointOfOrder};
-pub use polarity::{PolarityFlags, Polarity};
+pub use polarity::{Polarity, PolarityFlags};
 pub use theorem::Theorem;
 
 use dedalus::diagnostic::Diagnostic;

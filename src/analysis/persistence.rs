@@ -8,7 +8,7 @@
 //! the rest of the body, and never creates a new one. Mutable relations in Dedalus use such a rule
 //! with `notin p_del(X̄)`.
 
-use dedalus::program::{Atom, RelationKind, Program, Rule};
+use dedalus::program::{Atom, Program, RelationKind, Rule};
 
 /// Returns for each relation whether it has its exact persistence rule. Indexed by
 /// [`dedalus::program::RelationId`].

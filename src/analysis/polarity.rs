@@ -211,7 +211,7 @@ mod thresholds;
 mod wording;
 
 pub use granted::Granted;
-pub use settled::{ObstacleCause, SettlingObstacle, Settling};
+pub use settled::{ObstacleCause, Settling, SettlingObstacle};
 
 use crate::dependency::Dependencies;
 use crate::infinite::{Counter, CounterExtent};
@@ -235,7 +235,8 @@ pub struct PolarityFlags {
 
 impl PolarityFlags {
     /// All flags.
-    pub const ALL: PolarityFlags = PolarityFlags { up: true, down: true, timed: true, occurs: true };
+    pub const ALL: PolarityFlags =
+        PolarityFlags { up: true, down: true, timed: true, occurs: true };
 
     /// Returns the flags that both have.
     pub fn and(self, other: PolarityFlags) -> PolarityFlags {
@@ -338,7 +339,8 @@ fn is_unsupported(program: &Program, counters: &[Counter]) -> bool {
         }
         _ => false,
     };
-    let mut expressions = program.rules.iter().flat_map(|rule| rule.exprs()).flat_map(Expr::subexpressions);
+    let mut expressions =
+        program.rules.iter().flat_map(|rule| rule.exprs()).flat_map(Expr::subexpressions);
     let lattices: Vec<&Lattice> =
         program.relations.iter().filter_map(|relation| relation.lattice.as_ref()).collect();
 
@@ -411,7 +413,8 @@ impl Polarity {
         let inferred = fixpoint::infer_flags(program, dependencies, granted, mutation);
         let standing =
             settled::standings(program, dependencies, recurrence, counters, &inferred, mutation);
-        let has_infinite_step = counters.iter().any(|counter| counter.extent == CounterExtent::OneStep);
+        let has_infinite_step =
+            counters.iter().any(|counter| counter.extent == CounterExtent::OneStep);
         Polarity {
             flags: inferred.relations,
             derived: inferred.derived,

@@ -15,7 +15,7 @@
 //! positive atom is considered twice.
 
 use crate::dependency::Dependencies;
-use dedalus::program::{RelationKind, Program, RelationId, Rule, RuleId, When};
+use dedalus::program::{Program, RelationId, RelationKind, Rule, RuleId, When};
 
 /// For each relation and rule, whether it may hold at infinitely many steps.
 #[derive(Debug, Clone)]
@@ -100,8 +100,11 @@ impl<'a> RecurrenceSearch<'a> {
         dependencies: &Dependencies,
         ends: impl Fn(&Rule) -> bool,
     ) -> Self {
-        let mut is_given: Vec<bool> =
-            program.relations.iter().map(|relation| relation.kind == RelationKind::Static).collect();
+        let mut is_given: Vec<bool> = program
+            .relations
+            .iter()
+            .map(|relation| relation.kind == RelationKind::Static)
+            .collect();
         for (relation, when) in program.given_in_any_instance() {
             if when == When::Always {
                 is_given[relation] = true;

@@ -12,5 +12,5 @@ pub mod connect;
 mod dataflow;
 mod store;
 
-pub use cluster::{Cluster, Layout, EarlyExit, is_lost_connection};
+pub use cluster::{Cluster, EarlyExit, Layout, is_lost_connection};
 pub use store::Workers;

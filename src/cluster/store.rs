@@ -9,7 +9,10 @@ use crate::cluster::Command;
 use crate::dataflow::{Letter, Mailbox};
 use crate::{Cluster, Layout};
 use explorer::driver::SharedStore;
-use search::cover::{AcceptedState, StateAddress, FetchedBatch, OfferedBatch, CoverOrder, ShardedStore, StateStore, WordOrder};
+use search::cover::{
+    AcceptedState, CoverOrder, FetchedBatch, OfferedBatch, ShardedStore, StateAddress, StateStore,
+    WordOrder,
+};
 use semantics::budget::{Bound, Budget};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -42,8 +45,10 @@ impl WorkerStore {
             (StoreRequest::Open { kinds, first_storing }, store) => {
                 *store = None;
                 if mailbox.me() >= first_storing {
-                    let shards =
-                        ShardedStore::for_worker(mailbox.me() - first_storing, mailbox.workers() - first_storing);
+                    let shards = ShardedStore::for_worker(
+                        mailbox.me() - first_storing,
+                        mailbox.workers() - first_storing,
+                    );
                     *store = Some((shards, CoverOrder::new(kinds)));
                 }
                 Letter::new(&Ok::<(), Bound>(()))
@@ -109,7 +114,12 @@ impl Workers {
 }
 
 impl StateStore for Workers {
-    fn offer(&mut self, order: &CoverOrder, offer: &OfferedBatch<'_>, _: &Budget) -> Result<Vec<AcceptedState>, Bound> {
+    fn offer(
+        &mut self,
+        order: &CoverOrder,
+        offer: &OfferedBatch<'_>,
+        _: &Budget,
+    ) -> Result<Vec<AcceptedState>, Bound> {
         if self.definitions_sent.is_none() {
             self.ask::<()>(StoreRequest::Open {
                 kinds: order.word_orders().to_vec(),
@@ -131,7 +141,11 @@ impl StateStore for Workers {
         Ok(added)
     }
 
-    fn fetch(&mut self, order: &CoverOrder, addresses: &[StateAddress]) -> Result<FetchedBatch, Bound> {
+    fn fetch(
+        &mut self,
+        order: &CoverOrder,
+        addresses: &[StateAddress],
+    ) -> Result<FetchedBatch, Bound> {
         let replies: Vec<FetchedBatch> = self.ask(StoreRequest::Fetch(addresses.to_vec()))?;
         let mut states: Vec<_> = replies
             .iter()

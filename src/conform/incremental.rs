@@ -87,7 +87,7 @@ impl EvaluatedRules {
     }
 
     fn select(self, rules: &[Rule]) -> impl Iterator<Item = (RuleId, &Rule)> {
-        (0..).map(RuleId).zip(rules).filter(move |(_, rule)| match self {
+        RuleId::enumerate(rules).filter(move |(_, rule)| match self {
             EvaluatedRules::Operational(_) => true,
             EvaluatedRules::History(_) => rule.kind == RuleKind::Inductive,
             EvaluatedRules::Observers => rule.kind == RuleKind::Deductive,
@@ -226,7 +226,12 @@ struct Materialization {
 impl<'p> IncrementalEvaluator<'p> {
     /// Creates an evaluator. `watched` says for each relation whether [`DerivedSets::watched`] has
     /// its facts.
-    pub fn new(program: &'p Program, selection: EvaluatedRules, watched: Vec<bool>, budget: Budget) -> Self {
+    pub fn new(
+        program: &'p Program,
+        selection: EvaluatedRules,
+        watched: Vec<bool>,
+        budget: Budget,
+    ) -> Self {
         let rules = match selection {
             EvaluatedRules::Operational(_) => &program.rules,
             EvaluatedRules::History(_) | EvaluatedRules::Observers => &program.observers,
@@ -238,11 +243,11 @@ impl<'p> IncrementalEvaluator<'p> {
             .collect();
         let mut readers = vec![Vec::new(); program.relations.len()];
         for (id, rule) in selection.select(rules) {
-            let head = rule.head.relation.0 as usize;
+            let head = rule.head.relation.index();
             let body: BTreeSet<_> = rule.reads().insert_all();
             for relation in body {
-                readers[relation.0 as usize].push(id);
-                let is_on_cycle = components[relation.0 as usize].number == components[head].number;
+                readers[relation].push(id);
+                let is_on_cycle = components[relation].number == components[head].number;
                 if is_on_cycle && rule.kind == RuleKind::Deductive {
                     components[head].is_recursive = true;
                 }
@@ -250,7 +255,16 @@ impl<'p> IncrementalEvaluator<'p> {
         }
 
         let state = Materialization::default();
-        IncrementalEvaluator { program, budget, selection, rules, watched, readers, components, state }
+        IncrementalEvaluator {
+            program,
+            budget,
+            selection,
+            rules,
+            watched,
+            readers,
+            components,
+            state,
+        }
     }
 
     /// Applies the rules to the union of the `given` sets, which must include the facts of built-in
@@ -377,7 +391,7 @@ impl<'p> IncrementalEvaluator<'p> {
         let cell = self.cell_of(store, fact);
         change.apply(&mut self.state.support, (cell, fact));
 
-        let component = match self.components.get(store.relation_of(fact).0 as usize) {
+        let component = match self.components.get(store.relation_of(fact).index()) {
             Some(&component) => component,
             None => Component { number: AFTER_DEDUCTION, is_recursive: false },
         };
@@ -432,7 +446,11 @@ impl<'p> IncrementalEvaluator<'p> {
     }
 
     /// Returns the join of everything that is given or derived for a cell, if there is anything.
-    fn supported_fact(&self, store: &mut FactSetStore, cell: FactId) -> Result<Option<FactId>, EvalError> {
+    fn supported_fact(
+        &self,
+        store: &mut FactSetStore,
+        cell: FactId,
+    ) -> Result<Option<FactId>, EvalError> {
         let whole_cell = (cell, FactId(0))..=(cell, FactId(u32::MAX));
         let mut parts = self.state.support.range(whole_cell).map(|(&(_, fact), _)| fact);
         let Some(first) = parts.next() else { return Ok(None) };
@@ -461,7 +479,7 @@ impl<'p> IncrementalEvaluator<'p> {
     ) -> Result<(), EvalError> {
         let fact = store.facts.get(id).clone();
         self.update_results(store, &fact, change);
-        let Some(readers) = self.readers.get(fact.relation.0 as usize).cloned() else {
+        let Some(readers) = self.readers.get(fact.relation.index()).cloned() else {
             // No rule reads an inductive or async head.
             return Ok(());
         };
@@ -487,7 +505,7 @@ impl<'p> IncrementalEvaluator<'p> {
         fact: FactId,
         change: Change,
     ) -> Result<(), EvalError> {
-        let rule = &self.rules[reader.0 as usize];
+        let rule = &self.rules[reader];
         let Some(location) = self.bind_location(rule) else { return Ok(()) };
         let matches =
             self.state.facts.affected_matches(&store.facts, rule, &location, fact, &self.budget)?;
@@ -516,7 +534,7 @@ impl<'p> IncrementalEvaluator<'p> {
     fn update_results(&mut self, store: &mut FactSetStore, fact: &Fact, change: Change) {
         let program = self.program;
         let (relation, kind) = self.decode_relation(fact.relation);
-        let DerivedSets { stored: stored, watched } = &mut self.state.derived;
+        let DerivedSets { stored, watched } = &mut self.state.derived;
         let mut update_set = |set: &mut MapId, id: FactId| {
             *set = match change {
                 Change::Add => store.maps.with_member(*set, id.0),
@@ -525,10 +543,14 @@ impl<'p> IncrementalEvaluator<'p> {
         };
 
         match kind {
-            RuleKind::Deductive if self.watched[relation.0 as usize] => {
+            RuleKind::Deductive if self.watched[relation] => {
                 let id = match self.selection {
-                    EvaluatedRules::Operational(node) => store.facts.intern(&located(program, node, fact)),
-                    EvaluatedRules::History(_) | EvaluatedRules::Observers => store.facts.intern(fact),
+                    EvaluatedRules::Operational(node) => {
+                        store.facts.intern(&located(program, node, fact))
+                    }
+                    EvaluatedRules::History(_) | EvaluatedRules::Observers => {
+                        store.facts.intern(fact)
+                    }
                 };
                 update_set(watched, id);
             }
@@ -597,7 +619,7 @@ impl<'p> IncrementalEvaluator<'p> {
         }
 
         // A group derives a single row, which is replaced whenever its aggregates change.
-        let rule = &self.rules[id.0 as usize];
+        let rule = &self.rules[id];
         let group = self.state.groups.entry((id, (to, columns.clone()))).or_default();
         let before = group.head_row(rule, &columns);
         group.count(rule, members, change);
@@ -622,7 +644,7 @@ impl<'p> IncrementalEvaluator<'p> {
         change: Change,
     ) {
         let program = self.program;
-        let rule = &self.rules[id.0 as usize];
+        let rule = &self.rules[id];
         let values = match row.and_then(|values| naive::admitted(program, rule, values)) {
             Ok(Some(values)) => values,
             Ok(None) => return,
@@ -649,13 +671,13 @@ impl<'p> IncrementalEvaluator<'p> {
     }
 
     fn count_error(&mut self, id: RuleId, error: RuntimeError, change: Change) {
-        let rule = &self.rules[id.0 as usize];
+        let rule = &self.rules[id];
         let strata = match self.selection {
             EvaluatedRules::Observers => &self.program.observer_strata,
             EvaluatedRules::Operational(_) | EvaluatedRules::History(_) => &self.program.strata,
         };
         let stratum = match rule.kind {
-            RuleKind::Deductive => strata[rule.head.relation.0 as usize],
+            RuleKind::Deductive => strata[rule.head.relation],
             RuleKind::Inductive | RuleKind::Async => AFTER_DEDUCTION,
         };
         change.apply(&mut self.state.errors, RuleError { stratum, rule: id, error });

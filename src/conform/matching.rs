@@ -27,7 +27,7 @@ use dedalus::schedule::ScheduledStep;
 use guide::LogGuide;
 use search::explore::SearchProgress;
 use semantics::budget::{Bound, Budget};
-use semantics::log::{LoggedStep, LogGuarantees};
+use semantics::log::{LogGuarantees, LoggedStep};
 use std::collections::BTreeSet;
 use system::{LogSystem, RunEnd, Step};
 use verify::statistics::SearchStatistics;

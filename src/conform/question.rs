@@ -11,7 +11,9 @@
 mod answer;
 mod replay;
 
-pub use answer::{ConformAnswer, Conformance, ExplainingRun, ConformFailure, LogViolation, NearMiss};
+pub use answer::{
+    ConformAnswer, ConformFailure, Conformance, ExplainingRun, LogViolation, NearMiss,
+};
 
 use crate::matching::{
     DeliveryStrategy, LogSearch, MatchSettings, MatchedRun, has_global_invariants,
@@ -21,7 +23,7 @@ use replay::LogProblem;
 use search::explore::SearchProgress;
 use semantics::StepError;
 use semantics::budget::{Bound, Budget};
-use semantics::log::{LoggedStep, LogGuarantees};
+use semantics::log::{LogGuarantees, LoggedStep};
 use verify::statistics::SearchStatistics;
 
 /// The caps, in the order in which they are tried.
@@ -262,7 +264,10 @@ impl Searches<'_> {
         Ok(Some(SearchOutcome::Answered(answer)))
     }
 
-    fn confirm_acceptance(&mut self, run: &MatchedRun) -> Result<SearchOutcome, Box<ConformFailure>> {
+    fn confirm_acceptance(
+        &mut self,
+        run: &MatchedRun,
+    ) -> Result<SearchOutcome, Box<ConformFailure>> {
         let replayed = self.problem.replay(run);
         if run.violates && replayed.is_ok() {
             self.has_violating_run = true;
@@ -328,7 +333,8 @@ impl Searches<'_> {
 
         let mut suspects = search.first_unexplained_of_each_node();
         suspects.retain(|&suspect| {
-            let can_precede = !options.ordered || log[suspect].first_line() < log[refused].last_line();
+            let can_precede =
+                !options.ordered || log[suspect].first_line() < log[refused].last_line();
             log[suspect].node != log[refused].node && can_precede
         });
         suspects

@@ -8,11 +8,11 @@ use crate::question::{ConformAnswer, Conformance, ExplainingRun, LogViolation};
 use dedalus::program::{Program, PropertyKind};
 use dedalus::source::SourceMap;
 use itertools::Itertools;
-use report::document::{Document, Headline, DocumentPart, LabeledRow, Text};
+use report::document::{Document, DocumentPart, Headline, LabeledRow, Text};
 use report::style::Tone;
 use report::words::counted;
 use semantics::StepError;
-use semantics::log::{LoggedStep, LogGuarantees};
+use semantics::log::{LogGuarantees, LoggedStep};
 use std::collections::BTreeMap;
 use watershed::json::Statistics;
 use watershed::view;
@@ -177,7 +177,10 @@ fn violation_row(case: &ConformCase<'_>, violation: &LogViolation) -> LabeledRow
         None => " before any line".to_string(),
     };
     let name = case.program.show_property(property);
-    LabeledRow::new("violated", Text::from(format!("{name}: in one such run, ")).and(what).and(when))
+    LabeledRow::new(
+        "violated",
+        Text::from(format!("{name}: in one such run, ")).and(what).and(when),
+    )
 }
 
 /// Returns the rows about what the answer leaves open, such as which line is really to blame.
@@ -190,7 +193,10 @@ fn caveat_rows(case: &ConformCase<'_>) -> Vec<LabeledRow> {
     }
     if let Some(bound) = case.answer.limit() {
         let reason = advice::meaning(bound);
-        rows.push(LabeledRow::new("", format!("the first wrong line may be an earlier one: {reason}")));
+        rows.push(LabeledRow::new(
+            "",
+            format!("the first wrong line may be an earlier one: {reason}"),
+        ));
     }
     for &suspect in case.answer.suspects() {
         rows.extend(case.quote_lines(suspect));

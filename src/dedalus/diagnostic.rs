@@ -73,7 +73,10 @@ impl Diagnostic {
         message: impl Into<String>,
         label: impl Into<String>,
     ) -> Self {
-        Diagnostic { primary: Some(SpanLabel { span, text: label.into() }), ..Self::new(code, message) }
+        Diagnostic {
+            primary: Some(SpanLabel { span, text: label.into() }),
+            ..Self::new(code, message)
+        }
     }
 
     /// Adds a secondary label, such as "first declared here".

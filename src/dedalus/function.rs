@@ -6,7 +6,7 @@
 //! parser, all evaluators and the checks follow from that.
 
 use crate::lattice::{Lattice, bottom};
-use crate::value::{CompoundShape, ValueTooLarge, Value};
+use crate::value::{CompoundShape, Value, ValueTooLarge};
 use itertools::Itertools;
 use serde::{Deserialize, Serialize};
 use std::any::Any;
@@ -284,7 +284,11 @@ impl Function {
     /// Returns the lattice in which the result grows, and how, if the argument with index
     /// `argument` grows in `lattice` while the others stay fixed. For example, `size` is monotone
     /// from `set` to `max`. Returns `None` if the result is not known to grow.
-    pub fn monotonicity_in(&self, argument: usize, lattice: &Lattice) -> Option<(Lattice, Monotonicity)> {
+    pub fn monotonicity_in(
+        &self,
+        argument: usize,
+        lattice: &Lattice,
+    ) -> Option<(Lattice, Monotonicity)> {
         match (self, lattice) {
             (Function::Size, Lattice::Set | Lattice::Map(_)) | (Function::Sum, Lattice::Set) => {
                 Some((Lattice::Max, Monotonicity::Monotone))

@@ -12,7 +12,7 @@ mod finite;
 
 use crate::function::{Callable, Declared, RuntimeError, record_samples};
 use crate::value::Value;
-pub use finite::{NotALattice, FiniteLattice};
+pub use finite::{FiniteLattice, NotALattice};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, OnceLock};
@@ -212,7 +212,11 @@ impl Lattice {
     /// cannot be split, such as one with a declared join, is returned whole.
     pub fn decompose(&self, value: Value) -> Vec<Value> {
         match self {
-            Lattice::Max | Lattice::Min | Lattice::Bool(_) | Lattice::UserDefined(_) | Lattice::Dom(_) => {
+            Lattice::Max
+            | Lattice::Min
+            | Lattice::Bool(_)
+            | Lattice::UserDefined(_)
+            | Lattice::Dom(_) => {
                 vec![value]
             }
             Lattice::Finite(order) => {

@@ -45,8 +45,8 @@ pub use faults::{AffectedMessages, Fault, FaultKind, FaultLimits};
 pub use feature::Feature;
 pub use order::DeliveryOrder;
 pub use premises::{Premise, Premises, WrittenFact};
-pub use property::{ReplicaDifference, Key, Promise, Property, PropertyKind};
-pub use relation::{RelationKind, Relation, RelationId};
+pub use property::{Key, Promise, Property, PropertyKind, ReplicaDifference};
+pub use relation::{Relation, RelationId, RelationKind};
 pub use rule::{
     Aggregate, Atom, Comparator, Condition, Destination, Expr, Head, HeadTerm, NegatedAtom,
     NegatedTerm, Pattern, Rule, RuleId, RuleKind, Term, VariableId,

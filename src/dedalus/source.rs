@@ -9,9 +9,10 @@ use crate::escape;
 use serde::{Deserialize, Serialize};
 use std::ops::Range;
 
-/// Identifies a file of a [`SourceMap`]: its index in the order of loading.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-pub struct FileId(pub u32);
+crate::define_id! {
+    /// Identifies a file of a [`SourceMap`]: its index in the order of loading.
+    pub struct FileId;
+}
 
 /// A half-open range of bytes in one file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -138,7 +139,7 @@ impl SourceMap {
     /// # Panics
     /// Panics if `id` is not from this map.
     pub fn file(&self, id: FileId) -> &SourceFile {
-        &self.files[id.0 as usize]
+        &self.files[id]
     }
 
     /// Iterates over all files with their identifiers.

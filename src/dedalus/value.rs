@@ -14,10 +14,11 @@ use std::fmt::{self, Display, Write as _};
 use std::hash::{Hash, Hasher};
 use std::sync::{LazyLock, Mutex, PoisonError};
 
-/// Identifies a symbol of a [`Symbols`] table: its index in byte order. So identifiers compare like
-/// the symbols.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct SymbolId(pub u32);
+crate::define_id! {
+    /// Identifies a symbol of a [`Symbols`] table: its index in byte order. So identifiers compare like
+    /// the symbols.
+    pub struct SymbolId;
+}
 
 /// A value of a program. The derived order is the order of the language.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -227,12 +228,16 @@ impl Value {
 
     /// Returns the fields of a tuple.
     pub fn fields(self) -> Option<&'static [Value]> {
-        self.compound().filter(|compound| compound.shape() == CompoundShape::Tuple).map(Compound::parts)
+        self.compound()
+            .filter(|compound| compound.shape() == CompoundShape::Tuple)
+            .map(Compound::parts)
     }
 
     /// Returns the elements of a set, sorted.
     pub fn elements(self) -> Option<&'static [Value]> {
-        self.compound().filter(|compound| compound.shape() == CompoundShape::Set).map(Compound::parts)
+        self.compound()
+            .filter(|compound| compound.shape() == CompoundShape::Set)
+            .map(Compound::parts)
     }
 
     /// Returns the entries of a map, sorted by key.
@@ -363,7 +368,8 @@ impl Display for Constant {
             Constant::Int(integer) => integer.fmt(f),
             Constant::Symbol(symbol) => f.write_str(&quote(symbol)),
             Constant::Compound(shape, parts) => {
-                let (open, close) = if *shape == CompoundShape::Tuple { ('(', ')') } else { ('{', '}') };
+                let (open, close) =
+                    if *shape == CompoundShape::Tuple { ('(', ')') } else { ('{', '}') };
                 f.write_char(open)?;
                 for (index, part) in parts.iter().enumerate() {
                     let follows_key = *shape == CompoundShape::Map && index % 2 == 1;
@@ -440,7 +446,7 @@ impl Symbols {
 
     /// Returns the name of a symbol, which must be from this table.
     pub fn name(&self, id: SymbolId) -> &str {
-        &self.names[id.0 as usize]
+        &self.names[id]
     }
 
     /// Returns the number of symbols.

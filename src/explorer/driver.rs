@@ -3,9 +3,9 @@
 //! The safety search and the liveness search both implement [`ResumableSearch`]. A [`Driver`] advances one
 //! of them, gives it a store for its states on this or other machines, and writes its checkpoints.
 
-use search::checkpoint::{Checkpoints, CheckpointReader, CheckpointWriter};
+use search::checkpoint::{CheckpointReader, CheckpointWriter, Checkpoints};
 use search::cover::{ShardedStore, StateStore};
-use search::explore::{SearchProgress, CheckpointSlot};
+use search::explore::{CheckpointSlot, SearchProgress};
 use semantics::budget::Bound;
 use std::fmt::Debug;
 use std::io;
@@ -210,7 +210,10 @@ impl<S: ResumableSearch> Driver<S> {
     }
 }
 
-fn select_store<'s>(shards: &'s mut ShardedStore, storage: &'s mut Storage<'_>) -> &'s mut dyn StateStore {
+fn select_store<'s>(
+    shards: &'s mut ShardedStore,
+    storage: &'s mut Storage<'_>,
+) -> &'s mut dyn StateStore {
     match storage {
         Storage::Cluster(shared) => *shared,
         Storage::Memory | Storage::File(_) => shards,

@@ -100,7 +100,7 @@ pub use judge::FairFindings;
 pub use outcomes::RunEnding;
 pub use steps::FAILURE;
 
-use crate::driver::{SearchEnd, ResumableSearch};
+use crate::driver::{ResumableSearch, SearchEnd};
 use crate::reduction::{Reductions, Savings};
 use crate::system::asynchronous::profile::{self, SampledState, StateProfile};
 use dedalus::program::{Feature, Program, RelationId, RuleKind};
@@ -111,7 +111,7 @@ use restart::FIRST_REVIEW_STATES;
 use search::checkpoint::{CheckpointReader, CheckpointWriter};
 use search::cover::{CoverSearch, StateStore};
 use search::explore::SearchProgress;
-use search::system::{TransitionError, SystemTables as _};
+use search::system::{SystemTables as _, TransitionError};
 use search::words::number;
 use semantics::budget::{Bound, Budget};
 use serde::{Deserialize, Serialize};
@@ -381,7 +381,11 @@ impl<'p> FairSearch<'p> {
 
     /// Looks for [`pumping`] on the path to a state with two due copies of a message. Reading a
     /// whole path is costly, so we back off, and only look at the 1st, 4th, 9th, … such state.
-    fn look_for_pumping(&mut self, store: &mut dyn StateStore, state: StemStateId) -> Result<(), Bound> {
+    fn look_for_pumping(
+        &mut self,
+        store: &mut dyn StateStore,
+        state: StemStateId,
+    ) -> Result<(), Bound> {
         self.control.states_with_duplicates += 1;
         let count = self.control.states_with_duplicates;
         let is_square = count.isqrt().pow(2) == count;
@@ -514,7 +518,8 @@ impl<'p> FairSearch<'p> {
 
     /// Samples the stored states to find out what varies most in them.
     fn profile_states(&mut self, store: &mut dyn StateStore) {
-        let states: Vec<StemStateId> = profile::sample_indices(self.cover.states()).map(number).collect();
+        let states: Vec<StemStateId> =
+            profile::sample_indices(self.cover.states()).map(number).collect();
         let Ok(fetched) = self.cover.fetch(store, &states) else { return };
 
         let rows = fetched.words.chunks_exact(fetched.words.len() / states.len());
@@ -558,8 +563,8 @@ fn unjustified_states(
 
 impl ResumableSearch for FairSearch<'_> {
     fn progress(&self) -> SearchProgress {
-        let is_refuted =
-            self.findings.comparison.divergence.is_some() && self.options.detail == OutcomeDetail::Verdict;
+        let is_refuted = self.findings.comparison.divergence.is_some()
+            && self.options.detail == OutcomeDetail::Verdict;
         SearchProgress {
             states: self.cover.states(),
             expanded: self.cover.states() - self.cover.frontier(),

@@ -34,7 +34,7 @@ mod moves;
 mod node_states;
 mod system;
 
-use crate::driver::{SearchEnd, ResumableSearch};
+use crate::driver::{ResumableSearch, SearchEnd};
 use crate::reduction::dead::{DeadMessages, PendingMessage};
 use crate::reduction::renaming::Renaming;
 use crate::reduction::{Reductions, Savings, symmetry};
@@ -47,7 +47,7 @@ use search::checkpoint::{CheckpointReader, CheckpointWriter};
 use search::cover::{CoverSearch, StateStore};
 use search::explore::SearchProgress;
 use search::sorting::InsertAll;
-use search::system::{TransitionError, System as _};
+use search::system::{System as _, TransitionError};
 use semantics::budget::{Bound, Budget};
 use std::collections::BTreeMap;
 use std::io;
@@ -248,7 +248,11 @@ impl<'p> SafetySearch<'p> {
         }
     }
 
-    fn fetch_states(&self, store: &mut dyn StateStore, states: &[u32]) -> Result<FetchedStates, Bound> {
+    fn fetch_states(
+        &self,
+        store: &mut dyn StateStore,
+        states: &[u32],
+    ) -> Result<FetchedStates, Bound> {
         if states.is_empty() {
             return Ok(FetchedStates::new());
         }
@@ -310,7 +314,8 @@ impl ResumableSearch for SafetySearch<'_> {
             needed_states.extend(self.cover.path(state));
         }
         if matches!(end, SearchEnd::Bound(_)) {
-            needed_states.extend(profile::sample_indices(self.cover.states()).map(|state| state as u32));
+            needed_states
+                .extend(profile::sample_indices(self.cover.states()).map(|state| state as u32));
         }
 
         match self.fetch_states(store, &needed_states) {

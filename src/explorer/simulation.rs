@@ -31,7 +31,7 @@ pub use outcomes::SampledOutcome;
 
 use bias::{Bias, Focus};
 use corpus::PrefixCorpus;
-use dedalus::program::{Feature, DeliveryOrder, Program};
+use dedalus::program::{DeliveryOrder, Feature, Program};
 use dedalus::schedule::Schedule;
 use log::Event;
 use outcomes::SampledOutcomes;
@@ -260,7 +260,9 @@ impl<'p> Sampler<'p> {
     fn next_purpose(&self) -> Purpose {
         let mut wants_safety = false;
         let mut wants_liveness = self.collects_outcomes;
-        for (property, &is_sought) in self.run.system.program.properties.iter().zip(&self.seeks_violation) {
+        for (property, &is_sought) in
+            self.run.system.program.properties.iter().zip(&self.seeks_violation)
+        {
             if !is_sought {
                 continue;
             }

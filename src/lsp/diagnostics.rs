@@ -3,7 +3,7 @@
 use crate::document::TextDocument;
 use crate::program::AnalyzedProgram;
 use crate::text::{PositionEncoding, byte_range};
-use dedalus::diagnostic::{Diagnostic, SpanLabel, Severity, codes};
+use dedalus::diagnostic::{Diagnostic, Severity, SpanLabel, codes};
 use dedalus::escape;
 use dedalus::syntax::ready_made::is_ready_made;
 use itertools::Itertools as _;

@@ -6,7 +6,7 @@ use crate::names::{NameKind, NameRole};
 use crate::navigation::{Reference, SelectedName};
 use crate::program::AnalyzedProgram;
 use analysis::{Analysis, Class};
-use dedalus::program::{RelationKind, Program, RelationId};
+use dedalus::program::{Program, RelationId, RelationKind};
 use dedalus::source::SourceMap;
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -105,15 +105,15 @@ pub fn relations(
     let mut reasons = vec![Vec::new(); program.relations.len()];
     for reason in &analysis.classification.reasons {
         let (line, _) = sources.line_column(reason.span);
-        reasons[reason.relation.0 as usize]
+        reasons[reason.relation]
             .push(format!("line {line}: {}. To change this: {}.", reason.message, reason.remedy));
     }
 
     let mut descriptions = BTreeMap::new();
-    for (id, relation) in (0..).map(RelationId).zip(&program.relations) {
+    for (id, relation) in RelationId::enumerate(&program.relations) {
         if !relation.builtin {
             let summary = describe_relation(program, sources, analysis, id);
-            let class = describe_class(analysis.classification.class, &reasons[id.0 as usize]);
+            let class = describe_class(analysis.classification.class, &reasons[id]);
             descriptions.insert(relation.name.clone(), format!("{summary}\n\n{class}"));
         }
     }

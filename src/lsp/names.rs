@@ -7,8 +7,8 @@ use crate::text::byte_range;
 use dedalus::source::Span;
 use dedalus::syntax::ast::{
     Aggregate, Argument, Ast, Atom, Clause, ClauseKind, Declaration, Expr, ExprKind, Function,
-    Item, ItemKind, Literal, LiteralKind, NetworkMember, MergeType, Name, Premise, Rule, Shorthand, Term,
-    TermKind, Time,
+    Item, ItemKind, Literal, LiteralKind, MergeType, Name, NetworkMember, Premise, Rule, Shorthand,
+    Term, TermKind, Time,
 };
 use dedalus::syntax::lexer::unescape;
 use std::borrow::Cow;

@@ -61,7 +61,7 @@ impl AnalyzedProgram {
 
     /// Returns the file with this identifier.
     pub fn file(&self, id: FileId) -> &Arc<TextDocument> {
-        &self.files[id.0 as usize]
+        &self.files[id]
     }
 
     /// Returns whether all texts are those of the open files.

@@ -117,7 +117,8 @@ fn summarize(AnalysisRequest { root, texts }: &AnalysisRequest) -> AnalysisSumma
         None => SourceInput::Path(root.into()),
     };
     let edited = texts.iter().filter(|(name, _)| *name != root);
-    let edited = edited.map(|(name, text)| SourceInput::Edited { path: name.into(), text: text.clone() });
+    let edited =
+        edited.map(|(name, text)| SourceInput::Edited { path: name.into(), text: text.clone() });
     let inputs: Vec<SourceInput> = std::iter::once(first).chain(edited).collect();
     let read = read(&inputs, &Default::default());
 

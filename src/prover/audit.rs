@@ -43,13 +43,13 @@ pub use schemas::check_run;
 
 use crate::claims::Prover;
 use crate::instances::trace::RandomRun;
-use crate::instances::{InstanceGenerator, GeneratedInstance};
+use crate::instances::{GeneratedInstance, InstanceGenerator};
 use crate::smt::ground::with_fresh_context;
 use crate::smt::terms::Theory;
 use crate::{ProofLimits, ProofTask};
 use dedalus::program::rule::BinaryOperator;
 use dedalus::program::{
-    Expr, Fact, InitialFact, DeliveryOrder, Program, Property, RelationId, Value, When,
+    DeliveryOrder, Expr, Fact, InitialFact, Program, Property, RelationId, Value, When,
 };
 use dedalus::source::Span;
 use evaluate::ClauseEvaluator;
@@ -99,7 +99,11 @@ pub struct Audit {
 ///
 /// # Errors
 /// Returns a sentence about the first contradiction, which includes the instance or the state.
-pub fn audit_proof(task: ProofTask<'_>, uses_axioms: bool, budget: &Budget) -> Result<Audit, String> {
+pub fn audit_proof(
+    task: ProofTask<'_>,
+    uses_axioms: bool,
+    budget: &Budget,
+) -> Result<Audit, String> {
     if !uses_axioms {
         return examine(task, None, budget);
     }
@@ -111,7 +115,11 @@ pub fn audit_proof(task: ProofTask<'_>, uses_axioms: bool, budget: &Budget) -> R
 }
 
 /// Like [`cross_examine`], with the prover whose translation the proof uses.
-fn examine(task: ProofTask<'_>, prover: Option<&Prover<'_>>, budget: &Budget) -> Result<Audit, String> {
+fn examine(
+    task: ProofTask<'_>,
+    prover: Option<&Prover<'_>>,
+    budget: &Budget,
+) -> Result<Audit, String> {
     let conditions = side_conditions::assumed_by(task, prover);
     let translation = prover.map(|prover| Translation {
         prover,

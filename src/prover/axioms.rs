@@ -41,8 +41,11 @@ mod scope;
 pub(crate) mod snapshots;
 mod values;
 
-use crate::smt::terms::{Axiom, TermHead, Sort, SmtTerm, Theory, Trigger};
-use crate::translate::rules::{ClauseAtom, ClauseLiteral, PredicateIndex, PredicateKind, ClausalProgram, PredicateStructure, TimeDomain};
+use crate::smt::terms::{Axiom, SmtTerm, Sort, TermHead, Theory, Trigger};
+use crate::translate::rules::{
+    ClausalProgram, ClauseAtom, ClauseLiteral, PredicateIndex, PredicateKind, PredicateStructure,
+    TimeDomain,
+};
 use snapshots::SnapshotStep;
 use std::cell::RefCell;
 use std::collections::BTreeSet;
@@ -200,7 +203,9 @@ impl<'s> SymbolicRun<'s> {
         let predicate = &self.setting.rules.predicates[atom.predicate];
         let arguments: Vec<SmtTerm> = match predicate.time {
             TimeDomain::Static => atom.arguments.clone(),
-            TimeDomain::Local | TimeDomain::Global => atom.arguments.iter().chain([time]).cloned().collect(),
+            TimeDomain::Local | TimeDomain::Global => {
+                atom.arguments.iter().chain([time]).cloned().collect()
+            }
         };
         match predicate.kind {
             PredicateKind::BuiltIn(symbol) => self.global(symbol, arguments),
@@ -287,7 +292,9 @@ impl<'s> SymbolicRun<'s> {
     fn holds_in_body(&self, atom: &ClauseAtom, time: BodyTime<'_>) -> SmtTerm {
         match (time, self.setting.rules.predicates[atom.predicate].time) {
             (BodyTime::Ever, _) => self.ever(atom),
-            (BodyTime::Snapshot(position), TimeDomain::Local) => self.snapshot_shows(atom, position),
+            (BodyTime::Snapshot(position), TimeDomain::Local) => {
+                self.snapshot_shows(atom, position)
+            }
             (BodyTime::Snapshot(position), _) => self.holds(atom, position),
             (BodyTime::Step { position_before, .. }, TimeDomain::Global) => {
                 self.holds(atom, position_before)

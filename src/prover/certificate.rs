@@ -18,9 +18,9 @@ mod parse;
 pub use check::read;
 
 use crate::claims::strengthen::{StrengthenedFrom, Strengthening};
-use crate::claims::{ProofClaim, ClaimIndex, ClaimEntry, ClaimEvidence, Lemma, Prover};
+use crate::claims::{ClaimEntry, ClaimEvidence, ClaimIndex, Lemma, ProofClaim, Prover};
 use crate::induction::Outline;
-use crate::translate::rules::{ProofAssumption, PredicateIndex};
+use crate::translate::rules::{PredicateIndex, ProofAssumption};
 use dedalus::program::cube::Cube;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;

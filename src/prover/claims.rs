@@ -16,14 +16,15 @@ pub use query::{QueryExtent, predicates_in_assumptions, with_background_axioms};
 use crate::axioms::RunSetting;
 use crate::induction::cubes::NumericFacts;
 use crate::induction::{Outline, cubes};
-use crate::instances::samples::{self, SampleSet, RefutedClaims};
-use crate::smt::instantiation::{QueryLimits, PartialModel, Refutation, QueryResult, refute};
+use crate::instances::samples::{self, RefutedClaims, SampleSet};
+use crate::smt::instantiation::{PartialModel, QueryLimits, QueryResult, Refutation, refute};
 use crate::smt::terms::{Axiom, AxiomSource, SmtTerm, Theory};
 use crate::translate::rules::{
-    ClauseAtom, ClauseLiteral, PredicateIndex, ClausalProgram, PredicateStructure, TimeDomain, predicate_of,
+    ClausalProgram, ClauseAtom, ClauseLiteral, PredicateIndex, PredicateStructure, TimeDomain,
+    predicate_of,
 };
 use crate::translate::translate;
-use crate::{ProofLimits, CandidateCounterexample, ProofTask};
+use crate::{CandidateCounterexample, ProofLimits, ProofTask};
 use dedalus::program::cube::Cube;
 use dedalus::program::{Feature, Promise, Property, PropertyKind};
 use semantics::budget::Budget;
@@ -66,7 +67,8 @@ impl Lemma {
     /// change.
     pub fn new(rules: &ClausalProgram, mut body: Vec<ClauseLiteral>) -> Lemma {
         let subject_index = body.iter().position(|literal| {
-            matches!(literal, ClauseLiteral::Positive(_)) && rules.time_of(literal) != TimeDomain::Static
+            matches!(literal, ClauseLiteral::Positive(_))
+                && rules.time_of(literal) != TimeDomain::Static
         });
         let subject = match subject_index {
             Some(index) => body.remove(index).atom().cloned(),
@@ -85,7 +87,10 @@ impl Lemma {
         let mut body = Vec::new();
         for predicate in spreading.among.into_iter().chain([rules.node]) {
             for node in [here.location(), elsewhere.location()] {
-                body.push(ClauseLiteral::Positive(ClauseAtom { predicate, arguments: vec![node.clone()] }));
+                body.push(ClauseLiteral::Positive(ClauseAtom {
+                    predicate,
+                    arguments: vec![node.clone()],
+                }));
             }
         }
         body.extend([ClauseLiteral::Positive(here), ClauseLiteral::Negative(elsewhere)]);
@@ -156,7 +161,10 @@ impl ProofClaim {
         match self {
             ProofClaim::Never(lemma) => lemma.spreading.is_some(),
             ProofClaim::Snapshots(kind, _) => *kind != PropertyKind::Never,
-            ProofClaim::Ever(_) | ProofClaim::Late(_) | ProofClaim::Stays(_) | ProofClaim::Complete(_) => true,
+            ProofClaim::Ever(_)
+            | ProofClaim::Late(_)
+            | ProofClaim::Stays(_)
+            | ProofClaim::Complete(_) => true,
         }
     }
 }
@@ -241,7 +249,12 @@ pub struct Prover<'p> {
 
 impl<'p> Prover<'p> {
     /// Translates the program, and adds open claims for its properties and its hints about runs.
-    pub fn new(task: ProofTask<'p>, theory: &'p Theory, limits: ProofLimits, budget: &'p Budget) -> Self {
+    pub fn new(
+        task: ProofTask<'p>,
+        theory: &'p Theory,
+        limits: ProofLimits,
+        budget: &'p Budget,
+    ) -> Self {
         let mut rules = translate(task.program);
         mark_counters(&mut rules, task);
         rules.add_histories();
@@ -360,8 +373,13 @@ impl<'p> Prover<'p> {
     pub fn sampled_states(&mut self, batch: SampleSet) -> Rc<[NumericFacts]> {
         let states = self.states_by_batch[batch as usize].get_or_insert_with(|| {
             let max_work = self.limits.work / 8;
-            let (states, work) =
-                samples::sample_states(self.task.program, &self.rules, batch, max_work, self.budget);
+            let (states, work) = samples::sample_states(
+                self.task.program,
+                &self.rules,
+                batch,
+                max_work,
+                self.budget,
+            );
             self.work += work;
             states.into()
         });
@@ -401,7 +419,11 @@ impl<'p> Prover<'p> {
 
     /// Tries to refute one of several lists of axioms, each of which comes with its share of the
     /// work. `effort` is cut down to the work that is left.
-    pub fn refute(&mut self, portfolio: Vec<(Vec<Axiom>, u64)>, effort: QueryLimits) -> QueryResult {
+    pub fn refute(
+        &mut self,
+        portfolio: Vec<(Vec<Axiom>, u64)>,
+        effort: QueryLimits,
+    ) -> QueryResult {
         let work_left = self.limits.work.saturating_sub(self.work);
         let effort = QueryLimits { work: effort.work.min(work_left), ..effort };
         let (result, work) = refute(portfolio, effort, self.budget);
@@ -453,7 +475,7 @@ impl<'p> Prover<'p> {
 fn mark_counters(rules: &mut ClausalProgram, task: ProofTask<'_>) {
     let eventually_empty = crate::commutativity::brief_predicates(rules);
     for counter in &task.analysis.counters {
-        let rule = &task.program.rules[counter.rule.0 as usize];
+        let rule = &task.program.rules[counter.rule];
         let mut needed = rule.positive.iter().map(|atom| predicate_of(atom.relation));
         let fires_finitely_often = needed.any(|predicate| eventually_empty.contains(&predicate));
         if !fires_finitely_often {

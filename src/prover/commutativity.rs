@@ -68,7 +68,7 @@ use crate::induction::encoding::{EncodedFacts, anywhere};
 use crate::induction::system::SymbolicSystem;
 use crate::induction::{Induction, Obligation};
 use crate::smt::terms::{AxiomSource, SmtTerm};
-use crate::translate::rules::{ClauseAtom, ClausalProgram};
+use crate::translate::rules::{ClausalProgram, ClauseAtom};
 use dedalus::plant_bug;
 use dedalus::program::Program;
 use dedalus::program::cube::Aspect;
@@ -336,7 +336,9 @@ impl Attempt<'_, '_, '_> {
     fn names(&self, predicates: impl IntoIterator<Item = usize>) -> String {
         let relations: BTreeSet<_> = predicates
             .into_iter()
-            .filter_map(|predicate| counterexample::user_relation(self.program, self.rules, predicate))
+            .filter_map(|predicate| {
+                counterexample::user_relation(self.program, self.rules, predicate)
+            })
             .collect();
         if relations.is_empty() {
             return "the state".to_string();

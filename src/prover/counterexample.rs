@@ -14,7 +14,7 @@ pub(crate) use causes::from_run;
 pub(crate) use step::{STORES, from_obligation};
 
 use crate::smt::instantiation::ModelFact;
-use crate::translate::rules::{PredicateIndex, ClausalProgram, predicate_of};
+use crate::translate::rules::{ClausalProgram, PredicateIndex, predicate_of};
 use dedalus::program::{Program, RelationId};
 
 /// The number of lines beyond which a candidate counterexample becomes hard to read.
@@ -64,7 +64,11 @@ impl CandidateCounterexample {
 
 /// Returns the relation by which users know a predicate. For an offer, that is the input, and for
 /// parts, it is the lattice relation that merges them.
-pub fn user_relation(program: &Program, rules: &ClausalProgram, predicate: PredicateIndex) -> Option<RelationId> {
+pub fn user_relation(
+    program: &Program,
+    rules: &ClausalProgram,
+    predicate: PredicateIndex,
+) -> Option<RelationId> {
     let mut inputs = program.environment.inputs.iter();
     if let Some(input) = inputs.find(|input| predicate_of(input.offer) == predicate) {
         return Some(input.relation);
@@ -77,7 +81,10 @@ pub fn user_relation(program: &Program, rules: &ClausalProgram, predicate: Predi
 
 /// If the function of a fact belongs to a predicate, splits its name. For example, `ever@2.vote`
 /// gives `ever@2` and the predicate `vote`.
-fn symbol_and_predicate<'f>(rules: &ClausalProgram, fact: &'f ModelFact) -> Option<(&'f str, PredicateIndex)> {
+fn symbol_and_predicate<'f>(
+    rules: &ClausalProgram,
+    fact: &'f ModelFact,
+) -> Option<(&'f str, PredicateIndex)> {
     let (symbol, name) = fact.function.name.split_once('.')?;
     let predicate = rules.predicates.iter().position(|predicate| predicate.name == name)?;
     Some((symbol, predicate))

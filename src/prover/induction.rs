@@ -52,7 +52,7 @@ mod search;
 pub(crate) mod system;
 
 use crate::ProofStatus;
-use crate::claims::{ProofClaim, ClaimEvidence, Prover};
+use crate::claims::{ClaimEvidence, ProofClaim, Prover};
 use crate::counterexample::CandidateCounterexample;
 use crate::smt::instantiation::Refutation;
 use crate::smt::terms::Axiom;
@@ -60,7 +60,7 @@ use crate::translate::rules::{ClausalProgram, TimeDomain};
 use cubes::NumericFacts;
 use dedalus::program::PropertyKind;
 use dedalus::program::cube::{Aspect, Cube, RelationAspect};
-use encoding::{StepEncoding, EncodedFacts, simplified};
+use encoding::{EncodedFacts, StepEncoding, simplified};
 use search::MAX_WORK;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -209,7 +209,7 @@ impl<'p> Prover<'p> {
             ProofClaim::Never(lemma) => {
                 let predicate = lemma.subject.as_ref()?.predicate;
                 let property = &self.task.program.properties[entry.property?];
-                if predicate != property.relation.0 as usize {
+                if predicate != property.relation.index() {
                     return None;
                 }
                 match self.rules.predicates[predicate].time {
@@ -249,7 +249,8 @@ impl<'p> Prover<'p> {
     /// Looks for an inductive invariant that includes a claim, unless the claim is already proved.
     /// It stops guessing after `allowance` units of work.
     pub fn find_invariant(&mut self, claim: usize, allowance: u64) {
-        if self.is_proved(claim) || self.is_out_of_budget() || self.forbidden_cube(claim).is_none() {
+        if self.is_proved(claim) || self.is_out_of_budget() || self.forbidden_cube(claim).is_none()
+        {
             return;
         }
         let Some(mut induction) = self.start_induction(Some(claim)) else { return };
@@ -399,7 +400,10 @@ impl<'i, 'p> Induction<'i, 'p> {
         if is_proved {
             ProofStatus::Proved(Default::default())
         } else if self.is_sampled(hint) {
-            ProofStatus::Open(Some(CandidateCounterexample { is_reached: Some(true), ..CandidateCounterexample::without_facts("") }))
+            ProofStatus::Open(Some(CandidateCounterexample {
+                is_reached: Some(true),
+                ..CandidateCounterexample::without_facts("")
+            }))
         } else {
             ProofStatus::Open(story)
         }

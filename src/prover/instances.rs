@@ -180,7 +180,10 @@ impl InstanceGenerator {
 
     /// Iterates over the valid instances that have one node or one fact less, or an event moved to
     /// the first step. These are the candidates for shrinking a counterexample.
-    pub fn smaller<'g>(&'g self, instance: &'g GeneratedInstance) -> impl Iterator<Item = GeneratedInstance> + 'g {
+    pub fn smaller<'g>(
+        &'g self,
+        instance: &'g GeneratedInstance,
+    ) -> impl Iterator<Item = GeneratedInstance> + 'g {
         let GeneratedInstance { inputs, program } = instance;
         let fewer_nodes =
             program.nodes.iter().filter_map(|&node| self.without_node(instance, node));
@@ -198,7 +201,11 @@ impl InstanceGenerator {
         self.build(&nodes, inputs)
     }
 
-    fn without_input(&self, instance: &GeneratedInstance, removed: &InputFact) -> Option<GeneratedInstance> {
+    fn without_input(
+        &self,
+        instance: &GeneratedInstance,
+        removed: &InputFact,
+    ) -> Option<GeneratedInstance> {
         let nodes = instance.nodes();
         let mut inputs = instance.inputs.clone();
         inputs.remove(removed);
@@ -211,7 +218,11 @@ impl InstanceGenerator {
         self.build(&nodes, inputs)
     }
 
-    fn with_event_first(&self, instance: &GeneratedInstance, event: &InputFact) -> Option<GeneratedInstance> {
+    fn with_event_first(
+        &self,
+        instance: &GeneratedInstance,
+        event: &InputFact,
+    ) -> Option<GeneratedInstance> {
         let mut inputs = instance.inputs.clone();
         inputs.remove(event);
         inputs.insert(InputFact { when: When::Step(1), ..event.clone() });

@@ -32,7 +32,7 @@
 //! there one if a clause puts a field into a set, because theorems assume that a join creates no
 //! values that could nest forever. The functions below return `None` for all that is not supported.
 
-use crate::smt::script::{ScriptAnswer, DEFAULT_WORK_LIMIT, satisfiable};
+use crate::smt::script::{DEFAULT_WORK_LIMIT, ScriptAnswer, satisfiable};
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::function::Function;
 use dedalus::lattice::{Lattice, UserLattice};
@@ -158,7 +158,12 @@ impl Script {
             return cached;
         }
 
-        let answer = satisfiable(&self.text, self.assertion_count, DEFAULT_WORK_LIMIT / 10, &Budget::default());
+        let answer = satisfiable(
+            &self.text,
+            self.assertion_count,
+            DEFAULT_WORK_LIMIT / 10,
+            &Budget::default(),
+        );
         let is_unsatisfiable = answer == ScriptAnswer::Unsatisfiable;
         cache().insert(self.text.clone(), is_unsatisfiable);
         is_unsatisfiable

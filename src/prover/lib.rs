@@ -99,8 +99,8 @@ pub mod smt;
 pub mod theory;
 mod translate;
 
-pub use counterexample::{CounterexampleLine, CandidateCounterexample};
-pub use report::{FaultCoverage, ProofStatus, ProverReport, ProofBasis};
+pub use counterexample::{CandidateCounterexample, CounterexampleLine};
+pub use report::{FaultCoverage, ProofBasis, ProofStatus, ProverReport};
 pub use translate::rules::ProofAssumption;
 
 use crate::smt::ground::{IS_AVAILABLE, with_fresh_context};
@@ -268,6 +268,9 @@ pub fn explain(task: ProofTask<'_>, budget: &Budget) -> Option<CandidateCountere
         })?;
 
         prover.prove_commuting(claim, ProofLimits::FIRST.query);
-        prover.entries[claim].counterexample.take().filter(|candidate| candidate.is_reached == Some(true))
+        prover.entries[claim]
+            .counterexample
+            .take()
+            .filter(|candidate| candidate.is_reached == Some(true))
     })
 }

@@ -134,7 +134,7 @@ fn endless_rule(ProofTask { program, analysis, .. }: ProofTask<'_>) -> Option<Sp
     if let Some(counter) =
         analysis.counters.iter().find(|counter| counter.extent == CounterExtent::OneStep)
     {
-        return Some(program.rules[counter.rule.0 as usize].span);
+        return Some(program.rules[counter.rule].span);
     }
 
     // The analysis of counters does not read observers, so any new value in their recursions is
@@ -182,7 +182,8 @@ pub fn untranslated(task: ProofTask<'_>) -> Vec<UntranslatedItem> {
 
     let mut items = rules.untranslated.clone();
     items.retain(|item| {
-        item.relation.is_none_or(|relation| cone.contains(&rules.head_predicate(predicate_of(relation))))
+        item.relation
+            .is_none_or(|relation| cone.contains(&rules.head_predicate(predicate_of(relation))))
     });
     items.sort();
     items.dedup_by_key(|item| item.span);

@@ -4,11 +4,13 @@
 //! follow from the *support* of the proof: the claims and axioms that it uses, directly or not.
 
 use crate::axioms::confluence::Agreement;
-use crate::claims::{ProofClaim, ClaimIndex, ClaimEvidence, Lemma, Prover, used_claims};
+use crate::claims::{ClaimEvidence, ClaimIndex, Lemma, ProofClaim, Prover, used_claims};
 use crate::counterexample::{self, CandidateCounterexample};
 use crate::induction::{Outline, cubes};
 use crate::smt::terms::AxiomSource;
-use crate::translate::rules::{ProofAssumption, ClauseLiteral, PredicateIndex, Statement, predicate_of};
+use crate::translate::rules::{
+    ClauseLiteral, PredicateIndex, ProofAssumption, Statement, predicate_of,
+};
 use dedalus::program::cube::Cube;
 use dedalus::program::{Feature, RelationId};
 use std::collections::BTreeSet;
@@ -215,7 +217,11 @@ impl Prover<'_> {
     }
 
     /// Returns what the proof of a goal rests on, and adds the claims of its support to `used`.
-    fn summarize_proof(&mut self, goal: ProvedGoal<'_>, used: &mut BTreeSet<ClaimIndex>) -> ProofBasis {
+    fn summarize_proof(
+        &mut self,
+        goal: ProvedGoal<'_>,
+        used: &mut BTreeSet<ClaimIndex>,
+    ) -> ProofBasis {
         let support = self.collect_support(goal);
         used.extend(&support.claims);
         let assumptions = self.used_assumptions(goal, &support);
@@ -291,7 +297,11 @@ impl Prover<'_> {
         }
     }
 
-    fn used_assumptions(&self, goal: ProvedGoal<'_>, support: &Support) -> BTreeSet<ProofAssumption> {
+    fn used_assumptions(
+        &self,
+        goal: ProvedGoal<'_>,
+        support: &Support,
+    ) -> BTreeSet<ProofAssumption> {
         let read = self.predicates_read_by(support);
         let mut assumptions = BTreeSet::new();
         for (index, (assumption, statement)) in self.rules.assumptions.iter().enumerate() {
@@ -379,7 +389,8 @@ impl Prover<'_> {
         FaultCoverage {
             omissions: declared.omissions || !assumptions.contains(&ProofAssumption::Fifo),
             crashes: declared.crashes || !reads_crashes,
-            duplications: declared.duplications || !support.sources.contains(&AxiomSource::NoDuplicates),
+            duplications: declared.duplications
+                || !support.sources.contains(&AxiomSource::NoDuplicates),
             restarts: declared.restarts,
         }
     }

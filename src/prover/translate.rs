@@ -50,7 +50,10 @@ use dedalus::program::{
     Term, Visibility, When, WrittenFact,
 };
 use dedalus::source::Span;
-use rules::{ArrivalKind, ClauseAtom, ClauseLiteral, PredicateIndex, PredicateKind, ClausalProgram, TimeDomain, predicate_of};
+use rules::{
+    ArrivalKind, ClausalProgram, ClauseAtom, ClauseLiteral, PredicateIndex, PredicateKind,
+    TimeDomain, predicate_of,
+};
 use sorts::{ClassIndex, Classes};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -223,7 +226,11 @@ impl Translator<'_> {
         self.rules.untranslated.push(UntranslatedItem { span, reason, relation: Some(relation) });
     }
 
-    fn add_rule(&mut self, rule: &Rule, viewpoint: Viewpoint) -> Result<Treatment, TranslationError> {
+    fn add_rule(
+        &mut self,
+        rule: &Rule,
+        viewpoint: Viewpoint,
+    ) -> Result<Treatment, TranslationError> {
         let program = self.program;
         let relation = rule.head.relation;
         let is_observer = viewpoint == Viewpoint::Observer;
@@ -310,7 +317,8 @@ impl Translator<'_> {
 
         let name = format!("{}.enabled", self.rules.predicates[offer].name);
         let classes = self.rules.predicates[offer].classes.clone();
-        let enabled = self.add_predicate(&name, TimeDomain::Local, true, PredicateKind::Derived, classes);
+        let enabled =
+            self.add_predicate(&name, TimeDomain::Local, true, PredicateKind::Derived, classes);
         for clause in &mut self.rules.clauses[first_clause..] {
             if clause.head.predicate == offer {
                 clause.head.predicate = enabled;
@@ -369,7 +377,9 @@ impl Translator<'_> {
             if self.rules.clauses[index].step == Some(1) {
                 let mut clause = self.rules.clauses[index].clone();
                 let arguments = clause.location.iter().cloned().collect();
-                clause.body.push(ClauseLiteral::Positive(ClauseAtom { predicate: restarted, arguments }));
+                clause
+                    .body
+                    .push(ClauseLiteral::Positive(ClauseAtom { predicate: restarted, arguments }));
                 clause.step = None;
                 self.rules.clauses.push(clause);
             }

@@ -267,7 +267,7 @@ fn facts_by_node<'f>(
     let mut entries = Vec::new();
     for node in program.node_ids() {
         let mut record = Map::new();
-        for (id, relation) in (0..).map(RelationId).zip(&program.relations) {
+        for (id, relation) in RelationId::enumerate(&program.relations) {
             if is_exported(program, id) {
                 let facts = facts_of(node).into_iter().flatten().filter(|fact| fact.relation == id);
                 let tuples = facts.map(|fact| tuple(program, &fact.values));

@@ -5,8 +5,8 @@
 
 mod listing;
 
-use crate::document::{Block, Document, DocumentPart, TextPiece, PartVisibility, LinkTarget, Text};
-use crate::reasons::{TreeLine, ExplanationGraph, tree};
+use crate::document::{Block, Document, DocumentPart, LinkTarget, PartVisibility, Text, TextPiece};
+use crate::reasons::{ExplanationGraph, TreeLine, tree};
 use crate::rounds::RecordedRounds;
 use crate::style::Tone;
 use crate::trace::page as trace;

@@ -100,7 +100,7 @@ pub fn show_pattern(program: &Program, pattern: &FactPattern) -> Option<String> 
         Some(rule) => program.environment.inputs[rule].relation,
         None => pattern.relation,
     };
-    let relation = program.relations.get(relation.0 as usize)?;
+    let relation = program.relations.get(relation.index())?;
 
     let show_column = |value: &Option<_>| match value {
         Some(value) => program.show_value(*value),

@@ -4,13 +4,13 @@
 //! Here, a `round` is an index from 0, whereas the output and the times of faults count from 1.
 
 use crate::words::listed;
-use dedalus::program::{Fact, RelationKind, NodeId, Program, RuleKind};
+use dedalus::program::{Fact, NodeId, Program, RelationKind, RuleKind};
 use itertools::Itertools;
 use semantics::rounds::specification::{CrashMode, FaultSet};
-use semantics::rounds::{SynchronousRun, RoundMessage};
+use semantics::rounds::{RoundMessage, SynchronousRun};
 use std::borrow::Cow;
 use std::collections::BTreeMap;
-use witness::trace::{StepEffectKind, TraceRow, TraceSection, Trace};
+use witness::trace::{StepEffectKind, Trace, TraceRow, TraceSection};
 
 /// The number of facts that one list in a row shows. The others are counted.
 const MAX_FACTS: usize = 24;
@@ -131,7 +131,12 @@ impl RecordedRounds<'_> {
 
     /// Describes what a node does in a round: whether it crashes, how its facts change, and what it
     /// sends.
-    fn effects(&self, program: &Program, node: NodeId, round: usize) -> Vec<(StepEffectKind, String)> {
+    fn effects(
+        &self,
+        program: &Program,
+        node: NodeId,
+        round: usize,
+    ) -> Vec<(StepEffectKind, String)> {
         let mut effects = Vec::new();
         if self.crashes_in(node, round) {
             effects.push((StepEffectKind::Fault, "CRASHES".to_string()));

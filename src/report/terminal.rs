@@ -1,6 +1,6 @@
 //! Renders documents as text for a terminal.
 
-use crate::document::{Block, Document, Headline, DocumentPart, LabeledRow, PartVisibility, Text};
+use crate::document::{Block, Document, DocumentPart, Headline, LabeledRow, PartVisibility, Text};
 use crate::picture;
 use crate::reasons::{ExplanationGraph, tree};
 use crate::style::{Style, Tone};

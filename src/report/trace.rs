@@ -14,7 +14,7 @@ use crate::style::{Style, Tone};
 use crate::wrap::{pad, width_of};
 use lists::{wrap_item, wrap_list};
 use std::collections::BTreeSet;
-use witness::trace::{StepEffectKind, RuleQuote, TraceReason, TraceRow, Trace};
+use witness::trace::{RuleQuote, StepEffectKind, Trace, TraceReason, TraceRow};
 
 /// The number of steps of a run that a page or a picture shows at most.
 pub const MAX_STEPS: usize = 800;

@@ -79,7 +79,11 @@ impl Checkpoints {
     ///
     /// # Errors
     /// Returns an error if the file exists but searches cannot resume from it.
-    pub fn open(path: &Path, question: &[&str], interval: Duration) -> Result<Self, CheckpointError> {
+    pub fn open(
+        path: &Path,
+        question: &[&str],
+        interval: Duration,
+    ) -> Result<Self, CheckpointError> {
         let key = SealKey::new(question).map_err(CheckpointError::Unreadable)?;
         let segments = match files::metadata(path) {
             Ok(metadata) if metadata.is_file() => {
@@ -154,7 +158,11 @@ impl Checkpoints {
     /// Saves a search: `contents` writes its segment. Those of all other searches stay in the file,
     /// because a resumed command can be stopped before it gets to them. If writing fails,
     /// [`Self::unwritten`] returns the reason.
-    pub fn save(&self, search: u64, contents: impl FnOnce(&mut CheckpointWriter<'_>) -> io::Result<()>) {
+    pub fn save(
+        &self,
+        search: u64,
+        contents: impl FnOnce(&mut CheckpointWriter<'_>) -> io::Result<()>,
+    ) {
         let mut state = self.state();
         let start = Instant::now();
         let result = files::replace(&state.path, |file| {

@@ -40,8 +40,10 @@ mod index;
 mod order;
 mod store;
 
-pub use order::{StateDigest, CoverOrder, WordOrder};
-pub use store::{AcceptedState, StateAddress, FetchedBatch, OfferedBatch, ShardedStore, StateStore};
+pub use order::{CoverOrder, StateDigest, WordOrder};
+pub use store::{
+    AcceptedState, FetchedBatch, OfferedBatch, ShardedStore, StateAddress, StateStore,
+};
 
 use crate::system::TransitionError;
 use crate::words::{growth_of, number};
@@ -294,7 +296,8 @@ impl CoverSearch {
     /// Starts a search of `system` from the state with these words. Its store must be empty.
     pub fn new(system: &dyn MonotoneSystem, initial: Vec<u32>) -> Self {
         let block = Block { stride: STRIDE, ..Block::default() };
-        let mut cover = CoverSearch { order: CoverOrder::new(system.words()), block, ..CoverSearch::default() };
+        let mut cover =
+            CoverSearch { order: CoverOrder::new(system.words()), block, ..CoverSearch::default() };
         cover.add_candidate(system, &initial, ParentLink::default());
         cover
     }
@@ -370,7 +373,8 @@ impl CoverSearch {
     /// # Errors
     /// Returns an error if the store cannot be reached.
     pub fn fetch(&self, store: &mut dyn StateStore, states: &[u32]) -> Result<FetchedBatch, Bound> {
-        let addresses: Vec<StateAddress> = states.iter().map(|&state| self.address(state)).collect();
+        let addresses: Vec<StateAddress> =
+            states.iter().map(|&state| self.address(state)).collect();
         store.fetch(&self.order, &addresses)
     }
 

@@ -112,7 +112,11 @@ pub trait System: Send + Sync {
     ///
     /// # Errors
     /// Returns an error if there are too many choices to list.
-    fn enabled(&mut self, state: &[u32], choices: &mut Vec<TransitionChoice>) -> Result<(), TransitionError>;
+    fn enabled(
+        &mut self,
+        state: &[u32],
+        choices: &mut Vec<TransitionChoice>,
+    ) -> Result<(), TransitionError>;
 
     /// Writes the state after `choice` into `next`, which is cleared first.
     ///
@@ -121,7 +125,12 @@ pub trait System: Send + Sync {
     ///
     /// # Errors
     /// Returns an error if the local step fails.
-    fn step(&mut self, state: &[u32], choice: TransitionChoice, next: &mut Vec<u32>) -> Result<bool, TransitionError>;
+    fn step(
+        &mut self,
+        state: &[u32],
+        choice: TransitionChoice,
+        next: &mut Vec<u32>,
+    ) -> Result<bool, TransitionError>;
 
     /// Lets [`System::enabled`] fail instead of listing more than about `max` choices of a node,
     /// until a call with `None`. This limits the cost of work that the search may never need.
@@ -132,7 +141,11 @@ pub trait System: Send + Sync {
     ///
     /// # Errors
     /// Returns an error if the local step fails.
-    fn violated_invariants(&mut self, state: &[u32], choice: TransitionChoice) -> Result<Vec<u32>, TransitionError>;
+    fn violated_invariants(
+        &mut self,
+        state: &[u32],
+        choice: TransitionChoice,
+    ) -> Result<Vec<u32>, TransitionError>;
 }
 
 /// What a search needs to judge fairness and ultimate facts.
@@ -158,7 +171,11 @@ pub trait SystemOutcomes: System {
     ///
     /// # Errors
     /// Returns an error if a local step fails.
-    fn is_early(&mut self, _state: &[u32], _choice: TransitionChoice) -> Result<bool, TransitionError> {
+    fn is_early(
+        &mut self,
+        _state: &[u32],
+        _choice: TransitionChoice,
+    ) -> Result<bool, TransitionError> {
         Ok(false)
     }
 
@@ -200,13 +217,22 @@ pub trait SystemOutcomes: System {
     ///
     /// # Errors
     /// Returns an error if the local step fails.
-    fn effect(&mut self, state: &[u32], choice: TransitionChoice, effect: &mut TransitionEffect) -> Result<(), TransitionError>;
+    fn effect(
+        &mut self,
+        state: &[u32],
+        choice: TransitionChoice,
+        effect: &mut TransitionEffect,
+    ) -> Result<(), TransitionError>;
 
     /// Returns the set of output facts that hold in the step of `choice`.
     ///
     /// # Errors
     /// Returns an error if the local step fails.
-    fn outputs(&mut self, state: &[u32], choice: TransitionChoice) -> Result<OutputSet, TransitionError>;
+    fn outputs(
+        &mut self,
+        state: &[u32],
+        choice: TransitionChoice,
+    ) -> Result<OutputSet, TransitionError>;
 
     /// Appends the members of a set of output facts at `node` to `outputs`.
     fn members(&mut self, node: NodeId, set: OutputSet, outputs: &mut Vec<OutputNumber>);

@@ -38,7 +38,10 @@ pub mod lasso;
 mod rates;
 pub mod timely;
 
-use crate::system::{BufferId, TransitionChoice, Explorable, NO_OUTPUTS, NodeId, OutputNumber, OutputSet, TransitionError};
+use crate::system::{
+    BufferId, Explorable, NO_OUTPUTS, NodeId, OutputNumber, OutputSet, TransitionChoice,
+    TransitionError,
+};
 use crate::words::SliceInterner;
 use fairness::{GraphComponent, GraphRegion};
 use itertools::Itertools;
@@ -186,7 +189,10 @@ impl UltimateModels {
 
     /// Returns the facts that are in all models, and those that are in some model. Both are sorted.
     /// Models of runs in which a node has stopped say nothing about its facts.
-    fn certain_and_possible(&self, system: &mut dyn Explorable) -> (Vec<OutputNumber>, Vec<OutputNumber>) {
+    fn certain_and_possible(
+        &self,
+        system: &mut dyn Explorable,
+    ) -> (Vec<OutputNumber>, Vec<OutputNumber>) {
         let mut certain = Vec::new();
         let mut possible = Vec::new();
         for node in NodeId::range(self.nodes) {
@@ -297,7 +303,10 @@ fn model_facts(system: &mut dyn Explorable, model: &[OutputSet]) -> Vec<OutputNu
 ///
 /// # Errors
 /// Returns an error if a limit is reached or a local step fails.
-pub fn analyze_fair_runs(region: &mut GraphRegion<'_>, max_models: usize) -> Result<FairRunAnalysis, TransitionError> {
+pub fn analyze_fair_runs(
+    region: &mut GraphRegion<'_>,
+    max_models: usize,
+) -> Result<FairRunAnalysis, TransitionError> {
     let mut models = UltimateModels::new(region);
     let mut contradicted = BTreeMap::new();
     let mut components = 0;
@@ -381,7 +390,10 @@ fn edge_keys(part: &GraphComponent) -> Vec<EdgeKey> {
 
 /// Finds the facts that hold in all steps of their node in `component`, and those that hold in some
 /// but not in all. Every node that has not stopped must take a step in `component`.
-pub fn component_outputs(region: &mut GraphRegion<'_>, component: &GraphComponent) -> ComponentOutputs {
+pub fn component_outputs(
+    region: &mut GraphRegion<'_>,
+    component: &GraphComponent,
+) -> ComponentOutputs {
     let mut steps: Vec<(NodeId, OutputSet)> =
         component.edges.iter().map(|edge| (edge.choice.node, edge.outputs)).collect();
     steps.sort_unstable();
@@ -410,14 +422,24 @@ pub fn component_outputs(region: &mut GraphRegion<'_>, component: &GraphComponen
 }
 
 /// Whether a set of output facts at `node` contains `fact`, or a greater value of the same cell.
-fn set_implies(system: &mut dyn Explorable, node: NodeId, set: OutputSet, fact: OutputNumber) -> bool {
+fn set_implies(
+    system: &mut dyn Explorable,
+    node: NodeId,
+    set: OutputSet,
+    fact: OutputNumber,
+) -> bool {
     let mut facts = Vec::new();
     system.members(node, set, &mut facts);
     facts.into_iter().any(|held| system.is_below(fact, held))
 }
 
 /// Whether a set of output facts at `node` contains a fact.
-fn set_contains(system: &mut dyn Explorable, node: NodeId, set: OutputSet, fact: OutputNumber) -> bool {
+fn set_contains(
+    system: &mut dyn Explorable,
+    node: NodeId,
+    set: OutputSet,
+    fact: OutputNumber,
+) -> bool {
     let mut facts = Vec::new();
     system.members(node, set, &mut facts);
     facts.contains(&fact)

@@ -48,4 +48,4 @@ pub mod threads;
 pub mod violation;
 
 pub use replay::{LassoError, LassoRun, check_lasso};
-pub use simulate::{StepError, Simulation, StepRecord};
+pub use simulate::{Simulation, StepError, StepRecord};

@@ -112,7 +112,12 @@ impl LoggedStep {
     }
 
     /// Returns whether a step is as the log says. The run must have the inputs.
-    pub fn is_shown_by(&self, record: &StepRecord, program: &Program, options: LogGuarantees) -> bool {
+    pub fn is_shown_by(
+        &self,
+        record: &StepRecord,
+        program: &Program,
+        options: LogGuarantees,
+    ) -> bool {
         if self.node != record.node || !self.matches_deliveries(record, program, options) {
             return false;
         }
@@ -135,7 +140,12 @@ impl LoggedStep {
 
     /// Whether the step receives the logged messages, and besides them only timers that the log may
     /// leave out.
-    fn matches_deliveries(&self, record: &StepRecord, program: &Program, options: LogGuarantees) -> bool {
+    fn matches_deliveries(
+        &self,
+        record: &StepRecord,
+        program: &Program,
+        options: LogGuarantees,
+    ) -> bool {
         let logged = self.received.as_deref().unwrap_or_default();
         let is_unlogged_timer =
             |fact: &Fact| program.is_timer(fact.relation) && !logged.contains(fact);

@@ -83,7 +83,7 @@ mod errors;
 
 use crate::budget::Budget;
 use crate::channels::{Channel, ChannelContents};
-use crate::simulate::{Buffer, StepError, Simulation, StepRecord};
+use crate::simulate::{Buffer, Simulation, StepError, StepRecord};
 use dedalus::program::{Fact, LocatedFact, NodeId, Program};
 use dedalus::schedule::{Delivered, Schedule, ScheduledStep};
 pub use errors::{ClaimError, ImpossibleStep, LassoError};
@@ -175,7 +175,10 @@ pub fn check_lasso(
 }
 
 /// Like [`check_lasso`], with an existing simulation that is reset first.
-pub fn check_lasso_in(simulation: &mut Simulation<'_>, schedule: &Schedule) -> Result<LassoRun, LassoError> {
+pub fn check_lasso_in(
+    simulation: &mut Simulation<'_>,
+    schedule: &Schedule,
+) -> Result<LassoRun, LassoError> {
     if schedule.cycle.is_empty() {
         return Err(LassoError::NoLoop);
     }

@@ -15,7 +15,7 @@ pub mod specification;
 use crate::budget::{Bound, Budget};
 use crate::eval::naive::Naive;
 use crate::eval::{EvalError, LocalStep, StepResult};
-use crate::rounds::global::{SINGLE_NODE, RoundProgram};
+use crate::rounds::global::{RoundProgram, SINGLE_NODE};
 use crate::rounds::specification::{CrashMode, FaultSet, Specification};
 pub use crate::snapshot::located;
 use dedalus::program::{Fact, NodeId, Program, RelationId, RuleId, Value, When};
@@ -109,7 +109,10 @@ pub fn run(
         let observed = if is_observed { simulation.observe(time)? } else { BTreeSet::new() };
         simulation.observed.push(observed);
     }
-    Ok(SynchronousRun { rounds: simulation.rounds, outcome: simulation.observed.pop().unwrap_or_default() })
+    Ok(SynchronousRun {
+        rounds: simulation.rounds,
+        outcome: simulation.observed.pop().unwrap_or_default(),
+    })
 }
 
 /// A synchronous run in progress. Rounds count from 1.

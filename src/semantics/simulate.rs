@@ -15,10 +15,10 @@
 mod environment;
 
 use crate::budget::{Bound, Budget};
-use crate::channels::{Channels, ChannelContents};
+use crate::channels::{ChannelContents, Channels};
 use crate::eval::naive::Naive;
 use crate::eval::{EvalError, LocalStep, StepResult};
-use dedalus::program::{Fact, Fault, LocatedFact, NodeId, DeliveryOrder, Program, When};
+use dedalus::program::{DeliveryOrder, Fact, Fault, LocatedFact, NodeId, Program, When};
 use dedalus::schedule::{Delivered, ScheduledStep};
 use environment::AsyncEffects;
 use std::collections::{BTreeMap, BTreeSet};

@@ -2,8 +2,8 @@
 
 use crate::budget::Budget;
 use crate::replay::{ClaimError, ImpossibleStep, LassoRun, check_lasso_in, take_step, take_steps};
-use crate::simulate::{StepError, Simulation, StepRecord};
-use dedalus::program::{ReplicaDifference, Program, Property, PropertyKind};
+use crate::simulate::{Simulation, StepError, StepRecord};
+use dedalus::program::{Program, Property, PropertyKind, ReplicaDifference};
 use dedalus::schedule::Schedule;
 
 /// A run that violates a property.
@@ -196,7 +196,8 @@ fn eventual_violation(
         };
         if is_contradicted && contradiction.is_none() {
             let snapshot = simulation.snapshot(property.relation, true).ok().flatten();
-            let difference = snapshot.and_then(|facts| simulation.program().replica_difference(&facts));
+            let difference =
+                snapshot.and_then(|facts| simulation.program().replica_difference(&facts));
             contradiction = Some((offset, facts, difference));
         }
     }

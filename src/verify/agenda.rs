@@ -7,7 +7,7 @@
 //! runtime errors, because a program that has one has no answer.
 
 use crate::knowledge::{ErrorFree, Evidence, Knowledge, KnownStatus, StopReason};
-use crate::plan::{WorkClock, Plan, StopCondition};
+use crate::plan::{Plan, StopCondition, WorkClock};
 use crate::problem::{Goal, Goals, InputDomain, Problem};
 use crate::simplify::choice::ChoiceComparison;
 use crate::simplify::{invariants, simplified};

@@ -6,14 +6,14 @@
 mod replay;
 mod verdict;
 
-use crate::knowledge::{Evidence, Knowledge, HoldsBy, KnownStatus, StopReason};
+use crate::knowledge::{Evidence, HoldsBy, Knowledge, KnownStatus, StopReason};
 use crate::problem::{Goal, Goals, InputDomain, Problem};
 use crate::restriction::{self, Restriction};
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::schedule::Schedule;
 use replay::replay_divergence;
 pub(crate) use replay::replay_violation;
-pub use replay::{ReplayedViolation, ReplayedDivergence};
+pub use replay::{ReplayedDivergence, ReplayedViolation};
 use search::system::TransitionError;
 use semantics::budget::{Bound, Budget};
 use std::collections::BTreeSet;

@@ -114,7 +114,7 @@ fn intern_input(program: &Program, table: &mut FactTable) -> Vec<FactId> {
     }
 
     // The built-in `node` holds at every node for every node.
-    for (id, relation) in (0..).map(RelationId).zip(&program.relations) {
+    for (id, relation) in RelationId::enumerate(&program.relations) {
         if !relation.builtin {
             continue;
         }
@@ -158,7 +158,7 @@ impl GlobalProgram {
         let network = push_relation(&mut program, network, 0);
 
         let mut global = GlobalProgram { program, network, origins: Vec::new() };
-        for (id, rule) in (0..).map(RuleId).zip(original.visible_rules()) {
+        for (id, rule) in RuleId::enumerate(original.visible_rules()) {
             // If a persistence rule is read as deductive, it derives only what it reads.
             if !rule.is_exact_persistence() {
                 global.add_rule(rule);
@@ -220,7 +220,7 @@ impl GlobalProgram {
         let arity = rule.head.terms.len();
         let sent =
             Relation { arity: arity + 1, lattice: None, ..self.program.relation(message).clone() };
-        let stratum = self.program.strata[message.0 as usize];
+        let stratum = self.program.strata[message];
         let sent = push_relation(&mut self.program, sent, stratum);
 
         let variables = (0..arity as u32).map(VariableId);
@@ -245,7 +245,7 @@ impl GlobalProgram {
     fn original_error(&self, error: EvalError, budget: &Budget) -> EvalError {
         match error {
             EvalError::RuntimeError { rule, error } => {
-                let rule = self.origins.get(rule.0 as usize).copied().unwrap_or(rule);
+                let rule = self.origins.get(rule.index()).copied().unwrap_or(rule);
                 EvalError::RuntimeError { rule, error }
             }
             EvalError::TooManyFacts { .. } => EvalError::TooManyFacts { limit: budget.max_facts },

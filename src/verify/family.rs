@@ -6,7 +6,7 @@
 //! answer can show the runs of one case only. This is the first case with a violation, or else the
 //! first one with a divergence.
 
-use crate::answer::{ProblemAnswer, Basis, GoalStatus, RuntimeFailure, Verdict};
+use crate::answer::{Basis, GoalStatus, ProblemAnswer, RuntimeFailure, Verdict};
 pub use crate::elsewhere::RefutingCase;
 use crate::knowledge::{ErrorFree, Evidence, Knowledge, KnownStatus, StopReason};
 use crate::plan::{Plan, StopCondition};
@@ -234,7 +234,10 @@ impl<'f> Family<'f> {
 
     /// Returns the answer for the family, and the case whose runs it shows. `enumeration_limit` is
     /// the limit that kept the caller from adding all cases, if any.
-    pub fn finish(mut self, enumeration_limit: Option<Bound>) -> (ProblemAnswer, Option<RefutingCase>) {
+    pub fn finish(
+        mut self,
+        enumeration_limit: Option<Bound>,
+    ) -> (ProblemAnswer, Option<RefutingCase>) {
         let may_lack_cases = enumeration_limit.is_some() || self.is_over;
         if may_lack_cases {
             self.holding.clear();
@@ -248,7 +251,10 @@ impl<'f> Family<'f> {
         let answer = reopen_goals(case_answer, unproved);
         let mut known = answer.known.into_evidence();
         known.statistics = self.statistics;
-        (ProblemAnswer { known: Knowledge::new(known), failing_cases: self.failing, ..answer }, Some(case))
+        (
+            ProblemAnswer { known: Knowledge::new(known), failing_cases: self.failing, ..answer },
+            Some(case),
+        )
     }
 
     /// Returns the answer for a family in which no case has a counterexample.

@@ -1,11 +1,11 @@
 //! Searches the runs of one instance, for questions that need its ultimate models and not a
 //! verdict.
 
-use crate::knowledge::{RunEnding, Evidence, UltimateModel};
+use crate::knowledge::{Evidence, RunEnding, UltimateModel};
 use crate::plan::Plan;
 use crate::problem::Problem;
 use crate::scheduler::{SchedulerContext, search_without_replay};
-pub use crate::task::{OutcomeDetail, ExhaustiveOptions};
+pub use crate::task::{ExhaustiveOptions, OutcomeDetail};
 use crate::task::{Task, WantedRun};
 use dedalus::program::Program;
 use dedalus::schedule::Schedule;
@@ -24,7 +24,11 @@ pub fn explore_instance(
 }
 
 /// Like [`explore_instance`], in a given context.
-pub fn explore_instance_in(program: &Program, options: ExhaustiveOptions, context: SchedulerContext<'_>) -> Evidence {
+pub fn explore_instance_in(
+    program: &Program,
+    options: ExhaustiveOptions,
+    context: SchedulerContext<'_>,
+) -> Evidence {
     search_task(Task::new(program, options, context.budget.clone()), context)
 }
 

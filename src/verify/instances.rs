@@ -11,8 +11,8 @@ mod enumerate;
 mod universe;
 
 use crate::answer::Scope;
-pub use crate::elsewhere::{InstanceBounds, SmallInstancesAnswer, SearchedInstances};
-use crate::family::{FailedCase, Family, CaseWatcher, expect_program};
+pub use crate::elsewhere::{InstanceBounds, SearchedInstances, SmallInstancesAnswer};
+use crate::family::{CaseWatcher, FailedCase, Family, expect_program};
 use crate::plan::Plan;
 use crate::problem::{InputDomain, Problem};
 use crate::read::bare::BareProgram;

@@ -13,7 +13,7 @@ mod theorem;
 
 use crate::plan::WorkShare::{Last, Lead, Once, Retried, Steady};
 use crate::plan::{JobKind, JobMethod, Plan, StopCondition, WorkShare};
-use crate::task::{OutcomeDetail, ExhaustiveOptions};
+use crate::task::{ExhaustiveOptions, OutcomeDetail};
 use lead_search::LEAD_SEARCH;
 use other_instances::{RANDOM_INSTANCES, SMALL_INSTANCES, TINY_INSTANCES};
 use proofs::{CONFLUENCE_PROOF, PROOF_WITH_GUESSES, SHORT_PROOF};

@@ -21,7 +21,7 @@ pub(crate) use error_free::evaluated_observers;
 pub use explorer::liveness::RunEnding;
 pub use explorer::system::asynchronous::profile::StateProfile;
 use semantics::budget::Bound;
-pub use status::{DivergentRuns, HoldsBy, RefutingRuns, KnownStatus};
+pub use status::{DivergentRuns, HoldsBy, KnownStatus, RefutingRuns};
 use std::collections::{BTreeMap, BTreeSet};
 pub use stop_reason::StopReason;
 
@@ -124,7 +124,10 @@ pub struct Evidence {
 impl Evidence {
     /// Creates the evidence in which all goals of a program are open.
     pub fn open(program: &Program) -> Self {
-        Evidence { properties: vec![KnownStatus::Open; program.properties.len()], ..Evidence::default() }
+        Evidence {
+            properties: vec![KnownStatus::Open; program.properties.len()],
+            ..Evidence::default()
+        }
     }
 
     /// Returns the status of a goal.
@@ -201,7 +204,9 @@ impl Evidence {
             properties[index] = match (program.properties[index].kind, status) {
                 // `reachable r` was searched as `never r`, so its result is the opposite. If it
                 // fails, there is no run to show.
-                (PropertyKind::Reachable, KnownStatus::Holds(_)) => KnownStatus::Fails(Schedule::default()),
+                (PropertyKind::Reachable, KnownStatus::Holds(_)) => {
+                    KnownStatus::Fails(Schedule::default())
+                }
                 (PropertyKind::Reachable, KnownStatus::Fails(example)) => {
                     self.examples.insert(index, example);
                     KnownStatus::EXPLORED

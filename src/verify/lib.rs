@@ -50,7 +50,7 @@ pub mod statistics;
 mod task;
 pub mod valuations;
 
-pub use answer::{ProblemAnswer, Basis, GoalStatus, RuntimeFailure, Scope, Verdict};
+pub use answer::{Basis, GoalStatus, ProblemAnswer, RuntimeFailure, Scope, Verdict};
 pub use knowledge::{Evidence, Knowledge};
 pub use plan::Plan;
 pub use problem::{Goal, Problem};

@@ -11,7 +11,7 @@
 
 pub(crate) mod job;
 
-use crate::task::{OutcomeDetail, ExhaustiveOptions};
+use crate::task::{ExhaustiveOptions, OutcomeDetail};
 pub use job::JobKind;
 
 /// When to stop, unless a limit is reached first. A greater value stops later.
@@ -98,7 +98,8 @@ impl Plan {
     /// doing so.
     #[must_use]
     pub const fn with_search_options(self, options: ExhaustiveOptions) -> Plan {
-        let detail = if self.search.lists_all_models() { OutcomeDetail::Models } else { options.detail };
+        let detail =
+            if self.search.lists_all_models() { OutcomeDetail::Models } else { options.detail };
         Plan { search: ExhaustiveOptions { detail, ..options }, ..self }
     }
 }

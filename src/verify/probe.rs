@@ -225,9 +225,10 @@ impl Prober<'_> {
 
     /// Searches a program with probes, and deducts the work from `budget`.
     fn search(&self, program: &Program, until: StopCondition, budget: &mut Budget) -> Evidence {
-        let plan = Plan::CHECK
-            .until(until)
-            .with_search_options(ExhaustiveOptions { reductions: self.reductions, ..ExhaustiveOptions::DEFAULT });
+        let plan = Plan::CHECK.until(until).with_search_options(ExhaustiveOptions {
+            reductions: self.reductions,
+            ..ExhaustiveOptions::DEFAULT
+        });
         let analysis = analysis::analyze(program);
         let problem = Problem::new(program, &analysis).without_outcome();
 

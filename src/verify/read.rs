@@ -16,8 +16,8 @@ use dedalus::diagnostic::{Diagnostic, any_error, codes};
 use dedalus::program::{Program, resolve};
 use dedalus::source::SourceMap;
 use dedalus::syntax::ast::{Ast, Declaration, Item, ItemKind};
-use dedalus::syntax::load::{SourceInput, LoadedSources, load};
-use dedalus::syntax::unknowns::{Unknowns, Valuation};
+use dedalus::syntax::load::{LoadedSources, SourceInput, load};
+use dedalus::syntax::unknowns::Unknowns;
 use prover::lattice_laws;
 use rustc_hash::FxHashMap;
 use semantics::assumptions;
@@ -71,29 +71,41 @@ pub fn read(inputs: &[SourceInput], options: &resolve::ResolveOptions) -> ReadRe
 }
 
 /// Like [`read()`], but also returns the syntax trees of the program.
-pub fn read_trees(inputs: &[SourceInput], options: &resolve::ResolveOptions) -> (ReadResult, Vec<Ast>) {
+pub fn read_trees(
+    inputs: &[SourceInput],
+    options: &resolve::ResolveOptions,
+) -> (ReadResult, Vec<Ast>) {
     let loaded = expand_facts_and_foralls(load(inputs), options);
     let trees = loaded.trees.clone();
     (read_loaded(loaded, options), trees)
 }
 
 /// Like [`read()`], but also returns the program without its instance.
-pub fn read_bare(inputs: &[SourceInput], options: &resolve::ResolveOptions) -> (ReadResult, Option<BareProgram>) {
+pub fn read_bare(
+    inputs: &[SourceInput],
+    options: &resolve::ResolveOptions,
+) -> (ReadResult, Option<BareProgram>) {
     let loaded = load(inputs);
     let read = read_loaded(expand_facts_and_foralls(loaded.clone(), options), options);
-    let bare = read.program.as_ref().map(|(program, _)| BareProgram::new(&loaded, program, options));
+    let bare =
+        read.program.as_ref().map(|(program, _)| BareProgram::new(&loaded, program, options));
     (read, bare)
 }
 
 /// Like [`read()`], but replaces the network and the input facts by an instance that a user wrote.
-pub fn read_with_instance(inputs: &[SourceInput], options: &resolve::ResolveOptions, instance: &str) -> ReadResult {
+pub fn read_with_instance(
+    inputs: &[SourceInput],
+    options: &resolve::ResolveOptions,
+    instance: &str,
+) -> ReadResult {
     let loaded = load(inputs);
 
     // First read the program with its own instance. `--faulty` must wait, because it names nodes of
     // the new one.
     let mut original_options = options.clone();
     original_options.faults.nodes = None;
-    let original = read_loaded(expand_facts_and_foralls(loaded.clone(), &original_options), &original_options);
+    let original =
+        read_loaded(expand_facts_and_foralls(loaded.clone(), &original_options), &original_options);
     let Some((program, _)) = &original.program else { return original };
 
     let replaced = BareProgram::new(&loaded, program, options).with_user_instance(instance);
@@ -104,7 +116,10 @@ pub fn read_with_instance(inputs: &[SourceInput], options: &resolve::ResolveOpti
 
 /// Replaces the facts that have a body by plain facts, and each `forall` by plain rules. The
 /// resolver accepts only these.
-pub fn expand_facts_and_foralls(mut loaded: LoadedSources, options: &resolve::ResolveOptions) -> LoadedSources {
+pub fn expand_facts_and_foralls(
+    mut loaded: LoadedSources,
+    options: &resolve::ResolveOptions,
+) -> LoadedSources {
     let LoadedSources { sources, trees, diagnostics } = &mut loaded;
     computed_facts::expand(sources, trees, options, diagnostics);
     resolve::forall::write_out(sources, trees, options, diagnostics);
@@ -128,7 +143,11 @@ fn read_loaded(mut loaded: LoadedSources, options: &resolve::ResolveOptions) -> 
 
 /// Reads a program with unknown inputs. It is checked with *stand-ins*: a fresh symbol for each
 /// unknown constant, and all `maybe` facts present.
-fn read_open(mut loaded: LoadedSources, unknowns: Unknowns, options: &resolve::ResolveOptions) -> ReadResult {
+fn read_open(
+    mut loaded: LoadedSources,
+    unknowns: Unknowns,
+    options: &resolve::ResolveOptions,
+) -> ReadResult {
     let stand_ins = unknowns.placeholder_valuation(&loaded.trees);
     let with_stand_ins = LoadedSources {
         sources: loaded.sources.clone(),
@@ -139,18 +158,19 @@ fn read_open(mut loaded: LoadedSources, unknowns: Unknowns, options: &resolve::R
     read.diagnostics.retain(|diagnostic| !is_about_stand_in(diagnostic, &read.sources));
 
     let Some((program, analysis)) = read.program.take() else { return read };
-// Each valuation gets this network by the names of its nodes, which a tuple does not have.
-if let Some(&node) = program.nodes.iter().find(|node| node.compound().is_some()) {
-let node = program.show_value(node);
-let message = format!("the program has unknown inputs, so `{node}` cannot be a node");
-let error = Diagnostic::new(codes::ENDLESS_NETWORK, message);
-read.diagnostics.push(error.help("use symbols or integers as addresses"));
-return read;
-}
+    // Each valuation gets this network by the names of its nodes, which a tuple does not have.
+    if let Some(&node) = program.nodes.iter().find(|node| node.compound().is_some()) {
+        let node = program.show_value(node);
+        let message = format!("the program has unknown inputs, so `{node}` cannot be a node");
+        let error = Diagnostic::new(codes::ENDLESS_NETWORK, message);
+        read.diagnostics.push(error.help("use symbols or integers as addresses"));
+        return read;
+    }
 
     read.diagnostics.push(values_needed_error(&unknowns));
     let options = options.clone();
-    read.open = Some(Box::new(OpenProgram { loaded, options, unknowns, stand_ins, program, analysis }));
+    read.open =
+        Some(Box::new(OpenProgram { loaded, options, unknowns, stand_ins, program, analysis }));
     read
 }
 
@@ -161,7 +181,11 @@ fn is_about_stand_in(diagnostic: &Diagnostic, sources: &SourceMap) -> bool {
 }
 
 /// Checks and analyzes a program in which the `unknowns`, if any, were replaced by stand-ins.
-fn check_and_analyze(mut loaded: LoadedSources, unknowns: &Unknowns, options: &resolve::ResolveOptions) -> ReadResult {
+fn check_and_analyze(
+    mut loaded: LoadedSources,
+    unknowns: &Unknowns,
+    options: &resolve::ResolveOptions,
+) -> ReadResult {
     let program = resolve_and_check(&mut loaded, unknowns, options);
     let LoadedSources { sources, mut diagnostics, .. } = loaded;
     let Some(program) = program else {

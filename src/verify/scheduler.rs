@@ -7,12 +7,12 @@
 //! `WATERSHED_LOG=info` shows each job's work, and why a search was dismissed or restarted.
 
 use crate::agenda::Agenda;
-use crate::answer::{ProblemAnswer, JobSummary, RuntimeFailure};
+use crate::answer::{JobSummary, ProblemAnswer, RuntimeFailure};
 use crate::confirm::{Replays, audit_proofs};
 use crate::elsewhere::OtherInstances;
 use crate::knowledge::{Evidence, Knowledge, KnownStatus, StopReason};
 use crate::plan::job::{Job, JobReport, JobRequest, JobResult, LeadStatus, Resources};
-use crate::plan::{WorkClock, JobKind, JobMethod, Plan, WorkShare};
+use crate::plan::{JobKind, JobMethod, Plan, WorkClock, WorkShare};
 use crate::problem::{Goal, Problem};
 use crate::task::{ProgramArena, Task, TaskEnd};
 pub use explorer::driver::Storage;
@@ -92,7 +92,8 @@ pub fn decide_by_rules(
 ) -> Option<ProblemAnswer> {
     let programs = ProgramArena::new();
     let watch = &mut |_| ();
-    let mut scheduler = Scheduler::new(problem, plan, &programs, SchedulerContext::new(budget, watch));
+    let mut scheduler =
+        Scheduler::new(problem, plan, &programs, SchedulerContext::new(budget, watch));
     scheduler.rows.retain(|row| row.kind.method >= JobMethod::Theorem);
     scheduler.clock = clock;
     scheduler.run_round();

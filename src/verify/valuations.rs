@@ -11,8 +11,8 @@
 mod cases;
 
 use crate::answer::{ProblemAnswer, RuntimeFailure, Verdict};
-use crate::family::{Family, CaseWatcher};
-use crate::plan::{WorkClock, Plan, StopCondition};
+use crate::family::{CaseWatcher, Family};
+use crate::plan::{Plan, StopCondition, WorkClock};
 use crate::problem::{Goals, InputDomain, Problem};
 use crate::read::ReadResult;
 use crate::read::open::OpenProgram;

@@ -184,7 +184,11 @@ impl Answer {
     }
 
     /// Converts the result of a `prove` that began at `start`.
-    pub(crate) fn from_proof(proof: &ProveCase<'_>, warnings: &[Diagnostic], start: Instant) -> Self {
+    pub(crate) fn from_proof(
+        proof: &ProveCase<'_>,
+        warnings: &[Diagnostic],
+        start: Instant,
+    ) -> Self {
         let valuation = proof.valuation.map(str::to_string);
         let statistics = machine::statistics(&proof.search_statistics(), start, || 0);
         let document = prove::view::document(proof, &statistics);
@@ -340,7 +344,9 @@ impl Replay {
                 violations: replayed.violations,
                 reached: replayed.reached,
                 warnings: render_warnings(sources, warnings),
-                outcome: replayed.lasso.map(|lasso| show_facts(program, &lasso.ultimate_model(program))),
+                outcome: replayed
+                    .lasso
+                    .map(|lasso| show_facts(program, &lasso.ultimate_model(program))),
             },
         }
     }

@@ -22,7 +22,7 @@ use dedalus::source::SourceMap;
 use verify::answer::ReplayedViolation;
 use verify::instances::SearchedInstances;
 use verify::valuations::SearchedCases as Cases;
-use verify::{ProblemAnswer, Goal, GoalStatus, Verdict};
+use verify::{Goal, GoalStatus, ProblemAnswer, Verdict};
 
 /// A program and the answer of `check` or `explore`, with everything that the output shows.
 #[derive(Debug, Clone, Copy)]

@@ -114,8 +114,9 @@ impl Checker {
     /// the program has no such constant.
     pub fn constant(mut self, name: &str, value: impl Display) -> Self {
         let prefix = format!("{name}=");
-        self.inputs
-            .retain(|input| !matches!(input, SourceInput::Constant(text) if text.starts_with(&prefix)));
+        self.inputs.retain(
+            |input| !matches!(input, SourceInput::Constant(text) if text.starts_with(&prefix)),
+        );
         self.inputs.push(SourceInput::Constant(format!("{prefix}{value}")));
         self
     }

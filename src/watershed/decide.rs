@@ -17,12 +17,12 @@ use search::explore::SearchProgress;
 use semantics::budget::{Bound, Budget};
 use std::borrow::Cow;
 use verify::family::{CaseWatcher, expect_program};
-use verify::plan::{WorkClock, StopCondition};
+use verify::plan::{StopCondition, WorkClock};
 use verify::read::open::OpenProgram;
 use verify::read::{Model, ReadResult};
 use verify::scheduler::decide_by_rules;
 use verify::valuations::ValuationsError;
-use verify::{ProblemAnswer, Basis, Plan, Problem, valuations};
+use verify::{Basis, Plan, Problem, ProblemAnswer, valuations};
 
 /// The caller of a check, which watches it and may provide storage for its searches.
 pub trait Host: CaseWatcher {
@@ -65,7 +65,11 @@ impl<'m> DecidedInstance<'m> {
     /// # Errors
     /// Fails if the search has met values that break a law of a declared type, because the program
     /// then has no meaning.
-    fn new(model: &'m Model, counterexample: Option<ReadResult>, answer: ProblemAnswer) -> Result<Self, Error> {
+    fn new(
+        model: &'m Model,
+        counterexample: Option<ReadResult>,
+        answer: ProblemAnswer,
+    ) -> Result<Self, Error> {
         let model = match counterexample.and_then(ReadResult::into_model) {
             Some(instance) => Cow::Owned(instance),
             None => Cow::Borrowed(model),
@@ -86,7 +90,13 @@ impl<'m> DecidedInstance<'m> {
         let Model { sources, program, analysis } = &*self.model;
         CheckCase {
             valuations: self.valuations.as_ref(),
-            ..CheckCase::new(command, [files, shell_words], sources, (program, analysis), &self.answer)
+            ..CheckCase::new(
+                command,
+                [files, shell_words],
+                sources,
+                (program, analysis),
+                &self.answer,
+            )
         }
     }
 }
@@ -97,7 +107,8 @@ impl Checker {
     /// Applies the settings to the plan of a command.
     pub fn plan(&self, plan: Plan) -> Plan {
         let plan = if self.theorems { plan } else { plan.without_theorems() };
-        let until = if self.keep_going { plan.until.max(StopCondition::AllDecided) } else { plan.until };
+        let until =
+            if self.keep_going { plan.until.max(StopCondition::AllDecided) } else { plan.until };
         plan.until(until).with_search_options(self.limits.search_options())
     }
 

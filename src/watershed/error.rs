@@ -156,9 +156,10 @@ pub fn runtime_error_diagnostic(program: &Program, failure: &RuntimeFailure) -> 
 
     // Observer rules and ordinary rules are numbered separately, so the identifier is ambiguous. A
     // replay tells which of the two has failed.
-    let failing_step = failing_step_in(&mut FAST_SIMULATOR(program, &Budget::default()), &failure.schedule);
+    let failing_step =
+        failing_step_in(&mut FAST_SIMULATOR(program, &Budget::default()), &failure.schedule);
     let replayed_rule = failing_step.as_ref().and_then(|step| step.failing_rule(program));
-    let rule = replayed_rule.or(program.rules.get(rule_id.0 as usize));
+    let rule = replayed_rule.or(program.rules.get(rule_id.index()));
 
     let diagnostic = rule_failure(error, rule.map(|rule| rule.span), "in a reachable step");
     if failure.schedule.steps().next().is_none() {

@@ -271,8 +271,11 @@ impl CheckObject {
         let if_known = |facts: &[_]| {
             if complete || !facts.is_empty() { Some(show_facts(program, facts)) } else { None }
         };
-        let chosen =
-            if program.choices.is_empty() { None } else { Some(show_facts(program, &known.chosen)) };
+        let chosen = if program.choices.is_empty() {
+            None
+        } else {
+            Some(show_facts(program, &known.chosen))
+        };
 
         CheckObject {
             program: case.files.to_vec(),

@@ -47,7 +47,11 @@ pub enum ReplayStop {
 ///
 /// # Errors
 /// Fails if a step is impossible, or if a limit is reached.
-pub fn replay_without_claim(program: &Program, schedule: &Schedule, budget: &Budget) -> Result<ReplayedSchedule, ReplayStop> {
+pub fn replay_without_claim(
+    program: &Program,
+    schedule: &Schedule,
+    budget: &Budget,
+) -> Result<ReplayedSchedule, ReplayStop> {
     let has_loop = !schedule.cycle.is_empty();
     let claim = if has_loop { "a fair run" } else { "a possible run" };
     let mut replayed = ReplayedSchedule {

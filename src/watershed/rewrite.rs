@@ -72,7 +72,8 @@ pub fn anonymize_singletons(items: &mut [Item]) {
 /// on delivery that the command line may have set.
 pub fn options_like(program: &Program) -> resolve::ResolveOptions {
     let Delivery { serial, drift, connections, .. } = &program.delivery;
-    let mut options = resolve::ResolveOptions { drift: *drift, ..resolve::ResolveOptions::default() };
+    let mut options =
+        resolve::ResolveOptions { drift: *drift, ..resolve::ResolveOptions::default() };
     // Options apply to the whole network. Restrictions on single relations or nodes come from
     // declarations, which the rewrite keeps.
     if connections.is_empty() {
@@ -224,9 +225,8 @@ pub fn locate_heads(program: &Program, items: &mut [Item]) {
         let Some(id) = program.relation_named(&rule.head.name.text) else { continue };
         let is_plain =
             rule.shorthand.is_none() && !matches!(rule.head.time, Some((Time::Async, _)));
-        let may_become_global = !program.relation(id).observer
-            && !is_persisted[id.0 as usize]
-            && !program.helpers.contains(&id);
+        let may_become_global =
+            !program.relation(id).observer && !is_persisted[id] && !program.helpers.contains(&id);
         if is_plain && may_become_global {
             locate_head(rule);
         }

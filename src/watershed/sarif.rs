@@ -20,7 +20,7 @@ use itertools::Itertools;
 use semantics::budget::Bound;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
-use verify::answer::{ReplayedViolation, ReplayedDivergence};
+use verify::answer::{ReplayedDivergence, ReplayedViolation};
 use verify::{Basis, Verdict};
 
 const SCHEMA: &str =
@@ -139,8 +139,8 @@ fn divergence_finding(case: &CheckCase<'_>, witness: &ReplayedDivergence) -> Sar
     let feeds_contested = analysis.dependencies.read_by([contested]);
     let mut places = Vec::new();
     for point in &analysis.points_of_order {
-        let head = program.rules[point.rule.0 as usize].head.relation;
-        if feeds_contested[head.0 as usize] {
+        let head = program.rules[point.rule].head.relation;
+        if feeds_contested[head] {
             places.push(SpanObject::new(sources, point.span));
         }
     }

@@ -16,7 +16,7 @@ use analysis::Theorem;
 use analysis::theorem::TheoremGround;
 use dedalus::escape;
 use dedalus::program::{
-    FaultKind, FaultLimits, DeliveryOrder, Program, Promise, Property, PropertyKind, RelationId,
+    DeliveryOrder, FaultKind, FaultLimits, Program, Promise, Property, PropertyKind, RelationId,
 };
 use explorer::reduction::Savings;
 use itertools::Itertools;
@@ -55,7 +55,10 @@ pub fn environment(program: &Program) -> Vec<LabeledRow> {
     rows.extend(serial_row(program));
     if let Some(drift) = program.delivery.drift {
         let steps = counted(u64::from(drift), "step");
-        rows.push(LabeledRow::new("drift", format!("no node gets more than {steps} ahead of another")));
+        rows.push(LabeledRow::new(
+            "drift",
+            format!("no node gets more than {steps} ahead of another"),
+        ));
     }
     if program.environment.timely {
         rows.push(LabeledRow::new(
@@ -77,7 +80,9 @@ fn channel_rows(program: &Program) -> Vec<LabeledRow> {
     };
     match (program.order, &program.delivery.connections[..]) {
         (DeliveryOrder::Any, _) => Vec::new(),
-        (DeliveryOrder::Fifo, []) => vec![LabeledRow::new("channels", format!("fifo: messages {IN_ORDER}"))],
+        (DeliveryOrder::Fifo, []) => {
+            vec![LabeledRow::new("channels", format!("fifo: messages {IN_ORDER}"))]
+        }
         (DeliveryOrder::Fifo, connections) => connections.iter().map(connection_row).collect(),
     }
 }
@@ -240,7 +245,8 @@ pub fn search(statistics: &Statistics, search: &SearchStatistics) -> Vec<Labeled
     }
     let steps = counted(statistics.local_steps, "local step");
     let duplicates = counted(statistics.duplicates as u64, "transition");
-    let mut rows = vec![LabeledRow::new("search", format!("{steps}; {duplicates} to known states"))];
+    let mut rows =
+        vec![LabeledRow::new("search", format!("{steps}; {duplicates} to known states"))];
     rows.extend(loops_row(statistics, search));
 
     let mut reductions = search.tables.map(describe_savings).unwrap_or_default();
@@ -299,7 +305,11 @@ pub fn jobs(program: &Program, jobs: &[JobSummary]) -> Option<DocumentPart<'stat
         return None;
     }
     let list = Block::List(jobs.iter().map(|job| describe_job(program, job)).collect());
-    Some(DocumentPart::new("jobs", vec![list]).heading("Jobs").with_visibility(PartVisibility::Verbose))
+    Some(
+        DocumentPart::new("jobs", vec![list])
+            .heading("Jobs")
+            .with_visibility(PartVisibility::Verbose),
+    )
 }
 
 fn describe_job(program: &Program, job: &JobSummary) -> Text {

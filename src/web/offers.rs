@@ -81,8 +81,10 @@ pub fn faults(program: &Program, records: &[StepRecord], node: NodeId) -> Vec<Fa
         return Vec::new();
     }
 
-    let mut candidates =
-        vec![(Fault::Crash(AffectedMessages::All), limits.crashes), (Fault::Restart, limits.restarts)];
+    let mut candidates = vec![
+        (Fault::Crash(AffectedMessages::All), limits.crashes),
+        (Fault::Restart, limits.restarts),
+    ];
     for to in program.node_ids().filter(|&to| to != node) {
         candidates.extend([
             (Fault::Omission(to, AffectedMessages::All), limits.omissions),

@@ -33,7 +33,7 @@ use semantics::channels::ChannelContents;
 use semantics::eval::EvalError;
 use semantics::simulate::{Buffer, SavedState};
 use semantics::snapshot::located;
-use semantics::{StepError, Simulation};
+use semantics::{Simulation, StepError};
 use std::collections::{HashMap, HashSet, VecDeque};
 use std::hash::Hash;
 use std::rc::Rc;
@@ -291,7 +291,10 @@ impl GoalSearch<'_, '_> {
                 && self.transitions.is_power_of_two()
                 && let Some(steps) = self.sample()?
             {
-                return Ok(Reachability::Possible { steps: self.shorten(steps)?, is_shortest: false });
+                return Ok(Reachability::Possible {
+                    steps: self.shorten(steps)?,
+                    is_shortest: false,
+                });
             }
 
             let Candidate { state, node, chosen } = &candidate;

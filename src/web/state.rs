@@ -4,8 +4,8 @@
 use crate::offers::{StepOffer, faults, offers, step_receiving};
 use crate::reach::current_facts;
 use dedalus::escape::line as visible;
-use dedalus::program::{Fact, Fault, RelationKind, NodeId, Program, Property, PropertyKind};
-use dedalus::schedule::{ScheduledStep, show_message, show_input};
+use dedalus::program::{Fact, Fault, NodeId, Program, Property, PropertyKind, RelationKind};
+use dedalus::schedule::{ScheduledStep, show_input, show_message};
 use dedalus::source::SourceMap;
 use itertools::Itertools as _;
 use maud::{Markup, html};
@@ -13,7 +13,7 @@ use report::reasons::brief;
 use report::words::{counted, listed, show_facts};
 use semantics::eval::EvalError;
 use semantics::snapshot::located;
-use semantics::{StepError, Simulation, StepRecord};
+use semantics::{Simulation, StepError, StepRecord};
 use witness::why::Explainer;
 
 /// The maximum number of facts or messages in a list.

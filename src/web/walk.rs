@@ -7,7 +7,7 @@ use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::escape::line as visible;
 use dedalus::program::{NodeId, Program, RelationId};
 use dedalus::schedule::parse::{parse, parse_prefix};
-use dedalus::schedule::{Schedule, ScheduledStep, show_message, show_input};
+use dedalus::schedule::{Schedule, ScheduledStep, show_input, show_message};
 use dedalus::source::SourceMap;
 use maud::{Markup, html};
 use report::trace::{MAX_STEPS, page};
@@ -17,7 +17,7 @@ use semantics::eval::EvalError;
 use semantics::replay::ImpossibleStep;
 use semantics::{Simulation, StepRecord, check_lasso};
 use serde::{Deserialize, Serialize};
-use witness::run::{SimulationEnd, ScriptedChooser, run_with_chooser};
+use witness::run::{ScriptedChooser, SimulationEnd, run_with_chooser};
 use witness::trace::{RecordedRun, TraceSubject};
 
 /// The maximum number of errors that the page shows.
@@ -80,7 +80,12 @@ pub struct WalkView {
 
 /// Returns the run after the action. If a step of the schedule is impossible, the view has the
 /// steps before it.
-pub fn walk(program: &Program, sources: &SourceMap, request: &WalkRequest, budget: &Budget) -> WalkView {
+pub fn walk(
+    program: &Program,
+    sources: &SourceMap,
+    request: &WalkRequest,
+    budget: &Budget,
+) -> WalkView {
     let simulation = Simulation::memoizing(program, budget);
     let mut walker = Walker { program, budget, simulation, records: Vec::new(), notes: Vec::new() };
     let mut text = request.schedule.clone();
@@ -106,7 +111,8 @@ pub fn walk(program: &Program, sources: &SourceMap, request: &WalkRequest, budge
     let run_error = walker.replay(&schedule, ALL_STEPS).or_else(|| walker.note_outcome(&schedule));
     let steps = walker.records.len();
     let stem = if run_error.is_some() { steps } else { schedule.stem.len() };
-    let trace = TraceSubject::new(program, sources, [RecordedRun::new(&walker.records, stem)]).trace(true);
+    let trace =
+        TraceSubject::new(program, sources, [RecordedRun::new(&walker.records, stem)]).trace(true);
     let picture =
         html! { svg .markers { (page::markers()) } (page::steps(&trace, 0)) }.into_string();
 
@@ -144,7 +150,7 @@ fn parse_leniently(program: &Program, text: &str) -> (Schedule, Vec<Diagnostic>)
 
 /// Returns the names of the visible relations that rules derive.
 fn derived_relations(program: &Program) -> Vec<String> {
-    let relations = (0..).map(RelationId).zip(&program.relations);
+    let relations = RelationId::enumerate(&program.relations);
     relations
         .filter(|(id, relation)| !program.is_hidden(*id) && !relation.is_edb())
         .map(|(_, relation)| relation.name.clone())
@@ -203,9 +209,10 @@ impl Walker<'_> {
             return None;
         }
         let facts = match check_lasso(self.program, schedule, self.budget) {
-            Ok(run) => {
-                listed(&show_facts(self.program, &run.ultimate_model(self.program)), MAX_OUTCOME_FACTS)
-            }
+            Ok(run) => listed(
+                &show_facts(self.program, &run.ultimate_model(self.program)),
+                MAX_OUTCOME_FACTS,
+            ),
             Err(error) => return Some(error.diagnostic(self.program)),
         };
         self.notes.push(html! {
@@ -270,14 +277,17 @@ impl Walker<'_> {
     /// limit.
     fn finish(&mut self, stem: Vec<ScheduledStep>) -> Schedule {
         let budget = Budget { max_transitions: MAX_STEPS, ..self.budget.with_half_the_time() };
-        let mut run = run_with_chooser(self.program, &mut ScriptedChooser(stem.into_iter()), &budget);
+        let mut run =
+            run_with_chooser(self.program, &mut ScriptedChooser(stem.into_iter()), &budget);
         match run.end {
             SimulationEnd::Closed(_) => {}
             // The replay of this step reports the error.
             SimulationEnd::RuntimeError(step, _) => run.schedule.stem.push(step),
-            SimulationEnd::Stopped(bound) if run.records.len() < MAX_STEPS => self.notes.push(html! {
-                p .open { "The run reached a limit (" (bound) ") before it repeated itself." }
-            }),
+            SimulationEnd::Stopped(bound) if run.records.len() < MAX_STEPS => {
+                self.notes.push(html! {
+                    p .open { "The run reached a limit (" (bound) ") before it repeated itself." }
+                })
+            }
             SimulationEnd::Stopped(_) | SimulationEnd::Left => self.notes.push(html! {
                 p .open {
                     "The run does not repeat itself within "

@@ -14,7 +14,7 @@ pub mod restrictions;
 pub use claims::{CheckedClaims, ClaimedWitness, WitnessClaims, check_claimed_violation};
 pub use reader::read;
 
-use dedalus::program::{Fact, LocatedFact, DeliveryOrder, Program, Property, PropertyKind};
+use dedalus::program::{DeliveryOrder, Fact, LocatedFact, Program, Property, PropertyKind};
 use dedalus::schedule::{Schedule, common_prefix_length, show_input, show_steps};
 use restrictions::FaultLimitsObject;
 use schemars::JsonSchema;

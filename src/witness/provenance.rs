@@ -13,5 +13,5 @@ pub mod rules;
 pub use failures::{RuleFailure, RuleLocations};
 pub use moment::RankedMoment;
 pub use pattern::FactPattern;
-pub use reasons::{ProvenanceNode, ProvenanceGraph};
+pub use reasons::{ProvenanceGraph, ProvenanceNode};
 pub use rules::Firing;

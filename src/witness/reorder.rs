@@ -15,7 +15,7 @@ mod closest;
 
 pub use closest::{are_close, neighbors};
 
-use crate::run::{SchedulingChoice, Chooser, NodeChoices};
+use crate::run::{Chooser, NodeChoices, SchedulingChoice};
 use crate::why::readings::MessageArrival;
 use dedalus::program::{Fact, NodeId, Program};
 use dedalus::schedule::{Delivered, ScheduledStep};
@@ -271,7 +271,9 @@ impl Chooser for VariationChooser<'_> {
             return SchedulingChoice::Leave;
         }
         match self.next_step() {
-            Some(step) => SchedulingChoice::Step(restrict_to_in_flight(step, &choices[step.node].in_flight)),
+            Some(step) => {
+                SchedulingChoice::Step(restrict_to_in_flight(step, &choices[step.node].in_flight))
+            }
             None if self.ending.delivers_separately => SchedulingChoice::FinishApart,
             None => SchedulingChoice::Finish,
         }

@@ -7,13 +7,13 @@
 mod random;
 mod round_robin;
 
-use dedalus::program::{Fact, NodeId, DeliveryOrder, Program};
+use dedalus::program::{DeliveryOrder, Fact, NodeId, Program};
 use dedalus::schedule::{Delivered, Schedule, ScheduledStep};
 use random::RandomChooser;
 use semantics::budget::{Bound, Budget};
 use semantics::eval::EvalError;
 use semantics::replay::LassoRun;
-use semantics::simulate::{StepError, REFERENCE, Simulation, Simulator, StepRecord};
+use semantics::simulate::{REFERENCE, Simulation, Simulator, StepError, StepRecord};
 use std::collections::BTreeSet;
 
 /// How the steps before the rounds are chosen.
@@ -141,7 +141,12 @@ pub fn run(program: &Program, policy: SchedulingPolicy, budget: &Budget) -> Simu
 }
 
 /// Like [`run`], with any simulator.
-pub fn run_with(simulator: Simulator, program: &Program, policy: SchedulingPolicy, budget: &Budget) -> SimulatedRun {
+pub fn run_with(
+    simulator: Simulator,
+    program: &Program,
+    policy: SchedulingPolicy,
+    budget: &Budget,
+) -> SimulatedRun {
     let runner = Runner::new(simulator, program, budget);
     match policy {
         SchedulingPolicy::Fifo => runner.follow(&mut ScriptedChooser::default()),
@@ -150,7 +155,11 @@ pub fn run_with(simulator: Simulator, program: &Program, policy: SchedulingPolic
 }
 
 /// Simulates one run whose first steps `chooser` selects.
-pub fn run_with_chooser(program: &Program, chooser: &mut dyn Chooser, budget: &Budget) -> SimulatedRun {
+pub fn run_with_chooser(
+    program: &Program,
+    chooser: &mut dyn Chooser,
+    budget: &Budget,
+) -> SimulatedRun {
     Runner::new(REFERENCE, program, budget).follow(chooser)
 }
 

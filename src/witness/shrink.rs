@@ -43,11 +43,14 @@ impl ScheduleClaim {
     /// Returns whether the schedule shows the claim. The simulation is reset first.
     pub fn is_shown_by(&self, simulation: &mut Simulation<'_>, schedule: &Schedule) -> bool {
         match self {
-            ScheduleClaim::Lasso { fact, holds } => check_claim_in(simulation, schedule, fact, *holds).is_ok(),
-            ScheduleClaim::Model { relations, facts } => {
-                check_lasso_in(simulation, schedule).is_ok_and(|run| run.ultimate_of(relations) == *facts)
+            ScheduleClaim::Lasso { fact, holds } => {
+                check_claim_in(simulation, schedule, fact, *holds).is_ok()
             }
-            ScheduleClaim::Violation(property) => check_violation_in(simulation, schedule, property).is_ok(),
+            ScheduleClaim::Model { relations, facts } => check_lasso_in(simulation, schedule)
+                .is_ok_and(|run| run.ultimate_of(relations) == *facts),
+            ScheduleClaim::Violation(property) => {
+                check_violation_in(simulation, schedule, property).is_ok()
+            }
         }
     }
 }

@@ -27,7 +27,9 @@ pub mod readings;
 pub use claim::{StepClaim, StepJustification};
 
 use crate::provenance::rules::{Addressee, failures};
-use crate::provenance::{self, RuleFailure, Firing, RankedMoment, FactPattern, ProvenanceGraph, RuleLocations};
+use crate::provenance::{
+    self, FactPattern, Firing, ProvenanceGraph, RankedMoment, RuleFailure, RuleLocations,
+};
 use dedalus::program::{
     Fact, Fault, InitialFact, LocatedFact, NodeId, Program, Rule, RuleKind, Value, When,
 };
@@ -78,7 +80,12 @@ impl<'p> Explainer<'p> {
     ///
     /// The first reason is about the fact, and reasons refer to each other by index. Those beyond
     /// the budget are [`StepJustification::Cut`].
-    pub fn explain(&mut self, fact: &LocatedFact, step: usize, budget: &Budget) -> Vec<ExplainedStepClaim> {
+    pub fn explain(
+        &mut self,
+        fact: &LocatedFact,
+        step: usize,
+        budget: &Budget,
+    ) -> Vec<ExplainedStepClaim> {
         let located = located(self.program, fact.node, &fact.fact);
         let holds = self.records[step].derived.contains(&fact.fact);
         let claim = if holds {
@@ -94,7 +101,9 @@ impl<'p> Explainer<'p> {
             let (how, premises) = match reasons.claim(next) {
                 StepClaim::Holds(fact, step) => self.explain_presence(fact, *step),
                 StepClaim::Absent(pattern, step) => self.explain_absence(pattern, *step),
-                StepClaim::Fails(rule, pattern, step) => self.explain_failure(*rule, pattern, *step),
+                StepClaim::Fails(rule, pattern, step) => {
+                    self.explain_failure(*rule, pattern, *step)
+                }
             };
             reasons.explain(next, how, premises);
             next += 1;
@@ -110,14 +119,19 @@ impl<'p> Explainer<'p> {
             && self.program.input_of(offer) == local
             && let Some(rule) = self.program.input_rule(offer.relation)
         {
-            return (StepJustification::Input(self.program.environment.inputs[rule].span), Vec::new());
+            return (
+                StepJustification::Input(self.program.environment.inputs[rule].span),
+                Vec::new(),
+            );
         }
 
         let moment = self.moment(step);
         let is_deduced = moment.rank_of(&local).is_some_and(|rank| rank > 0);
         if is_deduced {
             return match moment.derivation(&local) {
-                Some((rule, firing)) => (StepJustification::Rule(rule.span), self.premises(&firing, step)),
+                Some((rule, firing)) => {
+                    (StepJustification::Rule(rule.span), self.premises(&firing, step))
+                }
                 None => (StepJustification::Nothing, Vec::new()),
             };
         }
@@ -146,7 +160,10 @@ impl<'p> Explainer<'p> {
             since = earlier;
             rule = earlier_rule;
         }
-        Some((StepJustification::Kept(since, rule.span), vec![StepClaim::Holds(fact.clone(), since)]))
+        Some((
+            StepJustification::Kept(since, rule.span),
+            vec![StepClaim::Holds(fact.clone(), since)],
+        ))
     }
 
     /// Returns whether an inductive firing just keeps a fact, as `p(X)@next :- p(X);` does, or
@@ -247,7 +264,9 @@ impl<'p> Explainer<'p> {
     /// Explains why no fact matches a pattern, by the rules that could have derived, carried or
     /// sent one.
     fn explain_absence(&mut self, pattern: &FactPattern, step: usize) -> Explained {
-        let Some((_, local)) = pattern.split_location() else { return (StepJustification::Nothing, Vec::new()) };
+        let Some((_, local)) = pattern.split_location() else {
+            return (StepJustification::Nothing, Vec::new());
+        };
         let input_rules = &self.program.environment.inputs;
         if let Some(rule) = input_rules.iter().find(|rule| rule.offer == pattern.relation) {
             return (StepJustification::Input(rule.span), Vec::new());
@@ -274,7 +293,12 @@ impl<'p> Explainer<'p> {
     }
 
     /// Returns a claim for each rule of this kind that could derive a matching fact, but does not.
-    fn failing_rules(&mut self, kind: RuleKind, pattern: &FactPattern, step: usize) -> Vec<StepClaim> {
+    fn failing_rules(
+        &mut self,
+        kind: RuleKind,
+        pattern: &FactPattern,
+        step: usize,
+    ) -> Vec<StepClaim> {
         let node = self.records[step].node;
         let mut claims = Vec::new();
         for (index, rule) in self.program.rules.iter().enumerate() {
@@ -298,7 +322,12 @@ impl<'p> Explainer<'p> {
     }
 
     /// Explains why a rule derives no fact that matches a pattern.
-    fn explain_failure(&mut self, rule_index: usize, pattern: &FactPattern, step: usize) -> Explained {
+    fn explain_failure(
+        &mut self,
+        rule_index: usize,
+        pattern: &FactPattern,
+        step: usize,
+    ) -> Explained {
         let rule = &self.program.rules[rule_index];
         let mut premises = Vec::new();
         for failure in self.failures(rule, pattern, step) {

@@ -9,7 +9,7 @@ use families::{Family, Receiver, Votes};
 use semantics::budget::Budget;
 use support::load::{Resolved, Source};
 use support::repository::root;
-use verify::{ProblemAnswer, Plan, Problem, decide, instance};
+use verify::{Plan, Problem, ProblemAnswer, decide, instance};
 
 fn resolved(text: &str) -> Program {
     let Resolved { sources, program, diagnostics } = Source::text(text).unexpanded().resolve();
@@ -21,9 +21,12 @@ fn resolved(text: &str) -> Program {
 fn figures(text: &str, reductions: Reductions) -> (&'static str, &'static str, usize, usize) {
     let program = resolved(text);
     let analysis = analyze(&program);
-    let instance = instance::ExhaustiveOptions { reductions, ..instance::ExhaustiveOptions::default() };
-    let options =
-        Plan::CHECK.without_theorems().until(verify::plan::Until::AllContested).with_search_options(instance);
+    let instance =
+        instance::ExhaustiveOptions { reductions, ..instance::ExhaustiveOptions::default() };
+    let options = Plan::CHECK
+        .without_theorems()
+        .until(verify::plan::Until::AllContested)
+        .with_search_options(instance);
     let answer: ProblemAnswer =
         decide(&Problem::new(&program, &analysis), options, &Budget::default(), &mut |_| {})
             .expect("no rule of these programs errs");

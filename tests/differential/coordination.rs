@@ -6,9 +6,10 @@
 
 use analysis::{Analysis, Class};
 use blazes::coordinate::answer::plan_name;
-use blazes::coordinate::rewrite::{SealMethod, ChannelGraph, CoordinationPlan, rewrite};
+use blazes::coordinate::rewrite::{ChannelGraph, CoordinationPlan, SealMethod, rewrite};
 use blazes::coordinate::{
-    Aim, CoordinateAnswer, Coordinated, PlanFailure, MeasuredRun, PlanResult, Prices, coordinate, seal_everything, check_full_rewrite,
+    Aim, CoordinateAnswer, Coordinated, MeasuredRun, PlanFailure, PlanResult, Prices,
+    check_full_rewrite, coordinate, seal_everything,
 };
 use dedalus::program::Program;
 use dedalus::syntax::ast::Ast;
@@ -123,7 +124,14 @@ fn least(subject: &Subject) -> Option<CoordinateAnswer> {
 
 fn in_full(subject: &Subject) -> Option<Coordinated> {
     let Subject { program, analysis, trees, .. } = subject;
-    check_full_rewrite(program, analysis, trees, &budget(), ExhaustiveOptions::default(), &mut |_| ())
+    check_full_rewrite(
+        program,
+        analysis,
+        trees,
+        &budget(),
+        ExhaustiveOptions::default(),
+        &mut |_| (),
+    )
 }
 
 fn run(measured: Option<MeasuredRun>) -> String {

@@ -5,8 +5,8 @@
 //! each program. The last two columns are for the search with reductions.
 //! `WATERSHED_FULL=1 cargo test --test differential corpus:: -- --nocapture` prints all of it.
 
-use cli::commands::test::examine::{TestReport, test_program};
 use cli::commands::test::collect_programs;
+use cli::commands::test::examine::{TestReport, test_program};
 use explorer::reduction::Reductions;
 use rayon::prelude::*;
 use semantics::budget::Budget;
@@ -83,7 +83,8 @@ fn compare(root: &Path, file: &Path) -> Compared {
     let whole = ExhaustiveOptions { reductions: Reductions::NONE, ..ExhaustiveOptions::default() };
     let is_searched = seeds::is_full() || !SLOW.iter().any(|slow| root.join(slow) == file);
     let searches = is_searched.then(|| {
-        [whole, ExhaustiveOptions::default()].map(|options| test_program(file, &[], &budget, options, false))
+        [whole, ExhaustiveOptions::default()]
+            .map(|options| test_program(file, &[], &budget, options, false))
     });
     let answered = test_program(file, &[], &budget, ExhaustiveOptions::default(), true);
     for TestReport { expectations, failures: found, malformed: broken, .. } in

@@ -19,9 +19,18 @@ fn the_explored_model_is_the_datalog_model() {
             continue;
         }
         let budget = Budget { max_states: 200_000, ..Budget::default() };
-        let findings =
-            explore_instance(&program, &budget, instance::ExhaustiveOptions::default(), &mut |_| {});
-        assert_eq!(findings.stop_reason, None::<verify::knowledge::StopReason>, "{}", file.display());
+        let findings = explore_instance(
+            &program,
+            &budget,
+            instance::ExhaustiveOptions::default(),
+            &mut |_| {},
+        );
+        assert_eq!(
+            findings.stop_reason,
+            None::<verify::knowledge::StopReason>,
+            "{}",
+            file.display()
+        );
         assert_eq!(
             (findings.contested, findings.undecided),
             (vec![], vec![]),

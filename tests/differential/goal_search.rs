@@ -148,8 +148,8 @@ fn the_corpus_agrees_with_check_and_with_random_runs() {
                 !program.relation(relation).is_edb() && program.input_rule(relation).is_none()
             };
             for fact in ahead.derived.iter().filter(|fact| is_goal(fact.relation)) {
-                let goal =
-                    ReachTarget::parse(&program, &program.show_fact(ahead.node, fact)).expect("a goal");
+                let goal = ReachTarget::parse(&program, &program.show_fact(ahead.node, fact))
+                    .expect("a goal");
                 let found = reach(&mut simulation, &goal, &budget);
                 assert!(
                     !matches!(found, Ok(Reachability::Impossible { .. })),

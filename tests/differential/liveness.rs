@@ -15,20 +15,29 @@ use support::load::Source;
 use support::oracles::unreduced::{Verified, compare};
 use support::repository::{files_below, root};
 use support::seeds;
-use verify::instance::{OutcomeDetail, ExhaustiveOptions, explore_instance};
+use verify::instance::{ExhaustiveOptions, OutcomeDetail, explore_instance};
 use verify::plan::StopCondition;
-use verify::{ProblemAnswer, Plan, Problem};
+use verify::{Plan, Problem, ProblemAnswer};
 
 /// Returns the answer of a search, or `None` if it finds a runtime error.
-fn answer(program: &Program, options: ExhaustiveOptions, max_transitions: usize) -> Option<ProblemAnswer> {
-    let plan = Plan::CHECK.searches_only().until(StopCondition::AllDecided).with_search_options(options);
+fn answer(
+    program: &Program,
+    options: ExhaustiveOptions,
+    max_transitions: usize,
+) -> Option<ProblemAnswer> {
+    let plan =
+        Plan::CHECK.searches_only().until(StopCondition::AllDecided).with_search_options(options);
     let budget = Budget { max_transitions, ..Budget::default() };
     verify::decide(&Problem::new(program, &analysis::analyze(program)), plan, &budget, &mut |_| ())
         .ok()
 }
 
 fn reference(program: &Program) -> Option<ProblemAnswer> {
-    answer(program, ExhaustiveOptions { reductions: Reductions::NONE, ..ExhaustiveOptions::DEFAULT }, 8_000)
+    answer(
+        program,
+        ExhaustiveOptions { reductions: Reductions::NONE, ..ExhaustiveOptions::DEFAULT },
+        8_000,
+    )
 }
 
 fn is_open(answer: &ProblemAnswer) -> bool {
@@ -78,7 +87,11 @@ fn random_protocols_have_the_answers_of_the_reference_search() {
         } else {
             OutcomeDetail::Verdict
         };
-        let options = ExhaustiveOptions { detail, is_large: seed.is_multiple_of(2), ..ExhaustiveOptions::DEFAULT };
+        let options = ExhaustiveOptions {
+            detail,
+            is_large: seed.is_multiple_of(2),
+            ..ExhaustiveOptions::DEFAULT
+        };
         let checked = check(&program, Some(&reference(&program).expect("no rule fails")), options);
         checked.inspect_err(|what| println!("seed {seed}: {what}\n{text}")).unwrap_or("wrong")
     };
@@ -209,7 +222,11 @@ impl Case {
             reductions: reductions.reduce(Reductions::union).unwrap_or_default(),
             // Asking for models would turn all relations into outputs, which leaves little to
             // reduce.
-            detail: if program.outputs_declared { OutcomeDetail::Models } else { OutcomeDetail::Verdict },
+            detail: if program.outputs_declared {
+                OutcomeDetail::Models
+            } else {
+                OutcomeDetail::Verdict
+            },
             is_large: header("// search: ").any(|size| size == "large"),
             ..ExhaustiveOptions::DEFAULT
         };
@@ -239,7 +256,8 @@ impl Case {
         check_snapshots(&program, options)?;
         for &bug in &bugs {
             let reductions = Reductions { mutation: Some(bug), ..options.reductions };
-            if check(&program, right.as_ref(), ExhaustiveOptions { reductions, ..options }).is_ok() {
+            if check(&program, right.as_ref(), ExhaustiveOptions { reductions, ..options }).is_ok()
+            {
                 return Err(format!("{bug:?} does not change the answer"));
             }
         }

@@ -14,7 +14,7 @@ use analysis::{Analysis, analyze};
 use dedalus::program::{FaultLimits, Program};
 use prover::instances::InstanceGenerator;
 use prover::theory::RUNS;
-use prover::{ProofStatus, ProofLimits, ProofBasis, ProofTask, audit, prove};
+use prover::{ProofBasis, ProofLimits, ProofStatus, ProofTask, audit, prove};
 use rayon::prelude::*;
 use semantics::budget::Budget;
 use std::collections::BTreeMap;
@@ -78,7 +78,10 @@ const MISTAKES: [(&str, &str, &str); 8] = [
     ),
 ];
 
-fn task<'t>(Sample { program, analysis, properties, .. }: &'t Sample, theory: &'t str) -> ProofTask<'t> {
+fn task<'t>(
+    Sample { program, analysis, properties, .. }: &'t Sample,
+    theory: &'t str,
+) -> ProofTask<'t> {
     ProofTask { program, analysis, properties, outcome: program.asks_for_confluence(), theory }
 }
 
@@ -96,14 +99,20 @@ fn is_refuted(program: &Program, analysis: &Analysis, goal: Goal) -> bool {
 
 /// Tries to prove the goals of a program, and searches instances for each proof, some with the
 /// faults that it covers. Returns the kinds of the proofs, or what is wrong.
-fn compare(sample: &Sample, theory: &str, limits: ProofLimits) -> Result<Vec<&'static str>, String> {
+fn compare(
+    sample: &Sample,
+    theory: &str,
+    limits: ProofLimits,
+) -> Result<Vec<&'static str>, String> {
     let limits = ProofLimits { guesses: sample.guesses, ..limits };
-    let (findings, generator) =
-        (prove(task(sample, theory), limits, &Budget::default()), InstanceGenerator::new(&sample.program));
+    let (findings, generator) = (
+        prove(task(sample, theory), limits, &Budget::default()),
+        InstanceGenerator::new(&sample.program),
+    );
     let goals =
         findings.properties.iter().map(|(index, finding)| (Goal::Property(*index), finding));
-    let has_theorem =
-        sample.analysis.theorem.is_some() && sample.program.is_supported_by(analysis::theorem::supports);
+    let has_theorem = sample.analysis.theorem.is_some()
+        && sample.program.is_supported_by(analysis::theorem::supports);
     let by_theorem = ProofStatus::Proved(ProofBasis::default());
     let outcome = if has_theorem && sample.program.asks_for_confluence() {
         Some(&by_theorem)
@@ -250,7 +259,12 @@ fn no_search_refutes_what_is_proved_of_replicas() {
         compare(
             &sample,
             RUNS,
-            ProofLimits { work: work / 10, query: work / 10, skipped_obligation: without, ..limits(work) },
+            ProofLimits {
+                work: work / 10,
+                query: work / 10,
+                skipped_obligation: without,
+                ..limits(work)
+            },
         )
         .map_err(|wrong| format!("seed {seed}: {wrong}"))
     };

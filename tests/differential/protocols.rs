@@ -22,7 +22,7 @@ use support::seeds;
 use verify::instance::ExhaustiveOptions;
 use verify::plan::StopCondition;
 use verify::problem::Goals;
-use verify::{ProblemAnswer, Plan, Problem, decide};
+use verify::{Plan, Problem, ProblemAnswer, decide};
 
 /// The maximum number of transitions of the search without reductions.
 const MAX_TRANSITIONS: usize = 20_000;
@@ -41,8 +41,11 @@ fn search(
     options: ExhaustiveOptions,
     max_transitions: usize,
 ) -> Result<ProblemAnswer, String> {
-    let plan =
-        if problem.goals.outcome { Plan::EXPLORE } else { Plan::CHECK.until(StopCondition::AllDecided) };
+    let plan = if problem.goals.outcome {
+        Plan::EXPLORE
+    } else {
+        Plan::CHECK.until(StopCondition::AllDecided)
+    };
     let plan = plan.with_search_options(options).searches_only();
     let budget = Budget { max_transitions, ..Budget::default() };
     match catch_unwind(AssertUnwindSafe(|| decide(problem, plan, &budget, &mut |_| ()))) {
@@ -76,7 +79,11 @@ fn searches(
 
 /// Compares an answer with that of the search without reductions. Returns whether it leaves a goal
 /// open that is decided.
-fn compare(program: &Program, whole: &ProblemAnswer, reduced: &ProblemAnswer) -> Result<bool, String> {
+fn compare(
+    program: &Program,
+    whole: &ProblemAnswer,
+    reduced: &ProblemAnswer,
+) -> Result<bool, String> {
     let mut is_open = false;
     for goal in reduced.goals.iter() {
         match (whole.goal_status(goal).holds(), reduced.goal_status(goal).holds()) {
@@ -167,8 +174,11 @@ fn check(protocol: &Protocol, seed: u64, mutation: Option<ReductionBug>) -> Repo
     let mut report = Report { cases: cases(&program, &whole), ..Report::default() };
     for (goals, reductions) in searches(&problem, seed, mutation) {
         // With a head start, a small search has the attempts beside it that only large ones have.
-        let options =
-            ExhaustiveOptions { reductions, head_start: (seed as usize % 2) << 18, ..ExhaustiveOptions::DEFAULT };
+        let options = ExhaustiveOptions {
+            reductions,
+            head_start: (seed as usize % 2) << 18,
+            ..ExhaustiveOptions::DEFAULT
+        };
         let asked =
             format!("{goals:?} with {reductions} and a head start of {}", options.head_start);
         let reduced = search(&Problem { goals, ..problem.clone() }, options, 10 * MAX_TRANSITIONS);

@@ -31,7 +31,7 @@ mod unknowns;
 
 use analysis::polarity::PolarityBug;
 use analysis::{Class, Dependencies, classify};
-use dedalus::program::{LocatedFact, DeliveryOrder, Program};
+use dedalus::program::{DeliveryOrder, LocatedFact, Program};
 use explorer::reduction;
 use rayon::prelude::*;
 use semantics::replay::check_claim;
@@ -499,7 +499,8 @@ fn a_planted_mistake_in_a_reduction_is_caught() {
     use reduction::ReductionBug;
     // Each mutation has the seed of a program that reveals it. The other programs are tried only if
     // this one no longer does.
-    let plain = [(PolarityBug::EarlyLatches, 14), (PolarityBug::Steady, 67), (PolarityBug::Senders, 130)];
+    let plain =
+        [(PolarityBug::EarlyLatches, 14), (PolarityBug::Steady, 67), (PolarityBug::Senders, 130)];
     type Made<'f> = (fn(u64) -> Model, &'f [(ReductionBug, u64)]);
     let made: [Made; 3] = [
         (random, &plain),
@@ -560,8 +561,12 @@ fn what_temporal_polarity_accepts_of_other_programs_is_confluent() {
 /// program. The mutation about counters needs an infinite system, and has its own test.
 #[test]
 fn a_planted_mistake_in_the_type_system_is_caught() {
-    let elsewhere =
-        [PolarityBug::Counters, PolarityBug::Late, PolarityBug::Exactness, PolarityBug::Distribution];
+    let elsewhere = [
+        PolarityBug::Counters,
+        PolarityBug::Late,
+        PolarityBug::Exactness,
+        PolarityBug::Distribution,
+    ];
     let finite = PolarityBug::ALL.into_iter().filter(|mutation| !elsewhere.contains(mutation));
     // These programs reveal all mutations. The others are tried only if they no longer do.
     let known = [10, 21, 44, 56, 93, 395, 695, 797, 1321];

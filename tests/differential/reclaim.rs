@@ -37,7 +37,8 @@ fn reclaimed_within(
         read.program.unwrap_or_else(|| panic!("{text}\n{:?}", read.diagnostics));
     let options = ReclaimOptions { faults, instance: Default::default(), mutation };
     let budget = Budget { max_states, ..Budget::default() };
-    reclaim_without_panic(&program, &analysis, &trees, options, &budget, &mut |_| ()).expect("no rule fails")
+    reclaim_without_panic(&program, &analysis, &trees, options, &budget, &mut |_| ())
+        .expect("no rule fails")
 }
 
 fn program(name: &str) -> String {
@@ -193,7 +194,9 @@ fn the_measured_storage_shows_missing_conditions() {
         priced(G, P) :- price(G, P); priced(G, P)@next :- priced(G, P);
         expired(P) :- expire(P); expired(P)@next :- expired(P);
         bill(I, G, P) :- ordered(I, G), priced(G, P), notin expired(P); bill(I, G, P)@next :- bill(I, G, P);";
-    for (mutation, text) in [(ReclaimMutation::Returns, &relay), (ReclaimMutation::Returns, &forward)] {
+    for (mutation, text) in
+        [(ReclaimMutation::Returns, &relay), (ReclaimMutation::Returns, &forward)]
+    {
         assert!(
             end(text, Some(mutation)) > end(text, None),
             "{mutation:?} is not noticed in\n{text}"

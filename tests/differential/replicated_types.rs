@@ -7,7 +7,7 @@
 #[cfg(feature = "z3")]
 use analysis::Class;
 use analysis::{Analysis, analyze};
-use dedalus::program::{Fact, InitialFact, RelationKind, Program, RelationId, Value, When};
+use dedalus::program::{Fact, InitialFact, Program, RelationId, RelationKind, Value, When};
 use rand::rngs::ChaCha8Rng;
 use rand::{RngExt, SeedableRng};
 use rayon::prelude::*;
@@ -138,8 +138,13 @@ fn load(file: &str) -> (Program, Analysis) {
 
 fn outcome(program: &Program, analysis: &Analysis) -> ProveResult {
     let problem = verify::problem::Problem::new(program, analysis).for_any_inputs();
-    let found =
-        prove(&problem, &Budget::default(), instance::ExhaustiveOptions::default(), &mut |_| (), &mut |_| ());
+    let found = prove(
+        &problem,
+        &Budget::default(),
+        instance::ExhaustiveOptions::default(),
+        &mut |_| (),
+        &mut |_| (),
+    );
     found.unwrap_or_else(|failure| panic!("a rule fails: {:?}", failure.error))
 }
 
@@ -261,8 +266,12 @@ fn no_random_instance_of_what_is_proved_is_diffluent() {
             let by_form =
                 analyze(&program).theorem.is_none() || analyze(&instance).theorem.is_some();
             assert!(by_form, "{name}: instance {number} is not proved");
-            let found =
-                explore_instance(&instance, &budget, instance::ExhaustiveOptions::default(), &mut |_| ());
+            let found = explore_instance(
+                &instance,
+                &budget,
+                instance::ExhaustiveOptions::default(),
+                &mut |_| (),
+            );
             assert_eq!(found.contested, [], "{name}: instance {number}");
             ended += u64::from(found.stop_reason.is_none());
             assert!(

@@ -8,10 +8,15 @@ use support::load::Source;
 use support::seeds;
 use verify::knowledge::{KnownStatus, StopReason};
 use verify::plan::{JobMethod, StopCondition};
-use verify::{ProblemAnswer, Basis, Plan, Problem, Verdict, decide};
+use verify::{Basis, Plan, Problem, ProblemAnswer, Verdict, decide};
 use witness::run::{SchedulingPolicy, run};
 
-fn answer(text: &str, order: DeliveryOrder, budget: &Budget, until: StopCondition) -> Option<ProblemAnswer> {
+fn answer(
+    text: &str,
+    order: DeliveryOrder,
+    budget: &Budget,
+    until: StopCondition,
+) -> Option<ProblemAnswer> {
     answer_by(Plan::CHECK.without_theorems(), text, order, budget, until)
 }
 
@@ -23,7 +28,10 @@ fn answer_by(
     until: StopCondition,
 ) -> Option<ProblemAnswer> {
     let read = Source::text(text)
-        .with_options(&resolve::ResolveOptions { order: Some(order), ..resolve::ResolveOptions::default() })
+        .with_options(&resolve::ResolveOptions {
+            order: Some(order),
+            ..resolve::ResolveOptions::default()
+        })
         .read();
     let (program, analysis) = read.program.filter(|(program, _)| !program.nodes.is_empty())?;
     decide(&Problem::new(&program, &analysis), plan.until(until), budget, &mut |_| ()).ok()
@@ -53,9 +61,12 @@ fn register(writes: usize) -> String {
 
 #[test]
 fn a_register_with_more_writes_than_can_be_ordered_is_diffluent() {
-    for (writes, order) in [(24, DeliveryOrder::Any), (60, DeliveryOrder::Any), (60, DeliveryOrder::Fifo)] {
-        let answer = answer(&register(writes), order, &Budget::default(), StopCondition::AllContested)
-            .expect("a program in order");
+    for (writes, order) in
+        [(24, DeliveryOrder::Any), (60, DeliveryOrder::Any), (60, DeliveryOrder::Fifo)]
+    {
+        let answer =
+            answer(&register(writes), order, &Budget::default(), StopCondition::AllContested)
+                .expect("a program in order");
         assert_eq!(
             (answer.verdict, answer.basis),
             (Verdict::Diffluent, Basis::Runs),
@@ -79,8 +90,9 @@ fn a_search_ends_when_enough_is_known() {
     let all = answer(&register(8), DeliveryOrder::Any, &Budget::default(), StopCondition::Violated)
         .expect("a program in order");
     assert_eq!(all.known.stop_reason, None, "no runs are taken of what is small");
-    let enough = answer(&register(16), DeliveryOrder::Any, &Budget::default(), StopCondition::Violated)
-        .expect("a program in order");
+    let enough =
+        answer(&register(16), DeliveryOrder::Any, &Budget::default(), StopCondition::Violated)
+            .expect("a program in order");
     assert_eq!(enough.verdict, Verdict::Diffluent);
     assert!(
         enough.known.statistics.transitions < 1 << 21,
@@ -115,8 +127,8 @@ fn a_violation_is_reported_although_the_search_found_two_outcomes() {
         text += &format!("link(#n{node}, n{});", node + 1);
         text.extend((1..=9).map(|number| format!("number(#n{node}, {number});")));
     }
-    let answer =
-        answer(&text, DeliveryOrder::Any, &Budget::default(), StopCondition::Violated).expect("a valid program");
+    let answer = answer(&text, DeliveryOrder::Any, &Budget::default(), StopCondition::Violated)
+        .expect("a valid program");
     assert_eq!((answer.verdict, answer.basis), (Verdict::Violated, Basis::Runs));
 }
 
@@ -125,8 +137,8 @@ fn a_violation_is_reported_although_the_search_found_two_outcomes() {
 fn a_distant_violation_ends_the_search_and_has_no_needless_step() {
     let raft = include_str!("simulation/raft-two-changes.ded");
     for text in [raft, &raft.replace("output agreed;", "")] {
-        let answer =
-            answer(text, DeliveryOrder::Any, &Budget::default(), StopCondition::Violated).expect("a valid program");
+        let answer = answer(text, DeliveryOrder::Any, &Budget::default(), StopCondition::Violated)
+            .expect("a valid program");
         assert_eq!(answer.verdict, Verdict::Violated);
         let transitions = answer.known.statistics.transitions;
         assert!(transitions < 1 << 20, "{transitions} transitions");
@@ -169,7 +181,10 @@ fn runs_never_say_more_than_a_whole_search_and_find_most_of_what_it_finds() {
         let is_open = |fact| findings.contested.contains(fact) || findings.undecided.contains(fact);
         assert!(cut.known.contested.iter().all(is_open), "{text}");
         for (known, found) in findings.properties.iter().zip(&cut.known.properties) {
-            assert!(*known != KnownStatus::EXPLORED || !matches!(found, KnownStatus::Fails(_)), "{text}");
+            assert!(
+                *known != KnownStatus::EXPLORED || !matches!(found, KnownStatus::Fails(_)),
+                "{text}"
+            );
         }
         if found.verdict == Verdict::Diffluent {
             diffluent += 1;
@@ -191,9 +206,17 @@ fn the_fast_simulator_takes_the_same_runs() {
         let read = Source::text(&text).read();
         let Some((program, _)) = read.program else { continue };
         compared += 1;
-        let fast =
-            witness::run::run_with(explorer::eval::FAST_SIMULATOR, &program, SchedulingPolicy::Seeded(seed), &budget);
-        assert_eq!(fast, run(&program, SchedulingPolicy::Seeded(seed), &budget), "seed {seed}: {text}");
+        let fast = witness::run::run_with(
+            explorer::eval::FAST_SIMULATOR,
+            &program,
+            SchedulingPolicy::Seeded(seed),
+            &budget,
+        );
+        assert_eq!(
+            fast,
+            run(&program, SchedulingPolicy::Seeded(seed), &budget),
+            "seed {seed}: {text}"
+        );
     }
     seeds::share("valid", compared, count).at_least(1, 2);
 }

@@ -6,7 +6,9 @@ use dedalus::program::Program;
 use semantics::budget::Budget;
 use std::collections::BTreeSet;
 use support::load::Source;
-use verify::instances::{InstanceBounds, SmallInstancesAnswer, SmallInstancesError, search_small_instances};
+use verify::instances::{
+    InstanceBounds, SmallInstancesAnswer, SmallInstancesError, search_small_instances,
+};
 use verify::read::bare::BareProgram;
 use verify::{Plan, Problem, Verdict, decide};
 
@@ -137,7 +139,8 @@ fn least_by_force(text: &str, schema: Schema) -> Option<usize> {
             if least.is_some_and(|least| least <= set.len()) {
                 continue;
             }
-            let read = bare.with_instance(&format!("nodes {}; {}", network.join(", "), set.join(" ")));
+            let read =
+                bare.with_instance(&format!("nodes {}; {}", network.join(", "), set.join(" ")));
             let (program, analysis) = read.program.expect("an instance");
             let Ok(answer) = decide(
                 &Problem::new(&program, &analysis),

@@ -257,7 +257,9 @@ fn a_runtime_error_is_reported_with_the_values_that_cause_it() {
         &Budget::default(),
         &mut |_| (),
     );
-    let Err(ValuationsError::RuntimeError(_, _, valuation)) = outcome else { panic!("{outcome:?}") };
+    let Err(ValuationsError::RuntimeError(_, _, valuation)) = outcome else {
+        panic!("{outcome:?}")
+    };
     assert_eq!(valuation, "?x == 0");
 }
 
@@ -315,8 +317,9 @@ fn a_fact_that_is_written_twice_is_one() {
     let values: Vec<&str> =
         outcome.searched.cases.iter().map(|case| case.valuation.as_str()).collect();
     assert_eq!(values, ["notin put(#a, 1)@1", "put(#a, 1)@1"]);
-    let verdicts =
-        values.iter().map(|text| of_values(&open, &open.parse_valuation(text).expect("a valuation")));
+    let verdicts = values
+        .iter()
+        .map(|text| of_values(&open, &open.parse_valuation(text).expect("a valuation")));
     assert_eq!(verdicts.collect::<Vec<_>>(), [Verdict::Confluent, Verdict::Diffluent]);
 }
 
@@ -415,7 +418,8 @@ fn assumptions_exclude_exactly_the_valuations_that_break_them() {
                 match search(&open, |_| true, goals, plan, &Budget::default(), &mut |_| ()) {
                     Ok(found) => {
                         for case in &found.searched.cases {
-                            let valuation = open.parse_valuation(&case.valuation).expect("a valuation");
+                            let valuation =
+                                open.parse_valuation(&case.valuation).expect("a valuation");
                             assert!(
                                 is_allowed(&open, &valuation),
                                 "{text} with {}",
@@ -441,7 +445,12 @@ struct InterimAnswers(Vec<verify::ProblemAnswer>);
 impl verify::family::CaseWatcher for InterimAnswers {
     fn progress(&mut self, _: search::explore::SearchProgress) {}
 
-    fn counterexample(&mut self, answer: &verify::ProblemAnswer, _: &str, _: &verify::read::ReadResult) {
+    fn counterexample(
+        &mut self,
+        answer: &verify::ProblemAnswer,
+        _: &str,
+        _: &verify::read::ReadResult,
+    ) {
         self.0.push(answer.clone());
     }
 }

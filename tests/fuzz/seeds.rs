@@ -51,7 +51,8 @@ fn files(directory: &Path) -> Vec<PathBuf> {
 /// Returns inputs for [`Target::Replay`]: the program with the witness file that `check` finds, and
 /// the program with one of the schedules. Returns nothing if there is no witness.
 fn with_witness(text: &str) -> Vec<Vec<u8>> {
-    let loaded = load(&[SourceInput::Text { name: "seed.ded".to_string(), text: text.to_string() }]);
+    let loaded =
+        load(&[SourceInput::Text { name: "seed.ded".to_string(), text: text.to_string() }]);
     let (Some(program), _) =
         resolve::resolve(&loaded.sources, &loaded.trees, &resolve::ResolveOptions::default())
     else {

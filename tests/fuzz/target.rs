@@ -16,7 +16,7 @@ use semantics::violation::check_violation;
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
-use verify::{ProblemAnswer, Basis, Plan, Problem, decide};
+use verify::{Basis, Plan, Problem, ProblemAnswer, decide};
 use watershed::check::{CheckCase, view};
 use watershed::json::Statistics;
 use witness::file;
@@ -122,17 +122,24 @@ fn classified(text: &str, trail: &mut Trail) -> Option<(SourceMap, Program, Anal
     }
     let mut trees = vec![tree];
     let mut expansion = expand(&mut trees, &[(0, Reverse(0))], &[]);
-    resolve::forall::write_out(&sources, &mut trees, &resolve::ResolveOptions::default(), &mut expansion);
+    resolve::forall::write_out(
+        &sources,
+        &mut trees,
+        &resolve::ResolveOptions::default(),
+        &mut expansion,
+    );
     codes(&sources, &expansion, trail);
     let sound = sound && !any_error(&expansion);
-    let (program, diagnostics) = resolve::resolve(&sources, &trees, &resolve::ResolveOptions::default());
+    let (program, diagnostics) =
+        resolve::resolve(&sources, &trees, &resolve::ResolveOptions::default());
     codes(&sources, &diagnostics, trail);
     assert_eq!(
         program.is_none(),
         any_error(&diagnostics),
         "a program comes out unless there are errors"
     );
-    let synchronous = resolve::ResolveOptions { synchronous: true, ..resolve::ResolveOptions::default() };
+    let synchronous =
+        resolve::ResolveOptions { synchronous: true, ..resolve::ResolveOptions::default() };
     let (_, diagnostics) = resolve::resolve(&sources, &trees, &synchronous);
     codes(&sources, &diagnostics, trail);
     let program = program.filter(|_| sound)?;

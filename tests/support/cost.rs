@@ -2,7 +2,7 @@
 //! it.
 
 use semantics::budget::Budget;
-use witness::run::{SimulationEnd, SchedulingPolicy, run};
+use witness::run::{SchedulingPolicy, SimulationEnd, run};
 
 /// What a run took until it fell quiet.
 pub struct Cost {

@@ -14,7 +14,7 @@ use dedalus::diagnostic::{Diagnostic, any_error};
 use dedalus::program::resolve::{FaultOptions, ResolveOptions, forall, resolve};
 use dedalus::program::{Program, RelationId};
 use dedalus::source::{SourceMap, Span};
-use dedalus::syntax::load::{SourceInput, LoadedSources, load, load_alone};
+use dedalus::syntax::load::{LoadedSources, SourceInput, load, load_alone};
 use std::path::PathBuf;
 
 /// Resolves a text that must have no errors.
@@ -145,7 +145,9 @@ impl Source {
     }
 
     /// Like `read`, but also returns the program without its instance. `None` if there are errors.
-    pub fn read_bare(&self) -> Option<(Program, analysis::Analysis, verify::read::bare::BareProgram)> {
+    pub fn read_bare(
+        &self,
+    ) -> Option<(Program, analysis::Analysis, verify::read::bare::BareProgram)> {
         let (read, bare) = verify::read::read_bare(&self.inputs, &self.options);
         let (program, analysis) = read.program?;
         Some((program, analysis, bare?))

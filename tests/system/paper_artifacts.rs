@@ -7,7 +7,10 @@
 
 use dedalus::source::SourceMap;
 use reproduce::reproduced::{ArtifactResults, markdown_row};
-use reproduce::{Artifact, Executable, ArtifactRow, ClaimStatus, artifact_file_name, find_artifacts, read_artifact, run_figure, run_rows};
+use reproduce::{
+    Artifact, ArtifactRow, ClaimStatus, Executable, artifact_file_name, find_artifacts,
+    read_artifact, run_figure, run_rows,
+};
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::AtomicBool;
@@ -85,7 +88,8 @@ fn every_row_stands_as_results_say() {
                 wrong.push(format!("{about}: {:?} {}", judged.here, judged.reason));
             }
             if row.is_published() && !kept.contains(&markdown_row(row, judged)) {
-                wrong.push(format!("{about}: results.md has no line {}", markdown_row(row, judged)));
+                wrong
+                    .push(format!("{about}: results.md has no line {}", markdown_row(row, judged)));
             }
         }
         // `results.md` has only the published rows.

@@ -65,7 +65,8 @@ impl ValueFlowGraph {
             }
         }
 
-        let mut flows = ValueFlowGraph { graph, first_column, guarded: persistence::guarded(program) };
+        let mut flows =
+            ValueFlowGraph { graph, first_column, guarded: persistence::guarded(program) };
         for (id, rule) in rules {
             flows.add_rule(program, id, rule);
         }

@@ -2,7 +2,7 @@
 
 use crate::polarity::distributive::reads_distributively;
 use crate::polarity::thresholds::{ValueColumn, ValueUse, use_of_atom, use_of_negated};
-use crate::polarity::{PolarityFlags, PolarityBug};
+use crate::polarity::{PolarityBug, PolarityFlags};
 use dedalus::plant_bug;
 use dedalus::program::{Program, RelationId, Rule};
 use dedalus::source::Span;
@@ -88,7 +88,10 @@ pub fn of_literal(
 }
 
 /// Returns the flags of a body, given those of its literals.
-pub fn of_body(literals: impl Iterator<Item = PolarityFlags>, mutation: Option<PolarityBug>) -> PolarityFlags {
+pub fn of_body(
+    literals: impl Iterator<Item = PolarityFlags>,
+    mutation: Option<PolarityBug>,
+) -> PolarityFlags {
     let mut body = PolarityFlags::ALL;
     let mut changing_literals = 0;
     let mut all_changing_occur = true;
@@ -108,11 +111,20 @@ pub fn of_body(literals: impl Iterator<Item = PolarityFlags>, mutation: Option<P
 }
 
 /// Returns the flags of the facts that a rule derives, given those of its body.
-pub fn of_derived(rule: &Rule, body: PolarityFlags, mutation: Option<PolarityBug>) -> PolarityFlags {
+pub fn of_derived(
+    rule: &Rule,
+    body: PolarityFlags,
+    mutation: Option<PolarityBug>,
+) -> PolarityFlags {
     plant_bug!(mutation, PolarityBug::Aggregates, return body);
     if !rule.head.is_aggregated() {
         return body;
     }
     let constant = body.is_constant();
-    PolarityFlags { up: constant, down: constant, timed: body.timed, occurs: constant || body.timed }
+    PolarityFlags {
+        up: constant,
+        down: constant,
+        timed: body.timed,
+        occurs: constant || body.timed,
+    }
 }

@@ -5,9 +5,9 @@ use crate::dependency::Dependencies;
 use crate::polarity::bodies::{PolarLiteral, literals, of_body, of_derived, of_literal};
 use crate::polarity::late::late_literals;
 use crate::polarity::thresholds::value_columns;
-use crate::polarity::{PolarityFlags, Granted, PolarityBug};
+use crate::polarity::{Granted, PolarityBug, PolarityFlags};
 use dedalus::plant_bug;
-use dedalus::program::{RelationKind, Program, RuleId, RuleKind, When};
+use dedalus::program::{Program, RelationKind, RuleId, RuleKind, When};
 
 /// The flags of a program, with what was needed to compute them.
 #[derive(Debug)]
@@ -97,7 +97,11 @@ impl Shape {
             RelationKind::Static => PolarityFlags::ALL,
             RelationKind::Event => {
                 let event = PolarityFlags { up: false, down: false, timed: true, occurs: true };
-                plant_bug!(mutation, PolarityBug::Events, return PolarityFlags { up: true, ..event });
+                plant_bug!(
+                    mutation,
+                    PolarityBug::Events,
+                    return PolarityFlags { up: true, ..event }
+                );
                 event
             }
             RelationKind::Idb => {
@@ -192,9 +196,9 @@ impl InferredFlags {
             .iter()
             .zip(&granted.relations)
             .map(|(shape, &granted)| shape.allows(PolarityFlags::ALL, mutation).or(granted));
-        let groups = columns
-            .iter()
-            .map(|column| if column.is_some() { PolarityFlags::ALL } else { PolarityFlags::default() });
+        let groups = columns.iter().map(|column| {
+            if column.is_some() { PolarityFlags::ALL } else { PolarityFlags::default() }
+        });
 
         InferredFlags {
             relations: relations.collect(),
@@ -206,7 +210,11 @@ impl InferredFlags {
         }
     }
 
-    pub fn of_literal(&self, literal: &PolarLiteral, mutation: Option<PolarityBug>) -> PolarityFlags {
+    pub fn of_literal(
+        &self,
+        literal: &PolarLiteral,
+        mutation: Option<PolarityBug>,
+    ) -> PolarityFlags {
         let relation = literal.relation;
         of_literal(literal, self.relations[relation], self.groups[relation], mutation)
     }

@@ -17,6 +17,9 @@ pub struct Granted {
 impl Granted {
     /// Grants no flags to any relation.
     pub fn nothing(program: &Program) -> Self {
-        Granted { relations: vec![PolarityFlags::default(); program.relations.len()], all_literals: false }
+        Granted {
+            relations: vec![PolarityFlags::default(); program.relations.len()],
+            all_literals: false,
+        }
     }
 }

@@ -21,8 +21,8 @@ use super::PolarityBug;
 use crate::dependency::Dependencies;
 use dedalus::plant_bug;
 use dedalus::program::{
-    Destination, Expr, HeadTerm, RelationKind, NegatedAtom, NegatedTerm, Program, RelationId, Rule, Term,
-    Value, VariableId,
+    Destination, Expr, HeadTerm, NegatedAtom, NegatedTerm, Program, RelationId, RelationKind, Rule,
+    Term, Value, VariableId,
 };
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -133,7 +133,12 @@ impl SettlingSearch<'_> {
         }
     }
 
-    fn obstacle(&self, cause: ObstacleCause, rule: RuleId, literals: Vec<Span>) -> SettlingObstacle {
+    fn obstacle(
+        &self,
+        cause: ObstacleCause,
+        rule: RuleId,
+        literals: Vec<Span>,
+    ) -> SettlingObstacle {
         SettlingObstacle { cause, rule, relation: self.head(rule), literals }
     }
 
@@ -151,7 +156,8 @@ impl SettlingSearch<'_> {
         for rule in RuleId::range(self.program.rules.len()) {
             let is_kept = self.flags.guarded[self.head(rule)];
             if is_kept && !self.flags.derived[rule].occurs && !self.flags.persists[rule] {
-                let obstacle = self.obstacle(ObstacleCause::Latch, rule, self.racing_literals(rule));
+                let obstacle =
+                    self.obstacle(ObstacleCause::Latch, rule, self.racing_literals(rule));
                 self.reject(self.head(rule), obstacle);
             }
         }
@@ -162,7 +168,10 @@ impl SettlingSearch<'_> {
         plant_bug!(self.mutation, PolarityBug::Endless, return);
         for (id, rule) in RuleId::enumerate(&self.program.rules) {
             if rule.kind == RuleKind::Async && self.feeds_candidate(id) {
-                self.reject(rule.head.relation, self.obstacle(ObstacleCause::Unkept, id, Vec::new()));
+                self.reject(
+                    rule.head.relation,
+                    self.obstacle(ObstacleCause::Unkept, id, Vec::new()),
+                );
             }
         }
     }
@@ -189,7 +198,10 @@ impl SettlingSearch<'_> {
             let dependents = dependencies.depending_on([self.head(counter.rule)]);
             for (relation, is_dependent) in RelationId::enumerate(dependents) {
                 if is_dependent {
-                    self.reject(relation, self.obstacle(ObstacleCause::Counter, counter.rule, Vec::new()));
+                    self.reject(
+                        relation,
+                        self.obstacle(ObstacleCause::Counter, counter.rule, Vec::new()),
+                    );
                 }
             }
         }

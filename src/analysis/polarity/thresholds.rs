@@ -108,7 +108,9 @@ fn value_column(rule: &Rule) -> Option<ValueColumn> {
     for (column, term) in rule.head.terms.iter().enumerate() {
         let HeadTerm::Aggregate(aggregate) = term else { continue };
         let direction = match aggregate.function.behavior() {
-            AggregateBehavior::Count | AggregateBehavior::Best(Ordering::Greater) => Direction::Grows,
+            AggregateBehavior::Count | AggregateBehavior::Best(Ordering::Greater) => {
+                Direction::Grows
+            }
             AggregateBehavior::Best(_) => Direction::Shrinks,
             AggregateBehavior::Arithmetic => Direction::Unknown,
         };

@@ -61,8 +61,7 @@ fn strata_of_all_rules_exist_exactly_without_cycles_through_negation() {
         "nodes n1; e(#n1); a()@next :- e(); b()@next :- e(), notin a(); c() :- b(), a(); c()@next :- c();",
     );
     let strata = strata::of_all_rules(&Dependencies::of(&checked_.program)).expect("stratified");
-    let of =
-        |name: &str| strata[checked_.program.relation_named(name).expect("it is there").0 as usize];
+    let of = |name: &str| strata[checked_.program.relation_named(name).expect("it is there")];
     assert_eq!([of("e"), of("a"), of("b"), of("c")], [0, 0, 1, 1]);
     let cyclic = checked("nodes n1; e(#n1); on()@next :- e(), notin on();");
     assert_eq!(strata::of_all_rules(&Dependencies::of(&cyclic.program)), None);

@@ -1,6 +1,6 @@
 //! Temporal polarity: small programs for each rule of the type system.
 
-use analysis::polarity::{PolarityBug, Polarity, Settling};
+use analysis::polarity::{Polarity, PolarityBug, Settling};
 use analysis::recurrence::Recurrence;
 use analysis::{Dependencies, analyze};
 use support::load::checked;

@@ -24,7 +24,7 @@ use std::path::PathBuf;
 use verify::family::{CaseWatcher, expect_program};
 use verify::read::{Model, ReadResult};
 use verify::scheduler::{SchedulerContext, decide_in};
-use verify::{ProblemAnswer, Plan, Problem};
+use verify::{Plan, Problem, ProblemAnswer};
 use watershed::check::CheckCase;
 use watershed::check::sizes::SizeSweep;
 use watershed::decide::Host;
@@ -272,8 +272,13 @@ impl Host for CommandHost<'_> {
         let shell_words = request.program.shell_words();
         let on_interim = &mut |answer: &ProblemAnswer| {
             let program = (&model.program, &model.analysis);
-            let case =
-                CheckCase::new(request.command, [&files, &shell_words], &model.sources, program, answer);
+            let case = CheckCase::new(
+                request.command,
+                [&files, &shell_words],
+                &model.sources,
+                program,
+                answer,
+            );
             // One size that holds says nothing about the rest of a range.
             if request.sizes.is_none() || !case.is_verified() {
                 set_fallback(request, &case, session);
@@ -300,7 +305,9 @@ impl Host for CommandHost<'_> {
 
         if let Some(checkpoints) = &checkpoints {
             // Keep the file if the same command could get further with greater limits.
-            if budget.check().is_err() || answer.as_ref().is_ok_and(ProblemAnswer::needs_greater_limits) {
+            if budget.check().is_err()
+                || answer.as_ref().is_ok_and(ProblemAnswer::needs_greater_limits)
+            {
                 checkpoints.mark_incomplete();
             }
             let warning = checkpoint_options.close(checkpoints)?;

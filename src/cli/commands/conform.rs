@@ -8,14 +8,14 @@ use crate::session::limits::RunLimitOptions;
 use crate::session::options::{FaultOptions, ProgramOptions, SourceOptions, collect_errors};
 use conform::json::ConformObject;
 use conform::log::ParsedLog;
-use conform::question::{Conformance, ConformFailure, conform, violation_in_order};
+use conform::question::{ConformFailure, Conformance, conform, violation_in_order};
 use conform::view::{ConformCase, document};
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::escape;
 use dedalus::program::{Program, Property};
 use dedalus::syntax::load::{SourceInput, read_text};
 use report::document::Document;
-use semantics::log::{LoggedStep, LogGuarantees};
+use semantics::log::{LogGuarantees, LoggedStep};
 use serde::Serialize;
 use std::ffi::OsString;
 use verify::read::Model;
@@ -85,7 +85,7 @@ pub fn run(arguments: &ConformArguments, session: &mut Session) -> Result<Exit, 
     let budget = session.budget(&limits);
 
     options.reading.symbols = log.symbols();
-options.reading.replaces_events = log.has_inputs();
+    options.reading.replaces_events = log.has_inputs();
     let Model { program, sources, .. } = &load_program(&options, session)?;
     let steps = log.steps(program).map_err(|errors| Error::new(&log.sources, errors))?;
     session.report_without_span(log.warning_if_empty().as_slice());
@@ -185,7 +185,11 @@ impl CommandAnswer for ConformCase<'_> {
 }
 
 /// Returns the diagnostic for a rule that fails, with what `replay` needs to repeat the error.
-fn failure_diagnostic(failure: &ConformFailure, steps: &[LoggedStep], log_name: &str) -> Diagnostic {
+fn failure_diagnostic(
+    failure: &ConformFailure,
+    steps: &[LoggedStep],
+    log_name: &str,
+) -> Diagnostic {
     let mut diagnostic =
         watershed::error::runtime_error_diagnostic(&failure.program, &failure.report);
     if let Some(instance) = &failure.instance {

@@ -15,7 +15,7 @@ use std::path::Path;
 use verify::read::Model;
 use verify::statistics::SearchStatistics;
 use watershed::Error;
-use watershed::equiv::question::{OutcomeComparison, NotComparable, align_outputs, compare};
+use watershed::equiv::question::{NotComparable, OutcomeComparison, align_outputs, compare};
 use watershed::equiv::{EquivCase, view};
 use watershed::error::both;
 use watershed::json::{DiagnosticObject, EquivObject, Statistics};

@@ -42,7 +42,8 @@ pub fn run(arguments: &ExpandArguments, session: &mut Session) -> Result<Exit, E
     let options = ProgramOptions { files, compare: None, reading };
     let (read, trees) = read_trees(&options.inputs(), &options.resolve_options());
     // Unknown inputs are printed as they are.
-    let LoadedProgram { model: Model { sources, program, .. }, warnings, .. } = LoadedProgram::new(read)?;
+    let LoadedProgram { model: Model { sources, program, .. }, warnings, .. } =
+        LoadedProgram::new(read)?;
 
     // This command prints only the warnings that `--deny` turns into failures.
     let denied: Vec<_> =

@@ -22,8 +22,8 @@ use ldfi::keywords::RoundsRun;
 use ldfi::view::FaultsCase;
 use ldfi::why::{RoundsExplanation, why};
 use ldfi::{
-    FaultsAnswer, CrashMode, FaultSet, MAX_LINEAGE_RUNS, FaultsQuestion, Specification, Sweep, LdfiVerdict,
-    VerdictRule, investigate, sweep, view,
+    CrashMode, FaultSet, FaultsAnswer, FaultsQuestion, LdfiVerdict, MAX_LINEAGE_RUNS,
+    Specification, Sweep, VerdictRule, investigate, sweep, view,
 };
 use report::document::Document;
 use report::formats::DrawableRuns;
@@ -134,7 +134,12 @@ pub fn run(arguments: &FaultsArguments, session: &mut Session) -> Result<Exit, E
         VerdictOption::Baseline => VerdictRule::Baseline,
     };
     let most = if arguments.all { limits.search_options().max_models } else { 1 };
-    let question = FaultsQuestion { specification, rule, max_counterexamples: most, max_lineage_runs: MAX_LINEAGE_RUNS };
+    let question = FaultsQuestion {
+        specification,
+        rule,
+        max_counterexamples: most,
+        max_lineage_runs: MAX_LINEAGE_RUNS,
+    };
     let runtime_error = |failure: &ldfi::FailedRun| {
         Error::new(&sources, [diagnostics::runtime_error(&program, failure)])
     };

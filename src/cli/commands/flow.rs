@@ -9,7 +9,9 @@ use crate::session::format::GraphOptions;
 use crate::session::limits::LimitOptions;
 use blazes::flow::dot::to_dot;
 use blazes::flow::json::FlowObject;
-use blazes::flow::question::{DescribedGraph, FlowAnswer, LoadedFlow, AnomalyVerdict, examine, read};
+use blazes::flow::question::{
+    AnomalyVerdict, DescribedGraph, FlowAnswer, LoadedFlow, examine, read,
+};
 use blazes::flow::view;
 use dedalus::source::SourceMap;
 use dedalus::syntax::load::SourceInput;

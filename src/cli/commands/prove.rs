@@ -104,8 +104,15 @@ pub fn run(arguments: &ProveArguments, session: &mut Session) -> Result<Exit, Er
     let found = checker.find_proof(&subject, &budget, &mut session.progress(), on_interim)?;
 
     let shell_words = &replay_arguments(&options, &found);
-    let proof =
-        ProveCase { files: &names, shell_words, valuation, sources, program, analysis, found: &found };
+    let proof = ProveCase {
+        files: &names,
+        shell_words,
+        valuation,
+        sources,
+        program,
+        analysis,
+        found: &found,
+    };
     write_files(arguments, &proof, session);
     session.report(sources, &proof.warnings(&budget));
     Ok(session.print_answer(&proof))

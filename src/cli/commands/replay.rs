@@ -29,7 +29,9 @@ use std::path::Path;
 use verify::read::Model;
 use watershed::json::{DiagnosticObject, ReplayObject, ReplayedRun, Statistics, nodes, outputs};
 use watershed::keywords::ReplayVerdict;
-use watershed::replay::{ReplayedSchedule, ReplayStop, replay_without_claim, read_schedule, stop_reason};
+use watershed::replay::{
+    ReplayStop, ReplayedSchedule, read_schedule, replay_without_claim, stop_reason,
+};
 use watershed::view::advice;
 use watershed::view::runs::{RequestedRuns, document};
 use watershed::{Error, Run, view};
@@ -80,7 +82,9 @@ pub fn run(arguments: &ReplayArguments, session: &mut Session) -> Result<Exit, E
     let (runs, bound) = match replayed {
         Ok(runs) => (runs, None),
         Err(ReplayStop::Bound(bound)) => (Vec::new(), Some(bound)),
-        Err(ReplayStop::Wrong(diagnostic)) => return Err(Error::new(&model.sources, [*diagnostic])),
+        Err(ReplayStop::Wrong(diagnostic)) => {
+            return Err(Error::new(&model.sources, [*diagnostic]));
+        }
     };
 
     let failures: Vec<_> = runs.iter().filter_map(|run| run.failure.clone()).collect();
@@ -144,7 +148,12 @@ fn read_input(
     if !text.trim_start().starts_with('{') {
         return read_schedule(program, &name, &text).map(ReplayInput::Schedule);
     }
-    adopt_restrictions(&WitnessRestrictions::read(&text), &arguments.program.reading, program, session);
+    adopt_restrictions(
+        &WitnessRestrictions::read(&text),
+        &arguments.program.reading,
+        program,
+        session,
+    );
     Ok(ReplayInput::Claims(read(program, &name, &text)?))
 }
 
@@ -267,8 +276,12 @@ fn replay_violation(
 ) -> Result<ReplayedSchedule, ReplayStop> {
     let verb = if property.kind == PropertyKind::Reachable { "shows" } else { "violates" };
     let claim = format!("a run that {verb} `{}`", program.show_property(property));
-    let mut run =
-        ReplayedSchedule { claim, property: None, failure: None, ..replay_without_claim(program, schedule, budget)? };
+    let mut run = ReplayedSchedule {
+        claim,
+        property: None,
+        failure: None,
+        ..replay_without_claim(program, schedule, budget)?
+    };
 
     match check_claimed_violation(program, schedule, property, budget) {
         Ok(violation) => run.property = Some((*property, violation.at)),
@@ -338,7 +351,8 @@ impl ReplayAnswer {
 
     /// Returns the runs to show. Two runs about the same fact are compared in one trace.
     fn subjects(&self) -> Vec<TraceSubject<'_>> {
-        let have_same_fact = |a: &ReplayedSchedule, b: &ReplayedSchedule| a.fact.is_some() && a.fact == b.fact;
+        let have_same_fact =
+            |a: &ReplayedSchedule, b: &ReplayedSchedule| a.fact.is_some() && a.fact == b.fact;
         let mut subjects = Vec::new();
         for group in self.runs.chunk_by(have_same_fact) {
             for pair in group.chunks(2) {

@@ -18,7 +18,10 @@ use report::document::Document;
 use report::terminal;
 use reproduce::json::ReproduceObject;
 use reproduce::reproduced::ArtifactResults;
-use reproduce::{Artifact, Executable, ArtifactVerdict, artifact_file_name, find_artifacts, read_artifact, run_figure, run_rows, view};
+use reproduce::{
+    Artifact, ArtifactVerdict, Executable, artifact_file_name, find_artifacts, read_artifact,
+    run_figure, run_rows, view,
+};
 use serde::Serialize;
 use std::io::{self, Write as _};
 use std::path::{Path, PathBuf};
@@ -284,7 +287,8 @@ fn load(
     let mut artifacts = Vec::new();
     let mut errors = Vec::new();
     for name in names {
-        match read_artifact(directory, name, arguments.programs.as_deref(), commands, &mut sources) {
+        match read_artifact(directory, name, arguments.programs.as_deref(), commands, &mut sources)
+        {
             Ok(artifact) => artifacts.push(artifact),
             Err(diagnostics) => errors.extend(diagnostics),
         }

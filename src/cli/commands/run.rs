@@ -33,7 +33,7 @@ use watershed::view::advice;
 use watershed::view::runs::{RequestedRuns, document};
 use watershed::{Error, view};
 use witness::file::{InvariantObject, StepObject};
-use witness::run::{SimulationEnd, SchedulingPolicy, SimulatedRun, run_with};
+use witness::run::{SchedulingPolicy, SimulatedRun, SimulationEnd, run_with};
 use witness::trace::{RecordedRun, TraceSubject};
 
 /// The maximum number of violated properties that the headline names.
@@ -127,7 +127,11 @@ pub fn run(arguments: &RunArguments, session: &mut Session) -> Result<Exit, Erro
 }
 
 /// Simulates one run. If a rule fails, the error has the schedule that leads to the failure.
-fn simulate(model: &Model, policy: SchedulingPolicy, budget: &Budget) -> Result<SimulatedRun, Error> {
+fn simulate(
+    model: &Model,
+    policy: SchedulingPolicy,
+    budget: &Budget,
+) -> Result<SimulatedRun, Error> {
     let run = run_with(FAST_SIMULATOR, &model.program, policy, budget);
     let SimulationEnd::RuntimeError(step, error) = &run.end else { return Ok(run) };
     let EvalError::RuntimeError { rule, error } = *error else {
@@ -147,7 +151,11 @@ struct PropertyCheck {
 }
 
 /// Checks the properties on one run. It is an error if one of their rules fails.
-fn check_properties(model: &Model, run: &SimulatedRun, budget: &Budget) -> Result<PropertyCheck, Error> {
+fn check_properties(
+    model: &Model,
+    run: &SimulatedRun,
+    budget: &Budget,
+) -> Result<PropertyCheck, Error> {
     let program = &model.program;
     let (reachable, mut properties): (Vec<&Property>, Vec<_>) =
         program.properties.iter().partition(|property| property.kind == PropertyKind::Reachable);
@@ -182,8 +190,11 @@ fn find_violation(
     if !may_violate(program, &run.records, &property) {
         return Ok(None);
     }
-    let part =
-        violating_part_in(&mut FAST_SIMULATOR(program, budget), &run.schedule, &property.as_searched())?;
+    let part = violating_part_in(
+        &mut FAST_SIMULATOR(program, budget),
+        &run.schedule,
+        &property.as_searched(),
+    )?;
     let Some(schedule) = part else { return Ok(None) };
     if property.kind == PropertyKind::Reachable {
         return Ok(None);
@@ -248,7 +259,11 @@ struct RunAnswer<'a> {
 impl RunAnswer<'_> {
     /// Returns the number of steps before the loop.
     fn stem_length(&self) -> usize {
-        if let SimulationEnd::Closed(lasso) = &self.run.end { lasso.stem } else { self.run.records.len() }
+        if let SimulationEnd::Closed(lasso) = &self.run.end {
+            lasso.stem
+        } else {
+            self.run.records.len()
+        }
     }
 
     fn whole_run(&self) -> RecordedRun<'_> {
@@ -366,7 +381,11 @@ impl CommandAnswer for RunAnswer<'_> {
             headline: self.headline(),
             runs: self.subjects(),
             rows: self.rows(),
-            commands: view::replay_commands(&self.arguments.program.shell_words(), None, &schedules),
+            commands: view::replay_commands(
+                &self.arguments.program.shell_words(),
+                None,
+                &schedules,
+            ),
             sources,
             analysis,
         })
@@ -407,7 +426,11 @@ impl CommandAnswer for RunAnswer<'_> {
 
     fn runs(&self) -> Option<DrawableRuns<'_>> {
         let whole = self.whole_run();
-        Some(DrawableRuns::Runs(vec![TraceSubject::new(&self.model.program, &self.model.sources, [whole])]))
+        Some(DrawableRuns::Runs(vec![TraceSubject::new(
+            &self.model.program,
+            &self.model.sources,
+            [whole],
+        )]))
     }
 
     fn sources(&self) -> Option<&SourceMap> {

@@ -57,7 +57,8 @@ pub fn run(arguments: &TestArguments, session: &mut Session) -> Result<Exit, Err
         tracing::debug!(?file, "testing a program");
         // Each program gets the whole time limit.
         let budget = session.budget_from(&limits, Instant::now());
-        let report = test_program(file, &includes, &budget, limits.search_options(), !arguments.no_theorems);
+        let report =
+            test_program(file, &includes, &budget, limits.search_options(), !arguments.no_theorems);
         session.report(&report.sources, &report.malformed);
         session.report(&report.sources, &report.warnings);
         answer.add(&report);

@@ -11,7 +11,9 @@ use crate::session::{Session, json_text, quantity};
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::escape;
 use dedalus::source::SourceMap;
-use report::document::{Block, Document, Headline, DocumentPart, TextPiece, PartVisibility, LinkTarget, Text};
+use report::document::{
+    Block, Document, DocumentPart, Headline, LinkTarget, PartVisibility, Text, TextPiece,
+};
 use report::formats::{DrawableRuns, FORMATS, RunWriter};
 use report::{page, terminal};
 use semantics::budget::Bound;
@@ -183,9 +185,10 @@ impl Session {
                 .iter()
                 .map(|diagnostic| diagnostic_text(diagnostic, answer.sources()))
                 .collect();
-            document
-                .parts
-                .push(DocumentPart::new("warnings", vec![Block::List(items)]).with_visibility(PartVisibility::OnPage));
+            document.parts.push(
+                DocumentPart::new("warnings", vec![Block::List(items)])
+                    .with_visibility(PartVisibility::OnPage),
+            );
         }
 
         let is_verbose = self.verbosity == Verbosity::Verbose;

@@ -242,7 +242,7 @@ impl RelationFacts {
 fn pattern_of(atom: &Atom, binding: &Binding) -> Vec<Option<Value>> {
     let value = |term: &Term| match *term {
         Term::Constant(value) => Some(value),
-        Term::Variable(variable) => binding[variable.0 as usize],
+        Term::Variable(variable) => binding[variable],
         Term::Anonymous => None,
     };
     atom.terms.iter().map(value).collect()

@@ -5,7 +5,7 @@
 //! ranges over the distinct tuples that these bindings give it, and reads their first values.
 
 use super::Change;
-use dedalus::aggregate::{AggregateFunction, AggregateBehavior, AggregateTotals};
+use dedalus::aggregate::{AggregateBehavior, AggregateFunction, AggregateTotals};
 use dedalus::program::{HeadTerm, Rule, Value, scalar};
 use itertools::izip;
 use semantics::eval::RuntimeError;

@@ -6,7 +6,7 @@
 use super::MAX_ERRORS;
 use super::parse::{LoggedString, ParsedLine};
 use dedalus::diagnostic::{Diagnostic, codes};
-use dedalus::program::{Fact, RelationKind, LocatedFact, NodeId, Program};
+use dedalus::program::{Fact, LocatedFact, NodeId, Program, RelationKind};
 use dedalus::schedule::parse;
 use semantics::log::LoggedStep;
 use std::collections::BTreeMap;

@@ -12,7 +12,9 @@ pub(super) use reconstruct::RunEnd;
 use super::has_global_invariants;
 use super::lines::{LineIndex, Lines, Message};
 use super::network::{Delivery, FaultsLeft, Inbox, MessageFault, Network, Packet, UNBOUNDED};
-use crate::incremental::{DerivedSets, IncrementalEvaluator, EvaluatedRules, FactSetStore, StoredFacts};
+use crate::incremental::{
+    DerivedSets, EvaluatedRules, FactSetStore, IncrementalEvaluator, StoredFacts,
+};
 use crate::maps::MapId;
 use dedalus::program::{FaultLimits, NodeId, Program, When};
 use explorer::eval::store::FactId;
@@ -21,7 +23,7 @@ use observe::ObservedStep;
 use rustc_hash::FxHashMap;
 use semantics::budget::Budget;
 use semantics::eval::{EvalError, RuntimeError};
-use semantics::log::{LoggedFault, LoggedStep, LogGuarantees};
+use semantics::log::{LogGuarantees, LoggedFault, LoggedStep};
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
@@ -405,7 +407,9 @@ impl<'a> LogSystem<'a> {
             derived,
             sent: evaluator.sent().iter().copied().collect(),
             missing_facts: expected.filter(|&&fact| !evaluator.holds(&self.store, fact)).count(),
-            violates_local_invariant: program.never_relations().any(|never| evaluator.has_facts(never)),
+            violates_local_invariant: program
+                .never_relations()
+                .any(|never| evaluator.has_facts(never)),
         })
     }
 

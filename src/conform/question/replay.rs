@@ -4,18 +4,18 @@
 //! but the reference evaluator only knows events with a step number, such as `start(#a)@3`. Each
 //! replay therefore uses a copy of the program with the events of its run.
 
-use super::{Conformance, ExplainingRun, ConformFailure, LogViolation, NearMiss};
+use super::{ConformFailure, Conformance, ExplainingRun, LogViolation, NearMiss};
 use crate::matching::{MatchedRun, MatchedStep, has_global_invariants};
-use dedalus::program::{Fact, InitialFact, RelationKind, Program, Property, PropertyKind, When};
+use dedalus::program::{Fact, InitialFact, Program, Property, PropertyKind, RelationKind, When};
 use dedalus::schedule::{Delivered, Schedule};
 use dedalus::source::{FileId, Span};
 use itertools::Itertools;
 use semantics::budget::Budget;
 use semantics::eval::{StepResult, naive};
-use semantics::log::{LoggedStep, LogGuarantees};
+use semantics::log::{LogGuarantees, LoggedStep};
 use semantics::snapshot::located;
 use semantics::violation::failing_step;
-use semantics::{StepError, Simulation, StepRecord};
+use semantics::{Simulation, StepError, StepRecord};
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
 use verify::RuntimeFailure;
@@ -233,7 +233,12 @@ impl<'a> LogProblem<'a> {
     ) -> ExplainingRun {
         let (stem, logged) = steps.map(|matched| (matched.step.clone(), matched.logged)).unzip();
         let instance = if self.options.has_inputs { Some(instance_text(program)) } else { None };
-        ExplainingRun { schedule: Schedule { stem, cycle: Vec::new() }, instance, logged, evaluated }
+        ExplainingRun {
+            schedule: Schedule { stem, cycle: Vec::new() },
+            instance,
+            logged,
+            evaluated,
+        }
     }
 }
 

@@ -3,7 +3,7 @@
 //! Only the lines around the labels are passed to `annotate_snippets`, so the cost does not depend
 //! on the size of the file.
 
-use super::{Diagnostic, SpanLabel, Severity};
+use super::{Diagnostic, Severity, SpanLabel};
 use crate::escape;
 use crate::source::{FileId, SourceFile, SourceMap, Span};
 use annotate_snippets::{

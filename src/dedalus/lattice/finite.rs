@@ -29,7 +29,10 @@ impl FiniteLattice {
     ///
     /// # Panics
     /// Panics if a pair has a value that is not in `elements`.
-    pub fn new(mut elements: Vec<Value>, pairs: &[(Value, Value)]) -> Result<FiniteLattice, NotALattice> {
+    pub fn new(
+        mut elements: Vec<Value>,
+        pairs: &[(Value, Value)],
+    ) -> Result<FiniteLattice, NotALattice> {
         elements.sort_unstable();
         elements.dedup();
 

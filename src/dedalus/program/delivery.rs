@@ -1,7 +1,7 @@
 //! Restrictions on deliveries and steps (semantics §2). They are part of the instance, like the
 //! nodes.
 
-use super::{NodeId, DeliveryOrder, Program, RelationId};
+use super::{DeliveryOrder, NodeId, Program, RelationId};
 use serde::{Deserialize, Serialize};
 
 /// Restrictions that a program declares, or that an option adds. They only remove runs.

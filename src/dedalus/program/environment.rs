@@ -10,7 +10,9 @@
 //!
 //! The simulator and the searches interpret the facts of these helpers instead of sending them.
 
-use super::{Fact, RelationKind, NodeId, Program, PropertyKind, RelationId, Rule, RuleKind, Value, When};
+use super::{
+    Fact, NodeId, Program, PropertyKind, RelationId, RelationKind, Rule, RuleKind, Value, When,
+};
 use crate::source::Span;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};

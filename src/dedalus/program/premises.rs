@@ -1,7 +1,7 @@
 //! What a program says about all its instances: assumptions, roles, and the facts that each
 //! instance has (semantics §1).
 
-use super::{Fact, RelationKind, Program, RelationId, Rule, RuleKind, Value, When};
+use super::{Fact, Program, RelationId, RelationKind, Rule, RuleKind, Value, When};
 use crate::source::Span;
 use serde::{Deserialize, Serialize};
 

@@ -62,7 +62,7 @@ pub use placement::possible_locations;
 pub use suggest::nearest;
 pub use unlocated::ambiguous_locations;
 
-use super::{Environment, DeliveryOrder, Premises, Program, Relation, Rule};
+use super::{DeliveryOrder, Environment, Premises, Program, Relation, Rule};
 use crate::diagnostic::{Diagnostic, any_error, codes};
 use crate::program::unsupported::{self, Unsupported};
 use crate::source::{SourceMap, Span};
@@ -95,8 +95,8 @@ pub struct ResolveOptions {
     /// replaced, these are the inputs that had one there. Otherwise snapshots would read them as
     /// events in some instances only, and a proof about one reading would not cover the other.
     pub lasting: Vec<String>,
-/// Whether the caller replaces the input events, as `conform` does with those of a log. An inferred network must then suit any events.
-pub replaces_events: bool,
+    /// Whether the caller replaces the input events, as `conform` does with those of a log. An inferred network must then suit any events.
+    pub replaces_events: bool,
     /// Replaces the declared order of deliveries (`--network`).
     pub order: Option<DeliveryOrder>,
     /// Whether all nodes receive at most one message in each step. Replaces the declaration

@@ -5,7 +5,7 @@
 //! applies.
 
 use super::{RelationId, Value};
-pub use crate::aggregate::{AggregateFunction, AggregateBehavior};
+pub use crate::aggregate::{AggregateBehavior, AggregateFunction};
 use crate::function::{Function, Monotonicity};
 use crate::lattice::Lattice;
 use crate::source::Span;
@@ -221,7 +221,7 @@ impl Expr {
             Expr::Apply(function, arguments) => {
                 let has_variable = |argument: &Expr| argument.variables().any(|id| id == variable);
                 let index = arguments.iter().position(has_variable)?;
-                let argument_type = arguments[index].keeps_joins(variable, lattice)?;
+                let argument_type = arguments[index].morphism_result(variable, lattice)?;
                 match function.monotonicity_in(index, &argument_type)? {
                     (result_type, Monotonicity::Morphism) => Some(result_type),
                     (_, Monotonicity::Monotone) => None,

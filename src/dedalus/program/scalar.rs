@@ -3,7 +3,7 @@
 //!
 //! All evaluators use these functions, so they always agree on values and errors.
 
-use super::rule::{AggregateFunction, AggregateBehavior, BinaryOperator, Comparator};
+use super::rule::{AggregateBehavior, AggregateFunction, BinaryOperator, Comparator};
 use super::{Expr, Pattern, Value, VariableId};
 use crate::aggregate::AggregateTotals;
 pub use crate::function::RuntimeError;

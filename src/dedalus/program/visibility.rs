@@ -5,7 +5,7 @@
 //! latest step with its state *after* that step. It reads this state from the *idle step*, which
 //! the node would take next if nothing arrived.
 
-use super::{RelationKind, Program, RelationId, Rule, RuleKind, When};
+use super::{Program, RelationId, RelationKind, Rule, RuleKind, When};
 use std::collections::BTreeSet;
 
 /// The moment at which a snapshot reads a relation of a node.

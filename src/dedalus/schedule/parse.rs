@@ -8,7 +8,9 @@ use super::{Delivered, Fault, Schedule, ScheduledStep};
 use crate::diagnostic::{Code, Diagnostic, any_error, codes};
 use crate::function::Function;
 use crate::program::environment::NOWHERE;
-use crate::program::{AffectedMessages, Fact, LocatedFact, NodeId, Program, RelationId, Spelling, Value};
+use crate::program::{
+    AffectedMessages, Fact, LocatedFact, NodeId, Program, RelationId, Spelling, Value,
+};
 use crate::source::{SourceMap, Span};
 use crate::syntax::ast::{self, Argument, Atom, Expr, ExprKind, Term};
 use crate::syntax::parser;

@@ -6,7 +6,7 @@
 //! *end mark* of an item is its final `;` or `.`.
 
 use super::aspect::Aspect;
-use super::expand::{TableUpdate, Convergence, ConstDefinitions};
+use super::expand::{ConstDefinitions, Convergence, TableUpdate};
 use crate::aggregate::AggregateFunction;
 use crate::source::Span;
 use crate::value::Constant;

@@ -33,8 +33,8 @@ pub use names::{RelationCatalog, numbered_variables};
 pub use roles::DeclaredRole;
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
-pub use table::TableUpdate;
 use table::DeclaredTables;
+pub use table::TableUpdate;
 
 /// The precedence of a file's `const` declarations, of which the greatest wins. It consists of the
 /// index of the input and the depth of includes below it, so later inputs override earlier ones,

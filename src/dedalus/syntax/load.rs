@@ -181,7 +181,9 @@ pub fn read_text(input: &SourceInput) -> Result<(String, String), Box<Diagnostic
         }
         SourceInput::Constant(text) => ("<const>".to_string(), check_size(text)),
         SourceInput::Edited { path, text } => (path.display().to_string(), check_size(text)),
-        SourceInput::Path(path) | SourceInput::Includes(path) => (path.display().to_string(), read_path(path)),
+        SourceInput::Path(path) | SourceInput::Includes(path) => {
+            (path.display().to_string(), read_path(path))
+        }
     };
     match text {
         Ok(text) => Ok((name, text)),
@@ -249,7 +251,9 @@ impl<'a> Loader<'a> {
     fn add_input(&mut self, input: &SourceInput, index: usize) {
         let rank = top_level_rank(index);
         let (name, directory, text) = match input {
-            SourceInput::Includes(_) | SourceInput::Edited { .. } | SourceInput::Constant(_) => return,
+            SourceInput::Includes(_) | SourceInput::Edited { .. } | SourceInput::Constant(_) => {
+                return;
+            }
             SourceInput::Isolated { name, text, others } => {
                 self.add_isolated(name, text, others, rank);
                 return;
@@ -259,7 +263,9 @@ impl<'a> Loader<'a> {
                 self.has_read_stdin = true;
                 ("<stdin>".to_string(), PathBuf::new(), read_all(io::stdin().lock()))
             }
-            SourceInput::Text { name, text } => (name.clone(), parent(Path::new(name)), check_size(text)),
+            SourceInput::Text { name, text } => {
+                (name.clone(), parent(Path::new(name)), check_size(text))
+            }
             SourceInput::Path(path) => {
                 let Some(text) = self.read_once(path) else { return };
                 (path.display().to_string(), parent(path), text)
@@ -295,7 +301,13 @@ impl<'a> Loader<'a> {
 
     /// Parses a text and then its includes, depth first. An explicit stack avoids stack overflow on
     /// long chains of includes.
-    fn add_with_includes(&mut self, name: String, directory: &Path, text: String, rank: ConstPrecedence) {
+    fn add_with_includes(
+        &mut self,
+        name: String,
+        directory: &Path,
+        text: String,
+        rank: ConstPrecedence,
+    ) {
         let mut stack = self.add_file(name, directory, text, rank);
         stack.reverse();
         while let Some(PendingInclude { include, directory, rank }) = stack.pop() {
@@ -324,7 +336,13 @@ impl<'a> Loader<'a> {
 
     /// Like [`Loader::add_with_includes`], but finds includes among the names and texts in
     /// `others`, and never uses the file system.
-    fn add_isolated(&mut self, name: &str, text: &str, others: &[(String, String)], rank: ConstPrecedence) {
+    fn add_isolated(
+        &mut self,
+        name: &str,
+        text: &str,
+        others: &[(String, String)],
+        rank: ConstPrecedence,
+    ) {
         let mut available = BTreeMap::new();
         for (name, text) in others {
             available.insert(without_dots(Path::new(name)), (name, text));

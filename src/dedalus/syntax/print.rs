@@ -10,8 +10,8 @@
 use super::aspect::Aspect;
 use super::ast::{
     Aggregate, Argument, Assumption, Ast, Atom, BinaryOperator, Clause, Comment, Comparator,
-    Declaration, Expr, ExprKind, Function, Item, ItemKind, Lattice, Literal, LiteralKind, NetworkMember,
-    MergeType, Name, Premise, Rule, Shorthand, Spacing, Table, Term, TermKind, Time,
+    Declaration, Expr, ExprKind, Function, Item, ItemKind, Lattice, Literal, LiteralKind,
+    MergeType, Name, NetworkMember, Premise, Rule, Shorthand, Spacing, Table, Term, TermKind, Time,
 };
 use crate::value::{Constant, in_quotes};
 use itertools::Itertools;
@@ -66,7 +66,10 @@ impl Printer {
 
     fn write_item(&mut self, item: &Item) {
         self.write_comments(&item.leading, "", Spacing::NewLine);
-        self.start_line(if item.follows_empty_line { Spacing::AfterEmptyLine } else { Spacing::NewLine }, "");
+        self.start_line(
+            if item.follows_empty_line { Spacing::AfterEmptyLine } else { Spacing::NewLine },
+            "",
+        );
         match &item.kind {
             ItemKind::Include(file) => {
                 let _ = write!(self.text, "include {};", in_quotes(&file.value));

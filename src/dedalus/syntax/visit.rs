@@ -8,8 +8,8 @@
 
 use super::ast::{
     Aggregate, Argument, Assumption, Ast, Atom, Clause, Comment, Declaration, Expr, ExprKind, Fact,
-    Function, Item, ItemKind, Lattice, Literal, LiteralKind, NetworkMember, MergeType, Name, Premise,
-    Rule, Shorthand, StringLiteral, Table, Term, TermKind, Time,
+    Function, Item, ItemKind, Lattice, Literal, LiteralKind, MergeType, Name, NetworkMember,
+    Premise, Rule, Shorthand, StringLiteral, Table, Term, TermKind, Time,
 };
 use crate::source::{FileId, Span};
 

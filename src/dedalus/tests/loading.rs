@@ -1,7 +1,7 @@
 //! Loading programs: files, includes and their errors.
 
 use dedalus::diagnostic::render::render;
-use dedalus::syntax::load::{SourceInput, LoadedSources, load};
+use dedalus::syntax::load::{LoadedSources, SourceInput, load};
 use std::fs;
 use std::path::{Path, PathBuf};
 use tempfile::TempDir;
@@ -18,7 +18,8 @@ fn directory(files: &[(&str, &[u8])]) -> TempDir {
 }
 
 fn load_paths(directory: &Path, names: &[&str]) -> LoadedSources {
-    let inputs: Vec<SourceInput> = names.iter().map(|name| SourceInput::Path(directory.join(name))).collect();
+    let inputs: Vec<SourceInput> =
+        names.iter().map(|name| SourceInput::Path(directory.join(name))).collect();
     load(&inputs)
 }
 

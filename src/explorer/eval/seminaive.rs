@@ -71,7 +71,7 @@ impl SemiNaive {
         }
 
         let mut builtin_facts = Vec::new();
-        for (id, relation) in (0..).map(RelationId).zip(&program.relations) {
+        for (id, relation) in RelationId::enumerate(&program.relations) {
             if relation.builtin {
                 for &node in &program.nodes {
                     builtin_facts.push(machine.table.intern_row(id, &[node]));
@@ -99,7 +99,11 @@ impl SemiNaive {
     ///
     /// # Panics
     /// Panics if a fact is not from [`Self::facts`].
-    pub fn step_interned(&mut self, node: NodeId, input: &[FactId]) -> Result<InternedStepResult, EvalError> {
+    pub fn step_interned(
+        &mut self,
+        node: NodeId,
+        input: &[FactId],
+    ) -> Result<InternedStepResult, EvalError> {
         let mut result = InternedStepResult::default();
         self.step_into(node, input, &mut result)?;
         Ok(result)
@@ -147,7 +151,7 @@ impl LocalStep for SemiNaive {
 fn compile_temporal_rules(program: &Program, facts: &mut StepFacts) -> Vec<PlannedRule> {
     // These rules are applied after the fixpoint, when no relation grows any more.
     let is_recursive = |_| false;
-    let rules = (0..).map(RuleId).zip(&program.rules);
+    let rules = RuleId::enumerate(&program.rules);
     rules
         .filter(|(_, rule)| rule.kind != RuleKind::Deductive)
         .filter_map(|(id, rule)| PlannedRule::new(program, id, rule, is_recursive, facts))
@@ -158,9 +162,9 @@ fn compile_temporal_rules(program: &Program, facts: &mut StepFacts) -> Vec<Plann
 fn compile_strata(program: &Program, facts: &mut StepFacts) -> Vec<Vec<Component>> {
     let component_of = deductive_components(program, &program.rules);
     let mut rules_by_component = vec![Vec::new(); program.relations.len()];
-    for (id, rule) in (0..).map(RuleId).zip(&program.rules) {
+    for (id, rule) in RuleId::enumerate(&program.rules) {
         if rule.kind == RuleKind::Deductive {
-            let component = component_of[rule.head.relation.0 as usize];
+            let component = component_of[rule.head.relation];
             rules_by_component[component].push((id, rule));
         }
     }
@@ -168,12 +172,12 @@ fn compile_strata(program: &Program, facts: &mut StepFacts) -> Vec<Vec<Component
     let mut strata: Vec<Vec<Component>> = Vec::new();
     for (component, rules) in rules_by_component.into_iter().enumerate() {
         let Some((_, first_rule)) = rules.first() else { continue };
-        let stratum = program.strata[first_rule.head.relation.0 as usize];
+        let stratum = program.strata[first_rule.head.relation];
         if strata.len() <= stratum {
             strata.resize_with(stratum + 1, Vec::new);
         }
 
-        let is_recursive = |relation: RelationId| component_of[relation.0 as usize] == component;
+        let is_recursive = |relation: RelationId| component_of[relation] == component;
         let planned_rules = rules
             .into_iter()
             .filter_map(|(id, rule)| PlannedRule::new(program, id, rule, is_recursive, facts))
@@ -249,9 +253,9 @@ pub fn deductive_components(program: &Program, rules: &[Rule]) -> Vec<usize> {
     let mut graph: DiGraph<(), ()> = DiGraph::new();
     let vertices: Vec<NodeIndex> = program.relations.iter().map(|_| graph.add_node(())).collect();
     for rule in rules.iter().filter(|rule| rule.kind == RuleKind::Deductive) {
-        let head = vertices[rule.head.relation.0 as usize];
+        let head = vertices[rule.head.relation];
         for relation in rule.reads() {
-            graph.add_edge(head, vertices[relation.0 as usize], ());
+            graph.add_edge(head, vertices[relation], ());
         }
     }
 

@@ -9,8 +9,8 @@
 
 use super::ids::{List, OutcomeId};
 use super::judge::StemCoverage;
-use super::outcomes::{CRASHED, RunEnding, LocatedFactId, OutcomeReplayer};
-use super::{OutcomeDetail, FairSearchOptions};
+use super::outcomes::{CRASHED, LocatedFactId, OutcomeReplayer, RunEnding};
+use super::{FairSearchOptions, OutcomeDetail};
 use crate::eval::store::FactId;
 use bytemuck::cast_slice;
 use dedalus::program::{LocatedFact, NodeId, RelationId};
@@ -109,7 +109,10 @@ impl OutcomeReplayer<'_, '_> {
     }
 
     /// Looks for a run with a wanted ending.
-    fn find_ending(&mut self, is_wanted: &dyn Fn(&RunEnding) -> bool) -> Result<ComparedOutcomes, Bound> {
+    fn find_ending(
+        &mut self,
+        is_wanted: &dyn Fn(&RunEnding) -> bool,
+    ) -> Result<ComparedOutcomes, Bound> {
         let mut has_unconfirmed_match = false;
         for outcome in OutcomeId::range(self.outcomes.count()) {
             self.tables.count_work()?;
@@ -118,7 +121,11 @@ impl OutcomeReplayer<'_, '_> {
             }
             let run = self.find_run(outcome)?;
             if run.is_some() {
-                return Ok(ComparedOutcomes { wanted_run: run, is_sufficient: true, ..ComparedOutcomes::default() });
+                return Ok(ComparedOutcomes {
+                    wanted_run: run,
+                    is_sufficient: true,
+                    ..ComparedOutcomes::default()
+                });
             }
             has_unconfirmed_match = true;
         }
@@ -127,7 +134,11 @@ impl OutcomeReplayer<'_, '_> {
         Ok(ComparedOutcomes { is_sufficient: is_ruled_out, ..ComparedOutcomes::default() })
     }
 
-    fn compare(&mut self, options: &FairSearchOptions, coverage: StemCoverage) -> Result<ComparedOutcomes, Bound> {
+    fn compare(
+        &mut self,
+        options: &FairSearchOptions,
+        coverage: StemCoverage,
+    ) -> Result<ComparedOutcomes, Bound> {
         let program = self.tables.steps.program;
         let is_search_complete = coverage == StemCoverage::Complete;
         let outcome_count = self.outcomes.count();
@@ -283,7 +294,11 @@ impl OutcomeReplayer<'_, '_> {
     }
 
     /// Returns the groups of real outcomes that refute confluence.
-    fn disagreeing_groups(&self, mut groups: Vec<Group>, options: &FairSearchOptions) -> Vec<Group> {
+    fn disagreeing_groups(
+        &self,
+        mut groups: Vec<Group>,
+        options: &FairSearchOptions,
+    ) -> Vec<Group> {
         // Inputs that only a fault enables are not compared (semantics §3), and finding them takes
         // another search. So with faults, groups by inputs can agree, but refute nothing.
         if options.choices.is_some() && self.tables.steps.program.faults.allow_any() {

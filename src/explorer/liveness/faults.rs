@@ -14,7 +14,7 @@ use super::needs_reference_search;
 use super::states::{GlobalState, stop_to_bound};
 use super::steps::StepAction;
 use super::tables::{FairTables, TableAccess, TableQuery};
-use crate::system::asynchronous::adversary::{Injections, InjectedInput};
+use crate::system::asynchronous::adversary::{InjectedInput, Injections};
 use crate::system::network::AddressedFact;
 use bytemuck::{Pod, Zeroable};
 use search::sorting::SharedSort;
@@ -196,7 +196,11 @@ impl FairTables<'_> {
         let rule = steps.program.input_rule(steps.relation_of(message))?;
         let offer = steps.message(message).fact;
         let fact = steps.program.input_of(steps.fact(offer));
-        Some(InjectedInput { rule: rule as u32, offer, fact: steps.system.steps.intern_fact(&fact) })
+        Some(InjectedInput {
+            rule: rule as u32,
+            offer,
+            fact: steps.system.steps.intern_fact(&fact),
+        })
     }
 }
 

@@ -143,7 +143,8 @@ impl FairTables<'_> {
         }
 
         let without_inevitable_facts = |local: LocalRef| {
-            let (clock, mut facts) = steps.system.steps.clock_and_facts(node, steps.local(local).id);
+            let (clock, mut facts) =
+                steps.system.steps.clock_and_facts(node, steps.local(local).id);
             facts.retain(|&fact| !steps.treatment(fact).is_inevitable);
             (clock, facts)
         };

@@ -78,7 +78,7 @@ impl<T> List<T> {
 
 /// Returns the index of a relation in [`Program::relations`].
 pub fn relation_index(relation: RelationId) -> usize {
-    relation.0 as usize
+    relation.index()
 }
 
 /// A subset of the relations of one program.

@@ -116,7 +116,9 @@ pub fn needs_every_snapshot(program: &Program) -> bool {
         return true;
     }
     let growing = StepPolarities::new(program).growing;
-    program.never_relations().any(|never| program.relation(never).observer && !growing.contains(never))
+    program
+        .never_relations()
+        .any(|never| program.relation(never).observer && !growing.contains(never))
 }
 
 fn relation_ids(program: &Program) -> impl Iterator<Item = RelationId> {

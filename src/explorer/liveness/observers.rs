@@ -10,7 +10,7 @@ use super::needs_reference_search;
 use super::states::{GlobalState, stop_to_bound};
 use super::steps::FAILURE;
 use super::tables::{FairTables, TableAccess, TableQuery};
-use crate::system::asynchronous::parts::{StatePart, Parts as _};
+use crate::system::asynchronous::parts::{Parts as _, StatePart};
 use search::system::TransitionError;
 use semantics::budget::Bound;
 use serde::{Deserialize, Serialize};

@@ -13,7 +13,7 @@ use super::configurations::Precision;
 use super::stems::StemMove;
 use super::symmetry::orbits::{may_communicate_forever, orbits_support};
 use super::tables::{ConfigurationCache, TableAccess};
-use super::{OutcomeDetail, FairSearch, needs_reference_search};
+use super::{FairSearch, OutcomeDetail, needs_reference_search};
 use crate::driver::SearchEnd;
 use search::cover::{CoverSearch, StateStore};
 use semantics::budget::Bound;

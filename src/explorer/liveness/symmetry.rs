@@ -34,7 +34,7 @@ use crate::Inline;
 use crate::eval::store::FactId;
 use crate::reduction::ReductionBug;
 use crate::reduction::renaming::{Renaming, RenamingScratch};
-use crate::system::asynchronous::parts::{StateItem, StatePart, Parts};
+use crate::system::asynchronous::parts::{Parts, StateItem, StatePart};
 use crate::system::local::LocalId;
 use bytemuck::Pod;
 use dedalus::plant_bug;

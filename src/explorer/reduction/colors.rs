@@ -9,7 +9,7 @@
 //! A color is a sum with a term for each occurrence of the value, so the share of each word of a
 //! state can be cached. A collision of hashes can only make the reduction less effective.
 
-use crate::system::asynchronous::parts::{StateItem, StatePart, Parts};
+use crate::system::asynchronous::parts::{Parts, StateItem, StatePart};
 use dedalus::program::Value;
 use dedalus::value::CompoundShape;
 use rustc_hash::FxHashMap;
@@ -67,7 +67,12 @@ impl Palette {
     }
 
     /// Returns what a word of a state adds to the colors of the values that occur in it.
-    pub fn color_shares(&self, system: &dyn Parts, part: StatePart, word: u32) -> Box<[ColorShare]> {
+    pub fn color_shares(
+        &self,
+        system: &dyn Parts,
+        part: StatePart,
+        word: u32,
+    ) -> Box<[ColorShare]> {
         let mut shares = Vec::new();
         let mut row = Vec::new();
         let mut worklist = Vec::new();

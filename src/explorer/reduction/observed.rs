@@ -53,13 +53,13 @@ impl ObserverPolarities {
         // A node can be given facts of an invariant's relation, which violate it without any rule.
         let mut by_relation = vec![Polarity::default(); program.relations.len()];
         for relation in invariant_relations(program) {
-            by_relation[relation.0 as usize].positive = true;
+            by_relation[relation].positive = true;
         }
 
         let rules = relevant_rules(program);
         let are_signs_unreliable = rules.iter().any(|rule| obscures_polarity(program, rule));
         let mut note_read = |relation: RelationId, read: Polarity| {
-            let polarity = &mut by_relation[relation.0 as usize];
+            let polarity = &mut by_relation[relation];
             polarity.positive |= read.positive;
             polarity.negative |= read.negative;
         };
@@ -89,7 +89,7 @@ impl ObserverPolarities {
         relation_of: impl Fn(FactId) -> RelationId,
     ) -> bool {
         let polarity = |&fact: &FactId| {
-            self.by_relation.get(relation_of(fact).0 as usize).copied().unwrap_or_default()
+            self.by_relation.get(relation_of(fact).index()).copied().unwrap_or_default()
         };
         let mut positive_facts = weaker.iter().filter(|fact| polarity(fact).positive);
         let mut negative_facts = stronger.iter().filter(|fact| polarity(fact).negative);
@@ -113,10 +113,10 @@ fn relevant_rules(program: &Program) -> Vec<&Rule> {
     let mut is_visited = vec![false; program.relations.len()];
     let mut rules = Vec::new();
     while let Some(relation) = worklist.pop() {
-        if is_visited[relation.0 as usize] {
+        if is_visited[relation] {
             continue;
         }
-        is_visited[relation.0 as usize] = true;
+        is_visited[relation] = true;
         for rule in program.observers.iter().filter(|rule| rule.head.relation == relation) {
             worklist.extend(rule.reads());
             rules.push(rule);

@@ -21,7 +21,7 @@
 use super::colors::{ColorShare, Palette};
 use super::symmetry::renamed;
 use crate::Inline;
-use crate::system::asynchronous::parts::{StatePart, Parts};
+use crate::system::asynchronous::parts::{Parts, StatePart};
 use crate::system::local::LocalId;
 use dedalus::program::{Fact, NodeId, Program, Value};
 use rustc_hash::FxHashMap;
@@ -153,7 +153,8 @@ impl Renaming {
         };
         let nodes: Box<[NodeId]> = program.nodes.iter().map(node_image).collect();
         let parts = self.parts.iter().enumerate();
-        let positions = parts.map(|(position, part)| part.renamed_position(position, &nodes) as u32).collect();
+        let positions =
+            parts.map(|(position, part)| part.renamed_position(position, &nodes) as u32).collect();
 
         self.permutation_numbers.insert(values.clone(), number(self.permutations.len()));
         self.permutations.push(Permutation { values, nodes, positions });
@@ -240,7 +241,11 @@ impl Renaming {
     /// # Errors
     /// If the tables lack an entry, the state stays as it is. Pass the error to [`Self::compute`],
     /// and try again.
-    pub fn normalize(&self, state: &mut [u32], scratch: &mut RenamingScratch) -> Result<u32, RenamingMiss> {
+    pub fn normalize(
+        &self,
+        state: &mut [u32],
+        scratch: &mut RenamingScratch,
+    ) -> Result<u32, RenamingMiss> {
         let RenamingScratch { keys, ranks, image } = scratch;
         self.write_sort_keys(state, keys)?;
         if self.classes.iter().all(|class| keys[class.clone()].is_sorted()) {
@@ -286,7 +291,8 @@ impl Renaming {
             let Some(Some(shares)) = cache.get(word as usize) else {
                 return Err(RenamingMiss::Colors { position, word });
             };
-            let is_secondary = matches!(self.parts[position], StatePart::Buffer(_) | StatePart::Snapshot(_));
+            let is_secondary =
+                matches!(self.parts[position], StatePart::Buffer(_) | StatePart::Snapshot(_));
             for share in shares {
                 let key = &mut keys[share.index as usize];
                 let color = if is_secondary { &mut key.secondary } else { &mut key.primary };

@@ -118,9 +118,10 @@ impl SymmetryObstacle {
             SymbolDifference::Applied => "passes them to a function that can distinguish them",
             SymbolDifference::Merged => "merges them with a type that can distinguish them",
             SymbolDifference::Compared | SymbolDifference::Selected => "orders them",
-            SymbolDifference::Facts | SymbolDifference::Network | SymbolDifference::Serial | SymbolDifference::Faulty => {
-                "distinguishes them"
-            }
+            SymbolDifference::Facts
+            | SymbolDifference::Network
+            | SymbolDifference::Serial
+            | SymbolDifference::Faulty => "distinguishes them",
         }
     }
 }
@@ -208,7 +209,11 @@ fn analyze(program: &Program, mutation: Option<ReductionBug>) -> Symmetries {
         if has_nodes(class)
             && let Some(&span) = class.iter().find_map(|member| named.get(member))
         {
-            obstacles.push(SymmetryObstacle { nodes: class.clone(), difference: SymbolDifference::Named, span });
+            obstacles.push(SymmetryObstacle {
+                nodes: class.clone(),
+                difference: SymbolDifference::Named,
+                span,
+            });
         }
         class.retain(|member| !named.contains_key(member));
     }

@@ -20,7 +20,7 @@ use dedalus::program::{LocatedFact, NodeId, Value};
 use dedalus::schedule::{Delivered, Schedule, ScheduledStep};
 use search::cover::{CoverSearch, MonotoneSystem as _};
 use search::sorting::InsertAll;
-use search::system::{TransitionChoice, OMEGA, TransitionError};
+use search::system::{OMEGA, TransitionChoice, TransitionError};
 use semantics::budget::Bound;
 use std::collections::BTreeMap;
 
@@ -98,7 +98,11 @@ impl<'b> RunBuilder<'b, '_> {
         self.prepend_paths_to_snapshots(state, goal)
     }
 
-    fn prepend_violating_step(&mut self, from: NodeStateId, goal: u32) -> Result<(), TransitionError> {
+    fn prepend_violating_step(
+        &mut self,
+        from: NodeStateId,
+        goal: u32,
+    ) -> Result<(), TransitionError> {
         let node_states = &mut self.move_system.node_states;
         let (isolated, choices) = node_states.choices(from)?;
         let violating_choice = choices.iter().position(|&choice| {
@@ -117,7 +121,11 @@ impl<'b> RunBuilder<'b, '_> {
     }
 
     /// Finds snapshots that together violate a goal, and prepends a silent path to each of them.
-    fn prepend_paths_to_snapshots(&mut self, state: &[u32], goal: u32) -> Result<(), TransitionError> {
+    fn prepend_paths_to_snapshots(
+        &mut self,
+        state: &[u32],
+        goal: u32,
+    ) -> Result<(), TransitionError> {
         let view = self.move_system.retry(|system| system.view(state))?;
         let mut violating = None;
         self.move_system.test_snapshots(&view, |snapshots, goals| {
@@ -161,7 +169,13 @@ impl<'b> RunBuilder<'b, '_> {
             let (node, last_step) = self.nth_move(parent, arrival.successor as usize)?;
             let mut successor = parent.to_vec();
             let permutation = self.move_system.retry(|system| {
-                system.apply_move(parent, node, &last_step, &mut successor, &mut RenamingScratch::default())
+                system.apply_move(
+                    parent,
+                    node,
+                    &last_step,
+                    &mut successor,
+                    &mut RenamingScratch::default(),
+                )
             })?;
 
             // The search took the move, renamed the result and then accelerated it.
@@ -178,7 +192,11 @@ impl<'b> RunBuilder<'b, '_> {
     }
 
     /// Returns the node and the last step of the move to the successor with this index.
-    fn nth_move(&mut self, state: &[u32], index: usize) -> Result<(NodeId, NodeStep), TransitionError> {
+    fn nth_move(
+        &mut self,
+        state: &[u32],
+        index: usize,
+    ) -> Result<(NodeId, NodeStep), TransitionError> {
         self.move_system.retry(|system| {
             let mut moves = Vec::new();
             for node in NodeId::range(system.node_count) {
@@ -262,7 +280,11 @@ impl<'b> RunBuilder<'b, '_> {
         node_states.intern(node_states.read(state, node))
     }
 
-    fn prepend_silent_path(&mut self, start: NodeStateId, end: NodeStateId) -> Result<(), TransitionError> {
+    fn prepend_silent_path(
+        &mut self,
+        start: NodeStateId,
+        end: NodeStateId,
+    ) -> Result<(), TransitionError> {
         let visits = self.move_system.node_states.walk_silent_paths(start)?;
         let incoming: BTreeMap<NodeStateId, Option<NodeStep>> =
             visits.into_iter().map(|visit| (visit.node_state, visit.incoming)).insert_all();
@@ -295,7 +317,11 @@ impl<'b> RunBuilder<'b, '_> {
     }
 
     /// Subtracts what a step sends from the copies that earlier steps have to provide.
-    fn credit_sent_copies(&mut self, state: &[u32], choice: TransitionChoice) -> Result<(), TransitionError> {
+    fn credit_sent_copies(
+        &mut self,
+        state: &[u32],
+        choice: TransitionChoice,
+    ) -> Result<(), TransitionError> {
         for (to, fact) in self.move_system.node_states.system.sent_copies(state, choice)? {
             let message = self.permutation.located(to, &fact);
             if let Some(needed) = self.needed_copies.get_mut(&message) {
@@ -315,7 +341,8 @@ impl<'b> RunBuilder<'b, '_> {
                 deliveries.push(Delivered { fact, from, copies });
             }
         }
-        let step = ScheduledStep::new(choice.node, deliveries).with_input(input).with_faults(faults);
+        let step =
+            ScheduledStep::new(choice.node, deliveries).with_input(input).with_faults(faults);
         let step = self.permutation.step(step);
 
         for delivered in &step.deliver {

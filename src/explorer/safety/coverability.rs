@@ -27,7 +27,7 @@ use super::node_states::NO_SNAPSHOT;
 use super::system::MoveSystem;
 use crate::reduction::ReductionBug;
 use crate::reduction::renaming::RenamingScratch;
-use crate::system::asynchronous::parts::{StatePart, Parts as _};
+use crate::system::asynchronous::parts::{Parts as _, StatePart};
 use crate::system::asynchronous::{buffer, set_buffer};
 use crate::system::network::traffic::Traffic;
 use dedalus::plant_bug;
@@ -54,7 +54,10 @@ impl MonotoneSystem for MoveSystem<'_> {
     }
 
     fn try_expand(&self, state: &[u32], expansion: &mut Expansion) -> bool {
-        if self.add_successors(state, &mut expansion.successors, &mut RenamingScratch::default()).is_err() {
+        if self
+            .add_successors(state, &mut expansion.successors, &mut RenamingScratch::default())
+            .is_err()
+        {
             return false;
         }
         self.find_violations(state, &mut expansion.violated).is_ok()
@@ -116,9 +119,15 @@ impl MonotoneSystem for MoveSystem<'_> {
 impl MoveSystem<'_> {
     /// An unordered buffer covers another if it has at least as many copies of each message.
     fn buffer_multiset(&self, buffer: BufferId) -> Multiset {
-        let Traffic::Unordered(buffers) = self.node_states.system.traffic() else { return Vec::new() };
+        let Traffic::Unordered(buffers) = self.node_states.system.traffic() else {
+            return Vec::new();
+        };
         let members = buffers.contents(buffer).map(|(fact, copies)| {
-            plant_bug!(self.node_states.mutation, ReductionBug::CoverCopies, copies = copies.min(1));
+            plant_bug!(
+                self.node_states.mutation,
+                ReductionBug::CoverCopies,
+                copies = copies.min(1)
+            );
             [fact.0, copies]
         });
         members.collect()

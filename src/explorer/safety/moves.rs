@@ -159,7 +159,10 @@ impl NodeStates<'_> {
     ///
     /// Until the next walk, [`Self::was_walked`] and [`Self::maximal_walked_snapshots`] describe
     /// this one.
-    pub fn walk_silent_paths(&mut self, start: NodeStateId) -> Result<Vec<SilentVisit>, TransitionError> {
+    pub fn walk_silent_paths(
+        &mut self,
+        start: NodeStateId,
+    ) -> Result<Vec<SilentVisit>, TransitionError> {
         self.moves.last_walk += 1;
         self.moves.walked_snapshots.clear();
         self.entries[start].last_walk = self.moves.last_walk;
@@ -240,7 +243,10 @@ impl NodeStates<'_> {
 
     /// Takes moves that all send the same messages, and returns those that are not redundant. Each
     /// keeps its snapshot only if no silent path after it subsumes that snapshot.
-    fn without_redundant_moves(&mut self, moves: &[NodeStep]) -> Result<Vec<NodeStep>, TransitionError> {
+    fn without_redundant_moves(
+        &mut self,
+        moves: &[NodeStep],
+    ) -> Result<Vec<NodeStep>, TransitionError> {
         if moves.len() == 1 && self.layout.first_snapshot.is_none() {
             return Ok(moves.to_vec());
         }

@@ -9,7 +9,7 @@ use super::moves::{MoveSummary, MoveTable};
 use crate::reduction::ReductionBug;
 use crate::reduction::dead::{DeadMessages, LocalEdge};
 use crate::reduction::renaming::Renaming;
-use crate::system::asynchronous::parts::{StatePart, Parts as _};
+use crate::system::asynchronous::parts::{Parts as _, StatePart};
 use crate::system::asynchronous::{AsynchronousSystem, buffer, local, set_buffer, set_local};
 use crate::system::local::LocalId;
 use crate::system::network::EMPTY_BUFFER;
@@ -19,7 +19,10 @@ use dedalus::plant_bug;
 use dedalus::program::NodeId;
 use rustc_hash::FxHashMap;
 use search::checkpoint::{CheckpointReader, CheckpointWriter};
-use search::system::{BufferId, TransitionChoice, SystemOutcomes as _, TransitionError, SystemTables as _, System as _};
+use search::system::{
+    BufferId, System as _, SystemOutcomes as _, SystemTables as _, TransitionChoice,
+    TransitionError,
+};
 use search::words::{SliceInterner, growth_of, map_growth, number};
 use semantics::budget::{Bound, Budget};
 use serde::{Deserialize, Serialize};
@@ -149,7 +152,11 @@ pub struct NodeStates<'p> {
 }
 
 impl<'p> NodeStates<'p> {
-    pub fn new(mut system: AsynchronousSystem<'p>, budget: &Budget, mutation: Option<ReductionBug>) -> Self {
+    pub fn new(
+        mut system: AsynchronousSystem<'p>,
+        budget: &Budget,
+        mutation: Option<ReductionBug>,
+    ) -> Self {
         // Delivering several copies at once is the same local step, and leads to a covered state.
         if let (_, Traffic::Unordered(buffers)) = system.tables_mut() {
             buffers.takes_single_copies = true;
@@ -318,7 +325,10 @@ impl<'p> NodeStates<'p> {
     /// choices of deliveries, inputs and faults that the node has in it.
     ///
     /// After a step from this state, the buffers of the other nodes hold exactly what it has sent.
-    pub fn choices(&mut self, id: NodeStateId) -> Result<(Vec<u32>, Vec<TransitionChoice>), TransitionError> {
+    pub fn choices(
+        &mut self,
+        id: NodeStateId,
+    ) -> Result<(Vec<u32>, Vec<TransitionChoice>), TransitionError> {
         let mut isolated = vec![0; self.system.width()];
         self.write(id, &mut isolated);
 
@@ -475,7 +485,9 @@ impl<'p> NodeStates<'p> {
             let (steps, traffic) = self.system.tables_mut();
             buffer = dead.prune(steps, traffic, node, local, buffer)?;
         }
-        if self.system.is_ordered() && self.system.traffic().max_finite_count(buffer) > MAX_ORDERED_COPIES {
+        if self.system.is_ordered()
+            && self.system.traffic().max_finite_count(buffer) > MAX_ORDERED_COPIES
+        {
             return Err(Bound::Copies.into());
         }
         Ok(buffer)

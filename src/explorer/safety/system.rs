@@ -21,7 +21,7 @@ use dedalus::program::NodeId;
 use rustc_hash::FxHashMap;
 use search::checkpoint::{CheckpointReader, CheckpointWriter};
 use search::cover::CoverSearch;
-use search::system::{BufferId, TransitionError, System as _};
+use search::system::{BufferId, System as _, TransitionError};
 use search::words::map_growth;
 use semantics::budget::Bound;
 use std::io;

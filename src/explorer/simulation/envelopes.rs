@@ -104,11 +104,11 @@ impl Envelope {
 
 impl RandomRun<'_> {
     pub fn sent_kind(&self, fact: FactId) -> SentKind {
-        self.sent_kinds[self.fact(fact).relation.0 as usize]
+        self.sent_kinds[self.fact(fact).relation]
     }
 
     pub fn is_timer(&self, envelope: &Envelope) -> bool {
-        self.sent_kinds[envelope.relation.0 as usize] == SentKind::Timer
+        self.sent_kinds[envelope.relation] == SentKind::Timer
     }
 
     pub fn is_in_flight(&self, message: AddressedFact) -> bool {
@@ -117,7 +117,11 @@ impl RandomRun<'_> {
 
     /// Returns the index of an unblocked envelope with this message, and this sender if one is
     /// given.
-    pub fn find_deliverable(&self, message: AddressedFact, sender: Option<NodeId>) -> Option<usize> {
+    pub fn find_deliverable(
+        &self,
+        message: AddressedFact,
+        sender: Option<NodeId>,
+    ) -> Option<usize> {
         self.envelopes.iter().position(|envelope| {
             envelope.message() == message
                 && !envelope.is_blocked
@@ -166,7 +170,7 @@ impl RandomRun<'_> {
             let message = self.sent(sent)[index];
             let AddressedFact { to, fact } = message;
             let relation = self.fact(fact).relation;
-            let connection = match self.sent_kinds[relation.0 as usize] {
+            let connection = match self.sent_kinds[relation] {
                 SentKind::Message { connection } if !self.crashed[to] => connection,
                 SentKind::Timer if !self.is_in_flight(message) => None,
                 SentKind::Cancellation => {

@@ -131,7 +131,9 @@ impl RandomRun<'_> {
             match event {
                 Event::Receive { fact, from, copies } => {
                     was_idle = false;
-                    if let Some(index) = self.find_deliverable(AddressedFact { to: node, fact }, from) {
+                    if let Some(index) =
+                        self.find_deliverable(AddressedFact { to: node, fact }, from)
+                    {
                         self.receive(index, copies);
                     }
                 }

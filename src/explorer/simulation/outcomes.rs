@@ -107,7 +107,11 @@ impl SampledOutcomes {
     }
 
     /// Records the outcome of the current run, which ends in this loop.
-    pub fn record(&mut self, run: &mut RandomRun<'_>, fair_loop: &FairLoop) -> Result<(), TransitionError> {
+    pub fn record(
+        &mut self,
+        run: &mut RandomRun<'_>,
+        fair_loop: &FairLoop,
+    ) -> Result<(), TransitionError> {
         let key = OutcomeKey::new(run, fair_loop)?;
         if let Some(&index) = self.indices.get(&key) {
             let known = &mut self.outcomes[index];
@@ -147,7 +151,8 @@ fn optional_inputs(run: &mut RandomRun<'_>) -> Vec<AddressedFact> {
             && !run.is_obligation(offer)
         {
             let input = run.system.program.input_of(run.fact(offer));
-            inputs.push(AddressedFact { to: step.node, fact: run.system.steps.intern_fact(&input) });
+            inputs
+                .push(AddressedFact { to: step.node, fact: run.system.steps.intern_fact(&input) });
         }
     }
     inputs.shared_sort_by_key(|input| input.to);

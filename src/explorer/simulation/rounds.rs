@@ -321,7 +321,11 @@ impl RoundRobin<'_, '_> {
     }
 
     /// Takes the next obligation of a node off the agenda, and accepts it if it is still offered.
-    fn accept_next_obligation(&mut self, node: NodeId, agenda: &mut Agenda) -> Result<(), TransitionError> {
+    fn accept_next_obligation(
+        &mut self,
+        node: NodeId,
+        agenda: &mut Agenda,
+    ) -> Result<(), TransitionError> {
         if let Some(index) = agenda.obligations.iter().position(|offer| offer.to == node) {
             let offer = agenda.obligations.remove(index).fact;
             if self.run.offers(node)?.contains(&offer) {

@@ -13,14 +13,14 @@ use super::envelopes::{Envelope, SentKind};
 use super::log::Event;
 use super::walk::DeliveryEffect;
 use crate::eval::store::FactId;
-use crate::system::asynchronous::adversary::{Adversary, Injections, InjectedInput};
+use crate::system::asynchronous::adversary::{Adversary, InjectedInput, Injections};
 use crate::system::asynchronous::{AsynchronousSystem, CopyCounting, local};
 use crate::system::cache::DirectMappedCache;
 use crate::system::local::{LocalId, LocalTransition, StepKey};
 use crate::system::network::{AddressedFact, EMPTY_BUFFER};
 use dedalus::program::{Fact, NodeId, Program, RelationId};
 use rustc_hash::{FxHashMap, FxHashSet};
-use search::system::{TransitionChoice, TransitionError, System as _};
+use search::system::{System as _, TransitionChoice, TransitionError};
 use search::words::ListInterner;
 use semantics::budget::{Bound, Budget};
 
@@ -238,7 +238,11 @@ impl<'p> RandomRun<'p> {
     }
 
     /// Evaluates the step that a node would take if it received only this fact, or nothing.
-    pub fn preview(&mut self, node: NodeId, fact: Option<FactId>) -> Result<EvaluatedStep, TransitionError> {
+    pub fn preview(
+        &mut self,
+        node: NodeId,
+        fact: Option<FactId>,
+    ) -> Result<EvaluatedStep, TransitionError> {
         let key = self.step_key(node, fact.map_or(InboxKey::Empty, InboxKey::Single));
         let result = self.system.steps.step(node, key.local, key.inbox, fact.as_slice())?;
         Ok(EvaluatedStep { key, result })
@@ -406,7 +410,11 @@ impl<'p> RandomRun<'p> {
     }
 
     /// Applies a step to [`Self::state`], and notes whether the result is novel or a violation.
-    fn update_state(&mut self, step: EvaluatedStep, injections: u32) -> Result<(), TransitionError> {
+    fn update_state(
+        &mut self,
+        step: EvaluatedStep,
+        injections: u32,
+    ) -> Result<(), TransitionError> {
         let node = step.key.node;
         let observer_work_before = self.system.observer_work;
 

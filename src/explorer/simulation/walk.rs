@@ -276,7 +276,10 @@ impl RandomWalk<'_, '_> {
     ///
     /// Returns `None` if there is no question of deferring it: either it causes a new violation, or
     /// its effect was cached, so that [`Self::delivery_weight`] has already decided.
-    fn learn_effect(&mut self, message: AddressedFact) -> Result<Option<DeliveryEffect>, TransitionError> {
+    fn learn_effect(
+        &mut self,
+        message: AddressedFact,
+    ) -> Result<Option<DeliveryEffect>, TransitionError> {
         let AddressedFact { to, fact } = message;
         let key = (to, local(&self.run.state, to), fact);
         if self.run.delivery_effects.get(key).is_some() {

@@ -43,13 +43,15 @@ use super::network::unordered::UnorderedBuffers;
 use super::network::{EMPTY_BUFFER, MAX_DELIVERIES};
 use crate::eval::store::FactId;
 use adversary::{Adversary, INITIAL_ADVERSARY_STATE};
-use dedalus::program::{NodeId, DeliveryOrder, Program};
+use dedalus::program::{DeliveryOrder, NodeId, Program};
 use history::{EMPTY_HISTORY, HistoryTable};
 use numbering::PairNumbering;
 use rustc_hash::FxHashSet;
 use search::checkpoint::{CheckpointReader, CheckpointWriter};
 use search::sorting::SharedSort;
-use search::system::{TransitionChoice, Explorable, MessageKey, TransitionError, SystemTables, System};
+use search::system::{
+    Explorable, MessageKey, System, SystemTables, TransitionChoice, TransitionError,
+};
 use semantics::budget::Budget;
 use snapshots::ContradictionMemo;
 use std::io;
@@ -131,7 +133,9 @@ impl<'p> AsynchronousSystem<'p> {
 
         let is_serial = &program.delivery.serial;
         let traffic = match program.order {
-            DeliveryOrder::Any => Traffic::Unordered(UnorderedBuffers::new(counting.cap, is_serial, budget)),
+            DeliveryOrder::Any => {
+                Traffic::Unordered(UnorderedBuffers::new(counting.cap, is_serial, budget))
+            }
             DeliveryOrder::Fifo => {
                 let pumped = pumped_on_lanes.iter().copied().collect();
                 Traffic::Fifo(FifoBuffers::new(counting.cap, pumped, is_serial, budget), lanes)
@@ -229,7 +233,11 @@ impl System for AsynchronousSystem<'_> {
         }
     }
 
-    fn enabled(&mut self, state: &[u32], choices: &mut Vec<TransitionChoice>) -> Result<(), TransitionError> {
+    fn enabled(
+        &mut self,
+        state: &[u32],
+        choices: &mut Vec<TransitionChoice>,
+    ) -> Result<(), TransitionError> {
         choices.clear();
         for node in self.program.node_ids() {
             let is_buffer_known = self.add_choices(state, node, choices)?;
@@ -242,7 +250,12 @@ impl System for AsynchronousSystem<'_> {
         Ok(())
     }
 
-    fn step(&mut self, state: &[u32], choice: TransitionChoice, next: &mut Vec<u32>) -> Result<bool, TransitionError> {
+    fn step(
+        &mut self,
+        state: &[u32],
+        choice: TransitionChoice,
+        next: &mut Vec<u32>,
+    ) -> Result<bool, TransitionError> {
         let transition = self.local_step(state, choice)?;
         self.write_successor(state, choice, transition, next)
     }
@@ -251,7 +264,11 @@ impl System for AsynchronousSystem<'_> {
         self.traffic.limit_deliveries(max.map_or(MAX_DELIVERIES, |max| max as u64));
     }
 
-    fn violated_invariants(&mut self, state: &[u32], choice: TransitionChoice) -> Result<Vec<u32>, TransitionError> {
+    fn violated_invariants(
+        &mut self,
+        state: &[u32],
+        choice: TransitionChoice,
+    ) -> Result<Vec<u32>, TransitionError> {
         let node = choice.node;
         let delivered = self.traffic.inbox(choice.inbox).to_vec();
         let mut violated = self.local_violations(node, local(state, node), &delivered)?;

@@ -18,7 +18,7 @@ pub(crate) use observation::{EMPTY_SNAPSHOT, UNDEFINED_SNAPSHOT};
 
 use super::cache::DirectMappedCache;
 use super::network::{AddressedFact, EMPTY_INBOX};
-use crate::eval::seminaive::{SemiNaive, InternedStepResult};
+use crate::eval::seminaive::{InternedStepResult, SemiNaive};
 use crate::eval::store::FactId;
 use dedalus::program::{Fact, NodeId, Program, RelationId, RuleId, Value};
 use outputs::OutputTables;
@@ -180,7 +180,11 @@ impl LocalSteps {
 
     /// Like [`Self::moved`], with an empty inbox.
     #[inline(always)]
-    pub fn idle_step(&mut self, node: NodeId, local: LocalId) -> Result<LocalTransition, TransitionError> {
+    pub fn idle_step(
+        &mut self,
+        node: NodeId,
+        local: LocalId,
+    ) -> Result<LocalTransition, TransitionError> {
         self.step(node, local, EMPTY_INBOX, &[])
     }
 
@@ -252,7 +256,7 @@ impl LocalSteps {
         step.outputs.clear();
         step.observed.clear();
         for &fact in &self.result.derived {
-            let uses = self.relation_uses[self.relation_of(fact).0 as usize];
+            let uses = self.relation_uses[self.relation_of(fact)];
             if uses.is_forbidden {
                 step.violates_invariant = true;
             }
@@ -286,7 +290,10 @@ impl LocalSteps {
             let relation = self.relation_of(message.fact);
             for &(timer, rule) in &self.misplaced_timers {
                 if relation == timer {
-                    return Err(TransitionError::RuntimeError { rule, error: RuntimeError::TimerElsewhere });
+                    return Err(TransitionError::RuntimeError {
+                        rule,
+                        error: RuntimeError::TimerElsewhere,
+                    });
                 }
             }
         }
@@ -368,16 +375,16 @@ impl LocalSteps {
 fn relation_uses(program: &Program, observation: &ObservedRelations) -> Vec<RelationUses> {
     let mut uses = vec![RelationUses::default(); program.relations.len()];
     for &relation in &program.outputs {
-        uses[relation.0 as usize].is_output = true;
+        uses[relation].is_output = true;
     }
     for (relation, is_observed) in observation.relations().into_iter().enumerate() {
         uses[relation].is_observed = is_observed;
     }
     for relation in program.never_relations() {
-        uses[relation.0 as usize].is_forbidden = !program.relation(relation).observer;
+        uses[relation].is_forbidden = !program.relation(relation).observer;
     }
     for &relation in &program.durable {
-        uses[relation.0 as usize].is_durable = true;
+        uses[relation].is_durable = true;
     }
     uses
 }

@@ -50,9 +50,10 @@ mod trial;
 pub mod view;
 
 pub use aim::{Aim, KnownModels, PrintedModel};
-pub use limits::{PlanRobustness, LossRegression, check_robustness};
+pub use limits::{LossRegression, PlanRobustness, check_robustness};
 pub use price::{MeasuredRun, Price, Prices};
 pub use search::{
-    CoordinateAnswer, Coordinated, PlanAttempt, PlanResult, check_without_plan, coordinate, seal_everything, check_full_rewrite,
+    CoordinateAnswer, Coordinated, PlanAttempt, PlanResult, check_full_rewrite, check_without_plan,
+    coordinate, seal_everything,
 };
-pub use trial::{PlanFailure, PlanCheck};
+pub use trial::{PlanCheck, PlanFailure};

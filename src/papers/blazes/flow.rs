@@ -36,7 +36,7 @@ mod yaml;
 
 pub use derive::{DerivedGraph, derive};
 pub use graph::{
-    Annotation, ColumnSet, FlowComponent, ComponentPath, PathGate, FlowGraph, PathId, Port, Stream,
+    Annotation, ColumnSet, ComponentPath, FlowComponent, FlowGraph, PathGate, PathId, Port, Stream,
 };
 pub use infer::{Coordination, DeliveryOrder, Labelling, infer};
 pub use label::StreamLabel;

@@ -26,7 +26,9 @@ use verify::instance;
 use verify::plan::StopCondition;
 use verify::read::{Model, ReadResult, read_trees};
 use verify::{Basis, Problem, RuntimeFailure, decide};
-use watershed::equiv::question::{OutcomeComparison, EquivRequirement, DistinguishingRun, compare_by};
+use watershed::equiv::question::{
+    DistinguishingRun, EquivRequirement, OutcomeComparison, compare_by,
+};
 use watershed::rewrite::names::UsedNames;
 
 /// No omissions and no duplications.
@@ -142,7 +144,11 @@ impl ReclaimAnswer {
 /// let reclaimed = edelweiss::question::write(&program, &trees, None);
 /// assert!(reclaimed.text.contains("notin inbox_acked(N, X)"));
 /// ```
-pub fn write(program: &Program, trees: &[Ast], mutation: Option<ReclaimMutation>) -> ReclaimedProgram {
+pub fn write(
+    program: &Program,
+    trees: &[Ast],
+    mutation: Option<ReclaimMutation>,
+) -> ReclaimedProgram {
     let mut relations = RelationTable::read(program, trees);
     plant_bug!(mutation, ReclaimMutation::IgnoreKeys, relations.identify_by_last_columns());
     let names = UsedNames::of(program, trees);
@@ -249,8 +255,12 @@ fn read_like(
     [omissions, duplications]: [u32; 2],
 ) -> (ReadResult, Vec<Ast>) {
     let input = SourceInput::Text { name: "<reclaimed>".to_string(), text: text.to_string() };
-    let faults = resolve::FaultOptions { omissions, duplications, ..resolve::FaultOptions::default() };
-    read_trees(&[input], &resolve::ResolveOptions { faults, ..watershed::rewrite::options_like(program) })
+    let faults =
+        resolve::FaultOptions { omissions, duplications, ..resolve::FaultOptions::default() };
+    read_trees(
+        &[input],
+        &resolve::ResolveOptions { faults, ..watershed::rewrite::options_like(program) },
+    )
 }
 
 /// One side of the comparison: the old or the new program, without promises, lemmas and hints.
@@ -407,13 +417,16 @@ pub fn reclaim_without_panic(
             measure_storage(&model.program, &relations, budget)
         })
     };
-    let mut answer = ReclaimAnswer { written, broken: Vec::new(), storage, checks: None, bound: None };
+    let mut answer =
+        ReclaimAnswer { written, broken: Vec::new(), storage, checks: None, bound: None };
 
     if program.properties.iter().any(|property| property.promise.is_some()) {
         let promises = Problem::new(program, analysis)
             .without_outcome()
             .with_properties(|property| property.promise.is_some());
-        let plan = verify::Plan::CHECK.until(StopCondition::AllDecided).with_search_options(options.instance);
+        let plan = verify::Plan::CHECK
+            .until(StopCondition::AllDecided)
+            .with_search_options(options.instance);
         let checked = decide(&promises, plan, budget, watch)?;
         answer.broken = checked.violations;
         if !answer.broken.is_empty() {

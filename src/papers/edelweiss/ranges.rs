@@ -76,7 +76,12 @@ fn binding_atoms(clause: &TextClause, lookup: &TextAtom) -> Option<Vec<TextAtom>
 
 /// Returns the items of a program in which `memory` is stored as ranges. `names` are the names that
 /// the program uses.
-pub fn compress(relations: &RelationTable, items: Vec<Item>, memory: &str, names: &UsedNames) -> Vec<Item> {
+pub fn compress(
+    relations: &RelationTable,
+    items: Vec<Item>,
+    memory: &str,
+    names: &UsedNames,
+) -> Vec<Item> {
     let has_deductive_rule =
         relations.definitions(memory).any(|rule| rule.kind == RuleKind::Deductive);
     let mut compressor = Compressor { memory, names, has_deductive_rule, lookups: 0 };

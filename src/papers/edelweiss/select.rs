@@ -11,7 +11,7 @@
 use crate::clause::{TextAtom, TextClause, TextLiteral};
 use crate::receipts::{Acknowledged, Receipt, find_receipts};
 use crate::relations::RelationTable;
-use crate::uses::{ReclaimMutation, RetentionReason, EntryUse, find_uses};
+use crate::uses::{EntryUse, ReclaimMutation, RetentionReason, find_uses};
 use dedalus::plant_bug;
 use dedalus::program::{Program, RuleKind};
 use itertools::Itertools;
@@ -226,7 +226,11 @@ impl Selection<'_> {
                 let joins = reader.condition.iter().filter_map(TextLiteral::positive);
                 let positive = std::iter::once(&reader.entry).chain(joins);
                 let Some(new_uses) = self.tombstone_uses(tombstone, positive) else {
-                    let reason = if reader.is_sealed { RetentionReason::Seal } else { RetentionReason::Negated };
+                    let reason = if reader.is_sealed {
+                        RetentionReason::Seal
+                    } else {
+                        RetentionReason::Negated
+                    };
                     return Err(Rejections::from([(log, reason)]));
                 };
                 add_distinct(uses.entry(log).or_default(), new_uses);
@@ -256,7 +260,11 @@ impl Selection<'_> {
             log.key_columns(hidden),
         );
         let until_it_comes = needed_while(TextLiteral::Negative(seen));
-        plant_bug!(self.mutation, ReclaimMutation::DropTombstonesEarly, return Some(vec![until_it_comes]));
+        plant_bug!(
+            self.mutation,
+            ReclaimMutation::DropTombstonesEarly,
+            return Some(vec![until_it_comes])
+        );
 
         let present = hidden.clone().masked(&log.key()).with_location(None);
         Some(vec![until_it_comes, needed_while(TextLiteral::Positive(present))])

@@ -11,7 +11,7 @@ use search::ultimate::fairness::GraphRegion;
 use semantics::budget::Budget;
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
-use witness::run::{SimulationEnd, SchedulingPolicy, run};
+use witness::run::{SchedulingPolicy, SimulationEnd, run};
 
 /// The number of simulated runs: one in rounds, and the others at random.
 const RUNS: u64 = 9;
@@ -59,7 +59,11 @@ impl StorageUse {
 
 /// Counts the facts that the nodes of a program store: the facts of stored relations that hold in a
 /// step. Returns `None` if the program has too many states, and no simulated run repeats itself.
-pub fn measure_storage(program: &Program, relations: &RelationTable, budget: &Budget) -> Option<StorageUse> {
+pub fn measure_storage(
+    program: &Program,
+    relations: &RelationTable,
+    budget: &Budget,
+) -> Option<StorageUse> {
     let is_stored = |relation: &RelationId| {
         let known = relations.all.get(&program.relation(*relation).name);
         known.is_some_and(|known| known.is_stored) && !program.outputs.contains(relation)
@@ -74,7 +78,11 @@ pub fn measure_storage(program: &Program, relations: &RelationTable, budget: &Bu
 }
 
 /// Counts the stored facts in all states. Returns `None` if a limit is reached.
-fn measure_all_states(program: &Program, stored: &[RelationId], budget: &Budget) -> Option<StorageUse> {
+fn measure_all_states(
+    program: &Program,
+    stored: &[RelationId],
+    budget: &Budget,
+) -> Option<StorageUse> {
     // The explorer reports only output facts, so the stored relations become the outputs.
     let program = &Program { outputs: stored.to_vec(), properties: Vec::new(), ..program.clone() };
     let budget = &Budget {
@@ -150,7 +158,8 @@ fn measure_simulated_runs(
     };
     let mut measured: Option<StorageUse> = None;
     for seed in 0..RUNS {
-        let policy = if seed == 0 { SchedulingPolicy::Fifo } else { SchedulingPolicy::Seeded(seed) };
+        let policy =
+            if seed == 0 { SchedulingPolicy::Fifo } else { SchedulingPolicy::Seeded(seed) };
         let SimulationEnd::Closed(run) = run(program, policy, &budget).end else { continue };
         let storage = measured.get_or_insert_default();
         let mut latest: BTreeMap<NodeId, Counts> = BTreeMap::new();

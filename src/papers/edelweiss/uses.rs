@@ -219,7 +219,11 @@ struct StableBody<'a> {
 }
 
 impl<'a> StableBody<'a> {
-    fn new(relations: &'a RelationTable, entry: &TextAtom, mutation: Option<ReclaimMutation>) -> Self {
+    fn new(
+        relations: &'a RelationTable,
+        entry: &TextAtom,
+        mutation: Option<ReclaimMutation>,
+    ) -> Self {
         let entry_variables: BTreeSet<String> = entry.all_variables().cloned().collect();
         StableBody {
             relations,

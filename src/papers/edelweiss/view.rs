@@ -2,7 +2,7 @@
 
 use crate::clause::{TextAtom, TextClause};
 use crate::keywords::{KeptReason, ReclaimVerdict};
-use crate::question::{ReclaimAnswer, OutcomeComparison, ReclaimChecks};
+use crate::question::{OutcomeComparison, ReclaimAnswer, ReclaimChecks};
 use crate::relations::RelationTable;
 use crate::storage::StorageUse;
 use crate::uses::RetentionReason;
@@ -219,8 +219,9 @@ pub fn headline(case: &ReclaimCase<'_>) -> Headline {
 /// Returns a text such as `1 of 2 logs shrinks: outbox`.
 fn describe_freed_logs(case: &ReclaimCase<'_>) -> String {
     let freed: Vec<String> = case.answer.written.plan.freed.keys().cloned().collect();
-    let is_log =
-        |kept: &KeptRelation<'_>| !matches!(kept.reason, RetentionReason::Output | RetentionReason::Property);
+    let is_log = |kept: &KeptRelation<'_>| {
+        !matches!(kept.reason, RetentionReason::Output | RetentionReason::Property)
+    };
     let kept_logs = case.kept().into_iter().filter(is_log).count();
 
     let all_logs = counted((freed.len() + kept_logs) as u64, "log");
@@ -244,7 +245,8 @@ pub fn document<'a>(case: &'a ReclaimCase<'a>) -> Document<'a> {
     for kept in case.kept() {
         let place = case.sources.file_and_line(kept.span);
         // The advice to declare outputs is useless if the author has done so.
-        let is_declared_output = kept.reason == RetentionReason::Output && case.program.outputs_declared;
+        let is_declared_output =
+            kept.reason == RetentionReason::Output && case.program.outputs_declared;
         let explanation = if is_declared_output { kept.why } else { kept.why_and_help() };
         rows.push(LabeledRow::new("kept", format!("{} ({place}): {explanation}", kept.relation)));
     }
@@ -266,7 +268,10 @@ fn check_rows(checks: &ReclaimChecks) -> Vec<LabeledRow> {
         let omissions = counted(u64::from(*omissions), "omission");
         let duplications = counted(u64::from(*duplications), "duplication");
         let scope = format!("with {omissions} and {duplications}");
-        rows.push(LabeledRow::new("faults", describe_comparison(compared, "no other outputs", &scope)));
+        rows.push(LabeledRow::new(
+            "faults",
+            describe_comparison(compared, "no other outputs", &scope),
+        ));
     }
     rows.push(LabeledRow::new(
         "restarts",

@@ -8,7 +8,7 @@ use crate::items::{NewRule, commented, replace_item};
 use crate::receipts::Acknowledged;
 use crate::relations::RelationTable;
 use crate::select::{Auxiliary, ReclaimPlan};
-use crate::uses::{ReclaimMutation, EntryUse};
+use crate::uses::{EntryUse, ReclaimMutation};
 use dedalus::plant_bug;
 use dedalus::program::RuleKind;
 use dedalus::syntax::ast::{Comment, Declaration, Item, ItemKind, Spacing};

@@ -16,7 +16,7 @@
 //! hold. With this three-valued evaluation, the search checks that a set of switches really
 //! determines a gate.
 
-use dedalus::program::rule::{AggregateFunction, AggregateBehavior};
+use dedalus::program::rule::{AggregateBehavior, AggregateFunction};
 use dedalus::program::{NodeId, Value};
 use semantics::eval::scalar;
 use semantics::rounds::specification::{Crash, FaultSet, Omission};

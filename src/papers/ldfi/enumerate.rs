@@ -17,8 +17,8 @@
 use crate::search::FailedRun;
 use dedalus::program::NodeId;
 use semantics::budget::{Bound, Budget};
-use semantics::rounds::specification::{Crash, RoundFault, FaultSet, Omission, Specification};
-use semantics::rounds::{SynchronousRun, RoundError};
+use semantics::rounds::specification::{Crash, FaultSet, Omission, RoundFault, Specification};
+use semantics::rounds::{RoundError, SynchronousRun};
 use std::collections::BTreeSet;
 
 /// The result of the enumeration.

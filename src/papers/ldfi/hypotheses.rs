@@ -17,7 +17,7 @@ use crate::encoding::{Counting, encode, sequential_counter};
 use crate::sat::{SatLiteral, SatSolver};
 use dedalus::program::NodeId;
 use semantics::budget::{Bound, Budget};
-use semantics::rounds::specification::{Crash, RoundFault, FaultSet, Specification};
+use semantics::rounds::specification::{Crash, FaultSet, RoundFault, Specification};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The fault sets that are not excluded yet.

@@ -5,7 +5,7 @@ pub mod why;
 use crate::json::why::WhyObject;
 use crate::judge::Tuple;
 use crate::keywords::{BadRun, CrashKind, FaultsVerdict, StageVerdict};
-use crate::{FaultsAnswer, FaultCounterexample, FaultsQuestion, Sweep};
+use crate::{FaultCounterexample, FaultsAnswer, FaultsQuestion, Sweep};
 use dedalus::program::{Fact, Program, RelationId};
 use schemars::JsonSchema;
 use serde::Serialize;

@@ -33,8 +33,9 @@ pub mod why;
 
 pub use judge::{RunCriteria, VerdictRule};
 pub use search::{
-    FaultsAnswer, FaultCounterexample, FailedRun, MAX_LINEAGE_RUNS, FaultsQuestion, LdfiVerdict, investigate,
+    FailedRun, FaultCounterexample, FaultsAnswer, FaultsQuestion, LdfiVerdict, MAX_LINEAGE_RUNS,
+    investigate,
 };
 pub use semantics::rounds::specification::{Crash, CrashMode, FaultSet, Omission, Specification};
-pub use semantics::rounds::{SynchronousRun, RoundError, run};
+pub use semantics::rounds::{RoundError, SynchronousRun, run};
 pub use sweep::{Sweep, sweep};

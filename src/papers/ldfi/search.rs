@@ -36,7 +36,7 @@
 //! A counterexample depends on none of them, because the reference evaluator simulates it before it
 //! is reported.
 
-use crate::circuit::{TruthBounds, Circuit, GateId};
+use crate::circuit::{Circuit, GateId, TruthBounds};
 use crate::enumerate::minimal_bad_sets;
 use crate::hypotheses::{Hypotheses, MAX_ORDERED_SIZE, NextHypothesis};
 use crate::judge::{RunCriteria, Tuple, VerdictRule};
@@ -46,7 +46,7 @@ use dedalus::program::{Program, RelationId};
 use semantics::budget::{Bound, Budget};
 use semantics::rounds::global::RoundProgram;
 use semantics::rounds::specification::{FaultSet, Specification};
-use semantics::rounds::{SynchronousRun, RoundError, run};
+use semantics::rounds::{RoundError, SynchronousRun, run};
 use std::collections::BTreeSet;
 
 /// A question about the fault tolerance of a program.
@@ -209,7 +209,8 @@ pub fn investigate(
     question: &FaultsQuestion,
     budget: &Budget,
 ) -> Result<FaultsAnswer, FailedRun> {
-    let investigation = Investigation { program, global: RoundProgram::new(program), question, budget };
+    let investigation =
+        Investigation { program, global: RoundProgram::new(program), question, budget };
     let failure_free = match investigation.simulate(&FaultSet::none()) {
         Ok(run) => run,
         Err(error) => {
@@ -268,7 +269,11 @@ impl Investigation<'_> {
         if !lost.is_empty() {
             let run = answer.failure_free.clone();
             answer.verdict = LdfiVerdict::Counterexample;
-            answer.counterexamples.push(FaultCounterexample { faults: FaultSet::none(), run, lost });
+            answer.counterexamples.push(FaultCounterexample {
+                faults: FaultSet::none(),
+                run,
+                lost,
+            });
             return Ok(());
         }
 

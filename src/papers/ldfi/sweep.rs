@@ -17,7 +17,7 @@
 //! bad or vacuous is ignored as long as EOT can still grow. Such a stage is *early*. At the last
 //! EOT, or once a failure-free run has been good, the run is reported.
 
-use crate::search::{FaultsAnswer, FailedRun, FaultsQuestion, LdfiVerdict, investigate};
+use crate::search::{FailedRun, FaultsAnswer, FaultsQuestion, LdfiVerdict, investigate};
 use dedalus::program::Program;
 use semantics::budget::Budget;
 use semantics::rounds::specification::Specification;
@@ -66,7 +66,11 @@ impl SweepStage {
 ///
 /// # Errors
 /// Fails if a rule fails with a runtime error in some run.
-pub fn sweep(program: &Program, widest: &FaultsQuestion, budget: &Budget) -> Result<Sweep, FailedRun> {
+pub fn sweep(
+    program: &Program,
+    widest: &FaultsQuestion,
+    budget: &Budget,
+) -> Result<Sweep, FailedRun> {
     let limits = widest.specification;
     let mut stages = Vec::new();
     let mut has_enough_rounds = false;

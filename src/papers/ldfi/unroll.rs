@@ -30,7 +30,7 @@ use dedalus::program::{Fact, NodeId, Program, RelationId, Value};
 use semantics::budget::{Bound, Budget};
 use semantics::rounds::global::RoundProgram;
 use semantics::rounds::specification::{Crash, Omission, Specification};
-use semantics::rounds::{unary_fact, given_facts};
+use semantics::rounds::{given_facts, unary_fact};
 use std::collections::BTreeMap;
 use table::{PossibleFact, PossibleFacts};
 
@@ -152,7 +152,8 @@ impl Unroller<'_> {
     /// and delivered facts, and the auxiliary relations of [`RoundProgram`].
     fn start_round(&mut self, time: u64, arriving: Vec<Consequence>) -> PossibleFacts {
         let mut table = PossibleFacts::new(self.global.round(time).relations.len());
-        let unconditional = given_facts(self.program, time).into_iter().map(|fact| (fact, Vec::new()));
+        let unconditional =
+            given_facts(self.program, time).into_iter().map(|fact| (fact, Vec::new()));
         for (fact, mut body) in unconditional.chain(arriving) {
             if let Some(node) = self.node_of(&fact)
                 && let Some(stopped) = self.stopped_gate(node, time)
@@ -323,7 +324,8 @@ fn program_facts<'t>(
     table: &'t PossibleFacts,
 ) -> impl Iterator<Item = &'t PossibleFact> {
     let relation_count = program.relations.len();
-    table.entries().iter().filter(move |entry| {
-        !entry.is_impossible && (entry.fact.relation.0 as usize) < relation_count
-    })
+    table
+        .entries()
+        .iter()
+        .filter(move |entry| !entry.is_impossible && (entry.fact.relation.index()) < relation_count)
 }

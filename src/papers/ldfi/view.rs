@@ -5,11 +5,13 @@ pub mod reasons;
 use crate::json::show_tuples;
 use crate::sweep::SweepStage;
 use crate::why::RoundsExplanation;
-use crate::{FaultsAnswer, FaultCounterexample, FaultSet, FaultsQuestion, Specification, Sweep, LdfiVerdict};
+use crate::{
+    FaultCounterexample, FaultSet, FaultsAnswer, FaultsQuestion, LdfiVerdict, Specification, Sweep,
+};
 use dedalus::program::Program;
 use dedalus::source::SourceMap;
 use reasons::explanation_tree;
-use report::document::{Block, Document, Headline, DocumentPart, LabeledRow, PartVisibility, Text};
+use report::document::{Block, Document, DocumentPart, Headline, LabeledRow, PartVisibility, Text};
 use report::rounds::RecordedRounds;
 use report::style::Tone;
 use report::words::{counted, listed};
@@ -163,7 +165,8 @@ pub fn document<'a>(case: &FaultsCase<'a>) -> Document<'a> {
     parts.extend(case.sweep.map(sweep_table));
     parts.extend(explanation(case));
     parts.push(
-        DocumentPart::new("program", vec![Block::Program(case.sources, Vec::new())]).with_visibility(PartVisibility::OnPage),
+        DocumentPart::new("program", vec![Block::Program(case.sources, Vec::new())])
+            .with_visibility(PartVisibility::OnPage),
     );
 
     let statistics = format!(
@@ -188,7 +191,8 @@ fn counterexample_list<'a>(program: &Program, answer: &FaultsAnswer) -> Document
     if !answer.complete {
         items.push("perhaps others".into());
     }
-    DocumentPart::new("counterexamples", vec![Block::List(items)]).heading("Minimal counterexamples")
+    DocumentPart::new("counterexamples", vec![Block::List(items)])
+        .heading("Minimal counterexamples")
 }
 
 /// Returns the tree of reasons, if the case has an explanation.
@@ -202,7 +206,10 @@ fn explanation<'a>(case: &FaultsCase<'a>) -> Option<DocumentPart<'a>> {
 
     let holds = if why.holds() { "is true" } else { "is not true" };
     let run = if in_counterexample { "with these faults" } else { "without faults" };
-    Some(DocumentPart::new("why", vec![Block::Tree(reasons)]).heading(format!("Why {fact} {holds} {run}")))
+    Some(
+        DocumentPart::new("why", vec![Block::Tree(reasons)])
+            .heading(format!("Why {fact} {holds} {run}")),
+    )
 }
 
 /// Draws the first counterexample beside the run without faults. Only a web page shows further
@@ -224,7 +231,9 @@ fn pictures<'a>(case: &FaultsCase<'a>) -> Vec<DocumentPart<'a>> {
     let mut parts = vec![part(side_by_side)];
     for run in failing.iter().skip(1).take(MAX_DRAWN) {
         parts.push(
-            part(vec![run.clone()]).heading("Another minimal counterexample").with_visibility(PartVisibility::OnPage),
+            part(vec![run.clone()])
+                .heading("Another minimal counterexample")
+                .with_visibility(PartVisibility::OnPage),
         );
     }
     parts

@@ -22,10 +22,12 @@ use moment::Moments;
 use semantics::budget::Budget;
 use semantics::rounds::global::RoundProgram;
 use semantics::rounds::specification::{FaultSet, Specification};
-use semantics::rounds::{SynchronousRun, RoundError, RoundMessage, given_facts, located, run};
+use semantics::rounds::{RoundError, RoundMessage, SynchronousRun, given_facts, located, run};
 use std::collections::BTreeSet;
 use witness::provenance::rules::failures;
-use witness::provenance::{self, RuleFailure, Firing, RankedMoment, ProvenanceGraph, RuleLocations};
+use witness::provenance::{
+    self, Firing, ProvenanceGraph, RankedMoment, RuleFailure, RuleLocations,
+};
 
 /// A point in a run to which a claim refers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -168,7 +170,8 @@ fn only_persists(firing: &Firing, fact: &Fact) -> bool {
 impl Explainer<'_> {
     fn explain(&self, claim: &LineageClaim) -> Justification {
         match claim {
-            LineageClaim::Holds(_, RunPoint::Observed(_)) | LineageClaim::Absent(_, RunPoint::Observed(_)) => {
+            LineageClaim::Holds(_, RunPoint::Observed(_))
+            | LineageClaim::Absent(_, RunPoint::Observed(_)) => {
                 (LineageCause::Observed, Vec::new())
             }
             LineageClaim::Absent(_, RunPoint::Later(_)) => (LineageCause::Nothing, Vec::new()),
@@ -203,7 +206,9 @@ impl Explainer<'_> {
             return (LineageCause::Rule(rule.span), self.premises(&firing, when));
         }
         match when {
-            RunPoint::End if Some(fact.relation) == self.global.crash => (LineageCause::Fault, Vec::new()),
+            RunPoint::End if Some(fact.relation) == self.global.crash => {
+                (LineageCause::Fault, Vec::new())
+            }
             // Observer rules see the facts of the node's last step.
             RunPoint::End => {
                 self.explain_presence(fact, self.last_step_at(fact.values.first().copied()))
@@ -235,13 +240,17 @@ impl Explainer<'_> {
         let mut since = round - 1;
         let mut span = rule.span;
         while since > 1
-            && let Some((rule, firing)) = self.moment(RunPoint::Round(since - 1)).temporal_derivation(fact)
+            && let Some((rule, firing)) =
+                self.moment(RunPoint::Round(since - 1)).temporal_derivation(fact)
             && only_persists(&firing, fact)
         {
             span = rule.span;
             since -= 1;
         }
-        Some((LineageCause::Kept(since, span), vec![LineageClaim::Holds(fact.clone(), RunPoint::Round(since))]))
+        Some((
+            LineageCause::Kept(since, span),
+            vec![LineageClaim::Holds(fact.clone(), RunPoint::Round(since))],
+        ))
     }
 
     /// Explains a fact by a message of the previous round, if one delivers it.
@@ -264,7 +273,10 @@ impl Explainer<'_> {
         let sender = self.program.node_value(sent.from);
         let values = std::iter::once(sender).chain(fact.values.iter().copied()).collect();
         let (rule, firing) = moment.temporal_derivation(&Fact { relation, values })?;
-        Some((LineageCause::Sent(sent.from, round - 1, rule.span), self.premises(&firing, previous)))
+        Some((
+            LineageCause::Sent(sent.from, round - 1, rule.span),
+            self.premises(&firing, previous),
+        ))
     }
 
     fn sent_in(&self, round: u64) -> &BTreeSet<RoundMessage> {
@@ -320,7 +332,7 @@ impl Explainer<'_> {
     /// Returns whether nodes compute a relation in their steps, so that it is neither auxiliary nor
     /// an observer.
     fn is_node_relation(&self, relation: RelationId) -> bool {
-        (relation.0 as usize) < self.program.relations.len()
+        (relation.index()) < self.program.relations.len()
             && !self.program.relation(relation).observer
     }
 
@@ -368,7 +380,9 @@ impl Explainer<'_> {
         // Omit rules that do derive the fact, whose message was lost, and rules whose head can
         // never match.
         premises.retain(|premise| match premise {
-            LineageClaim::Fails(span, pattern, when) => !self.failures(*span, pattern, *when).is_empty(),
+            LineageClaim::Fails(span, pattern, when) => {
+                !self.failures(*span, pattern, *when).is_empty()
+            }
             _ => true,
         });
         let how = if premises.is_empty() { LineageCause::Nothing } else { LineageCause::NoRule };
@@ -405,7 +419,9 @@ impl Explainer<'_> {
             .iter()
             .filter(|rule| rule.span == span && rule.head.relation == pattern.relation);
         rules
-            .flat_map(|rule| failures(rule, RuleLocations::default(), pattern, &moment.facts, MAX_FAILURES))
+            .flat_map(|rule| {
+                failures(rule, RuleLocations::default(), pattern, &moment.facts, MAX_FAILURES)
+            })
             .collect()
     }
 

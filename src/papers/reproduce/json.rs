@@ -3,7 +3,7 @@
 use crate::keywords::{PaperSource, ReproduceVerdict, RowStatus};
 use crate::reproduced::ArtifactResults;
 use crate::view::verdict;
-use crate::{Artifact, ExpectedResult, ArtifactRow, RowResult, SourceMaterial, VERSION};
+use crate::{Artifact, ArtifactRow, ExpectedResult, RowResult, SourceMaterial, VERSION};
 use schemars::JsonSchema;
 use serde::Serialize;
 use watershed::json::{DiagnosticObject, Statistics};

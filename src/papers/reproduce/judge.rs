@@ -1,6 +1,6 @@
 //! Compares the output of a command with the expected result of its row.
 
-use crate::artifact::{ExpectedResult, ArtifactRow};
+use crate::artifact::{ArtifactRow, ExpectedResult};
 use crate::rows::ProcessOutcome;
 use itertools::Itertools;
 use serde_json::Value;

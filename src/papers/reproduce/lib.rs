@@ -23,9 +23,10 @@ mod rows;
 pub mod view;
 
 pub use artifact::{
-    Artifact, Chart, ExpectedResult, Figure, ArtifactRow, SourceMaterial, artifact_file_name, find_artifacts, read_artifact,
+    Artifact, ArtifactRow, Chart, ExpectedResult, Figure, SourceMaterial, artifact_file_name,
+    find_artifacts, read_artifact,
 };
-pub use judge::{RowResult, ClaimStatus};
+pub use judge::{ClaimStatus, RowResult};
 pub use rows::{Executable, ProcessOutcome, run_figure, run_rows};
 
 /// The version of Watershed, which is printed with the results so that they can be cited.

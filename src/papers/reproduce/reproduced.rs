@@ -1,7 +1,10 @@
 //! The results of an artifact, and the files that are generated from them: `results.md` and the
 //! charts. These contain no running times, so the same results always give the same bytes.
 
-use crate::{Artifact, Chart, ExpectedResult, ArtifactRow, RowResult, SourceMaterial, ClaimStatus, ArtifactVerdict};
+use crate::{
+    Artifact, ArtifactRow, ArtifactVerdict, Chart, ClaimStatus, ExpectedResult, RowResult,
+    SourceMaterial,
+};
 use dedalus::escape;
 use itertools::Itertools;
 use report::svg::bars::{BarChart, draw};
@@ -128,7 +131,12 @@ impl ArtifactResults {
             let heights = bars.rows.iter().map(|name| self.bar_height(name)).try_collect()?;
             series.push((bars.name.as_str(), heights));
         }
-        Ok(draw(&BarChart { title: &chart.title, unit: &chart.unit, groups: &chart.groups, series }))
+        Ok(draw(&BarChart {
+            title: &chart.title,
+            unit: &chart.unit,
+            groups: &chart.groups,
+            series,
+        }))
     }
 
     fn bar_height(&self, row_name: &str) -> Result<f64, String> {
@@ -217,7 +225,9 @@ pub struct TableRemark {
 }
 
 /// Returns the remarks on these rows. Rows with the same remark share it.
-pub fn remarks<'r>(rows: impl Iterator<Item = (&'r ArtifactRow, &'r RowResult)>) -> Vec<TableRemark> {
+pub fn remarks<'r>(
+    rows: impl Iterator<Item = (&'r ArtifactRow, &'r RowResult)>,
+) -> Vec<TableRemark> {
     let mut remarks: Vec<TableRemark> = Vec::new();
     for (row, result) in rows {
         let why = match (&row.expectation, result.status) {

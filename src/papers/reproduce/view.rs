@@ -4,8 +4,8 @@ use crate::reproduced::{
     ArtifactResults, TableRemark, count_with_status, describe_counts, one_line, published_header,
     remarks,
 };
-use crate::{ArtifactRow, RowResult, ClaimStatus, VERSION, ArtifactVerdict};
-use report::document::{Block, Document, Headline, DocumentPart};
+use crate::{ArtifactRow, ArtifactVerdict, ClaimStatus, RowResult, VERSION};
+use report::document::{Block, Document, DocumentPart, Headline};
 use report::style::Tone;
 use report::wrap::shorten;
 
@@ -50,7 +50,9 @@ fn summary_table<'a>(artifacts: &[ArtifactResults]) -> Block<'a> {
     for reproduced in artifacts {
         let rows: Vec<_> = reproduced.rows().collect();
         let mut cells = vec![reproduced.artifact.name.clone()];
-        cells.extend(ClaimStatus::PUBLISHED.map(|status| count_with_status(&rows, status).to_string()));
+        cells.extend(
+            ClaimStatus::PUBLISHED.map(|status| count_with_status(&rows, status).to_string()),
+        );
         body.push((tone_of_row(reproduced.verdict()), cells));
     }
     Block::Table(header, body)

@@ -13,7 +13,8 @@ use crate::axioms::snapshots::SnapshotStep;
 use crate::instances::trace::{RandomRun, facts_of};
 use crate::smt::terms::SmtTerm;
 use crate::translate::rules::{
-    ArrivalKind, ClauseAtom, NormalClause, ClauseLiteral, PredicateKind, ClausalProgram, Statement, PredicateStructure, TimeDomain,
+    ArrivalKind, ClausalProgram, ClauseAtom, ClauseLiteral, NormalClause, PredicateKind,
+    PredicateStructure, Statement, TimeDomain,
 };
 use dedalus::program::{Fact, Fault, NodeId, Program, RelationId, RuleKind, Value};
 use itertools::Itertools as _;
@@ -55,8 +56,12 @@ pub fn find_mistranslation(
 ///
 /// The axioms evaluate this clause in the step that takes the input, whereas its rule is about the
 /// idle step. So the clause for `may go() :- notin go();` must leave out `notin go()`.
-pub fn unstable_offer(rules: &ClausalProgram, structure: &PredicateStructure) -> Option<RelationId> {
-    let is_offer = |predicate: usize| rules.predicates[predicate].arrival == Some(ArrivalKind::Offer);
+pub fn unstable_offer(
+    rules: &ClausalProgram,
+    structure: &PredicateStructure,
+) -> Option<RelationId> {
+    let is_offer =
+        |predicate: usize| rules.predicates[predicate].arrival == Some(ArrivalKind::Offer);
     let depends_on_input = |atom: &ClauseAtom| {
         structure.disturbances(rules, atom.predicate, false).into_iter().any(is_offer)
     };
@@ -117,7 +122,7 @@ impl RunModel<'_> {
         let input = record.input.iter().map(|fact| (record.node, fact));
         let recorded: Rows = messages
             .chain(input)
-            .filter(|(_, fact)| fact.relation.0 as usize == relation)
+            .filter(|(_, fact)| fact.relation.index() == relation)
             .map(|(node, fact)| self.row(node, fact))
             .collect();
 
@@ -181,7 +186,7 @@ impl RunModel<'_> {
             Statement::Key(predicate, columns) => self.has_unique_key(*predicate, columns),
             Statement::OneInput(offer) => {
                 let inputs = steps.iter().filter_map(|record| record.input.as_ref());
-                Some(inputs.filter(|input| input.relation.0 as usize == *offer).count() <= 1)
+                Some(inputs.filter(|input| input.relation.index() == *offer).count() <= 1)
             }
             Statement::Serial(None) => Some(steps.iter().all(|record| record.delivered.len() <= 1)),
             Statement::Serial(Some((roles, nodes))) => self.are_serial(roles, nodes),
@@ -237,8 +242,8 @@ impl<'m> RunModel<'m> {
     fn is_recorded(&self, predicate: usize) -> bool {
         let Some(relation) = self.program.relations.get(predicate) else { return false };
         let id = RelationId(predicate as u32);
-        let is_built_in =
-            relation.builtin || matches!(self.rules.predicates[predicate].kind, PredicateKind::BuiltIn(_));
+        let is_built_in = relation.builtin
+            || matches!(self.rules.predicates[predicate].kind, PredicateKind::BuiltIn(_));
         let cancels_timer = self.program.cancellation(id).is_some();
         let is_lemma = self.rules.lemmas.iter().any(|(lemma, _)| *lemma == id);
         !is_built_in && !cancels_timer && !is_lemma
@@ -267,7 +272,7 @@ impl<'m> RunModel<'m> {
     /// Returns the rows of a relation in the snapshot after `step_count` steps.
     fn snapshot_rows(&self, predicate: usize, step_count: usize) -> Option<Rows> {
         let snapshot = self.trace.snapshots[step_count].as_ref()?;
-        let facts = snapshot.iter().filter(|fact| fact.relation.0 as usize == predicate);
+        let facts = snapshot.iter().filter(|fact| fact.relation.index() == predicate);
         Some(facts.map(|fact| self.evaluator().row(predicate, &fact.values)).collect())
     }
 
@@ -285,7 +290,7 @@ impl<'m> RunModel<'m> {
 
     fn row(&self, node: NodeId, fact: &Fact) -> Vec<Value> {
         let located_values = [&[self.program.node_value(node)], &fact.values[..]].concat();
-        self.evaluator().row(fact.relation.0 as usize, &located_values)
+        self.evaluator().row(fact.relation.index(), &located_values)
     }
 }
 
@@ -334,7 +339,7 @@ impl<'m> RunModel<'m> {
             }
             PredicateKind::Input if declaration.is_part => {
                 let relation = evaluator.relation(predicate)?;
-                let merged = self.rows(relation.0 as usize, index)?;
+                let merged = self.rows(relation.index(), index)?;
                 evaluator.split_into_parts(predicate, Rows::clone(&merged))
             }
             PredicateKind::Input if declaration.time == TimeDomain::Static => {
@@ -345,7 +350,10 @@ impl<'m> RunModel<'m> {
                 Some(if restarts { Rows::from([actor_row]) } else { Rows::new() })
             }
             PredicateKind::Derived => self.derived_rows(predicate, index),
-            PredicateKind::BuiltIn(_) | PredicateKind::Input | PredicateKind::Arbitrary | PredicateKind::Subset => None,
+            PredicateKind::BuiltIn(_)
+            | PredicateKind::Input
+            | PredicateKind::Arbitrary
+            | PredicateKind::Subset => None,
         }
     }
 
@@ -375,7 +383,8 @@ impl<'m> RunModel<'m> {
                 (RuleKind::Inductive, Some(previous)) => previous,
                 _ => continue,
             };
-            let derives_history = declaration.time == TimeDomain::Global && clause.location.is_some();
+            let derives_history =
+                declaration.time == TimeDomain::Global && clause.location.is_some();
             let body_time = if derives_history { TimeDomain::Local } else { declaration.time };
             rows.extend(self.apply_clause(clause, body_time, body_index)?);
         }
@@ -383,13 +392,21 @@ impl<'m> RunModel<'m> {
     }
 
     /// Returns the head of a clause for each match of its body.
-    fn apply_clause(&mut self, clause: &NormalClause, body_time: TimeDomain, index: usize) -> Option<Rows> {
+    fn apply_clause(
+        &mut self,
+        clause: &NormalClause,
+        body_time: TimeDomain,
+        index: usize,
+    ) -> Option<Rows> {
         let mut body = Vec::new();
         if let Some(place) = &clause.location {
             // A local body is evaluated at the node that takes the step, and others at all nodes.
             let predicate =
                 if body_time == TimeDomain::Local { self.rules.step } else { self.rules.node };
-            body.push(ClauseLiteral::Positive(ClauseAtom { predicate, arguments: vec![place.clone()] }));
+            body.push(ClauseLiteral::Positive(ClauseAtom {
+                predicate,
+                arguments: vec![place.clone()],
+            }));
         }
         body.extend_from_slice(&clause.body);
 
@@ -427,7 +444,9 @@ impl<'m> RunModel<'m> {
                 let clause = self.rules.clauses_of(predicate).next()?;
                 self.apply_clause(clause, TimeDomain::Global, index).map(Rc::new)
             }
-            (TimeDomain::Global, TimeDomain::Local) => self.snapshot_rows(predicate, index + 1).map(Rc::new),
+            (TimeDomain::Global, TimeDomain::Local) => {
+                self.snapshot_rows(predicate, index + 1).map(Rc::new)
+            }
             _ => self.rows(predicate, index),
         }
     }

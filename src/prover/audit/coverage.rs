@@ -255,7 +255,7 @@ impl Examiner<'_> {
         };
 
         let relation = subject.relation;
-        let predicate = relation.0 as usize;
+        let predicate = relation.index();
         let is_located = evaluator.rules.predicates[predicate].is_located;
         let has_addressee =
             self.instance().is_message(relation) || self.instance().is_timer(relation);

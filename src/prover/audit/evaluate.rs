@@ -8,8 +8,8 @@
 //! Whatever cannot be evaluated is `None`, such as a variable that nothing binds or a function that
 //! fails. The audit does not compare anything that depends on it.
 
-use crate::smt::terms::{TermHead, SmtOperator, SmtTerm};
-use crate::translate::rules::{ClauseLiteral, PredicateKind, ClausalProgram, AggregateKind};
+use crate::smt::terms::{SmtOperator, SmtTerm, TermHead};
+use crate::translate::rules::{AggregateKind, ClausalProgram, ClauseLiteral, PredicateKind};
 use dedalus::function::members;
 use dedalus::program::{Fact, Program, RelationId, Value};
 use semantics::eval::naive::of_relation;
@@ -70,8 +70,10 @@ impl ClauseEvaluator<'_> {
     /// Turns rows of a [relation](Self::relation) into rows of the predicate. They differ only for
     /// the parts of a set column, where `(k, {1, 2})` becomes `(k, 1)` and `(k, 2)`.
     pub fn split_into_parts(self, predicate: usize, rows: Rows) -> Option<Rows> {
-        let whole = self.relation(predicate)?.0 as usize;
-        if self.rules.predicates[whole].kind != PredicateKind::Aggregate(AggregateKind::Collection, predicate) {
+        let whole = self.relation(predicate)?.index();
+        if self.rules.predicates[whole].kind
+            != PredicateKind::Aggregate(AggregateKind::Collection, predicate)
+        {
             return Some(rows);
         }
 
@@ -87,7 +89,9 @@ impl ClauseEvaluator<'_> {
     /// returned unchanged.
     pub fn aggregate(self, predicate: usize, members: &Rows) -> Option<Rows> {
         let declaration = &self.rules.predicates[predicate];
-        let PredicateKind::Aggregate(summary, _) = declaration.kind else { return Some(members.clone()) };
+        let PredicateKind::Aggregate(summary, _) = declaration.kind else {
+            return Some(members.clone());
+        };
 
         let key_width = declaration.sorts.len() - 1;
         let mut groups: BTreeMap<&[Value], Vec<Value>> = BTreeMap::new();
@@ -187,7 +191,9 @@ impl ClauseEvaluator<'_> {
                 let elements: Vec<Value> = members(set).ok()?.collect();
                 return self.unifiers(pattern, elements.iter().map(std::slice::from_ref), binding);
             }
-            ClauseLiteral::Negative(atom) => !rows.contains(&self.values(&atom.arguments, &binding)?),
+            ClauseLiteral::Negative(atom) => {
+                !rows.contains(&self.values(&atom.arguments, &binding)?)
+            }
             ClauseLiteral::Test(formula) => self.value(formula, &binding)? == TRUE,
         };
         Some(if is_true { vec![binding] } else { Vec::new() })
@@ -283,7 +289,9 @@ fn apply_operator(operator: SmtOperator, operands: &[Value]) -> Option<Value> {
         SmtOperator::Subtract => on_integers(i64::checked_sub, operands),
         SmtOperator::Multiply => on_integers(i64::checked_mul, operands),
         SmtOperator::Divide => on_integers(i64::checked_div_euclid, operands),
-        SmtOperator::IfThenElse => Some(if operands[0] == TRUE { operands[1] } else { operands[2] }),
+        SmtOperator::IfThenElse => {
+            Some(if operands[0] == TRUE { operands[1] } else { operands[2] })
+        }
         SmtOperator::Ask(_) => None,
     }
 }

@@ -6,7 +6,7 @@
 
 use super::evaluate::{ClauseEvaluator, Rows, TermValues};
 use crate::induction::encoding::CopyClause;
-use crate::translate::rules::{ClauseAtom, ClauseLiteral, PredicateKind, ClausalProgram};
+use crate::translate::rules::{ClausalProgram, ClauseAtom, ClauseLiteral, PredicateKind};
 use dedalus::program::Program;
 use petgraph::algo::tarjan_scc;
 use petgraph::graphmap::DiGraphMap;
@@ -153,11 +153,16 @@ impl<'m> EncodingModel<'m> {
                 }
                 Some(rows)
             }
-            PredicateKind::Aggregate(_, members) => evaluator.aggregate(predicate, &*self.rows(members)?),
+            PredicateKind::Aggregate(_, members) => {
+                evaluator.aggregate(predicate, &*self.rows(members)?)
+            }
             PredicateKind::BuiltIn("node") => {
                 Some(self.program.nodes.iter().map(|&node| vec![node]).collect())
             }
-            PredicateKind::BuiltIn(_) | PredicateKind::Input | PredicateKind::Arbitrary | PredicateKind::Subset => None,
+            PredicateKind::BuiltIn(_)
+            | PredicateKind::Input
+            | PredicateKind::Arbitrary
+            | PredicateKind::Subset => None,
         }
     }
 }

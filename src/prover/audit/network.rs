@@ -11,8 +11,8 @@ use crate::instances::trace::RandomRun;
 use crate::translate::rules::PredicateStructure;
 use crate::translate::translate;
 use dedalus::program::{
-    Atom, Destination, Expr, Fact, Head, HeadTerm, InitialFact, RelationKind, Premises, Program, Relation,
-    RelationId, Rule, RuleKind, Term, Value, When,
+    Atom, Destination, Expr, Fact, Head, HeadTerm, InitialFact, Premises, Program, Relation,
+    RelationId, RelationKind, Rule, RuleKind, Term, Value, When,
 };
 use dedalus::source::Span;
 use rand::rngs::ChaCha8Rng;
@@ -44,8 +44,8 @@ pub fn compare(program: &Program, translated: &Program, budget: &Budget) -> Opti
     let transitions = TransitionChecker::new(translated, &rules);
 
     let random = &mut ChaCha8Rng::seed_from_u64(0);
-    let mut traces =
-        (0..RUNS).filter_map(|_| RandomRun::with_many_restarts(program, STEPS_PER_RUN, random, budget));
+    let mut traces = (0..RUNS)
+        .filter_map(|_| RandomRun::with_many_restarts(program, STEPS_PER_RUN, random, budget));
     traces.find_map(|trace| {
         clauses::find_mistranslation(program, &rules, &structure, &trace)
             .or_else(|| transitions.find_mistranslation(program, &trace, STEPS_PER_RUN))

@@ -5,16 +5,16 @@
 //! only tests do it.
 
 use super::MAX_RUN_WORK;
-use crate::axioms::{SymbolicRun, RunSetting, integer_variable, late, now};
+use crate::axioms::{RunSetting, SymbolicRun, integer_variable, late, now};
 use crate::claims::{Prover, with_background_axioms};
 use crate::instances::trace::{RANDOM_STEPS, RandomRun};
 use crate::smt::ground::with_fresh_context;
 use crate::smt::instantiation::{QueryLimits, QueryResult};
-use crate::smt::terms::{Axiom, Sort, SmtTerm, Theory, Trigger};
-use crate::translate::rules::{ClauseAtom, PredicateKind, ClausalProgram, TimeDomain};
+use crate::smt::terms::{Axiom, SmtTerm, Sort, Theory, Trigger};
+use crate::translate::rules::{ClausalProgram, ClauseAtom, PredicateKind, TimeDomain};
 use crate::translate::sorts::overloaded;
 use crate::{ProofLimits, ProofTask, covers_fair_runs};
-use dedalus::program::{Fact, Feature, NodeId, DeliveryOrder, Program, Promise, RelationId, Value};
+use dedalus::program::{DeliveryOrder, Fact, Feature, NodeId, Program, Promise, RelationId, Value};
 use rand::rngs::ChaCha8Rng;
 use rand::{RngExt as _, SeedableRng as _};
 use semantics::StepRecord;
@@ -54,7 +54,12 @@ pub fn check_run(task: ProofTask<'_>, seed: u64, work: u64) -> Option<Result<(),
     Some(with_fresh_context(|| check_trace(task, &trace, work, &budget)))
 }
 
-fn check_trace(task: ProofTask<'_>, trace: &RandomRun, work: u64, budget: &Budget) -> Result<(), String> {
+fn check_trace(
+    task: ProofTask<'_>,
+    trace: &RandomRun,
+    work: u64,
+    budget: &Budget,
+) -> Result<(), String> {
     let theory = Theory::read(task.theory);
     let mut prover = Prover::new(task, &theory, ProofLimits { work, ..ProofLimits::FIRST }, budget);
 
@@ -94,8 +99,14 @@ fn axioms_with_trace(prover: &Prover<'_>, trace: &RandomRun) -> Vec<Axiom> {
 
 /// Returns a fair run that ends with an idle step of each node, or else a prefix of a run.
 fn simulate(program: &Program, random: &mut ChaCha8Rng, budget: &Budget) -> Option<RandomRun> {
-    let mut trace =
-        RandomRun::simulate(program, DELIVERY_PROBABILITY, MAX_RUN_WORK, &|_| false, random, budget)?;
+    let mut trace = RandomRun::simulate(
+        program,
+        DELIVERY_PROBABILITY,
+        MAX_RUN_WORK,
+        &|_| false,
+        random,
+        budget,
+    )?;
 
     let is_idle = |record: &StepRecord| record.delivered.is_empty() && record.sent.is_empty();
     let is_quiescent = trace
@@ -144,7 +155,12 @@ fn any_time() -> SmtTerm {
 }
 
 impl<'e> TraceEncoder<'e> {
-    fn new(program: &'e Program, rules: &'e ClausalProgram, run: &'e SymbolicRun<'e>, trace: &'e RandomRun) -> Self {
+    fn new(
+        program: &'e Program,
+        rules: &'e ClausalProgram,
+        run: &'e SymbolicRun<'e>,
+        trace: &'e RandomRun,
+    ) -> Self {
         let mut terms: BTreeMap<Sort, BTreeMap<Value, SmtTerm>> = BTreeMap::new();
         for constant in &rules.constants {
             let terms_of_sort = terms.entry(constant.term.sort()).or_default();
@@ -179,13 +195,13 @@ impl<'e> TraceEncoder<'e> {
     /// Whether a trace records the facts of a relation, and they contain no tuples or sets.
     fn can_describe(&self, relation: RelationId) -> bool {
         let TraceEncoder { program, rules, .. } = self;
-        let declaration = &rules.predicates[relation.0 as usize];
+        let declaration = &rules.predicates[relation];
         let is_lemma = program.properties.iter().any(|property| {
             property.relation == relation && property.promise == Some(Promise::Lemma)
         });
         let cancels_timer = program.cancellation(relation).is_some();
-        let is_built_in =
-            program.relation(relation).builtin || matches!(declaration.kind, PredicateKind::BuiltIn(_));
+        let is_built_in = program.relation(relation).builtin
+            || matches!(declaration.kind, PredicateKind::BuiltIn(_));
         let has_compounds =
             declaration.classes.iter().any(|class| rules.compounds.contains_key(class));
         !is_lemma && !cancels_timer && !is_built_in && !has_compounds
@@ -194,9 +210,9 @@ impl<'e> TraceEncoder<'e> {
     /// Asserts the facts of a relation, and returns the axiom that it has exactly these at the
     /// nodes and times that the trace covers.
     fn describe_relation(&mut self, relation: RelationId) -> Axiom {
-        let declaration = &self.rules.predicates[relation.0 as usize];
+        let declaration = &self.rules.predicates[relation];
         let is_global = declaration.time == TimeDomain::Global;
-        let any_fact = self.rules.generic_atom(relation.0 as usize, "X_");
+        let any_fact = self.rules.generic_atom(relation.index(), "X_");
 
         // Two disjunctions: that the trace covers `any_fact`, and that it contains it.
         let mut covered = BTreeSet::new();
@@ -241,10 +257,12 @@ impl<'e> TraceEncoder<'e> {
         let trace = self.trace;
         let record = &trace.steps[index];
         let step = SmtTerm::integer(record.step as i64);
-        match self.rules.predicates[relation.0 as usize].time {
-            TimeDomain::Static => {
-                Some(Observation { facts: &record.derived, time: step, applies: SmtTerm::truth(true) })
-            }
+        match self.rules.predicates[relation].time {
+            TimeDomain::Static => Some(Observation {
+                facts: &record.derived,
+                time: step,
+                applies: SmtTerm::truth(true),
+            }),
             TimeDomain::Local => {
                 let is_last =
                     trace.steps[index + 1..].iter().all(|later| later.node != record.node);
@@ -270,7 +288,7 @@ impl<'e> TraceEncoder<'e> {
     /// Asserts the facts of a relation in the snapshot at `now`, and returns the axiom that there
     /// are no others.
     fn describe_snapshot(&mut self, relation: RelationId, snapshot: &BTreeSet<Fact>) -> Axiom {
-        let any_fact = self.rules.generic_atom(relation.0 as usize, "X_");
+        let any_fact = self.rules.generic_atom(relation.index(), "X_");
         let mut alternatives = Vec::new();
         for fact in snapshot.iter().filter(|fact| fact.relation == relation) {
             let atom = self.atom(fact);
@@ -280,7 +298,12 @@ impl<'e> TraceEncoder<'e> {
 
         let name = format!("snapshot.{}", self.rules.predicates[any_fact.predicate].name);
         let premise = self.is_in_snapshot(&any_fact);
-        Axiom::new(name, vec![Trigger::Present(premise.clone())], premise, SmtTerm::any(alternatives))
+        Axiom::new(
+            name,
+            vec![Trigger::Present(premise.clone())],
+            premise,
+            SmtTerm::any(alternatives),
+        )
     }
 
     fn is_in_snapshot(&self, atom: &ClauseAtom) -> SmtTerm {
@@ -308,7 +331,8 @@ impl<'e> TraceEncoder<'e> {
             let node = self.node(record.node);
             let step = SmtTerm::integer(record.step as i64);
             self.assertions.push(run.is_step(&node, &step));
-            self.assertions.push(run.global("clock", [node, step]).equals(SmtTerm::integer(position)));
+            self.assertions
+                .push(run.global("clock", [node, step]).equals(SmtTerm::integer(position)));
             self.assertions.push(run.global("moment", [SmtTerm::integer(position)]));
         }
 
@@ -343,7 +367,7 @@ impl<'e> TraceEncoder<'e> {
 
     /// Returns the atom for a fact whose first value is its location.
     fn atom(&mut self, fact: &Fact) -> ClauseAtom {
-        let predicate = fact.relation.0 as usize;
+        let predicate = fact.relation.index();
         let sorts = &self.rules.predicates[predicate].sorts;
         // Some predicates have no column for the location, so the columns are aligned at the end.
         let columns = fact.values.iter().rev().zip(sorts.iter().rev());

@@ -52,9 +52,11 @@ pub fn assumed_by(task: ProofTask<'_>, prover: Option<&Prover<'_>>) -> SideCondi
     conditions
 }
 
-fn add_from_analysis(ProofTask { program, analysis, .. }: ProofTask<'_>, conditions: &mut SideConditions) {
-    let counting_rules =
-        analysis.counters.iter().map(|counter| &program.rules[counter.rule.0 as usize]);
+fn add_from_analysis(
+    ProofTask { program, analysis, .. }: ProofTask<'_>,
+    conditions: &mut SideConditions,
+) {
+    let counting_rules = analysis.counters.iter().map(|counter| &program.rules[counter.rule]);
     let depends_on_counter =
         analysis.dependencies.depending_on(counting_rules.map(|rule| rule.head.relation));
 
@@ -71,7 +73,7 @@ fn add_from_analysis(ProofTask { program, analysis, .. }: ProofTask<'_>, conditi
             (SideCondition::SameFactsOccur, flags.occurs && !has_lattice),
             (SideCondition::Settles, standing.settles()),
             (SideCondition::EventuallyEmpty, *standing == Settling::Ends),
-            (SideCondition::Finite, !depends_on_counter[relation.0 as usize]),
+            (SideCondition::Finite, !depends_on_counter[relation]),
         ] {
             if is_claimed {
                 conditions.insert((relation, condition));

@@ -159,8 +159,7 @@ impl TestState {
         ClauseEvaluator { program, rules }: ClauseEvaluator<'_>,
     ) -> Vec<Value> {
         let relation = program.relation(fact.relation);
-        let is_shared =
-            !relation.observer && !rules.predicates[fact.relation.0 as usize].is_located;
+        let is_shared = !relation.observer && !rules.predicates[fact.relation].is_located;
         if program.environment.unlocated.contains(&fact.relation) {
             vec![NOWHERE]
         } else if is_shared || relation.builtin {

@@ -31,7 +31,8 @@ const PROGRAM: &str = "
     split() :- crowned(N, W), vote(#M, N, V), M != N, V >= W;";
 
 fn read(text: &str) -> Program {
-    let loaded = load(&[SourceInput::Text { name: "test.ded".to_string(), text: text.to_string() }]);
+    let loaded =
+        load(&[SourceInput::Text { name: "test.ded".to_string(), text: text.to_string() }]);
     let (program, diagnostics) =
         resolve::resolve(&loaded.sources, &loaded.trees, &resolve::ResolveOptions::default());
     let mut program = program.unwrap_or_else(|| panic!("{diagnostics:?}"));
@@ -49,10 +50,15 @@ fn audit(
     let analysis = analyze(program);
     let theory = Theory::read(RUNS);
     let budget = Budget::default();
-    let task = ProofTask { program, analysis: &analysis, properties: &[], outcome: false, theory: RUNS };
+    let task =
+        ProofTask { program, analysis: &analysis, properties: &[], outcome: false, theory: RUNS };
 
-    let mut prover =
-        Prover::new(ProofTask { program: translated, ..task }, &theory, ProofLimits::FIRST, &budget);
+    let mut prover = Prover::new(
+        ProofTask { program: translated, ..task },
+        &theory,
+        ProofLimits::FIRST,
+        &budget,
+    );
     spoil(&mut prover.rules.clauses);
     prover.structure = PredicateStructure::new(&prover.rules);
     examine(task, Some(&prover), &budget)
@@ -105,7 +111,8 @@ fn a_fact_that_misses_the_first_state_is_found() {
          token()@next :- token(), notin late(); late() :- token(), late();",
     );
     for step in [1, 500] {
-        let spoil = |clauses: &mut Vec<NormalClause>| clauses.retain(|clause| clause.step != Some(step));
+        let spoil =
+            |clauses: &mut Vec<NormalClause>| clauses.retain(|clause| clause.step != Some(step));
         assert!(audit(&program, &program, spoil).is_err(), "{step}");
     }
 }

@@ -14,7 +14,7 @@ use super::model::{EncodingModel, IndexedEncoding};
 use crate::axioms::now;
 use crate::induction::system::{AFTER, BEFORE, START, SymbolicSystem};
 use crate::instances::trace::RandomRun;
-use crate::translate::rules::{ArrivalKind, PredicateKind, ClausalProgram, TimeDomain};
+use crate::translate::rules::{ArrivalKind, ClausalProgram, PredicateKind, TimeDomain};
 use dedalus::program::cube::{Aspect, RelationAspect};
 use dedalus::program::{Fact, Fault, NodeId, Program, RelationId, Value, When};
 use semantics::StepRecord;
@@ -37,8 +37,9 @@ impl TransitionChecker {
         let system = SymbolicSystem::new(program, rules, &tables).or_else(|| {
             // No system describes an observer that reads `crashed`, for example, so no proof has
             // used one.
-            let is_global =
-                |&(_, predicate): &RelationAspect| rules.predicates[predicate].time == TimeDomain::Global;
+            let is_global = |&(_, predicate): &RelationAspect| {
+                rules.predicates[predicate].time == TimeDomain::Global
+            };
             tables.retain(|table| {
                 !is_global(table) || SymbolicSystem::new(program, rules, &[*table]).is_some()
             });
@@ -80,7 +81,7 @@ impl TransitionChecker {
         ClauseEvaluator { program, rules }: ClauseEvaluator<'_>,
     ) -> impl Iterator<Item = RelationId> {
         (0..program.relations.len() as u32).map(RelationId).filter(move |&relation| {
-            let written = rules.head_predicate(relation.0 as usize);
+            let written = rules.head_predicate(relation.index());
             let declaration = &rules.predicates[written];
             let is_described = declaration.time == TimeDomain::Local
                 || self.system.tables.contains_key(&(Aspect::Plain, written));
@@ -88,13 +89,18 @@ impl TransitionChecker {
             let is_recorded = !is_lemma
                 && !program.is_built_in(relation)
                 && program.cancellation(relation).is_none();
-            let changes = declaration.kind == PredicateKind::Derived && declaration.time != TimeDomain::Static;
+            let changes = declaration.kind == PredicateKind::Derived
+                && declaration.time != TimeDomain::Static;
             changes && is_described && is_recorded
         })
     }
 
     /// Returns a relation on which the initial state of the system and the first snapshot differ.
-    fn wrong_at_start(&self, evaluator: ClauseEvaluator<'_>, trace: &RandomRun) -> Option<RelationId> {
+    fn wrong_at_start(
+        &self,
+        evaluator: ClauseEvaluator<'_>,
+        trace: &RandomRun,
+    ) -> Option<RelationId> {
         let ClauseEvaluator { program, rules } = evaluator;
         let snapshot = trace.snapshots[0].as_ref()?;
 
@@ -108,10 +114,13 @@ impl TransitionChecker {
         let mut model = EncodingModel::new(&self.definitions, program, Vec::new(), &given);
 
         self.compared_relations(evaluator).find(|&relation| {
-            let predicate = relation.0 as usize;
+            let predicate = relation.index();
             let is_local = rules.predicates[predicate].time == TimeDomain::Local;
-            let table =
-                if is_local { self.system.idle_table(predicate) } else { (Aspect::Plain, predicate) };
+            let table = if is_local {
+                self.system.idle_table(predicate)
+            } else {
+                (Aspect::Plain, predicate)
+            };
             let encoded = model.rows_of_copy(self.copy(table, START));
             differ(encoded, evaluator.rows_among(predicate, snapshot))
         })
@@ -164,7 +173,7 @@ impl TransitionChecker {
         expected: &StateAfter,
     ) -> bool {
         let ClauseEvaluator { program, rules } = evaluator;
-        let predicate = relation.0 as usize;
+        let predicate = relation.index();
         let written = rules.head_predicate(predicate);
         let width = rules.predicates[written].sorts.len();
         let mut differs_from = |aspect: Aspect, facts: &BTreeSet<Fact>| {
@@ -325,7 +334,7 @@ struct StampedMessage {
 
 impl StampedMessage {
     fn predicate(&self) -> usize {
-        self.fact.relation.0 as usize
+        self.fact.relation.index()
     }
 
     fn row(&self) -> Vec<Value> {

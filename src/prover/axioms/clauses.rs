@@ -4,9 +4,11 @@
 //! implies p(n, X) in step t + 1. *Backward*, the clause is one possible cause of p(n, x) in step
 //! t, namely that q(n, x, Y) holds in step t − 1 for some Y.
 
-use super::{BodyFormula, BodyTime, SymbolicRun, RunSetting, integer_variable};
-use crate::smt::terms::{Axiom, Sort, AxiomSource, SmtTerm};
-use crate::translate::rules::{NormalClause, ClauseLiteral, PredicateIndex, PredicateKind, TimeDomain};
+use super::{BodyFormula, BodyTime, RunSetting, SymbolicRun, integer_variable};
+use crate::smt::terms::{Axiom, AxiomSource, SmtTerm, Sort};
+use crate::translate::rules::{
+    ClauseLiteral, NormalClause, PredicateIndex, PredicateKind, TimeDomain,
+};
 use dedalus::program::RuleKind;
 use itertools::Itertools;
 use std::collections::BTreeSet;
@@ -169,7 +171,8 @@ impl SymbolicRun<'_> {
             Direction::Backward => body.conjuncts.push(self.is_step(node, &body_time())),
         }
 
-        let is_global = |literal: &ClauseLiteral| self.setting.rules.time_of(literal) == TimeDomain::Global;
+        let is_global =
+            |literal: &ClauseLiteral| self.setting.rules.time_of(literal) == TimeDomain::Global;
         if self.derives_history(clause) || clause.body.iter().any(is_global) {
             let position = self.global("clock", [node.clone(), body_time()]);
             body.require(self.global("moment", [position_before_step()]));
@@ -182,7 +185,8 @@ impl SymbolicRun<'_> {
     fn cause_cost(&self, clause: &NormalClause, read: PredicateIndex) -> u8 {
         let structure = self.setting.structure;
         let reads_past = clause.kind != RuleKind::Deductive || self.derives_history(clause);
-        let component = if reads_past { &structure.component } else { &structure.deductive_component };
+        let component =
+            if reads_past { &structure.component } else { &structure.deductive_component };
         if component[read] == component[clause.head.predicate] { CYCLE_COST } else { 0 }
     }
 }

@@ -32,7 +32,7 @@ mod arguments;
 
 pub use arguments::trusts_polarity;
 
-use crate::claims::{ProofClaim, ClaimIndex, Lemma, Prover, Spreading};
+use crate::claims::{ClaimIndex, Lemma, ProofClaim, Prover, Spreading};
 use crate::commutativity::basis;
 use crate::instances::samples::RefutedClaims;
 use crate::smt::instantiation::QueryLimits;
@@ -99,7 +99,8 @@ impl Prover<'_> {
             limits.commuting
         };
         let work_for_guesses = if limits.guesses { limits.commuting / 3 } else { 0 };
-        self.limits = ProofLimits { work: work_before + available, query: limits.commuting, ..limits };
+        self.limits =
+            ProofLimits { work: work_before + available, query: limits.commuting, ..limits };
         self.prove_commuting(claim, work_for_guesses);
 
         // `self.work` includes what was spent, so the general limit rises by the same amount.
@@ -125,8 +126,9 @@ impl Prover<'_> {
         let cone = self.structure.cone(outputs.clone());
         // The predicates of a component depend on each other, so the first speaks for all.
         let mut components = self.structure.components.clone();
-        components
-            .retain(|members| cone.contains(&members[0]) && !self.structure.is_deterministic[members[0]]);
+        components.retain(|members| {
+            cone.contains(&members[0]) && !self.structure.is_deterministic[members[0]]
+        });
 
         for pass in [Pass::Quick, Pass::Thorough] {
             self.try_commuting_outputs(&components, pass);
@@ -197,7 +199,9 @@ impl Prover<'_> {
     /// Tries `Stays`, `Ever` and `Late` for the predicates of a strongly connected component.
     fn prove_component(&mut self, component: &[PredicateIndex], effort: QueryLimits) {
         self.draw_conclusions(component);
-        if self.is_confluent() || self.rules.predicates[component[0]].kind == PredicateKind::Arbitrary {
+        if self.is_confluent()
+            || self.rules.predicates[component[0]].kind == PredicateKind::Arbitrary
+        {
             return;
         }
         // `Ever` for the members of an aggregate says nothing about its result, unless they grow.
@@ -246,7 +250,9 @@ impl Prover<'_> {
         // That a fact holds at some time says nothing about its negation, unless it stays.
         let literals = self.rules.clauses.iter().flat_map(|clause| &clause.body);
         let is_useful = self.structure.grows[predicate]
-            || literals.filter_map(ClauseLiteral::positive_atom).any(|atom| atom.predicate == predicate);
+            || literals
+                .filter_map(ClauseLiteral::positive_atom)
+                .any(|atom| atom.predicate == predicate);
         is_useful && !self.simulation_refutes(ProofClaim::Ever, predicate)
     }
 
@@ -307,7 +313,9 @@ impl Prover<'_> {
                 self.entries.iter().position(|entry| entry.claim.spreading() == Some(spreading));
             claims.push(match existing {
                 Some(claim) => claim,
-                None => self.add_claim(ProofClaim::Never(Lemma::from_spreading(&self.rules, spreading))),
+                None => {
+                    self.add_claim(ProofClaim::Never(Lemma::from_spreading(&self.rules, spreading)))
+                }
             });
         }
 
@@ -362,7 +370,8 @@ impl Prover<'_> {
                 return failed_to_commute;
             }
         }
-        let kind = if self.structure.grows[predicate] { ProofClaim::Ever } else { ProofClaim::Late };
+        let kind =
+            if self.structure.grows[predicate] { ProofClaim::Ever } else { ProofClaim::Late };
         self.find_claim(kind, predicate)
     }
 

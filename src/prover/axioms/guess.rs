@@ -18,10 +18,11 @@
 //! **Variables.** Column c of the first atom is the variable c. Column c of the second atom is the
 //! variable w + c, where w is the width of the first, unless the atoms are joined on that column.
 
-use crate::induction::cubes::{self, CubeMatcher, CubeComparison};
+use crate::induction::cubes::{self, CubeComparison, CubeMatcher};
 use crate::instances::samples::SampledRuns;
 use crate::translate::rules::{
-    PredicateIndex, PredicateKind, ClausalProgram, PredicateStructure, TimeDomain, predicate_of, with_location,
+    ClausalProgram, PredicateIndex, PredicateKind, PredicateStructure, TimeDomain, predicate_of,
+    with_location,
 };
 use crate::translate::sorts::ClassIndex;
 use dedalus::program::cube::Operand::{self, Variable};
@@ -199,7 +200,11 @@ impl Guesser<'_> {
 
     /// Returns what a stable column might never do: change at all, change once it has left an
     /// initial value such as `none`, or decrease.
-    fn forbidden_changes(&self, predicate: PredicateIndex, column: usize) -> Vec<Vec<CubeComparison>> {
+    fn forbidden_changes(
+        &self,
+        predicate: PredicateIndex,
+        column: usize,
+    ) -> Vec<Vec<CubeComparison>> {
         let current = Variable(column);
         let earlier = Variable(self.width(predicate) + column);
         let differs = (Comparator::Ne, current, earlier);
@@ -316,7 +321,11 @@ fn candidate_keys(width: usize) -> Vec<Vec<usize>> {
 
 /// Returns bodies with an atom of each of two predicates. For each way to join them, these are
 /// `p(…), q(…)`, the same with one `!=` between their columns, and `p(…), notin q(…)`.
-pub fn two_atom_cubes(rules: &ClausalProgram, first: PredicateIndex, second: PredicateIndex) -> Vec<Cube> {
+pub fn two_atom_cubes(
+    rules: &ClausalProgram,
+    first: PredicateIndex,
+    second: PredicateIndex,
+) -> Vec<Cube> {
     let first_classes = &rules.predicates[first].classes;
     let second_classes = &rules.predicates[second].classes;
     let only_first = cubes::any_fact(rules, (Aspect::Plain, first));

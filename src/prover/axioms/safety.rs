@@ -28,7 +28,7 @@
 
 use super::guess::guess_lemmas;
 use crate::claims::strengthen::Strengthening;
-use crate::claims::{ProofClaim, ClaimIndex, ClaimEvidence, Prover, used_claims};
+use crate::claims::{ClaimEvidence, ClaimIndex, ProofClaim, Prover, used_claims};
 use crate::induction::cubes;
 use crate::instances::samples::SampledRuns;
 use crate::smt::instantiation::{QueryLimits, Refutation};
@@ -250,8 +250,12 @@ impl Prover<'_> {
     /// Simulates runs against which to test guesses. Returns `None` if they show that a goal is
     /// false, unless [`crate::Limits::simulates`] is off.
     fn sample_runs_unless_violated(&mut self, goals: &[ClaimIndex]) -> Option<SampledRuns> {
-        let samples =
-            SampledRuns::simulate(self.task.program, &self.rules, self.limits.work / 4, self.budget);
+        let samples = SampledRuns::simulate(
+            self.task.program,
+            &self.rules,
+            self.limits.work / 4,
+            self.budget,
+        );
         self.work += samples.work;
 
         let mut properties = goals.iter().filter_map(|&goal| self.entries[goal].property);
@@ -318,7 +322,12 @@ impl Prover<'_> {
 
     /// Tries the guesses whose subjects have the fewest columns first, and returns to the stated
     /// claims after each success.
-    fn try_promising_guesses(&mut self, guesses: &[ClaimIndex], until: Until<'_>, effort: QueryLimits) {
+    fn try_promising_guesses(
+        &mut self,
+        guesses: &[ClaimIndex],
+        until: Until<'_>,
+        effort: QueryLimits,
+    ) {
         let subject = |guess: ClaimIndex| self.entries[guess].claim.predicates()[0];
         let mut promising = guesses.to_vec();
         // A guess about a mere copy follows easily from the guess about the original.

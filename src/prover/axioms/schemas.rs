@@ -8,9 +8,11 @@
 use super::clauses::source_comment;
 use super::scope::PredicateScope;
 use super::snapshots::SnapshotStep;
-use super::{BodyFormula, SymbolicRun, RunSetting, integer_variable};
+use super::{BodyFormula, RunSetting, SymbolicRun, integer_variable};
 use crate::smt::terms::{Axiom, AxiomSource, SmtTerm};
-use crate::translate::rules::{ArrivalKind, PredicateIndex, PredicateKind, Statement, AggregateKind, TimeDomain};
+use crate::translate::rules::{
+    AggregateKind, ArrivalKind, PredicateIndex, PredicateKind, Statement, TimeDomain,
+};
 use dedalus::program::RuleKind;
 use std::collections::BTreeSet;
 
@@ -225,7 +227,11 @@ impl SymbolicRun<'_> {
         schemas
     }
 
-    fn aggregate_schemas(&self, index: PredicateIndex, function: AggregateKind) -> Vec<&'static str> {
+    fn aggregate_schemas(
+        &self,
+        index: PredicateIndex,
+        function: AggregateKind,
+    ) -> Vec<&'static str> {
         match function {
             AggregateKind::Join(_) => vec![
                 "groups-have-values",
@@ -334,7 +340,9 @@ impl SymbolicRun<'_> {
             Statement::Never(body) => {
                 Vec::from_iter(self.untimed_body(body).implying(name, SmtTerm::truth(false)))
             }
-            Statement::Exists(body) => vec![Axiom::fact(name, self.untimed_body(body).into_existential())],
+            Statement::Exists(body) => {
+                vec![Axiom::fact(name, self.untimed_body(body).into_existential())]
+            }
             Statement::Once(predicate) => instantiate(*predicate, &["events-happen-once"]),
             Statement::Ring(predicate) => instantiate(*predicate, &self.ring_schemas(index)),
             Statement::Key(predicate, columns) => {

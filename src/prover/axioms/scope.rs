@@ -4,9 +4,11 @@
 //! `Row` is two terms, so `(r x t)` becomes `(r.vote x!0 x!1 t)`. Arguments arrive here in this
 //! flattened form: a row begins with its location, and is followed by the time unless it is static.
 
-use super::{SymbolicRun, RunSetting, late, now};
-use crate::smt::terms::{Axiom, SchemaScope, Sort, SmtTerm};
-use crate::translate::rules::{ClauseAtom, Predicate, PredicateIndex, PredicateKind, Statement, AggregateKind, TimeDomain};
+use super::{RunSetting, SymbolicRun, late, now};
+use crate::smt::terms::{Axiom, SchemaScope, SmtTerm, Sort};
+use crate::translate::rules::{
+    AggregateKind, ClauseAtom, Predicate, PredicateIndex, PredicateKind, Statement, TimeDomain,
+};
 use crate::translate::sorts::{overloaded, set_of};
 use dedalus::program::RuleKind;
 
@@ -37,7 +39,11 @@ impl<'a, 's> PredicateScope<'a, 's> {
         Self::new(run, run.setting.rules.node)
     }
 
-    pub fn for_cancellation(run: &'a SymbolicRun<'s>, timer: PredicateIndex, cancellation: usize) -> Self {
+    pub fn for_cancellation(
+        run: &'a SymbolicRun<'s>,
+        timer: PredicateIndex,
+        cancellation: usize,
+    ) -> Self {
         Self { cancellation, ..Self::new(run, timer) }
     }
 
@@ -77,7 +83,10 @@ impl<'a, 's> PredicateScope<'a, 's> {
     fn set_sort(&self) -> Sort {
         if let Some(sets) = &self.sets {
             sets.set.clone()
-        } else if matches!(self.predicate().kind, PredicateKind::Aggregate(AggregateKind::Collection, _)) {
+        } else if matches!(
+            self.predicate().kind,
+            PredicateKind::Aggregate(AggregateKind::Collection, _)
+        ) {
             self.result_sort()
         } else {
             set_of(&self.element_sorts())
@@ -112,7 +121,9 @@ impl<'a, 's> PredicateScope<'a, 's> {
         match predicate.kind {
             // Asking for the fact itself triggers the schemas about aggregates.
             PredicateKind::Aggregate(..) => return self.holds(self.index, row_and_time).asked(0),
-            PredicateKind::Input | PredicateKind::Arbitrary | PredicateKind::BuiltIn(_) => return SmtTerm::truth(true),
+            PredicateKind::Input | PredicateKind::Arbitrary | PredicateKind::BuiltIn(_) => {
+                return SmtTerm::truth(true);
+            }
             PredicateKind::Derived | PredicateKind::Subset => {}
         }
         if self.run.inherits(self.index) {
@@ -188,8 +199,15 @@ impl<'a, 's> PredicateScope<'a, 's> {
 
     /// Applies a function of the schemas about aggregates. Returns `None` for any other function,
     /// or if the predicate is not an aggregate.
-    fn apply_aggregate(&self, name: &str, arguments: Vec<SmtTerm>, result: Sort) -> Option<SmtTerm> {
-        let PredicateKind::Aggregate(function, members) = self.predicate().kind else { return None };
+    fn apply_aggregate(
+        &self,
+        name: &str,
+        arguments: Vec<SmtTerm>,
+        result: Sort,
+    ) -> Option<SmtTerm> {
+        let PredicateKind::Aggregate(function, members) = self.predicate().kind else {
+            return None;
+        };
         let group = |arguments| {
             self.run.predicate_function("group", self.index, arguments, self.set_sort())
         };
@@ -199,7 +217,9 @@ impl<'a, 's> PredicateScope<'a, 's> {
             ("is-as-good" | "is-fact", AggregateKind::Join(lattice)) => {
                 overloaded(&format!("{name}!{lattice}"), arguments, result)
             }
-            ("is-as-good", AggregateKind::Least) => arguments[0].clone().at_most(arguments[1].clone()),
+            ("is-as-good", AggregateKind::Least) => {
+                arguments[0].clone().at_most(arguments[1].clone())
+            }
             ("is-as-good", _) => arguments[1].clone().at_most(arguments[0].clone()),
             ("group", _) | ("value", AggregateKind::Collection) => group(arguments),
             ("value", AggregateKind::Count) => overloaded("size", vec![group(arguments)], result),

@@ -20,7 +20,9 @@
 //! from the real snapshots. This is harmless, because history does not read them, and a claim about
 //! snapshots is never used as a lemma or a hypothesis.
 
-use crate::translate::rules::{PredicateIndex, PredicateKind, ClausalProgram, PredicateStructure, AggregateKind, TimeDomain};
+use crate::translate::rules::{
+    AggregateKind, ClausalProgram, PredicateIndex, PredicateKind, PredicateStructure, TimeDomain,
+};
 use dedalus::program::RuleKind;
 use std::collections::BTreeSet;
 
@@ -38,7 +40,12 @@ pub enum SnapshotStep {
 impl PredicateStructure {
     /// Returns the step in which a snapshot reads a predicate. If `is_fair`, the snapshot is a late
     /// one of a fair run, and otherwise the run is cut off there.
-    pub fn snapshot_step(&self, rules: &ClausalProgram, predicate: PredicateIndex, is_fair: bool) -> SnapshotStep {
+    pub fn snapshot_step(
+        &self,
+        rules: &ClausalProgram,
+        predicate: PredicateIndex,
+        is_fair: bool,
+    ) -> SnapshotStep {
         if rules.predicates[predicate].is_event {
             return SnapshotStep::During;
         }
@@ -103,7 +110,9 @@ impl PredicateStructure {
     /// *during* with `{2}` from *after*.
     pub fn shows_joins(&self, rules: &ClausalProgram, predicate: PredicateIndex) -> bool {
         match rules.predicates[predicate].kind {
-            PredicateKind::Aggregate(AggregateKind::Collection | AggregateKind::Join(_), parts) => !self.grows[parts],
+            PredicateKind::Aggregate(AggregateKind::Collection | AggregateKind::Join(_), parts) => {
+                !self.grows[parts]
+            }
             PredicateKind::Arbitrary => true,
             _ => false,
         }

@@ -3,7 +3,7 @@
 
 use super::SymbolicRun;
 use super::scope::PredicateScope;
-use crate::smt::terms::{Axiom, FunctionSymbol, TermHead, Sort, SmtTerm, Trigger};
+use crate::smt::terms::{Axiom, FunctionSymbol, SmtTerm, Sort, TermHead, Trigger};
 use crate::translate::rules::ClauseConstant;
 use crate::translate::sorts::overloaded;
 use crate::translate::{arithmetic, precedes};
@@ -55,7 +55,11 @@ impl SymbolicRun<'_> {
     }
 
     /// Returns the axioms about the sort of sets that a function `in` takes.
-    fn set_axioms(&self, membership: &FunctionSymbol, functions: &BTreeSet<FunctionSymbol>) -> Vec<Axiom> {
+    fn set_axioms(
+        &self,
+        membership: &FunctionSymbol,
+        functions: &BTreeSet<FunctionSymbol>,
+    ) -> Vec<Axiom> {
         let Some((set, element)) = membership.parameters.split_last() else { return Vec::new() };
         let is_summed = functions
             .iter()
@@ -169,7 +173,11 @@ fn tuple_axiom(constructor: &FunctionSymbol) -> Axiom {
     if constructor.parameters.iter().chain([&constructor.result]).all(|sort| *sort == Sort::Int) {
         laws.push(precedes(left.parts(), right.parts()).implies(left.clone().less(right.clone())));
     }
-    unconditional(format!("tuples-differ.{}", constructor.name), &[&left, &right], SmtTerm::all(laws))
+    unconditional(
+        format!("tuples-differ.{}", constructor.name),
+        &[&left, &right],
+        SmtTerm::all(laws),
+    )
 }
 
 /// States that a set such as `{X, Y}` has the listed elements, and no others.
@@ -188,7 +196,8 @@ fn set_literal_axioms(constructor: &FunctionSymbol) -> Vec<Axiom> {
 
     if let Some(sort) = constructor.parameters.first() {
         let element = SmtTerm::variable("e", sort.clone());
-        let is_listed = SmtTerm::any(listed.iter().map(|term| term.clone().equals(element.clone())));
+        let is_listed =
+            SmtTerm::any(listed.iter().map(|term| term.clone().equals(element.clone())));
         let name = format!("lists-have-no-others.{}", constructor.name);
         let triggers = vec![Trigger::Present(contains(&element))];
         axioms.push(Axiom::new(name, triggers, contains(&element), is_listed));

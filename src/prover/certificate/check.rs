@@ -2,9 +2,9 @@
 //! on each other in a circle. [`super`] explains why this is enough.
 
 use super::parse::{Command, Section, parse_sections};
-use super::{CertificateContents, CertificateFlaw, Header, Method, Origin, CertificateQuery};
+use super::{CertificateContents, CertificateFlaw, CertificateQuery, Header, Method, Origin};
 use crate::claims::strengthen::Strengthening;
-use crate::claims::{ProofClaim, ClaimIndex, ClaimEvidence, Lemma, Prover, QueryExtent, Spreading};
+use crate::claims::{ClaimEvidence, ClaimIndex, Lemma, ProofClaim, Prover, QueryExtent, Spreading};
 use crate::commutativity::is_role;
 use crate::induction::{Outline, cubes};
 use crate::smt::instantiation::axiom_definitions;
@@ -26,7 +26,11 @@ const MAX_CLAIMS: usize = 1 << 16;
 /// # Errors
 /// Returns the first flaw. If the budget ends, that is a flaw too, so callers should check it
 /// before they blame the certificate.
-pub fn read(task: ProofTask<'_>, text: &str, budget: &Budget) -> Result<CertificateContents, CertificateFlaw> {
+pub fn read(
+    task: ProofTask<'_>,
+    text: &str,
+    budget: &Budget,
+) -> Result<CertificateContents, CertificateFlaw> {
     let theory = Theory::read(task.theory);
     let sections = parse_sections(text)?;
 
@@ -37,7 +41,10 @@ pub fn read(task: ProofTask<'_>, text: &str, budget: &Budget) -> Result<Certific
             return Err(CertificateFlaw::in_line(start.line, "this claim belongs to no attempt"));
         };
         if !start.queries.is_empty() || !is_provable(task) {
-            return Err(CertificateFlaw::in_line(start.line, "this attempt does not fit the program"));
+            return Err(CertificateFlaw::in_line(
+                start.line,
+                "this attempt does not fit the program",
+            ));
         }
 
         let task = ProofTask { outcome: confluence, ..task };
@@ -140,12 +147,17 @@ impl AttemptChecker<'_> {
             Origin::Spreads(predicate, among)
                 if among.is_none_or(|role| is_role(rules, role)) && is_local(predicate) =>
             {
-                Some(ProofClaim::Never(Lemma::from_spreading(rules, Spreading { predicate, among })))
+                Some(ProofClaim::Never(Lemma::from_spreading(
+                    rules,
+                    Spreading { predicate, among },
+                )))
             }
             Origin::Ever(predicate) if is_local(predicate) => Some(ProofClaim::Ever(predicate)),
             Origin::Late(predicate) if is_local(predicate) => Some(ProofClaim::Late(predicate)),
             Origin::Stays(predicate) if is_local(predicate) => Some(ProofClaim::Stays(predicate)),
-            Origin::Complete(predicate) if is_local(predicate) => Some(ProofClaim::Complete(predicate)),
+            Origin::Complete(predicate) if is_local(predicate) => {
+                Some(ProofClaim::Complete(predicate))
+            }
             _ => None,
         }
     }
@@ -160,7 +172,8 @@ impl AttemptChecker<'_> {
         if let Err(bound) = self.prover.budget.check() {
             return Err(CertificateFlaw::in_line(line, format!("the limit `{bound}` was reached")));
         }
-        let flaw = |problem: &str| CertificateFlaw::in_line(line, format!("claim {claim} {problem}"));
+        let flaw =
+            |problem: &str| CertificateFlaw::in_line(line, format!("claim {claim} {problem}"));
 
         match method {
             // A query may use any claim, and its assertions show which ones it does.
@@ -261,7 +274,10 @@ impl AttemptChecker<'_> {
             self.uses.iter().map(|edge| (edge.user, edge.used)).collect();
         for &ClaimUse { user, used, is_hypothesis, line } in &self.uses {
             if !is_hypothesis && has_path_connecting(&graph, used, user, None) {
-                return Err(CertificateFlaw::in_line(line, format!("claim {user} depends on itself")));
+                return Err(CertificateFlaw::in_line(
+                    line,
+                    format!("claim {user} depends on itself"),
+                ));
             }
         }
         Ok(())
@@ -302,10 +318,14 @@ fn assume_only(prover: &mut Prover<'_>, claims: &[ClaimIndex]) {
 fn forbidden_command(command: &Command<'_>) -> CertificateFlaw {
     let line = command.line;
     match command.first_words()[..] {
-        ["assert", ..] => {
-            CertificateFlaw::in_line(line, "this asserts something other than an instance of an axiom")
-        }
-        [_, name] => CertificateFlaw::in_line(line, format!("the program does not define `{name}` like this")),
+        ["assert", ..] => CertificateFlaw::in_line(
+            line,
+            "this asserts something other than an instance of an axiom",
+        ),
+        [_, name] => CertificateFlaw::in_line(
+            line,
+            format!("the program does not define `{name}` like this"),
+        ),
         _ => CertificateFlaw::in_line(line, "a query cannot have this line"),
     }
 }

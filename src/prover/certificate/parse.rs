@@ -52,7 +52,9 @@ pub fn parse_sections(certificate: &str) -> Result<Vec<Section<'_>>, Certificate
     }
 
     match open_query.first() {
-        Some(command) => Err(CertificateFlaw::in_line(command.line, "this query does not end with `(reset)`")),
+        Some(command) => {
+            Err(CertificateFlaw::in_line(command.line, "this query does not end with `(reset)`"))
+        }
         None => Ok(sections),
     }
 }

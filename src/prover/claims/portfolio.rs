@@ -5,9 +5,9 @@
 //! Most proofs follow only a few messages back, need one kind of law about sets, and need no
 //! history of a table about which a lemma says enough. Each [`Strategy`] is a bet of this kind.
 
-use super::{ProofClaim, ClaimIndex, Prover};
+use super::{ClaimIndex, ProofClaim, Prover};
 use crate::smt::terms::Axiom;
-use crate::translate::rules::{PredicateIndex, ClausalProgram};
+use crate::translate::rules::{ClausalProgram, PredicateIndex};
 use itertools::Itertools;
 
 /// Some axioms, given by the prefixes of their names.

@@ -10,12 +10,15 @@
 //! | [hypothesis](hypothesis_axiom) | `bad` has no fact before `now`. |
 //! | [proved claim](proved_axioms) | `bad` has no fact at any time. |
 
-use super::{ProofClaim, ClaimIndex, Lemma, Prover};
+use super::{ClaimIndex, Lemma, ProofClaim, Prover};
 use crate::axioms::{
-    BodyFormula, BodyTime, NEGATION_COST, SymbolicRun, RunSetting, existential_closure, integer_variable, late, now,
+    BodyFormula, BodyTime, NEGATION_COST, RunSetting, SymbolicRun, existential_closure,
+    integer_variable, late, now,
 };
 use crate::smt::terms::{Axiom, AxiomSource, SmtTerm, Trigger};
-use crate::translate::rules::{ClauseAtom, ClauseLiteral, PredicateIndex, ClausalProgram, Statement, TimeDomain};
+use crate::translate::rules::{
+    ClausalProgram, ClauseAtom, ClauseLiteral, PredicateIndex, Statement, TimeDomain,
+};
 use dedalus::program::PropertyKind;
 use std::collections::BTreeSet;
 
@@ -284,7 +287,9 @@ fn proved_axiom(
 ) -> Option<Axiom> {
     let rules = run.setting.rules;
     match claim {
-        ProofClaim::Never(lemma) if lemma.spreading.is_some() => spreading_axiom(name, lemma, run, None),
+        ProofClaim::Never(lemma) if lemma.spreading.is_some() => {
+            spreading_axiom(name, lemma, run, None)
+        }
         ProofClaim::Never(lemma) => {
             violation(lemma, run, SubjectTime::Any).implying(name, SmtTerm::truth(false))
         }
@@ -312,7 +317,11 @@ fn proved_axiom(
 
 /// States that a claim has no counterexample before `now`, if it can take part in an induction over
 /// these runs.
-fn hypothesis_axiom(claim: &ProofClaim, index: ClaimIndex, runs: &[SymbolicRun<'_>]) -> Option<Axiom> {
+fn hypothesis_axiom(
+    claim: &ProofClaim,
+    index: ClaimIndex,
+    runs: &[SymbolicRun<'_>],
+) -> Option<Axiom> {
     let name = format!("hypothesis.{index}");
     match (claim, runs) {
         (ProofClaim::Never(lemma), [run]) if lemma.spreading.is_some() => {

@@ -11,7 +11,7 @@
 //! Soundness does not depend on these heuristics, because the property still needs a query of its
 //! own, which may use the lemmas once they are proved.
 
-use super::{ProofClaim, ClaimIndex, Lemma, Prover};
+use super::{ClaimIndex, Lemma, ProofClaim, Prover};
 use crate::translate::rules::{ClauseLiteral, TimeDomain};
 use dedalus::program::PropertyKind;
 

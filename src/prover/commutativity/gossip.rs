@@ -27,11 +27,13 @@ use super::slices::{Views, basis_of, empty_without_other_arrivals};
 use super::{Attempt, LocalEcho, Side, Unproved};
 use crate::induction::Obligation;
 use crate::induction::encoding::{
-    StepEncoding, EncodedFacts, anywhere, equal, guarded, insert_copy, parameters, truth,
+    EncodedFacts, StepEncoding, anywhere, equal, guarded, insert_copy, parameters, truth,
 };
 use crate::induction::system::BEFORE;
 use crate::smt::terms::SmtTerm;
-use crate::translate::rules::{ArrivalKind, ClauseAtom, NormalClause, ClauseLiteral, PredicateKind, AggregateKind};
+use crate::translate::rules::{
+    AggregateKind, ArrivalKind, ClauseAtom, ClauseLiteral, NormalClause, PredicateKind,
+};
 use dedalus::plant_bug;
 use dedalus::program::cube::Aspect;
 use dedalus::program::{Feature, RuleKind};
@@ -90,7 +92,8 @@ impl Attempt<'_, '_, '_> {
         let mut candidates = Vec::from_iter(self.uniform_basis(views, &BTreeSet::new()));
         candidates.extend(self.plan.cone.iter().filter(|&&predicate| {
             let predicate = &self.rules.predicates[predicate];
-            predicate.is_located && matches!(predicate.kind, PredicateKind::Aggregate(AggregateKind::Join(_), _))
+            predicate.is_located
+                && matches!(predicate.kind, PredicateKind::Aggregate(AggregateKind::Join(_), _))
         }));
 
         let mut agreed = BTreeSet::new();
@@ -127,7 +130,12 @@ impl Attempt<'_, '_, '_> {
     ///
     /// Replicas often start their own entry at 0, and send it only once it changes. One may then
     /// have {a: 0, b: 2} and the other just {b: 2}, which are equal only after padding.
-    fn pad_with_zeros(&self, encoding: &mut StepEncoding, facts: &mut EncodedFacts, members: usize) {
+    fn pad_with_zeros(
+        &self,
+        encoding: &mut StepEncoding,
+        facts: &mut EncodedFacts,
+        members: usize,
+    ) {
         let sums_them = PredicateKind::Aggregate(AggregateKind::Sum, members);
         let Some(sum) = self.rules.predicates.iter().find(|sum| sum.kind == sums_them) else {
             return;
@@ -366,7 +374,7 @@ impl Attempt<'_, '_, '_> {
             Some(ArrivalKind::Offer) => {
                 plant_bug!(self.omitted, "must", return true);
                 let mut inputs = self.program.environment.inputs.iter();
-                inputs.any(|rule| rule.offer.0 as usize == predicate && rule.is_fair)
+                inputs.any(|rule| rule.offer.index() == predicate && rule.is_fair)
             }
             Some(ArrivalKind::Message | ArrivalKind::Timer) => {
                 plant_bug!(self.omitted, "cancelled", return true);
@@ -378,7 +386,10 @@ impl Attempt<'_, '_, '_> {
 }
 
 /// Declares a copy of each predicate, so far without clauses.
-fn declare_copies(encoding: &mut StepEncoding, predicates: impl Iterator<Item = usize>) -> EncodedFacts {
+fn declare_copies(
+    encoding: &mut StepEncoding,
+    predicates: impl Iterator<Item = usize>,
+) -> EncodedFacts {
     let mut copies = EncodedFacts::new();
     for predicate in predicates {
         let row = encoding.row(predicate);

@@ -76,7 +76,11 @@ impl Attempt<'_, '_, '_> {
         Ok(())
     }
 
-    fn require_idle_in(&mut self, mut query: Obligation, state: EncodedFacts) -> Result<(), Unproved> {
+    fn require_idle_in(
+        &mut self,
+        mut query: Obligation,
+        state: EncodedFacts,
+    ) -> Result<(), Unproved> {
         let later = self.apply(&mut query, &state, &EncodedFacts::new());
         let sides = [
             Side { label: "an idle step removes", state },

@@ -4,14 +4,14 @@
 //! A certificate names its plan by its index in this list, so the order is part of that format.
 
 use super::slices::{
-    Views, basis_of, brief_predicates, empty_without_other_arrivals, global_cone, is_role, local_cone,
-    propagate_emptiness,
+    Views, basis_of, brief_predicates, empty_without_other_arrivals, global_cone, is_role,
+    local_cone, propagate_emptiness,
 };
 use crate::claims::ProofClaim;
 use crate::covers_fair_runs;
 use crate::induction::Induction;
 use crate::induction::system::SymbolicSystem;
-use crate::translate::rules::{ArrivalKind, PredicateKind, ClausalProgram};
+use crate::translate::rules::{ArrivalKind, ClausalProgram, PredicateKind};
 use dedalus::plant_bug;
 use dedalus::program::{Feature, PropertyKind, RuleKind};
 use std::collections::BTreeSet;

@@ -85,7 +85,8 @@ impl Attempt<'_, '_, '_> {
         let encoding = &mut query.encoding;
         let mut row = vec![self.system.actor.clone()];
         row.extend(encoding.fresh_constants(&encoding.row(predicate)[1..]));
-        let copy = encoding.select(predicate, &row, vec![ClauseLiteral::Positive(self.at_actor.clone())]);
+        let copy =
+            encoding.select(predicate, &row, vec![ClauseLiteral::Positive(self.at_actor.clone())]);
         encoding.given.push(encoding.has(copy.as_ref(), &row));
 
         let mut batch = EncodedFacts::new();
@@ -135,7 +136,12 @@ impl Attempt<'_, '_, '_> {
     }
 
     /// Returns F(state, batch) at the actor.
-    pub(super) fn apply(&self, query: &mut Obligation, state: &EncodedFacts, batch: &EncodedFacts) -> EncodedFacts {
+    pub(super) fn apply(
+        &self,
+        query: &mut Obligation,
+        state: &EncodedFacts,
+        batch: &EncodedFacts,
+    ) -> EncodedFacts {
         self.apply_at(query, &self.at_actor, state, batch)
     }
 
@@ -156,7 +162,12 @@ impl Attempt<'_, '_, '_> {
     }
 
     /// Returns N(state) for each match of a guard.
-    pub(super) fn settle_at(&self, query: &mut Obligation, guard: &ClauseAtom, state: &EncodedFacts) -> EncodedFacts {
+    pub(super) fn settle_at(
+        &self,
+        query: &mut Obligation,
+        guard: &ClauseAtom,
+        state: &EncodedFacts,
+    ) -> EncodedFacts {
         let mut state = self.slice_of(state);
         for _ in 0..self.plan.lag {
             state = self.apply_at(query, guard, &state, &EncodedFacts::new());
@@ -216,7 +227,12 @@ impl Attempt<'_, '_, '_> {
     }
 
     /// Assumes left ≈ right at the actor.
-    pub(super) fn assume_similar(&self, query: &mut Obligation, left: &EncodedFacts, right: &EncodedFacts) {
+    pub(super) fn assume_similar(
+        &self,
+        query: &mut Obligation,
+        left: &EncodedFacts,
+        right: &EncodedFacts,
+    ) {
         let left = self.settle(query, left);
         let right = self.settle(query, right);
         self.assume_equal(query, &self.at_actor, &left, &right);
@@ -236,7 +252,10 @@ impl Attempt<'_, '_, '_> {
         let flying = self.system.state(Aspect::Flying, BEFORE);
         for (predicate, copy) in kept.iter().chain(&flying).chain(&self.system.batch) {
             if self.plan.brief.contains(predicate) {
-                encoding.forbid(AxiomSource::Goal, vec![encoding.has(Some(copy), &encoding.row(*copy))]);
+                encoding.forbid(
+                    AxiomSource::Goal,
+                    vec![encoding.has(Some(copy), &encoding.row(*copy))],
+                );
             }
         }
 

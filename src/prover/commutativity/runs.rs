@@ -47,7 +47,10 @@ impl Attempt<'_, '_, '_> {
     /// Whether an update is an event of the instance, or a message whose rules read only facts that
     /// hold in the same steps of every run.
     fn is_predetermined(&self, update: usize) -> bool {
-        if matches!(self.rules.predicates[update].arrival, Some(ArrivalKind::Timer | ArrivalKind::Offer)) {
+        if matches!(
+            self.rules.predicates[update].arrival,
+            Some(ArrivalKind::Timer | ArrivalKind::Offer)
+        ) {
             return false;
         }
         let sending = self.rules.clauses_of(update).filter(|clause| clause.kind == RuleKind::Async);

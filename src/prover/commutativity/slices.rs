@@ -2,7 +2,10 @@
 //! brief or finite, and which are just views of others.
 
 use crate::induction::encoding::StepEncoding;
-use crate::translate::rules::{ArrivalKind, NormalClause, ClauseLiteral, PredicateKind, ClausalProgram, PredicateStructure, AggregateKind, TimeDomain};
+use crate::translate::rules::{
+    AggregateKind, ArrivalKind, ClausalProgram, ClauseLiteral, NormalClause, PredicateKind,
+    PredicateStructure, TimeDomain,
+};
 use dedalus::program::RuleKind;
 use std::collections::BTreeSet;
 
@@ -60,10 +63,14 @@ pub fn propagate_emptiness(
 }
 
 /// Returns the predicates that have no facts if only `updates` arrive, and no node restarts.
-pub fn empty_without_other_arrivals(rules: &ClausalProgram, updates: &BTreeSet<usize>) -> BTreeSet<usize> {
+pub fn empty_without_other_arrivals(
+    rules: &ClausalProgram,
+    updates: &BTreeSet<usize>,
+) -> BTreeSet<usize> {
     let mut empty = BTreeSet::from_iter(rules.restarts);
     for (predicate, declaration) in rules.predicates.iter().enumerate() {
-        let is_event = declaration.time == TimeDomain::Local && declaration.kind == PredicateKind::Input;
+        let is_event =
+            declaration.time == TimeDomain::Local && declaration.kind == PredicateKind::Input;
         if is_event && !updates.contains(&predicate) {
             empty.insert(predicate);
         }
@@ -87,11 +94,16 @@ pub fn brief_predicates(rules: &ClausalProgram) -> BTreeSet<usize> {
 
 /// Returns whether a run has finitely many different facts of some predicates. A rule with a brief
 /// atom is no obstacle, because it passes on only finitely many of the values that it reads.
-pub fn are_finite(rules: &ClausalProgram, predicates: &BTreeSet<usize>, brief: &BTreeSet<usize>) -> bool {
+pub fn are_finite(
+    rules: &ClausalProgram,
+    predicates: &BTreeSet<usize>,
+    brief: &BTreeSet<usize>,
+) -> bool {
     global_cone(rules, predicates, brief).into_iter().all(|source| {
         let source = &rules.predicates[source];
         // If the body of its `may` rule is not translated, an input could have any values.
-        let is_unknown_input = source.arrival == Some(ArrivalKind::Offer) && source.enabled.is_none();
+        let is_unknown_input =
+            source.arrival == Some(ArrivalKind::Offer) && source.enabled.is_none();
         !source.is_endless && !is_unknown_input
     })
 }
@@ -187,7 +199,13 @@ pub(super) fn basis_of(
 fn is_opaque(rules: &ClausalProgram, structure: &PredicateStructure, predicate: usize) -> bool {
     let is_opaque_aggregate = matches!(
         rules.predicates[predicate].kind,
-        PredicateKind::Aggregate(AggregateKind::Count | AggregateKind::Sum | AggregateKind::Collection | AggregateKind::Join(_), _)
+        PredicateKind::Aggregate(
+            AggregateKind::Count
+                | AggregateKind::Sum
+                | AggregateKind::Collection
+                | AggregateKind::Join(_),
+            _
+        )
     );
     is_opaque_aggregate || structure.is_recursive[predicate]
 }

@@ -10,9 +10,9 @@
 //! explored, or that would take too many lines.
 
 use super::printer::ModelPrinter;
-use super::{CounterexampleLine, MAX_LINES, CandidateCounterexample, symbol_and_predicate};
-use crate::smt::instantiation::{PartialModel, ModelFact};
-use crate::translate::rules::{PredicateKind, ClausalProgram};
+use super::{CandidateCounterexample, CounterexampleLine, MAX_LINES, symbol_and_predicate};
+use crate::smt::instantiation::{ModelFact, PartialModel};
+use crate::translate::rules::{ClausalProgram, PredicateKind};
 use dedalus::program::Program;
 
 const MORE_CAUSES: &str = " ← …";
@@ -24,7 +24,11 @@ const MAX_CHAIN_LENGTH: usize = 80;
 const ROOT: usize = 0;
 
 /// Returns the causes of the violation in a model of the axioms about runs.
-pub fn from_run(program: &Program, rules: &ClausalProgram, model: &PartialModel) -> CandidateCounterexample {
+pub fn from_run(
+    program: &Program,
+    rules: &ClausalProgram,
+    model: &PartialModel,
+) -> CandidateCounterexample {
     let lines = CauseTree::new(program, rules, model).lines();
     CandidateCounterexample { lines, obligation: None, suggested_lemma: None, is_reached: None }
 }
@@ -41,7 +45,11 @@ struct Node {
 
 impl Node {
     /// Returns the node for a fact of a relation, or `None` for anything else in a model.
-    fn new(fact: &ModelFact, rules: &ClausalProgram, printer: &mut ModelPrinter<'_>) -> Option<Node> {
+    fn new(
+        fact: &ModelFact,
+        rules: &ClausalProgram,
+        printer: &mut ModelPrinter<'_>,
+    ) -> Option<Node> {
         let (symbol, predicate) = symbol_and_predicate(rules, fact)?;
         let which_run = match symbol {
             "r" | "ever" => "",
@@ -50,7 +58,8 @@ impl Node {
         };
         Some(Node {
             fact: printer.show_fact(predicate, &fact.arguments)? + which_run,
-            is_unexplained: !fact.is_explained && rules.predicates[predicate].kind != PredicateKind::Input,
+            is_unexplained: !fact.is_explained
+                && rules.predicates[predicate].kind != PredicateKind::Input,
             causes: Vec::new(),
         })
     }

@@ -6,9 +6,11 @@
 
 use super::user_relation;
 use crate::induction::cubes::{self, NumericFacts};
-use crate::smt::instantiation::{PartialModel, ModelFact};
-use crate::smt::terms::{TermHead, Sort};
-use crate::translate::rules::{PredicateIndex, PredicateKind, ClausalProgram, STAMP, AggregateKind, predicate_of};
+use crate::smt::instantiation::{ModelFact, PartialModel};
+use crate::smt::terms::{Sort, TermHead};
+use crate::translate::rules::{
+    AggregateKind, ClausalProgram, PredicateIndex, PredicateKind, STAMP, predicate_of,
+};
 use crate::translate::sorts::{ClassIndex, InnerClasses, SET_ELEMENTS};
 use dedalus::program::cube::RelationAspect;
 use dedalus::program::{Feature, Program, Spelling};
@@ -78,14 +80,20 @@ impl<'m> ModelPrinter<'m> {
 
     /// Prints a row of one of the tables in `facts`, or returns `None` if users do not know its
     /// predicate.
-    pub fn show_row(&mut self, table: RelationAspect, values: &[i64], facts: &NumericFacts) -> Option<String> {
+    pub fn show_row(
+        &mut self,
+        table: RelationAspect,
+        values: &[i64],
+        facts: &NumericFacts,
+    ) -> Option<String> {
         let (aspect, predicate) = table;
         let known_as = predicate_of(user_relation(self.program, self.rules, predicate)?);
         let width = self.rules.predicates[predicate].sorts.len();
 
         // The row of a message continues with its sender and its position. The position matters
         // only for `fifo`, and to tell copies apart.
-        let copies = facts.rows_of(table).iter().filter(|row| row.values.starts_with(&values[..width]));
+        let copies =
+            facts.rows_of(table).iter().filter(|row| row.values.starts_with(&values[..width]));
         let mut columns = self.rules.columns(table);
         if copies.count() <= 1 && !self.program.has(Feature::Fifo) {
             columns.truncate(width + 1);
@@ -95,7 +103,9 @@ impl<'m> ModelPrinter<'m> {
             columns.map(|((class, _), &value)| self.name_value(class, value)).collect();
 
         // A part of a set is printed as a singleton.
-        if self.rules.predicates[known_as].kind == PredicateKind::Aggregate(AggregateKind::Collection, predicate) {
+        if self.rules.predicates[known_as].kind
+            == PredicateKind::Aggregate(AggregateKind::Collection, predicate)
+        {
             names[width - 1] = format!("{{{}}}", names[width - 1]);
         }
         Some(cubes::show_atom(self.program, self.rules, (aspect, known_as), names))

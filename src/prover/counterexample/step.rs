@@ -5,12 +5,12 @@
 //! one for each label of the obligation, such as what a node receives or stores.
 
 use super::printer::ModelPrinter;
-use super::{CounterexampleLine, MAX_LINES, CandidateCounterexample, symbol_and_predicate};
+use super::{CandidateCounterexample, CounterexampleLine, MAX_LINES, symbol_and_predicate};
 use crate::induction::cubes::{self, NumericFacts};
 use crate::induction::{Induction, Obligation};
-use crate::smt::instantiation::{PartialModel, ModelFact};
+use crate::smt::instantiation::{ModelFact, PartialModel};
 use crate::smt::terms::Sort;
-use crate::translate::rules::{PredicateKind, ClausalProgram};
+use crate::translate::rules::{ClausalProgram, PredicateKind};
 use crate::translate::sorts::ClassIndex;
 use dedalus::program::Comparator;
 use dedalus::program::cube::{Aspect, Cube, Operand, RelationAspect};
@@ -108,7 +108,8 @@ fn read_sections(
     // Tables are ordered by their aspect, and the aspects from `Kept` on describe a state.
     let tables = induction.visible_tables(obligation.aspects, obligation.reordered.as_ref());
     let mut given = NumericFacts::in_model(&encoding.rules, &tables, &model);
-    let state = NumericFacts { rows: given.rows.split_off(&(Aspect::Kept, 0)), ..NumericFacts::default() };
+    let state =
+        NumericFacts { rows: given.rows.split_off(&(Aspect::Kept, 0)), ..NumericFacts::default() };
 
     let mut sections =
         vec![Section { label: "given", facts: given }, Section { label: "state", facts: state }];
@@ -168,7 +169,10 @@ fn tabulate(mut sections: Vec<PrintedSection>) -> Vec<CounterexampleLine> {
     for section in sections {
         for (index, facts) in section.texts.chunks(FACTS_PER_LINE).enumerate() {
             let label = if index == 0 { section.label } else { "" };
-            lines.push(CounterexampleLine { depth: 0, text: format!("{label:width$}  {}", facts.join(", ")) });
+            lines.push(CounterexampleLine {
+                depth: 0,
+                text: format!("{label:width$}  {}", facts.join(", ")),
+            });
         }
     }
     if lines.len() > MAX_LINES { Vec::new() } else { lines }

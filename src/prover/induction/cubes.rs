@@ -7,13 +7,13 @@
 mod matching;
 mod print;
 
-pub use matching::{NumericFacts, CubeMatcher, NumericRow};
+pub use matching::{CubeMatcher, NumericFacts, NumericRow};
 pub use print::{is_writable, show, show_atom};
 
 use crate::claims::Lemma;
-use crate::smt::terms::{Sort, SmtTerm};
+use crate::smt::terms::{SmtTerm, Sort};
 use crate::translate::compare;
-use crate::translate::rules::{ClauseAtom, ClauseLiteral, ClausalProgram};
+use crate::translate::rules::{ClausalProgram, ClauseAtom, ClauseLiteral};
 use crate::translate::sorts::overloaded;
 use dedalus::program::cube::Operand::{Constant, Plus, Remainder, Variable};
 use dedalus::program::cube::{Aspect, Cube, Operand, RelationAspect};
@@ -119,7 +119,7 @@ pub fn pair(
 pub fn key_violations(program: &Program, rules: &ClausalProgram) -> Vec<Cube> {
     let mut cubes = Vec::new();
     for key in &program.keys {
-        let predicate = key.relation.0 as usize;
+        let predicate = key.relation.index();
         if !rules.has_state(predicate) {
             continue;
         }
@@ -214,12 +214,17 @@ impl Translator<'_> {
         if needs_order && sort != Sort::Int {
             return None;
         }
-        Some(ClauseLiteral::Test(compare(comparator, self.term(left, &sort)?, self.term(right, &sort)?)))
+        Some(ClauseLiteral::Test(compare(
+            comparator,
+            self.term(left, &sort)?,
+            self.term(right, &sort)?,
+        )))
     }
 
     /// Returns an operand as a term, if it can have this sort.
     fn term(&self, operand: Operand, sort: &Sort) -> Option<SmtTerm> {
-        let variable = |number| SmtTerm::variable(format!("{}_{number}", self.prefix), sort.clone());
+        let variable =
+            |number| SmtTerm::variable(format!("{}_{number}", self.prefix), sort.clone());
         let term = match operand {
             Variable(number) => variable(number),
             Constant(Value::Int(integer)) => SmtTerm::integer(integer),
@@ -231,9 +236,11 @@ impl Translator<'_> {
             }
             Plus(number, offset) => variable(number).plus(offset),
             Remainder(_, divisor) if divisor <= 0 => return None,
-            Remainder(number, divisor) => {
-                overloaded("remainder", vec![variable(number), SmtTerm::integer(divisor)], Sort::Int)
-            }
+            Remainder(number, divisor) => overloaded(
+                "remainder",
+                vec![variable(number), SmtTerm::integer(divisor)],
+                Sort::Int,
+            ),
         };
 
         let is_consistent = self.sort_of_variable(operand).is_none_or(|first| first == *sort);

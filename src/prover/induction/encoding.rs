@@ -22,8 +22,11 @@ mod step;
 
 pub use step::EncodedStep;
 
-use crate::smt::terms::{Sort, AxiomSource, SmtTerm};
-use crate::translate::rules::{ClauseAtom, NormalClause, ClauseLiteral, PredicateKind, ClausalProgram, PredicateStructure, TimeDomain};
+use crate::smt::terms::{AxiomSource, SmtTerm, Sort};
+use crate::translate::rules::{
+    ClausalProgram, ClauseAtom, ClauseLiteral, NormalClause, PredicateKind, PredicateStructure,
+    TimeDomain,
+};
 use dedalus::program::RuleKind;
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
@@ -177,7 +180,12 @@ impl StepEncoding {
 
     /// Returns the literal that a predicate of the program, which may be static, has a row in a
     /// state.
-    pub fn holds_in(&self, state: &EncodedFacts, predicate: usize, row: &[SmtTerm]) -> ClauseLiteral {
+    pub fn holds_in(
+        &self,
+        state: &EncodedFacts,
+        predicate: usize,
+        row: &[SmtTerm],
+    ) -> ClauseLiteral {
         match state.get(&predicate) {
             None if self.is_static(predicate) => self.has(Some(&predicate), row),
             copy => self.has(copy, row),
@@ -272,18 +280,33 @@ impl StepEncoding {
     }
 
     /// Returns a copy with the rows that match a body.
-    pub fn select(&mut self, original: usize, row: &[SmtTerm], body: Vec<ClauseLiteral>) -> Option<usize> {
+    pub fn select(
+        &mut self,
+        original: usize,
+        row: &[SmtTerm],
+        body: Vec<ClauseLiteral>,
+    ) -> Option<usize> {
         self.union(original, row, [body])
     }
 
     /// Returns a copy with any subset of the rows that match a body. The solver chooses which.
-    pub fn subset(&mut self, original: usize, row: &[SmtTerm], body: Vec<ClauseLiteral>) -> Option<usize> {
+    pub fn subset(
+        &mut self,
+        original: usize,
+        row: &[SmtTerm],
+        body: Vec<ClauseLiteral>,
+    ) -> Option<usize> {
         self.define(original, PredicateKind::Subset, [(row.to_vec(), body)])
     }
 
     /// Defines the predicate `name` as the projection of an atom to some columns, and returns the
     /// literal that it has these columns.
-    pub fn project(&mut self, name: &str, atom: ClauseLiteral, columns: &[SmtTerm]) -> ClauseLiteral {
+    pub fn project(
+        &mut self,
+        name: &str,
+        atom: ClauseLiteral,
+        columns: &[SmtTerm],
+    ) -> ClauseLiteral {
         let projection = self.declare_named(name, PredicateKind::Derived, columns);
         self.add_clause(projection, (columns.to_vec(), vec![atom]));
         self.has(Some(&projection), columns)
@@ -383,7 +406,10 @@ enum Polarity {
 }
 
 /// Iterates over the predicates of a body with their polarities, given that of the body itself.
-fn occurrences(body: &[ClauseLiteral], polarity: Polarity) -> impl Iterator<Item = (usize, Polarity)> {
+fn occurrences(
+    body: &[ClauseLiteral],
+    polarity: Polarity,
+) -> impl Iterator<Item = (usize, Polarity)> {
     let opposite = match polarity {
         Polarity::Positive => Polarity::Negative,
         Polarity::Negative => Polarity::Positive,

@@ -93,7 +93,8 @@ impl Induction<'_, '_> {
         if resembles_hint || !cubes::is_writable(cube, &self.system.encoding.program) {
             return false;
         }
-        !CubeMatcher::new(cube).matches_any(&self.prover.sampled_states(SampleSet::HeldOut), 8 * MAX_WORK)
+        !CubeMatcher::new(cube)
+            .matches_any(&self.prover.sampled_states(SampleSet::HeldOut), 8 * MAX_WORK)
     }
 
     fn report(&mut self, failure: Failure) {

@@ -15,7 +15,7 @@
 
 mod conditions;
 
-use super::cubes::{self, NumericFacts, CubeMatcher};
+use super::cubes::{self, CubeMatcher, NumericFacts};
 use super::encoding::EncodedFacts;
 use crate::commutativity::is_role;
 use crate::translate::rules::{ClausalProgram, TimeDomain};
@@ -290,8 +290,9 @@ impl<'g> Generalizer<'g> {
         }
 
         // An instance may combine static facts in ways that no sample does.
-        let is_static =
-            |(_, predicate): RelationAspect| self.rules.predicates[predicate].time == TimeDomain::Static;
+        let is_static = |(_, predicate): RelationAspect| {
+            self.rules.predicates[predicate].time == TimeDomain::Static
+        };
         if cubes::tables(&cube).all(is_static) {
             return None;
         }
@@ -300,7 +301,12 @@ impl<'g> Generalizer<'g> {
     }
 
     /// Notes that each cube with this skeleton needs a condition that a simulated match violates.
-    fn learn_from_match(&mut self, skeleton: &mut Skeleton<'_>, sample: &NumericFacts, binding: &[i64]) {
+    fn learn_from_match(
+        &mut self,
+        skeleton: &mut Skeleton<'_>,
+        sample: &NumericFacts,
+        binding: &[i64],
+    ) {
         self.visits += 4 * skeleton.conditions.len() as u64;
         let is_violated = |condition: &Condition| !sample.satisfies(&condition.literal, binding);
         let violated: Vec<usize> = skeleton.conditions.iter().positions(is_violated).collect();

@@ -1,14 +1,14 @@
 //! Derives the obligations of each cube of an invariant, and turns an obligation into axioms for
 //! the solver. The check of a certificate derives its queries with the same code.
 
-use super::encoding::{StepEncoding, EncodedFacts, equal, insert_copy, simplified};
+use super::encoding::{EncodedFacts, StepEncoding, equal, insert_copy, simplified};
 use super::system::{AFTER, BEFORE, START, SymbolicSystem, Version};
 use super::{AfterUpdate, Induction, Obligation, ProofPart, cubes};
 use crate::axioms::SymbolicRun;
 use crate::claims::{predicates_in_assumptions, with_background_axioms};
 use crate::counterexample::STORES;
-use crate::smt::terms::{Axiom, TermHead, AxiomSource, SmtTerm};
-use crate::translate::rules::{ClauseLiteral, PredicateKind, PredicateStructure, AggregateKind};
+use crate::smt::terms::{Axiom, AxiomSource, SmtTerm, TermHead};
+use crate::translate::rules::{AggregateKind, ClauseLiteral, PredicateKind, PredicateStructure};
 use dedalus::program::cube::{Aspect, Cube, RelationAspect};
 use std::collections::BTreeMap;
 
@@ -240,9 +240,12 @@ impl Induction<'_, '_> {
         let is_fair = false;
         let run = SymbolicRun::new(self.prover.setting((&encoding.rules, &structure), is_fair), "");
         let has_match = run.untimed_body(&encoding.given).into_existential();
-        let mut axioms = vec![Axiom::fact("counterexample", has_match).because(AxiomSource::Goal, "")];
+        let mut axioms =
+            vec![Axiom::fact("counterexample", has_match).because(AxiomSource::Goal, "")];
         for Constraint { name, source, body } in &constraints {
-            if let Some(axiom) = run.untimed_body(body).implying(name.clone(), SmtTerm::truth(false)) {
+            if let Some(axiom) =
+                run.untimed_body(body).implying(name.clone(), SmtTerm::truth(false))
+            {
                 axioms.push(axiom.because(*source, ""));
             }
         }

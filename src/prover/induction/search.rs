@@ -1,16 +1,16 @@
 //! The search for an inductive invariant, which alternates between asking the solver and guessing
 //! cubes. The check of a certificate needs none of it.
 
-use super::cubes::{Column, NumericFacts, CubeMatcher};
+use super::cubes::{Column, CubeMatcher, NumericFacts};
 use super::encoding::EncodedFacts;
 use super::failure::Failure;
 use super::generalize::{self, BadState, Generalizer};
 use super::system::{AFTER, START};
 use super::{Induction, Obligation, PartProof, ProofPart};
 use crate::instances::samples::SampleSet;
-use crate::smt::instantiation::{QueryLimits, PartialModel, QueryResult};
+use crate::smt::instantiation::{PartialModel, QueryLimits, QueryResult};
 use crate::smt::terms::{AxiomSource, SmtTerm};
-use crate::translate::rules::{ClauseLiteral, ClausalProgram, STAMP};
+use crate::translate::rules::{ClausalProgram, ClauseLiteral, STAMP};
 use dedalus::program::cube::{Aspect, Cube, RelationAspect};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -102,7 +102,9 @@ impl Induction<'_, '_> {
                 QueryResult::Saturated(picture) => {
                     return Some(OpenObligation { obligation, picture: Some(picture) });
                 }
-                QueryResult::Exhausted(_) => return Some(OpenObligation { obligation, picture: None }),
+                QueryResult::Exhausted(_) => {
+                    return Some(OpenObligation { obligation, picture: None });
+                }
             };
 
             // Only the cubes in the unsatisfiable core need proofs of their own.
@@ -144,7 +146,8 @@ impl Induction<'_, '_> {
 
     /// Whether a bounded search finds a simulated state that matches a cube.
     pub fn is_sampled(&mut self, cube: &Cube) -> bool {
-        CubeMatcher::new(cube).matches_any(&self.prover.sampled_states(SampleSet::Training), MAX_WORK)
+        CubeMatcher::new(cube)
+            .matches_any(&self.prover.sampled_states(SampleSet::Training), MAX_WORK)
     }
 
     /// Tries to add a cube that excludes the counterexample to `part`, which `root` rests on.
@@ -215,7 +218,11 @@ impl Induction<'_, '_> {
 
     /// Returns the reachable state of a counterexample, and its reordered state if it has one.
     /// Excluding either of them excludes the counterexample.
-    fn bad_states<'o>(&self, obligation: &'o Obligation, picture: &PartialModel) -> Vec<BadState<'o>> {
+    fn bad_states<'o>(
+        &self,
+        obligation: &'o Obligation,
+        picture: &PartialModel,
+    ) -> Vec<BadState<'o>> {
         let negated = obligation.encoding.negatively_read();
         let read_state = |reordered: Option<&'o EncodedFacts>| {
             let copies = self.visible_tables(obligation.aspects, reordered);
@@ -301,13 +308,19 @@ impl Induction<'_, '_> {
     }
 
     fn solve(&mut self, obligation: &Obligation, max_work: u64) -> QueryResult {
-        let effort = QueryLimits { max_cost: u32::MAX, work: self.prover.limits.query.min(max_work) };
+        let effort =
+            QueryLimits { max_cost: u32::MAX, work: self.prover.limits.query.min(max_work) };
         self.prover.refute(vec![(self.axioms(obligation), 1)], effort)
     }
 }
 
 /// Returns the formula that a value of a column may occur in a small counterexample.
-fn is_small(rules: &ClausalProgram, value: &SmtTerm, (class, sort): Column, numbers: SmallNumbers) -> SmtTerm {
+fn is_small(
+    rules: &ClausalProgram,
+    value: &SmtTerm,
+    (class, sort): Column,
+    numbers: SmallNumbers,
+) -> SmtTerm {
     let is_number = class == STAMP || rules.numbers.contains(&class);
     if is_number && numbers == SmallNumbers::SingleDigit {
         return SmtTerm::all([

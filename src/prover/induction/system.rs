@@ -16,10 +16,13 @@ mod network;
 mod snapshots;
 
 use super::cubes;
-use super::encoding::{StepEncoding, EncodedFacts, EncodedStep, anywhere, equal, insert_copy};
+use super::encoding::{EncodedFacts, EncodedStep, StepEncoding, anywhere, equal, insert_copy};
 use crate::commutativity::basis;
 use crate::smt::terms::{SmtOperator, SmtTerm};
-use crate::translate::rules::{ArrivalKind, ClauseAtom, ClauseLiteral, PredicateKind, ClausalProgram, AggregateKind, TimeDomain};
+use crate::translate::rules::{
+    AggregateKind, ArrivalKind, ClausalProgram, ClauseAtom, ClauseLiteral, PredicateKind,
+    TimeDomain,
+};
 use crate::translate::sorts::overloaded;
 use dedalus::program::Program;
 use dedalus::program::cube::{Aspect, Cube, RelationAspect};
@@ -69,7 +72,11 @@ pub struct SymbolicSystem {
 impl SymbolicSystem {
     /// Returns the system for all that some tables depend on, or `None` if that includes `crashed`,
     /// or an aggregate over history in a history rule.
-    pub fn new(program: &Program, rules: &ClausalProgram, wanted: &[RelationAspect]) -> Option<SymbolicSystem> {
+    pub fn new(
+        program: &Program,
+        rules: &ClausalProgram,
+        wanted: &[RelationAspect],
+    ) -> Option<SymbolicSystem> {
         let encoding = StepEncoding::new(without_step_numbers(rules.clone()));
         let wanted: BTreeSet<usize> = wanted.iter().map(|&(_, predicate)| predicate).collect();
         let roots = wanted.iter().copied().chain(rules.restarts);
@@ -340,7 +347,13 @@ fn without_step_numbers(mut rules: ClausalProgram) -> ClausalProgram {
         }
         let is_located = true;
         let columns = (vec![rules.node_class], vec![rules.node_sort()]);
-        let due = rules.add_predicate("due", TimeDomain::Local, is_located, PredicateKind::Input, columns);
+        let due = rules.add_predicate(
+            "due",
+            TimeDomain::Local,
+            is_located,
+            PredicateKind::Input,
+            columns,
+        );
         rules.predicates[due].ends = true;
 
         let clause = &mut rules.clauses[index];
@@ -384,8 +397,10 @@ fn guessable_predicates(encoding: &StepEncoding, local: &BTreeSet<usize>) -> BTr
 
 /// Whether a predicate has the values that rules merge into a `max` or `min` column.
 fn is_merged_by_max_or_min(rules: &ClausalProgram, predicate: usize) -> bool {
-    let merging_roles =
-        [PredicateKind::Aggregate(AggregateKind::Least, predicate), PredicateKind::Aggregate(AggregateKind::Greatest, predicate)];
+    let merging_roles = [
+        PredicateKind::Aggregate(AggregateKind::Least, predicate),
+        PredicateKind::Aggregate(AggregateKind::Greatest, predicate),
+    ];
     rules.predicates[predicate].is_part
         && rules.predicates[predicate].kind == PredicateKind::Derived
         && rules.predicates.iter().any(|merged| merging_roles.contains(&merged.kind))

@@ -1,6 +1,6 @@
 //! Turns nodes and input facts into a program, and checks that this is a valid instance.
 
-use super::{InstanceGenerator, InputFact, GeneratedInstance, roles_of};
+use super::{GeneratedInstance, InputFact, InstanceGenerator, roles_of};
 use dedalus::program::resolve::ambiguous_locations;
 use dedalus::program::{Delivery, Fact, InitialFact, Program, Value, When};
 use semantics::assumptions::{apply_to_inputs, is_excluded};

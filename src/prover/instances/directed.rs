@@ -6,7 +6,7 @@
 //! fire the rule.
 
 use super::inputs::{Domain, classes_from_end};
-use super::{InstanceGenerator, GeneratedInstance};
+use super::{GeneratedInstance, InstanceGenerator};
 use dedalus::program::{Fact, Value};
 use rand::rngs::ChaCha8Rng;
 use rand::seq::IndexedRandom as _;

@@ -2,11 +2,11 @@
 //! counterexample often has inputs that the author never intended, such as two leaders.
 
 use super::samples::encode_fact;
-use super::{InstanceGenerator, GeneratedInstance};
+use super::{GeneratedInstance, InstanceGenerator};
 use crate::axioms::guess::two_atom_cubes;
-use crate::induction::cubes::{self, NumericFacts, CubeMatcher};
+use crate::induction::cubes::{self, CubeMatcher, NumericFacts};
 use dedalus::program::cube::{Aspect, Cube};
-use dedalus::program::{RelationKind, Program, RelationId};
+use dedalus::program::{Program, RelationId, RelationKind};
 use itertools::Itertools as _;
 use semantics::assumptions::{why_not_once, why_not_shared};
 
@@ -23,7 +23,8 @@ impl InstanceGenerator {
         }
         // A single node shares everything, which says nothing about the author's intent.
         if self.program.nodes.len() > 1
-            && let Some(relation) = self.separating_relation(unwanted, RelationKind::Static, why_not_shared)
+            && let Some(relation) =
+                self.separating_relation(unwanted, RelationKind::Static, why_not_shared)
         {
             return Some(format!("assume shared {relation};"));
         }
@@ -53,7 +54,7 @@ impl InstanceGenerator {
     /// does not.
     fn separating_cube(&self, unwanted: &Program) -> Option<Cube> {
         let rules = &self.rules;
-        let predicates = || self.relations.iter().map(|relation| relation.id.0 as usize);
+        let predicates = || self.relations.iter().map(|relation| relation.id.index());
         let with_one_atom =
             predicates().map(|predicate| cubes::any_fact(rules, (Aspect::Plain, predicate)));
         let with_two_atoms = predicates()

@@ -2,7 +2,7 @@
 //! assumptions, and leaves those to [`super::repair`].
 
 use super::inputs::InputRelation;
-use super::{InstanceGenerator, InputFact, GeneratedInstance, MAX_NODES};
+use super::{GeneratedInstance, InputFact, InstanceGenerator, MAX_NODES};
 use dedalus::program::{Fact, Value};
 use rand::rngs::ChaCha8Rng;
 use rand::seq::{IndexedRandom as _, SliceRandom as _};
@@ -130,10 +130,12 @@ impl InstanceGenerator {
             let odd = odd_values.pop().and_then(|odd| self.odd_instance(seed, odd));
             [odd, self.instance(seed)]
         });
-        let generated = first.into_iter().chain(alternating).flatten().filter(GeneratedInstance::is_small);
+        let generated =
+            first.into_iter().chain(alternating).flatten().filter(GeneratedInstance::is_small);
 
         // The assumptions may allow hardly any instance but the program's own, so repeat that.
-        let repeated = (0..SEEDS).map_while(|_| self.instance(0).filter(GeneratedInstance::is_small));
+        let repeated =
+            (0..SEEDS).map_while(|_| self.instance(0).filter(GeneratedInstance::is_small));
         generated.chain(repeated)
     }
 
@@ -175,7 +177,9 @@ impl InstanceGenerator {
 
     /// Returns the program's own instance, or one from scratch if that is large or excluded.
     pub(super) fn original_or_random(&self, seed: u64) -> Option<GeneratedInstance> {
-        self.instance(0).filter(GeneratedInstance::is_small).or_else(|| self.instance(SCRATCH_PERIOD * seed))
+        self.instance(0)
+            .filter(GeneratedInstance::is_small)
+            .or_else(|| self.instance(SCRATCH_PERIOD * seed))
     }
 
     /// Adds many inputs to an instance, and a node if there is room. With `is_outsider`, that node

@@ -3,9 +3,9 @@
 //! Each column draws from a small *domain*, so that joins have a chance to match. It has the values
 //! that the program uses in the column's [class](crate::translate::sorts), and a few new ones.
 
-use super::{InstanceGenerator, InputFact, MAX_FACTS};
+use super::{InputFact, InstanceGenerator, MAX_FACTS};
 use crate::translate::rules::ClausalProgram;
-use dedalus::program::{Fact, RelationKind, Program, RelationId, Value, When};
+use dedalus::program::{Fact, Program, RelationId, RelationKind, Value, When};
 use rand::RngExt as _;
 use rand::rngs::ChaCha8Rng;
 use rand::seq::IndexedRandom as _;
@@ -56,8 +56,11 @@ pub(super) fn input_relations(
 
 /// Iterates over the classes of a relation's columns, from the last one because only some
 /// predicates start with a location.
-pub(super) fn classes_from_end(rules: &ClausalProgram, relation: RelationId) -> impl Iterator<Item = usize> {
-    rules.predicates[relation.0 as usize].classes.iter().rev().copied()
+pub(super) fn classes_from_end(
+    rules: &ClausalProgram,
+    relation: RelationId,
+) -> impl Iterator<Item = usize> {
+    rules.predicates[relation].classes.iter().rev().copied()
 }
 
 fn is_read(program: &Program, relation: RelationId) -> bool {

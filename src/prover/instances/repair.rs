@@ -1,7 +1,7 @@
 //! Changes random inputs so that they are likely to satisfy the program's assumptions, since few
 //! would do so by chance. This is only a heuristic, whose result [`super::build`] checks.
 
-use super::{InstanceGenerator, InputFact, GeneratedInstance};
+use super::{GeneratedInstance, InputFact, InstanceGenerator};
 use dedalus::program::{
     Atom, Fact, HeadTerm, Premise, Program, RelationId, Rule, Term, Value, VariableId, When,
 };

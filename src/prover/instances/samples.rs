@@ -47,7 +47,12 @@ pub struct SampledRuns {
 
 impl SampledRuns {
     /// Simulates a few hundred runs, or as many as start within `max_work`.
-    pub fn simulate(program: &Program, rules: &ClausalProgram, max_work: u64, budget: &Budget) -> SampledRuns {
+    pub fn simulate(
+        program: &Program,
+        rules: &ClausalProgram,
+        max_work: u64,
+        budget: &Budget,
+    ) -> SampledRuns {
         let generator = InstanceGenerator::with_rules(program, rules);
         let max_work = max_work.min(MAX_WORK);
         let budget =
@@ -93,7 +98,7 @@ impl SampledRuns {
         // Observers are evaluated only at the end of the run.
         let snapshot = simulation.whole_snapshot(false).ok().flatten().unwrap_or_default();
         for (index, property) in program.properties.iter().enumerate() {
-            let is_derived = !facts.rows_of((Aspect::Plain, property.relation.0 as usize)).is_empty();
+            let is_derived = !facts.rows_of((Aspect::Plain, property.relation.index())).is_empty();
             let is_observed = snapshot.iter().any(|fact| fact.relation == property.relation);
             if property.kind == PropertyKind::Never && (is_derived || is_observed) {
                 self.violated.insert(index);
@@ -116,7 +121,7 @@ pub(super) fn encode_fact(
         location.iter().chain(&fact.values).copied().map(NumericFacts::encode).collect();
 
     // Drop the location if the predicate has none.
-    let predicate = fact.relation.0 as usize;
+    let predicate = fact.relation.index();
     let width = rules.predicates[predicate].classes.len();
     values.drain(..values.len() - width);
     (predicate, values)

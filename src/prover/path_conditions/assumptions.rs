@@ -5,7 +5,7 @@
 //! `assume shared` and `assume once` depend only on which facts are equal, and `assume ring` only
 //! on which node each successor is.
 
-use crate::path_conditions::oracle::{SymbolicHalt, CaseOracle};
+use crate::path_conditions::oracle::{CaseOracle, SymbolicHalt};
 use crate::path_conditions::possible::decide_relations;
 use dedalus::program::{InitialFact, Premise, Program, Rule};
 use semantics::assumptions::program_for;
@@ -16,7 +16,10 @@ use semantics::budget::Bound;
 ///
 /// # Errors
 /// Returns the first question with two possible answers, or the limit that was reached.
-pub fn decide_conditions(program: &Program, oracle: &mut CaseOracle<'_>) -> Result<(), SymbolicHalt> {
+pub fn decide_conditions(
+    program: &Program,
+    oracle: &mut CaseOracle<'_>,
+) -> Result<(), SymbolicHalt> {
     // A limit in one assumption must not keep the others from splitting the case.
     let mut first_limit = None;
     for (premise, _) in &program.premises.assumptions {
@@ -39,7 +42,7 @@ fn decide_premise(
 ) -> Result<(), SymbolicHalt> {
     let is_read = program.cone_of_influence(premise.reads().into_iter());
     let facts: Vec<&InitialFact> =
-        program.facts.iter().filter(|given| is_read[given.fact.relation.0 as usize]).collect();
+        program.facts.iter().filter(|given| is_read[given.fact.relation]).collect();
     let mut values = facts.iter().flat_map(|given| &given.fact.values);
     let reads_unknown = values.any(|&value| oracle.encoding().unknown(value).is_some());
     if !reads_unknown {
@@ -55,7 +58,11 @@ fn decide_premise(
     }
 }
 
-fn decide_never(program: &Program, rule: &Rule, oracle: &mut CaseOracle<'_>) -> Result<(), SymbolicHalt> {
+fn decide_never(
+    program: &Program,
+    rule: &Rule,
+    oracle: &mut CaseOracle<'_>,
+) -> Result<(), SymbolicHalt> {
     let observing_program = program_for(program, rule);
     // Symbolic terms cannot express tuples, sets or maps.
     if observing_program.first_compound().is_some() {

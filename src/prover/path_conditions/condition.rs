@@ -137,14 +137,14 @@ impl ValueEncoding {
     fn place(&self, value: Value) -> i128 {
         match value {
             Value::Int(integer) => i128::from(integer),
-            Value::Symbol(id) => self.places[id.0 as usize].unwrap_or(self.end),
+            Value::Symbol(id) => self.places[id].unwrap_or(self.end),
             Value::Compound(_) => self.end,
         }
     }
 
     /// Returns the symbols of the program with their places, in ascending order.
     pub fn symbols(&self) -> impl Iterator<Item = (SymbolId, i128)> {
-        (0..).map(SymbolId).zip(&self.places).filter_map(|(id, place)| Some((id, (*place)?)))
+        SymbolId::enumerate(&self.places).filter_map(|(id, place)| Some((id, (*place)?)))
     }
 
     /// Returns for each unknown whether rules expect an integer in a column that contains it.
@@ -153,7 +153,7 @@ impl ValueEncoding {
         for given in &program.facts {
             for (column, &value) in given.fact.values.iter().enumerate() {
                 if let Some(number) = self.unknown(value)
-                    && program.integers[given.fact.relation.0 as usize][column]
+                    && program.integers[given.fact.relation][column]
                 {
                     integers[number] = true;
                 }

@@ -189,7 +189,11 @@ impl<'l> CaseOracle<'l> {
     }
 
     /// Chooses a place for an unknown that the assertions allow, and appends this choice to them.
-    fn fix_unknown(&self, number: usize, assertions: &mut Vec<String>) -> Result<i128, SymbolicHalt> {
+    fn fix_unknown(
+        &self,
+        number: usize,
+        assertions: &mut Vec<String>,
+    ) -> Result<i128, SymbolicHalt> {
         let constant = unknown_constant(number);
         for candidate in 1..=self.encoding.names.len() as i128 {
             assertions.push(format!("(= {constant} {candidate})"));
@@ -231,7 +235,11 @@ impl<'l> CaseOracle<'l> {
         samples
     }
 
-    fn allows_answer(&mut self, question: ValueQuestion, answer: bool) -> Result<bool, SymbolicHalt> {
+    fn allows_answer(
+        &mut self,
+        question: ValueQuestion,
+        answer: bool,
+    ) -> Result<bool, SymbolicHalt> {
         self.is_possible(&[BranchCondition { question, answer }])
     }
 
@@ -318,7 +326,11 @@ impl<'l> CaseOracle<'l> {
     }
 
     /// Like [`Self::all_equal`], for the columns of two rows.
-    pub(super) fn equal_rows(&mut self, left: &[TermId], right: &[TermId]) -> Result<bool, SymbolicHalt> {
+    pub(super) fn equal_rows(
+        &mut self,
+        left: &[TermId],
+        right: &[TermId],
+    ) -> Result<bool, SymbolicHalt> {
         let pairs: Vec<_> = left.iter().copied().zip(right.iter().copied()).collect();
         self.all_equal(&pairs)
     }

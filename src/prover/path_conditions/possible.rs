@@ -10,10 +10,10 @@
 mod aggregates;
 mod body;
 
-use crate::path_conditions::oracle::{SymbolicHalt, CaseOracle};
+use crate::path_conditions::oracle::{CaseOracle, SymbolicHalt};
 use crate::path_conditions::term::TermId;
 use dedalus::program::{
-    Destination, Feature, HeadTerm, RelationKind, NodeId, Program, RelationId, Rule, RuleKind, When,
+    Destination, Feature, HeadTerm, NodeId, Program, RelationId, RelationKind, Rule, RuleKind, When,
 };
 use rustc_hash::FxHashSet;
 use semantics::budget::Bound;
@@ -40,7 +40,10 @@ type Binding = Vec<Option<TermId>>;
 ///
 /// # Errors
 /// Returns the first question with two possible answers, or the limit that was reached.
-pub fn decide_conditions(program: &Program, oracle: &mut CaseOracle<'_>) -> Result<(), SymbolicHalt> {
+pub fn decide_conditions(
+    program: &Program,
+    oracle: &mut CaseOracle<'_>,
+) -> Result<(), SymbolicHalt> {
     decide_relations(program, &relevant_relations(program), oracle)
 }
 
@@ -104,7 +107,7 @@ pub(super) fn local_step(
     let sent = evaluator.collect_heads(RuleKind::Async, node)?;
 
     let mut holds = Vec::new();
-    for (relation, table) in (0..).map(RelationId).zip(&evaluator.tables.at_nodes[node]) {
+    for (relation, table) in RelationId::enumerate(&evaluator.tables.at_nodes[node]) {
         holds.extend(table.rows.iter().map(|row| TermFact { relation, row: row.clone() }));
     }
     Ok(SymbolicStep { holds, carried, sent })
@@ -129,17 +132,17 @@ pub fn relevant_relations(program: &Program) -> Vec<bool> {
 
     let mut dependencies = vec![Vec::new(); program.relations.len()];
     for rule in rules() {
-        dependencies[rule.head.relation.0 as usize].extend(rule.reads());
+        dependencies[rule.head.relation].extend(rule.reads());
     }
     for cancellation in &program.environment.cancellations {
-        dependencies[cancellation.timer.0 as usize].push(cancellation.helper);
+        dependencies[cancellation.timer].push(cancellation.helper);
     }
 
     let mut is_relevant = vec![false; program.relations.len()];
     while let Some(relation) = pending.pop() {
-        if !is_relevant[relation.0 as usize] {
-            is_relevant[relation.0 as usize] = true;
-            pending.extend(&dependencies[relation.0 as usize]);
+        if !is_relevant[relation] {
+            is_relevant[relation] = true;
+            pending.extend(&dependencies[relation]);
         }
     }
     is_relevant
@@ -150,10 +153,10 @@ fn constant_relations(program: &Program) -> Vec<bool> {
     let mut is_constant: Vec<bool> =
         program.relations.iter().map(|relation| relation.kind == RelationKind::Static).collect();
     for rule in program.rules.iter().chain(&program.observers) {
-        is_constant[rule.head.relation.0 as usize] = false;
+        is_constant[rule.head.relation] = false;
     }
     for given in program.facts.iter().filter(|given| given.when != When::Always) {
-        is_constant[given.fact.relation.0 as usize] = false;
+        is_constant[given.fact.relation] = false;
     }
     is_constant
 }
@@ -225,15 +228,15 @@ impl Tables {
 
     fn get(&self, site: Site, relation: RelationId) -> &Table {
         match site {
-            Site::Node(node) => &self.at_nodes[node][relation.0 as usize],
-            Site::Snapshot => &self.in_snapshots[relation.0 as usize],
+            Site::Node(node) => &self.at_nodes[node][relation],
+            Site::Snapshot => &self.in_snapshots[relation],
         }
     }
 
     fn get_mut(&mut self, site: Site, relation: RelationId) -> &mut Table {
         match site {
-            Site::Node(node) => &mut self.at_nodes[node][relation.0 as usize],
-            Site::Snapshot => &mut self.in_snapshots[relation.0 as usize],
+            Site::Node(node) => &mut self.at_nodes[node][relation],
+            Site::Snapshot => &mut self.in_snapshots[relation],
         }
     }
 }
@@ -279,7 +282,7 @@ impl<'e, 'l> SymbolicEvaluator<'e, 'l> {
     /// Adds the facts of the instance, whichever step they are for.
     fn add_given_facts(&mut self) -> Result<(), SymbolicHalt> {
         for given in &self.program.facts {
-            if self.is_relevant[given.fact.relation.0 as usize] {
+            if self.is_relevant[given.fact.relation] {
                 let row = self.oracle.row(&given.fact.values);
                 self.insert(Site::Node(given.node), given.fact.relation, row)?;
             }
@@ -290,7 +293,7 @@ impl<'e, 'l> SymbolicEvaluator<'e, 'l> {
     /// Adds the facts of the built-in relation `node`, by which each node knows all nodes.
     fn add_node_facts(&mut self) -> Result<(), SymbolicHalt> {
         let program = self.program;
-        for (id, relation) in (0..).map(RelationId).zip(&program.relations) {
+        for (id, relation) in RelationId::enumerate(&program.relations) {
             if !relation.builtin {
                 continue;
             }
@@ -312,7 +315,7 @@ impl<'e, 'l> SymbolicEvaluator<'e, 'l> {
             loop {
                 let count_before = self.fact_count;
                 for rule in rules.iter().filter(|rule| rule.kind == RuleKind::Deductive) {
-                    if strata[rule.head.relation.0 as usize] == stratum {
+                    if strata[rule.head.relation] == stratum {
                         self.apply_rule(rule, Site::Node(node))?;
                     }
                 }
@@ -340,7 +343,7 @@ impl<'e, 'l> SymbolicEvaluator<'e, 'l> {
 
     /// Adds what a rule may derive at a site, if its head is relevant.
     fn apply_rule(&mut self, rule: &Rule, site: Site) -> Result<(), SymbolicHalt> {
-        if !self.is_relevant[rule.head.relation.0 as usize] {
+        if !self.is_relevant[rule.head.relation] {
             return Ok(());
         }
 
@@ -393,7 +396,12 @@ impl<'e, 'l> SymbolicEvaluator<'e, 'l> {
         }
     }
 
-    fn insert(&mut self, site: Site, relation: RelationId, row: TermRow) -> Result<(), SymbolicHalt> {
+    fn insert(
+        &mut self,
+        site: Site,
+        relation: RelationId,
+        row: TermRow,
+    ) -> Result<(), SymbolicHalt> {
         if let Some(outbox) = &mut self.outbox
             && let Site::Node(node) = site
         {

@@ -10,7 +10,7 @@
 //! most one copy of each message, and taking one from many leaves many. This adds steps, and leaves
 //! none out.
 
-use crate::path_conditions::oracle::{SymbolicHalt, CaseOracle};
+use crate::path_conditions::oracle::{CaseOracle, SymbolicHalt};
 use crate::path_conditions::possible::{TermFact, TermRow, local_step, relevant_relations};
 use dedalus::program::{NodeId, Program, RelationId, When};
 use rustc_hash::{FxHashMap, FxHashSet};
@@ -65,7 +65,10 @@ struct StepOutput {
 /// # Errors
 /// Returns the first question with two possible answers, or the limit that was reached. Observer
 /// rules are not supported, and are reported as a limit so that the caller tries the other method.
-pub fn decide_conditions(program: &Program, oracle: &mut CaseOracle<'_>) -> Result<(), SymbolicHalt> {
+pub fn decide_conditions(
+    program: &Program,
+    oracle: &mut CaseOracle<'_>,
+) -> Result<(), SymbolicHalt> {
     if !program.observers.is_empty() {
         return Err(SymbolicHalt::Stopped(Bound::Facts));
     }
@@ -184,7 +187,7 @@ impl SymbolicSearch<'_, '_> {
                 When::Always => true,
                 When::Step(step) => step == input.state.step,
             };
-            if holds_now && self.is_relevant[relation.0 as usize] {
+            if holds_now && self.is_relevant[relation] {
                 facts.push(TermFact { relation, row: self.oracle.row(&given.fact.values) });
             }
         }

@@ -26,7 +26,11 @@ pub fn values_at(program: &Program, line: &ValueEncoding, places: &[i128]) -> Ve
 }
 
 /// Returns a symbol for each of the places that is not an integer.
-fn name_symbols(program: &Program, line: &ValueEncoding, places: &[i128]) -> BTreeMap<i128, String> {
+fn name_symbols(
+    program: &Program,
+    line: &ValueEncoding,
+    places: &[i128],
+) -> BTreeMap<i128, String> {
     let existing: BTreeMap<i128, &str> =
         line.symbols().map(|(id, place)| (place, program.symbols.name(id))).collect();
 

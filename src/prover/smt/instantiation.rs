@@ -39,7 +39,7 @@ mod round;
 mod table;
 
 pub use refutation::{Refutation, axiom_definitions};
-pub use round::{PartialModel, ModelFact};
+pub use round::{ModelFact, PartialModel};
 
 use crate::smt::answer::Satisfiability;
 use crate::smt::ground::GroundSolver;

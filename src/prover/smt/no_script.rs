@@ -7,7 +7,12 @@ use semantics::budget::Budget;
 pub const DEFAULT_WORK_LIMIT: u32 = 0;
 
 /// Returns [`ScriptAnswer::Unknown`], because there is no solver.
-pub fn satisfiable(_script: &str, _assertions: usize, _work: u32, _budget: &Budget) -> ScriptAnswer {
+pub fn satisfiable(
+    _script: &str,
+    _assertions: usize,
+    _work: u32,
+    _budget: &Budget,
+) -> ScriptAnswer {
     ScriptAnswer::Unknown("built without a solver".to_string())
 }
 

@@ -91,9 +91,18 @@ mod tests {
     fn queries_do_not_see_each_other() {
         let budget = Budget::default();
         let irreflexive = format!("{ORDER}(declare-const a V)(assert (not (le a a)))");
-        assert_eq!(satisfiable(&irreflexive, 2, DEFAULT_WORK_LIMIT, &budget), ScriptAnswer::Unsatisfiable);
-        assert!(matches!(satisfiable(ORDER, 1, DEFAULT_WORK_LIMIT, &budget), ScriptAnswer::Satisfiable(_)));
-        assert_eq!(satisfiable(&irreflexive, 2, DEFAULT_WORK_LIMIT, &budget), ScriptAnswer::Unsatisfiable);
+        assert_eq!(
+            satisfiable(&irreflexive, 2, DEFAULT_WORK_LIMIT, &budget),
+            ScriptAnswer::Unsatisfiable
+        );
+        assert!(matches!(
+            satisfiable(ORDER, 1, DEFAULT_WORK_LIMIT, &budget),
+            ScriptAnswer::Satisfiable(_)
+        ));
+        assert_eq!(
+            satisfiable(&irreflexive, 2, DEFAULT_WORK_LIMIT, &budget),
+            ScriptAnswer::Unsatisfiable
+        );
     }
 
     #[test]
@@ -105,7 +114,10 @@ mod tests {
             ..Budget::default()
         };
         let start = Instant::now();
-        assert!(matches!(satisfiable(hard, 1, DEFAULT_WORK_LIMIT, &budget), ScriptAnswer::Unknown(_)));
+        assert!(matches!(
+            satisfiable(hard, 1, DEFAULT_WORK_LIMIT, &budget),
+            ScriptAnswer::Unknown(_)
+        ));
         assert!(start.elapsed() < Duration::from_secs(10));
         assert!(
             matches!(satisfiable(hard, 1, DEFAULT_WORK_LIMIT, &budget), ScriptAnswer::Unknown(_)),

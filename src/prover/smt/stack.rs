@@ -88,7 +88,9 @@ impl AssertionStack {
         assertions: &[String],
         budget: &Budget,
     ) -> Satisfiability {
-        let Some(params) = query_params(DEFAULT_WORK_LIMIT, budget) else { return Satisfiability::Unknown };
+        let Some(params) = query_params(DEFAULT_WORK_LIMIT, budget) else {
+            return Satisfiability::Unknown;
+        };
         if self.declarations != declarations {
             self.solver.reset();
             self.assertions.clear();

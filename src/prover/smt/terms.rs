@@ -148,7 +148,9 @@ impl SmtTerm {
                     flat.extend_from_slice(operand.parts())
                 }
                 // This is `false` in a conjunction, or `true` in a disjunction.
-                TermHead::Operator(SmtOperator::And | SmtOperator::Or) if operand.parts().is_empty() => {
+                TermHead::Operator(SmtOperator::And | SmtOperator::Or)
+                    if operand.parts().is_empty() =>
+                {
                     return operand;
                 }
                 _ => flat.push(operand),
@@ -244,10 +246,11 @@ impl SmtTerm {
         match self.head() {
             TermHead::Variable(_, sort) => sort.clone(),
             TermHead::Function(function) => function.result.clone(),
-            TermHead::Integer(_) | TermHead::Operator(Add | Subtract | Multiply | Divide | IfThenElse) => {
-                Sort::Int
+            TermHead::Integer(_)
+            | TermHead::Operator(Add | Subtract | Multiply | Divide | IfThenElse) => Sort::Int,
+            TermHead::Exists | TermHead::Operator(And | Or | Not | Equal | AtMost | Ask(_)) => {
+                Sort::Bool
             }
-            TermHead::Exists | TermHead::Operator(And | Or | Not | Equal | AtMost | Ask(_)) => Sort::Bool,
         }
     }
 
@@ -270,13 +273,13 @@ impl SmtTerm {
             // While the bound variables are in the list, the body does not append them.
             let start = variables.len();
             variables.extend_from_slice(bound);
-            body.add_variables(variables);
+            body.collect_free_variables(variables);
             variables.drain(start..start + bound.len());
         } else if self.is_variable() && !variables.contains(self) {
             variables.push(self.clone());
         } else {
             for part in self.parts() {
-                part.add_variables(variables);
+                part.collect_free_variables(variables);
             }
         }
     }
@@ -334,7 +337,9 @@ pub fn binders(variables: &[SmtTerm]) -> String {
 impl fmt::Display for SmtTerm {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match (self.head(), self.parts()) {
-            (TermHead::Integer(value), _) if *value < 0 => write!(f, "(- {})", value.unsigned_abs()),
+            (TermHead::Integer(value), _) if *value < 0 => {
+                write!(f, "(- {})", value.unsigned_abs())
+            }
             (TermHead::Integer(value), _) => write!(f, "{value}"),
             (TermHead::Variable(name, _), _) => f.write_str(name),
             (TermHead::Function(function), arguments) => {
@@ -346,8 +351,12 @@ impl fmt::Display for SmtTerm {
                 Some(name) => write_application(f, name, operands),
                 None => operands[0].fmt(f),
             },
-            (TermHead::Exists, [bound @ .., body]) => write!(f, "(exists {} {body})", binders(bound)),
-            (TermHead::Exists, []) => unreachable!("internal error: a quantifier without a formula"),
+            (TermHead::Exists, [bound @ .., body]) => {
+                write!(f, "(exists {} {body})", binders(bound))
+            }
+            (TermHead::Exists, []) => {
+                unreachable!("internal error: a quantifier without a formula")
+            }
         }
     }
 }

@@ -2,7 +2,7 @@
 //! from it.
 #![cfg(feature = "z3")]
 
-use prover::smt::script::{ScriptAnswer, DEFAULT_WORK_LIMIT, satisfiable};
+use prover::smt::script::{DEFAULT_WORK_LIMIT, ScriptAnswer, satisfiable};
 use semantics::budget::Budget;
 
 const SEMILATTICE: &str = include_str!("../../../theories/semilattice.smt2");

@@ -1,7 +1,10 @@
 //! Adds auxiliary predicates, about which the prover can state useful claims. Like auxiliary
 //! variables in TLA+, they do not change the facts of any other predicate.
 
-use super::rules::{NormalClause, ClauseLiteral, PredicateIndex, PredicateKind, ClausalProgram, PredicateStructure, TimeDomain};
+use super::rules::{
+    ClausalProgram, ClauseLiteral, NormalClause, PredicateIndex, PredicateKind, PredicateStructure,
+    TimeDomain,
+};
 
 impl ClausalProgram {
     /// Gives the condition of each latch a predicate of its own.
@@ -26,7 +29,9 @@ impl ClausalProgram {
     }
 
     fn is_latch(&self, predicate: PredicateIndex, structure: &PredicateStructure) -> bool {
-        if !self.predicates[predicate].is_kept || self.predicates[predicate].time != TimeDomain::Local {
+        if !self.predicates[predicate].is_kept
+            || self.predicates[predicate].time != TimeDomain::Local
+        {
             return false;
         }
         let conditions: Vec<&ClauseLiteral> = self
@@ -53,7 +58,8 @@ impl ClausalProgram {
         let original = self.predicates[latch].clone();
         let name = format!("{}.now", original.name);
         let columns = (original.classes, original.sorts);
-        let condition = self.add_predicate(&name, TimeDomain::Local, true, PredicateKind::Derived, columns);
+        let condition =
+            self.add_predicate(&name, TimeDomain::Local, true, PredicateKind::Derived, columns);
         self.predicates[condition].is_endless = original.is_endless;
 
         for clause in &mut self.clauses {
@@ -84,7 +90,13 @@ impl ClausalProgram {
 
             let name = format!("{}.ever", head.name);
             let columns = (head.classes, head.sorts);
-            let history = self.add_predicate(&name, TimeDomain::Global, false, PredicateKind::Derived, columns);
+            let history = self.add_predicate(
+                &name,
+                TimeDomain::Global,
+                false,
+                PredicateKind::Derived,
+                columns,
+            );
             self.predicates[history].is_kept = true;
             self.histories.insert(clause.head.predicate, history);
 

@@ -88,7 +88,10 @@ impl<'b, 'p> ClauseBuilder<'b, 'p> {
     }
 
     /// Like [`Self::read_body`], but weakens the body by skipping the atoms of some relations.
-    pub fn read_body_without(&mut self, ignored: &BTreeSet<RelationId>) -> Result<(), TranslationError> {
+    pub fn read_body_without(
+        &mut self,
+        ignored: &BTreeSet<RelationId>,
+    ) -> Result<(), TranslationError> {
         let rule = self.rule;
         if rule.positive.iter().any(|atom| atom.time.is_some())
             || rule.negative.iter().any(|atom| atom.time.is_some())
@@ -211,7 +214,8 @@ impl<'b, 'p> ClauseBuilder<'b, 'p> {
     /// Returns the literals for a positive atom that the rule writes with these terms.
     fn atom_literals(&self, relation: RelationId, terms: Vec<SmtTerm>) -> Vec<ClauseLiteral> {
         let Translator { program, rules, .. } = &*self.translator;
-        let mut arguments: Vec<SmtTerm> = self.implicit_location().into_iter().chain(terms).collect();
+        let mut arguments: Vec<SmtTerm> =
+            self.implicit_location().into_iter().chain(terms).collect();
         let location = arguments[0].clone();
 
         let read = self.predicate_to_read(relation);
@@ -288,7 +292,9 @@ impl<'b, 'p> ClauseBuilder<'b, 'p> {
         match self.time {
             TimeDomain::Static => false,
             TimeDomain::Local => true,
-            TimeDomain::Global => self.translator.visibility[predicate_of(relation)] != Visibility::Mixed,
+            TimeDomain::Global => {
+                self.translator.visibility[predicate_of(relation)] != Visibility::Mixed
+            }
         }
     }
 
@@ -306,7 +312,7 @@ impl<'b, 'p> ClauseBuilder<'b, 'p> {
     }
 
     fn binding(&mut self, variable: VariableId) -> &mut TypedTerm {
-        &mut self.variables[variable.0 as usize]
+        &mut self.variables[variable]
     }
 
     fn fresh_variable(&mut self, name: &str, class: ClassIndex) -> SmtTerm {

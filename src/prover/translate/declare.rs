@@ -3,17 +3,18 @@
 
 use super::Translator;
 use super::rules::{
-    NormalClause, ClauseLiteral, PredicateIndex, PredicateKind, AggregateKind, TimeDomain, escaped, predicate_of, with_location,
+    AggregateKind, ClauseLiteral, NormalClause, PredicateIndex, PredicateKind, TimeDomain, escaped,
+    predicate_of, with_location,
 };
 use super::sorts::{ClassIndex, NODES};
 use crate::obstacle::TranslationError;
 use dedalus::lattice::Lattice;
-use dedalus::program::{Feature, RelationKind, RelationId, RuleKind};
+use dedalus::program::{Feature, RelationId, RelationKind, RuleKind};
 
 impl Translator<'_> {
     pub fn declare_predicates(&mut self) {
         let program = self.program;
-        let relations = || (0..).map(RelationId).zip(&program.relations);
+        let relations = || RelationId::enumerate(&program.relations);
 
         // The relations come first, so that their predicates have the same indices.
         for ((id, relation), is_static) in relations().zip(program.static_relations()) {
@@ -26,8 +27,13 @@ impl Translator<'_> {
             };
             self.declare_relation(id, time);
         }
-        self.rules.node =
-            self.add_predicate("node", TimeDomain::Static, false, PredicateKind::BuiltIn("node"), vec![NODES]);
+        self.rules.node = self.add_predicate(
+            "node",
+            TimeDomain::Static,
+            false,
+            PredicateKind::BuiltIn("node"),
+            vec![NODES],
+        );
         self.rules.step = self.declare_step_flag("step", PredicateKind::BuiltIn("step"));
 
         for (id, relation) in relations() {
@@ -96,7 +102,9 @@ impl Translator<'_> {
             _ if lattice.is_proved() => {
                 let mut relations = self.program.relations.iter();
                 let first_user = relations.position(|user| user.lattice.as_ref() == Some(lattice));
-                AggregateKind::Join(first_user.expect("internal error: a lattice without a relation"))
+                AggregateKind::Join(
+                    first_user.expect("internal error: a lattice without a relation"),
+                )
             }
             _ => {
                 let span = self.program.relation(relation).span;

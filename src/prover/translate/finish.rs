@@ -1,7 +1,7 @@
 //! The last phase of the translation. All [classes](super::sorts) of columns are known by now, so
 //! terms get their final sorts.
 
-use super::rules::{ClauseLiteral, PredicateKind, ClausalProgram, Statement};
+use super::rules::{ClausalProgram, ClauseLiteral, PredicateKind, Statement};
 use super::sorts::{ClassIndex, Classes, NODES};
 use super::{Translator, shared};
 use crate::smt::terms::SmtTerm;
@@ -28,7 +28,10 @@ fn unconstrain_arbitrary_predicates(rules: &mut ClausalProgram) {
     rules.clauses.retain(|clause| match rules.predicates[clause.head.predicate].kind {
         PredicateKind::Derived => true,
         PredicateKind::Arbitrary => false,
-        PredicateKind::Input | PredicateKind::Subset | PredicateKind::Aggregate(..) | PredicateKind::BuiltIn(_) => {
+        PredicateKind::Input
+        | PredicateKind::Subset
+        | PredicateKind::Aggregate(..)
+        | PredicateKind::BuiltIn(_) => {
             unreachable!("internal error: a clause for a predicate whose axioms would ignore it")
         }
     });

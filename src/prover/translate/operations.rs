@@ -1,6 +1,6 @@
 //! The operators of the language, as terms for the solver.
 
-use crate::smt::terms::{TermHead, SmtOperator, Sort, SmtTerm};
+use crate::smt::terms::{SmtOperator, SmtTerm, Sort, TermHead};
 use crate::translate::rules::ClauseLiteral;
 use dedalus::program::Comparator;
 use dedalus::program::rule::BinaryOperator;
@@ -83,6 +83,7 @@ pub fn arithmetic(operator: BinaryOperator, left: SmtTerm, right: SmtTerm) -> Sm
 /// Divides by a positive constant. Dedalus rounds toward zero, whereas SMT-LIB rounds down.
 fn divide_toward_zero(dividend: SmtTerm, divisor: SmtTerm) -> SmtTerm {
     let rounded_down = SmtTerm::operation(SmtOperator::Divide, [dividend.clone(), divisor.clone()]);
-    let rounded_up = minus(SmtTerm::operation(SmtOperator::Divide, [minus(dividend.clone()), divisor]));
+    let rounded_up =
+        minus(SmtTerm::operation(SmtOperator::Divide, [minus(dividend.clone()), divisor]));
     if_then_else(SmtTerm::integer(0).at_most(dividend), rounded_down, rounded_up)
 }

@@ -11,13 +11,15 @@
 
 use super::Translator;
 use super::body::{ClauseBuilder, Viewpoint};
-use super::rules::{ProofAssumption, ClauseAtom, ClauseLiteral, Statement, TimeDomain, predicate_of, with_location};
+use super::rules::{
+    ClauseAtom, ClauseLiteral, ProofAssumption, Statement, TimeDomain, predicate_of, with_location,
+};
 use super::sorts::{ClassIndex, NODES};
 use crate::obstacle::{TranslationError, UntranslatedItem};
 use crate::smt::terms::SmtTerm;
 use dedalus::program::cube::{Cube, Operand};
 use dedalus::program::{
-    Comparator, Destination, Expr, Feature, RelationKind, Premise, Program, RelationId, Rule, Value,
+    Comparator, Destination, Expr, Feature, Premise, Program, RelationId, RelationKind, Rule, Value,
 };
 use semantics::assumptions::why_not_shared;
 use std::collections::{BTreeMap, BTreeSet};
@@ -90,7 +92,10 @@ impl Translator<'_> {
 
     /// Returns the literal that a term is a node of the network.
     pub fn node_literal(&self, term: &SmtTerm) -> ClauseLiteral {
-        ClauseLiteral::Positive(ClauseAtom { predicate: self.rules.node, arguments: vec![term.clone()] })
+        ClauseLiteral::Positive(ClauseAtom {
+            predicate: self.rules.node,
+            arguments: vec![term.clone()],
+        })
     }
 
     fn assume(&mut self, assumption: ProofAssumption, statement: Statement) {
@@ -126,7 +131,10 @@ impl Translator<'_> {
     }
 
     /// Translates the body of `assume never` or `lemma never`, whose atoms mean "at some time".
-    fn translate_forbidden_body(&mut self, rule: &Rule) -> Result<Vec<ClauseLiteral>, TranslationError> {
+    fn translate_forbidden_body(
+        &mut self,
+        rule: &Rule,
+    ) -> Result<Vec<ClauseLiteral>, TranslationError> {
         let mut builder = ClauseBuilder::new(self, rule, TimeDomain::Static, Viewpoint::Observer);
         builder.read_body()?;
         Ok(builder.literals)

@@ -12,7 +12,7 @@ pub use super::structure::PredicateStructure;
 
 use super::sorts::{ClassIndex, InnerClasses};
 use crate::obstacle::UntranslatedItem;
-use crate::smt::terms::{Sort, SmtTerm};
+use crate::smt::terms::{SmtTerm, Sort};
 use dedalus::function::Function;
 use dedalus::program::cube::{Aspect, Cube, RelationAspect};
 use dedalus::program::{RelationId, RuleKind, Value};
@@ -24,7 +24,7 @@ pub type PredicateIndex = usize;
 
 /// Returns the predicate that stands for a relation.
 pub fn predicate_of(relation: RelationId) -> PredicateIndex {
-    relation.0 as usize
+    relation.index()
 }
 
 /// Converts columns of a relation to those of its predicate, and adds the location, which is the
@@ -182,7 +182,9 @@ impl std::ops::Not for ClauseLiteral {
         match self {
             ClauseLiteral::Positive(atom) => ClauseLiteral::Negative(atom),
             ClauseLiteral::Negative(atom) => ClauseLiteral::Positive(atom),
-            ClauseLiteral::Test(formula) | ClauseLiteral::Match(formula, _) => ClauseLiteral::Test(formula.negated()),
+            ClauseLiteral::Test(formula) | ClauseLiteral::Match(formula, _) => {
+                ClauseLiteral::Test(formula.negated())
+            }
         }
     }
 }
@@ -190,7 +192,11 @@ impl std::ops::Not for ClauseLiteral {
 impl ClauseLiteral {
     /// Returns its atom, whether or not that is negated.
     pub fn atom(&self) -> Option<&ClauseAtom> {
-        if let ClauseLiteral::Positive(atom) | ClauseLiteral::Negative(atom) = self { Some(atom) } else { None }
+        if let ClauseLiteral::Positive(atom) | ClauseLiteral::Negative(atom) = self {
+            Some(atom)
+        } else {
+            None
+        }
     }
 
     pub fn positive_atom(&self) -> Option<&ClauseAtom> {
@@ -204,7 +210,9 @@ impl ClauseLiteral {
 
     pub fn terms(&self) -> Vec<&SmtTerm> {
         match self {
-            ClauseLiteral::Positive(atom) | ClauseLiteral::Negative(atom) => atom.arguments.iter().collect(),
+            ClauseLiteral::Positive(atom) | ClauseLiteral::Negative(atom) => {
+                atom.arguments.iter().collect()
+            }
             ClauseLiteral::Test(formula) => vec![formula],
             ClauseLiteral::Match(formula, pattern) => vec![formula, pattern],
         }
@@ -238,8 +246,19 @@ pub struct NormalClause {
 
 impl NormalClause {
     /// Creates a deductive clause that applies in every step, and has no span.
-    pub(super) fn deductive(head: ClauseAtom, node: Option<SmtTerm>, body: Vec<ClauseLiteral>) -> NormalClause {
-        NormalClause { head, kind: RuleKind::Deductive, location: node, step: None, body, span: None }
+    pub(super) fn deductive(
+        head: ClauseAtom,
+        node: Option<SmtTerm>,
+        body: Vec<ClauseLiteral>,
+    ) -> NormalClause {
+        NormalClause {
+            head,
+            kind: RuleKind::Deductive,
+            location: node,
+            step: None,
+            body,
+            span: None,
+        }
     }
 
     pub(super) fn is_deductive_in_every_step(&self) -> bool {
@@ -415,7 +434,8 @@ impl ClausalProgram {
     pub fn columns(&self, (aspect, predicate): RelationAspect) -> Vec<(ClassIndex, Sort)> {
         let Predicate { classes, sorts, arrival, .. } = &self.predicates[predicate];
         let mut columns: Vec<_> = classes.iter().copied().zip(sorts.iter().cloned()).collect();
-        if matches!(aspect, Aspect::Flying | Aspect::Sent) && *arrival == Some(ArrivalKind::Message) {
+        if matches!(aspect, Aspect::Flying | Aspect::Sent) && *arrival == Some(ArrivalKind::Message)
+        {
             columns.extend([(self.node_class, self.node_sort()), (STAMP, Sort::Int)]);
         }
         columns
@@ -459,7 +479,10 @@ impl ClausalProgram {
         let predicate = &self.predicates[predicate];
         let PredicateKind::Aggregate(function, _) = predicate.kind else { return false };
         predicate.time != TimeDomain::Static
-            && matches!(function, AggregateKind::Count | AggregateKind::Sum | AggregateKind::Collection)
+            && matches!(
+                function,
+                AggregateKind::Count | AggregateKind::Sum | AggregateKind::Collection
+            )
     }
 
     /// Whether each clause of a predicate reads at most one atom that changes, and does not negate
@@ -491,7 +514,7 @@ impl ClausalProgram {
             sorts,
             time,
             is_located,
-            kind: kind,
+            kind,
             arrival: None,
             enabled: None,
             cancellations: Vec::new(),
@@ -508,8 +531,8 @@ impl ClausalProgram {
     /// Returns an atom whose arguments are the variables `{prefix}0`, `{prefix}1`, and so on.
     pub fn generic_atom(&self, predicate: PredicateIndex, prefix: &str) -> ClauseAtom {
         let sorts = self.predicates[predicate].sorts.iter().enumerate();
-        let variables =
-            sorts.map(|(column, sort)| SmtTerm::variable(format!("{prefix}{column}"), sort.clone()));
+        let variables = sorts
+            .map(|(column, sort)| SmtTerm::variable(format!("{prefix}{column}"), sort.clone()));
         ClauseAtom { predicate, arguments: variables.collect() }
     }
 }

@@ -8,7 +8,10 @@
 //! **Soundness.** An atom with a location also says that this location is a node. That is not lost,
 //! because each atom whose location might not be a node already has a `node` literal beside it.
 
-use super::rules::{NormalClause, ClauseLiteral, PredicateIndex, PredicateKind, ClausalProgram, Statement, TimeDomain};
+use super::rules::{
+    ClausalProgram, ClauseLiteral, NormalClause, PredicateIndex, PredicateKind, Statement,
+    TimeDomain,
+};
 use dedalus::program::cube::{Aspect, Cube, Operand};
 use std::collections::BTreeSet;
 

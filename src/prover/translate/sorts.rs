@@ -10,7 +10,7 @@
 //! their order. Such a model of arithmetic satisfies the same formulas as the integers. Arithmetic
 //! on these values is a runtime error, and proofs say nothing about instances with such errors.
 
-use crate::smt::terms::{FunctionSymbol, TermHead, Sort, SmtTerm};
+use crate::smt::terms::{FunctionSymbol, SmtTerm, Sort, TermHead};
 use petgraph::unionfind::UnionFind;
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -178,7 +178,9 @@ impl Classes {
         let parts: Vec<SmtTerm> =
             term.parts().iter().map(|part| self.with_final_sorts(part)).collect();
         match term.head() {
-            TermHead::Variable(name, sort) => SmtTerm::variable(name, self.resolve_placeholder(sort)),
+            TermHead::Variable(name, sort) => {
+                SmtTerm::variable(name, self.resolve_placeholder(sort))
+            }
             TermHead::Function(function) => {
                 overloaded(&function.name, parts, self.resolve_placeholder(&function.result))
             }
@@ -209,5 +211,8 @@ pub fn overloaded(name: &str, arguments: Vec<SmtTerm>, result: Sort) -> SmtTerm 
     let parameters: Vec<Sort> = arguments.iter().map(SmtTerm::sort).collect();
     let sorts = parameters.iter().chain([&result]).filter(|sort| **sort != Sort::Bool);
     let name = sorts.fold(name.to_string(), |name, sort| format!("{name}/{sort}"));
-    SmtTerm::new(TermHead::Function(Rc::new(FunctionSymbol { name, parameters, result })), arguments)
+    SmtTerm::new(
+        TermHead::Function(Rc::new(FunctionSymbol { name, parameters, result })),
+        arguments,
+    )
 }

@@ -3,7 +3,10 @@
 //! Several of these properties are side conditions of axioms. For example, `facts-stay` is stated
 //! only for a predicate that [grows](PredicateStructure::grows).
 
-use super::rules::{NormalClause, ClauseLiteral, Predicate, PredicateIndex, PredicateKind, ClausalProgram, TimeDomain};
+use super::rules::{
+    ClausalProgram, ClauseLiteral, NormalClause, Predicate, PredicateIndex, PredicateKind,
+    TimeDomain,
+};
 use dedalus::program::RuleKind::{self, Async, Deductive, Inductive};
 use petgraph::algo::tarjan_scc;
 use petgraph::graphmap::DiGraphMap;
@@ -264,8 +267,8 @@ impl<'r> Graph<'r> {
         // Global predicates are excluded because history rules can count too, and the analysis of
         // counters does not read them.
         let predicates = self.rules.predicates.iter();
-        let candidates =
-            predicates.map(|predicate| !predicate.is_endless && predicate.time != TimeDomain::Global);
+        let candidates = predicates
+            .map(|predicate| !predicate.is_endless && predicate.time != TimeDomain::Global);
         self.greatest_fixpoint(candidates, |edge, is_finite| is_finite[edge.read])
     }
 
@@ -277,7 +280,8 @@ impl<'r> Graph<'r> {
             edge.kind != Deductive || ignores_arrivals[edge.read]
         });
 
-        let candidates = predicates.iter().map(|predicate| predicate.kind != PredicateKind::Arbitrary);
+        let candidates =
+            predicates.iter().map(|predicate| predicate.kind != PredicateKind::Arbitrary);
         self.greatest_fixpoint(candidates, |edge, is_monotonic| {
             edge.kind != Deductive
                 || ignores_arrivals[edge.read]

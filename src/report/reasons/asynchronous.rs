@@ -27,7 +27,9 @@ pub fn brief(
             format!("sent in {} by {}{premises}", show_step(step), show_rule(rule))
         }
         StepJustification::Input(rule) => format!("an input, {}", show_rule(rule)),
-        StepJustification::Kept(since, rule) => format!("kept since {}, {}", show_step(since), show_rule(rule)),
+        StepJustification::Kept(since, rule) => {
+            format!("kept since {}, {}", show_step(since), show_rule(rule))
+        }
         StepJustification::Nothing | StepJustification::Cut => String::new(),
     }
 }

@@ -10,7 +10,7 @@
 use super::MAX_STEPS;
 use maud::{Markup, html};
 use std::collections::{BTreeMap, BTreeSet};
-use witness::trace::{StepEffectKind, TraceRow, Trace};
+use witness::trace::{StepEffectKind, Trace, TraceRow};
 
 /// The vertical position of the circle that stands for a step.
 const STEP_Y: u32 = 20;

@@ -9,7 +9,7 @@ use crate::trace::MAX_STEPS;
 use dedalus::escape;
 use dedalus::source::SourceMap;
 use maud::{Markup, html};
-use witness::trace::{StateCell, StepEffectKind, RuleQuote, TraceReason, TraceRow, Trace};
+use witness::trace::{RuleQuote, StateCell, StepEffectKind, Trace, TraceReason, TraceRow};
 
 /// With more nodes than this, their names are written vertically to save space.
 const MAX_HORIZONTAL_NAMES: usize = 5;

@@ -106,7 +106,11 @@ fn executable_hash() -> io::Result<[u8; 8]> {
 }
 
 /// Checks all seals of a file of `size` bytes, and returns the positions of its segments.
-pub fn read_segments(file: File, size: u64, key: &SealKey) -> Result<Vec<Segment>, CheckpointError> {
+pub fn read_segments(
+    file: File,
+    size: u64,
+    key: &SealKey,
+) -> Result<Vec<Segment>, CheckpointError> {
     let mut input = BufReader::with_capacity(BUFFER_BYTES, file);
     check_file_header(&mut input, key)?;
 
@@ -221,7 +225,8 @@ impl<'f> FileBuilder<'f> {
         self.file.write_all(&[0; SEGMENT_HEADER_BYTES as usize])?;
 
         let output = SegmentOutput { file: self.file, mac: self.key.start_mac(), length: 0 };
-        let mut writer = CheckpointWriter { output: BufWriter::with_capacity(BUFFER_BYTES, output) };
+        let mut writer =
+            CheckpointWriter { output: BufWriter::with_capacity(BUFFER_BYTES, output) };
         write_contents(&mut writer)?;
         let SegmentOutput { file, mac, length } =
             writer.output.into_inner().map_err(io::IntoInnerError::into_error)?;

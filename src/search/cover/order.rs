@@ -227,7 +227,9 @@ impl CoverOrder {
             }
             match order {
                 WordOrder::Equal => false,
-                WordOrder::More(kind) | WordOrder::Joined(kind) => self.includes(kind, greater, lesser),
+                WordOrder::More(kind) | WordOrder::Joined(kind) => {
+                    self.includes(kind, greater, lesser)
+                }
                 WordOrder::Fewer(kind) => self.includes(kind, lesser, greater),
                 WordOrder::Ignored => true,
             }

@@ -7,7 +7,7 @@
 
 use super::index::{NO_BITS, SignatureTree};
 use super::nth_state;
-use super::order::{StateDigest, CoverOrder};
+use super::order::{CoverOrder, StateDigest};
 use crate::sorting::SharedSort;
 use crate::words::{growth_of, map_growth, number};
 use rustc_hash::FxHashMap;
@@ -78,7 +78,11 @@ pub trait StateStore {
     ///
     /// # Errors
     /// Returns an error if another process does not reply.
-    fn fetch(&mut self, order: &CoverOrder, addresses: &[StateAddress]) -> Result<FetchedBatch, Bound>;
+    fn fetch(
+        &mut self,
+        order: &CoverOrder,
+        addresses: &[StateAddress],
+    ) -> Result<FetchedBatch, Bound>;
 
     /// Drops all states. The next call may use another covering order.
     fn clear(&mut self);
@@ -156,7 +160,8 @@ impl Shard {
             return;
         }
 
-        let new_class = || Antichain { class_start: offer.stored_before, members: SignatureTree::new() };
+        let new_class =
+            || Antichain { class_start: offer.stored_before, members: SignatureTree::new() };
         let class = self.classes.entry(digest.class).or_insert_with(new_class);
         let class_start = class.class_start;
         let stored = |slot: u32| nth_state(&self.words, state.len(), slot as usize);
@@ -261,7 +266,11 @@ impl StateStore for ShardedStore {
         Ok(added)
     }
 
-    fn fetch(&mut self, order: &CoverOrder, addresses: &[StateAddress]) -> Result<FetchedBatch, Bound> {
+    fn fetch(
+        &mut self,
+        order: &CoverOrder,
+        addresses: &[StateAddress],
+    ) -> Result<FetchedBatch, Bound> {
         let mut fetched = FetchedBatch::default();
         for address in addresses.iter().filter(|&&address| self.owns(address)) {
             let shard = &self.shards[address.shard()];

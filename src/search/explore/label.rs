@@ -1,7 +1,7 @@
 //! Flags that the search records when it expands a state. Computing them later would mean listing
 //! the choices of every state a second time.
 
-use crate::system::{TransitionChoice, Explorable};
+use crate::system::{Explorable, TransitionChoice};
 use serde::{Deserialize, Serialize};
 
 /// The flags of an expanded state.

@@ -16,7 +16,9 @@
 //! each step of `a` is such a loop, and pumps `ping`.
 
 use super::label::StateLabel;
-use super::{Exploration, StateGraph, SearchProgress, CheckpointSlot, ExplorationStatistics, ExplorationStop};
+use super::{
+    CheckpointSlot, Exploration, ExplorationStatistics, ExplorationStop, SearchProgress, StateGraph,
+};
 use crate::checkpoint::{CheckpointReader, CheckpointWriter};
 use crate::system::{Explorable, TransitionError};
 use semantics::budget::{Bound, Budget};
@@ -62,7 +64,8 @@ impl ReferenceSearch {
             if is_intact {
                 search.slot = Some(slot);
             } else {
-                search.stopped = Some(ExplorationStop::At { stop: Bound::Interrupt.into(), state: 0 });
+                search.stopped =
+                    Some(ExplorationStop::At { stop: Bound::Interrupt.into(), state: 0 });
             }
         }
         search
@@ -70,7 +73,13 @@ impl ReferenceSearch {
 
     /// Returns the size of the search so far.
     pub fn progress(&self) -> SearchProgress {
-        let ExplorationStatistics { states, expanded, transitions, violates_with_exact_counts: violates_exactly, .. } = self.statistics;
+        let ExplorationStatistics {
+            states,
+            expanded,
+            transitions,
+            violates_with_exact_counts: violates_exactly,
+            ..
+        } = self.statistics;
         SearchProgress { states, expanded, transitions, violates_invariant: violates_exactly }
     }
 
@@ -111,7 +120,8 @@ impl ReferenceSearch {
             }
         }
 
-        let stopped = if self.can_continue() { Some(ExplorationStop::Dismissed) } else { self.stopped };
+        let stopped =
+            if self.can_continue() { Some(ExplorationStop::Dismissed) } else { self.stopped };
         tracing::debug!(states = self.statistics.states, ?stopped, "the reference search ended");
         Exploration { graph: self.graph, stopped, statistics: self.statistics }
     }
@@ -189,7 +199,11 @@ impl ReferenceSearch {
         system.save(writer)
     }
 
-    fn restore(&mut self, system: &mut dyn Explorable, reader: &mut CheckpointReader) -> io::Result<()> {
+    fn restore(
+        &mut self,
+        system: &mut dyn Explorable,
+        reader: &mut CheckpointReader,
+    ) -> io::Result<()> {
         let graph = reader.get()?;
         let statistics = reader.get()?;
         system.restore(reader)?;

@@ -1,6 +1,6 @@
 //! The slot of one search among those that share a checkpoint file ([`crate::checkpoint`]).
 
-use crate::checkpoint::{Checkpoints, CheckpointReader, CheckpointWriter};
+use crate::checkpoint::{CheckpointReader, CheckpointWriter, Checkpoints};
 use semantics::budget::Bound;
 use std::fmt::Debug;
 use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
@@ -21,7 +21,11 @@ impl CheckpointSlot {
     /// identity.
     pub fn next(checkpoints: &Checkpoints, identity: &dyn Debug) -> CheckpointSlot {
         let identity = BuildHasherDefault::<DefaultHasher>::new().hash_one(format!("{identity:?}"));
-        CheckpointSlot { checkpoints: checkpoints.clone(), number: checkpoints.begin_search(), identity }
+        CheckpointSlot {
+            checkpoints: checkpoints.clone(),
+            number: checkpoints.begin_search(),
+            identity,
+        }
     }
 
     /// Calls `restore` if this search was saved. Returns `false` if that fails. The search is then
@@ -37,7 +41,10 @@ impl CheckpointSlot {
         }
     }
 
-    fn try_resume(&self, restore: impl FnOnce(&mut CheckpointReader) -> io::Result<()>) -> io::Result<()> {
+    fn try_resume(
+        &self,
+        restore: impl FnOnce(&mut CheckpointReader) -> io::Result<()>,
+    ) -> io::Result<()> {
         let search = self.number;
         let Some(mut reader) = self.checkpoints.load(search)? else { return Ok(()) };
         let saved_identity: u64 = reader.get()?;

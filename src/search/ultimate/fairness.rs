@@ -36,7 +36,10 @@ use super::timely::WaitingParts;
 use crate::explore::StateGraph;
 use crate::explore::components::components;
 use crate::sorting::SharedSort;
-use crate::system::{TransitionChoice, CopyCount, TransitionEffect, Explorable, MessageNumber, NodeId, OMEGA, OutputSet, TransitionError};
+use crate::system::{
+    CopyCount, Explorable, MessageNumber, NodeId, OMEGA, OutputSet, TransitionChoice,
+    TransitionEffect, TransitionError,
+};
 use crate::words::SetInterner;
 use bitvec::vec::BitVec;
 use rustc_hash::FxHashMap;
@@ -252,7 +255,10 @@ impl<'a> GraphRegion<'a> {
     ///
     /// # Errors
     /// Returns an error if a limit is reached.
-    pub fn fair_parts(&mut self, component: GraphComponent) -> Result<Vec<GraphComponent>, TransitionError> {
+    pub fn fair_parts(
+        &mut self,
+        component: GraphComponent,
+    ) -> Result<Vec<GraphComponent>, TransitionError> {
         self.parts_fair_to(component, |_, _| true)
     }
 

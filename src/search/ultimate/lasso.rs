@@ -14,10 +14,10 @@
 //! first. Unnecessary parts of the walk are removed later, when the lasso is replayed.
 
 use super::adjacency::EdgeOffsets;
-use super::fairness::{GraphComponent, ComponentEdge, GraphRegion};
+use super::fairness::{ComponentEdge, GraphComponent, GraphRegion};
 use super::set_contains;
 use crate::explore::StateGraph;
-use crate::system::{TransitionChoice, Explorable, MessageNumber, NodeId, OutputNumber, OutputSet};
+use crate::system::{Explorable, MessageNumber, NodeId, OutputNumber, OutputSet, TransitionChoice};
 use bitvec::vec::BitVec;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -124,7 +124,12 @@ pub fn path_to(
 ///
 /// # Panics
 /// Panics if `start` is not in `component`, or if `component` is not strongly connected.
-pub fn cycle(region: &mut GraphRegion<'_>, component: &GraphComponent, start: u32, claim: LoopClaim) -> ChoicePath {
+pub fn cycle(
+    region: &mut GraphRegion<'_>,
+    component: &GraphComponent,
+    start: u32,
+    claim: LoopClaim,
+) -> ChoicePath {
     let start_index = component
         .states
         .binary_search(&start)
@@ -199,7 +204,12 @@ struct Walk<'c> {
 }
 
 impl<'c> Walk<'c> {
-    fn new(region: &mut GraphRegion<'_>, component: &'c GraphComponent, start: u32, claim: LoopClaim) -> Self {
+    fn new(
+        region: &mut GraphRegion<'_>,
+        component: &'c GraphComponent,
+        start: u32,
+        claim: LoopClaim,
+    ) -> Self {
         let mut in_flight: Vec<Vec<MessageNumber>> = Vec::with_capacity(component.states.len());
         let mut pending = Vec::new();
         for &state in &component.states {

@@ -64,7 +64,7 @@ mod quotient;
 #[cfg(test)]
 mod tests;
 
-use super::fairness::{GraphComponent, ComponentEdge, MessagePresence};
+use super::fairness::{ComponentEdge, GraphComponent, MessagePresence};
 use crate::system::MessageNumber;
 use crate::words::SetInterner;
 use heights::HeightsResult;

@@ -33,9 +33,9 @@
 //! **Approximated counts.** A graph with ω contains every waiting loop of the program, so it keeps
 //! all timely runs. Its part without ω has only real loops, so its runs are timely.
 
-use super::fairness::{GraphComponent, ComponentEdge, GraphRegion};
-use super::lasso::{LoopClaim, ChoicePath, cycle};
-use crate::system::{TransitionChoice, MessageNumber, TransitionError};
+use super::fairness::{ComponentEdge, GraphComponent, GraphRegion};
+use super::lasso::{ChoicePath, LoopClaim, cycle};
+use crate::system::{MessageNumber, TransitionChoice, TransitionError};
 use rustc_hash::FxHashMap;
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -59,7 +59,10 @@ pub(super) struct WaitingParts {
 
 impl WaitingParts {
     /// Returns the waiting parts that can justify the early transitions of `component`.
-    pub fn new(region: &mut GraphRegion<'_>, component: &GraphComponent) -> Result<Rc<Self>, TransitionError> {
+    pub fn new(
+        region: &mut GraphRegion<'_>,
+        component: &GraphComponent,
+    ) -> Result<Rc<Self>, TransitionError> {
         if let Some(cached) = &region.waiting {
             return Ok(Rc::clone(cached));
         }
@@ -132,13 +135,19 @@ fn fair_apart_from_timers(
 }
 
 /// Iterates over the timers that a transition fires.
-fn fired_timers(region: &GraphRegion<'_>, edge: &ComponentEdge) -> impl Iterator<Item = MessageNumber> {
+fn fired_timers(
+    region: &GraphRegion<'_>,
+    edge: &ComponentEdge,
+) -> impl Iterator<Item = MessageNumber> {
     let delivered = region.message_sets.members(edge.delivered);
     delivered.into_iter().filter(|&message| region.system.is_timeout(message))
 }
 
 /// Returns the timers of a component, and for each of its states whether the timer is set there.
-fn pending_timers(region: &mut GraphRegion<'_>, component: &GraphComponent) -> BTreeMap<MessageNumber, Vec<bool>> {
+fn pending_timers(
+    region: &mut GraphRegion<'_>,
+    component: &GraphComponent,
+) -> BTreeMap<MessageNumber, Vec<bool>> {
     let mut timers = BTreeMap::new();
     let mut pending = Vec::new();
     for (index, &state) in component.states.iter().enumerate() {

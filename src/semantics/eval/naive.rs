@@ -200,8 +200,8 @@ impl<'p> Naive<'p> {
 
         let mut rows = Rows::new();
         for ((addressee, plain), members) in groups {
-            let merged =
-                row_of_group(rule, &plain, &members).and_then(|values| admitted(self.program, rule, values));
+            let merged = row_of_group(rule, &plain, &members)
+                .and_then(|values| admitted(self.program, rule, values));
             match merged {
                 Ok(Some(values)) => {
                     rows.insert((addressee, values));

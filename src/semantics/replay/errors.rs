@@ -132,7 +132,9 @@ impl ImpossibleStep {
             | StepError::TooFarAhead { .. } => error(codes::IMPOSSIBLE_STEP)
                 .help("take another step first, or change the schedule"),
             StepError::Eval(_) | StepError::Observe(_) => match self.failing_rule(program) {
-                Some(rule) => error(codes::SCHEDULE_LEADS_TO_FAULT).with_label(rule.span, "this rule"),
+                Some(rule) => {
+                    error(codes::SCHEDULE_LEADS_TO_FAULT).with_label(rule.span, "this rule")
+                }
                 None => error(codes::SCHEDULE_LEADS_TO_FAULT),
             },
         }

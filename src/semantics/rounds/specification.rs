@@ -152,8 +152,9 @@ impl FaultSet {
 
     /// Iterates over the crashes in order.
     pub fn crashes(&self) -> impl Iterator<Item = Crash> + '_ {
-        self.iter()
-            .filter_map(|fault| if let RoundFault::Crash(crash) = fault { Some(crash) } else { None })
+        self.iter().filter_map(|fault| {
+            if let RoundFault::Crash(crash) = fault { Some(crash) } else { None }
+        })
     }
 
     /// Returns whether `node` crashes in round `time` or earlier.

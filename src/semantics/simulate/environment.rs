@@ -1,6 +1,6 @@
 //! Timers, inputs and history in a simulation (semantics §2 and §3).
 
-use super::{StepError, Simulation};
+use super::{Simulation, StepError};
 use crate::eval::{EvalError, RuntimeError, StepResult};
 use crate::snapshot::{self, Snapshot};
 use dedalus::program::{Fact, Feature, LocatedFact, NodeId, Program, RelationId};

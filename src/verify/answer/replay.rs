@@ -48,7 +48,12 @@ pub(crate) fn replay_violation(
     budget: &Budget,
 ) -> Result<ReplayedViolation, StopReason> {
     let property = program.properties[index].as_searched();
-    let schedule = shrink_schedule(program, schedule, &ScheduleClaim::Violation(property), &budget.with_half_the_time());
+    let schedule = shrink_schedule(
+        program,
+        schedule,
+        &ScheduleClaim::Violation(property),
+        &budget.with_half_the_time(),
+    );
 
     let explain = |error| explain_failed_replay(program, &schedule, &error);
     check_faults(program, &schedule).map_err(explain)?;
@@ -76,8 +81,11 @@ pub(super) fn replay_divergence(
     check_divergence(program, fact, [&holding_run, &lacking_run])
         .map_err(|error| explain_failed_replay(program, &holds, &error))?;
 
-    let witness =
-        ReplayedDivergence { fact: fact.clone(), schedules: [holds, lacks], runs: [holding_run, lacking_run] };
+    let witness = ReplayedDivergence {
+        fact: fact.clone(),
+        schedules: [holds, lacks],
+        runs: [holding_run, lacking_run],
+    };
     Ok(replayer.find_closer_runs(&witness).unwrap_or(witness))
 }
 
@@ -129,7 +137,8 @@ impl DivergenceReplayer<'_> {
             ScheduleClaim::Model { facts, relations }
         };
 
-        let shortened = shrink_schedule(program, schedule, &preserved, &budget.with_half_the_time());
+        let shortened =
+            shrink_schedule(program, schedule, &preserved, &budget.with_half_the_time());
         let run = self.replay(&shortened, side)?;
         Ok((shortened, run))
     }
@@ -164,7 +173,12 @@ impl DivergenceReplayer<'_> {
     }
 
     /// Returns `witness` with another schedule for one side, if that is still a divergence.
-    fn replace_run(&self, witness: &ReplayedDivergence, side: Side, schedule: &Schedule) -> Option<ReplayedDivergence> {
+    fn replace_run(
+        &self,
+        witness: &ReplayedDivergence,
+        side: Side,
+        schedule: &Schedule,
+    ) -> Option<ReplayedDivergence> {
         let Self { program, fact, budget } = *self;
         let run = check_claim(program, schedule, fact, side == Side::Holds, budget).ok()?;
 

@@ -237,7 +237,8 @@ fn may_rest_on_assumptions(problem: &Problem<'_>, known: &Evidence) -> bool {
         goals.iter().any(|goal| known.status(goal).theorem() == Some(prover::THEOREM));
     let is_plain_confluence =
         goals.properties.is_empty() && program.choices.is_empty() && !program.compares_inputs();
-    let is_unconditional = known.findings.last().is_some_and(prover::ProverReport::is_unconditional);
+    let is_unconditional =
+        known.findings.last().is_some_and(prover::ProverReport::is_unconditional);
     uses_prover && !(is_plain_confluence && is_unconditional)
 }
 

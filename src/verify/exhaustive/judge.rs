@@ -18,7 +18,7 @@ use dedalus::schedule::Schedule;
 use explorer::system::asynchronous::AsynchronousSystem;
 use explorer::system::asynchronous::profile::StateProfile;
 use search::explore::{Exploration, ExplorationStop};
-use search::system::{CountsMessages as _, TransitionError, System};
+use search::system::{CountsMessages as _, System, TransitionError};
 use search::ultimate::fairness::GraphRegion;
 use search::ultimate::{FairRunAnalysis, analyze_fair_runs, lasso};
 use semantics::budget::{Bound, Budget};
@@ -167,7 +167,9 @@ impl Judge<'_> {
                 }
                 Some(StopReason::Bound(bound))
             }
-            Some(ExplorationStop::At { stop: error, state }) => Some(self.confirm_error(error, state)),
+            Some(ExplorationStop::At { stop: error, state }) => {
+                Some(self.confirm_error(error, state))
+            }
         }
     }
 

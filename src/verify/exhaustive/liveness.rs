@@ -5,8 +5,8 @@ use crate::statistics::SearchStatistics;
 use crate::task::Task;
 use analysis::faultless::is_faultless;
 use dedalus::program::{Program, RelationId};
-use explorer::driver::{Driver, SearchEnd, ResumableSearch as _, Storage};
-use explorer::liveness::{ComparedOutcomes, FAILURE, FairSearch, FairFindings, FairSearchOptions};
+use explorer::driver::{Driver, ResumableSearch as _, SearchEnd, Storage};
+use explorer::liveness::{ComparedOutcomes, FAILURE, FairFindings, FairSearch, FairSearchOptions};
 use semantics::budget::Bound;
 
 /// Starts the search for a task, or returns `None` if it is switched off or does not support the

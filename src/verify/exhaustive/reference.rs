@@ -27,8 +27,8 @@ use dedalus::program::Program;
 use explorer::driver::Storage;
 use explorer::system::asynchronous::{AsynchronousSystem, CopyCounting};
 use explorer::system::network::MAX_DELIVERIES;
-use search::explore::{Exploration, SearchProgress, ReferenceSearch, ExplorationStop};
-use search::system::{SystemTables as _, System as _};
+use search::explore::{Exploration, ExplorationStop, ReferenceSearch, SearchProgress};
+use search::system::{System as _, SystemTables as _};
 use semantics::budget::Bound;
 use tracing::info;
 
@@ -168,10 +168,13 @@ impl<'d> ReferenceSearches<'d> {
                     messages = messages.len(),
                     "restarting the reference search, because a loop adds copies of messages"
                 );
-                self.counting.pumped.extend(messages.iter().map(|&key| system.sender_and_message(key)));
+                self.counting
+                    .pumped
+                    .extend(messages.iter().map(|&key| system.sender_and_message(key)));
             }
             Some(stopped) if self.best.is_some() => {
-                if let (Storage::File(checkpoints), ExplorationStop::At { .. }) = (storage, stopped) {
+                if let (Storage::File(checkpoints), ExplorationStop::At { .. }) = (storage, stopped)
+                {
                     checkpoints.mark_incomplete();
                 }
                 self.add_incomplete_search(system, exploration);

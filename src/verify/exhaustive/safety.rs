@@ -5,11 +5,11 @@ use crate::statistics::SearchStatistics;
 use crate::task::Task;
 use dedalus::program::{Feature, Program};
 use dedalus::schedule::{Delivered, Schedule, ScheduledStep};
-use explorer::driver::{Driver, SearchEnd, ResumableSearch as _, Storage};
+use explorer::driver::{Driver, ResumableSearch as _, SearchEnd, Storage};
 use explorer::safety::SafetySearch;
 use search::system::TransitionError;
 use semantics::budget::{Bound, Budget};
-use semantics::simulate::{StepError, Simulation};
+use semantics::simulate::{Simulation, StepError};
 use semantics::violation::violating_part;
 use std::collections::VecDeque;
 
@@ -45,7 +45,9 @@ pub fn evidence(task: &Task<'_>, mut search: SafetySearch<'_>, end: SearchEnd) -
                 }
             }
             Ok(Some(run)) => evidence.properties[index] = KnownStatus::Fails(run),
-            Ok(None) if end == SearchEnd::Complete => evidence.properties[index] = KnownStatus::EXPLORED,
+            Ok(None) if end == SearchEnd::Complete => {
+                evidence.properties[index] = KnownStatus::EXPLORED
+            }
             Ok(None) => {}
             Err(bound) => evidence.record_stop(StopReason::Bound(bound)),
         }

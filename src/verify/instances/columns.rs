@@ -114,7 +114,7 @@ impl ColumnSorts {
     }
 
     fn column_slot(&self, relation: RelationId, column: usize) -> Slot {
-        self.first_slots[relation.0 as usize] + column
+        self.first_slots[relation] + column
     }
 
     /// Returns the slot for everything in the tuples, sets and maps of a slot. Asking for it makes
@@ -212,7 +212,7 @@ struct Inference<'a> {
 impl Inference<'_> {
     fn visit_program(&mut self) {
         let program = self.program;
-        for (id, relation) in (0..).map(RelationId).zip(&program.relations) {
+        for (id, relation) in RelationId::enumerate(&program.relations) {
             if relation.builtin {
                 // This is `node`, whose column holds locations.
                 self.sorts.unify(LOCATION, self.sorts.column_slot(id, 0));
@@ -260,7 +260,7 @@ impl Inference<'_> {
     }
 
     fn variable(&self, variable: VariableId) -> Slot {
-        self.variables[variable.0 as usize]
+        self.variables[variable]
     }
 
     fn add_value(&mut self, slot: Slot, value: Value) {

@@ -9,7 +9,7 @@ use crate::instances::columns::{ColumnSorts, Sort, SortId};
 use crate::instances::enumerate::Symmetry;
 use crate::instances::{InstanceBounds, SmallInstancesError};
 use dedalus::lattice::Lattice;
-use dedalus::program::{Constant, RelationKind, Premise, Program, RelationId, Spelling};
+use dedalus::program::{Constant, Premise, Program, RelationId, RelationKind, Spelling};
 use itertools::Itertools;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -106,7 +106,7 @@ fn input_relations<'p>(
     bounds: InstanceBounds,
 ) -> Result<Vec<InputRelation<'p>>, SmallInstancesError> {
     let mut inputs = Vec::new();
-    for (id, relation) in (0..).map(RelationId).zip(&program.relations) {
+    for (id, relation) in RelationId::enumerate(&program.relations) {
         let is_built_in = relation.builtin || program.is_built_in(id);
         if !relation.is_edb() || is_built_in || !is_read(program, id) {
             continue;
@@ -263,7 +263,10 @@ impl UniverseBuilder<'_> {
     }
 
     /// Returns all combinations of values for the columns of a relation.
-    fn possible_rows(&self, input: &InputRelation<'_>) -> Result<Vec<Vec<usize>>, SmallInstancesError> {
+    fn possible_rows(
+        &self,
+        input: &InputRelation<'_>,
+    ) -> Result<Vec<Vec<usize>>, SmallInstancesError> {
         let mut rows = vec![Vec::new()];
         for &sort in &input.columns {
             let value_count = self.names(sort).len();

@@ -12,7 +12,7 @@ use crate::exhaustive::{ExhaustiveSearch, initial_state};
 use crate::knowledge::{Evidence, StopReason};
 use crate::plan::job::{Job, JobReport, JobRequest, JobResult, LeadStatus, Resources};
 use crate::plan::{JobKind, JobMethod, StopCondition};
-use crate::task::{OutcomeDetail, LARGE_SEARCH, ProgramArena, Task};
+use crate::task::{LARGE_SEARCH, OutcomeDetail, ProgramArena, Task};
 use search::explore::SearchProgress;
 use tracing::info;
 
@@ -138,10 +138,18 @@ fn run_until_tick(
 fn should_end_at_alarm(task: &Task<'_>, until: StopCondition, progress: SearchProgress) -> bool {
     let Some(goal_count) = task.goal_count else { return false };
     match until {
-        StopCondition::Refuted | StopCondition::Violated | StopCondition::AllDecided if goal_count == 1 => true,
-        StopCondition::Refuted | StopCondition::Violated => progress.states >= MIN_STATES_TO_DISMISS,
+        StopCondition::Refuted | StopCondition::Violated | StopCondition::AllDecided
+            if goal_count == 1 =>
+        {
+            true
+        }
+        StopCondition::Refuted | StopCondition::Violated => {
+            progress.states >= MIN_STATES_TO_DISMISS
+        }
         // The other goals will need a new search, which only pays off if this one is large.
-        StopCondition::AllDecided | StopCondition::AllContested => progress.transitions >= LARGE_SEARCH,
+        StopCondition::AllDecided | StopCondition::AllContested => {
+            progress.transitions >= LARGE_SEARCH
+        }
     }
 }
 
@@ -162,5 +170,8 @@ pub(super) fn show_progress(
 ) {
     let earlier = &request.known.statistics;
     let total = progress.after(earlier.states, earlier.transitions);
-    (resources.watch)(SearchProgress { violates_invariant: request.known.has_violation(), ..total });
+    (resources.watch)(SearchProgress {
+        violates_invariant: request.known.has_violation(),
+        ..total
+    });
 }

@@ -13,7 +13,7 @@ use crate::problem::{InputDomain, Problem};
 use crate::read::bare::BareProgram;
 use crate::scheduler::decide;
 use analysis::analyze;
-use prover::instances::{InstanceGenerator, GeneratedInstance};
+use prover::instances::{GeneratedInstance, InstanceGenerator};
 use semantics::assumptions::is_excluded;
 use semantics::budget::Budget;
 use std::collections::BTreeSet;
@@ -102,8 +102,11 @@ impl<'d> Job<'d> for RandomInstances<'d> {
         let work_before = search.work;
         let seen_before = search.seen.len();
         let counterexample = search.advance(request.work).map(Box::new);
-        let instances =
-            OtherInstances { counterexample, random_count: search.seen.len() - seen_before, small: None };
+        let instances = OtherInstances {
+            counterexample,
+            random_count: search.seen.len() - seen_before,
+            small: None,
+        };
         JobReport::new(JobResult::Elsewhere(instances), search.work - work_before)
     }
 }
@@ -163,7 +166,13 @@ struct RandomSearch<'s> {
 
 impl<'s> RandomSearch<'s> {
     /// Prepares a search for the goals of a problem.
-    fn new(problem: &Problem<'s>, bare: &'s BareProgram, size: Size, plan: Plan, budget: &Budget) -> Self {
+    fn new(
+        problem: &Problem<'s>,
+        bare: &'s BareProgram,
+        size: Size,
+        plan: Plan,
+        budget: &Budget,
+    ) -> Self {
         let budget = Budget {
             max_transitions: budget.max_transitions.min(MAX_TRANSITIONS),
             ..budget.clone()

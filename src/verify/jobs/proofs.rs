@@ -174,8 +174,9 @@ fn provable_goals(request: &JobRequest<'_, '_>) -> Goals {
 fn call_prover(request: &JobRequest<'_, '_>, goals: &Goals, limits: ProofLimits) -> Evidence {
     let program = &*request.problem.program;
     let findings = prover::prove(request.problem.proof_task(goals), limits, request.budget);
-    let is_proved =
-        |goal: Goal| findings.status_of(goal.property()).is_some_and(|finding| finding.proof().is_some());
+    let is_proved = |goal: Goal| {
+        findings.status_of(goal.property()).is_some_and(|finding| finding.proof().is_some())
+    };
 
     let mut evidence = Evidence::default();
     if is_proved(Goal::Outcome) {

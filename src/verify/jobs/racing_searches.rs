@@ -181,8 +181,9 @@ fn assess_relaxed(evidence: Evidence, task: &Task<'_>) -> Attempt {
 
 /// The reference search wins if it decides everything, or finds an error or a counterexample.
 fn assess_reference(mut evidence: Evidence, task: &Task<'_>) -> Attempt {
-    let decides_everything =
-        evidence.stop_reason.is_none() && evidence.undecided.is_empty() && !evidence.has_open_property();
+    let decides_everything = evidence.stop_reason.is_none()
+        && evidence.undecided.is_empty()
+        && !evidence.has_open_property();
     if decides_everything || evidence.has_runtime_error() {
         return Attempt::Won(Box::new(JobResult::Finished(evidence)));
     }

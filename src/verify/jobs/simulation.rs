@@ -88,7 +88,11 @@ impl<'d> RandomRuns<'d> {
 
     /// Takes runs until the work is used up or no more are needed. Returns the status of each
     /// property of [`Self::goals`]. The outcomes of the runs stay in the sampler.
-    fn simulate(&mut self, wanted: &Goals, request: &JobRequest<'_, '_>) -> Vec<KnownStatus<Schedule>> {
+    fn simulate(
+        &mut self,
+        wanted: &Goals,
+        request: &JobRequest<'_, '_>,
+    ) -> Vec<KnownStatus<Schedule>> {
         let RandomRuns { goals, sampler, allowed_work } = self;
         *allowed_work += request.work;
         sampler.seeks_violation =
@@ -154,7 +158,10 @@ fn find_divergence(program: &Program, sampler: &mut Sampler<'_>) -> Evidence {
 
 /// Returns, for each group and each fact that is contested in it, the simplest outcome with the
 /// fact and the simplest one without.
-fn find_disagreements<'o>(program: &Program, outcomes: &'o [SampledOutcome]) -> Vec<Disagreement<'o>> {
+fn find_disagreements<'o>(
+    program: &Program,
+    outcomes: &'o [SampledOutcome],
+) -> Vec<Disagreement<'o>> {
     let mut disagreements = Vec::new();
     for mut group in comparable_groups(program, outcomes) {
         group.sort_by_key(|&index| outcomes[index].complexity());

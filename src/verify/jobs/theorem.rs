@@ -7,7 +7,7 @@
 use crate::datalog_model;
 use crate::knowledge::{ErrorFree, Evidence, HoldsBy, KnownStatus, UltimateModel};
 use crate::plan::job::{Job, JobReport, JobRequest, JobResult, Resources};
-use crate::plan::{WorkClock, JobKind, JobMethod};
+use crate::plan::{JobKind, JobMethod, WorkClock};
 use crate::problem::InputDomain;
 use analysis::Theorem;
 use analysis::faultless::is_faultless;
@@ -15,7 +15,7 @@ use dedalus::program::Program;
 use semantics::budget::{Bound, Budget};
 use semantics::eval::EvalError;
 use tracing::info;
-use witness::run::{SimulationEnd, SchedulingPolicy, run};
+use witness::run::{SchedulingPolicy, SimulationEnd, run};
 
 pub const THEOREM: JobKind = JobKind {
     name: "theorem",
@@ -79,7 +79,9 @@ pub(super) fn apply_theorem(theorem: Theorem, request: &JobRequest<'_, '_>) -> E
     };
 
     match about_instance {
-        Ok(evidence) => Evidence { outcome: KnownStatus::Holds(HoldsBy::Theorem(theorem)), ..evidence },
+        Ok(evidence) => {
+            Evidence { outcome: KnownStatus::Holds(HoldsBy::Theorem(theorem)), ..evidence }
+        }
         Err(MayFail) => {
             info!(theorem = theorem.name, "not applying a theorem, because a rule may fail");
             Evidence::default()
@@ -142,7 +144,9 @@ fn simulate_model(program: &Program, budget: &Budget) -> Result<Option<UltimateM
 
     match run(program, SchedulingPolicy::Fifo, &budget).end {
         SimulationEnd::Closed(lasso) => Ok(Some(lasso.ultimate_model(program))),
-        SimulationEnd::Stopped(Bound::Integer | Bound::Value) | SimulationEnd::RuntimeError(..) => Err(MayFail),
+        SimulationEnd::Stopped(Bound::Integer | Bound::Value) | SimulationEnd::RuntimeError(..) => {
+            Err(MayFail)
+        }
         _ => Ok(None),
     }
 }

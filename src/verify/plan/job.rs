@@ -1,7 +1,7 @@
 //! The interface between the scheduler and a job, which gets a [`JobRequest`] whenever it is due
 //! and returns a [`JobReport`].
 
-use super::{WorkClock, JobMethod, Plan};
+use super::{JobMethod, Plan, WorkClock};
 use crate::elsewhere::OtherInstances;
 use crate::knowledge::{Evidence, Knowledge, KnownStatus};
 use crate::problem::{Goal, Goals, InputDomain, Problem};
@@ -85,7 +85,8 @@ impl JobRequest<'_, '_> {
         let JobRequest { problem, known, .. } = self;
         let needs_proof = |goal| {
             let status = known.status(goal);
-            status.is_open() || (status == KnownStatus::EXPLORED && problem.inputs == InputDomain::Any)
+            status.is_open()
+                || (status == KnownStatus::EXPLORED && problem.inputs == InputDomain::Any)
         };
 
         let mut goals = problem.goals.clone();

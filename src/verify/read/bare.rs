@@ -8,7 +8,7 @@ use crate::read::{LOCATION_MARKER, ReadResult, expand_facts_and_foralls};
 use analysis::analyze;
 use dedalus::diagnostic::{Diagnostic, any_error, codes};
 use dedalus::program::{
-    Destination, Expr, RelationKind, Premise, Program, Relation, Spelling, Term, Value, resolve,
+    Destination, Expr, Premise, Program, Relation, RelationKind, Spelling, Term, Value, resolve,
 };
 use dedalus::source::{SourceMap, Span};
 use dedalus::syntax::ast::{Ast, Atom, Declaration, Item, ItemKind, Time};
@@ -49,7 +49,11 @@ pub struct BareProgram {
 
 impl BareProgram {
     /// Removes the instance from `program`, which was resolved from `loaded` with `options`.
-    pub fn new(loaded: &LoadedSources, program: &Program, options: &resolve::ResolveOptions) -> Self {
+    pub fn new(
+        loaded: &LoadedSources,
+        program: &Program,
+        options: &resolve::ResolveOptions,
+    ) -> Self {
         let mut trees = loaded.trees.clone();
         for tree in &mut trees {
             tree.items.retain(|item| !is_part_of_instance(item, program));

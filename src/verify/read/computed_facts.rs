@@ -187,8 +187,10 @@ impl Expander<'_> {
         }
 
         // Warnings about the other items will come when the whole program is resolved.
-        let options =
-            resolve::ResolveOptions { nodes: self.options.nodes.clone(), ..resolve::ResolveOptions::default() };
+        let options = resolve::ResolveOptions {
+            nodes: self.options.nodes.clone(),
+            ..resolve::ResolveOptions::default()
+        };
         let (program, resolver_diagnostics) = resolve::resolve(self.sources, &trees, &options);
         for diagnostic in resolver_diagnostics {
             if diagnostic.is_error() || points_into(&diagnostic, span) {

@@ -50,7 +50,8 @@ impl OpenProgram {
 
         let nodes = self.program.nodes.iter().map(|&node| self.program.show_value(node)).collect();
         let lasting = lasting_names(&self.program);
-        let options = resolve::ResolveOptions { nodes: Some(nodes), lasting, ..self.options.clone() };
+        let options =
+            resolve::ResolveOptions { nodes: Some(nodes), lasting, ..self.options.clone() };
         let (program, mut diagnostics) = resolve::resolve(&sources, &trees, &options);
         // Warnings about the program were reported when it was read.
         diagnostics.retain(Diagnostic::is_error);
@@ -120,7 +121,8 @@ impl OpenProgram {
             Visitor(|part| definitions.replace(part)).literal(literal);
         }
 
-        let valuation = self.unknowns.read_valuation(&literals).map_err(|reason| bad_valuation(&reason))?;
+        let valuation =
+            self.unknowns.read_valuation(&literals).map_err(|reason| bad_valuation(&reason))?;
         if let Some(assumption) = self.unknowns.violated_assumption(&valuation) {
             let reason = format!("these values do not satisfy the assumption `{assumption}`");
             return Err(bad_valuation(&reason));

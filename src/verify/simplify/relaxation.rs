@@ -25,7 +25,7 @@
 //! not deliver the other messages.
 
 use super::relevant::slice_for;
-use dedalus::program::{Delivery, Feature, DeliveryOrder, Program, RuleKind};
+use dedalus::program::{Delivery, DeliveryOrder, Feature, Program, RuleKind};
 use explorer::liveness::monotonicity::treatments;
 use explorer::reduction::Reductions;
 

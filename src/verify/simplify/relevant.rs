@@ -69,7 +69,7 @@ pub fn slice_for(program: &Program, wanted: impl Iterator<Item = RelationId>) ->
         roots.extend(rules.filter(|rule| rule.can_err).map(|rule| rule.head.relation));
     }
     let cone = program.cone_of_influence(roots.into_iter());
-    let is_needed = |relation: RelationId| cone[relation.0 as usize];
+    let is_needed = |relation: RelationId| cone[relation];
 
     let mut slice = program.clone();
     slice.rules.retain(|rule| is_needed(rule.head.relation));

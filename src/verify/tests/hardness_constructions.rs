@@ -12,7 +12,7 @@ use std::fmt::Write as _;
 use support::load::Source;
 use support::repository::root;
 use support::seeds;
-use verify::{ProblemAnswer, Basis, Plan, Problem, Verdict, decide};
+use verify::{Basis, Plan, Problem, ProblemAnswer, Verdict, decide};
 
 fn answer(text: &str, budget: &Budget) -> ProblemAnswer {
     let (program, analysis) = Source::text(text).analyzed();

@@ -6,25 +6,29 @@ use semantics::budget::{Bound, Budget};
 use support::generators::flags::random_program;
 use support::load::Source;
 use support::seeds;
-use verify::answer::{ProblemAnswer, Basis, Verdict};
+use verify::answer::{Basis, ProblemAnswer, Verdict};
 use verify::instance::ExhaustiveOptions;
 use verify::plan::StopCondition;
 use verify::{Goal, Plan, Problem};
 
 /// With these options, all attempts take place before the first state is expanded, or as soon as a
 /// message is pumped.
-const AT_ONCE: ExhaustiveOptions = ExhaustiveOptions { head_start: 1 << 18, ..ExhaustiveOptions::DEFAULT };
+const AT_ONCE: ExhaustiveOptions =
+    ExhaustiveOptions { head_start: 1 << 18, ..ExhaustiveOptions::DEFAULT };
 
 fn answer(text: &str, options: ExhaustiveOptions) -> Option<ProblemAnswer> {
     let (program, analysis) = Source::text(text).read().program?;
-    let plan = Plan::CHECK.searches_only().until(StopCondition::AllDecided).with_search_options(options);
+    let plan =
+        Plan::CHECK.searches_only().until(StopCondition::AllDecided).with_search_options(options);
     let budget = Budget { max_transitions: 60_000, ..Budget::default() };
     verify::decide(&Problem::new(&program, &analysis), plan, &budget, &mut |_| ()).ok()
 }
 
 fn verdict(text: &str, mutation: Option<ReductionBug>) -> Verdict {
-    let options =
-        ExhaustiveOptions { reductions: Reductions { mutation, ..Reductions::ALL }, ..ExhaustiveOptions::DEFAULT };
+    let options = ExhaustiveOptions {
+        reductions: Reductions { mutation, ..Reductions::ALL },
+        ..ExhaustiveOptions::DEFAULT
+    };
     answer(text, options).expect("an answer").verdict
 }
 
@@ -168,7 +172,9 @@ fn a_cut_search_reports_only_runs_with_exact_counts() {
         n(#P)@async :- n(), peer(P); k(#P)@async :- n(), peer(P), on(); n(#P)@async :- tick(), peer(P);
         p()@next :- m(), r(); q()@next :- m(), notin q(); r()@next :- n(), r();
         o() :- n(), notin r(); g(#a) :- q(#a), o(#b);";
-    for options in [ExhaustiveOptions { reductions: Reductions::NONE, ..ExhaustiveOptions::DEFAULT }, AT_ONCE] {
+    for options in
+        [ExhaustiveOptions { reductions: Reductions::NONE, ..ExhaustiveOptions::DEFAULT }, AT_ONCE]
+    {
         assert_eq!(answer(text, options).expect("an answer").verdict, Verdict::Inconclusive);
     }
 }
@@ -179,7 +185,8 @@ fn random_programs_have_the_answers_of_the_search_without_reductions() {
     let (mut holding, mut failing, mut open) = (0, 0, 0);
     for seed in seeds::range(count) {
         let text = random_program(seed);
-        let plain = ExhaustiveOptions { reductions: Reductions::NONE, ..ExhaustiveOptions::DEFAULT };
+        let plain =
+            ExhaustiveOptions { reductions: Reductions::NONE, ..ExhaustiveOptions::DEFAULT };
         let [Some(plain), Some(found)] = [plain, AT_ONCE].map(|options| answer(&text, options))
         else {
             continue;

@@ -77,7 +77,9 @@ fn limits_are_checked_while_levels_are_narrow() {
 fn forty_one_shot_messages_take_at_most_four_transitions_each() {
     for (nodes, rules, eager) in [(true, REMEMBERS, 40), (false, REMEMBERS, 40), (true, FIRST, 0)] {
         let found = reduced(&one_shots(40, nodes, rules));
-        assert!(found.stop_reason.is_none() && found.contested.is_empty() && found.undecided.is_empty());
+        assert!(
+            found.stop_reason.is_none() && found.contested.is_empty() && found.undecided.is_empty()
+        );
         assert_eq!(found.statistics.tables.unwrap_or_default().early, eager);
         assert!(
             found.statistics.transitions <= 160,
@@ -160,7 +162,9 @@ fn flooding_with_resends_is_small() {
         nodes.join(", ")
     );
     let found = reduced(&text);
-    assert!(found.stop_reason.is_none() && found.contested.is_empty() && found.undecided.is_empty());
+    assert!(
+        found.stop_reason.is_none() && found.contested.is_empty() && found.undecided.is_empty()
+    );
     assert_eq!(found.certain.map(|certain| certain.len()), Some(30));
     assert!(found.statistics.transitions < 10_000, "{} transitions", found.statistics.transitions);
 }

@@ -22,7 +22,7 @@ use dedalus::program::environment::EnvironmentKeyword;
 use dedalus::syntax::unknowns::{Unknowns, Valuation};
 use itertools::Itertools;
 use prover::path_conditions::condition::{ValueEncoding, show_condition};
-use prover::path_conditions::oracle::{OracleStatistics, SymbolicHalt, CaseOracle};
+use prover::path_conditions::oracle::{CaseOracle, OracleStatistics, SymbolicHalt};
 use prover::path_conditions::possible::relevant_relations;
 use prover::path_conditions::values::values_at;
 use prover::path_conditions::{assumptions, oracle, possible, reach};
@@ -215,7 +215,8 @@ impl<'a> Cases<'a> {
 
     /// Returns the program with the values of a valuation of [`Self::unknowns`].
     pub fn instantiate(&self, valuation: &Valuation) -> ReadResult {
-        self.open.with_valuation(&self.open.unknowns.valuation_from_distinct(&self.unknowns, valuation))
+        self.open
+            .with_valuation(&self.open.unknowns.valuation_from_distinct(&self.unknowns, valuation))
     }
 
     fn must_stop(&self) -> bool {
@@ -505,9 +506,8 @@ struct FactChoices {
 impl FactChoices {
     /// Starts with no fact given. `matters` marks the relations whose facts can matter.
     fn new(program: &Program, unknowns: &Unknowns, matters: &[bool]) -> Self {
-        let can_matter = |name: &str| {
-            program.relation_named(name).is_none_or(|relation| matters[relation.0 as usize])
-        };
+        let can_matter =
+            |name: &str| program.relation_named(name).is_none_or(|relation| matters[relation]);
         let varying = unknowns.facts.iter().positions(|fact| can_matter(&fact.name.text)).collect();
         FactChoices { varying, next: Some(vec![false; unknowns.facts.len()]) }
     }

@@ -32,7 +32,8 @@ pub fn warnings(case: &CheckCase<'_>) -> Vec<Diagnostic> {
 /// run because of them.
 fn busy_rules(case: &CheckCase<'_>) -> Option<Diagnostic> {
     let is_busy = |rule: &&Rule| {
-        rule.kind == RuleKind::Async && case.answer.known.piling_relations.contains(&rule.head.relation)
+        rule.kind == RuleKind::Async
+            && case.answer.known.piling_relations.contains(&rule.head.relation)
     };
     let mut rules = case.program.rules.iter().filter(is_busy);
     let first = rules.next()?;
@@ -90,8 +91,10 @@ pub fn needs_timely(case: &CheckCase<'_>, budget: &Budget) -> bool {
     let mut timely = case.program.clone();
     timely.environment.timely = true;
     let transitions = (case.answer.known.statistics.transitions / 4).max(SMALL_SEARCH);
-    let budget =
-        Budget { max_transitions: transitions.min(budget.max_transitions), ..budget.with_half_the_time() };
+    let budget = Budget {
+        max_transitions: transitions.min(budget.max_transitions),
+        ..budget.with_half_the_time()
+    };
 
     for run in &case.answer.violations {
         if !run.property.kind.is_eventual() || survives_timely(&timely, run, &budget) {
@@ -114,7 +117,8 @@ pub fn needs_timely(case: &CheckCase<'_>, budget: &Budget) -> bool {
 fn survives_timely(timely: &Program, run: &ReplayedViolation, budget: &Budget) -> bool {
     let stem = &run.schedule.stem;
     let short_budget = Budget { max_transitions: stem.len() + MAX_ENDING_STEPS, ..budget.clone() };
-    let with_new_ending = run_with_chooser(timely, &mut ScriptedChooser(stem.clone().into_iter()), &short_budget);
+    let with_new_ending =
+        run_with_chooser(timely, &mut ScriptedChooser(stem.clone().into_iter()), &short_budget);
     let violates = |schedule| check_violation(timely, schedule, &run.property, budget).is_ok();
     violates(&run.schedule) || violates(&with_new_ending.schedule)
 }

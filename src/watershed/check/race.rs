@@ -60,7 +60,7 @@ use std::collections::BTreeSet;
 use trial::{BaseRun, RaceTrial, messages};
 use verify::ProblemAnswer;
 use verify::answer::ReplayedDivergence;
-use witness::reorder::{HappensBefore, VariationEnding, VariationChooser};
+use witness::reorder::{HappensBefore, VariationChooser, VariationEnding};
 use witness::run::{SimulationEnd, run_with_chooser};
 use witness::why::readings::{MessageArrival, ReadingFinder, RuleReading};
 
@@ -119,7 +119,7 @@ fn race_sites(program: &Program, analysis: &Analysis) -> Vec<RaceSite> {
     let mut sites: Vec<RaceSite> =
         analysis.points_of_order.iter().cloned().map(RaceSite::Literal).collect();
     for meeting in &analysis.meetings {
-        let atoms = &program.rules[meeting.rule.0 as usize].positive;
+        let atoms = &program.rules[meeting.rule].positive;
         let positive_literals = atoms.iter().filter(|atom| meeting.literals.contains(&atom.span));
         if positive_literals.count() > 1 {
             sites.push(RaceSite::Meeting(meeting.clone()));
@@ -139,7 +139,12 @@ pub fn first_race(
     let witness = answer.witness.as_ref()?;
     // Variations of a run move only messages, and not timers or inputs.
     let mut keywords = program.environment.words.iter();
-    if keywords.any(|(word, _)| matches!(word, EnvironmentKeyword::Timer | EnvironmentKeyword::May | EnvironmentKeyword::Must)) {
+    if keywords.any(|(word, _)| {
+        matches!(
+            word,
+            EnvironmentKeyword::Timer | EnvironmentKeyword::May | EnvironmentKeyword::Must
+        )
+    }) {
         return None;
     }
 
@@ -230,20 +235,28 @@ impl RaceSearch<'_> {
     ) -> Option<MessageRace> {
         let program = self.program;
         let node = run.records[reading.step].node;
-        let rule = &program.rules[reading.rule.0 as usize];
+        let rule = &program.rules[reading.rule];
         for trial in base.trials(site, reading) {
             for ending in VariationEnding::ALL {
                 if self.work_left == 0 {
                     return None;
                 }
-                let varied =
-                    run_with_chooser(program, &mut VariationChooser::new(&trial.variation, ending), self.budget);
+                let varied = run_with_chooser(
+                    program,
+                    &mut VariationChooser::new(&trial.variation, ending),
+                    self.budget,
+                );
                 self.work_left =
                     self.work_left.saturating_sub(cost(program, &varied.records).max(1));
 
                 let SimulationEnd::Closed(lasso) = varied.end else { continue };
-                let reads_differently =
-                    trial.flip.occurs_in(program, rule, node, &lasso.records, trial.variation.pivot);
+                let reads_differently = trial.flip.occurs_in(
+                    program,
+                    rule,
+                    node,
+                    &lasso.records,
+                    trial.variation.pivot,
+                );
                 if !reads_differently || run.holds(self.fact) == lasso.holds(self.fact) {
                     continue;
                 }
@@ -264,8 +277,9 @@ impl RaceSearch<'_> {
 /// Returns the deliveries in `trial.against` that are concurrent with all moved ones, since a
 /// message cannot race with its own causes or effects.
 fn concurrent_rivals(trial: &RaceTrial, causes: &HappensBefore) -> BTreeSet<MessageArrival> {
-    let happens_before =
-        |first: &MessageArrival, second: &MessageArrival| causes.causal_past(second.sent).contains(&first.received);
+    let happens_before = |first: &MessageArrival, second: &MessageArrival| {
+        causes.causal_past(second.sent).contains(&first.received)
+    };
     let mut rivals = trial.against.clone();
     for moved in &trial.moved {
         rivals.retain(|rival| !happens_before(rival, moved) && !happens_before(moved, rival));

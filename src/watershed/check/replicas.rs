@@ -114,7 +114,7 @@ fn replicas(
         for message in &step.sent {
             let is_to_peer = message.node != step.node && members.contains(&message.node);
             if is_to_peer
-                && feeds_output[message.fact.relation.0 as usize]
+                && feeds_output[message.fact.relation]
                 && rows.iter().any(|row| carries(&message.fact, row))
             {
                 senders.insert(step.node);

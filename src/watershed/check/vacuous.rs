@@ -29,8 +29,8 @@ use explorer::reduction::Reductions;
 use prover::instances::InstanceGenerator;
 use semantics::budget::Budget;
 use std::collections::BTreeSet;
-use verify::probe::{Prober, SMALL_SEARCH, BodyTruth, VariableValues};
-use verify::{ProblemAnswer, GoalStatus, Verdict};
+use verify::probe::{BodyTruth, Prober, SMALL_SEARCH, VariableValues};
+use verify::{GoalStatus, ProblemAnswer, Verdict};
 
 /// The number of random instances in which a warning about a proof must be true as well.
 const INSTANCES: u64 = 16;
@@ -82,7 +82,11 @@ pub struct Vacuity<'p> {
 
 /// Returns the properties that hold on this instance if `holds` is true, and otherwise those that
 /// fail on it.
-pub fn decided_properties<'p>(program: &'p Program, answer: &ProblemAnswer, holds: bool) -> Vec<&'p Property> {
+pub fn decided_properties<'p>(
+    program: &'p Program,
+    answer: &ProblemAnswer,
+    holds: bool,
+) -> Vec<&'p Property> {
     properties_with_status(program, answer, |status| match status {
         GoalStatus::Holds(_) => holds,
         GoalStatus::Fails => !holds,

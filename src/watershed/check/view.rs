@@ -36,7 +36,8 @@ pub fn document<'a>(case: &CheckCase<'a>, statistics: &Statistics) -> Document<'
     parts.push(view::rows("answer", rows(case)));
 
     // Listing outcomes is the purpose of `explore`, but only a detail for `check`.
-    let visibility = if case.command == "explore" { PartVisibility::Always } else { PartVisibility::Verbose };
+    let visibility =
+        if case.command == "explore" { PartVisibility::Always } else { PartVisibility::Verbose };
     let mut background = background_rows(case);
     if is_about_outcome {
         background.push(classification::row(sources, analysis));
@@ -189,7 +190,8 @@ fn frontier_summary(case: &CheckCase<'_>) -> Option<Text> {
 
 /// Returns the traces. A divergence comes last, and needs `--verbose` if there is another trace.
 fn traces<'a>(case: &CheckCase<'a>) -> Vec<DocumentPart<'a>> {
-    let mut parts: Vec<DocumentPart<'a>> = runs::case_traces(case).into_iter().map(runs::part).collect();
+    let mut parts: Vec<DocumentPart<'a>> =
+        runs::case_traces(case).into_iter().map(runs::part).collect();
     if case.answer.witness.is_some()
         && let [_, .., divergence] = &mut parts[..]
     {
@@ -219,7 +221,10 @@ pub fn rows(case: &CheckCase<'_>) -> Vec<LabeledRow> {
     let restrictions =
         case.answer.restrictions.iter().filter(|restriction| !has_own_row(restriction));
     rows.extend(scope::rows(case.program, case.sources, restrictions));
-    rows.extend(scope::audit_row(&scope::unexamined(case.sources, &case.answer.known.unaudited_rules)));
+    rows.extend(scope::audit_row(&scope::unexamined(
+        case.sources,
+        &case.answer.known.unaudited_rules,
+    )));
 
     rows
 }
@@ -229,8 +234,9 @@ fn has_own_row(restriction: &Restriction) -> bool {
     use Restriction::{Assumed, Drift, Timely};
     matches!(
         restriction,
-        Assumed(ProofAssumption::Serial(..) | ProofAssumption::Fifo | ProofAssumption::InputLimit(_))
-            | Drift(_)
+        Assumed(
+            ProofAssumption::Serial(..) | ProofAssumption::Fifo | ProofAssumption::InputLimit(_)
+        ) | Drift(_)
             | Timely
     )
 }
@@ -245,7 +251,10 @@ fn goal_rows(case: &CheckCase<'_>) -> Vec<LabeledRow> {
     }
     for (_, span) in &program.premises.hints {
         let place = Text::place(case.sources, *span);
-        rows.push(LabeledRow::new("lemma", place.and(": not checked, because only `prove` reads it")));
+        rows.push(LabeledRow::new(
+            "lemma",
+            place.and(": not checked, because only `prove` reads it"),
+        ));
     }
     if program.asks_for_confluence() && !program.properties.is_empty() {
         let status = answer.goal_status(Goal::Outcome);
@@ -320,7 +329,10 @@ pub fn background_rows(case: &CheckCase<'_>) -> Vec<LabeledRow> {
         };
         rows.push(LabeledRow::new("certain", view::facts(show_facts(program, certain), what)));
     } else if case.answer.verdict == Verdict::Confluent && is_single_instance {
-        rows.push(LabeledRow::new("certain", "not computed: the outcome is too large for the limits"));
+        rows.push(LabeledRow::new(
+            "certain",
+            "not computed: the outcome is too large for the limits",
+        ));
     }
 
     if known.models_found > 1 {

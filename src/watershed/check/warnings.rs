@@ -107,7 +107,7 @@ fn suspect_instabilities(case: &CheckCase<'_>) -> Vec<Instability> {
     let program = case.program;
     let heads = |instability: &Instability| -> Vec<RelationId> {
         let (Instability::Cycle { rules, .. } | Instability::Resent { rules, .. }) = instability;
-        rules.iter().map(|rule| program.rules[rule.0 as usize].head.relation).collect()
+        rules.iter().map(|rule| program.rules[*rule].head.relation).collect()
     };
     let mut instabilities = safety::unintended(program, case.analysis);
     // Every table is a recursion, so that alone explains nothing.

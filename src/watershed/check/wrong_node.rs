@@ -12,7 +12,7 @@ use dedalus::program::{
 };
 use dedalus::source::Span;
 use std::collections::BTreeSet;
-use verify::probe::{Prober, BodyTruth};
+use verify::probe::{BodyTruth, Prober};
 
 /// An atom with which a property reads a relation at a named node.
 #[derive(Debug, Clone, Copy)]
@@ -40,7 +40,10 @@ pub struct WrongNode<'p> {
 
 /// Returns the atoms at named nodes in the rules of these properties and of their helpers, unless a
 /// comment allows them.
-pub fn located_reads<'p>(case: &CheckCase<'p>, properties: &[&'p Property]) -> Vec<LocatedRead<'p>> {
+pub fn located_reads<'p>(
+    case: &CheckCase<'p>,
+    properties: &[&'p Property],
+) -> Vec<LocatedRead<'p>> {
     let program = case.program;
     if program.spelling == Spelling::FirstColumn {
         return Vec::new();
@@ -65,7 +68,7 @@ pub fn located_reads<'p>(case: &CheckCase<'p>, properties: &[&'p Property]) -> V
             }
             let rules = program.rules.iter().chain(&program.observers);
             for rule in rules.filter(|rule| rule.head.relation == head) {
-                stack.extend(rule.reads().filter(|read| !is_protocol[read.0 as usize]));
+                stack.extend(rule.reads().filter(|read| !is_protocol[*read]));
                 reads.extend(reads_of_rule(program, property, rule));
             }
         }

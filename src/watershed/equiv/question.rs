@@ -178,7 +178,7 @@ pub fn compare_by(
     options: instance::ExhaustiveOptions,
     watch: &mut dyn FnMut(SearchProgress),
 ) -> Result<EquivResult, (usize, Box<RuntimeFailure>)> {
-    let options = instance::ExhaustiveOptions { detail: instance::Detail::Models, ..options };
+    let options = instance::ExhaustiveOptions { detail: instance::OutcomeDetail::Models, ..options };
     let first = Exploration::new(sides, 0, budget, options, watch)?;
     let second = Exploration::new(sides, 1, budget, options, watch)?;
 
@@ -233,7 +233,10 @@ impl<'p> Exploration<'p> {
         let Model { program, analysis, .. } = &sides[side];
         let problem =
             Problem::new(program, analysis).with_single_outcome().with_properties(|_| false);
-        let plan = Plan::CHECK.without_proofs().until(StopCondition::AllContested).with_search_options(options);
+        let plan = Plan::CHECK
+            .without_proofs()
+            .until(StopCondition::AllContested)
+            .with_search_options(options);
         let answer = decide(&problem, plan, budget, watch).map_err(|error| (side, error))?;
 
         let bound = match answer.basis {
@@ -284,7 +287,12 @@ impl<'p> Exploration<'p> {
             }
             if let Some(schedule) = run_with_model(self.program, model, budget, options, watch) {
                 let run = confirm_run(self.program, &schedule, model, budget);
-                return Some(DistinguishingRun { side: self.side, model: model.clone(), schedule, run });
+                return Some(DistinguishingRun {
+                    side: self.side,
+                    model: model.clone(),
+                    schedule,
+                    run,
+                });
             }
         }
         None

@@ -1,13 +1,13 @@
 //! The answer of `equiv` as a document.
 
 use crate::equiv::EquivCase;
-use crate::equiv::question::{OutcomeComparison, DistinguishingRun};
+use crate::equiv::question::{DistinguishingRun, OutcomeComparison};
 use crate::json::{Statistics, outputs};
 use crate::keywords::EquivVerdict;
 use crate::view;
 use crate::view::advice;
 use dedalus::escape;
-use report::document::{Document, Headline, DocumentPart, LabeledRow};
+use report::document::{Document, DocumentPart, Headline, LabeledRow};
 use report::style::Tone;
 use report::words::{counted, show_facts};
 use witness::trace::{RecordedRun, TraceSubject};
@@ -40,7 +40,9 @@ pub fn headline(case: &EquivCase) -> Headline {
 pub fn document<'a>(case: &'a EquivCase, statistics: &Statistics) -> Document<'a> {
     let parts = match &case.compared.comparison {
         OutcomeComparison::Different(difference) => difference_parts(case, difference),
-        OutcomeComparison::Same | OutcomeComparison::Open(_) => vec![view::rows("answer", comparison_rows(case))],
+        OutcomeComparison::Same | OutcomeComparison::Open(_) => {
+            vec![view::rows("answer", comparison_rows(case))]
+        }
     };
     Document {
         headline: headline(case),
@@ -64,10 +66,14 @@ fn comparison_rows(case: &EquivCase) -> Vec<LabeledRow> {
 }
 
 /// Shows the run that tells the programs apart, its outcome, and how to replay it.
-fn difference_parts<'a>(case: &'a EquivCase, difference: &'a DistinguishingRun) -> Vec<DocumentPart<'a>> {
+fn difference_parts<'a>(
+    case: &'a EquivCase,
+    difference: &'a DistinguishingRun,
+) -> Vec<DocumentPart<'a>> {
     let side = &case.sides[difference.side];
     let title = format!("A run of {}", files(case, difference.side));
-    let run = RecordedRun { title, ..RecordedRun::new(&difference.run.records, difference.run.stem) };
+    let run =
+        RecordedRun { title, ..RecordedRun::new(&difference.run.records, difference.run.stem) };
     let trace = view::runs::part(TraceSubject::new(&side.program, &side.sources, [run]));
 
     let model = show_facts(&side.program, &difference.model);

@@ -5,7 +5,7 @@ use crate::json::{DiagnosticObject, SpanObject, Statistics, TheoremObject, nodes
 use crate::keywords::{ClassName, ClassReason, EdbKind, LiteralSign, MeetingCause};
 use analysis::channels::FeedingRules;
 use analysis::{Analysis, strata};
-use dedalus::program::{RelationKind, Program, RelationId, RuleKind};
+use dedalus::program::{Program, RelationId, RelationKind, RuleKind};
 use dedalus::source::SourceMap;
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -203,7 +203,11 @@ pub fn edb(program: &Program) -> Vec<EdbObject> {
         .filter(|relation| relation.is_edb() && !relation.builtin)
         .map(|relation| EdbObject {
             relation: relation.name.clone(),
-            kind: if relation.kind == RelationKind::Event { EdbKind::Event } else { EdbKind::Static },
+            kind: if relation.kind == RelationKind::Event {
+                EdbKind::Event
+            } else {
+                EdbKind::Static
+            },
         })
         .collect()
 }
@@ -212,7 +216,7 @@ pub fn edb(program: &Program) -> Vec<EdbObject> {
 /// is indexed by relation.
 fn group_by_stratum(program: &Program, stratum_of: &[usize]) -> Vec<Vec<RelationId>> {
     let mut strata = Vec::new();
-    for (id, &stratum) in (0..).map(RelationId).zip(stratum_of) {
+    for (id, &stratum) in RelationId::enumerate(stratum_of) {
         if program.relation(id).observer || program.is_hidden(id) {
             continue;
         }
@@ -281,12 +285,16 @@ fn meetings(program: &Program, sources: &SourceMap, analysis: &Analysis) -> Vec<
 }
 
 /// Returns the heads of async rules.
-pub fn channels(program: &Program, sources: &SourceMap, channels: &FeedingRules) -> Vec<ChannelObject> {
+pub fn channels(
+    program: &Program,
+    sources: &SourceMap,
+    channels: &FeedingRules,
+) -> Vec<ChannelObject> {
     channels
         .rules
         .iter()
         .map(|rule| {
-            let head = &program.rules[rule.0 as usize].head;
+            let head = &program.rules[*rule].head;
             ChannelObject {
                 relation: program.relation(head.relation).name.clone(),
                 place: SpanObject::new(sources, head.span),

@@ -1,7 +1,7 @@
 //! The JSON object of `equiv`.
 
 use crate::equiv::EquivCase;
-use crate::equiv::question::{OutcomeComparison, DistinguishingRun};
+use crate::equiv::question::{DistinguishingRun, OutcomeComparison};
 use crate::json::{DiagnosticObject, Statistics, nodes, outputs};
 use crate::keywords::{EquivSide, EquivVerdict};
 use report::words::show_facts;
@@ -87,7 +87,9 @@ impl EquivObject {
             OutcomeComparison::Open(_) => Scope::Bounded,
         };
         let difference = match comparison {
-            OutcomeComparison::Different(difference) => Some(DifferenceObject::new(case, difference)),
+            OutcomeComparison::Different(difference) => {
+                Some(DifferenceObject::new(case, difference))
+            }
             OutcomeComparison::Same | OutcomeComparison::Open(_) => None,
         };
 

@@ -21,7 +21,8 @@ pub struct InstancesObject {
 impl InstancesObject {
     /// Converts the results of a search.
     pub fn new(searched: SearchedInstances) -> Self {
-        let SearchedInstances { bounds, instances: checked, with_runtime_error: erring, excluded } = searched;
+        let SearchedInstances { bounds, instances: checked, with_runtime_error: erring, excluded } =
+            searched;
         InstancesObject { bounds: bounds.to_string(), checked, erring, excluded }
     }
 }

@@ -79,7 +79,7 @@ impl PolarityObject {
             cause: spoiler.cause.into(),
             relation: program.relation(spoiler.relation).name.clone(),
             message: spoiler.message(program),
-            place: place(program.rules[spoiler.rule.0 as usize].head.span),
+            place: place(program.rules[spoiler.rule].head.span),
             literals: spoiler.literals.iter().copied().map(place).collect(),
         });
         Some(PolarityObject {

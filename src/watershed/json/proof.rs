@@ -175,7 +175,12 @@ impl ProofObject {
             diagnostics,
             statistics,
             theorem: found.theorem().map(TheoremObject::new),
-            goals: found.own_answer.goals.iter().filter_map(|goal| GoalObject::new(proof, goal)).collect(),
+            goals: found
+                .own_answer
+                .goals
+                .iter()
+                .filter_map(|goal| GoalObject::new(proof, goal))
+                .collect(),
             instance_confluent: proof.instance_confluence(),
             instances: case.instances.map(InstancesObject::new),
             instances_bound: instances_bound.map(|bound| bound.to_string()),

@@ -70,7 +70,9 @@ fn resolve_places(sources: &SourceMap, line: &str) -> Option<String> {
         let (file, offset) = mark.strip_prefix('@')?.split_once(':')?;
         let file = FileId(file.parse().ok()?);
         let offset = offset.parse().ok()?;
-        places.push(sources.file_and_line(Span::new(file, offset, offset)).replace(['\n', '\r'], " "));
+        places.push(
+            sources.file_and_line(Span::new(file, offset, offset)).replace(['\n', '\r'], " "),
+        );
     }
     Some(format!("; {}", places.join(", ")))
 }

@@ -10,7 +10,7 @@ use dedalus::diagnostic::Diagnostic;
 use dedalus::program::Program;
 use dedalus::source::{SourceMap, Span};
 use explorer::reduction::Reductions;
-use prover::{FaultCoverage, ProofStatus, CandidateCounterexample};
+use prover::{CandidateCounterexample, FaultCoverage, ProofStatus};
 use semantics::budget::{Bound, Budget};
 use verify::family::{self, expect_program};
 use verify::knowledge::HoldsBy;
@@ -56,7 +56,9 @@ impl<'a> ProveCase<'a> {
                     ..CheckCase::new("prove", names, &read.sources, (program, analysis), answer)
                 }
             }
-            None => CheckCase::new("prove", names, self.sources, (self.program, self.analysis), answer),
+            None => {
+                CheckCase::new("prove", names, self.sources, (self.program, self.analysis), answer)
+            }
         };
         CheckCase {
             instances: self.found.other_instances.small.as_ref().and_then(|small| small.searched),
@@ -78,7 +80,11 @@ impl<'a> ProveCase<'a> {
 
     /// Iterates over the goals that are neither proved nor refuted.
     pub fn open_goals(&self) -> impl Iterator<Item = Goal> {
-        self.found.own_answer.goals.iter().filter(|&goal| self.goal_status(goal) == GoalStatus::Open)
+        self.found
+            .own_answer
+            .goals
+            .iter()
+            .filter(|&goal| self.goal_status(goal) == GoalStatus::Open)
     }
 
     /// Returns a goal as the program declares it, or `confluence`.
@@ -93,7 +99,11 @@ impl<'a> ProveCase<'a> {
 
     /// Iterates over the goals that the prover has proved, as opposed to a theorem of `analysis`.
     pub fn proofs(&self) -> impl Iterator<Item = (Goal, &'a prover::ProofBasis)> {
-        self.found.own_answer.goals.iter().filter_map(|goal| Some((goal, self.finding(goal)?.proof()?)))
+        self.found
+            .own_answer
+            .goals
+            .iter()
+            .filter_map(|goal| Some((goal, self.finding(goal)?.proof()?)))
     }
 
     /// Iterates over the open goals for which the prover can say why its proof failed.

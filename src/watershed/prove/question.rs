@@ -13,9 +13,11 @@ use verify::knowledge::{HoldsBy, KnownStatus};
 use verify::problem::Goals;
 use verify::read::ReadResult;
 use verify::read::open::OpenProgram;
-use verify::scheduler::{SchedulerContext, SUDDEN_LIMITS, decide_in};
+use verify::scheduler::{SUDDEN_LIMITS, SchedulerContext, decide_in};
 use verify::valuations::{self, ValuationsAnswer, ValuationsError};
-use verify::{ProblemAnswer, Goal, GoalStatus, Plan, Problem, RuntimeFailure, Verdict, family, instance};
+use verify::{
+    Goal, GoalStatus, Plan, Problem, ProblemAnswer, RuntimeFailure, Verdict, family, instance,
+};
 
 /// The maximum number of states that are explored for a counterexample, unless the caller sets a
 /// lower one.
@@ -81,10 +83,12 @@ pub fn prove(
 ) -> Result<ProveResult, Box<RuntimeFailure>> {
     let pass_on = &mut |answer: &ProblemAnswer| report_interim(answer, on_interim);
     let limited = Budget { max_states: budget.max_states.min(MAX_STATES), ..budget.clone() };
-    let context = SchedulerContext { on_interim: Some(pass_on), ..SchedulerContext::new(&limited, watch) };
+    let context =
+        SchedulerContext { on_interim: Some(pass_on), ..SchedulerContext::new(&limited, watch) };
     let (own, others) = decide_in(problem, Plan::PROVE.with_search_options(options), context)?;
 
-    let mut result = ProveResult { own_answer: own, other_instances: others, cause: None, cut: None };
+    let mut result =
+        ProveResult { own_answer: own, other_instances: others, cause: None, cut: None };
     if result.answer().verdict == Verdict::Inconclusive {
         result.cut = budget.check().err();
         return Ok(result);
@@ -102,8 +106,12 @@ pub fn prove(
 
 /// Passes on an interim answer of the scheduler, as [`prove`] describes.
 fn report_interim(answer: &ProblemAnswer, on_interim: &mut dyn FnMut(&ProveResult)) {
-    let mut result =
-        ProveResult { own_answer: answer.clone(), other_instances: OtherInstances::default(), cause: None, cut: None };
+    let mut result = ProveResult {
+        own_answer: answer.clone(),
+        other_instances: OtherInstances::default(),
+        cause: None,
+        cut: None,
+    };
     if answer.verdict == Verdict::Inconclusive {
         for bound in SUDDEN_LIMITS {
             result.cut = Some(bound);

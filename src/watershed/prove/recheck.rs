@@ -62,8 +62,13 @@ pub fn recheck(
 
     // The certificate must be about this program, and account for every goal.
     check_same_rules(&rule_texts(program, sources), text).map_err(refuse)?;
-    let task =
-        ProofTask { program, analysis, properties: &[], outcome: false, theory: prover::theory::RUNS };
+    let task = ProofTask {
+        program,
+        analysis,
+        properties: &[],
+        outcome: false,
+        theory: prover::theory::RUNS,
+    };
     let mut contents = certificate::read(task, text, budget).map_err(refuse)?;
     for goal in problem.goals.iter() {
         let has_claim = match goal {
@@ -106,7 +111,10 @@ fn check_same_rules(rules: &[String], text: &str) -> Result<(), CertificateFlaw>
     for (number, line) in (1..).zip(text.lines()) {
         let Some(listed) = line.strip_prefix(RULE) else { continue };
         if !rules.iter().any(|rule| is_same(rule, listed)) {
-            return Err(CertificateFlaw::in_line(number, format!("the program has no rule `{listed}`")));
+            return Err(CertificateFlaw::in_line(
+                number,
+                format!("the program has no rule `{listed}`"),
+            ));
         }
         listed_rules.push(listed);
     }
@@ -153,13 +161,21 @@ fn decide_again(
 }
 
 /// Gives each query to Z3, and to cvc5 if it is installed. Returns the names of the solvers.
-fn solve(contents: &CertificateContents, budget: &Budget) -> Result<Vec<&'static str>, CertificateObjection> {
+fn solve(
+    contents: &CertificateContents,
+    budget: &Budget,
+) -> Result<Vec<&'static str>, CertificateObjection> {
     let queries = &contents.queries;
     if queries.is_empty() {
         return Ok(Vec::new());
     }
     for query in queries {
-        let answer = script::try_satisfiable(&query.script, query.assertions, script::DEFAULT_WORK_LIMIT, budget);
+        let answer = script::try_satisfiable(
+            &query.script,
+            query.assertions,
+            script::DEFAULT_WORK_LIMIT,
+            budget,
+        );
         require_unsat("Z3", query.line, answer, budget)?;
     }
 
@@ -178,13 +194,15 @@ fn require_unsat(
     answer: Option<script::ScriptAnswer>,
     budget: &Budget,
 ) -> Result<(), CertificateObjection> {
-    let refuse = |message: String| Err(CertificateObjection::Refused(CertificateFlaw::in_line(line, message)));
+    let refuse = |message: String| {
+        Err(CertificateObjection::Refused(CertificateFlaw::in_line(line, message)))
+    };
     match answer {
-        Some(script::Answer::Unsatisfiable) => Ok(()),
-        Some(script::Answer::Satisfiable(_)) => {
+        Some(script::ScriptAnswer::Unsatisfiable) => Ok(()),
+        Some(script::ScriptAnswer::Satisfiable(_)) => {
             refuse(format!("{solver} finds a model of this query"))
         }
-        Some(script::Answer::Unknown(_)) => {
+        Some(script::ScriptAnswer::Unknown(_)) => {
             Err(CertificateObjection::Inconclusive(budget.check().err().unwrap_or(Bound::Solver)))
         }
         None => refuse(format!("{solver} cannot read this query")),

@@ -12,8 +12,8 @@ use crate::json::Statistics;
 use crate::prove::proof::ProveCase;
 use crate::view::{self, MAX_GOALS, advice, classification, quoted_goal, runs, scope};
 use dedalus::program::PropertyKind;
-use prover::{ProofStatus, CandidateCounterexample};
-use report::document::{Block, Document, Headline, DocumentPart, PartVisibility};
+use prover::{CandidateCounterexample, ProofStatus};
+use report::document::{Block, Document, DocumentPart, Headline, PartVisibility};
 use report::style::Tone;
 use report::words::conjoined;
 use semantics::budget::Bound;
@@ -92,7 +92,8 @@ fn not_proved(proof: &ProveCase<'_>) -> String {
     } else {
         format!("found no proof of {}", conjoined(&open, MAX_GOALS))
     };
-    let tried_others = proof.found.other_instances.small.is_some() || proof.found.other_instances.random_count > 0;
+    let tried_others =
+        proof.found.other_instances.small.is_some() || proof.found.other_instances.random_count > 0;
     let searched = if tried_others { "this network or on small ones" } else { "this network" };
     format!("{no_proof}, and no counterexample on {searched}")
 }
@@ -132,7 +133,10 @@ pub fn document<'a>(proof: &ProveCase<'a>, statistics: &Statistics) -> Document<
     parts.extend(view::jobs(program, &result.own_answer.jobs));
     let listing = Block::Program(sources, Vec::new());
     parts.push(DocumentPart::new("program", vec![listing]).with_visibility(PartVisibility::OnPage));
-    parts.push(view::next(view::replay_commands(case.shell_words, None, &schedules), &next::steps(proof)));
+    parts.push(view::next(
+        view::replay_commands(case.shell_words, None, &schedules),
+        &next::steps(proof),
+    ));
     Document {
         headline: headline(proof),
         summary,

@@ -6,7 +6,7 @@ use dedalus::program::Program;
 use semantics::budget::Bound;
 use verify::knowledge::StateProfile;
 use verify::statistics::SearchStatistics;
-use verify::{ProblemAnswer, Basis};
+use verify::{Basis, ProblemAnswer};
 
 /// Returns the reason for an open question as a clause, for example after "because".
 pub fn meaning(bound: Bound) -> &'static str {

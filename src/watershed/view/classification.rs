@@ -5,9 +5,9 @@
 use crate::json::polarity;
 use crate::keywords::OutputStanding;
 use analysis::{Analysis, Class, strata};
-use dedalus::program::{RelationKind, Program};
+use dedalus::program::{Program, RelationKind};
 use dedalus::source::SourceMap;
-use report::document::{Block, Document, Headline, DocumentPart, LabeledRow, PartVisibility, Text};
+use report::document::{Block, Document, DocumentPart, Headline, LabeledRow, PartVisibility, Text};
 use report::style::Tone;
 use report::words::{counted, listed};
 use std::collections::BTreeSet;
@@ -142,7 +142,11 @@ fn list<'a>(name: &'static str, heading: &str, items: Vec<Text>) -> Option<Docum
 }
 
 /// Returns how the facts of each relation change over time, and what prevents a guarantee.
-pub fn polarities<'a>(program: &Program, sources: &SourceMap, analysis: &Analysis) -> DocumentPart<'a> {
+pub fn polarities<'a>(
+    program: &Program,
+    sources: &SourceMap,
+    analysis: &Analysis,
+) -> DocumentPart<'a> {
     let mut rows = Vec::new();
     let generated: BTreeSet<&String> =
         program.helpers.iter().map(|&id| &program.relation(id).name).collect();

@@ -4,10 +4,10 @@ use crate::check::CheckCase;
 use analysis::Analysis;
 use dedalus::program::{Program, PropertyKind};
 use dedalus::source::SourceMap;
-use report::document::{Block, Document, Headline, DocumentPart, LabeledRow, PartVisibility};
+use report::document::{Block, Document, DocumentPart, Headline, LabeledRow, PartVisibility};
 use semantics::LassoRun;
 use semantics::violation::Violation;
-use verify::answer::{ReplayedViolation, ReplayedDivergence};
+use verify::answer::{ReplayedDivergence, ReplayedViolation};
 use witness::trace::{RecordedRun, TraceSubject};
 
 /// Returns all runs of an answer: one for each violation, or else for each `reachable` property
@@ -46,7 +46,10 @@ pub fn violation<'a>(program: &Program, run: &'a ReplayedViolation) -> RecordedR
 }
 
 /// Returns the two runs of a divergence, first the one with the contested fact.
-pub fn divergent_runs<'a>(program: &Program, witness: &'a ReplayedDivergence) -> [RecordedRun<'a>; 2] {
+pub fn divergent_runs<'a>(
+    program: &Program,
+    witness: &'a ReplayedDivergence,
+) -> [RecordedRun<'a>; 2] {
     let fact = program.show_fact(witness.fact.node, &witness.fact.fact);
     let titled = |run: &'a LassoRun, title: String| RecordedRun {
         title,
@@ -88,7 +91,8 @@ pub fn document<'a>(requested: &RequestedRuns<'a>) -> Document<'a> {
     let points = analysis.points_of_order.iter().map(|point| point.span).collect();
     let details = [
         super::rows("answer", requested.rows.clone()),
-        DocumentPart::new("program", vec![Block::Program(sources, points)]).with_visibility(PartVisibility::OnPage),
+        DocumentPart::new("program", vec![Block::Program(sources, points)])
+            .with_visibility(PartVisibility::OnPage),
         super::next(requested.commands.clone(), &[]),
     ];
     let parts = requested.runs.iter().cloned().map(part).chain(details).collect();

@@ -99,10 +99,12 @@ pub fn rows<'r>(
 pub fn with_place(program: &Program, sources: &SourceMap, restriction: &Restriction) -> Text {
     let text = describe(program, sources, restriction);
     let span = match *restriction {
-        Restriction::Assumed(ProofAssumption::Declared(index)) => program.premises.assumptions[index].1,
-        Restriction::Assumed(ProofAssumption::InputLimit(index) | ProofAssumption::FiniteInputs(index)) => {
-            program.environment.inputs[index].span
+        Restriction::Assumed(ProofAssumption::Declared(index)) => {
+            program.premises.assumptions[index].1
         }
+        Restriction::Assumed(
+            ProofAssumption::InputLimit(index) | ProofAssumption::FiniteInputs(index),
+        ) => program.environment.inputs[index].span,
         _ => return text.into(),
     };
     Text::from(format!("{text} (")).and(Text::place(sources, span)).and(")")
@@ -156,7 +158,11 @@ fn describe(program: &Program, sources: &SourceMap, restriction: &Restriction) -
     }
 }
 
-fn describe_assumption(program: &Program, sources: &SourceMap, assumption: &ProofAssumption) -> String {
+fn describe_assumption(
+    program: &Program,
+    sources: &SourceMap,
+    assumption: &ProofAssumption,
+) -> String {
     let name = |id: RelationId| program.relation(id).name.clone();
     match assumption {
         ProofAssumption::Declared(index) => match program.premises.assumptions[*index] {
@@ -169,14 +175,18 @@ fn describe_assumption(program: &Program, sources: &SourceMap, assumption: &Proo
             (Premise::Ring(relation), _) => format!("ring {}", name(relation)),
             (Premise::Node(node), _) => format!("nodes {}", program.show_value(node)),
         },
-        ProofAssumption::Key(index) => format!("the key of {}", name(program.keys[*index].relation)),
+        ProofAssumption::Key(index) => {
+            format!("the key of {}", name(program.keys[*index].relation))
+        }
         ProofAssumption::Roles => {
             let roles: Vec<String> = program.premises.roles.iter().copied().map(name).collect();
             let text = "nonempty, disjoint and of any size; other nodes named in rules exist and \
                 have no role";
             format!("roles ({}) are {text}", roles.join(", "))
         }
-        ProofAssumption::NoNode(value) => format!("no node is named {}", program.show_value(*value)),
+        ProofAssumption::NoNode(value) => {
+            format!("no node is named {}", program.show_value(*value))
+        }
         ProofAssumption::Serial(roles, nodes) => {
             let roles = roles.iter().copied().map(name);
             let nodes = nodes.iter().map(|&node| program.show_value(node));

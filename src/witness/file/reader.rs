@@ -5,7 +5,7 @@
 
 use super::{ClaimedWitness, WitnessClaims};
 use dedalus::diagnostic::{Code, Diagnostic, SpanLabel, codes};
-use dedalus::program::{LocatedFact, NodeId, DeliveryOrder, Program, Property, PropertyKind};
+use dedalus::program::{DeliveryOrder, LocatedFact, NodeId, Program, Property, PropertyKind};
 use dedalus::schedule::{Delivered, Schedule, ScheduledStep, parse};
 use dedalus::source::{FileId, SourceMap, Span};
 use serde::Deserialize;

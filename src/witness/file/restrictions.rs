@@ -3,7 +3,7 @@
 //!
 //! A file records them because command-line options can override what the program declares.
 
-use dedalus::program::{FaultLimits, DeliveryOrder, Program};
+use dedalus::program::{DeliveryOrder, FaultLimits, Program};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 

@@ -6,7 +6,7 @@
 
 use super::FactPattern;
 use super::rules::{
-    evaluate, firings, head_fact, initial_binding, join_positive_atoms, forbidden_pattern, value_of,
+    evaluate, firings, forbidden_pattern, head_fact, initial_binding, join_positive_atoms, value_of,
 };
 use dedalus::program::{Condition, Destination, Expr, Fact, HeadTerm, Rule, Value, VariableId};
 use dedalus::source::Span;
@@ -88,7 +88,7 @@ fn unify(rule: &Rule, expr: &Expr, value: Value, binding: &mut Binding) -> bool 
     match expr {
         Expr::Constant(constant) => *constant == value,
         Expr::Variable(variable) if !is_assigned(rule, *variable) => {
-            let bound_value = binding[variable.0 as usize].get_or_insert(value);
+            let bound_value = binding[*variable].get_or_insert(value);
             *bound_value == value
         }
         // A computed value is compared later, once the body has been evaluated.
@@ -126,7 +126,8 @@ fn first_failure(
 
     // The body holds, so only the head can be wrong.
     if rule.head.is_aggregated() {
-        let mut heads = firings(rule, site.body, facts, facts).into_iter().map(|firing| firing.head);
+        let mut heads =
+            firings(rule, site.body, facts, facts).into_iter().map(|firing| firing.head);
         let head = heads.find(|head| is_in_group(rule, head, wanted) && !wanted.matches(head))?;
         return Some(RuleFailure::Other(head));
     }
@@ -153,7 +154,7 @@ fn apply_condition(condition: &Condition, binding: &mut Binding) -> Result<(), S
         }
         Condition::Bind { variable, value, span } => {
             let value = evaluate(value, binding).ok_or(*span)?;
-            binding[variable.0 as usize] = Some(value);
+            binding[*variable] = Some(value);
             Ok(())
         }
         Condition::Member { pattern, value, each, span } => {
@@ -166,7 +167,7 @@ fn apply_condition(condition: &Condition, binding: &mut Binding) -> Result<(), S
                 let lookup = |variable| value_of(variable, binding);
                 if scalar::matches(pattern, candidate, &lookup, &mut assignments) == Ok(true) {
                     for (variable, value) in assignments {
-                        binding[variable.0 as usize] = Some(value);
+                        binding[variable] = Some(value);
                     }
                     return Ok(());
                 }

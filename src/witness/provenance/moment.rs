@@ -122,7 +122,7 @@ impl<'g> RankedMoment<'g> {
         let ranked: BTreeSet<Fact> = self.ranks.keys().cloned().collect();
         let mut new_ranks = BTreeMap::new();
         for rule in self.rules_of_kind(RuleKind::Deductive) {
-            if self.strata[rule.head.relation.0 as usize] != stratum {
+            if self.strata[rule.head.relation] != stratum {
                 continue;
             }
             for firing in firings(rule, self.location, &ranked, &self.facts) {

@@ -28,7 +28,8 @@ impl<C: Clone + Eq + Hash, H: Copy> ProvenanceGraph<C, H> {
     /// Creates a graph with one claim. `unexplained` is the explanation of claims that are not
     /// explained yet.
     pub fn new(claim: C, unexplained: H) -> Self {
-        let mut reasons = ProvenanceGraph { list: Vec::new(), index_of: FxHashMap::default(), unexplained };
+        let mut reasons =
+            ProvenanceGraph { list: Vec::new(), index_of: FxHashMap::default(), unexplained };
         reasons.intern(claim);
         reasons
     }

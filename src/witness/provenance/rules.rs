@@ -9,8 +9,8 @@ pub use super::failures::failures;
 use dedalus::program::{Atom, Expr, Fact, NegatedAtom, NegatedTerm, Rule, Term, Value, VariableId};
 pub use semantics::eval::naive::Addressee;
 use semantics::eval::naive::{
-    Binding, GroupMembers, add_member, is_forbidden, group_key, match_atom, matches_term, of_relation, row_of_group,
-    satisfying,
+    Binding, GroupMembers, add_member, group_key, is_forbidden, match_atom, matches_term,
+    of_relation, row_of_group, satisfying,
 };
 use semantics::eval::scalar;
 use std::collections::{BTreeMap, BTreeSet};
@@ -52,7 +52,11 @@ pub fn firings(
             head: head_fact(rule, values),
             addressee,
             holding: positive.into_iter().collect(),
-            absent: rule.negative.iter().filter_map(|atom| forbidden_pattern(atom, &binding)).collect(),
+            absent: rule
+                .negative
+                .iter()
+                .filter_map(|atom| forbidden_pattern(atom, &binding))
+                .collect(),
         });
     }
     firings
@@ -74,7 +78,9 @@ fn aggregate_firings(rule: &Rule, matches: Vec<BodyMatch>) -> Vec<Firing> {
         let group = groups.entry(key).or_default();
         add_member(rule, &binding, &mut group.members);
         group.holding.extend(positive);
-        group.absent.extend(rule.negative.iter().filter_map(|atom| forbidden_pattern(atom, &binding)));
+        group
+            .absent
+            .extend(rule.negative.iter().filter_map(|atom| forbidden_pattern(atom, &binding)));
     }
 
     let mut firings = Vec::new();
@@ -216,7 +222,7 @@ pub(super) fn join_positive_atoms(
 fn required_pattern(atom: &Atom, binding: &Binding) -> FactPattern {
     let fixed_value = |term: &Term| match term {
         Term::Constant(value) => Some(*value),
-        Term::Variable(variable) => binding[variable.0 as usize],
+        Term::Variable(variable) => binding[*variable],
         Term::Anonymous => None,
     };
     let values: Vec<Option<Value>> = atom.terms.iter().map(fixed_value).collect();
@@ -225,7 +231,11 @@ fn required_pattern(atom: &Atom, binding: &Binding) -> FactPattern {
         Term::Variable(variable) if values[column].is_none() => Some(variable.0),
         _ => None,
     };
-    FactPattern { relation: atom.relation, equal: equal_columns(values.len(), &free_variable), values }
+    FactPattern {
+        relation: atom.relation,
+        equal: equal_columns(values.len(), &free_variable),
+        values,
+    }
 }
 
 /// Returns the pattern of facts that a negated atom forbids, or `None` after a runtime error.
@@ -243,7 +253,11 @@ pub(crate) fn forbidden_pattern(atom: &NegatedAtom, binding: &Binding) -> Option
         NegatedTerm::Existential(variable) => Some(variable),
         NegatedTerm::Expr(_) => None,
     };
-    Some(FactPattern { relation: atom.relation, equal: equal_columns(values.len(), &free_variable), values })
+    Some(FactPattern {
+        relation: atom.relation,
+        equal: equal_columns(values.len(), &free_variable),
+        values,
+    })
 }
 
 /// Pairs the first column of each free variable with each of its later columns. For
@@ -269,5 +283,5 @@ pub(super) fn evaluate(expr: &Expr, binding: &Binding) -> Option<Value> {
 
 /// Returns the value of a variable, or 0 as a placeholder if it is unbound.
 pub(super) fn value_of(variable: VariableId, binding: &Binding) -> Value {
-    binding[variable.0 as usize].unwrap_or(Value::Int(0))
+    binding[variable].unwrap_or(Value::Int(0))
 }

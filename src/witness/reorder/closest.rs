@@ -4,7 +4,7 @@
 //! them can be replaced by such a *neighbor* of the other, the difference that remains is the race.
 //! Only *busy* steps, which receive a message or take an input, are worth moving.
 
-use super::{HappensBefore, VariationEnding, VariationChooser, Variation, senders};
+use super::{HappensBefore, Variation, VariationChooser, VariationEnding, senders};
 use crate::run::run_with_chooser;
 use dedalus::program::{NodeId, Program};
 use dedalus::schedule::{Schedule, ScheduledStep};
@@ -70,7 +70,8 @@ pub fn neighbors<'a>(
         if steps_taken >= MAX_STEPS || budget.check().is_err() {
             return None;
         }
-        let neighbor = run_with_chooser(program, &mut VariationChooser::new(&variation, ending), &budget);
+        let neighbor =
+            run_with_chooser(program, &mut VariationChooser::new(&variation, ending), &budget);
         steps_taken += 1 + neighbor.records.len();
         Some(neighbor.schedule)
     })

@@ -1,7 +1,7 @@
 //! Chooses the first steps of a run at random. A seed gives the same run on every machine.
 
-use super::{SchedulingChoice, Chooser, NodeChoices};
-use dedalus::program::{Fact, NodeId, DeliveryOrder, Program};
+use super::{Chooser, NodeChoices, SchedulingChoice};
+use dedalus::program::{DeliveryOrder, Fact, NodeId, Program};
 use dedalus::schedule::{Delivered, ScheduledStep};
 use rand::rngs::ChaCha8Rng;
 use rand::{RngExt, SeedableRng};
@@ -90,7 +90,9 @@ impl Chooser for RandomChooser {
         let chosen = self.pick(choices);
         if !chosen.inputs.is_empty() && self.one_in(4) {
             let input = self.pick(&chosen.inputs).clone();
-            return SchedulingChoice::Step(ScheduledStep::new(chosen.node, []).with_input(Some(input)));
+            return SchedulingChoice::Step(
+                ScheduledStep::new(chosen.node, []).with_input(Some(input)),
+            );
         }
         let deliveries = self.draw_deliveries(program.order, chosen);
         SchedulingChoice::Step(ScheduledStep::new(chosen.node, deliveries))

@@ -16,12 +16,12 @@
 //! - With `drift`, a node's turn ends early if it gets too far ahead. Its next turn normally starts
 //!   afresh, but if that starves a message, nodes resume their interrupted turns from then on.
 
-use super::{SimulationEnd, NodeChoices, SimulatedRun, Runner, Stop};
+use super::{NodeChoices, Runner, SimulatedRun, SimulationEnd, Stop};
 use dedalus::program::{Feature, LocatedFact, NodeId, Program};
 use dedalus::schedule::{Delivered, ScheduledStep};
 use semantics::budget::Bound;
 use semantics::replay::{LassoError, LassoRun, check_lasso_in};
-use semantics::simulate::{StepError, SettledState, StepRecord};
+use semantics::simulate::{SettledState, StepError, StepRecord};
 use std::collections::BTreeMap;
 
 /// Returns the steps of a node's turn, which together deliver everything in flight to it.
@@ -157,7 +157,9 @@ impl RoundRobin<'_> {
             }
             // The run itself was possible. So the replay either reached a limit, or failed in an
             // idle step that it evaluates only to see which `must` rules are enabled.
-            LassoError::Impossible(step) => Err(step.why.bound().map_or(SimulationEnd::Left, SimulationEnd::Stopped)),
+            LassoError::Impossible(step) => {
+                Err(step.why.bound().map_or(SimulationEnd::Left, SimulationEnd::Stopped))
+            }
             // Rounds give no fair loop, for example because the network has no nodes.
             _ => Err(SimulationEnd::Left),
         }
@@ -239,7 +241,8 @@ impl RoundRobin<'_> {
         }
 
         let stays_set = |timer: &LocatedFact| !cycle.iter().any(|record| cancels(record, timer));
-        let oldest = self.timers.iter().position(stays_set).ok_or(SimulationEnd::Stopped(Bound::Timely))?;
+        let oldest =
+            self.timers.iter().position(stays_set).ok_or(SimulationEnd::Stopped(Bound::Timely))?;
         let timer = self.timers.remove(oldest);
 
         // With `drift`, the timer's node may be too far ahead, so follow the loop until it can

@@ -4,10 +4,10 @@
 use crate::{budget, schedule};
 use dedalus::program::{DeliveryOrder, Program};
 use semantics::replay::{check_lasso, replay};
-use semantics::{StepError, LassoError};
+use semantics::{LassoError, StepError};
 use support::load::program;
 use support::seeds;
-use witness::run::{SimulationEnd, SchedulingPolicy, run};
+use witness::run::{SchedulingPolicy, SimulationEnd, run};
 
 fn ordered(text: &str) -> Program {
     Program { order: DeliveryOrder::Fifo, ..program(text) }
@@ -51,7 +51,11 @@ fn overtaking_and_ambiguous_deliveries_are_refused() {
         "c ; c ; d ; s{m(#s, a) from c, k(#s, a) from d, m(#s, b)}",
     ] {
         assert!(matches!(refused(&p, text), Some(StepError::OutOfOrder { .. })), "{text}");
-        assert_eq!(refused(&Program { order: DeliveryOrder::Any, ..p.clone() }, text), None, "{text}");
+        assert_eq!(
+            refused(&Program { order: DeliveryOrder::Any, ..p.clone() }, text),
+            None,
+            "{text}"
+        );
     }
     assert!(matches!(refused(&p, "c ; d ; s{m(#s, a)}"), Some(StepError::SeveralSenders { .. })));
     assert!(matches!(refused(&p, "c ; s{m(#s, a) from d}"), Some(StepError::NotInFlight { .. })));

@@ -6,7 +6,7 @@ use semantics::check_lasso;
 use semantics::replay::{ClaimError, LassoError};
 use semantics::violation::check_violation;
 use support::load::program;
-use witness::file::{WitnessClaims, InvariantObject, WitnessFile, WitnessObject, read};
+use witness::file::{InvariantObject, WitnessClaims, WitnessFile, WitnessObject, read};
 
 const LATE: &str = "n1 ; n1{i_do(#n1, bride)} ; n1{i_do(#n1, groom)} loop: n1";
 const TOGETHER: &str = "n1 ; n1{i_do(#n1, bride), i_do(#n1, groom)} loop: n1";

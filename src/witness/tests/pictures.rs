@@ -17,9 +17,10 @@ fn draw(source: &str, schedules: &[&str], contested: Option<&str>, width: usize)
         .map(|text| check_lasso(&p, &schedule(&p, text), &budget()).unwrap())
         .collect();
     let contested = contested.map(|text| fact(&p, text));
-    let recorded = runs
-        .iter()
-        .map(|run| RecordedRun { fact: contested.as_ref(), ..RecordedRun::new(&run.records, run.stem) });
+    let recorded = runs.iter().map(|run| RecordedRun {
+        fact: contested.as_ref(),
+        ..RecordedRun::new(&run.records, run.stem)
+    });
     let trace = TraceSubject::new(&p, &sources, Vec::from_iter(recorded)).trace(false);
     report::trace::text(&trace, Style { width, color: false }).concat()
 }

@@ -13,7 +13,7 @@ use std::collections::{BTreeMap, VecDeque};
 use support::load::program;
 use support::seeds;
 use witness::file::{WitnessFile, WitnessObject, read};
-use witness::run::{SimulationEnd, SchedulingPolicy, run};
+use witness::run::{SchedulingPolicy, SimulationEnd, run};
 use witness::shrink::{ScheduleClaim, shrink_schedule};
 
 /// Rules that can be combined in any way. They have messages that are sent once, in each step or in
@@ -75,7 +75,8 @@ fn runs_replay_from_their_text_and_their_json() {
     let count = seeds::capped(seeds::size(50, 150));
     for _ in 0..count {
         let p = random_program(&mut generator);
-        let runs: Vec<_> = (0..4).map(|seed| run(&p, SchedulingPolicy::Seeded(seed), &budget())).collect();
+        let runs: Vec<_> =
+            (0..4).map(|seed| run(&p, SchedulingPolicy::Seeded(seed), &budget())).collect();
         let mut closed = Vec::new();
         for run in &runs {
             let SimulationEnd::Closed(lasso) = &run.end else { panic!("{:?}", run.end) };
@@ -152,8 +153,12 @@ fn accepted_lassos_are_fair_when_unrolled_and_starving_ones_are_not() {
     let (mut accepted, mut starving, mut growing) = (0, 0, 0);
     for seed in 0..seeds::capped(seeds::size(40, 150)) {
         let p = random_program(&mut generator);
-        let choices: Vec<_> =
-            run(&p, SchedulingPolicy::Seeded(seed), &budget()).schedule.steps().take(26).cloned().collect();
+        let choices: Vec<_> = run(&p, SchedulingPolicy::Seeded(seed), &budget())
+            .schedule
+            .steps()
+            .take(26)
+            .cloned()
+            .collect();
         for start in 0..choices.len() {
             for end in start + 1..=choices.len().min(start + 9) {
                 let lasso = Schedule {

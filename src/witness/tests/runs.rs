@@ -6,7 +6,10 @@ use semantics::budget::{Bound, Budget};
 use semantics::check_lasso;
 use std::collections::BTreeSet;
 use support::load::program;
-use witness::run::{SchedulingChoice, Chooser, SimulationEnd, NodeChoices, SchedulingPolicy, SimulatedRun, run_with_chooser, run};
+use witness::run::{
+    Chooser, NodeChoices, SchedulingChoice, SchedulingPolicy, SimulatedRun, SimulationEnd, run,
+    run_with_chooser,
+};
 
 fn model(p: &Program, run: &SimulatedRun) -> Vec<String> {
     let SimulationEnd::Closed(lasso) = &run.end else { panic!("{:?}", run.end) };
@@ -59,7 +62,10 @@ fn a_counter_ends_at_the_bound_that_is_hit() {
     interrupted.interrupted.store(true, std::sync::atomic::Ordering::Relaxed);
     assert_eq!(bounded(interrupted), SimulationEnd::Stopped(Bound::Interrupt));
     let endless_step = program("nodes a; n(0)@next :- start(); start(#a)@1; n(N + 1) :- n(N);");
-    assert_eq!(run(&endless_step, SchedulingPolicy::Fifo, &budget()).end, SimulationEnd::Stopped(Bound::Facts));
+    assert_eq!(
+        run(&endless_step, SchedulingPolicy::Fifo, &budget()).end,
+        SimulationEnd::Stopped(Bound::Facts)
+    );
 }
 
 #[test]

@@ -22,7 +22,9 @@ fn unnecessary_copies_are_removed() {
     let p = program("nodes s; output o; on(#s); f(#S)@async :- on(#S); o() :- f();");
     let claim = ScheduleClaim::Lasso { fact: fact(&p, "o(#s)"), holds: true };
     let long = "s ; s{f} ; s ; s ; s loop: s{f, f} ; s{f} ; s{f} ; s{f}".replace("f", "f(#s)");
-    assert!(!claim.is_shown_by(&mut semantics::Simulation::new(&p, &budget()), &schedule(&p, &long)));
+    assert!(
+        !claim.is_shown_by(&mut semantics::Simulation::new(&p, &budget()), &schedule(&p, &long))
+    );
     let long = long.replace("{f(#s), f(#s)}", "{f(#s)}");
     let short = shrink_schedule(&p, &schedule(&p, &long), &claim, &budget());
     assert_eq!(short.show(&p), "s loop: s{f(#s)}");

@@ -260,8 +260,7 @@ impl<'a> ClaimBuilder<'_, 'a> {
     }
 
     fn record_compared(&mut self, test: &Literal, binding: &Binding) {
-        let values =
-            test.variables().into_iter().filter_map(|variable| binding[variable.0 as usize]);
+        let values = test.variables().into_iter().filter_map(|variable| binding[variable]);
         self.claim.compared.extend(values);
     }
 
@@ -302,7 +301,7 @@ impl<'a> ClaimBuilder<'_, 'a> {
             let relation = users_relation(clauses.program, pattern.relation);
             let fact =
                 if literal.is_positive() { first_match(scope.facts, &pattern) } else { None };
-            let is_constant = is_static[relation.0 as usize] && !clauses.is_observer(relation);
+            let is_constant = is_static[relation] && !clauses.is_observer(relation);
             let is_generated = clauses.is_generated(relation);
 
             match fact {

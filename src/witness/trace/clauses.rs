@@ -10,7 +10,7 @@ mod literal;
 use super::facts::{Facts, Relations};
 use crate::provenance::FactPattern;
 use clause::is_once;
-use dedalus::program::{Fact, RelationKind, Program, RelationId, Rule, RuleKind, Value};
+use dedalus::program::{Fact, Program, RelationId, RelationKind, Rule, RuleKind, Value};
 use dedalus::source::SourceMap;
 use semantics::eval::naive::{Binding, of_relation};
 use std::cell::Cell;

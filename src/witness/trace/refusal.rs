@@ -170,9 +170,7 @@ impl Clauses<'_> {
         let triggers = passed.iter().filter(|literal| literal.needs(&self.arriving));
         let from_trigger: Vec<_> = triggers.flat_map(Literal::variables).collect();
         let mut tested = refusal.guard().variables();
-        tested.retain(|variable| {
-            start[variable.0 as usize].is_none() && !from_trigger.contains(variable)
-        });
+        tested.retain(|variable| start[*variable].is_none() && !from_trigger.contains(variable));
         passed
             .iter()
             .filter(|literal| literal.is_positive() && literal.mentions_any(&tested))

@@ -12,7 +12,7 @@ use super::reasons::Explanation;
 use super::selection::{Selection, Visibility};
 use super::steps::{Received, Run, Step};
 use super::words::{RUN_NAMES, distinct};
-use super::{TraceRow, TraceSection, Trace};
+use super::{Trace, TraceRow, TraceSection};
 use dedalus::program::{NodeId, RelationId};
 use itertools::Itertools;
 use std::collections::{BTreeMap, BTreeSet};
@@ -117,7 +117,12 @@ impl<'w> TraceWriter<'w> {
     }
 
     /// Returns the rows for some steps, and advances the state of each node past them.
-    fn rows(&self, run_index: usize, steps: &[&'w Step<'w>], states: &mut [&'w Facts]) -> Vec<TraceRow> {
+    fn rows(
+        &self,
+        run_index: usize,
+        steps: &[&'w Step<'w>],
+        states: &mut [&'w Facts],
+    ) -> Vec<TraceRow> {
         let program = self.clauses.program;
         let labels = &self.selection.labels[run_index];
         let mut rows = Vec::new();

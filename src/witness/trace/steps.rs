@@ -7,7 +7,7 @@ use super::facts::{Facts, Located};
 use super::support::Scope;
 use crate::provenance::rules::firings;
 use crate::reorder::senders;
-use dedalus::program::{Fact, Fault, RelationKind, NodeId, Program, RuleKind, Value, When};
+use dedalus::program::{Fact, Fault, NodeId, Program, RelationKind, RuleKind, Value, When};
 use semantics::snapshot::located;
 use semantics::{Simulation, StepRecord};
 use std::cell::OnceCell;
@@ -330,8 +330,9 @@ fn initial_states(clauses: &Clauses<'_>, simulation: &mut Simulation<'_>) -> Vec
     let program = clauses.program;
     // An event such as `start()@1` only sets a node up.
     let mut arriving = clauses.arriving.clone();
-    arriving
-        .retain(|&id| program.relation(id).kind != RelationKind::Event || program.relation(id).arity > 0);
+    arriving.retain(|&id| {
+        program.relation(id).kind != RelationKind::Event || program.relation(id).arity > 0
+    });
     let reacting = clauses.with_views(arriving);
 
     let initial_state = |node| {

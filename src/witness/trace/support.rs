@@ -89,7 +89,12 @@ impl Clauses<'_> {
     }
 
     /// Returns the matches of a clause's body once its head is unified with `wanted`.
-    pub fn solutions(&self, scope: Scope<'_>, clause: &Clause, wanted: &FactPattern) -> Vec<Binding> {
+    pub fn solutions(
+        &self,
+        scope: Scope<'_>,
+        clause: &Clause,
+        wanted: &FactPattern,
+    ) -> Vec<Binding> {
         let Some(start) = clause.unify_head(wanted, scope.node) else { return Vec::new() };
         self.solve(clause, start, scope.facts).unwrap_or_default()
     }

@@ -213,9 +213,9 @@ impl Clauses<'_> {
     pub fn show_operands(&self, clause: &Clause, test: &Literal, binding: &Binding) -> String {
         let mut texts = Vec::new();
         for variable in distinct(test.variables()) {
-            let name = &clause.variables[variable.0 as usize];
+            let name = &clause.variables[variable];
             if !name.starts_with('_')
-                && let Some(value) = binding[variable.0 as usize]
+                && let Some(value) = binding[variable]
             {
                 texts.push(format!("{name} = {}", self.program.show_value(value)));
             }

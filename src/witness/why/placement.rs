@@ -24,20 +24,20 @@ pub fn nodes_by_rule(program: &Program) -> Vec<Nodes> {
 /// Computes the nodes at which each relation can have facts, as a least fixpoint.
 fn nodes_by_relation(program: &Program) -> Vec<Nodes> {
     let mut by_relation = vec![Nodes::new(); program.relations.len()];
-    for (relation, nodes) in (0..).map(RelationId).zip(&mut by_relation) {
+    for (relation, nodes) in RelationId::enumerate(&mut by_relation) {
         if program.is_built_in(relation) {
             nodes.extend(program.node_ids());
         }
     }
     for initial in &program.facts {
-        by_relation[initial.fact.relation.0 as usize].insert(initial.node);
+        by_relation[initial.fact.relation].insert(initial.node);
     }
 
     loop {
         let mut has_grown = false;
         for rule in &program.rules {
             for node in head_nodes(program, rule, &by_relation) {
-                if by_relation[rule.head.relation.0 as usize].insert(node) {
+                if by_relation[rule.head.relation].insert(node) {
                     has_grown = true;
                 }
             }
@@ -54,7 +54,7 @@ fn body_nodes(program: &Program, rule: &Rule, by_relation: &[Nodes]) -> Nodes {
         _ => program.node_ids().collect(),
     };
     for atom in &rule.positive {
-        nodes.retain(|node| by_relation[atom.relation.0 as usize].contains(node));
+        nodes.retain(|node| by_relation[atom.relation].contains(node));
     }
     nodes
 }

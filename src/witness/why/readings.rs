@@ -13,7 +13,10 @@
 //! Here `seen(1)` depends directly on the delivery of `vote(1)`, however long ago that was, but not
 //! on whatever made the sender vote. Negated atoms are not followed.
 
-use super::{StepClaim, Explainer, StepJustification, MAX_REASONS, FactPattern, ExplainedStepClaim, located, without_location};
+use super::{
+    ExplainedStepClaim, Explainer, FactPattern, MAX_REASONS, StepClaim, StepJustification, located,
+    without_location,
+};
 use dedalus::program::{Fact, LocatedFact, NodeId, Program, RuleId};
 use dedalus::source::Span;
 use semantics::StepRecord;
@@ -68,7 +71,7 @@ impl<'p> ReadingFinder<'p> {
     /// Creates a reader for the run with these steps.
     pub fn new(program: &'p Program, records: &'p [StepRecord], budget: &'p Budget) -> Self {
         let rule_by_span =
-            (0..).map(RuleId).zip(&program.rules).map(|(id, rule)| (rule.span, id)).collect();
+            RuleId::enumerate(&program.rules).map(|(id, rule)| (rule.span, id)).collect();
         ReadingFinder { explainer: Explainer::new(program, records), rule_by_span, budget }
     }
 
@@ -80,9 +83,16 @@ impl<'p> ReadingFinder<'p> {
     }
 
     /// Converts one of the reasons in `graph` to a reading, if it is about a rule.
-    fn reading(&self, reason: &ExplainedStepClaim, graph: &[ExplainedStepClaim]) -> Option<RuleReading> {
+    fn reading(
+        &self,
+        reason: &ExplainedStepClaim,
+        graph: &[ExplainedStepClaim],
+    ) -> Option<RuleReading> {
         match (&reason.claim, reason.how) {
-            (StepClaim::Holds(head, _), StepJustification::Rule(span) | StepJustification::Sent(_, span)) => {
+            (
+                StepClaim::Holds(head, _),
+                StepJustification::Rule(span) | StepJustification::Sent(_, span),
+            ) => {
                 // The rule fires in the step of its premises. With `@next` or `@async`, that is
                 // before the head holds.
                 let mut firing_step = None;
@@ -105,7 +115,11 @@ impl<'p> ReadingFinder<'p> {
             }
             (StepClaim::Fails(rule, pattern, step), _) => {
                 let (_, local) = pattern.split_location()?;
-                Some(RuleReading { step: *step, rule: RuleId(*rule as u32), outcome: RuleOutcome::Fails(local) })
+                Some(RuleReading {
+                    step: *step,
+                    rule: RuleId(*rule as u32),
+                    outcome: RuleOutcome::Fails(local),
+                })
             }
             _ => None,
         }
@@ -126,7 +140,11 @@ impl<'p> ReadingFinder<'p> {
             let located_fact = located(self.explainer.program, node, &fact);
             let (how, premises) = self.explainer.explain_presence(&located_fact, step);
             if let StepJustification::Sent(sent, _) = how {
-                arrivals.insert(MessageArrival { received: step, sent, message: LocatedFact { node, fact } });
+                arrivals.insert(MessageArrival {
+                    received: step,
+                    sent,
+                    message: LocatedFact { node, fact },
+                });
                 continue;
             }
             for premise in premises {

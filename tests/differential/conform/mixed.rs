@@ -5,14 +5,16 @@
 
 use super::{logged, steps};
 use conform::question::{Conformance, ExplainingRun, conform};
-use dedalus::program::{AffectedMessages, Fault, FaultKind, RelationKind, NodeId, Program, resolve};
+use dedalus::program::{
+    AffectedMessages, Fault, FaultKind, NodeId, Program, RelationKind, resolve,
+};
 use dedalus::schedule::ScheduledStep;
 use rand::rngs::ChaCha8Rng;
 use rand::seq::IndexedRandom;
 use rand::{RngExt, SeedableRng};
 use rayon::prelude::*;
 use semantics::budget::Budget;
-use semantics::log::{LoggedFault, LoggedStep, LogGuarantees};
+use semantics::log::{LogGuarantees, LoggedFault, LoggedStep};
 use semantics::{Simulation, StepRecord};
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet, BinaryHeap};
@@ -25,8 +27,11 @@ const MAX_STEPS: usize = 2_500;
 
 /// Returns each fault that a step can have, with each part of the messages that it can affect.
 fn faults(program: &Program, record: &StepRecord) -> Vec<Fault> {
-    let mut all =
-        vec![Fault::Restart, Fault::Crash(AffectedMessages::All), Fault::Crash(AffectedMessages::Only(Vec::new()))];
+    let mut all = vec![
+        Fault::Restart,
+        Fault::Crash(AffectedMessages::All),
+        Fault::Crash(AffectedMessages::Only(Vec::new())),
+    ];
     for to in program.node_ids().filter(|&to| to != record.node) {
         let sent: Vec<_> =
             record.sent.iter().filter(|message| message.node == to).take(3).collect();
@@ -77,7 +82,9 @@ fn violates(simulation: &mut Simulation<'_>, record: &StepRecord) -> bool {
     let program = simulation.program();
     let snapshot = simulation.whole_snapshot(false).ok().flatten().unwrap_or_default();
     let observed = snapshot.iter().filter(|fact| program.relation(fact.relation).observer);
-    observed.chain(&record.derived).any(|fact| program.never_relations().any(|never| never == fact.relation))
+    observed
+        .chain(&record.derived)
+        .any(|fact| program.never_relations().any(|never| never == fact.relation))
 }
 
 /// What the plain search knows besides the state of the simulation: the explained steps of each
@@ -215,7 +222,8 @@ fn plain(
                 Vec::from_iter((0..offers.len().min(7)).filter(|at| set >> at & 1 == 1))
             };
             steps.extend(BTreeSet::from_iter(
-                (0..1 << offers.len().min(7)).map(|set| step_receiving(node, &offers, &chosen(set))),
+                (0..1 << offers.len().min(7))
+                    .map(|set| step_receiving(node, &offers, &chosen(set))),
             ));
         }
         while let Some(step) = steps.pop() {
@@ -311,7 +319,12 @@ fn alter(lines: &mut Vec<Value>, random: &mut ChaCha8Rng) {
 
 /// Checks that an accepted run violates nothing, and has no more faults than the log and the limits
 /// allow.
-fn check_run(text: &str, options: &resolve::ResolveOptions, log: &[LoggedStep], run: &ExplainingRun) {
+fn check_run(
+    text: &str,
+    options: &resolve::ResolveOptions,
+    log: &[LoggedStep],
+    run: &ExplainingRun,
+) {
     let Some((program, _)) =
         Source::text(text).with_options(options).read().program.filter(|_| run.instance.is_none())
     else {

@@ -1,7 +1,7 @@
 //! Compares the incremental evaluator with the reference evaluator, on steps that follow each other
 //! in any order.
 
-use conform::incremental::{IncrementalEvaluator, EvaluatedRules, FactSetStore};
+use conform::incremental::{EvaluatedRules, FactSetStore, IncrementalEvaluator};
 use dedalus::program::{Fact, LocatedFact, NodeId, Program, When};
 use rand::rngs::ChaCha8Rng;
 use rand::seq::IndexedRandom;
@@ -30,7 +30,12 @@ impl<'p> Stepper<'p> {
         );
         Stepper {
             program,
-            evaluator: IncrementalEvaluator::new(program, EvaluatedRules::Operational(node), watched, budget),
+            evaluator: IncrementalEvaluator::new(
+                program,
+                EvaluatedRules::Operational(node),
+                watched,
+                budget,
+            ),
             store: FactSetStore::default(),
         }
     }

@@ -3,8 +3,8 @@
 
 use dedalus::program::Program;
 use ldfi::{
-    FaultsAnswer, CrashMode, FaultSet, RunCriteria, FaultsQuestion, Specification, LdfiVerdict, VerdictRule,
-    investigate, run,
+    CrashMode, FaultSet, FaultsAnswer, FaultsQuestion, LdfiVerdict, RunCriteria, Specification,
+    VerdictRule, investigate, run,
 };
 use proptest::prelude::*;
 use semantics::budget::{Bound, Budget};
@@ -25,8 +25,12 @@ fn compare(
     let budget = Budget { max_facts: 300, ..Budget::default() };
     let global = RoundProgram::new(program);
     // First only lineage guides the search. Then the solver gets the whole circuit at once.
-    let question =
-        |max_lineage_runs| FaultsQuestion { specification, rule, max_counterexamples: usize::MAX, max_lineage_runs };
+    let question = |max_lineage_runs| FaultsQuestion {
+        specification,
+        rule,
+        max_counterexamples: usize::MAX,
+        max_lineage_runs,
+    };
     let found = investigate(program, &question(u64::MAX), &budget);
     if let (Ok(found), Ok(answer)) = (&found, investigate(program, &question(0), &budget)) {
         let sets = |answer: &FaultsAnswer| {

@@ -24,7 +24,8 @@ fn options(arguments: &[String]) -> resolve::ResolveOptions {
         ["omissions", "crashes", "restarts", "duplications"].map(|name| number(name).unwrap_or(0));
     let nodes = value("faulty").map(|node| vec![node.to_string()]);
     resolve::ResolveOptions {
-        order: value("network").map(|order| if order == "fifo" { DeliveryOrder::Fifo } else { DeliveryOrder::Any }),
+        order: value("network")
+            .map(|order| if order == "fifo" { DeliveryOrder::Fifo } else { DeliveryOrder::Any }),
         serial: value("delivery").map(|delivery| delivery == "one"),
         drift: number("drift"),
         faults: resolve::FaultOptions { omissions, crashes, restarts, duplications, nodes },

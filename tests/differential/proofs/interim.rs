@@ -6,7 +6,7 @@ use std::sync::atomic::Ordering;
 use support::generators::proof_samples::Sample;
 use verify::knowledge::HoldsBy;
 use verify::scheduler::{SchedulerContext, decide_in};
-use verify::{ProblemAnswer, Goal, GoalStatus, Plan, Problem, Verdict};
+use verify::{Goal, GoalStatus, Plan, Problem, ProblemAnswer, Verdict};
 
 /// The first invariant is inductive, whereas the second needs the lemma that both counters are
 /// equal.
@@ -33,7 +33,8 @@ fn interrupted(problem: &Problem<'_>, plan: Plan) -> [ProblemAnswer; 2] {
     };
 
     let watch = &mut |_| ();
-    let context = SchedulerContext { on_interim: Some(on_interim), ..SchedulerContext::new(&budget, watch) };
+    let context =
+        SchedulerContext { on_interim: Some(on_interim), ..SchedulerContext::new(&budget, watch) };
     let (last, _) = decide_in(problem, plan, context).expect("no runtime error");
     [interim.expect("an interim answer"), last]
 }

@@ -4,7 +4,7 @@
 use super::{is_refuted, task};
 use dedalus::program::resolve::FaultOptions;
 use prover::theory::RUNS;
-use prover::{ProofStatus, ProofLimits, prove};
+use prover::{ProofLimits, ProofStatus, prove};
 use rayon::prelude::*;
 use semantics::budget::Budget;
 use support::generators::proof_samples::Sample;

@@ -83,8 +83,11 @@ fn observed(body: &str, x: usize, y: usize) -> Option<String> {
 }
 
 fn is_proved(sample: &Sample) -> bool {
-    let findings =
-        prove(task(sample, RUNS), ProofLimits { certifies: false, ..ProofLimits::FIRST }, &Budget::default());
+    let findings = prove(
+        task(sample, RUNS),
+        ProofLimits { certifies: false, ..ProofLimits::FIRST },
+        &Budget::default(),
+    );
     findings.status_of(Some(0)).is_some_and(|finding| finding.proof().is_some())
 }
 

@@ -26,8 +26,13 @@ fn withdrawal(program: &Program, wrong: &Analysis) -> String {
     let problem = Problem::new(program, wrong).for_any_inputs();
     let budget = Budget { max_states: 200, ..Budget::default() };
     let answer = |cross_examines| {
-        decide(&problem, Plan { audits_proofs: cross_examines, ..Plan::PROVE }, &budget, &mut |_| ())
-            .expect("no runtime error")
+        decide(
+            &problem,
+            Plan { audits_proofs: cross_examines, ..Plan::PROVE },
+            &budget,
+            &mut |_| (),
+        )
+        .expect("no runtime error")
     };
     assert!(
         matches!(answer(false).verdict, Verdict::Confluent | Verdict::Holds),
@@ -89,8 +94,7 @@ fn counters_with_a_bound_pass_on_twenty_instances() {
         let sample = read(&format!("nodes a; up(#a); output all; keep all; {rules}"));
         assert!(sample.analysis.counters.is_empty() && sample.analysis.theorem.is_some());
         assert_eq!(
-            audit_proof(task(&sample, RUNS), true, &Budget::default())
-                .map(|audit| audit.instances),
+            audit_proof(task(&sample, RUNS), true, &Budget::default()).map(|audit| audit.instances),
             Ok(20),
             "{rules}"
         );

@@ -2,7 +2,7 @@
 //! states, and without a warning. The sample leaves out the large rows.
 
 use dedalus::program::Program;
-use explorer::driver::{Driver, SearchEnd, ResumableSearch as _, Storage};
+use explorer::driver::{Driver, ResumableSearch as _, SearchEnd, Storage};
 use explorer::reduction::Reductions;
 use explorer::safety::SafetySearch;
 use rayon::prelude::*;

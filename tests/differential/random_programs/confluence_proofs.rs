@@ -3,7 +3,7 @@
 use super::answers;
 use analysis::{Analysis, analyze};
 use dedalus::program::Program;
-use prover::{ProofLimits, ProofBasis, ProofTask, prove};
+use prover::{ProofBasis, ProofLimits, ProofTask, prove};
 use semantics::budget::Budget;
 use support::campaign::Tally;
 use support::generators::model::Model;
@@ -11,8 +11,13 @@ use support::load::try_program;
 
 /// Returns the result of a short attempt, if it is a proof without assumptions.
 pub fn proof(program: &Program, analysis: &Analysis) -> Option<ProofBasis> {
-    let task =
-        ProofTask { program, analysis, properties: &[], outcome: true, theory: prover::theory::RUNS };
+    let task = ProofTask {
+        program,
+        analysis,
+        properties: &[],
+        outcome: true,
+        theory: prover::theory::RUNS,
+    };
     let limits = ProofLimits {
         work: 100_000,
         query: 200_000,

@@ -4,7 +4,7 @@
 
 use super::answers;
 use analysis::{Class, analyze};
-use blazes::coordinate::{PlanFailure, PlanResult, Prices, coordinate, check_full_rewrite};
+use blazes::coordinate::{PlanFailure, PlanResult, Prices, check_full_rewrite, coordinate};
 use semantics::budget::Budget;
 use std::collections::BTreeSet;
 use support::campaign::{Tally, campaign};
@@ -52,9 +52,14 @@ fn in_full(model: &Model, tally: &mut Tally) -> Result<(), String> {
     };
     let expected: BTreeSet<String> =
         expected.iter().map(|fact| program.show_fact(fact.node, &fact.fact)).collect();
-    let Some(found) =
-        check_full_rewrite(&program, &analysis, &trees, &budget(60_000), ExhaustiveOptions::default(), &mut |_| ())
-    else {
+    let Some(found) = check_full_rewrite(
+        &program,
+        &analysis,
+        &trees,
+        &budget(60_000),
+        ExhaustiveOptions::default(),
+        &mut |_| (),
+    ) else {
         return Err("no stratified model".to_string());
     };
     let points = match &found.plan {
@@ -139,8 +144,10 @@ fn least(model: &Model, tally: &mut Tally) -> Result<(), String> {
             // Reads the rewritten program again from its text, and searches it without reductions.
             let again = try_program(&found.trial.text)?;
             let again_analysed = analyze(&again);
-            let unreduced =
-                ExhaustiveOptions { reductions: explorer::reduction::Reductions::NONE, ..ExhaustiveOptions::default() };
+            let unreduced = ExhaustiveOptions {
+                reductions: explorer::reduction::Reductions::NONE,
+                ..ExhaustiveOptions::default()
+            };
             let checking = verify::Plan::CHECK.without_theorems().with_search_options(unreduced);
             let checked = verify::decide(
                 &verify::Problem::new(&again, &again_analysed),

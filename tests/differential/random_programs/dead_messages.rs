@@ -15,7 +15,8 @@ use verify::{Plan, Problem, decide, instance};
 /// Returns whether a run violates `never bad`, as a search with these reductions finds. `None` if a
 /// limit cut it.
 fn is_violated(program: &Program, reductions: Reductions) -> Option<bool> {
-    let options = instance::ExhaustiveOptions { reductions, ..instance::ExhaustiveOptions::default() };
+    let options =
+        instance::ExhaustiveOptions { reductions, ..instance::ExhaustiveOptions::default() };
     let findings = explore_instance(program, &answers::budget(), options, &mut |_| ());
     match findings.properties[..] {
         [KnownStatus::EXPLORED] => Some(false),

@@ -16,7 +16,7 @@ use support::campaign::Tally;
 use support::generators::model::Model;
 use support::load::try_program;
 use witness::provenance::FactPattern;
-use witness::why::{StepClaim, Explainer, StepJustification, ExplainedStepClaim};
+use witness::why::{ExplainedStepClaim, Explainer, StepClaim, StepJustification};
 
 /// Explains both runs of a divergence, and checks the explanations.
 pub fn explanations_are_true(model: &Model, tally: &mut Tally) -> Result<(), String> {
@@ -55,7 +55,10 @@ fn explanation_is_true(
         }
         is_true(program, records, why, reason, tally).map_err(|what| complaint(&what))?;
     }
-    tally.count_if(why.iter().any(|reason| matches!(reason.how, StepJustification::Sent(..))), "with deliveries");
+    tally.count_if(
+        why.iter().any(|reason| matches!(reason.how, StepJustification::Sent(..))),
+        "with deliveries",
+    );
     tally.count_if(why.len() > 10, "over ten reasons");
     is_well_founded(why)
 }
@@ -208,7 +211,8 @@ fn is_well_founded(why: &[ExplainedStepClaim]) -> Result<(), String> {
     loop {
         let before = done.len();
         for &at in &all {
-            if why[at].premises.iter().filter(|part| positive(part)).all(|part| done.contains(part)) {
+            if why[at].premises.iter().filter(|part| positive(part)).all(|part| done.contains(part))
+            {
                 done.insert(at);
             }
         }

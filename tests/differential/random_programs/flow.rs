@@ -50,12 +50,20 @@ fn harmless(derived: &DerivedGraph) -> Vec<RelationId> {
 }
 
 fn differs(program: &Program, relation: RelationId) -> Option<bool> {
-    let instance =
-        instance::ExhaustiveOptions { reductions: Reductions::NONE, ..instance::ExhaustiveOptions::default() };
+    let instance = instance::ExhaustiveOptions {
+        reductions: Reductions::NONE,
+        ..instance::ExhaustiveOptions::default()
+    };
     let options = Plan::CHECK.without_theorems().with_search_options(instance);
     let budget = Budget { max_transitions: TRANSITIONS, ..Budget::default() };
-    let contents =
-        contents(program, ContentsQuery { relation, compare_ultimate: false }, &budget, options, &mut |_| ()).ok()?;
+    let contents = contents(
+        program,
+        ContentsQuery { relation, compare_ultimate: false },
+        &budget,
+        options,
+        &mut |_| (),
+    )
+    .ok()?;
     match contents.determinism {
         StreamDeterminism::Same(_) => Some(false),
         StreamDeterminism::Different(_) => Some(true),
@@ -95,7 +103,8 @@ fn momentary_races_matter(model: &Model) -> bool {
         return false;
     };
     for path in derived.graph.components.iter_mut().flat_map(|component| &mut component.paths) {
-        path.annotation.gate = path.annotation.gate.take().filter(|gate| *gate != PathGate::Unknown);
+        path.annotation.gate =
+            path.annotation.gate.take().filter(|gate| *gate != PathGate::Unknown);
     }
     harmless(&derived).into_iter().any(|relation| differs(&program, relation) == Some(true))
 }

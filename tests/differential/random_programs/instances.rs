@@ -3,7 +3,7 @@
 
 use super::answers;
 use dedalus::program::rule::{AggregateFunction, Comparator};
-use dedalus::program::{Condition, HeadTerm, RelationKind, Program, Rule, Spelling};
+use dedalus::program::{Condition, HeadTerm, Program, RelationKind, Rule, Spelling};
 use rand::rngs::ChaCha8Rng;
 use rand::seq::IndexedRandom;
 use rand::{RngExt, SeedableRng};

@@ -3,7 +3,7 @@
 
 use super::{answers, polarity, reductions};
 use analysis::polarity::PolarityBug as Weakened;
-use dedalus::program::{LocatedFact, DeliveryOrder, Program};
+use dedalus::program::{DeliveryOrder, LocatedFact, Program};
 use explorer::reduction::ReductionBug;
 use rayon::iter::{IntoParallelIterator, ParallelIterator};
 use std::collections::BTreeSet;
@@ -38,7 +38,9 @@ pub fn compare_with_the_definition(text: &str, tally: &mut Tally) -> Result<(), 
     let found = answers::explore(&program);
     let limits = Limits { copies: 1, excess: Excess::StopReason, transitions: 20_000 };
     let explored = match explore(&program, limits) {
-        Ok(explored) if !explored.exceeded && found.stop_reason.is_none() && found.models_complete => {
+        Ok(explored)
+            if !explored.exceeded && found.stop_reason.is_none() && found.models_complete =>
+        {
             explored
         }
         Ok(_) | Err(Refused::TooLarge) => {

@@ -21,7 +21,7 @@ use support::generators::{independent, relays, symmetric};
 use support::load::{Source, try_program};
 use support::repository::root;
 use support::seeds;
-use verify::instance::{OutcomeDetail, ExhaustiveOptions, explore_instance_in};
+use verify::instance::{ExhaustiveOptions, OutcomeDetail, explore_instance_in};
 use verify::knowledge::KnownStatus;
 use verify::scheduler::{SchedulerContext, Storage};
 

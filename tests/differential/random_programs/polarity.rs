@@ -1,7 +1,7 @@
 //! Compares temporal polarity with searches: no program that the theorem accepts may be diffluent.
 
 use super::answers;
-use analysis::polarity::{PolarityBug, Polarity, Settling};
+use analysis::polarity::{Polarity, PolarityBug, Settling};
 use analysis::recurrence::Recurrence;
 use analysis::{Class, Dependencies, analyze};
 use dedalus::program::Program;

@@ -5,7 +5,7 @@
 //! it. Most of them keep their declared keys, because the second column of a fact depends on the
 //! first one.
 
-use edelweiss::question::{ReclaimAnswer, ReclaimOptions, reclaim_without_panic, recheck};
+use edelweiss::question::{ReclaimAnswer, ReclaimOptions, recheck, reclaim_without_panic};
 use edelweiss::uses::EntryUse;
 use rand::SeedableRng;
 use rand::rngs::ChaCha8Rng;
@@ -67,7 +67,8 @@ fn check(seed: u64, tally: &mut Tally) -> Result<(), String> {
     let after = format!("{}\n{}\n", rules.join("\n"), events.join("\n"));
     let (read, trees) = Source::text(&other).read_trees();
     let Some((program, analysis)) = read.program else { return Ok(()) };
-    let promises = reclaim_without_panic(&program, &analysis, &trees, options(), &budget(), &mut |_| ());
+    let promises =
+        reclaim_without_panic(&program, &analysis, &trees, options(), &budget(), &mut |_| ());
     if promises.is_ok_and(|answer| !answer.broken.is_empty()) {
         return Ok(());
     }

@@ -2,7 +2,7 @@
 //! brute force, and searches with and without reductions.
 
 use super::{compare_program_with_the_definition, random, reductions};
-use dedalus::program::{FaultLimits, RelationKind, NodeId, DeliveryOrder, Program, RelationId};
+use dedalus::program::{DeliveryOrder, FaultLimits, NodeId, Program, RelationId, RelationKind};
 use rand::rngs::ChaCha8Rng;
 use rand::seq::IndexedRandom;
 use rand::{RngExt, SeedableRng};

@@ -129,8 +129,10 @@ pub fn no_values_are_missed(model: &Model, tally: &mut Tally) -> Result<(), Stri
         .iter()
         .map(|(name, _)| (name.clone(), integers[integers.len() - 1].clone()))
         .collect();
-    let some =
-        open.with_valuation(&Valuation { constants: least, is_present: vec![true; open.unknowns.facts.len()] });
+    let some = open.with_valuation(&Valuation {
+        constants: least,
+        is_present: vec![true; open.unknowns.facts.len()],
+    });
     if let Some((program, analysis)) = &some.program
         && decide(&Problem::new(program, analysis), options, &budget, &mut |_| ())
             .is_ok_and(|answer| answer.verdict == Verdict::Inconclusive)

@@ -186,7 +186,8 @@ fn the_rules_are_right_for_other_facts() {
         let after = format!("{}\n{other}", after.join("\n"));
         let before = format!("{rules}\n{other}");
         let (_, trees) = Source::text(&before).read_trees();
-        let options = ReclaimOptions { faults: [0, 0], instance: Default::default(), mutation: None };
+        let options =
+            ReclaimOptions { faults: [0, 0], instance: Default::default(), mutation: None };
         let checks =
             recheck(&program(&before), &trees, &after, options, &Budget::default(), &mut |_| ());
         let checks = checks

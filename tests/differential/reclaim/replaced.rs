@@ -50,7 +50,9 @@ fn random_stores_keep_their_outcomes_and_lose_their_old_entries() {
         let faults = answer.checks.iter().flat_map(|checks| checks.faults.first());
         [
             answer.checks.is_some(),
-            faults.into_iter().any(|(_, compared)| matches!(compared.comparison, OutcomeComparison::Same)),
+            faults
+                .into_iter()
+                .any(|(_, compared)| matches!(compared.comparison, OutcomeComparison::Same)),
         ]
     };
     let results: Vec<[bool; 2]> = seeds::range(stores).into_par_iter().map(check).collect();

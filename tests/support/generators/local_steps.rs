@@ -3,9 +3,9 @@
 
 use dedalus::program::rule::{AggregateFunction, BinaryOperator, Comparator};
 use dedalus::program::{
-    Aggregate, Atom, Condition, Destination, Expr, Fact, Head, HeadTerm, InitialFact, RelationKind,
-    NegatedAtom, NegatedTerm, NodeId, DeliveryOrder, Program, Relation, RelationId, Rule, RuleKind,
-    Spelling, SymbolId, Symbols, Term, Value, VariableId, When,
+    Aggregate, Atom, Condition, DeliveryOrder, Destination, Expr, Fact, Head, HeadTerm,
+    InitialFact, NegatedAtom, NegatedTerm, NodeId, Program, Relation, RelationId, RelationKind,
+    Rule, RuleKind, Spelling, SymbolId, Symbols, Term, Value, VariableId, When,
 };
 use dedalus::source::{FileId, Span};
 

@@ -137,9 +137,10 @@ pub fn sample(seed: u64) -> Sample {
         let durable = if restarts == 1 { pick(&["", "durable s;"], random) } else { "" };
         let hub = if text.contains("hub") { ", hub" } else { "" };
         let text = format!("nodes r[2]{hub}; {goal} {network} {durable}\n{text}");
-        if let Some(sample) =
-            Sample::read(text, FaultOptions { omissions, duplications, restarts, ..FaultOptions::default() })
-        {
+        if let Some(sample) = Sample::read(
+            text,
+            FaultOptions { omissions, duplications, restarts, ..FaultOptions::default() },
+        ) {
             return Sample {
                 guesses: seed % 100 == 99,
                 properties: Vec::from_iter((goal != "output v;").then_some(0)),

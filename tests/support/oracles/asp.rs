@@ -17,7 +17,7 @@
 
 mod rules;
 
-use dedalus::program::rule::{AggregateFunction, AggregateBehavior};
+use dedalus::program::rule::{AggregateBehavior, AggregateFunction};
 use dedalus::program::{Aggregate, Fact, HeadTerm, Program, RelationId, Value, When};
 use std::fmt::Write as _;
 

@@ -5,7 +5,7 @@
 use super::asp::{fact_term, value_term};
 use dedalus::program::{Fact, LocatedFact, NodeId, Program, RelationId, When};
 use explorer::system::asynchronous::{AsynchronousSystem, CopyCounting};
-use search::system::{TransitionEffect, SystemOutcomes as _, System};
+use search::system::{System, SystemOutcomes as _, TransitionEffect};
 use semantics::budget::Budget;
 use semantics::eval::naive::Naive;
 use semantics::eval::{LocalStep, StepResult};
@@ -145,7 +145,8 @@ pub fn by_explorer(program: &Program, limits: (usize, usize)) -> (usize, BTreeSe
     all.outputs = (0..program.relations.len() as u32).map(RelationId).collect();
     let budget = Budget { max_facts: 1000, ..Budget::default() };
     let mut system = AsynchronousSystem::new(&all, &budget, &CopyCounting::default());
-    let (mut words, mut choices, mut effect) = (Vec::new(), Vec::new(), TransitionEffect::default());
+    let (mut words, mut choices, mut effect) =
+        (Vec::new(), Vec::new(), TransitionEffect::default());
     let mut derived = Vec::new();
     system.initial(&mut words);
     walk(

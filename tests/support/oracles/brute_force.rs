@@ -21,7 +21,7 @@
 mod judge;
 
 use dedalus::program::{
-    Fact, RelationKind, LocatedFact, NodeId, DeliveryOrder, Program, PropertyKind, RelationId, When,
+    DeliveryOrder, Fact, LocatedFact, NodeId, Program, PropertyKind, RelationId, RelationKind, When,
 };
 use semantics::eval::naive::Naive;
 use semantics::eval::{LocalStep, StepResult};

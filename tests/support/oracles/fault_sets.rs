@@ -5,7 +5,7 @@ use dedalus::program::Program;
 use ldfi::judge::RunCriteria;
 use semantics::budget::Budget;
 use semantics::rounds::global::RoundProgram;
-use semantics::rounds::specification::{RoundFault, FaultSet, Specification};
+use semantics::rounds::specification::{FaultSet, RoundFault, Specification};
 use semantics::rounds::{RoundError, run};
 
 /// Iterates over all fault sets that a specification allows. The empty set comes first.
@@ -75,7 +75,10 @@ pub fn minimal_counterexamples(
 ) -> Result<Vec<FaultSet>, RoundError> {
     let mut bad: Vec<FaultSet> = Vec::new();
     for faults in fault_sets(specification, program.nodes.len()) {
-        if !judgement.missing_tuples(&run(program, global, specification, &faults, budget)?).is_empty() {
+        if !judgement
+            .missing_tuples(&run(program, global, specification, &faults, budget)?)
+            .is_empty()
+        {
             bad.push(faults);
         }
     }

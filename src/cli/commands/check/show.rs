@@ -19,7 +19,7 @@ use verify::statistics::SearchStatistics;
 use verify::{Basis, Verdict, valuations};
 use watershed::check::environment::needs_timely;
 use watershed::check::race::first_race;
-use watershed::check::vacuous::{possibly_vacuous, examine, unreached};
+use watershed::check::vacuous::{examine, possibly_vacuous, unreached};
 use watershed::check::warnings::warnings;
 use watershed::check::{CheckCase, view};
 use watershed::decide::DecidedInstance;
@@ -59,7 +59,8 @@ pub fn show(
     // without a deadline, rendering that answer would cost more than the check itself.
     let is_verbose = session.verbosity == Verbosity::Verbose;
     let checks_vacuity = needs_vacuity_check(&case, is_verbose);
-    let may_be_ended = budget.deadline.is_some() || answer.known.statistics.transitions > SMALL_SEARCH;
+    let may_be_ended =
+        budget.deadline.is_some() || answer.known.statistics.transitions > SMALL_SEARCH;
     if checks_vacuity && may_be_ended {
         set_fallback(request, &case, session);
     }
@@ -210,7 +211,10 @@ pub fn witness_file(case: &CheckCase<'_>) -> Option<WitnessFile> {
     }
     Some(WitnessFile {
         instance: case.instance.map(str::to_string),
-        valuation: case.valuations.and_then(valuations::SearchedCases::valuation).map(str::to_string),
+        valuation: case
+            .valuations
+            .and_then(valuations::SearchedCases::valuation)
+            .map(str::to_string),
         ..WitnessFile::new(case.program, case.command, json::witness(case), json::invariants(case))
     })
 }

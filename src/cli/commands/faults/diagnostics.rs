@@ -3,7 +3,7 @@
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::{Destination, Expr, HeadTerm, NegatedTerm, Program, Spelling, Term, Value};
 use ldfi::judge::Tuple;
-use ldfi::{FaultsAnswer, FailedRun, FaultsQuestion, LdfiVerdict, VerdictRule, view};
+use ldfi::{FailedRun, FaultsAnswer, FaultsQuestion, LdfiVerdict, VerdictRule, view};
 use semantics::eval::EvalError;
 use std::collections::BTreeSet;
 use watershed::error::rule_failure;

@@ -71,7 +71,7 @@ pub fn run(
             if bound.is_none()
                 && let EvalError::RuntimeError { rule, error } = error
             {
-                let span = model.program.rules[rule.0 as usize].span;
+                let span = model.program.rules[rule].span;
                 let failure = rule_failure(error, Some(span), "in the stratified model");
                 return Err(Error::new(&model.sources, [failure]));
             }
@@ -130,7 +130,10 @@ impl CommandAnswer for StratifiedAnswer<'_> {
 
         let mut rows = Vec::new();
         if let Ok(facts) = &self.outcome {
-            rows.push(LabeledRow::new("outcome", view::facts(facts.clone(), "in the stratified model")));
+            rows.push(LabeledRow::new(
+                "outcome",
+                view::facts(facts.clone(), "in the stratified model"),
+            ));
         }
         rows.extend(view::network(program));
 

@@ -117,7 +117,8 @@ pub fn verdict_response(
     report: &str,
     session: &Session,
 ) -> String {
-    let trace = watershed::view::runs::case_traces(case).first().map(|subject| subject.trace(false));
+    let trace =
+        watershed::view::runs::case_traces(case).first().map(|subject| subject.trace(false));
     let runs = loadable_runs(case, trace.as_ref());
     let document = view::document(case, statistics);
     let headline = format!("{}: {}", document.headline.verdict, document.headline.meaning);

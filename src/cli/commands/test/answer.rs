@@ -1,7 +1,7 @@
 //! The answer of `watershed test`: a table with one row for each program.
 
 use crate::commands::Exit;
-use crate::commands::test::examine::{TestReport, TestFailure};
+use crate::commands::test::examine::{TestFailure, TestReport};
 use crate::session::Session;
 use crate::session::answer::CommandAnswer;
 use dedalus::escape;

@@ -13,7 +13,7 @@ use report::words::{listed, show_facts};
 use semantics::budget::{Bound, Budget};
 use verify::plan::StopCondition;
 use verify::statistics::SearchStatistics;
-use verify::{ProblemAnswer, Basis, Goal, GoalStatus, Plan, Verdict};
+use verify::{Basis, Goal, GoalStatus, Plan, ProblemAnswer, Verdict};
 use watershed::check::vacuous::decided_properties;
 use watershed::check::warnings::warnings;
 use watershed::check::{CheckCase, vacuous};
@@ -306,7 +306,11 @@ impl<'b> CheckedProgram<'b> {
     }
 }
 
-fn check_contested(facts: &[String], program: &Program, answer: &ProblemAnswer) -> Result<(), String> {
+fn check_contested(
+    facts: &[String],
+    program: &Program,
+    answer: &ProblemAnswer,
+) -> Result<(), String> {
     let contested = &answer.known.contested;
     let is_contested = |text: &str| {
         parse_fact(program, "", text, None).is_ok_and(|fact| contested.contains(&fact))

@@ -142,7 +142,11 @@ struct ProgramLoader<'b> {
 }
 
 impl<'b> ProgramLoader<'b> {
-    fn load(&self, constants: &[SourceInput], options: resolve::ResolveOptions) -> CheckedProgram<'b> {
+    fn load(
+        &self,
+        constants: &[SourceInput],
+        options: resolve::ResolveOptions,
+    ) -> CheckedProgram<'b> {
         let inputs = [&self.inputs, constants].concat();
         let checker = Checker::new(inputs, options).theorems(self.theorems);
         CheckedProgram::load(Checker { limits: self.limits.clone(), ..checker }, self.budget)
@@ -156,7 +160,10 @@ impl<'b> ProgramLoader<'b> {
         if !is_needed {
             return None;
         }
-        Some(self.load(&[], resolve::ResolveOptions { synchronous: true, ..resolve::ResolveOptions::default() }))
+        Some(self.load(
+            &[],
+            resolve::ResolveOptions { synchronous: true, ..resolve::ResolveOptions::default() },
+        ))
     }
 }
 

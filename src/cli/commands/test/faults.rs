@@ -6,7 +6,7 @@
 //! minimal counterexample.
 
 use dedalus::program::Program;
-use ldfi::{CrashMode, MAX_LINEAGE_RUNS, FaultsQuestion, Specification, VerdictRule, investigate};
+use ldfi::{CrashMode, FaultsQuestion, MAX_LINEAGE_RUNS, Specification, VerdictRule, investigate};
 use semantics::budget::Budget;
 
 /// An expectation about faults.
@@ -65,7 +65,12 @@ pub fn check(
     let FaultExpectation { specification, rule, verdict, size } = *expected;
     let Some(program) = program else { return Err(format!("expected {verdict}, found error")) };
 
-    let question = FaultsQuestion { specification, rule, max_counterexamples: 1, max_lineage_runs: MAX_LINEAGE_RUNS };
+    let question = FaultsQuestion {
+        specification,
+        rule,
+        max_counterexamples: 1,
+        max_lineage_runs: MAX_LINEAGE_RUNS,
+    };
     let answer = investigate(program, &question, budget).map_err(|failure| {
         format!("expected {verdict}, found a rule that fails in round {}", failure.error.round)
     })?;

@@ -71,8 +71,9 @@ pub struct Addresses {
 pub enum NetworkMode {
     /// It becomes a node, which may send messages itself.
     Growing {
-/// Whether input events can have any values, instead of those in the program.
-any_events: bool },
+        /// Whether input events can have any values, instead of those in the program.
+        any_events: bool,
+    },
     /// It stays outside.
     Fixed,
 }
@@ -336,14 +337,14 @@ impl AddressSearch<'_> {
         Ok(domains)
     }
 
-/// Returns whether the facts of a relation come from somewhere else than the program text.
-fn can_have_any_fact(&self, relation: RelationId) -> bool {
-let entry = self.drafts.entry(relation);
-let is_event = entry.has_timed_fact() || entry.declared_event.is_some();
-let is_input_event = is_event && !self.derived.contains(&relation);
-let any_events = self.mode == NetworkMode::Growing { any_events: true };
-self.restarted == Some(relation) || (any_events && is_input_event)
-}
+    /// Returns whether the facts of a relation come from somewhere else than the program text.
+    fn can_have_any_fact(&self, relation: RelationId) -> bool {
+        let entry = self.drafts.entry(relation);
+        let is_event = entry.has_timed_fact() || entry.declared_event.is_some();
+        let is_input_event = is_event && !self.derived.contains(&relation);
+        let any_events = self.mode == NetworkMode::Growing { any_events: true };
+        self.restarted == Some(relation) || (any_events && is_input_event)
+    }
 
     /// Restricts the variables of the rule with this index to the values that an atom allows.
     fn match_atom(
@@ -352,7 +353,7 @@ self.restarted == Some(relation) || (any_events && is_input_event)
         atom: &Atom,
         domains: &mut Domains,
     ) -> Result<(), CannotFire> {
-if self.can_have_any_fact(atom.relation) {
+        if self.can_have_any_fact(atom.relation) {
             return Ok(());
         }
 

@@ -223,7 +223,7 @@ impl<'a> RuleResolver<'_, '_, 'a> {
 
         for term in &terms {
             if let Term::Variable(variable) = term {
-                self.bound[variable.0 as usize] = true;
+                self.bound[*variable] = true;
             }
         }
         Atom {
@@ -464,7 +464,7 @@ impl<'a> RuleResolver<'_, '_, 'a> {
         {
             self.require_bound(node, self.body_location.span);
         } else {
-            self.bound[node.0 as usize] = true;
+            self.bound[node] = true;
         }
     }
 
@@ -484,13 +484,10 @@ impl<'a> RuleResolver<'_, '_, 'a> {
         let mut uses = order.unbound_uses(pending);
         uses.append(&mut self.uses);
         for (variable, span) in uses {
-            if order.binds(variable)
-                || order.is_waiting(variable)
-                || is_reported[variable.0 as usize]
-            {
+            if order.binds(variable) || order.is_waiting(variable) || is_reported[variable] {
                 continue;
             }
-            is_reported[variable.0 as usize] = true;
+            is_reported[variable] = true;
             self.reject(self.unbound_variable(variable, span));
         }
     }
@@ -504,7 +501,7 @@ impl<'a> RuleResolver<'_, '_, 'a> {
                 .help(help);
         }
 
-        let name = &self.names[variable.0 as usize];
+        let name = &self.names[variable];
         let message = format!("unbound variable `{name}`");
         let mut error = Diagnostic::at(codes::UNSAFE_VARIABLE, span, message, "not bound");
         if let Some(negation) = self.occurrences.get(name).and_then(|usage| usage.first_negation) {

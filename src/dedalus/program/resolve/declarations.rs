@@ -4,7 +4,7 @@ use super::ResolveOptions;
 use super::drafts::Drafts;
 use super::suggest::Suggestions;
 use crate::diagnostic::{Diagnostic, codes};
-use crate::program::{RelationKind, Property, Relation, RelationId, Spelling};
+use crate::program::{Property, Relation, RelationId, RelationKind, Spelling};
 use crate::source::Span;
 use crate::syntax::ast::{Declaration, Name};
 use itertools::Itertools;
@@ -143,7 +143,7 @@ fn default_outputs(
     helpers: &FxHashSet<&str>,
 ) -> Vec<RelationId> {
     let is_output = |&id: &RelationId| {
-        let relation = &relations[id.0 as usize];
+        let relation = &relations[id];
         relation.kind == RelationKind::Idb
             && !relation.observer
             && !relation.builtin
@@ -249,7 +249,7 @@ fn reject_observers(
 ) {
     let mut reported = FxHashSet::default();
     for &(id, span) in declared {
-        let relation = &relations[id.0 as usize];
+        let relation = &relations[id];
         if !relation.observer || !reported.insert(id) {
             continue;
         }

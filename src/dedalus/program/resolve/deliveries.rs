@@ -7,7 +7,7 @@ use super::network::parse_node_name;
 use super::suggest::Suggestions;
 use super::{FaultOptions, ResolveOptions, nearest};
 use crate::diagnostic::{Diagnostic, codes};
-use crate::program::{Constant, Delivery, FaultLimits, NodeId, DeliveryOrder, RelationId, Value};
+use crate::program::{Constant, Delivery, DeliveryOrder, FaultLimits, NodeId, RelationId, Value};
 use crate::syntax::ast::{Declaration, Name, Term, TermKind};
 use crate::syntax::expand::ConstDefinitions;
 

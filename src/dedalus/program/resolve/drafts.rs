@@ -242,7 +242,8 @@ impl<'a> Drafts<'a> {
     /// meaning of a property must not depend on the instance.
     fn record_potential_facts(&mut self, trees: &[Ast]) {
         for tree in trees {
-            for atom in tree.facts_with_body.iter().map(|rule| &rule.head).chain(&tree.absent_facts) {
+            for atom in tree.facts_with_body.iter().map(|rule| &rule.head).chain(&tree.absent_facts)
+            {
                 if let Some(id) = self.named(&atom.name.text)
                     && self.entry(id).first_head.is_some()
                 {
@@ -258,11 +259,11 @@ impl<'a> Drafts<'a> {
     }
 
     pub fn entry(&self, id: RelationId) -> &RelationEntry<'a> {
-        &self.relations[id.0 as usize]
+        &self.relations[id]
     }
 
     pub fn entry_mut(&mut self, id: RelationId) -> &mut RelationEntry<'a> {
-        &mut self.relations[id.0 as usize]
+        &mut self.relations[id]
     }
 
     /// Finds a relation by name. The built-in relation `node/1` is not found.

@@ -8,7 +8,7 @@ use super::declarations::find_relation;
 use super::drafts::{Drafts, location_arguments};
 use super::suggest::Suggestions;
 use crate::diagnostic::{Diagnostic, codes};
-use crate::program::environment::{Cancellation, Environment, InputRule, EnvironmentKeyword};
+use crate::program::environment::{Cancellation, Environment, EnvironmentKeyword, InputRule};
 use crate::program::{
     Constant, Destination, Expr, Program, PropertyKind, RelationId, Rule, RuleId, RuleKind, Term,
 };
@@ -32,9 +32,13 @@ pub fn read(
         match declaration {
             Declaration::Timer(names) => {
                 for name in names {
-                    let Some(timer) =
-                        find_relation(drafts, name, EnvironmentKeyword::Timer.name(), suggestions, diagnostics)
-                    else {
+                    let Some(timer) = find_relation(
+                        drafts,
+                        name,
+                        EnvironmentKeyword::Timer.name(),
+                        suggestions,
+                        diagnostics,
+                    ) else {
                         continue;
                     };
                     diagnostics.extend(check_timer(drafts, timer, name));
@@ -44,9 +48,13 @@ pub fn read(
             }
             Declaration::History(names) => {
                 for name in names {
-                    let Some(history) =
-                        find_relation(drafts, name, EnvironmentKeyword::History.name(), suggestions, diagnostics)
-                    else {
+                    let Some(history) = find_relation(
+                        drafts,
+                        name,
+                        EnvironmentKeyword::History.name(),
+                        suggestions,
+                        diagnostics,
+                    ) else {
                         continue;
                     };
                     diagnostics.extend(check_history(drafts, history, name));

@@ -66,7 +66,7 @@ impl FactReader<'_> {
     }
 
     fn relation(&self, draft: &FactDraft<'_>) -> &Relation {
-        &self.relations[draft.atom.relation.0 as usize]
+        &self.relations[draft.atom.relation]
     }
 
     /// Evaluates a fact, or reports why that fails. The methods for its parts do the same.
@@ -215,8 +215,7 @@ impl FactReader<'_> {
 /// Returns the position of the first fact with a body, such as `term(#R, 0)@1 :- replica(R);`,
 /// whose relation rules derive as well.
 pub fn first_computed(trees: &[Ast], drafts: &Drafts<'_>, relations: &[Relation]) -> Option<Span> {
-    let is_derived =
-        |name: &str| drafts.named(name).is_some_and(|id| !relations[id.0 as usize].is_edb());
+    let is_derived = |name: &str| drafts.named(name).is_some_and(|id| !relations[id].is_edb());
     trees
         .iter()
         .flat_map(|tree| &tree.facts_with_body)

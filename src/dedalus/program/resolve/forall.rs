@@ -25,7 +25,9 @@ use crate::syntax::ast::{
     Argument, Ast, Atom, Comparator, Expr, ExprKind, Item, ItemKind, Literal, LiteralKind, Rule,
     TermKind,
 };
-use crate::syntax::expand::{RelationCatalog, VariableNames, numbered_variables, parse_generated, as_term};
+use crate::syntax::expand::{
+    RelationCatalog, VariableNames, as_term, numbered_variables, parse_generated,
+};
 use crate::syntax::unknowns::Unknowns;
 use crate::syntax::visit::change;
 use crate::syntax::visit::read::{Part, Visitor};
@@ -265,7 +267,8 @@ fn literal(kind: LiteralKind, span: Span) -> Literal {
 
 /// Parses the text of a generated literal.
 fn parse_literal(text: &str, span: Span) -> Option<Literal> {
-    let ItemKind::Rule(mut rule) = parse_generated(&format!("head() :- {text};"), span).pop()?.kind else {
+    let ItemKind::Rule(mut rule) = parse_generated(&format!("head() :- {text};"), span).pop()?.kind
+    else {
         return None;
     };
     rule.body.pop()

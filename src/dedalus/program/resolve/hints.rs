@@ -7,7 +7,7 @@
 use crate::diagnostic::{Diagnostic, codes};
 use crate::program::cube::{Aspect, Cube, Operand, RelationAspect};
 use crate::program::rule::BinaryOperator;
-use crate::program::{RelationKind, Program, RelationId, RuleKind, Spelling, Value};
+use crate::program::{Program, RelationId, RelationKind, RuleKind, Spelling, Value};
 use crate::source::Span;
 use crate::syntax::ast::{
     Ast, Atom, Declaration, Expr, ExprKind, ItemKind, Literal, LiteralKind, Term, TermKind,
@@ -120,7 +120,7 @@ impl<'r> HintReader<'r> {
         let row: Option<Vec<Operand>> =
             terms.into_iter().map(|term| self.term_operand(term?)).collect();
         match row {
-            Some(row) if atom.time.is_none() => Ok(((aspect, relation.0 as usize), row)),
+            Some(row) if atom.time.is_none() => Ok(((aspect, relation.index()), row)),
             _ => reject(atom.span, "use only variables and constants, and no `@`"),
         }
     }
@@ -146,7 +146,7 @@ impl<'r> HintReader<'r> {
     /// Checks that the keyword before an atom suits its relation.
     fn check_aspect(&self, aspect: Aspect, id: RelationId, span: Span) -> Result<(), HintError> {
         let program = self.program;
-        let is_permanent = program.static_relations()[id.0 as usize] || program.is_history(id);
+        let is_permanent = program.static_relations()[id] || program.is_history(id);
         let is_sent = program
             .rules
             .iter()

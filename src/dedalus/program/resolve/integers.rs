@@ -40,7 +40,7 @@ impl IntegerColumns {
     /// Returns the position of the rule or head that requires integers in a column, if there is
     /// one.
     pub fn reason(&self, relation: RelationId, column: usize) -> Option<Span> {
-        self.reasons[relation.0 as usize].get(column).copied().flatten()
+        self.reasons[relation].get(column).copied().flatten()
     }
 
     /// Returns for each relation and column whether it must hold integers.
@@ -53,9 +53,9 @@ impl IntegerColumns {
         for atom in &rule.positive {
             for (column, term) in atom.terms.iter().skip(role.first_body_column()).enumerate() {
                 if let Term::Variable(variable) = term
-                    && is_operand[variable.0 as usize]
+                    && is_operand[*variable]
                 {
-                    self.reasons[atom.relation.0 as usize][column].get_or_insert(rule.span);
+                    self.reasons[atom.relation][column].get_or_insert(rule.span);
                 }
             }
         }
@@ -69,7 +69,7 @@ impl IntegerColumns {
                 }
             };
             if is_integer {
-                self.reasons[rule.head.relation.0 as usize][column].get_or_insert(rule.head.span);
+                self.reasons[rule.head.relation][column].get_or_insert(rule.head.span);
             }
         }
     }
@@ -82,13 +82,13 @@ impl IntegerColumns {
                 if let Term::Variable(variable) = term
                     && self.reason(atom.relation, column).is_some()
                 {
-                    is_integer[variable.0 as usize] = true;
+                    is_integer[*variable] = true;
                 }
             }
         }
 
         let must_be_integer = |expr: &Expr| match expr {
-            Expr::Variable(variable) => is_integer[variable.0 as usize],
+            Expr::Variable(variable) => is_integer[*variable],
             _ => expr.is_arithmetic(),
         };
         for condition in &mut rule.conditions {
@@ -123,7 +123,9 @@ fn can_fail(rule: &Rule) -> bool {
         negated_terms.any(|term| matches!(term, NegatedTerm::Expr(expr) if expr.computes()));
     let in_head = rule.head.terms.iter().any(|term| match term {
         HeadTerm::Expr(expr) => expr.computes(),
-        HeadTerm::Aggregate(aggregate) => aggregate.function.behavior() == AggregateBehavior::Arithmetic,
+        HeadTerm::Aggregate(aggregate) => {
+            aggregate.function.behavior() == AggregateBehavior::Arithmetic
+        }
     });
     let in_address = matches!(&rule.head.destination, Destination::At(expr) if expr.computes());
     in_condition || in_negation || in_head || in_address
@@ -132,15 +134,16 @@ fn can_fail(rule: &Rule) -> bool {
 /// Returns for each variable whether the rule uses it in arithmetic or sums it.
 fn arithmetic_operands(rule: &Rule) -> Vec<bool> {
     let mut is_operand = vec![false; rule.variables.len()];
-    let operations = rule.exprs().flat_map(Expr::subexpressions).filter(|expr| expr.is_arithmetic());
+    let operations =
+        rule.exprs().flat_map(Expr::subexpressions).filter(|expr| expr.is_arithmetic());
     for variable in operations.flat_map(Expr::variables) {
-        is_operand[variable.0 as usize] = true;
+        is_operand[variable] = true;
     }
     for term in &rule.head.terms {
         if let HeadTerm::Aggregate(aggregate) = term
             && aggregate.function.behavior() == AggregateBehavior::Arithmetic
         {
-            is_operand[aggregate.variable.0 as usize] = true;
+            is_operand[aggregate.variable] = true;
         }
     }
     is_operand

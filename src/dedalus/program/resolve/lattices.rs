@@ -46,15 +46,17 @@ pub fn check_rule(
     lemma_helpers: &[(RelationId, RelationId)],
     diagnostics: &mut Vec<Diagnostic>,
 ) {
-    let lattice_of = |relation: RelationId| relations[relation.0 as usize].lattice.as_ref();
+    let lattice_of = |relation: RelationId| relations[relation].lattice.as_ref();
     let original = |relation: RelationId| {
         let pair = lemma_helpers.iter().find(|&&(helper, _)| helper == relation);
         pair.map_or(relation, |&(_, original)| original)
     };
-    let needs_check =
-        rule.reads().chain([rule.head.relation]).any(|id| lattice_of(original(id)).is_some())
-            || rule.positive.iter().any(|atom| atom.exact)
-            || rule.exprs().flat_map(Expr::subexpressions).any(|expr| matches!(expr, Expr::Apply(..)));
+    let needs_check = rule
+        .reads()
+        .chain([rule.head.relation])
+        .any(|id| lattice_of(original(id)).is_some())
+        || rule.positive.iter().any(|atom| atom.exact)
+        || rule.exprs().flat_map(Expr::subexpressions).any(|expr| matches!(expr, Expr::Apply(..)));
     if !needs_check {
         return;
     }
@@ -64,7 +66,7 @@ pub fn check_rule(
         if let Some(lattice) = lattice_of(original(atom.relation))
             && let Some(Term::Variable(variable)) = atom.terms.last()
         {
-            checker.types[variable.0 as usize].lattice = Some(lattice.clone());
+            checker.types[*variable].lattice = Some(lattice.clone());
         }
     }
 
@@ -98,12 +100,12 @@ impl<'a> Checker<'a> {
         let mut occurrences = vec![0; rule.variables.len()];
         for term in rule.positive.iter().flat_map(|atom| &atom.terms).chain(&rule.location) {
             if let Term::Variable(variable) = term {
-                occurrences[variable.0 as usize] += 1;
+                occurrences[*variable] += 1;
             }
         }
 
         for atom in &rule.positive {
-            let relation = &relations[atom.relation.0 as usize];
+            let relation = &relations[atom.relation];
             let Some(lattice) = &relation.lattice else {
                 if atom.exact {
                     self.diagnostics.push(needless_exact(relation, atom.span));
@@ -112,13 +114,12 @@ impl<'a> Checker<'a> {
             };
             let grows = !atom.exact;
             match atom.terms.last() {
-                Some(Term::Variable(variable)) if grows && occurrences[variable.0 as usize] > 1 => {
-                    let name = &rule.variables[variable.0 as usize];
+                Some(Term::Variable(variable)) if grows && occurrences[*variable] > 1 => {
+                    let name = &rule.variables[*variable];
                     self.report_equality(atom.span, &format!("`{name}` occurs in several columns"));
                 }
                 Some(Term::Variable(variable)) => {
-                    self.types[variable.0 as usize] =
-                        ValueType { lattice: Some(lattice.clone()), grows };
+                    self.types[*variable] = ValueType { lattice: Some(lattice.clone()), grows };
                 }
                 // `true` is the only value of `bool`, so it cannot grow any further.
                 Some(Term::Constant(value)) if *lattice == Lattice::Bool(*value) => {}
@@ -131,7 +132,7 @@ impl<'a> Checker<'a> {
     /// Checks that a negated atom uses no growing value, and does not constrain a lattice column.
     fn check_negated_atom(&mut self, atom: &mut NegatedAtom, relations: &[Relation]) {
         const ONLY_WILDCARD: &str = "a negated atom allows only `_` there";
-        let has_lattice = relations[atom.relation.0 as usize].lattice.is_some();
+        let has_lattice = relations[atom.relation].lattice.is_some();
 
         // `notin r(X, X)` compares the lattice column with a key.
         if has_lattice
@@ -154,7 +155,7 @@ impl<'a> Checker<'a> {
 
     /// Checks that growing values flow only into the lattice column of a head.
     fn check_head(&mut self, head: &mut Head, relations: &[Relation]) {
-        let relation = &relations[head.relation.0 as usize];
+        let relation = &relations[head.relation];
         let arity = head.terms.len();
         for (column, term) in head.terms.iter_mut().enumerate() {
             let lattice = if column == arity - 1 { relation.lattice.as_ref() } else { None };
@@ -167,7 +168,8 @@ impl<'a> Checker<'a> {
                     }
                 }
                 HeadTerm::Aggregate(aggregate) => {
-                    let is_number = !matches!(aggregate.function.behavior(), AggregateBehavior::Best(_));
+                    let is_number =
+                        !matches!(aggregate.function.behavior(), AggregateBehavior::Best(_));
                     if is_number
                         && let Some(lattice) = lattice
                         && !is_max_or_min(lattice)
@@ -189,7 +191,7 @@ impl<'a> Checker<'a> {
 
     /// Reports an expression that uses a growing value. `construct` says what it is a part of.
     fn require_final(&mut self, expr: &Expr, span: Span, construct: &str) {
-        if expr.variables().any(|variable| self.types[variable.0 as usize].grows) {
+        if expr.variables().any(|variable| self.types[variable].grows) {
             self.report_nonmonotonic(span, construct);
         }
     }
@@ -240,7 +242,10 @@ fn may_have_sets(program: &Program) -> bool {
     let mut lattices = program.relations.iter().filter_map(|relation| relation.lattice.as_ref());
     lattices.any(|lattice| !lattice.is_total())
         || program.facts.iter().any(|given| given.fact.values.iter().any(contains_set))
-        || all_rules(program).flat_map(Rule::exprs).flat_map(Expr::subexpressions).any(may_build_set)
+        || all_rules(program)
+            .flat_map(Rule::exprs)
+            .flat_map(Expr::subexpressions)
+            .any(may_build_set)
 }
 
 /// Returns whether a value is a set or a map, or has one inside.

@@ -9,7 +9,7 @@
 
 use super::small_values::universes;
 use crate::diagnostic::{Diagnostic, codes};
-use crate::function::{Declared, Function, UserFunction, Monotonicity};
+use crate::function::{Declared, Function, Monotonicity, UserFunction};
 use crate::lattice::{Lattice, UserLattice};
 use crate::program::{Expr, Program, Symbols, Value};
 use crate::source::Span;
@@ -46,7 +46,8 @@ pub fn test_function(
     symbols: &Symbols,
     span: Span,
 ) -> Option<Diagnostic> {
-    let UserFunction { monotonicity: Some(_), parameters, result, .. } = &*function.definition else {
+    let UserFunction { monotonicity: Some(_), parameters, result, .. } = &*function.definition
+    else {
         return None;
     };
     if result.is_none() {
@@ -177,7 +178,8 @@ fn violation_in_past_calls(
     function: &Declared<UserFunction>,
     show: ShowValue<'_>,
 ) -> Option<String> {
-    let past_calls: Vec<Vec<Value>> = function.definition.samples.lock().ok()?.iter().cloned().collect();
+    let past_calls: Vec<Vec<Value>> =
+        function.definition.samples.lock().ok()?.iter().cloned().collect();
     for arguments in &past_calls {
         for position in 0..function.definition.parameters.len() {
             let call = VariedCall { function, arguments, position };
@@ -195,7 +197,10 @@ fn violation_in_past_calls(
 }
 
 /// Tests the laws of a join on the values that it has joined so far.
-fn violation_in_past_joins(declared: &Declared<UserLattice>, show: ShowValue<'_>) -> Option<String> {
+fn violation_in_past_joins(
+    declared: &Declared<UserLattice>,
+    show: ShowValue<'_>,
+) -> Option<String> {
     let values: Vec<Value> = declared.definition.samples.lock().ok()?.iter().copied().collect();
     join_violation(declared, &values, show)
 }

@@ -164,7 +164,7 @@ impl Aligner<'_> {
     fn changes(&self, relation: RelationId) -> bool {
         !self.program.relation(relation).observer
             && !self.program.is_hidden(relation)
-            && !self.is_static[relation.0 as usize]
+            && !self.is_static[relation]
     }
 
     /// Returns the location of a body that one node can evaluate by itself.
@@ -195,8 +195,7 @@ impl Aligner<'_> {
 
         // They agree if a snapshot shows the view and all its atoms as of the same moment.
         let changing: Vec<RelationId> = rule.reads().filter(|&read| self.changes(read)).collect();
-        let all_shown =
-            |moment| changing.iter().all(|read| self.visibility[read.0 as usize] == moment);
+        let all_shown = |moment| changing.iter().all(|read| self.visibility[*read] == moment);
         if all_shown(Visibility::After) || (all_shown(Visibility::During) && self.has_event(rule)) {
             return false;
         }

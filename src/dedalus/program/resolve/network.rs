@@ -122,7 +122,11 @@ impl NetworkReader<'_> {
             return Network { nodes, is_inferred };
         }
 
-        let mode = if is_inferred { NetworkMode::Growing { any_events: options.replaces_events } } else { NetworkMode::Fixed };
+        let mode = if is_inferred {
+            NetworkMode::Growing { any_events: options.replaces_events }
+        } else {
+            NetworkMode::Fixed
+        };
         let addresses = self.addresses(&self.rules.operational, &nodes, mode);
         if is_inferred {
             self.add_addresses(&mut nodes, &addresses, diagnostics);

@@ -58,7 +58,7 @@ impl<'h, 'a> HelperAnalysis<'h, 'a> {
         for draft in &drafts.rules {
             for atom in std::iter::once(&draft.head).chain(draft.atoms()) {
                 if atom.location.is_written() {
-                    first_hash[atom.relation.0 as usize].get_or_insert(atom.location_span);
+                    first_hash[atom.relation].get_or_insert(atom.location_span);
                 }
             }
         }
@@ -67,7 +67,7 @@ impl<'h, 'a> HelperAnalysis<'h, 'a> {
         for declaration in &drafts.declarations {
             let Declaration::Property(kind, names) = declaration else { continue };
             for id in names.iter().filter_map(|name| drafts.named(&name.text)) {
-                properties[id.0 as usize].push(*kind);
+                properties[id].push(*kind);
             }
         }
 
@@ -86,10 +86,10 @@ impl<'h, 'a> HelperAnalysis<'h, 'a> {
         stack.sort_by_key(|(_, reason)| matches!(reason, LocalUse::Protocol));
 
         while let Some((relation, reason)) = stack.pop() {
-            if self.local_use[relation.0 as usize].is_some() {
+            if self.local_use[relation].is_some() {
                 continue;
             }
-            self.local_use[relation.0 as usize] = Some(reason);
+            self.local_use[relation] = Some(reason);
             for (draft, _) in self.rules(relation) {
                 stack.extend(draft.atoms().map(|atom| (atom.relation, reason)));
             }
@@ -161,14 +161,14 @@ impl<'h, 'a> HelperAnalysis<'h, 'a> {
     }
 
     fn is_property(&self, relation: RelationId) -> bool {
-        !self.properties[relation.0 as usize].is_empty()
+        !self.properties[relation].is_empty()
     }
 
     fn rules(
         &self,
         relation: RelationId,
     ) -> impl Iterator<Item = (&RuleDraft<'a>, &BodyLocation<'a>)> {
-        let indices = &self.derivers[relation.0 as usize];
+        let indices = &self.derivers[relation];
         indices.iter().map(|&index| (&self.drafts.rules[index], &self.locations[index]))
     }
 
@@ -179,10 +179,10 @@ impl<'h, 'a> HelperAnalysis<'h, 'a> {
 
     /// Returns whether a relation on which a property depends becomes an observer relation.
     pub fn is_network_wide(&self, relation: RelationId) -> bool {
-        let is_helper = self.local_use[relation.0 as usize].is_none()
-            && self.drafts.entry(relation).first_fact.is_none();
+        let is_helper =
+            self.local_use[relation].is_none() && self.drafts.entry(relation).first_fact.is_none();
         is_helper
-            && self.first_hash[relation.0 as usize].is_none()
+            && self.first_hash[relation].is_none()
             && self.has_body_with_hash(relation)
             && !self.can_stay_at_nodes(relation)
     }
@@ -195,8 +195,7 @@ impl<'h, 'a> HelperAnalysis<'h, 'a> {
     /// `notin p(#_)`. It also fails for `finally` with several rules, because a snapshot can show
     /// each body at a different moment.
     fn can_stay_at_nodes(&self, relation: RelationId) -> bool {
-        let is_eventual =
-            self.properties[relation.0 as usize].iter().any(|kind| kind.is_eventual());
+        let is_eventual = self.properties[relation].iter().any(|kind| kind.is_eventual());
         let spans_nodes =
             |(draft, location)| negates_at_all_nodes(draft, location) || is_aggregated(draft);
         self.drafts.entry(relation).first_read.is_none()
@@ -213,9 +212,9 @@ impl<'h, 'a> HelperAnalysis<'h, 'a> {
         is_observer: &[bool],
         diagnostics: &mut Vec<Diagnostic>,
     ) {
-        let serves_property = |&head: &RelationId| match self.local_use[head.0 as usize] {
-            None => is_observed[head.0 as usize],
-            Some(_) => self.is_property(head) && !is_observer[head.0 as usize],
+        let serves_property = |&head: &RelationId| match self.local_use[head] {
+            None => is_observed[head],
+            Some(_) => self.is_property(head) && !is_observer[head],
         };
         let suspects = self
             .drafts
@@ -230,13 +229,11 @@ impl<'h, 'a> HelperAnalysis<'h, 'a> {
 
         for atom in suspects {
             let relation = atom.relation;
-            if is_observer[relation.0 as usize] || !self.has_body_with_hash(relation) {
+            if is_observer[relation] || !self.has_body_with_hash(relation) {
                 continue;
             }
-            let hash =
-                self.first_hash[relation.0 as usize].map(|span| LocalUse::Subtle(span, "this `#`"));
-            let Some(LocalUse::Subtle(span, cause)) = self.local_use[relation.0 as usize].or(hash)
-            else {
+            let hash = self.first_hash[relation].map(|span| LocalUse::Subtle(span, "this `#`"));
+            let Some(LocalUse::Subtle(span, cause)) = self.local_use[relation].or(hash) else {
                 continue;
             };
 

@@ -94,7 +94,7 @@ pub fn assign_roles<'a>(
     };
     let crash = molly_crash(drafts);
     for relation in environment.history.iter().chain(&environment.crashed).chain(&crash) {
-        roles.is_observer[relation.0 as usize] = true;
+        roles.is_observer[*relation] = true;
     }
 
     // First the rules whose own text decides their role.
@@ -112,9 +112,9 @@ pub fn assign_roles<'a>(
         }
         let Some(access) = nonlocal_access(draft, location, environment, crash) else { continue };
 
-        let dependent = needed_by[head.0 as usize];
+        let dependent = needed_by[head];
         let only_observes = draft.kind == RuleKind::Deductive && dependent.is_none();
-        if only_observes && (is_observed[head.0 as usize] || allows_useless) {
+        if only_observes && (is_observed[head] || allows_useless) {
             roles.rules[index] = RuleRole::Observer;
             new_observers.push(head);
             continue;
@@ -135,9 +135,7 @@ pub fn assign_roles<'a>(
 
     // Then the network-wide helpers, and the rules that touch an observer relation.
     let helpers = HelperAnalysis::new(drafts, locations, &graph.derivers, environment);
-    new_observers.extend(
-        drafts.ids().filter(|&id| is_observed[id.0 as usize] && helpers.is_network_wide(id)),
-    );
+    new_observers.extend(drafts.ids().filter(|&id| is_observed[id] && helpers.is_network_wide(id)));
     graph.spread_observers(drafts, new_observers, &mut roles);
 
     helpers.warn_about_local_helpers(&is_observed, &roles.is_observer, diagnostics);
@@ -156,9 +154,9 @@ impl RuleGraph {
         let mut readers = vec![Vec::new(); drafts.relations.len()];
         let mut derivers = vec![Vec::new(); drafts.relations.len()];
         for (index, draft) in drafts.rules.iter().enumerate() {
-            derivers[draft.head.relation.0 as usize].push(index);
+            derivers[draft.head.relation].push(index);
             for atom in draft.atoms() {
-                readers[atom.relation.0 as usize].push(index);
+                readers[atom.relation].push(index);
             }
         }
         RuleGraph { readers, derivers }
@@ -171,12 +169,11 @@ impl RuleGraph {
             drafts.rules.iter().filter(|rule| rule.kind != RuleKind::Deductive).collect();
         while let Some(reader) = queue.pop_front() {
             for relation in reader.atoms().map(|atom| atom.relation) {
-                if needed_by[relation.0 as usize].is_some() {
+                if needed_by[relation].is_some() {
                     continue;
                 }
-                needed_by[relation.0 as usize] = Some(reader.span);
-                let rules =
-                    self.derivers[relation.0 as usize].iter().map(|&rule| &drafts.rules[rule]);
+                needed_by[relation] = Some(reader.span);
+                let rules = self.derivers[relation].iter().map(|&rule| &drafts.rules[rule]);
                 queue.extend(rules.filter(|rule| rule.kind == RuleKind::Deductive));
             }
         }
@@ -185,18 +182,21 @@ impl RuleGraph {
 
     /// Returns for each relation whether a property, a premise, or `pre` or `post` depends on it.
     fn observed_relations(&self, drafts: &Drafts<'_>) -> Vec<bool> {
-        let premise_heads =
-            drafts.relations.iter().map(|entry| entry.name).filter(|name| premises::is_generated_head(name));
+        let premise_heads = drafts
+            .relations
+            .iter()
+            .map(|entry| entry.name)
+            .filter(|name| premises::is_generated_head(name));
         let roots = property_names(drafts).chain(["pre", "post"]).chain(premise_heads);
         let mut worklist: Vec<RelationId> = roots.filter_map(|name| drafts.named(name)).collect();
 
         let mut is_observed = vec![false; drafts.relations.len()];
         while let Some(relation) = worklist.pop() {
-            if is_observed[relation.0 as usize] {
+            if is_observed[relation] {
                 continue;
             }
-            is_observed[relation.0 as usize] = true;
-            for &rule in &self.derivers[relation.0 as usize] {
+            is_observed[relation] = true;
+            for &rule in &self.derivers[relation] {
                 worklist.extend(drafts.rules[rule].atoms().map(|atom| atom.relation));
             }
         }
@@ -212,13 +212,11 @@ impl RuleGraph {
         roles: &mut Roles,
     ) {
         while let Some(relation) = worklist.pop() {
-            if roles.is_observer[relation.0 as usize] {
+            if roles.is_observer[relation] {
                 continue;
             }
-            roles.is_observer[relation.0 as usize] = true;
-            for &rule in
-                self.derivers[relation.0 as usize].iter().chain(&self.readers[relation.0 as usize])
-            {
+            roles.is_observer[relation] = true;
+            for &rule in self.derivers[relation].iter().chain(&self.readers[relation]) {
                 let draft = &drafts.rules[rule];
                 if draft.kind == RuleKind::Deductive && roles.rules[rule] == RuleRole::Operational {
                     roles.rules[rule] = RuleRole::Observer;
@@ -274,9 +272,11 @@ fn nonlocal_access<'a>(
             return Some(NonlocalAccess::Global(atom.span, atom.relation));
         }
     }
-if let Some(atom) = draft.atoms().find(|atom| Some(atom.relation) == crash) { return Some(NonlocalAccess::MollyCrash(atom.span)); }
+    if let Some(atom) = draft.atoms().find(|atom| Some(atom.relation) == crash) {
+        return Some(NonlocalAccess::MollyCrash(atom.span));
+    }
 
-// Synchronous rounds allow the remaining kinds, so these must not hide those above.
+    // Synchronous rounds allow the remaining kinds, so these must not hide those above.
     if let Some(remote) = location.across {
         return Some(NonlocalAccess::OtherNode(remote));
     }
@@ -410,9 +410,9 @@ fn reject_mixed_relations(
     graph: &RuleGraph,
     diagnostics: &mut Vec<Diagnostic>,
 ) {
-    for relation in drafts.ids().filter(|id| roles.is_observer[id.0 as usize]) {
+    for relation in drafts.ids().filter(|id| roles.is_observer[*id]) {
         let name = drafts.entry(relation).name;
-        let rules = &graph.derivers[relation.0 as usize];
+        let rules = &graph.derivers[relation];
         let observer = rules.iter().find(|&&rule| roles.rules[rule] == RuleRole::Observer);
         let observer_head = observer.map(|&rule| drafts.rules[rule].head.span);
         for &rule in rules {

@@ -22,22 +22,21 @@ pub fn normalize(drafts: &Drafts<'_>, rules: &mut Vec<Rule>) -> Vec<bool> {
     let mut has_earlier_rule = vec![false; drafts.relations.len()];
     for rule in rules.iter() {
         let head = rule.head.relation;
-        is_normalized[head.0 as usize] =
-            !has_earlier_rule[head.0 as usize] && rule.is_exact_persistence();
-        has_earlier_rule[head.0 as usize] = true;
+        is_normalized[head] = !has_earlier_rule[head] && rule.is_exact_persistence();
+        has_earlier_rule[head] = true;
     }
 
     // A relation must not become static just because its other rule has an error.
     for draft in drafts.rules.iter().filter(|draft| !draft.is_valid) {
-        is_normalized[draft.head.relation.0 as usize] = false;
+        is_normalized[draft.head.relation] = false;
     }
     for id in drafts.ids() {
         let entry = drafts.entry(id);
         if entry.has_static_fact || entry.has_later_fact || entry.declared_event.is_some() {
-            is_normalized[id.0 as usize] = false;
+            is_normalized[id] = false;
         }
     }
 
-    rules.retain(|rule| !is_normalized[rule.head.relation.0 as usize]);
+    rules.retain(|rule| !is_normalized[rule.head.relation]);
     is_normalized
 }

@@ -12,7 +12,7 @@ pub fn possible_locations(program: &Program, relation: RelationId) -> Vec<NodeId
     if program.synchronous.is_empty()
         && let Some(placement) = Placement::new(program)
     {
-        return placement.holds_at[relation.0 as usize].members(program).collect();
+        return placement.holds_at[relation].members(program).collect();
     }
     program.node_ids().collect()
 }
@@ -88,9 +88,9 @@ impl<'p> Placement<'p> {
     fn add_facts(&mut self) {
         for given in &self.program.facts {
             let relation = given.fact.relation;
-            self.holds_at[relation.0 as usize].add(NodeMask::single(given.node));
+            self.holds_at[relation].add(NodeMask::single(given.node));
             if self.program.relation(relation).is_edb() {
-                let columns = &mut self.nodes_in_columns[relation.0 as usize];
+                let columns = &mut self.nodes_in_columns[relation];
                 columns.resize(given.fact.values.len(), NodeMask::NONE);
                 for (column, &value) in columns.iter_mut().zip(&given.fact.values) {
                     column.add(NodeMask::named(self.program, value));
@@ -110,17 +110,17 @@ impl<'p> Placement<'p> {
         let mut readers: Vec<Vec<&Rule>> = vec![Vec::new(); self.program.relations.len()];
         for rule in &self.program.rules {
             for atom in &rule.positive {
-                readers[atom.relation.0 as usize].push(rule);
+                readers[atom.relation].push(rule);
             }
         }
 
         let mut worklist: Vec<&Rule> = self.program.rules.iter().collect();
         while let Some(rule) = worklist.pop() {
             let derived = self.head_nodes(rule);
-            let known = &mut self.holds_at[rule.head.relation.0 as usize];
+            let known = &mut self.holds_at[rule.head.relation];
             if !known.includes(derived) {
                 known.add(derived);
-                worklist.extend(&readers[rule.head.relation.0 as usize]);
+                worklist.extend(&readers[rule.head.relation]);
             }
         }
     }
@@ -146,7 +146,7 @@ impl<'p> Placement<'p> {
             _ => NodeMask::ALL,
         };
         for atom in atoms {
-            nodes = nodes.intersection(self.holds_at[atom.relation.0 as usize]);
+            nodes = nodes.intersection(self.holds_at[atom.relation]);
         }
         nodes
     }
@@ -163,7 +163,7 @@ impl<'p> Placement<'p> {
             Destination::At(Expr::Variable(address)) => {
                 let mut receivers = NodeMask::ALL;
                 for atom in &rule.positive {
-                    let columns = &self.nodes_in_columns[atom.relation.0 as usize];
+                    let columns = &self.nodes_in_columns[atom.relation];
                     for (term, &nodes) in atom.terms.iter().zip(columns) {
                         if *term == Term::Variable(*address) {
                             receivers = receivers.intersection(nodes);

@@ -8,7 +8,9 @@ use super::declarations::find_relation;
 use super::drafts::Drafts;
 use super::suggest::Suggestions;
 use crate::diagnostic::{Diagnostic, codes};
-use crate::program::{RelationKind, Premise, Program, Promise, Property, PropertyKind, RelationId, Rule};
+use crate::program::{
+    Premise, Program, Promise, Property, PropertyKind, RelationId, RelationKind, Rule,
+};
 use crate::source::Span;
 use crate::syntax::ast::{self, Name};
 use crate::syntax::expand::DeclaredRole;
@@ -163,7 +165,7 @@ impl AssumptionReader<'_> {
                     format!("an assumption reads the event `{name}`, whose last column merges");
                 let help = "give the values to a plain event, and merge them by a rule";
                 self.reject(span, &message, "expected an input that does not merge", help);
-            } else if !is_static[id.0 as usize] && !is_event {
+            } else if !is_static[id] && !is_event {
                 let message = format!("an assumption reads `{name}`, which changes in a run");
                 let help =
                     "assuming that could hide a bug; to state what runs do, write `lemma never …`";
@@ -177,7 +179,9 @@ impl AssumptionReader<'_> {
         let suggestions = &mut Suggestions::default();
         let id = find_relation(self.drafts, name, keywords, suggestions, self.diagnostics)?;
         let (premise, kind, expected) = match assumption {
-            InputAssumption::Shared => (Premise::Shared(id), RelationKind::Static, "a static input"),
+            InputAssumption::Shared => {
+                (Premise::Shared(id), RelationKind::Static, "a static input")
+            }
             InputAssumption::Once => (Premise::Once(id), RelationKind::Event, "an event relation"),
             InputAssumption::Ring => (
                 Premise::Ring(id),

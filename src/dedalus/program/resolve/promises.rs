@@ -5,7 +5,9 @@
 
 use super::drafts::{Drafts, location_arguments};
 use crate::diagnostic::{Diagnostic, codes};
-use crate::program::{Key, RelationKind, Promise, Property, PropertyKind, Relation, Rule, RuleKind};
+use crate::program::{
+    Key, Promise, Property, PropertyKind, Relation, RelationKind, Rule, RuleKind,
+};
 use crate::syntax::ast::{Ast, Name};
 use crate::syntax::expand::promises::{self, PromiseKind};
 
@@ -64,7 +66,7 @@ impl Promises {
                 PromiseKind::Seal(condition) => {
                     for name in [&promise.relation, condition] {
                         if let Some(id) = drafts.named(&name.text)
-                            && !is_grow_only[id.0 as usize]
+                            && !is_grow_only[id]
                         {
                             diagnostics.push(not_grow_only(name));
                         }
@@ -112,8 +114,8 @@ fn grow_only(drafts: &Drafts<'_>, relations: &[Relation], rules: &[Rule]) -> Vec
     let mut is_grow_only = is_constant.clone();
     let mut is_persisted = vec![false; relations.len()];
     for rule in rules.iter().filter(|rule| rule.is_exact_persistence()) {
-        is_persisted[rule.head.relation.0 as usize] = true;
-        is_grow_only[rule.head.relation.0 as usize] = true;
+        is_persisted[rule.head.relation] = true;
+        is_grow_only[rule.head.relation] = true;
     }
 
     // A greatest fixpoint: withdraw these optimistic guesses until every rule agrees with them.
@@ -123,19 +125,18 @@ fn grow_only(drafts: &Drafts<'_>, relations: &[Relation], rules: &[Rule]) -> Vec
         for rule in rules {
             let head = rule.head.relation;
             let is_deductive = rule.kind == RuleKind::Deductive;
-            let derives_constant =
-                is_deductive && rule.reads().all(|read| is_constant[read.0 as usize]);
+            let derives_constant = is_deductive && rule.reads().all(|read| is_constant[read]);
             let is_monotonic = is_deductive
                 && !rule.head.is_aggregated()
-                && rule.positive.iter().all(|atom| is_grow_only[atom.relation.0 as usize])
-                && rule.negative.iter().all(|atom| is_constant[atom.relation.0 as usize]);
+                && rule.positive.iter().all(|atom| is_grow_only[atom.relation])
+                && rule.negative.iter().all(|atom| is_constant[atom.relation]);
 
-            if is_constant[head.0 as usize] && !derives_constant {
-                is_constant[head.0 as usize] = false;
+            if is_constant[head] && !derives_constant {
+                is_constant[head] = false;
                 changed = true;
             }
-            if is_grow_only[head.0 as usize] && !is_monotonic && !is_persisted[head.0 as usize] {
-                is_grow_only[head.0 as usize] = false;
+            if is_grow_only[head] && !is_monotonic && !is_persisted[head] {
+                is_grow_only[head] = false;
                 changed = true;
             }
         }

@@ -9,7 +9,7 @@ use super::observers::{Roles, RuleRole};
 use super::{lattices, lints};
 use crate::diagnostic::Diagnostic;
 use crate::lattice::Lattice;
-use crate::program::{RelationKind, Relation, RelationId, Rule, RuleKind};
+use crate::program::{Relation, RelationId, RelationKind, Rule, RuleKind};
 
 /// The rules without errors, grouped by [`RuleRole`].
 #[derive(Default)]
@@ -76,7 +76,7 @@ impl RulesByRole {
                 lattices::check_rule(rule, relations, lemma_helpers, diagnostics);
                 integers.mark_fallible(rule, role);
                 // Merging fails if a value does not have the type of its column.
-                if let Some(lattice) = &relations[rule.head.relation.0 as usize].lattice
+                if let Some(lattice) = &relations[rule.head.relation].lattice
                     && !matches!(lattice, Lattice::Max | Lattice::Min)
                 {
                     rule.can_err = true;
@@ -98,7 +98,7 @@ pub fn checked_relations(
     let mut relations = Vec::with_capacity(drafts.relations.len());
     for id in drafts.ids() {
         let entry = drafts.entry(id);
-        let kind = if entry.builtin || is_normalized[id.0 as usize] {
+        let kind = if entry.builtin || is_normalized[id] {
             RelationKind::Static
         } else if entry.first_head.is_some() {
             RelationKind::Idb
@@ -115,9 +115,9 @@ pub fn checked_relations(
             arity: entry.arity,
             kind,
             lattice: entry.lattice.as_ref().map(|(lattice, _)| lattice.clone()),
-            observer: roles.is_observer[id.0 as usize],
+            observer: roles.is_observer[id],
             builtin: entry.builtin,
-            normalised: is_normalized[id.0 as usize],
+            normalised: is_normalized[id],
             span: entry.span,
         });
     }

@@ -75,7 +75,7 @@ impl PendingCondition {
         // `X == e`
         for (target, value) in sides {
             if let Expr::Variable(variable) = target
-                && !bound[variable.0 as usize]
+                && !bound[*variable]
                 && !value.variables().contains(variable)
             {
                 return vec![*variable];
@@ -85,7 +85,7 @@ impl PendingCondition {
         // `(X, Y) == e`
         for (target, value) in sides {
             if matches!(target, Expr::Apply(Function::Tuple, _))
-                && value.variables().all(|variable| bound[variable.0 as usize])
+                && value.variables().all(|variable| bound[variable])
             {
                 let unbound = unbound_in(&to_pattern(target), bound);
                 if !unbound.is_empty() {
@@ -171,7 +171,7 @@ impl ConditionOrder {
         let mut ready = BinaryHeap::new();
         for (index, condition) in pending.iter().enumerate() {
             for variable in condition.variables() {
-                users[variable.0 as usize].push(index);
+                users[variable].push(index);
                 if !self.binds(variable) {
                     missing[index] += 1;
                 }
@@ -189,8 +189,8 @@ impl ConditionOrder {
             is_sorted[index] = true;
             let newly_bound = pending[index].newly_bound(&self.bound);
             for &variable in &newly_bound {
-                self.bound[variable.0 as usize] = true;
-                for &user in &users[variable.0 as usize] {
+                self.bound[variable] = true;
+                for &user in &users[variable] {
                     missing[user] -= 1;
                     if !is_sorted[user] && pending[user].is_ready(missing[user], &self.bound) {
                         ready.push(Reverse(user));
@@ -215,7 +215,7 @@ impl ConditionOrder {
 
     /// Returns whether the variable is bound after all conditions.
     pub fn binds(&self, variable: VariableId) -> bool {
-        self.bound.get(variable.0 as usize).copied().unwrap_or(false)
+        self.bound.get(variable.index()).copied().unwrap_or(false)
     }
 
     /// Returns whether the variable lacks a value only because another one does, like `Y` in
@@ -285,7 +285,7 @@ fn to_pattern(expr: &Expr) -> Pattern {
 }
 
 fn unbound_in(pattern: &Pattern, bound: &[bool]) -> Vec<VariableId> {
-    distinct(pattern.binds().into_iter().filter(|variable| !bound[variable.0 as usize]))
+    distinct(pattern.binds().into_iter().filter(|variable| !bound[*variable]))
 }
 
 fn distinct(variables: impl Iterator<Item = VariableId>) -> Vec<VariableId> {

@@ -94,7 +94,7 @@ fn dependency_graph<'r>(
         graph.add_node(());
     }
 
-    let vertex = |id: RelationId| NodeIndex::new(id.0 as usize);
+    let vertex = |id: RelationId| NodeIndex::new(id.index());
     for rule in rules.into_iter().filter(|rule| rule.kind == RuleKind::Deductive) {
         let head = vertex(rule.head.relation);
         let is_aggregated = rule.head.is_aggregated();

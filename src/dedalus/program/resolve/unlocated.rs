@@ -13,7 +13,7 @@ use super::occurrences::Occurrences;
 use super::starts_within;
 use crate::diagnostic::{Diagnostic, codes};
 use crate::program::environment::{Environment, NOWHERE};
-use crate::program::{RelationKind, Program, RelationId, Rule, RuleKind, Spelling, Symbols};
+use crate::program::{Program, RelationId, RelationKind, Rule, RuleKind, Spelling, Symbols};
 use crate::source::Span;
 use std::collections::BTreeMap;
 
@@ -89,7 +89,7 @@ fn unlocated_observers(
         let head = &draft.head;
         let first = first_heads.entry(head.relation).or_insert(head);
         if first.location.is_written() != head.location.is_written() {
-            let name = drafts.relations[head.relation.0 as usize].name;
+            let name = drafts.relations[head.relation].name;
             let message = format!("`{name}` has a location in one head, and none in another");
             let label = "inconsistent with the first head";
             let help = "in an observer rule, a head without `#` has no location; write `#` in \
@@ -198,7 +198,7 @@ impl Locator<'_> {
     fn reject_written_location(&self, atom: &AtomDraft<'_>, diagnostics: &mut Vec<Diagnostic>) {
         if atom.location.is_written() {
             let span = atom.location_span;
-            let message = format!("`{}` has no location", self.names[atom.relation.0 as usize]);
+            let message = format!("`{}` has no location", self.names[atom.relation]);
             let help = "history, and a head without `#` in an observer rule, have no location; \
                         to name a node, use a column";
             let error = Diagnostic::at(codes::OBSERVER_LOCATION, span, message, "expected no `#`");
@@ -216,7 +216,7 @@ impl Locator<'_> {
         let mut reject = |span, message, label, help| {
             diagnostics.push(Diagnostic::at(codes::WRONG_HISTORY, span, message, label).help(help));
         };
-        let name = self.names[draft.head.relation.0 as usize];
+        let name = self.names[draft.head.relation];
         if draft.kind != RuleKind::Deductive {
             let message =
                 format!("`{name}` is history, so its rules have no `@`, and it needs no `keep`");
@@ -231,8 +231,8 @@ impl Locator<'_> {
             if self.is_history(atom) || self.is_crashed(atom) {
                 continue;
             }
-            if self.roles.is_observer[atom.relation.0 as usize] {
-                let read = self.names[atom.relation.0 as usize];
+            if self.roles.is_observer[atom.relation] {
+                let read = self.names[atom.relation];
                 let message =
                     format!("a history rule reads `{read}`, which an observer rule derives");
                 let help = "write the body of that rule here, or declare its head with `history`";

@@ -15,8 +15,8 @@ use super::names;
 use super::observers::RuleRole;
 use super::sizes::{self, Callee, MAX_TYPE_PARTS};
 use crate::diagnostic::{Diagnostic, codes};
-use crate::function::{Callable, Declared, Function, UserFunction, Monotonicity};
-use crate::lattice::{Lattice, NotALattice, FiniteLattice, UserLattice};
+use crate::function::{Callable, Declared, Function, Monotonicity, UserFunction};
+use crate::lattice::{FiniteLattice, Lattice, NotALattice, UserLattice};
 use crate::program::clauses::FunctionClauses;
 use crate::program::{RelationId, Rule, RuleKind, Symbols, Value};
 use crate::syntax::ast::{
@@ -284,7 +284,9 @@ impl<'a> UserTypes<'a> {
                 (vec![Some(lattice.clone()); 2], Some(lattice))
             }
             Callee::Function(name) => {
-                let Function::UserDefined(function) = self.functions.get(name)? else { return None };
+                let Function::UserDefined(function) = self.functions.get(name)? else {
+                    return None;
+                };
                 (function.definition.parameters.clone(), function.definition.result.as_ref())
             }
         };
@@ -347,7 +349,8 @@ impl<'a> UserTypes<'a> {
             let (_, [only_clause]) = callees[&Callee::Function(&function.name)] else {
                 return false;
             };
-            function.definition.proved.get().is_none() && keeps_promise(only_clause, &function.definition)
+            function.definition.proved.get().is_none()
+                && keeps_promise(only_clause, &function.definition)
         };
         while let Some(function) = functions.iter().find(|function| is_newly_provable(function)) {
             function.definition.proved.get_or_init(|| ());

@@ -9,7 +9,7 @@
 //! A value that merges cannot be negated, so such a relation gets one rule for missing keys and
 //! one for unequal values.
 
-use super::{RelationCatalog, DeclaredRole, not_declared, numbered_variables, parse_generated};
+use super::{DeclaredRole, RelationCatalog, not_declared, numbered_variables, parse_generated};
 use crate::diagnostic::{Diagnostic, codes};
 use crate::syntax::ast::{Item, Name};
 use serde::{Deserialize, Serialize};

@@ -19,7 +19,7 @@
 //! because their heads must be at the node of their bodies. The resolver turns them into `@async`
 //! rules.
 
-use super::{numbered_variables, parse_generated, as_term};
+use super::{as_term, numbered_variables, parse_generated};
 use crate::source::Span;
 use crate::syntax::ast::{
     Ast, Atom, Item, ItemKind, LiteralKind, Name, Rule, Shorthand, Term, TermKind, Time, all_items,
@@ -97,10 +97,11 @@ fn redirect_to_helper(
     };
 
     let about = head.name.clone();
-    head.name.text = match earlier.iter().filter(|helper| helper.relation.text == about.text).count() {
-        0 => format!("{keyword} {about}"),
-        count => format!("{keyword} {about}#{count}"),
-    };
+    head.name.text =
+        match earlier.iter().filter(|helper| helper.relation.text == about.text).count() {
+            0 => format!("{keyword} {about}"),
+            count => format!("{keyword} {about}#{count}"),
+        };
     head.time.get_or_insert((Time::Next, head.span));
     EnvironmentHelper { name: head.name.text.clone(), relation: about, kind, span }
 }
@@ -124,8 +125,11 @@ fn remove_wildcards(head: &mut Atom, first_column: bool) -> Vec<bool> {
 fn copy_rule(helper: &EnvironmentHelper, rule: &Rule) -> Option<Item> {
     let columns = numbered_variables("X", rule.head.arguments.len()).join(", ");
     // The parser would reject the helper's name, so it is filled in afterwards.
-    let mut item =
-        parse_generated(&format!("{0}({columns}) :- {0}({columns});", helper.relation), helper.span).pop()?;
+    let mut item = parse_generated(
+        &format!("{0}({columns}) :- {0}({columns});", helper.relation),
+        helper.span,
+    )
+    .pop()?;
     let ItemKind::Rule(copy) = &mut item.kind else { return None };
     let LiteralKind::Positive(offer) = &mut copy.body[0].kind else { return None };
     offer.name.text.clone_from(&helper.name);

@@ -110,7 +110,10 @@ impl RelationCatalog {
             return name.clone();
         }
         let name = self.fresh("running");
-        items.extend(parse_generated(&format!("{name}({}N) :- N == N;", self.location_mark()), span));
+        items.extend(parse_generated(
+            &format!("{name}({}N) :- N == N;", self.location_mark()),
+            span,
+        ));
         self.running = Some(name.clone());
         name
     }

@@ -10,7 +10,10 @@
 //! A destination that the body binds is a column of `m_due`. In the first-column spelling, so is
 //! the sender.
 
-use super::{RelationCatalog, VariableNames, generated_item, parse_generated, plain_atom, as_term, term_argument};
+use super::{
+    RelationCatalog, VariableNames, as_term, generated_item, parse_generated, plain_atom,
+    term_argument,
+};
 use crate::diagnostic::{Diagnostic, codes};
 use crate::source::Span;
 use crate::syntax::ast::{
@@ -116,7 +119,10 @@ fn is_bound(destination: &Term, rule: &Rule) -> bool {
 }
 
 /// Returns the location of the body in the first-column spelling. If it is `_`, it gets a name.
-fn bind_sender(rule: &mut Rule, variables: &mut VariableNames) -> Result<Argument, Box<Diagnostic>> {
+fn bind_sender(
+    rule: &mut Rule,
+    variables: &mut VariableNames,
+) -> Result<Argument, Box<Diagnostic>> {
     let sender = rule.body.iter_mut().find_map(|literal| match &mut literal.kind {
         LiteralKind::Positive(atom) | LiteralKind::Negative(atom) => atom.arguments.first_mut(),
         LiteralKind::Comparison(..) | LiteralKind::Member(..) | LiteralKind::Forall(..) => None,

@@ -15,7 +15,10 @@
 //! The names of the heads contain a space, so no program can write them.
 
 use super::names::distinct_variables;
-use super::{RelationCatalog, VariableNames, generated_item, numbered_variables, parse_generated, plain_atom, term_argument};
+use super::{
+    RelationCatalog, VariableNames, generated_item, numbered_variables, parse_generated,
+    plain_atom, term_argument,
+};
 use crate::diagnostic::{Diagnostic, codes};
 use crate::source::Span;
 use crate::syntax::ast::{

@@ -6,7 +6,10 @@
 //! to a program, and `watershed expand` prints them.
 
 use super::names::distinct_variables;
-use super::{RelationCatalog, VariableNames, not_declared, numbered_variables, parse_generated, rewrite_items, as_term};
+use super::{
+    RelationCatalog, VariableNames, as_term, not_declared, numbered_variables, parse_generated,
+    rewrite_items,
+};
 use crate::diagnostic::{Diagnostic, codes};
 use crate::syntax::ast::{
     Argument, Ast, Atom, Declaration, ExprKind, Item, ItemKind, Name, Term, TermKind, all_items,
@@ -39,7 +42,10 @@ pub enum PromiseKind {
 
 /// Returns the valid promises of a program, and the names of the helper relations that check them.
 /// Invalid promises are reported in `diagnostics`.
-pub fn promises(trees: &[Ast], diagnostics: &mut Vec<Diagnostic>) -> (Vec<DesugaredPromise>, Vec<String>) {
+pub fn promises(
+    trees: &[Ast],
+    diagnostics: &mut Vec<Diagnostic>,
+) -> (Vec<DesugaredPromise>, Vec<String>) {
     if !all_items(trees).any(is_promise) {
         return (Vec::new(), Vec::new());
     }
@@ -117,7 +123,11 @@ fn expand_item(
 }
 
 /// Checks that the program has the relation of `atom`, with as many columns.
-fn check_arity(keyword: &str, atom: &Atom, relations: &RelationCatalog) -> Result<(), Box<Diagnostic>> {
+fn check_arity(
+    keyword: &str,
+    atom: &Atom,
+    relations: &RelationCatalog,
+) -> Result<(), Box<Diagnostic>> {
     let name = &atom.name;
     let arity = relations.arity(&name.text).ok_or_else(|| not_declared(keyword, name))?;
     if arity != atom.arguments.len() {
@@ -132,12 +142,20 @@ fn column_error(atom: &Atom, message: &str, label: &str, help: &str) -> Box<Diag
     Box::new(Diagnostic::at(codes::WRONG_COLUMNS, atom.span, message, label).help(help))
 }
 
-fn expand_key(atom: &Atom, relations: &mut RelationCatalog) -> Result<DesugaredPromise, Box<Diagnostic>> {
+fn expand_key(
+    atom: &Atom,
+    relations: &mut RelationCatalog,
+) -> Result<DesugaredPromise, Box<Diagnostic>> {
     check_arity("key", atom, relations)?;
     let columns = key_columns(atom, relations.first_column).ok_or_else(|| not_a_key(atom))?;
     let broken = relations.fresh(&format!("{}_key", atom.name));
     let rules = parse_generated(&key_rules(atom, &columns, &broken, relations), atom.span);
-    Ok(DesugaredPromise { relation: atom.name.clone(), broken, kind: PromiseKind::Key(columns), rules })
+    Ok(DesugaredPromise {
+        relation: atom.name.clone(),
+        broken,
+        kind: PromiseKind::Key(columns),
+        rules,
+    })
 }
 
 /// Returns the columns of a key, or `None` if the atom does not describe one. A location always
@@ -179,7 +197,12 @@ fn not_a_key(atom: &Atom) -> Box<Diagnostic> {
 }
 
 /// Returns one rule for each column outside the key: `r_key(K) :- r(K, A), r(K, B), A != B;`.
-fn key_rules(atom: &Atom, key_columns: &[usize], broken: &str, relations: &RelationCatalog) -> String {
+fn key_rules(
+    atom: &Atom,
+    key_columns: &[usize],
+    broken: &str,
+    relations: &RelationCatalog,
+) -> String {
     let name = &atom.name.text;
     let exact = relations.exact_prefix(name);
     let key_variables = numbered_variables("K", key_columns.len());
@@ -266,8 +289,11 @@ fn common_location(
 
 /// Returns the location of an atom, unless it is missing or `_`.
 fn named_location(atom: &Atom, first_column: bool) -> Option<&TermKind> {
-    let location =
-        if first_column { as_term(atom.arguments.first()?)? } else { &atom.location.as_ref()?.kind };
+    let location = if first_column {
+        as_term(atom.arguments.first()?)?
+    } else {
+        &atom.location.as_ref()?.kind
+    };
     if *location == TermKind::Anonymous { None } else { Some(location) }
 }
 

@@ -8,7 +8,7 @@ use super::{ConstDefinitions, parse_generated, rewrite_items};
 use crate::diagnostic::{Diagnostic, codes};
 use crate::source::Span;
 use crate::syntax::ast::{
-    Ast, Declaration, Item, ItemKind, NetworkMember, Name, Term, TermKind, all_items,
+    Ast, Declaration, Item, ItemKind, Name, NetworkMember, Term, TermKind, all_items,
 };
 use std::collections::BTreeSet;
 
@@ -69,7 +69,12 @@ pub(super) fn expand(
 
 /// Creates the role `name[size]`. If the size is invalid, it is reported and the role gets one
 /// node.
-fn new_role(name: &Name, size: &Term, earlier: &[DeclaredRole], diagnostics: &mut Vec<Diagnostic>) -> DeclaredRole {
+fn new_role(
+    name: &Name,
+    size: &Term,
+    earlier: &[DeclaredRole],
+    diagnostics: &mut Vec<Diagnostic>,
+) -> DeclaredRole {
     let nodes_so_far = earlier.iter().map(|role| role.nodes.len()).sum();
     let size = match checked_size(size, MAX_NODES.saturating_sub(nodes_so_far)) {
         Ok(size) => size,
@@ -146,8 +151,13 @@ fn nodes_of(member: &NetworkMember, roles: &[DeclaredRole]) -> Vec<Term> {
 
 /// Returns the items that replace a `serial` declaration or a `nodes` declaration with roles. Each
 /// fact of a role is written once for each of `location_prefixes`, such as `"lock, "`.
-fn expand_item(item: &Item, roles: &[DeclaredRole], location_prefixes: &[String]) -> Option<Vec<Item>> {
-    let to_item = |declaration| super::generated_item(ItemKind::Declaration(declaration), item.span);
+fn expand_item(
+    item: &Item,
+    roles: &[DeclaredRole],
+    location_prefixes: &[String],
+) -> Option<Vec<Item>> {
+    let to_item =
+        |declaration| super::generated_item(ItemKind::Declaration(declaration), item.span);
     match &item.kind {
         ItemKind::Declaration(Declaration::Serial(terms)) => {
             let mut nodes = Vec::new();

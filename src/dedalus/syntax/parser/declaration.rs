@@ -5,8 +5,8 @@ use super::atom::is_variable;
 use super::{MAX_NESTING, Parsed, Parser};
 use crate::diagnostic::{Diagnostic, codes};
 use crate::syntax::ast::{
-    Argument, Assumption, Atom, Clause, ClauseKind, Declaration, Lattice, NetworkMember, MergeType, Name,
-    PropertyKind, Table, Term,
+    Argument, Assumption, Atom, Clause, ClauseKind, Declaration, Lattice, MergeType, Name,
+    NetworkMember, PropertyKind, Table, Term,
 };
 use crate::syntax::token::TokenKind;
 

@@ -36,8 +36,10 @@ fn examples_show_what_they_say() {
             .unwrap_or_else(|| panic!("{code} has no wrong example"));
         let right = example(text, ["right:", "sure:"])
             .unwrap_or_else(|| panic!("{code} has no right example"));
-        let options =
-            ResolveOptions { synchronous: ["W0303", "W0504"].contains(&code), ..ResolveOptions::default() };
+        let options = ResolveOptions {
+            synchronous: ["W0303", "W0504"].contains(&code),
+            ..ResolveOptions::default()
+        };
         let has = |program: &str| {
             read_whole(program, &options).2.iter().any(|found| found.code.0 == code)
         };

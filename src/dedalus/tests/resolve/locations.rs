@@ -37,7 +37,7 @@ fn observers_of_the_delivery_kind() {
     let outputs: Vec<&str> =
         program.outputs.iter().map(|id| program.relation(*id).name.as_str()).collect();
     assert_eq!(outputs, ["log", "bcast"], "observers are no outputs by default");
-    let stratum = |name| program.observer_strata[relation(&program, name).0 as usize];
+    let stratum = |name| program.observer_strata[relation(&program, name)];
     assert_eq!((stratum("missing"), stratum("post")), (1, 2));
 }
 
@@ -190,7 +190,7 @@ fn implicit_locations_of_observers() {
     let Term::Variable(own) = seen.positive[0].terms[0] else { panic!("a made-up variable") };
     assert!(matches!(seen.head.terms[0], HeadTerm::Expr(Expr::Constant(NOWHERE))));
     assert!(matches!(seen.negative[0].terms[0], NegatedTerm::Existential(_)));
-    assert!(seen.variables[own.0 as usize].starts_with('_'));
+    assert!(seen.variables[own].starts_with('_'));
     assert_eq!(
         findings("nodes a; up(#a); never none; two(#X) :- up(#X), up(#Y);\nnone() :- notin two();"),
         [("E0401", 2)]

@@ -34,7 +34,8 @@ fn declarations_name_relations() {
     let found = diagnostics("runaway(#n);\noutput runawya;");
     assert_eq!(found[0].help, ["did you mean `runaway`?"]);
     assert_eq!(diagnostics("runaway(#n);\noutput sleep;")[0].help, [""; 0]);
-    let options = ResolveOptions { outputs: Some(vec!["q".to_string()]), ..ResolveOptions::default() };
+    let options =
+        ResolveOptions { outputs: Some(vec!["q".to_string()]), ..ResolveOptions::default() };
     assert_eq!(findings_with("p(#n);", &options), [("E0203", 0)]);
     // The built-in relation cannot be declared.
     assert_eq!(findings("node(n); q(#n); p() :- node(X);\noutput node;"), [("E0203", 2)]);

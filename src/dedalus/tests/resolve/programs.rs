@@ -25,8 +25,8 @@ fn order_recording() {
     );
     assert_eq!(program.outputs, [relation(&program, "before")]);
     assert!(program.outputs_declared);
-    assert_eq!(program.strata[relation(&program, "before").0 as usize], 1);
-    assert_eq!(program.strata[relation(&program, "seen").0 as usize], 0);
+    assert_eq!(program.strata[relation(&program, "before")], 1);
+    assert_eq!(program.strata[relation(&program, "seen")], 0);
     assert_eq!(program.rules[0].kind, RuleKind::Async);
     assert!(matches!(program.rules[0].head.destination, Destination::At(_)));
     assert!(

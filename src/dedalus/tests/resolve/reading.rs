@@ -8,7 +8,10 @@ use support::load::{Resolved, Source};
 
 /// Resolves a fragment of a program. Fragments have unused names, so the warnings about those are
 /// left out.
-pub fn read_with(text: &str, options: &ResolveOptions) -> (SourceMap, Option<Program>, Vec<Diagnostic>) {
+pub fn read_with(
+    text: &str,
+    options: &ResolveOptions,
+) -> (SourceMap, Option<Program>, Vec<Diagnostic>) {
     let (sources, program, mut diagnostics) = read_whole(text, options);
     diagnostics
         .retain(|finding| ![codes::SINGLETON_VARIABLE, codes::UNREAD_HEAD].contains(&finding.code));
@@ -16,7 +19,10 @@ pub fn read_with(text: &str, options: &ResolveOptions) -> (SourceMap, Option<Pro
 }
 
 /// Resolves a text, which must have no syntax errors.
-pub fn read_whole(text: &str, options: &ResolveOptions) -> (SourceMap, Option<Program>, Vec<Diagnostic>) {
+pub fn read_whole(
+    text: &str,
+    options: &ResolveOptions,
+) -> (SourceMap, Option<Program>, Vec<Diagnostic>) {
     let source = Source::text(text).with_options(options);
     let mistakes = source.parse().diagnostics;
     let of_syntax = |mistake: &Diagnostic| mistake.code.0.starts_with("E01");

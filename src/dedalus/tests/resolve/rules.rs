@@ -4,7 +4,7 @@
 use super::reading::{findings, findings_with, read_with, relation};
 use dedalus::program::resolve::ResolveOptions;
 use dedalus::program::{
-    Condition, Expr, RelationKind, NegatedTerm, Program, Rule, SymbolId, Term, Value, When,
+    Condition, Expr, NegatedTerm, Program, RelationKind, Rule, SymbolId, Term, Value, When,
 };
 use support::load::program;
 
@@ -21,7 +21,7 @@ fn order(rule: &Rule) -> Vec<String> {
         .map(|condition| match condition {
             Condition::Compare { checked: true, .. } => "c".to_string(),
             Condition::Compare { .. } => "C".to_string(),
-            Condition::Bind { variable, .. } => rule.variables[variable.0 as usize].clone(),
+            Condition::Bind { variable, .. } => rule.variables[variable].clone(),
             Condition::Member { .. } => "m".to_string(),
         })
         .collect()
@@ -50,7 +50,7 @@ fn expressions_in_positive_atoms_become_conditions() {
         panic!("{:?}", rule.conditions)
     };
     assert_eq!(rule.positive[1].terms, [Term::Variable(*made)]);
-    assert!(rule.variables[made.0 as usize].starts_with('_'));
+    assert!(rule.variables[made].starts_with('_'));
     assert!(rule.can_err);
 }
 
@@ -175,7 +175,11 @@ fn facts_and_networks() {
     assert_eq!(names(&built_in), ["a", "b"]);
     assert_eq!(built_in.facts.len(), 2, "`up` twice; the evaluator adds `node`");
     let node = &built_in.relations[0];
-    assert!(node.builtin && node.kind == RelationKind::Static && built_in.relation_named("node").is_none());
+    assert!(
+        node.builtin
+            && node.kind == RelationKind::Static
+            && built_in.relation_named("node").is_none()
+    );
     assert_eq!(names(&program("p(#b, c); q(#a, d)@2;")), ["a", "b"]);
     assert_eq!(names(&program("p(b, c); q(a, d)@2;")), ["a", "b"]);
     assert_eq!(names(&program("p(3 - 1, c);")), ["2"]);
@@ -185,9 +189,10 @@ fn facts_and_networks() {
         "\"\\u{e9}\"".to_string(),
         "-4".to_string(),
     ]);
-    let given = read_with("nodes n; p(#z, 1);", &ResolveOptions { nodes, ..ResolveOptions::default() })
-        .1
-        .expect("in order");
+    let given =
+        read_with("nodes n; p(#z, 1);", &ResolveOptions { nodes, ..ResolveOptions::default() })
+            .1
+            .expect("in order");
     assert_eq!(names(&given), ["-4", "\"a b\"", "z", "\"é\""]);
 }
 
@@ -204,8 +209,9 @@ fn outputs() {
     let text = "nodes n; e(#n); p(#N) :- e(#N); q(#N) :- p(#N); never q;";
     let outputs = |text: &str, outputs: Option<&[&str]>| {
         let outputs = outputs.map(|names| names.iter().map(ToString::to_string).collect());
-        let program =
-            read_with(text, &ResolveOptions { outputs, ..ResolveOptions::default() }).1.expect("in order");
+        let program = read_with(text, &ResolveOptions { outputs, ..ResolveOptions::default() })
+            .1
+            .expect("in order");
         let names: Vec<String> =
             program.outputs.iter().map(|id| program.relation(*id).name.clone()).collect();
         (names.join(" "), program.outputs_declared)
@@ -245,7 +251,7 @@ fn strata_count_strict_edges_only() {
         "nodes n; e(#n, 1); a(X) :- e(X); b(X) :- e(X), notin a(X); c(count<X>) :- b(X); d(X) :- c(X), a(X);
          a(X)@next :- d(X), notin b(X); f(X) :- d(X), notin e(X);",
     );
-    let stratum = |name| program.strata[relation(&program, name).0 as usize];
+    let stratum = |name| program.strata[relation(&program, name)];
     assert_eq!(["e", "a", "b", "c", "d", "f"].map(stratum), [0, 0, 1, 2, 2, 2]);
 }
 
@@ -275,8 +281,11 @@ fn conditions_in_the_worst_order() {
 
 #[test]
 fn molly_programs_narrowed_to_some_nodes() {
-    let options =
-        ResolveOptions { nodes: Some(vec!["a".to_string()]), synchronous: true, ..ResolveOptions::default() };
+    let options = ResolveOptions {
+        nodes: Some(vec!["a".to_string()]),
+        synchronous: true,
+        ..ResolveOptions::default()
+    };
     assert_eq!(
         findings_with("p(a, b)@1;\np(b, a)@1; p(X, Y)@next :- p(X, Y);", &options),
         [("W0504", 2)]

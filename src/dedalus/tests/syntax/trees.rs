@@ -254,7 +254,13 @@ fn trailing() -> impl Strategy<Value = Vec<Comment>> {
 
 fn item() -> impl Strategy<Value = Item> {
     (item_kind(), on_own_line(3), trailing(), any::<bool>()).prop_map(
-        |(kind, leading, trailing, spaced)| Item { kind, span: NOWHERE, leading, trailing, follows_empty_line: spaced },
+        |(kind, leading, trailing, spaced)| Item {
+            kind,
+            span: NOWHERE,
+            leading,
+            trailing,
+            follows_empty_line: spaced,
+        },
     )
 }
 

@@ -168,12 +168,12 @@ impl JoinPlanner<'_> {
         // Find the registers that the head needs, directly or through assignments.
         let mut is_needed = vec![false; self.conditions.register_count];
         for register in head_reads(&self.rule.head) {
-            is_needed[register.0 as usize] = true;
+            is_needed[register] = true;
         }
         for condition in self.conditions.movable.iter().rev() {
             if writes_needed_register(condition, &is_needed) {
                 for register in condition.reads() {
-                    is_needed[register.0 as usize] = true;
+                    is_needed[register] = true;
                 }
             }
         }
@@ -206,7 +206,7 @@ impl DraftPlan {
         let mut unbound_reads = vec![0; conditions.movable.len()];
         for (condition, operation) in conditions.movable.iter().enumerate() {
             for register in operation.reads() {
-                readers[register.0 as usize].push(condition);
+                readers[register].push(condition);
                 unbound_reads[condition] += 1;
             }
         }
@@ -238,12 +238,12 @@ impl DraftPlan {
 
     /// Notes that a register has a value from here on, which may make conditions ready.
     fn bind(&mut self, register: VariableId) {
-        if self.is_bound[register.0 as usize] {
+        if self.is_bound[register] {
             return;
         }
-        self.is_bound[register.0 as usize] = true;
+        self.is_bound[register] = true;
 
-        for &condition in &self.readers[register.0 as usize] {
+        for &condition in &self.readers[register] {
             self.unbound_reads[condition] -= 1;
             if self.unbound_reads[condition] == 0 {
                 self.ready.insert(condition);
@@ -254,14 +254,14 @@ impl DraftPlan {
     fn is_known(&self, term: &Term) -> bool {
         match *term {
             Term::Constant(_) => true,
-            Term::Variable(variable) => self.is_bound[variable.0 as usize],
+            Term::Variable(variable) => self.is_bound[variable],
             Term::Anonymous => false,
         }
     }
 }
 
 fn writes_needed_register(operation: &JoinOperation, is_needed: &[bool]) -> bool {
-    operation.writes().into_iter().any(|register| is_needed[register.0 as usize])
+    operation.writes().into_iter().any(|register| is_needed[register])
 }
 
 /// Returns the registers that a head reads.

@@ -43,7 +43,7 @@ impl LatticeCells {
 
     /// The lattice of a relation's last column, if it has one.
     pub fn lattice(&self, relation: RelationId) -> Option<&Lattice> {
-        self.lattices.get(relation.0 as usize)?.as_ref()
+        self.lattices.get(relation.index())?.as_ref()
     }
 
     /// Merges a fact into its cell. Returns the cell's new fact, or `None` if the cell does not

@@ -36,8 +36,8 @@ impl AggregateGroups {
     pub fn add(&mut self, head: &Head, key: &[Value], registers: &[Value]) {
         for (tuples, aggregate) in self.tuples.iter_mut().zip(aggregates(head)) {
             tuples.extend_from_slice(key);
-            tuples.push(registers[aggregate.variable.0 as usize]);
-            tuples.extend(aggregate.keys.iter().map(|&variable| registers[variable.0 as usize]));
+            tuples.push(registers[aggregate.variable]);
+            tuples.extend(aggregate.keys.iter().map(|&variable| registers[variable]));
         }
 
         if self.tuples[0].len() >= self.compact_at {

@@ -47,7 +47,7 @@ impl StepFacts {
     /// Makes sure that a relation has an index on `columns`, and returns its number for
     /// [`Self::look_up`].
     pub fn declare_index(&mut self, relation: RelationId, columns: &[usize]) -> usize {
-        let indexes = &mut self.extents[relation.0 as usize].indexes;
+        let indexes = &mut self.extents[relation].indexes;
         if let Some(existing) = indexes.iter().position(|index| *index.columns == *columns) {
             return existing;
         }
@@ -58,7 +58,7 @@ impl StepFacts {
     /// Removes all facts. Must be called before each step, including the first.
     pub fn begin_step(&mut self) {
         for relation in self.touched.drain(..) {
-            self.extents[relation.0 as usize].clear();
+            self.extents[relation].clear();
         }
         self.all.clear();
 
@@ -82,7 +82,7 @@ impl StepFacts {
 
         // A fact with the wrong number of columns holds, but no atom can match it.
         let fact = table.get(id);
-        if let Some(extent) = self.extents.get_mut(fact.relation.0 as usize)
+        if let Some(extent) = self.extents.get_mut(fact.relation.index())
             && extent.arity == fact.values.len()
         {
             if extent.ids.is_empty() {
@@ -100,7 +100,7 @@ impl StepFacts {
         }
         self.all.retain(|id| !removed.contains(id));
         for &relation in &self.touched {
-            self.extents[relation.0 as usize].remove(removed);
+            self.extents[relation].remove(removed);
         }
     }
 
@@ -110,7 +110,7 @@ impl StepFacts {
     }
 
     pub fn extent(&self, relation: RelationId) -> &RelationExtent {
-        &self.extents[relation.0 as usize]
+        &self.extents[relation]
     }
 
     /// Starts a lookup among some `positions` of an extent, which [`RelationExtent::next_match`]
@@ -125,7 +125,7 @@ impl StepFacts {
         let Range { start, end } = positions;
         match index {
             Some(index) if end - start > MAX_LINEAR_SCAN => {
-                let extent = &mut self.extents[relation.0 as usize];
+                let extent = &mut self.extents[relation];
                 let hash_index = &mut extent.indexes[index];
                 hash_index.catch_up(&extent.rows, extent.arity, extent.ids.len());
 

@@ -1,6 +1,6 @@
 //! Shows that an outcome is real, by finding a run of the program that ends with it.
 
-use super::{RunEnding, OutcomeTable, ReplayStatus, StepOutputs};
+use super::{OutcomeTable, ReplayStatus, RunEnding, StepOutputs};
 use crate::liveness::ids::OutcomeId;
 use crate::liveness::loops::{LoopEdge, LoopGraph};
 use crate::liveness::stems::StoredStems;

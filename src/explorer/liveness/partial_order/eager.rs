@@ -81,7 +81,11 @@ impl TableAccess<'_, '_> {
 
         let node = self.steps.node(step);
         let faults = self.remaining_faults_of_node(state, node);
-        plant_bug!(self.steps.mutation, ReductionBug::EagerFaults, faults = RemainingFaults::default());
+        plant_bug!(
+            self.steps.mutation,
+            ReductionBug::EagerFaults,
+            faults = RemainingFaults::default()
+        );
         if faults.restarts > 0 || faults.crashes > 0 || self.may_get_early_facts(node) {
             return Ok(false);
         }

@@ -33,9 +33,9 @@ impl Steps<'_> {
         match result {
             Ok(()) => Ok(step),
             // These limits say nothing about the step, so the table must not remember them.
-            Err(TransitionError::Bound(bound @ (Bound::Time | Bound::Memory | Bound::Interrupt))) => {
-                Err(bound)
-            }
+            Err(TransitionError::Bound(
+                bound @ (Bound::Time | Bound::Memory | Bound::Interrupt),
+            )) => Err(bound),
             Err(failure) => {
                 if matches!(failure, TransitionError::Bound(Bound::Facts)) {
                     self.table.has_huge_step = true;

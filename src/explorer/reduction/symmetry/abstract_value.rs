@@ -127,7 +127,9 @@ impl AbstractValue {
                 }
                 classes
             }
-            Lattice::Max | Lattice::Min | Lattice::Dom(_) | Lattice::UserDefined(_) => self.classes(),
+            Lattice::Max | Lattice::Min | Lattice::Dom(_) | Lattice::UserDefined(_) => {
+                self.classes()
+            }
         }
     }
 }

@@ -95,7 +95,7 @@ impl Dataflow {
 
         // Relations such as `node` and `crashed` have facts about nodes that no program lists.
         let mut rows = Vec::new();
-        for (id, relation) in (0..).map(RelationId).zip(&program.relations) {
+        for (id, relation) in RelationId::enumerate(&program.relations) {
             let is_implicit = program.is_built_in(id) || (relation.observer && relation.is_edb());
             let initial = if is_implicit { any_node.clone() } else { AbstractValue::default() };
             rows.push(vec![initial; 1 + relation.arity]);
@@ -118,7 +118,7 @@ impl Dataflow {
         let mut readers = vec![Vec::new(); program.relations.len()];
         for (index, (rule, _)) in rules.iter().enumerate() {
             for atom in &rule.positive {
-                readers[atom.relation.0 as usize].push(index);
+                readers[atom.relation].push(index);
             }
         }
 
@@ -129,7 +129,7 @@ impl Dataflow {
                 let row = self.derive_row(rule, locations);
                 let has_grown = self.join_row(rule.head.relation, row);
                 if has_grown {
-                    worklist.extend(&readers[rule.head.relation.0 as usize]);
+                    worklist.extend(&readers[rule.head.relation]);
                 }
             }
         }
@@ -141,7 +141,11 @@ impl Dataflow {
             if let Some(lattice) = &relation.lattice
                 && let Some(column) = self.rows[index].last()
             {
-                self.note_use(column.distinguished_by(lattice), SymbolDifference::Merged, relation.span);
+                self.note_use(
+                    column.distinguished_by(lattice),
+                    SymbolDifference::Merged,
+                    relation.span,
+                );
             }
         }
     }
@@ -163,7 +167,7 @@ impl Dataflow {
         relation: RelationId,
         row: impl IntoIterator<Item = AbstractValue>,
     ) -> bool {
-        let known_row = &mut self.rows[relation.0 as usize];
+        let known_row = &mut self.rows[relation];
         let mut has_grown = false;
         for (index, value) in row.into_iter().enumerate() {
             if known_row[index].join(&value) {
@@ -211,7 +215,7 @@ impl Dataflow {
     ) -> AbstractValue {
         let mut location = self.any_node.clone();
         for atom in &rule.positive {
-            let row = &self.rows[atom.relation.0 as usize];
+            let row = &self.rows[atom.relation];
             let term_values = match locations {
                 Locations::FirstTerm => &row[..],
                 Locations::Implicit => {
@@ -221,7 +225,7 @@ impl Dataflow {
             };
             for (term, value) in atom.terms.iter().zip(term_values) {
                 if let Term::Variable(variable) = term {
-                    let binding = &mut variables[variable.0 as usize];
+                    let binding = &mut variables[*variable];
                     *binding = binding.meet(value);
                 }
             }
@@ -229,7 +233,7 @@ impl Dataflow {
 
         match rule.location {
             Some(Term::Variable(variable)) => {
-                let binding = &mut variables[variable.0 as usize];
+                let binding = &mut variables[variable];
                 *binding = location.meet(binding);
                 binding.clone()
             }
@@ -252,7 +256,7 @@ impl Dataflow {
                     }
                 }
                 Condition::Bind { variable, value, span } => {
-                    variables[variable.0 as usize] = self.evaluate(value, variables, *span);
+                    variables[*variable] = self.evaluate(value, variables, *span);
                 }
                 Condition::Member { pattern, value, each, span } => {
                     let value = self.evaluate(value, variables, *span);
@@ -272,7 +276,7 @@ impl Dataflow {
     ) {
         match pattern {
             Pattern::Any => {}
-            Pattern::Bind(variable) => variables[variable.0 as usize] = value,
+            Pattern::Bind(variable) => variables[*variable] = value,
             Pattern::Equal(expr) => {
                 self.evaluate(expr, variables, span);
             }
@@ -294,7 +298,7 @@ impl Dataflow {
             HeadTerm::Expr(expr) => self.evaluate(expr, variables, span),
             HeadTerm::Aggregate(aggregate) => {
                 let ordered_classes = match aggregate.function.behavior() {
-                    AggregateBehavior::Best(_) => variables[aggregate.variable.0 as usize].classes(),
+                    AggregateBehavior::Best(_) => variables[aggregate.variable].classes(),
                     AggregateBehavior::Count | AggregateBehavior::Arithmetic => NO_CLASSES,
                 };
                 self.note_use(ordered_classes, SymbolDifference::Selected, span);
@@ -308,7 +312,7 @@ impl Dataflow {
     fn evaluate(&mut self, expr: &Expr, variables: &[AbstractValue], span: Span) -> AbstractValue {
         match expr {
             Expr::Constant(_) => AbstractValue::default(),
-            Expr::Variable(variable) => variables[variable.0 as usize].clone(),
+            Expr::Variable(variable) => variables[*variable].clone(),
             Expr::Apply(function, operands) => {
                 let arguments = operands
                     .iter()
@@ -352,11 +356,19 @@ impl Dataflow {
             }
             Function::Values => AbstractValue::containing(any_argument.part(MAP_VALUES).classes()),
             Function::Above(lattice) => {
-                self.note_use(any_argument.distinguished_by(lattice), SymbolDifference::Merged, span);
+                self.note_use(
+                    any_argument.distinguished_by(lattice),
+                    SymbolDifference::Merged,
+                    span,
+                );
                 AbstractValue::default()
             }
             Function::Join(lattice) => {
-                self.note_use(any_argument.distinguished_by(lattice), SymbolDifference::Merged, span);
+                self.note_use(
+                    any_argument.distinguished_by(lattice),
+                    SymbolDifference::Merged,
+                    span,
+                );
                 any_argument
             }
             Function::Min

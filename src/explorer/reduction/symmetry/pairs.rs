@@ -76,12 +76,12 @@ impl VariablePermutation {
     }
 
     fn image(&self, variable: VariableId) -> VariableId {
-        self.images[variable.0 as usize]
+        self.images[variable]
     }
 
     fn swap_if_unmoved(&mut self, first: VariableId, second: VariableId) {
         if self.image(first) == first && self.image(second) == second {
-            self.images.swap(first.0 as usize, second.0 as usize);
+            self.images.swap(first.index(), second.index());
         }
     }
 

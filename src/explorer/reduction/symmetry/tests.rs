@@ -273,7 +273,8 @@ fn a_node_is_not_exchanged_with_another_value() {
 fn an_obstacle_is_the_place_that_distinguishes_nodes() {
     let text = format!("{BASE} p(N) :- got(N, _), got(M, _), N < M;");
     let reported = obstacles(&parse(&text));
-    let [SymmetryObstacle { nodes, difference: SymbolDifference::Compared, span }] = &reported[..] else {
+    let [SymmetryObstacle { nodes, difference: SymbolDifference::Compared, span }] = &reported[..]
+    else {
         panic!("{reported:?}")
     };
     assert_eq!(nodes.len(), 2);

@@ -63,7 +63,11 @@ impl AsynchronousSystem<'_> {
 
     /// Returns the offer of a `may` or `must` rule that `choice` takes, if any, and its faults,
     /// sorted.
-    pub fn input_and_faults(&mut self, state: &[u32], choice: TransitionChoice) -> (Option<Fact>, Vec<Fault>) {
+    pub fn input_and_faults(
+        &mut self,
+        state: &[u32],
+        choice: TransitionChoice,
+    ) -> (Option<Fact>, Vec<Fault>) {
         if choice.injections == NO_INJECTIONS {
             return (None, Vec::new());
         }

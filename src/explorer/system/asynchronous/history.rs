@@ -156,7 +156,11 @@ impl AsynchronousSystem<'_> {
 
     /// Whether a step that adds nothing to the history now might do so if it were postponed. That
     /// takes a history rule which reads something that other nodes change: history or `crashed`.
-    pub(crate) fn may_record_later(&mut self, state: &[u32], choice: TransitionChoice) -> Result<bool, TransitionError> {
+    pub(crate) fn may_record_later(
+        &mut self,
+        state: &[u32],
+        choice: TransitionChoice,
+    ) -> Result<bool, TransitionError> {
         if self.histories.is_none() {
             return Ok(false);
         }

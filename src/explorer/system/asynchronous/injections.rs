@@ -9,7 +9,7 @@
 //! duplications send some of it twice. A restart drops the carried facts and timers that are not
 //! durable. After a crash, the node takes no further step, and messages to it vanish.
 
-use super::adversary::{Adversary, Injections, InjectedInput, NO_INJECTIONS};
+use super::adversary::{Adversary, InjectedInput, Injections, NO_INJECTIONS};
 use super::layout::{adversary_index, adversary_state};
 use super::{AsynchronousSystem, buffer, local, set_buffer, set_local};
 use crate::system::cache::DirectMappedCache;
@@ -94,7 +94,12 @@ impl AsynchronousSystem<'_> {
     }
 
     /// Appends a choice for each offer of the node's idle step whose rule is not used up.
-    fn add_input_choices(&mut self, state: &[u32], node: NodeId, choices: &mut Vec<TransitionChoice>) {
+    fn add_input_choices(
+        &mut self,
+        state: &[u32],
+        node: NodeId,
+        choices: &mut Vec<TransitionChoice>,
+    ) {
         // If the idle step fails, the search finds the error when it takes that step.
         let Ok(idle) = self.steps.idle_step(node, local(state, node)) else { return };
         let list = match self.caches.injections.offers.get(idle.sent) {
@@ -104,7 +109,12 @@ impl AsynchronousSystem<'_> {
 
         for &Offer { rule, inbox, injections } in self.caches.injections.offer_lists.get(list) {
             if self.expect_adversary().allows_input(adversary_state(state), rule as usize) {
-                choices.push(TransitionChoice { node, inbox, rest: buffer(state, node), injections });
+                choices.push(TransitionChoice {
+                    node,
+                    inbox,
+                    rest: buffer(state, node),
+                    injections,
+                });
             }
         }
     }
@@ -118,7 +128,8 @@ impl AsynchronousSystem<'_> {
                 continue;
             };
             let head = self.program.input_of(self.steps.fact(offer));
-            let input = InjectedInput { rule: rule as u32, offer, fact: self.steps.intern_fact(&head) };
+            let input =
+                InjectedInput { rule: rule as u32, offer, fact: self.steps.intern_fact(&head) };
             let injections = Injections { input: Some(input), ..Injections::default() };
             offers.push(Offer {
                 rule: input.rule,
@@ -175,7 +186,8 @@ impl AsynchronousSystem<'_> {
         let adversary = self.expect_adversary_mut();
         let base = adversary.injections(key.injections);
         let variants = adversary.with_faults(key.adversary, key.node, &base, &exposed)?;
-        let numbers: Vec<u32> = variants.iter().map(|variant| adversary.intern_injections(variant)).collect();
+        let numbers: Vec<u32> =
+            variants.iter().map(|variant| adversary.intern_injections(variant)).collect();
 
         let caches = &mut self.caches.injections;
         Ok(caches.variants.put(key, caches.variant_lists.intern(&numbers)))
@@ -232,7 +244,8 @@ impl AsynchronousSystem<'_> {
         next: &mut [u32],
     ) -> bool {
         let before = adversary_state(next);
-        next[adversary_index(next)] = self.expect_adversary_mut().state_after(before, node, injections);
+        next[adversary_index(next)] =
+            self.expect_adversary_mut().state_after(before, node, injections);
         if transition.sent == NOTHING_SENT && injections == NO_INJECTIONS {
             return false;
         }

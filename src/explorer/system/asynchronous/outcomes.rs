@@ -10,7 +10,8 @@ use crate::system::network::AddressedFact;
 use crate::system::network::lanes::{Lanes, link_addressee, link_sender, unordered_link};
 use dedalus::program::{Feature, LocatedFact, NodeId, PropertyKind};
 use search::system::{
-    TransitionChoice, TransitionEffect, MessageNumber, MessageKey, SystemOutcomes, OutputNumber, OutputBounds, OutputSet, TransitionError,
+    MessageKey, MessageNumber, OutputBounds, OutputNumber, OutputSet, SystemOutcomes,
+    TransitionChoice, TransitionEffect, TransitionError,
 };
 
 impl AsynchronousSystem<'_> {
@@ -43,7 +44,11 @@ impl AsynchronousSystem<'_> {
     ///
     /// # Errors
     /// Fails if a rule raises a runtime error, or at a limit.
-    pub fn idle_outputs(&mut self, node: NodeId, local: LocalId) -> Result<OutputSet, TransitionError> {
+    pub fn idle_outputs(
+        &mut self,
+        node: NodeId,
+        local: LocalId,
+    ) -> Result<OutputSet, TransitionError> {
         self.steps.outputs(node, local, &[])
     }
 }
@@ -77,7 +82,11 @@ impl SystemOutcomes for AsynchronousSystem<'_> {
         Ok(obligations)
     }
 
-    fn is_early(&mut self, state: &[u32], choice: TransitionChoice) -> Result<bool, TransitionError> {
+    fn is_early(
+        &mut self,
+        state: &[u32],
+        choice: TransitionChoice,
+    ) -> Result<bool, TransitionError> {
         if !self.program.environment.timely || !self.fires_timer(choice) {
             return Ok(false);
         }
@@ -114,7 +123,12 @@ impl SystemOutcomes for AsynchronousSystem<'_> {
         self.contradictions_of_kind(state, PropertyKind::is_eventual)
     }
 
-    fn effect(&mut self, state: &[u32], choice: TransitionChoice, effect: &mut TransitionEffect) -> Result<(), TransitionError> {
+    fn effect(
+        &mut self,
+        state: &[u32],
+        choice: TransitionChoice,
+        effect: &mut TransitionEffect,
+    ) -> Result<(), TransitionError> {
         let TransitionChoice { node, inbox, .. } = choice;
         let transition = self.local_step(state, choice)?;
 
@@ -137,7 +151,11 @@ impl SystemOutcomes for AsynchronousSystem<'_> {
         Ok(())
     }
 
-    fn outputs(&mut self, state: &[u32], choice: TransitionChoice) -> Result<OutputSet, TransitionError> {
+    fn outputs(
+        &mut self,
+        state: &[u32],
+        choice: TransitionChoice,
+    ) -> Result<OutputSet, TransitionError> {
         let TransitionChoice { node, inbox, .. } = choice;
         let key = StepKey { node, local: local(state, node), inbox };
         if let Some(outputs) = self.caches.outputs.get(key) {

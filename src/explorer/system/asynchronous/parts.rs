@@ -103,8 +103,10 @@ impl Parts for AsynchronousSystem<'_> {
     }
 
     fn visit(&self, part: StatePart, word: u32, visitor: &mut dyn FnMut(StateItem<'_>)) {
-        let fact_item =
-            |node, fact| StateItem { fact: Some(self.steps.fact(fact)), ..StateItem::at_node(node) };
+        let fact_item = |node, fact| StateItem {
+            fact: Some(self.steps.fact(fact)),
+            ..StateItem::at_node(node)
+        };
         match part {
             StatePart::Local(node) => {
                 let (clock, facts) = self.steps.clock_and_facts(node, LocalId(word));

@@ -9,7 +9,7 @@ use super::layout::adversary_state;
 use super::{AsynchronousSystem, buffer, local};
 use crate::system::network::EMPTY_BUFFER;
 use dedalus::program::{LocatedFact, NodeId, RelationId};
-use search::system::{CopyCount, CountsMessages, MessageNumber, MessageKey};
+use search::system::{CopyCount, CountsMessages, MessageKey, MessageNumber};
 use std::collections::BTreeSet;
 
 /// How the copies of messages in flight are counted. By default, all counts are exact.

@@ -52,7 +52,10 @@ impl AsynchronousSystem<'_> {
 
     /// Whether [`Self::observed_violations`] would find any. This is cheap enough for every step.
     #[inline(always)]
-    pub(super) fn snapshot_violates_invariant(&mut self, state: &[u32]) -> Result<bool, TransitionError> {
+    pub(super) fn snapshot_violates_invariant(
+        &mut self,
+        state: &[u32],
+    ) -> Result<bool, TransitionError> {
         if !self.tests_every_snapshot {
             return Ok(false);
         }
@@ -101,7 +104,11 @@ impl AsynchronousSystem<'_> {
 
     /// Returns the position of a state's result in the memo, and computes it if it is missing.
     #[inline(never)]
-    fn look_up_contradictions(&mut self, state: &[u32], key: &[u32]) -> Result<usize, TransitionError> {
+    fn look_up_contradictions(
+        &mut self,
+        state: &[u32],
+        key: &[u32],
+    ) -> Result<usize, TransitionError> {
         let position = match self.contradiction_memo.positions.get(key) {
             Some(&position) => position,
             None => {
@@ -183,7 +190,8 @@ impl AsynchronousSystem<'_> {
     /// It is kept if there is a global `never` property, the only kind that could read it.
     pub(super) fn clear_snapshot_if_crashed(&self, node: NodeId, state: &mut [u32]) {
         let program = self.program;
-        let has_global_never = program.never_relations().any(|relation| program.relation(relation).observer);
+        let has_global_never =
+            program.never_relations().any(|relation| program.relation(relation).observer);
         if !has_global_never && self.has_stopped(state, node) {
             state[self.snapshot_index(node)] = EMPTY_SNAPSHOT;
         }

@@ -9,7 +9,7 @@ use super::{AsynchronousSystem, buffer, local};
 use crate::eval::store::FactId;
 use crate::system::local::LocalSteps;
 use dedalus::program::{NodeId, Program};
-use search::system::{BufferId, TransitionChoice, SystemOutcomes as _, TransitionError};
+use search::system::{BufferId, SystemOutcomes as _, TransitionChoice, TransitionError};
 
 impl AsynchronousSystem<'_> {
     pub(super) fn is_timer(&self, fact: FactId) -> bool {

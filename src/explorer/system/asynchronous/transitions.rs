@@ -15,7 +15,7 @@ use crate::system::network::EMPTY_INBOX;
 use crate::system::network::deliveries::BufferDelivery;
 use crate::system::network::lanes::{Lanes, unordered_link};
 use dedalus::program::{NodeId, PropertyKind};
-use search::system::{BufferId, TransitionChoice, OutputSet, TransitionError};
+use search::system::{BufferId, OutputSet, TransitionChoice, TransitionError};
 
 /// Results that many transitions have in common.
 #[derive(Debug, Default)]
@@ -77,7 +77,11 @@ impl AsynchronousSystem<'_> {
 
     /// Takes the local step of a choice. Its faults play no role yet.
     #[inline(always)]
-    pub(super) fn local_step(&mut self, state: &[u32], choice: TransitionChoice) -> Result<LocalTransition, TransitionError> {
+    pub(super) fn local_step(
+        &mut self,
+        state: &[u32],
+        choice: TransitionChoice,
+    ) -> Result<LocalTransition, TransitionError> {
         let TransitionChoice { node, inbox, .. } = choice;
         self.steps.step(node, local(state, node), inbox, self.traffic.inbox(inbox))
     }

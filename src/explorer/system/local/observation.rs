@@ -72,14 +72,14 @@ impl ObservedRelations {
         let moments = program.visibility();
         let mut visibility = vec![None; program.relations.len()];
         for relation in shown {
-            visibility[relation.0 as usize] = Some(moments[relation.0 as usize]);
+            visibility[relation] = Some(moments[relation]);
         }
         let shows_only_state =
             visibility.iter().flatten().all(|&moment| moment == Visibility::After);
 
         let mut is_recorded = vec![false; program.relations.len()];
         for relation in program.history_rules().flat_map(Rule::reads) {
-            is_recorded[relation.0 as usize] = true;
+            is_recorded[relation] = true;
         }
 
         let lattices = program.relations.iter().map(|relation| relation.lattice.clone()).collect();
@@ -142,7 +142,9 @@ impl LocalSteps {
                 self.intern_snapshot(&shown)
             }
             Err(TransitionError::RuntimeError { .. }) => UNDEFINED_SNAPSHOT,
-            Err(TransitionError::Bound(Bound::Facts | Bound::Integer | Bound::Value)) => UNDEFINED_SNAPSHOT,
+            Err(TransitionError::Bound(Bound::Facts | Bound::Integer | Bound::Value)) => {
+                UNDEFINED_SNAPSHOT
+            }
             Err(stop) => return Err(stop),
         };
         Ok(self.idle_snapshots.put((node, local), word))
@@ -157,8 +159,7 @@ impl LocalSteps {
 
     /// Returns the number of the set of facts that history rules read in the latest step.
     pub(super) fn intern_recorded_facts(&mut self) -> u32 {
-        let is_recorded =
-            |&fact: &FactId| self.observation.is_recorded[self.relation_of(fact).0 as usize];
+        let is_recorded = |&fact: &FactId| self.observation.is_recorded[self.relation_of(fact)];
         let recorded: Vec<FactId> =
             self.latest_step.observed.iter().copied().filter(is_recorded).collect();
         if recorded.is_empty() { EMPTY_SET } else { self.observed_sets.intern(&recorded) }
@@ -204,12 +205,12 @@ impl LocalSteps {
     }
 
     fn visibility(&self, fact: FactId) -> Option<Visibility> {
-        self.observation.visibility[self.relation_of(fact).0 as usize]
+        self.observation.visibility[self.relation_of(fact)]
     }
 
     /// Adds a fact to `facts`, or joins it with one that differs only in its lattice column.
     fn merge_into(&mut self, facts: &mut Vec<FactId>, added: FactId) {
-        if let Some(lattice) = &self.observation.lattices[self.relation_of(added).0 as usize] {
+        if let Some(lattice) = &self.observation.lattices[self.relation_of(added)] {
             for existing in facts.iter_mut() {
                 if let Some(joined) = join_facts(lattice, self.fact(added), self.fact(*existing)) {
                     *existing = self.intern_fact(&joined);

@@ -55,7 +55,7 @@ impl OutputTables {
     }
 
     fn lattice(&self, relation: RelationId) -> Option<&Lattice> {
-        self.lattices[relation.0 as usize].as_ref()
+        self.lattices[relation].as_ref()
     }
 
     /// Returns the values of each cell: one for each of `sets` that has the cell.
@@ -95,7 +95,7 @@ impl LocalSteps {
 
         self.output_tables.scratch.clear();
         for &fact in &self.result.derived {
-            if self.relation_uses[self.relation_of(fact).0 as usize].is_output {
+            if self.relation_uses[self.relation_of(fact)].is_output {
                 self.output_tables.scratch.push(fact.0);
             }
         }

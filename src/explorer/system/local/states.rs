@@ -115,7 +115,11 @@ impl LocalStateTable {
     }
 
     /// Returns the state after a step that starts in `local` and keeps the facts `carried`.
-    pub fn successor(&mut self, local: LocalId, carried: &[FactId]) -> Result<LocalId, TransitionError> {
+    pub fn successor(
+        &mut self,
+        local: LocalId,
+        carried: &[FactId],
+    ) -> Result<LocalId, TransitionError> {
         let mut clock = self.step_number(local);
         if self.has_clock() && clock < self.final_clock() {
             clock += 1;
@@ -180,7 +184,7 @@ impl LocalSteps {
     /// facts, and gets its boot facts in the next step.
     pub fn restarted(&mut self, node: NodeId, local: LocalId) -> LocalId {
         let facts = self.evaluator.facts();
-        let is_durable = |fact| self.relation_uses[facts.get(fact).relation.0 as usize].is_durable;
+        let is_durable = |fact| self.relation_uses[facts.get(fact).relation].is_durable;
         self.states[node].after_restart(local, is_durable)
     }
 

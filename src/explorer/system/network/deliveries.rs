@@ -54,7 +54,10 @@ impl DeliveryTable {
     }
 
     /// Fails if independent choices with these numbers of options have too many combinations.
-    pub fn check_combinations(&self, option_counts: impl Iterator<Item = u64>) -> Result<(), TransitionError> {
+    pub fn check_combinations(
+        &self,
+        option_counts: impl Iterator<Item = u64>,
+    ) -> Result<(), TransitionError> {
         if option_counts.fold(1, u64::saturating_mul) > self.max_per_buffer {
             return Err(TransitionError::Bound(Bound::Transitions));
         }

@@ -391,7 +391,13 @@ impl FifoBuffers {
     }
 
     /// Counts the copies of a fact on a lane, with each ω counting as `omega_value`.
-    fn count(&self, buffer: BufferId, lane: Lane, fact: FactId, omega_value: CopyCount) -> CopyCount {
+    fn count(
+        &self,
+        buffer: BufferId,
+        lane: Lane,
+        fact: FactId,
+        omega_value: CopyCount,
+    ) -> CopyCount {
         segments_on(&self.channels(buffer), lane)
             .iter()
             .filter(|segment| self.sets.get(segment.set).contains(&fact))

@@ -38,7 +38,7 @@ impl Lanes {
 
     /// Returns the lane on which `sender` sends a fact of this relation.
     pub fn lane(&self, sender: NodeId, relation: RelationId, fact: FactId) -> Lane {
-        match self.connections.get(relation.0 as usize).copied().flatten() {
+        match self.connections.get(relation.index()).copied().flatten() {
             Some(connection) => connection * self.node_count + sender.0,
             None => self.unordered_lane(fact),
         }

@@ -174,7 +174,12 @@ impl UnorderedBuffers {
 
     /// Returns how many copies of a delivered fact the delivery takes from the buffer `before`, or
     /// 1 if that has ω copies.
-    pub fn copies_taken(&self, before: BufferId, delivery: BufferDelivery, fact: FactId) -> CopyCount {
+    pub fn copies_taken(
+        &self,
+        before: BufferId,
+        delivery: BufferDelivery,
+        fact: FactId,
+    ) -> CopyCount {
         match self.count(before, fact) {
             OMEGA => 1,
             copies => copies - self.count(delivery.rest, fact),

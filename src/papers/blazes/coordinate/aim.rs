@@ -1,7 +1,7 @@
 //! Computes the outcomes to which coordination may lead.
 
 use crate::coordinate::rewrite::with_permanent_inputs;
-use dedalus::program::{FaultLimits, LocatedFact, DeliveryOrder, Program, Rule, resolve};
+use dedalus::program::{DeliveryOrder, FaultLimits, LocatedFact, Program, Rule, resolve};
 use dedalus::syntax::ast::Ast;
 use dedalus::syntax::load::SourceInput;
 use search::explore::SearchProgress;
@@ -10,7 +10,7 @@ use std::collections::BTreeSet;
 use verify::datalog_model::stratified_model;
 use verify::instance::explore_instance;
 use verify::read::read;
-use verify::{ProblemAnswer, Evidence, instance};
+use verify::{Evidence, ProblemAnswer, instance};
 
 /// The maximum number of states of the search for the outcomes of the program itself.
 const MAX_STATES: usize = 1 << 20;
@@ -97,7 +97,10 @@ pub fn stratified(program: &Program, trees: &[Ast], budget: &Budget) -> Option<P
 
     let text = with_permanent_inputs(program, trees);
     let input = SourceInput::Text { name: "<lasting>".to_string(), text };
-    let options = resolve::ResolveOptions { order: Some(DeliveryOrder::Any), ..resolve::ResolveOptions::default() };
+    let options = resolve::ResolveOptions {
+        order: Some(DeliveryOrder::Any),
+        ..resolve::ResolveOptions::default()
+    };
     let (permanent, _) = read(&[input], &options).program?;
     let model = stratified_model(&permanent, budget)?.ok()?;
     Some(print_model(&permanent, &model))
@@ -122,6 +125,6 @@ pub fn ultimate_models(
 
     let fault_free =
         Program { faults: FaultLimits::default(), properties: Vec::new(), ..program.clone() };
-    let options = instance::ExhaustiveOptions { detail: instance::Detail::Models, ..options };
+    let options = instance::ExhaustiveOptions { detail: instance::OutcomeDetail::Models, ..options };
     KnownModels::new(program, &explore_instance(&fault_free, &budget, options, watch))
 }

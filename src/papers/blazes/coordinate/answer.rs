@@ -1,9 +1,11 @@
 //! Describes answers of `coordinate` in words, for all output formats.
 
-use crate::coordinate::rewrite::{SealMethod, ChannelGraph, CoordinationPlan, QueueSite, QueuedCopies, Sealing};
+use crate::coordinate::rewrite::{
+    ChannelGraph, CoordinationPlan, QueueSite, QueuedCopies, SealMethod, Sealing,
+};
 use crate::coordinate::{
-    Aim, CoordinateAnswer, Coordinated, KnownModels, PlanRobustness, MeasuredRun, PlanAttempt, PlanCheck, PlanResult,
-    Price, Prices, PrintedModel,
+    Aim, CoordinateAnswer, Coordinated, KnownModels, MeasuredRun, PlanAttempt, PlanCheck,
+    PlanResult, PlanRobustness, Price, Prices, PrintedModel,
 };
 use crate::keywords::CoordinateVerdict;
 use analysis::Class;
@@ -128,7 +130,7 @@ impl CoordinateCase<'_> {
     fn sealing_changes(&self, sealing: &Sealing) -> Vec<PlanChange> {
         let channels = &self.answered.channels;
         let mut changes = Vec::new();
-        for (id, rule) in (0..).map(RuleId).zip(&self.program.rules) {
+        for (id, rule) in RuleId::enumerate(&self.program.rules) {
             if sealing.makes_deductive(rule) {
                 let description = "applies in the same step, without `@next`".to_string();
                 changes.push(PlanChange { rule: id, description });

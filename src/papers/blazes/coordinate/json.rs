@@ -166,7 +166,7 @@ fn rejected_object(case: &CoordinateCase<'_>, attempt: &PlanAttempt) -> Rejected
 fn plan_object(case: &CoordinateCase<'_>, coordinated: &Coordinated) -> PlanObject {
     let trial = &coordinated.trial;
     let measures = case.changes(&coordinated.plan).into_iter().map(|change| MeasureObject {
-        place: SpanObject::new(case.sources, case.program.rules[change.rule.0 as usize].span),
+        place: SpanObject::new(case.sources, case.program.rules[change.rule].span),
         what: change.description,
     });
     PlanObject {

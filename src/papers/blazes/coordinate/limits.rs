@@ -4,9 +4,9 @@
 use crate::coordinate::trial::{PlanCheck, read_like};
 use dedalus::program::{FaultLimits, Program, PropertyKind};
 use semantics::budget::Budget;
-use verify::plan::{WorkClock, StopCondition};
+use verify::plan::{StopCondition, WorkClock};
 use verify::scheduler::decide_by_rules;
-use verify::{ProblemAnswer, Goal, GoalStatus, Plan, Problem, decide, instance};
+use verify::{Goal, GoalStatus, Plan, Problem, ProblemAnswer, decide, instance};
 
 /// A search with a lost message may have this many states, plus [`STATE_GROWTH`] for each state in
 /// the check of the plan.
@@ -45,8 +45,13 @@ pub fn check_robustness(
         return PlanRobustness::default();
     };
     let problem = Problem::new(&program, &analysis).with_single_outcome().for_any_inputs();
-    let is_proved =
-        decide_by_rules(&problem, Plan::RECHECK, WorkClock::default(), &budget.with_half_the_time()).is_some();
+    let is_proved = decide_by_rules(
+        &problem,
+        Plan::RECHECK,
+        WorkClock::default(),
+        &budget.with_half_the_time(),
+    )
+    .is_some();
     if original.faults.allow_any() || original.nodes.len() < 2 {
         return PlanRobustness { is_proved, loss: None };
     }
@@ -111,6 +116,9 @@ fn check_with_one_omission(
     let analysis = analysis::analyze(&program);
     let problem = Problem::new(&program, &analysis)
         .with_properties(|property| property.kind != PropertyKind::Reachable);
-    let plan = Plan::CHECK.without_theorems().until(StopCondition::AllDecided).with_search_options(options);
+    let plan = Plan::CHECK
+        .without_theorems()
+        .until(StopCondition::AllDecided)
+        .with_search_options(options);
     decide(&problem, plan, budget, &mut |_| ()).ok()
 }

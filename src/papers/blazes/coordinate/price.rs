@@ -1,13 +1,15 @@
 //! Estimates the price of a plan before it is written as a program, and measures the cost of a run
 //! afterwards. Both use a *run in rounds*, in which the nodes take turns ([`SchedulingPolicy::Fifo`]).
 
-use crate::coordinate::rewrite::{SealMethod, ChannelGraph, CoordinationPlan, QueueSite, RuleChannel, Sealing};
+use crate::coordinate::rewrite::{
+    ChannelGraph, CoordinationPlan, QueueSite, RuleChannel, SealMethod, Sealing,
+};
 use dedalus::program::{LocatedFact, NodeId, Program, RelationId};
 use semantics::StepRecord;
 use semantics::budget::Budget;
 use serde::Deserialize;
 use std::collections::{BTreeMap, BTreeSet};
-use witness::run::{SimulationEnd, SchedulingPolicy, run};
+use witness::run::{SchedulingPolicy, SimulationEnd, run};
 
 /// The prices of one message, one round and one wait. The user chooses the unit.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
@@ -73,7 +75,9 @@ impl CostModel {
     /// itself within the budget, only the messages of its beginning are counted.
     pub fn new(program: &Program, channels: &ChannelGraph, budget: &Budget) -> Self {
         let mut sent: BTreeMap<RelationId, BTreeSet<(NodeId, LocatedFact)>> = BTreeMap::new();
-        for record in run(program, SchedulingPolicy::Fifo, &simulation_budget(program, budget)).records {
+        for record in
+            run(program, SchedulingPolicy::Fifo, &simulation_budget(program, budget)).records
+        {
             for fact in record.sent {
                 sent.entry(fact.fact.relation).or_default().insert((record.node, fact));
             }
@@ -210,7 +214,8 @@ pub fn sending_once_loses_copies(
     chosen: &BTreeSet<usize>,
     budget: &Budget,
 ) -> bool {
-    let SimulationEnd::Closed(lasso) = run(program, SchedulingPolicy::Fifo, &simulation_budget(program, budget)).end
+    let SimulationEnd::Closed(lasso) =
+        run(program, SchedulingPolicy::Fifo, &simulation_budget(program, budget)).end
     else {
         return true;
     };
@@ -251,7 +256,8 @@ pub struct MeasuredRun {
 /// Simulates one run in rounds and measures it. Returns `None` if it does not start to repeat
 /// itself within the budget.
 pub fn measure(program: &Program, budget: &Budget) -> Option<MeasuredRun> {
-    let SimulationEnd::Closed(lasso) = run(program, SchedulingPolicy::Fifo, &simulation_budget(program, budget)).end
+    let SimulationEnd::Closed(lasso) =
+        run(program, SchedulingPolicy::Fifo, &simulation_budget(program, budget)).end
     else {
         return None;
     };

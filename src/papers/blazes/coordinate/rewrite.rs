@@ -21,8 +21,8 @@ pub mod seal;
 mod vote;
 mod writer;
 
-pub use channels::{ChannelGroup, ChannelGraph, RuleChannel, WaitPoint};
-pub use plan::{SealMethod, CoordinationPlan, QueueSite, QueuedCopies, Sealing};
+pub use channels::{ChannelGraph, ChannelGroup, RuleChannel, WaitPoint};
+pub use plan::{CoordinationPlan, QueueSite, QueuedCopies, SealMethod, Sealing};
 
 use analysis::persistence;
 use context::RewriteContext;
@@ -32,7 +32,7 @@ use dedalus::syntax::print::print;
 use editor::RuleEditor;
 use std::collections::BTreeSet;
 use watershed::rewrite::names::UsedNames;
-use watershed::rewrite::{merged_items, format_rewritten};
+use watershed::rewrite::{format_rewritten, merged_items};
 use writer::{CoordinationWriter, column_variables};
 
 /// A rewritten program.
@@ -46,7 +46,12 @@ pub struct Rewritten {
 
 /// Applies a plan to `program`, which was resolved from `trees`. The result has the same output
 /// relations.
-pub fn rewrite(program: &Program, trees: &[Ast], channels: &ChannelGraph, plan: &CoordinationPlan) -> Rewritten {
+pub fn rewrite(
+    program: &Program,
+    trees: &[Ast],
+    channels: &ChannelGraph,
+    plan: &CoordinationPlan,
+) -> Rewritten {
     let names = UsedNames::of(program, trees);
     let context = RewriteContext::new(program, trees, &names, channels);
     let editor = RuleEditor::new(program, &names);
@@ -54,7 +59,9 @@ pub fn rewrite(program: &Program, trees: &[Ast], channels: &ChannelGraph, plan: 
     let mut tree = Ast { items: merged_items(program, trees), ..Ast::default() };
 
     match plan {
-        CoordinationPlan::Nothing => return Rewritten { text: format_rewritten(print(&tree)), rules_added: 0 },
+        CoordinationPlan::Nothing => {
+            return Rewritten { text: format_rewritten(print(&tree)), rules_added: 0 };
+        }
         CoordinationPlan::Once(chosen) => {
             order::redirect_to_outboxes(&context, &editor, chosen, &mut tree.items);
             order::write_send_once(&context, chosen, &mut writer);
@@ -92,7 +99,7 @@ pub fn with_permanent_inputs(program: &Program, trees: &[Ast]) -> String {
         .iter()
         .filter(|rule| rule.kind == RuleKind::Async)
         .map(|rule| rule.head.relation)
-        .filter(|&id| !is_persisted[id.0 as usize])
+        .filter(|&id| !is_persisted[id])
         .collect();
     let mut writer = CoordinationWriter::new(program, &names);
     for id in transient_messages {

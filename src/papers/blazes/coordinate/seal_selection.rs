@@ -4,7 +4,7 @@
 use crate::coordinate::cheapest::{SelectionConstraint, cheapest_selection};
 use crate::coordinate::price::{CostModel, Prices};
 use crate::coordinate::rewrite::seal::named_sender;
-use crate::coordinate::rewrite::{SealMethod, ChannelGraph, Sealing};
+use crate::coordinate::rewrite::{ChannelGraph, SealMethod, Sealing};
 use dedalus::program::Program;
 use itertools::Itertools;
 use std::collections::{BTreeMap, BTreeSet};
@@ -32,7 +32,12 @@ pub struct SealSelection {
 
 impl SealSelection {
     /// Creates the integer program in which no point has to wait yet.
-    pub fn new(program: &Program, channels: &ChannelGraph, model: &CostModel, prices: Prices) -> Self {
+    pub fn new(
+        program: &Program,
+        channels: &ChannelGraph,
+        model: &CostModel,
+        prices: Prices,
+    ) -> Self {
         let choices = all_choices(program, channels);
         let price = |choice: Choice| match choice {
             Choice::WaitForAll(_) => model.wait_for_all(),

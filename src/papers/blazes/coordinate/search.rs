@@ -8,16 +8,18 @@ use crate::coordinate::price::{
     CostModel, MeasuredRun, Price, Prices, measure, sending_once_loses_copies,
 };
 use crate::coordinate::rewrite::order::supports_sequencer;
-use crate::coordinate::rewrite::{SealMethod, ChannelGraph, CoordinationPlan, QueueSite, QueuedCopies, Sealing};
+use crate::coordinate::rewrite::{
+    ChannelGraph, CoordinationPlan, QueueSite, QueuedCopies, SealMethod, Sealing,
+};
 use crate::coordinate::seal_selection::SealSelection;
-use crate::coordinate::trial::{CoordinationProblem, PlanFailure, PlanCheck, check_plan};
+use crate::coordinate::trial::{CoordinationProblem, PlanCheck, PlanFailure, check_plan};
 use analysis::Analysis;
 use dedalus::program::Program;
 use dedalus::syntax::ast::Ast;
 use search::explore::SearchProgress;
 use semantics::budget::{Bound, Budget};
 use std::collections::BTreeSet;
-use verify::{ProblemAnswer, Problem, RuntimeFailure, Verdict, decide, instance};
+use verify::{Problem, ProblemAnswer, RuntimeFailure, Verdict, decide, instance};
 
 /// A plan that was checked.
 #[derive(Debug, Clone)]
@@ -372,7 +374,11 @@ impl PlanSearch<'_, '_> {
             CoordinationPlan::Order(chosen.clone(), QueueSite::Sender, copies),
         ];
         if program.faults.omissions > 0 {
-            plans.push(CoordinationPlan::Order(chosen.clone(), QueueSite::Sender, QueuedCopies::Retries));
+            plans.push(CoordinationPlan::Order(
+                chosen.clone(),
+                QueueSite::Sender,
+                QueuedCopies::Retries,
+            ));
         }
         if chosen.iter().all(|&channel| supports_sequencer(program, channels, channel)) {
             plans.push(CoordinationPlan::Order(chosen, QueueSite::Sequencer, copies));

@@ -11,7 +11,7 @@ use search::explore::SearchProgress;
 use semantics::budget::{Bound, Budget};
 use verify::read::{ReadResult, read};
 use verify::statistics::SearchStatistics;
-use verify::{ProblemAnswer, Basis, Problem, Scope, Verdict, decide, instance};
+use verify::{Basis, Problem, ProblemAnswer, Scope, Verdict, decide, instance};
 
 /// Why a plan was rejected.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -128,9 +128,12 @@ pub fn check_plan(
     trial.class = Some(analysis.classification.class);
 
     let problem = Problem::new(&program, &analysis).with_single_outcome();
-    let Ok(answer) =
-        decide(&problem, verify::Plan::CHECK.without_proofs().with_search_options(options), budget, watch)
-    else {
+    let Ok(answer) = decide(
+        &problem,
+        verify::Plan::CHECK.without_proofs().with_search_options(options),
+        budget,
+        watch,
+    ) else {
         trial.failure = Some(PlanFailure::RuntimeError);
         return trial;
     };

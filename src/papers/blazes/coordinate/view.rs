@@ -8,7 +8,7 @@ use crate::coordinate::{Coordinated, PlanResult};
 use analysis::Analysis;
 use dedalus::schedule::Schedule;
 use itertools::Itertools;
-use report::document::{Block, Document, Headline, DocumentPart, LabeledRow, PartVisibility, Text};
+use report::document::{Block, Document, DocumentPart, Headline, LabeledRow, PartVisibility, Text};
 use report::style::{Style, Tone};
 use report::terminal;
 use report::words::show_facts;
@@ -68,14 +68,17 @@ pub fn document<'a>(case: &'a CoordinateCase<'a>, analysis: Option<&'a Analysis>
     if let Some(analysis) = analysis {
         let points = analysis.points_of_order.iter().map(|point| point.span).collect();
         parts.push(
-            DocumentPart::new("program", vec![Block::Program(case.sources, points)]).with_visibility(PartVisibility::OnPage),
+            DocumentPart::new("program", vec![Block::Program(case.sources, points)])
+                .with_visibility(PartVisibility::OnPage),
         );
     }
     if let Some(chosen) = case.chosen() {
         let written = Block::Marked(&chosen.trial.text, new_lines(case, &chosen.trial.text));
         let note = Block::Text("The plan adds the lines marked +.".into());
         let part = DocumentPart::new("new program", vec![note, written]);
-        parts.push(part.heading("The program with the plan").with_visibility(PartVisibility::OnPage));
+        parts.push(
+            part.heading("The program with the plan").with_visibility(PartVisibility::OnPage),
+        );
     }
     Document { headline: headline(case), parts, ..Document::default() }
 }
@@ -123,7 +126,10 @@ fn check_rows(case: &CoordinateCase<'_>, chosen: &Coordinated) -> Vec<LabeledRow
         rows.push(LabeledRow::new("satisfies", properties));
     }
     if program.faults.allow_any() {
-        rows.push(LabeledRow::new("faults", format!("at most {}", view::fault_limits(&program.faults))));
+        rows.push(LabeledRow::new(
+            "faults",
+            format!("at most {}", view::fault_limits(&program.faults)),
+        ));
     }
     if let Some(loss) = loss_warning(case) {
         let warning = format!("{loss}; `--omissions 1` looks for a plan that survives it");
@@ -159,7 +165,7 @@ fn effect_rows(case: &CoordinateCase<'_>, chosen: &Coordinated) -> Vec<LabeledRo
 
 fn plan_part<'a>(case: &CoordinateCase<'_>, chosen: &Coordinated) -> DocumentPart<'a> {
     let describe = |change: PlanChange| {
-        let span = case.program.rules[change.rule.0 as usize].span;
+        let span = case.program.rules[change.rule].span;
         Text::place(case.sources, span).and(format!(": {}", change.description))
     };
     let changes = case.changes(&chosen.plan).into_iter().map(describe).collect();
@@ -191,16 +197,23 @@ fn diverging_runs<'a>(case: &'a CoordinateCase<'a>) -> Vec<DocumentPart<'a>> {
     let runs = ["becomes permanently true", "does not"].iter().zip(&schedules);
     let items = runs.map(|(ends, schedule)| format!("{fact} {ends}: {schedule}").into()).collect();
     let heading = "Two runs of the program without the plan";
-    let text =
-        DocumentPart::new("runs", vec![Block::List(items)]).heading(heading).with_visibility(PartVisibility::InTerminal);
+    let text = DocumentPart::new("runs", vec![Block::List(items)])
+        .heading(heading)
+        .with_visibility(PartVisibility::InTerminal);
 
     let pictures = Block::Trace(witness::trace::TraceSubject::new(
         case.program,
         case.sources,
         runs::divergent_runs(case.program, witness),
     ));
-    let commands = Block::Commands(view::replay_commands(case.shell_words, Some("check"), &schedules));
-    vec![text, DocumentPart::new("runs", vec![pictures, commands]).heading(heading).with_visibility(PartVisibility::OnPage)]
+    let commands =
+        Block::Commands(view::replay_commands(case.shell_words, Some("check"), &schedules));
+    vec![
+        text,
+        DocumentPart::new("runs", vec![pictures, commands])
+            .heading(heading)
+            .with_visibility(PartVisibility::OnPage),
+    ]
 }
 
 /// Returns the numbers of the lines that the original program does not have, counted from 1.

@@ -35,15 +35,15 @@ pub use replicas::{ReplicaDifference, compare_replicas};
 
 use analysis::analyze;
 use dedalus::program::{
-    Atom, Destination, Expr, Fact, Head, HeadTerm, RelationKind, LocatedFact, Program, Relation,
-    RelationId, Rule, RuleKind, Term, VariableId,
+    Atom, Destination, Expr, Fact, Head, HeadTerm, LocatedFact, Program, Relation, RelationId,
+    RelationKind, Rule, RuleKind, Term, VariableId,
 };
 use dedalus::schedule::Schedule;
 use search::explore::SearchProgress;
 use semantics::budget::{Bound, Budget};
 use semantics::replay::{LassoRun, check_lasso};
 use verify::statistics::SearchStatistics;
-use verify::{ProblemAnswer, Basis, Plan, Problem, RuntimeFailure, Verdict, decide};
+use verify::{Basis, Plan, Problem, ProblemAnswer, RuntimeFailure, Verdict, decide};
 
 /// The result of exploring the contents of a stream.
 #[derive(Debug, Clone)]
@@ -153,11 +153,13 @@ pub fn contents(
         });
     }
 
-    let carried = compare_runs(program, query.relation, ContentsComparison::Carried, budget, plan, watch)?;
+    let carried =
+        compare_runs(program, query.relation, ContentsComparison::Carried, budget, plan, watch)?;
     if !query.compare_ultimate || matches!(carried.determinism, StreamDeterminism::Different(_)) {
         return Ok(carried);
     }
-    let ultimate = compare_runs(program, query.relation, ContentsComparison::Ultimate, budget, plan, watch)?;
+    let ultimate =
+        compare_runs(program, query.relation, ContentsComparison::Ultimate, budget, plan, watch)?;
 
     let mut search = carried.search;
     search.add(&ultimate.search);
@@ -188,9 +190,9 @@ fn compare_runs(
 
     let search = answer.known.statistics;
     let result = match (answer.verdict, answer.basis) {
-        (Verdict::Diffluent, _) => {
-            StreamDeterminism::Different(Box::new(replay_witness(program, relation, claim, answer, budget)))
-        }
+        (Verdict::Diffluent, _) => StreamDeterminism::Different(Box::new(replay_witness(
+            program, relation, claim, answer, budget,
+        ))),
         (Verdict::Confluent, basis) => StreamDeterminism::Same(basis),
         (_, Basis::Bound(bound)) => StreamDeterminism::Open(bound),
         (_, Basis::Explored | Basis::Runs | Basis::Theorem(_)) => {
@@ -264,9 +266,9 @@ fn with_history_output(program: &Program, relation: RelationId) -> Program {
 
     instrumented.rules.push(copy_rule(source, RuleKind::Deductive, relation, history));
     instrumented.rules.push(copy_rule(source, RuleKind::Inductive, history, history));
-    instrumented.strata.push(program.strata[relation.0 as usize]);
+    instrumented.strata.push(program.strata[relation]);
     instrumented.observer_strata.push(0);
-    instrumented.integers.push(program.integers[relation.0 as usize].clone());
+    instrumented.integers.push(program.integers[relation].clone());
     instrumented.outputs = vec![history];
     instrumented
 }

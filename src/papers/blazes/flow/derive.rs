@@ -211,7 +211,7 @@ impl GraphBuilder<'_> {
     }
 
     fn is_mutable_state(&self, relation: RelationId) -> bool {
-        let index = relation.0 as usize;
+        let index = relation.index();
         let is_state = self.races.is_state[index] || self.owners.is_persisted[index];
         is_state && !self.owners.is_message[index] && !self.owners.is_guarded[index]
     }
@@ -224,7 +224,7 @@ impl GraphBuilder<'_> {
     ) -> Vec<RelationId> {
         (0..self.program.relations.len() as u32)
             .map(RelationId)
-            .filter(|relation| self.owners.is_persisted[relation.0 as usize])
+            .filter(|relation| self.owners.is_persisted[*relation])
             .filter(|relation| {
                 inputs.contains(relation) || self.owners.is_local(component, *relation)
             })
@@ -234,7 +234,7 @@ impl GraphBuilder<'_> {
     fn build_component(&self, index: usize, inputs: &BTreeSet<RelationId>) -> FlowComponent {
         let rules: Vec<RuleId> = self.owners.rules(index).collect();
         let heads: BTreeSet<RelationId> =
-            rules.iter().map(|id| self.program.rules[id.0 as usize].head.relation).collect();
+            rules.iter().map(|id| self.program.rules[*id].head.relation).collect();
         let outputs: Vec<RelationId> =
             self.stream_relations().filter(|relation| heads.contains(relation)).collect();
 

@@ -1,7 +1,7 @@
 //! Writes a labeled graph for Graphviz. Components are boxes, streams are arrows, and anomalies are
 //! red.
 
-use crate::flow::{FlowGraph, StreamLabel, Labelling, Port, Stream};
+use crate::flow::{FlowGraph, Labelling, Port, Stream, StreamLabel};
 use dedalus::escape::dot as quoted;
 use std::fmt::Write as _;
 

@@ -142,7 +142,8 @@ pub fn infer(graph: &FlowGraph, coordination: &Coordination) -> Labelling {
 
     // No label is missing in a graph that was read or derived, because each of its streams is
     // reachable from an external one.
-    let labels = inference.labels.into_iter().map(|label| label.unwrap_or(StreamLabel::Async)).collect();
+    let labels =
+        inference.labels.into_iter().map(|label| label.unwrap_or(StreamLabel::Async)).collect();
     Labelling {
         labels,
         steps: inference.steps.into_values().collect(),
@@ -167,7 +168,8 @@ impl<'a> Inference<'a> {
         let mut labels = vec![None; graph.streams.len()];
         for (index, stream) in graph.streams.iter().enumerate() {
             if stream.external {
-                labels[index] = Some(with_seal(StreamLabel::Async, coordination.seals[index].as_ref()));
+                labels[index] =
+                    Some(with_seal(StreamLabel::Async, coordination.seals[index].as_ref()));
             }
         }
         Inference { graph, coordination, labels, steps: BTreeMap::new(), races: BTreeSet::new() }

@@ -6,7 +6,7 @@ use crate::flow::infer::{DeliveryOrder, InferenceStep};
 use crate::flow::json::contents::{ContentsObject, contents_by_stream};
 use crate::flow::question::{DescribedGraph, FlowAnswer};
 use crate::flow::strategy::{RaceMeasure, RaceStrategy};
-use crate::flow::{FlowAnalysis, FlowGraph, StreamLabel, PathId};
+use crate::flow::{FlowAnalysis, FlowGraph, PathId, StreamLabel};
 use crate::keywords::{FlowVerdict, MeasureKind};
 use dedalus::source::SourceMap;
 use schemars::JsonSchema;
@@ -217,7 +217,12 @@ impl StrategyObject {
 }
 
 impl MeasureObject {
-    fn new(graph: &FlowGraph, component: usize, measure: &RaceMeasure, label_after: &StreamLabel) -> Self {
+    fn new(
+        graph: &FlowGraph,
+        component: usize,
+        measure: &RaceMeasure,
+        label_after: &StreamLabel,
+    ) -> Self {
         let leaves = label_after.to_string();
         match measure {
             RaceMeasure::Seal { streams, key } => MeasureObject {

@@ -12,7 +12,7 @@
 //! function has an inverse, so these columns determine k. The identity is injective, so the usual
 //! case is k ⊆ g. Other cases follow from the dependencies that the description declares.
 
-use crate::flow::graph::{ColumnSet, PathGate, InjectiveDependency};
+use crate::flow::graph::{ColumnSet, InjectiveDependency, PathGate};
 
 /// Returns whether `key` completes the partitions of `gate`. No key completes the partitions of an
 /// unknown gate.

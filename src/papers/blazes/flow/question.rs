@@ -14,7 +14,8 @@ mod load;
 pub use load::{DescribedGraph, LoadedFlow, WhiteBox, read};
 
 use crate::flow::contents::{
-    ContentsQuery, ExploredContents, StreamDeterminism, ReplicaDifference, compare_replicas, contents,
+    ContentsQuery, ExploredContents, ReplicaDifference, StreamDeterminism, compare_replicas,
+    contents,
 };
 use crate::flow::{FlowAnalysis, FlowGraph, Stream, analyse};
 use dedalus::diagnostic::{Diagnostic, codes};
@@ -89,7 +90,8 @@ impl FlowAnswer {
     pub fn anomalies(&self) -> Vec<usize> {
         let labels = &self.analysis.labelling.labels;
         let has_anomaly = |&stream: &usize| {
-            let explored = self.evidence.as_ref().map(|evidence| &evidence[stream].contents.determinism);
+            let explored =
+                self.evidence.as_ref().map(|evidence| &evidence[stream].contents.determinism);
             match explored {
                 Some(StreamDeterminism::Same(_)) => false,
                 Some(StreamDeterminism::Different(_)) => true,

@@ -186,7 +186,10 @@ fn read_dependencies(node: &YamlNode, reader: &mut YamlReader) -> Vec<InjectiveD
 }
 
 /// Warns about streams that are declared with a seal, but are not labeled `Seal`.
-pub(super) fn ineffective_seal_warnings(graph: &FlowGraph, labelling: &Labelling) -> Vec<Diagnostic> {
+pub(super) fn ineffective_seal_warnings(
+    graph: &FlowGraph,
+    labelling: &Labelling,
+) -> Vec<Diagnostic> {
     let mut warnings = Vec::new();
     for (stream, label) in graph.streams.iter().zip(&labelling.labels) {
         if stream.seal.is_some() && !matches!(label, StreamLabel::Seal(_)) {

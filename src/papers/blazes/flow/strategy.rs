@@ -12,7 +12,7 @@
 //! because a component then waits for one partition only, and not for all messages. The plan
 //! continues with the next race until none is left.
 
-use crate::flow::graph::{ColumnSet, PathGate, FlowGraph, PathId, Port};
+use crate::flow::graph::{ColumnSet, FlowGraph, PathGate, PathId, Port};
 use crate::flow::infer::{Coordination, DeliveryOrder, Labelling, infer};
 use crate::flow::label::StreamLabel;
 use itertools::Itertools;
@@ -133,7 +133,11 @@ fn effective_seals(
 
 /// Returns up to two seals for each column of the gate: one on the external streams that lead to
 /// the racing inputs, and one on the streams that feed these inputs directly.
-fn candidate_seals(graph: &FlowGraph, coordination: &Coordination, race: PathId) -> Vec<RaceMeasure> {
+fn candidate_seals(
+    graph: &FlowGraph,
+    coordination: &Coordination,
+    race: PathId,
+) -> Vec<RaceMeasure> {
     let path = graph.path(race);
     let Some(PathGate::Columns(columns)) = &path.annotation.gate else { return Vec::new() };
     let racing_inputs = graph.components[race.component].racing_inputs(path);
@@ -145,7 +149,8 @@ fn candidate_seals(graph: &FlowGraph, coordination: &Coordination, race: PathId)
             // An existing seal is not replaced, because other components may depend on it.
             streams.retain(|&stream| coordination.seals[stream].is_none());
             if !streams.is_empty() {
-                candidates.push(RaceMeasure::Seal { streams, key: ColumnSet::from([column.clone()]) });
+                candidates
+                    .push(RaceMeasure::Seal { streams, key: ColumnSet::from([column.clone()]) });
             }
         };
         if let Some(sources) = external_sources(graph, &direct_streams, column) {

@@ -5,12 +5,12 @@ mod contents;
 
 use crate::flow::graph::show_columns;
 use crate::flow::infer::{DeliveryOrder, InferenceStep, Labelling};
-use crate::flow::question::{DescribedGraph, FlowAnswer, AnomalyVerdict};
+use crate::flow::question::{AnomalyVerdict, DescribedGraph, FlowAnswer};
 use crate::flow::strategy::{FlowPlan, RaceMeasure, RaceStrategy};
 use crate::flow::{FlowAnalysis, FlowGraph, StreamLabel};
 use crate::keywords::FlowVerdict;
 use dedalus::source::SourceMap;
-use report::document::{Block, Document, Headline, DocumentPart, Text};
+use report::document::{Block, Document, DocumentPart, Headline, Text};
 use report::style::Tone;
 use report::words::{counted, listed};
 use watershed::json::SpanObject;
@@ -119,7 +119,11 @@ fn describe_cycle(graph: &FlowGraph, labelling: &Labelling, cycle: &[usize]) -> 
     format!("cycle {names}: all of it gets its most severe label, {label}")
 }
 
-fn coordination_part<'a>(graph: &FlowGraph, sources: &SourceMap, plan: &FlowPlan) -> DocumentPart<'a> {
+fn coordination_part<'a>(
+    graph: &FlowGraph,
+    sources: &SourceMap,
+    plan: &FlowPlan,
+) -> DocumentPart<'a> {
     let items = plan
         .strategies
         .iter()

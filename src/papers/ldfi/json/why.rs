@@ -2,7 +2,7 @@
 
 use crate::keywords::{RoundsCause, RoundsClaim, RoundsRun};
 use crate::view::reasons::sentence;
-use crate::why::{LineageClaim, LineageCause, LineageReason, RunPoint, RoundsExplanation};
+use crate::why::{LineageCause, LineageClaim, LineageReason, RoundsExplanation, RunPoint};
 use dedalus::program::Program;
 use dedalus::source::SourceMap;
 use schemars::JsonSchema;
@@ -78,7 +78,9 @@ impl ClaimObject {
             LineageCause::Cut => (RoundsCause::Cut, None),
         };
         let round = match when {
-            RunPoint::Round(round) | RunPoint::Observed(round) | RunPoint::Later(round) => Some(round),
+            RunPoint::Round(round) | RunPoint::Observed(round) | RunPoint::Later(round) => {
+                Some(round)
+            }
             RunPoint::End => None,
         };
 

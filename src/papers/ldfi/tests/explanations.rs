@@ -5,8 +5,8 @@ use crate::running::{node, run_of, specification};
 use dedalus::program::{Fact, Program, RelationId};
 use dedalus::source::SourceMap;
 use ldfi::view::reasons::explanation_tree;
-use ldfi::why::{LineageClaim, LineageCause, RunPoint, RoundsExplanation, why};
-use ldfi::{Crash, CrashMode, FaultSet, Omission, SynchronousRun, Specification};
+use ldfi::why::{LineageCause, LineageClaim, RoundsExplanation, RunPoint, why};
+use ldfi::{Crash, CrashMode, FaultSet, Omission, Specification, SynchronousRun};
 use proptest::prelude::*;
 use report::reasons::tree;
 use semantics::budget::Budget;
@@ -108,7 +108,7 @@ fn is_true(program: &Program, run: &SynchronousRun, claim: &LineageClaim) -> boo
     {
         return true;
     }
-    let known = |relation: RelationId| (relation.0 as usize) < program.relations.len();
+    let known = |relation: RelationId| (relation.index()) < program.relations.len();
     match claim {
         LineageClaim::Holds(fact, when) => facts(*when).contains(fact),
         LineageClaim::Absent(pattern, when) => {
@@ -148,7 +148,10 @@ fn is_well_founded(why: &RoundsExplanation) -> Result<(), TestCaseError> {
     for reason in &why.reasons {
         if let LineageClaim::Holds(..) = reason.claim {
             prop_assert!(
-                !matches!(reason.how, LineageCause::Nothing | LineageCause::NoRule | LineageCause::Literal),
+                !matches!(
+                    reason.how,
+                    LineageCause::Nothing | LineageCause::NoRule | LineageCause::Literal
+                ),
                 "{:?}",
                 reason
             );
@@ -161,15 +164,16 @@ fn is_well_founded(why: &RoundsExplanation) -> Result<(), TestCaseError> {
 fn all_other_losses(program: &Program, why: &RoundsExplanation, eot: u64) -> FaultSet {
     let mut needed: BTreeSet<Omission> = BTreeSet::new();
     for reason in &why.reasons {
-        if let (LineageClaim::Holds(fact, _), LineageCause::Sent(from, time, _)) = (&reason.claim, reason.how) {
+        if let (LineageClaim::Holds(fact, _), LineageCause::Sent(from, time, _)) =
+            (&reason.claim, reason.how)
+        {
             let to = program.node_of(fact.values[0]).expect("an addressee");
             needed.insert(Omission { time, from, to });
         }
     }
     let all = Specification { eot, eff: eot, crashes: 0, crash_mode: CrashMode::LosesSends }
         .faults(program.nodes.len());
-    let is_needed =
-        |fault: &RoundFault| matches!(fault, RoundFault::Omission(omission) if needed.contains(omission));
+    let is_needed = |fault: &RoundFault| matches!(fault, RoundFault::Omission(omission) if needed.contains(omission));
     FaultSet::new(all.into_iter().filter(|fault| !is_needed(fault)))
 }
 
@@ -207,8 +211,8 @@ fn explained(
             .entry(if sent { "run again" } else { "run again, alone" })
             .or_default() += 1;
         let rest = all_other_losses(program, &found, spec.eot);
-        let again =
-            ldfi::run(program, &RoundProgram::new(program), spec, &rest, &budget).expect("fewer facts");
+        let again = ldfi::run(program, &RoundProgram::new(program), spec, &rest, &budget)
+            .expect("fewer facts");
         prop_assert!(again.outcome.contains(fact), "{} is gone", program.show_global_fact(fact));
     }
     Ok(())

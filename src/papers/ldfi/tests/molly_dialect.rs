@@ -4,7 +4,7 @@
 use crate::running::{outcome, round};
 use dedalus::program::resolve::ResolveOptions;
 use dedalus::program::{NodeId, Program};
-use ldfi::{Crash, CrashMode, FaultSet, Omission, SynchronousRun, Specification, run};
+use ldfi::{Crash, CrashMode, FaultSet, Omission, Specification, SynchronousRun, run};
 use semantics::budget::Budget;
 use semantics::rounds::global::RoundProgram;
 use semantics::rounds::specification::RoundFault;
@@ -15,7 +15,10 @@ use support::load::Source;
 /// Reads a program for the nodes `a`, `b` and `c`.
 fn given(source: Source) -> Program {
     let nodes = Some(["a", "b", "c"].map(str::to_string).to_vec());
-    source.with_options(&ResolveOptions { synchronous: true, nodes, ..ResolveOptions::default() }).analyzed().0
+    source
+        .with_options(&ResolveOptions { synchronous: true, nodes, ..ResolveOptions::default() })
+        .analyzed()
+        .0
 }
 
 fn of_text(text: &str) -> Program {
@@ -174,7 +177,8 @@ fn crashes_are_seen_by_observers() {
         r#"log("a", "x")@1; log(N, P)@next :- log(N, P); log("b", "x")@1;
         pre(N, P) :- log(N, P), notin crash(N, N, _); post(N, P) :- log(N, P); late(N, T) :- crash(N, _, T), T > 1;"#,
     );
-    let crash = |time| FaultSet::new([RoundFault::Crash(Crash { time, node: node(&program, "b") })]);
+    let crash =
+        |time| FaultSet::new([RoundFault::Crash(Crash { time, node: node(&program, "b") })]);
     let run = run_with(&program, &crash(2));
     assert_eq!(outcome(&program, &run, "pre"), ["pre(a, x)"]);
     assert_eq!(outcome(&program, &run, "late"), ["late(a, 2)", "late(b, 2)", "late(c, 2)"]);

@@ -3,7 +3,7 @@
 
 use crate::running::{node, outcome, round, run_of, specification};
 use dedalus::program::{Fact, LocatedFact, NodeId, Program, When};
-use ldfi::{Crash, CrashMode, FaultSet, RunCriteria, Omission, Specification, VerdictRule, run};
+use ldfi::{Crash, CrashMode, FaultSet, Omission, RunCriteria, Specification, VerdictRule, run};
 use proptest::prelude::*;
 use semantics::budget::Budget;
 use semantics::eval::naive::Naive;
@@ -164,7 +164,7 @@ fn node_by_node(
             if spec.crash_mode == CrashMode::Stops && faults.crashed(node, time) {
                 continue;
             }
-            let mut input = std::mem::take(&mut carried[node.0 as usize]);
+            let mut input = std::mem::take(&mut carried[node]);
             input.extend(
                 arriving
                     .iter()
@@ -180,7 +180,7 @@ fn node_by_node(
                 .step(node, &input)
                 .map_err(|error| assert!(!matches!(error, EvalError::Stopped(_))))?;
             derived.extend(outcome.derived.into_iter().map(|fact| LocatedFact { node, fact }));
-            carried[node.0 as usize] = outcome.next;
+            carried[node] = outcome.next;
             sent.extend(
                 outcome.sent.into_iter().filter(|message| !faults.loses(node, message.node, time)),
             );

@@ -1,7 +1,7 @@
 //! Runs programs in synchronous rounds, for the other tests.
 
 use dedalus::program::{NodeId, Program};
-use ldfi::{CrashMode, FaultSet, SynchronousRun, Specification, run};
+use ldfi::{CrashMode, FaultSet, Specification, SynchronousRun, run};
 use semantics::budget::Budget;
 use semantics::rounds::global::RoundProgram;
 
@@ -9,7 +9,11 @@ pub fn specification(eot: u64, eff: u64, crashes: usize) -> Specification {
     Specification { eot, eff, crashes, crash_mode: CrashMode::default() }
 }
 
-pub fn run_of(program: &Program, specification: &Specification, faults: &FaultSet) -> SynchronousRun {
+pub fn run_of(
+    program: &Program,
+    specification: &Specification,
+    faults: &FaultSet,
+) -> SynchronousRun {
     run(program, &RoundProgram::new(program), specification, faults, &Budget::default())
         .expect("a run without mistakes")
 }

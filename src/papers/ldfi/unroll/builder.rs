@@ -4,7 +4,9 @@
 //! computes whether the gate depends on the faults at all, simplifies it, and gives it a place in
 //! the order of evaluation.
 
-use crate::circuit::{TruthBounds, Circuit, CircuitGate, GateId, GateLiteral, Switch, row_bounds, rules_bounds};
+use crate::circuit::{
+    Circuit, CircuitGate, GateId, GateLiteral, Switch, TruthBounds, row_bounds, rules_bounds,
+};
 use petgraph::algo::kosaraju_scc;
 use petgraph::graph::{DiGraph, NodeIndex};
 use rustc_hash::FxHashMap;

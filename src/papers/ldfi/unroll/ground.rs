@@ -41,8 +41,7 @@ impl Unroller<'_> {
     ) -> Result<Vec<Consequence>, Bound> {
         let last_stratum = program.strata.iter().copied().max().unwrap_or(0);
         for stratum in 0..=last_stratum {
-            let is_in_stratum =
-                |relation: RelationId| program.strata[relation.0 as usize] == stratum;
+            let is_in_stratum = |relation: RelationId| program.strata[relation] == stratum;
             let (aggregated, plain): (Vec<&Rule>, Vec<&Rule>) = program
                 .rules
                 .iter()
@@ -105,7 +104,7 @@ impl Unroller<'_> {
         let mut consequences = Vec::new();
         for &rule in rules {
             for (index, atom) in rule.positive.iter().enumerate() {
-                readers[atom.relation.0 as usize].push(GateJoinPlan::new(rule, Some(index)));
+                readers[atom.relation].push(GateJoinPlan::new(rule, Some(index)));
             }
             if rule.positive.is_empty() {
                 self.ground_plain(&GateJoinPlan::new(rule, None), table, None, &mut consequences)?;
@@ -127,7 +126,7 @@ impl Unroller<'_> {
 
             let entry = table.entry(next);
             if !entry.is_impossible {
-                for plan in &readers[entry.fact.relation.0 as usize] {
+                for plan in &readers[entry.fact.relation] {
                     self.ground_plain(plan, table, Some(next), &mut consequences)?;
                 }
             }
@@ -290,8 +289,7 @@ fn aggregated_head(rule: &Rule, key: &[Value], results: &[Value]) -> Fact {
 }
 
 fn value_of(binding: &PartialBinding, variable: VariableId) -> Value {
-    binding[variable.0 as usize]
-        .expect("internal error: a checked rule reads a variable that nothing binds")
+    binding[variable].expect("internal error: a checked rule reads a variable that nothing binds")
 }
 
 fn evaluate(expr: &Expr, binding: &PartialBinding) -> Result<Value, RuntimeError> {
@@ -313,7 +311,7 @@ fn apply_conditions(rule: &Rule, binding: &mut PartialBinding) -> Result<bool, R
                 unreachable!("internal error: tuples and sets are not supported here")
             }
             Condition::Bind { variable, value, .. } => {
-                binding[variable.0 as usize] = Some(evaluate(value, binding)?);
+                binding[*variable] = Some(evaluate(value, binding)?);
             }
         }
     }

@@ -132,7 +132,7 @@ impl<'r> GateJoinPlan<'r> {
         let atom = &self.rule.positive[index];
         let value_in = |column: usize| match atom.terms[column] {
             Term::Constant(value) => Some(value),
-            Term::Variable(variable) => binding[variable.0 as usize],
+            Term::Variable(variable) => binding[variable],
             Term::Anonymous => None,
         };
         let key: Vec<Value> = columns.iter().filter_map(value_in).collect();
@@ -151,7 +151,7 @@ impl<'r> GateJoinPlan<'r> {
 fn mark_bound(terms: &[Term], is_bound: &mut [bool]) {
     for term in terms {
         if let Term::Variable(variable) = term {
-            is_bound[variable.0 as usize] = true;
+            is_bound[*variable] = true;
         }
     }
 }
@@ -159,7 +159,7 @@ fn mark_bound(terms: &[Term], is_bound: &mut [bool]) {
 fn known_columns(terms: &[Term], is_bound: &[bool]) -> ColumnSet {
     ColumnSet::new(terms.iter().positions(|term| match term {
         Term::Constant(_) => true,
-        Term::Variable(variable) => is_bound[variable.0 as usize],
+        Term::Variable(variable) => is_bound[*variable],
         Term::Anonymous => false,
     }))
 }
@@ -180,7 +180,7 @@ fn bind(
             Term::Anonymous => continue,
             Term::Constant(constant) => constant,
             Term::Variable(variable) => {
-                let variable = variable.0 as usize;
+                let variable = variable.index();
                 if binding[variable].is_none() {
                     trail.push(variable);
                 }

@@ -1,7 +1,7 @@
 //! Computes the rows that a rule with aggregates may derive for one group.
 
 use crate::circuit::{AggregateCondition, GateId};
-use dedalus::aggregate::{AggregateFunction, AggregateBehavior, AggregateTotals};
+use dedalus::aggregate::{AggregateBehavior, AggregateFunction, AggregateTotals};
 use dedalus::program::Value;
 use semantics::budget::Bound;
 use std::collections::{BTreeMap, BTreeSet};
@@ -41,7 +41,8 @@ pub fn possible_rows(
         let results = possible_results(*function, members)?;
         let members: Vec<(Value, GateId)> =
             members.iter().map(|(tuple, &gate)| (tuple[0], gate)).collect();
-        let yields = |value| AggregateCondition { function: *function, value, members: members.clone() };
+        let yields =
+            |value| AggregateCondition { function: *function, value, members: members.clone() };
         if results.may_fail {
             failing.push(vec![yields(None)]);
         }

@@ -63,7 +63,7 @@ impl PossibleFacts {
     /// Adds a fact, which must not be in the table yet.
     pub fn add(&mut self, fact: Fact, gate: GateId) -> EntryId {
         let id = self.entries.len() as EntryId;
-        self.extents[fact.relation.0 as usize].push(id);
+        self.extents[fact.relation].push(id);
         self.ids.insert(fact.clone(), id);
         self.entries.push(PossibleFact { fact, gate, is_impossible: false });
         id
@@ -76,7 +76,7 @@ impl PossibleFacts {
 
     /// Returns all facts of a relation, in order.
     pub fn extent(&self, relation: RelationId) -> &[EntryId] {
-        &self.extents[relation.0 as usize]
+        &self.extents[relation]
     }
 
     /// Returns the facts of a relation that have the values `key` in `columns`, in order. The index
@@ -87,7 +87,7 @@ impl PossibleFacts {
         columns: ColumnSet,
         key: &[Value],
     ) -> Vec<EntryId> {
-        let extent = &self.extents[relation.0 as usize];
+        let extent = &self.extents[relation];
         if columns.count() == 0 {
             return extent.clone();
         }

@@ -1,14 +1,21 @@
 //! Explanations of facts in synchronous runs with faults.
 
-use crate::why::{LineageClaim, LineageCause, FactPattern, LineageReason, RunPoint, RoundsExplanation};
+use crate::why::{
+    FactPattern, LineageCause, LineageClaim, LineageReason, RoundsExplanation, RunPoint,
+};
 use dedalus::program::{Fact, Program};
 use dedalus::source::{SourceMap, Span};
-use report::document::{TextPiece, LinkTarget, Text};
+use report::document::{LinkTarget, Text, TextPiece};
 use report::reasons::{ExplanationGraph, nothing_derives, show_pattern};
 
 /// Returns all claims of an explanation. `run` is the number of the run on the page, counted
 /// from 0.
-pub fn explanation_tree(program: &Program, sources: &SourceMap, run: usize, why: &RoundsExplanation) -> ExplanationGraph {
+pub fn explanation_tree(
+    program: &Program,
+    sources: &SourceMap,
+    run: usize,
+    why: &RoundsExplanation,
+) -> ExplanationGraph {
     let line = |reason: &LineageReason| {
         (sentence(program, sources, run, reason), without_helpers(program, why, reason))
     };
@@ -17,7 +24,11 @@ pub fn explanation_tree(program: &Program, sources: &SourceMap, run: usize, why:
 
 /// Returns the claims on which a claim rests. Those about generated relations are replaced by what
 /// they rest on in turn.
-fn without_helpers(program: &Program, why: &RoundsExplanation, reason: &LineageReason) -> Vec<usize> {
+fn without_helpers(
+    program: &Program,
+    why: &RoundsExplanation,
+    reason: &LineageReason,
+) -> Vec<usize> {
     let mut parts = Vec::new();
     let mut seen = std::collections::BTreeSet::new();
     let mut worklist = Vec::from_iter(reason.premises.iter().rev());
@@ -46,12 +57,19 @@ fn is_about_helper(program: &Program, claim: &LineageClaim) -> bool {
 }
 
 /// Returns a claim in words. Its rounds link to the picture of the run with the index `run`.
-pub fn sentence(program: &Program, sources: &SourceMap, run: usize, reason: &LineageReason) -> Text {
+pub fn sentence(
+    program: &Program,
+    sources: &SourceMap,
+    run: usize,
+    reason: &LineageReason,
+) -> Text {
     let phrases = Phrases { program, sources, run };
     match &reason.claim {
         LineageClaim::Holds(fact, when) => phrases.presence(fact, *when, reason.how),
         LineageClaim::Absent(pattern, when) => phrases.absence(pattern, *when, reason.how),
-        LineageClaim::Fails(span, _, when) => phrases.rule(*span).and(" fails").and(phrases.when(*when)),
+        LineageClaim::Fails(span, _, when) => {
+            phrases.rule(*span).and(" fails").and(phrases.when(*when))
+        }
         LineageClaim::Lost(sent, round) => {
             let message = program.show_fact(sent.to, &sent.fact);
             let start = format!("{message}, sent by {} in ", program.show_node(sent.from));
@@ -85,7 +103,10 @@ impl Phrases<'_> {
             }
             LineageCause::Fault => claim.and(": a fault"),
             LineageCause::Cut => claim.and(": not explained further"),
-            LineageCause::Observed | LineageCause::Nothing | LineageCause::NoRule | LineageCause::Literal => claim,
+            LineageCause::Observed
+            | LineageCause::Nothing
+            | LineageCause::NoRule
+            | LineageCause::Literal => claim,
         }
     }
 
@@ -109,7 +130,9 @@ impl Phrases<'_> {
     fn when(&self, when: RunPoint) -> Text {
         match when {
             RunPoint::Round(round) => Text::from(" in ").and(self.round(round)),
-            RunPoint::Observed(round) => Text::from(" as observers saw it in ").and(self.round(round)),
+            RunPoint::Observed(round) => {
+                Text::from(" as observers saw it in ").and(self.round(round))
+            }
             RunPoint::Later(round) => Text::from(" of ").and(self.round(round)).and(" yet"),
             RunPoint::End => " in the outcome".into(),
         }

@@ -5,7 +5,7 @@
 use dedalus::program::{Fact, NodeId, Program};
 use semantics::rounds::global::RoundProgram;
 use semantics::rounds::specification::{CrashMode, FaultSet};
-use semantics::rounds::{SynchronousRun, unary_fact, given_facts, located, earlier_round_facts};
+use semantics::rounds::{SynchronousRun, earlier_round_facts, given_facts, located, unary_fact};
 use std::collections::BTreeSet;
 use witness::provenance::RankedMoment;
 use witness::provenance::rules::firings;
@@ -79,7 +79,13 @@ impl<'g> MomentBuilder<'_, 'g> {
             auxiliary.insert(unary_fact(global.network, program.node_value(node)));
         }
         let earlier_snapshots = &observed[..index.min(observed.len())];
-        auxiliary.extend(earlier_round_facts(program, global, time, &run.rounds[..index], earlier_snapshots));
+        auxiliary.extend(earlier_round_facts(
+            program,
+            global,
+            time,
+            &run.rounds[..index],
+            earlier_snapshots,
+        ));
 
         let mut initial = given_facts(program, time);
         if let Some(previous) = previous {
@@ -133,6 +139,10 @@ impl<'g> MomentBuilder<'_, 'g> {
 
 /// Creates a moment for rules whose atoms have their location as first argument. The `initial`
 /// facts hold before any rule is applied.
-fn global_moment(rules: &Program, facts: BTreeSet<Fact>, initial: BTreeSet<Fact>) -> RankedMoment<'_> {
+fn global_moment(
+    rules: &Program,
+    facts: BTreeSet<Fact>,
+    initial: BTreeSet<Fact>,
+) -> RankedMoment<'_> {
     RankedMoment::new(&rules.rules, &rules.strata, None, facts, initial)
 }

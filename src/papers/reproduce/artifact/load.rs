@@ -3,7 +3,9 @@
 //! The `Written…` types mirror the file, so Serde rejects unknown keys and wrong types.
 //! [`Validator`] checks the rest, such as which keys each kind of row needs.
 
-use super::{Artifact, Chart, ExpectedResult, Figure, ArtifactRow, SourceMaterial, artifact_file_name};
+use super::{
+    Artifact, ArtifactRow, Chart, ExpectedResult, Figure, SourceMaterial, artifact_file_name,
+};
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::source::{FileId, SourceMap, Span};
 use dedalus::syntax::load::{SourceInput, read_text};

@@ -7,10 +7,12 @@
 
 use super::{Effect, EffectCopies, Item, Subject, Translation, Usage};
 use crate::audit::evaluate::ClauseEvaluator;
-use crate::induction::encoding::{StepEncoding, EncodedFacts, anywhere};
+use crate::induction::encoding::{EncodedFacts, StepEncoding, anywhere};
 use crate::induction::system::{START, SymbolicSystem};
 use crate::translate::fact_as_rule;
-use crate::translate::rules::{ProofAssumption, ClauseLiteral, PredicateKind, Statement, TimeDomain};
+use crate::translate::rules::{
+    ClauseLiteral, PredicateKind, ProofAssumption, Statement, TimeDomain,
+};
 use dedalus::program::{Premise, Program, RelationId, Rule, RuleKind, When};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -31,7 +33,8 @@ impl<'e> SubjectEncoder<'e> {
         for predicate in 0..rules.predicates.len() {
             let is_about_restarts = [rules.restarts, rules.restarted].contains(&Some(predicate));
             if evaluator.relation(predicate).is_some() || is_about_restarts {
-                let copy = encoding.declare(predicate, PredicateKind::Input, &encoding.row(predicate));
+                let copy =
+                    encoding.declare(predicate, PredicateKind::Input, &encoding.row(predicate));
                 given.insert(predicate, copy);
             }
         }
@@ -43,7 +46,7 @@ impl<'e> SubjectEncoder<'e> {
         let ClauseEvaluator { program, rules } = self.evaluator;
         let mut subjects = Vec::new();
         for (relation, items) in items_by_head(program) {
-            let role = rules.predicates[rules.head_predicate(relation.0 as usize)].kind;
+            let role = rules.predicates[rules.head_predicate(relation.index())].kind;
             // An arbitrary relation has no clauses, and `between` has the axioms about rings
             // instead.
             if role == PredicateKind::Arbitrary || program.premises.between == Some(relation) {
@@ -59,7 +62,8 @@ impl<'e> SubjectEncoder<'e> {
         }
 
         for (assumption, statement) in &rules.assumptions {
-            if let (ProofAssumption::Declared(index), Statement::Never(body)) = (assumption, statement)
+            if let (ProofAssumption::Declared(index), Statement::Never(body)) =
+                (assumption, statement)
                 && let (Premise::Never(rule), _) = &program.premises.assumptions[*index]
             {
                 subjects.push(self.encode_forbidden_body(rule, body));
@@ -84,7 +88,7 @@ impl<'e> SubjectEncoder<'e> {
         }
 
         let relation = rule.head.relation;
-        let has_match = self.encoding.union(relation.0 as usize, &[], [body.to_vec()]);
+        let has_match = self.encoding.union(relation.index(), &[], [body.to_vec()]);
         Subject {
             relation,
             items: vec![Item { rule, usage: Usage::Observer }],
@@ -94,7 +98,7 @@ impl<'e> SubjectEncoder<'e> {
 
     fn encode_relation(&mut self, relation: RelationId, items: &[Item]) -> Translation {
         let ClauseEvaluator { program, rules } = self.evaluator;
-        let written = rules.head_predicate(relation.0 as usize);
+        let written = rules.head_predicate(relation.index());
         let mut copies = match rules.predicates[written].time {
             TimeDomain::Static => {
                 self.include_given(written, written);
@@ -104,7 +108,9 @@ impl<'e> SubjectEncoder<'e> {
             TimeDomain::Global if program.is_history(relation) => {
                 EffectCopies::from([(Effect::Holds, self.encode_history(written))])
             }
-            TimeDomain::Global => EffectCopies::from([(Effect::Holds, self.encode_observer(relation))]),
+            TimeDomain::Global => {
+                EffectCopies::from([(Effect::Holds, self.encode_observer(relation))])
+            }
         };
 
         copies.insert(Effect::Given(1), self.system.kept(START).get(&written).copied());
@@ -136,10 +142,10 @@ impl<'e> SubjectEncoder<'e> {
     /// Encodes a step of the actor in which only the clauses of this relation apply.
     fn encode_step(&mut self, relation: RelationId, items: &[Item]) -> EffectCopies {
         let ClauseEvaluator { program, rules } = self.evaluator;
-        let written = rules.head_predicate(relation.0 as usize);
+        let written = rules.head_predicate(relation.index());
         let input_guard = rules.predicates[written].enabled;
 
-        let mut cone = BTreeSet::from([relation.0 as usize, written]);
+        let mut cone = BTreeSet::from([relation.index(), written]);
         cone.extend(input_guard);
         cone.extend(self.helpers_read_by(&cone));
 
@@ -171,8 +177,8 @@ impl<'e> SubjectEncoder<'e> {
     }
 
     fn encode_observer(&mut self, relation: RelationId) -> Option<usize> {
-        let written = self.evaluator.rules.head_predicate(relation.0 as usize);
-        let mut cone = BTreeSet::from([relation.0 as usize, written]);
+        let written = self.evaluator.rules.head_predicate(relation.index());
+        let mut cone = BTreeSet::from([relation.index(), written]);
         cone.extend(self.helpers_read_by(&cone));
 
         let mut others = self.given.clone();

@@ -42,7 +42,8 @@ impl ReferenceRunner<'_> {
         } else {
             let can_restart = program.has(Feature::Restarts);
             let mut input = state.local_facts(program);
-            let is_reinitialized = can_restart && state.has_restarted && program.reinitializes_on_restart(relation);
+            let is_reinitialized =
+                can_restart && state.has_restarted && program.reinitializes_on_restart(relation);
             if is_reinitialized && let Some(initial_facts) = effects.get(&Effect::Given(1)) {
                 input.extend(initial_facts.iter().map(without_location));
             }

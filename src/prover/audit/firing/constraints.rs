@@ -7,7 +7,7 @@
 //! A method returns `None` for what it cannot describe, which is then left unconstrained.
 
 use crate::audit::evaluate::ClauseEvaluator;
-use crate::smt::terms::{SmtOperator, Sort, SmtTerm};
+use crate::smt::terms::{SmtOperator, SmtTerm, Sort};
 use dedalus::function::Function;
 use dedalus::lattice::Lattice;
 use dedalus::program::rule::BinaryOperator;
@@ -199,7 +199,7 @@ impl<'c> BodyConstraints<'c> {
     fn add_body(&mut self, rule: &Rule) {
         match rule.location {
             Some(checked::Term::Variable(variable)) => {
-                self.variables[variable.0 as usize] = Some(self.actor.clone());
+                self.variables[variable] = Some(self.actor.clone());
             }
             Some(checked::Term::Constant(node)) => self.actor = SymbolicValue::constant(node),
             Some(checked::Term::Anonymous) | None => {}
@@ -250,8 +250,8 @@ impl<'c> BodyConstraints<'c> {
 
         for (relation, variable) in last_columns {
             let has_lattice = self.evaluator.program.relation(relation).lattice.is_some();
-            if has_lattice && self.variables[variable.0 as usize].is_none() {
-                self.variables[variable.0 as usize] = Some(self.fresh_in_column(relation, 0));
+            if has_lattice && self.variables[variable].is_none() {
+                self.variables[variable] = Some(self.fresh_in_column(relation, 0));
             }
         }
     }
@@ -263,10 +263,10 @@ impl<'c> BodyConstraints<'c> {
                 checked::Term::Constant(value) => SymbolicValue::constant(value),
                 checked::Term::Anonymous => self.fresh_in_column(atom.relation, from_end),
                 checked::Term::Variable(variable) => {
-                    let known = self.variables[variable.0 as usize].take();
+                    let known = self.variables[variable].take();
                     let value =
                         known.unwrap_or_else(|| self.fresh_in_column(atom.relation, from_end));
-                    self.variables[variable.0 as usize] = Some(value.clone());
+                    self.variables[variable] = Some(value.clone());
                     value
                 }
             });
@@ -321,7 +321,7 @@ impl<'c> BodyConstraints<'c> {
                 self.comparisons.push(Comparison { comparator: *comparator, left, right });
             }
             Condition::Bind { variable, value, .. } => {
-                self.variables[variable.0 as usize] = self.expression(value)
+                self.variables[*variable] = self.expression(value)
             }
             Condition::Member { pattern, value, each, .. } => {
                 self.is_exact = false;
@@ -340,9 +340,7 @@ impl<'c> BodyConstraints<'c> {
     fn add_pattern(&mut self, pattern: &Pattern, value: &SymbolicValue) -> Option<()> {
         match (pattern, value) {
             (Pattern::Any, _) | (Pattern::Tuple(_), SymbolicValue::Scalar(_)) => {}
-            (Pattern::Bind(variable), _) => {
-                self.variables[variable.0 as usize] = Some(value.clone())
-            }
+            (Pattern::Bind(variable), _) => self.variables[*variable] = Some(value.clone()),
             (Pattern::Equal(expr), _) => {
                 let wanted = self.expression(expr)?;
                 self.required.push(SmtTerm::equal_rows(&wanted.scalars(), &value.scalars()));
@@ -359,15 +357,16 @@ impl<'c> BodyConstraints<'c> {
     fn expression(&mut self, expr: &Expr) -> Option<SymbolicValue> {
         let term = match expr {
             Expr::Constant(value) => return Some(SymbolicValue::constant(*value)),
-            Expr::Variable(variable) => return self.variables[variable.0 as usize].clone(),
+            Expr::Variable(variable) => return self.variables[*variable].clone(),
             Expr::Apply(function, arguments) => match self.application(function, arguments)? {
                 SymbolicValue::Scalar(term) => term,
                 compound if compound.scalars().len() > MAX_SCALARS => return None,
                 compound @ SymbolicValue::Compound(..) => return Some(compound),
             },
-            Expr::Negate(operand) => {
-                SmtTerm::operation(SmtOperator::Subtract, [SmtTerm::integer(0), self.scalar(operand)?])
-            }
+            Expr::Negate(operand) => SmtTerm::operation(
+                SmtOperator::Subtract,
+                [SmtTerm::integer(0), self.scalar(operand)?],
+            ),
             Expr::Binary(operator, left, right) => {
                 let left = self.scalar(left)?;
                 let right = self.scalar(right)?;
@@ -394,7 +393,8 @@ impl<'c> BodyConstraints<'c> {
             BinaryOperator::Multiply => SmtTerm::operation(SmtOperator::Multiply, [left, right]),
             BinaryOperator::Divide => SmtTerm::operation(SmtOperator::Divide, [left, right]),
             BinaryOperator::Remainder => {
-                let quotient = SmtTerm::operation(SmtOperator::Divide, [left.clone(), right.clone()]);
+                let quotient =
+                    SmtTerm::operation(SmtOperator::Divide, [left.clone(), right.clone()]);
                 let multiple = SmtTerm::operation(SmtOperator::Multiply, [right, quotient]);
                 SmtTerm::operation(SmtOperator::Subtract, [left, multiple])
             }
@@ -428,7 +428,8 @@ impl<'c> BodyConstraints<'c> {
                 if_then_else(left.clone().at_most(right.clone()), right, left)
             }
             (Function::Entries, [Compound(CompoundShape::Map, parts)]) => {
-                let entries = parts.chunks(2).map(|entry| Compound(CompoundShape::Tuple, entry.to_vec()));
+                let entries =
+                    parts.chunks(2).map(|entry| Compound(CompoundShape::Tuple, entry.to_vec()));
                 Compound(CompoundShape::Set, entries.collect())
             }
             (Function::Above(_), [value, threshold]) => {
@@ -441,7 +442,8 @@ impl<'c> BodyConstraints<'c> {
     }
 
     fn fresh_scalar(&mut self) -> SymbolicValue {
-        let unknown = SmtTerm::apply(format!("unknown{}", self.unknowns.len()), Vec::new(), Sort::Int);
+        let unknown =
+            SmtTerm::apply(format!("unknown{}", self.unknowns.len()), Vec::new(), Sort::Int);
         self.unknowns.push(unknown.clone());
         SymbolicValue::Scalar(unknown)
     }
@@ -450,7 +452,7 @@ impl<'c> BodyConstraints<'c> {
     /// have a location.
     fn fresh_in_column(&mut self, relation: RelationId, from_end: usize) -> SymbolicValue {
         let ClauseEvaluator { program, rules } = self.evaluator;
-        let classes = &rules.predicates[relation.0 as usize].classes;
+        let classes = &rules.predicates[relation].classes;
         let Some(&class) = classes.iter().rev().nth(from_end) else {
             return self.fresh_scalar();
         };
@@ -496,18 +498,26 @@ impl<'c> BodyConstraints<'c> {
             Lattice::Finite(order) => {
                 let value = self.fresh_scalar();
                 let equals = |element: &Value| {
-                    SmtTerm::equal_rows(&value.scalars(), &SymbolicValue::constant(*element).scalars())
+                    SmtTerm::equal_rows(
+                        &value.scalars(),
+                        &SymbolicValue::constant(*element).scalars(),
+                    )
                 };
                 self.required.push(SmtTerm::any(order.definition.elements().iter().map(equals)));
                 return value;
             }
             Lattice::Set => (CompoundShape::Set, vec![ANY_SCALAR; self.set_size]),
-            Lattice::Map(values) => (CompoundShape::Map, [ANY_SCALAR, values].repeat(self.set_size)),
+            Lattice::Map(values) => {
+                (CompoundShape::Map, [ANY_SCALAR, values].repeat(self.set_size))
+            }
             Lattice::Dom(types) => (CompoundShape::Map, vec![&types.0, &types.1]),
             Lattice::Record(fields) => (CompoundShape::Tuple, fields.iter().collect()),
             Lattice::UserDefined(declared) => {
                 let fields = declared.definition.fields.iter();
-                (CompoundShape::Tuple, fields.map(|field| field.as_ref().unwrap_or(ANY_SCALAR)).collect())
+                (
+                    CompoundShape::Tuple,
+                    fields.map(|field| field.as_ref().unwrap_or(ANY_SCALAR)).collect(),
+                )
             }
         };
         let parts = types.into_iter().map(|part| self.fresh_in_lattice(part)).collect();

@@ -13,7 +13,7 @@
 //! | It is an aggregate with `Complete`, and its members have `Stays`. | `Stays` |
 
 use super::ClaimKind;
-use crate::claims::{ProofClaim, ClaimIndex, ClaimEvidence, Prover};
+use crate::claims::{ClaimEvidence, ClaimIndex, ProofClaim, Prover};
 use crate::translate::rules::{PredicateIndex, PredicateKind, TimeDomain, predicate_of};
 use analysis::Polarity;
 use dedalus::program::{Feature, Program, RelationId};
@@ -69,7 +69,12 @@ impl Prover<'_> {
             // With several rules for a relation, two runs can get one fact from different rules.
             let rules_of_relation = inputs.iter().filter(|input| input.relation == rule.relation);
             if rules_of_relation.count() == 1 {
-                self.argue(ProofClaim::Ever, offer, "only runs with the same inputs are compared", &[]);
+                self.argue(
+                    ProofClaim::Ever,
+                    offer,
+                    "only runs with the same inputs are compared",
+                    &[],
+                );
             }
             self.argue(ProofClaim::Late, offer, "inputs end", &[]);
         }
@@ -145,9 +150,12 @@ impl Prover<'_> {
             (None, Some(late), _) if settles => {
                 self.argue(ProofClaim::Ever, predicate, "it only grows, and is finite", &[late])
             }
-            (None, Some(late), Some(stays)) => {
-                self.argue(ProofClaim::Ever, predicate, "its facts hold in late steps", &[late, stays])
-            }
+            (None, Some(late), Some(stays)) => self.argue(
+                ProofClaim::Ever,
+                predicate,
+                "its facts hold in late steps",
+                &[late, stays],
+            ),
             _ => {}
         }
     }
@@ -166,7 +174,9 @@ impl Prover<'_> {
     /// Returns the reason if it does.
     pub fn recheck_argument(&mut self, claim: ClaimIndex) -> Option<&'static str> {
         let predicate = match self.entries[claim].claim {
-            ProofClaim::Ever(predicate) | ProofClaim::Late(predicate) | ProofClaim::Stays(predicate) => predicate,
+            ProofClaim::Ever(predicate)
+            | ProofClaim::Late(predicate)
+            | ProofClaim::Stays(predicate) => predicate,
             _ => return None,
         };
         let component = self.structure.components[self.structure.component[predicate]].clone();

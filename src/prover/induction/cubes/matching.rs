@@ -32,7 +32,11 @@ pub struct NumericFacts {
 
 impl NumericFacts {
     /// Returns the facts that a model of the solver has in the copies of some tables.
-    pub fn in_model(rules: &ClausalProgram, copies: &BTreeMap<RelationAspect, usize>, picture: &PartialModel) -> NumericFacts {
+    pub fn in_model(
+        rules: &ClausalProgram,
+        copies: &BTreeMap<RelationAspect, usize>,
+        picture: &PartialModel,
+    ) -> NumericFacts {
         let rows = copies.keys().map(|&table| (table, Vec::new())).collect();
         let mut facts = NumericFacts { rows, constants: BTreeMap::new() };
         for entry in &picture.facts {
@@ -85,7 +89,9 @@ impl NumericFacts {
         let rows = self.rows.entry(table).or_default();
         match rows.binary_search_by(|row| row.values.cmp(&values)) {
             Ok(index) => rows[index].last_step = step,
-            Err(index) => rows.insert(index, NumericRow { values, first_step: step, last_step: step }),
+            Err(index) => {
+                rows.insert(index, NumericRow { values, first_step: step, last_step: step })
+            }
         }
     }
 

@@ -73,7 +73,11 @@ pub fn show_atom(
 }
 
 /// Names each variable after the first column in which it occurs, or `_` if it occurs only once.
-fn variable_names(cube: &Cube, program: &Program, rules: &ClausalProgram) -> BTreeMap<usize, String> {
+fn variable_names(
+    cube: &Cube,
+    program: &Program,
+    rules: &ClausalProgram,
+) -> BTreeMap<usize, String> {
     let occurrences = variables_mut(&mut cube.clone()).map(|variable| *variable).counts();
     let mut names = BTreeMap::new();
     for ((_, predicate), row) in cube.atoms() {
@@ -126,7 +130,7 @@ fn column_name<'p>(
 
     for rule in program.rules.iter().chain(&program.observers) {
         for variable in variables_in_column(rule, relation, from_end) {
-            let stem = rule.variables[variable.0 as usize].trim_end_matches(char::is_numeric);
+            let stem = rule.variables[variable].trim_end_matches(char::is_numeric);
             let is_descriptive = !stem.starts_with('_') && stem != "X";
             if is_descriptive {
                 return stem;

@@ -1,9 +1,11 @@
 //! Encodes one step of a node (semantics §2): first its deductive rules, stratum by stratum, and
 //! then its `@next` and `@async` rules. [`super`] defines copies, guards and parameters.
 
-use super::{CopyClause, StepEncoding, EncodedFacts, equal, guarded, insert_copy, simplified_clauses};
+use super::{
+    CopyClause, EncodedFacts, StepEncoding, equal, guarded, insert_copy, simplified_clauses,
+};
 use crate::smt::terms::SmtTerm;
-use crate::translate::rules::{ClauseAtom, NormalClause, ClauseLiteral, PredicateKind};
+use crate::translate::rules::{ClauseAtom, ClauseLiteral, NormalClause, PredicateKind};
 use dedalus::program::RuleKind;
 use std::collections::BTreeSet;
 
@@ -63,13 +65,23 @@ impl StepEncoding {
     }
 
     /// Like [`Self::step`], when nothing arrives.
-    pub fn idle_step(&mut self, guard: &ClauseAtom, state: &EncodedFacts, cone: &BTreeSet<usize>) -> EncodedStep {
+    pub fn idle_step(
+        &mut self,
+        guard: &ClauseAtom,
+        state: &EncodedFacts,
+        cone: &BTreeSet<usize>,
+    ) -> EncodedStep {
         self.step(guard, state, &EncodedFacts::new(), cone)
     }
 
     /// Returns the copy of a history predicate after a step of `actor`. `facts` has the facts of
     /// this step, and the history before it.
-    pub fn history_after(&mut self, history: usize, actor: &SmtTerm, facts: &EncodedFacts) -> Option<usize> {
+    pub fn history_after(
+        &mut self,
+        history: usize,
+        actor: &SmtTerm,
+        facts: &EncodedFacts,
+    ) -> Option<usize> {
         let row = self.row(history);
         let was_recorded = self.has(facts.get(&history), &row);
         let mut clauses = vec![(row, vec![was_recorded])];
@@ -80,7 +92,12 @@ impl StepEncoding {
     }
 
     /// Returns a clause of the program as `node` evaluates it, with atoms that read `facts`.
-    pub fn instantiate(&self, clause: &NormalClause, node: &SmtTerm, facts: &EncodedFacts) -> CopyClause {
+    pub fn instantiate(
+        &self,
+        clause: &NormalClause,
+        node: &SmtTerm,
+        facts: &EncodedFacts,
+    ) -> CopyClause {
         let mut substitution = Vec::new();
         let mut body = Vec::new();
         if let Some(location) = &clause.location {
@@ -96,8 +113,12 @@ impl StepEncoding {
                 *term = term.replacing(&substitution);
             }
             body.push(match literal {
-                ClauseLiteral::Positive(atom) => self.holds_in(facts, atom.predicate, &atom.arguments),
-                ClauseLiteral::Negative(atom) => !self.holds_in(facts, atom.predicate, &atom.arguments),
+                ClauseLiteral::Positive(atom) => {
+                    self.holds_in(facts, atom.predicate, &atom.arguments)
+                }
+                ClauseLiteral::Negative(atom) => {
+                    !self.holds_in(facts, atom.predicate, &atom.arguments)
+                }
                 ClauseLiteral::Test(_) | ClauseLiteral::Match(..) => literal,
             });
         }
@@ -123,7 +144,8 @@ impl StepEncoder<'_> {
     fn declare_recursive(&mut self, predicate: usize) {
         let parameters = &self.guard.arguments[1..];
         let row = [parameters, &self.encoding.row(predicate)].concat();
-        self.facts.insert(predicate, self.encoding.declare(predicate, PredicateKind::Derived, &row));
+        self.facts
+            .insert(predicate, self.encoding.declare(predicate, PredicateKind::Derived, &row));
     }
 
     fn define_recursive(&mut self, predicate: usize) {
@@ -132,7 +154,8 @@ impl StepEncoder<'_> {
         if let PredicateKind::Aggregate(summary, members) = role {
             // Without members, the copy stays as it was declared, which is empty.
             if let Some(&members_copy) = self.facts.get(&members) {
-                self.encoding.rules.predicates[copy].kind = PredicateKind::Aggregate(summary, members_copy);
+                self.encoding.rules.predicates[copy].kind =
+                    PredicateKind::Aggregate(summary, members_copy);
             }
         } else {
             for clause in self.deductive_clauses(predicate) {
@@ -151,7 +174,11 @@ impl StepEncoder<'_> {
         let members_copy = *self.facts.get(&members)?;
         let mut row = self.encoding.parameters_of(members_copy, predicates[members].sorts.len());
         row.extend(self.encoding.row(predicate));
-        self.encoding.define(predicate, PredicateKind::Aggregate(summary, members_copy), [(row, Vec::new())])
+        self.encoding.define(
+            predicate,
+            PredicateKind::Aggregate(summary, members_copy),
+            [(row, Vec::new())],
+        )
     }
 
     fn define_carried(&mut self, predicate: usize) -> Option<usize> {
@@ -235,7 +262,8 @@ impl StepEncoder<'_> {
     ) -> Option<usize> {
         // A copy has all parameters or none, so it is enough to look for the first one.
         let reads_parameters = self.guard.arguments.get(1).is_some_and(|parameter| {
-            let mut atoms = clauses.iter().flat_map(|(_, body)| body).filter_map(ClauseLiteral::atom);
+            let mut atoms =
+                clauses.iter().flat_map(|(_, body)| body).filter_map(ClauseLiteral::atom);
             atoms.any(|atom| atom.arguments.contains(parameter))
         });
         if reads_parameters {

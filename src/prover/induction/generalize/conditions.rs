@@ -38,7 +38,11 @@ pub(super) struct Condition {
 
 /// Returns the conditions on some atoms, whether true or not. The columns of the atoms must be the
 /// variables 0, 1, 2, …. Of two conditions with the same cost, the weaker one comes first.
-pub(super) fn candidates(rules: &ClausalProgram, atoms: &Cube, state: &BadState<'_>) -> Vec<Condition> {
+pub(super) fn candidates(
+    rules: &ClausalProgram,
+    atoms: &Cube,
+    state: &BadState<'_>,
+) -> Vec<Condition> {
     let columns: Vec<Column> =
         cubes::tables(atoms).flat_map(|table| rules.columns(table)).collect();
     let mut builder =

@@ -10,8 +10,10 @@
 use super::{AFTER, BEFORE, SymbolicSystem};
 use crate::axioms::now;
 use crate::induction::encoding::{CopyClause, EncodedFacts, anywhere, equal, insert_copy};
-use crate::smt::terms::{Sort, AxiomSource, SmtTerm};
-use crate::translate::rules::{ArrivalKind, NormalClause, ClauseLiteral, PredicateKind, TimeDomain};
+use crate::smt::terms::{AxiomSource, SmtTerm, Sort};
+use crate::translate::rules::{
+    ArrivalKind, ClauseLiteral, NormalClause, PredicateKind, TimeDomain,
+};
 use dedalus::program::cube::Aspect;
 use dedalus::program::{Feature, Program, RelationId, RuleKind};
 
@@ -46,7 +48,9 @@ impl SymbolicSystem {
         let rules = self.encoding.program.clone();
         let mut causes = Vec::new();
         for clause in rules.clauses_of(predicate).filter(|clause| clause.kind == kind) {
-            for read in clause.body.iter().filter_map(ClauseLiteral::atom).map(|atom| atom.predicate) {
+            for read in
+                clause.body.iter().filter_map(ClauseLiteral::atom).map(|atom| atom.predicate)
+            {
                 let is_local = rules.predicates[read].time == TimeDomain::Local;
                 if is_local && self.is_derived_event(read) && !self.past.contains_key(&read) {
                     self.add_past_facts(read, RuleKind::Deductive);
@@ -111,8 +115,12 @@ impl SymbolicSystem {
             let declaration = &self.encoding.program.predicates[predicate];
             let arriving = match declaration.arrival {
                 Some(ArrivalKind::Offer) => self.choose_input(predicate),
-                Some(ArrivalKind::Message | ArrivalKind::Timer) => self.choose_deliveries(predicate),
-                None if declaration.kind == PredicateKind::Arbitrary => self.arbitrary_facts(predicate),
+                Some(ArrivalKind::Message | ArrivalKind::Timer) => {
+                    self.choose_deliveries(predicate)
+                }
+                None if declaration.kind == PredicateKind::Arbitrary => {
+                    self.arbitrary_facts(predicate)
+                }
                 None => events.get(&predicate).copied(),
             };
             insert_copy(&mut self.batch, predicate, arriving);

@@ -49,7 +49,12 @@ impl SymbolicSystem {
     }
 
     /// Evaluates the observers on a snapshot, and adds their tables and those of the history.
-    fn add_observers(&mut self, version: Version, snapshot: &EncodedFacts, history: &BTreeSet<usize>) {
+    fn add_observers(
+        &mut self,
+        version: Version,
+        snapshot: &EncodedFacts,
+        history: &BTreeSet<usize>,
+    ) {
         let guard = self.encoding.guard_at(&self.actor);
         let facts = self.encoding.idle_step(&guard, snapshot, &self.observers).facts;
         for predicate in &self.observers | history {

@@ -49,8 +49,9 @@ impl RefutedClaims {
 
             let random = &mut ChaCha8Rng::seed_from_u64(seed);
             let is_watched = &|_| false;
-            let simulate =
-                |rate| RandomRun::simulate(instance, rate, MAX_RUN_WORK, is_watched, random, budget);
+            let simulate = |rate| {
+                RandomRun::simulate(instance, rate, MAX_RUN_WORK, is_watched, random, budget)
+            };
             let runs: Vec<RandomRun> = DELIVERY_RATES.into_iter().map_while(simulate).collect();
             refuted.work += WORK_PER_FACT * runs.iter().map(|run| run.work as u64).sum::<u64>();
             refuted.compare(instance, &runs);

@@ -5,9 +5,9 @@ use super::{MAX_WORK, encode_fact};
 use crate::induction::cubes::{NumericFacts, NumericRow};
 use crate::instances::InstanceGenerator;
 use crate::instances::random_steps::{STEPS_PER_NODE, Scheduler};
-use crate::translate::rules::{PredicateKind, ClausalProgram, AggregateKind, TimeDomain};
+use crate::translate::rules::{AggregateKind, ClausalProgram, PredicateKind, TimeDomain};
 use dedalus::program::cube::Aspect;
-use dedalus::program::{Fact, RelationKind, NodeId, Program, When};
+use dedalus::program::{Fact, NodeId, Program, RelationKind, When};
 use rand::SeedableRng as _;
 use rand::rngs::ChaCha8Rng;
 use rand::seq::SliceRandom as _;
@@ -213,7 +213,7 @@ impl Recorder<'_> {
         let idle = simulation.idle_facts(node).unwrap_or_default();
         let has_restarted = simulation.boots(node);
         for fact in idle.iter() {
-            if has_restarted || !self.rules.has_state(fact.relation.0 as usize) {
+            if has_restarted || !self.rules.has_state(fact.relation.index()) {
                 self.add_fact(state, Aspect::Kept, node, fact);
             }
         }

@@ -8,7 +8,7 @@ use super::{Binding, Mode, Site, SymbolicEvaluator, TermRow};
 use crate::path_conditions::condition::ValueQuestion;
 use crate::path_conditions::oracle::SymbolicHalt;
 use crate::path_conditions::term::{SymbolicTerm, TermId};
-use dedalus::program::rule::{AggregateFunction, AggregateBehavior, BinaryOperator};
+use dedalus::program::rule::{AggregateBehavior, AggregateFunction, BinaryOperator};
 use dedalus::program::{Aggregate, HeadTerm, Rule};
 use itertools::Itertools as _;
 use semantics::budget::Bound;
@@ -99,7 +99,11 @@ impl SymbolicEvaluator<'_, '_> {
         Ok(None)
     }
 
-    fn add_if_distinct(&mut self, tuples: &mut Vec<Tuple>, tuple: Tuple) -> Result<(), SymbolicHalt> {
+    fn add_if_distinct(
+        &mut self,
+        tuples: &mut Vec<Tuple>,
+        tuple: Tuple,
+    ) -> Result<(), SymbolicHalt> {
         for existing in tuples.iter() {
             if self.oracle.equal_rows(existing, &tuple)? {
                 return Ok(());
@@ -229,7 +233,7 @@ fn aggregates_of(rule: &Rule) -> impl Iterator<Item = &Aggregate> {
 
 fn tuple_of(aggregate: &Aggregate, binding: &Binding) -> Tuple {
     let variables = std::iter::once(&aggregate.variable).chain(&aggregate.keys);
-    variables.filter_map(|variable| binding[variable.0 as usize]).collect()
+    variables.filter_map(|variable| binding[*variable]).collect()
 }
 
 /// Interleaves the key of a group with the results of its aggregates, in the order of the head.

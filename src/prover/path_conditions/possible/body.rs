@@ -6,7 +6,7 @@
 
 use super::{Binding, Mode, Site, SymbolicEvaluator};
 use crate::path_conditions::condition::ValueQuestion;
-use crate::path_conditions::oracle::{SymbolicHalt, CaseOracle};
+use crate::path_conditions::oracle::{CaseOracle, SymbolicHalt};
 use crate::path_conditions::term::{SymbolicTerm, TermId};
 use dedalus::program::rule::{BinaryOperator, Comparator, unreachable_compound};
 use dedalus::program::{Atom, Condition, Expr, NegatedAtom, NegatedTerm, Rule, Term, Value};
@@ -26,7 +26,11 @@ enum NegatedColumn {
 
 impl SymbolicEvaluator<'_, '_> {
     /// Returns the bindings that may satisfy the body of a rule.
-    pub(super) fn match_body(&mut self, rule: &Rule, site: Site) -> Result<Vec<Binding>, SymbolicHalt> {
+    pub(super) fn match_body(
+        &mut self,
+        rule: &Rule,
+        site: Site,
+    ) -> Result<Vec<Binding>, SymbolicHalt> {
         let Some(start) = self.bind_location(rule, site) else { return Ok(Vec::new()) };
         let mut bindings = vec![start];
         for atom in &rule.positive {
@@ -54,7 +58,7 @@ impl SymbolicEvaluator<'_, '_> {
             let name = self.oracle.term(self.program.node_value(node));
             match location {
                 Term::Constant(value) if self.oracle.term(value) != name => return None,
-                Term::Variable(variable) => binding[variable.0 as usize] = Some(name),
+                Term::Variable(variable) => binding[variable] = Some(name),
                 Term::Constant(_) | Term::Anonymous => {}
             }
         }
@@ -105,7 +109,7 @@ impl SymbolicEvaluator<'_, '_> {
                 }
                 Condition::Bind { variable, value, .. } => {
                     let Some(value) = self.evaluate(value, &binding)? else { return Ok(None) };
-                    binding[variable.0 as usize] = Some(value);
+                    binding[*variable] = Some(value);
                 }
                 Condition::Member { .. } => unreachable_compound(),
             }
@@ -143,7 +147,7 @@ impl SymbolicEvaluator<'_, '_> {
 
             // For `finally`, a snapshot contains no facts of a crashed node, not even those that
             // hold at every step.
-            let holds_always = site != Site::Snapshot && self.is_constant[atom.relation.0 as usize];
+            let holds_always = site != Site::Snapshot && self.is_constant[atom.relation];
             let is_certain = self.mode == Mode::OneStep || holds_always;
             if has_match && is_certain {
                 return Ok(false);
@@ -203,7 +207,7 @@ impl SymbolicEvaluator<'_, '_> {
         match expr {
             Expr::Constant(value) => Ok(Some(self.oracle.term(*value))),
             Expr::Variable(variable) => {
-                let value = binding[variable.0 as usize]
+                let value = binding[*variable]
                     .expect("internal error: a checked rule reads a variable that nothing binds");
                 Ok(Some(value))
             }
@@ -294,9 +298,9 @@ fn match_atom(
         match *term {
             Term::Anonymous => {}
             Term::Constant(constant) => equalities.push((oracle.term(constant), value)),
-            Term::Variable(variable) => match extended[variable.0 as usize] {
+            Term::Variable(variable) => match extended[variable] {
                 Some(bound) => equalities.push((bound, value)),
-                None => extended[variable.0 as usize] = Some(value),
+                None => extended[variable] = Some(value),
             },
         }
     }

@@ -3,7 +3,7 @@
 //!
 //! Variables lose their names here and become *slots*, which are numbered within each axiom.
 
-use crate::smt::terms::{FunctionSymbol, TermHead, SmtOperator, Sort, SmtTerm};
+use crate::smt::terms::{FunctionSymbol, SmtOperator, SmtTerm, Sort, TermHead};
 use rustc_hash::{FxHashMap, FxHashSet};
 use std::rc::Rc;
 

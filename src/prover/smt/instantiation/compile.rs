@@ -6,7 +6,7 @@
 //! matching it is a join over facts.
 
 use super::arena::{FunctionId, InternedHead, TermArena, TermRef};
-use crate::smt::terms::{Axiom, TermHead, SmtOperator, SmtTerm, Trigger};
+use crate::smt::terms::{Axiom, SmtOperator, SmtTerm, TermHead, Trigger};
 use std::rc::Rc;
 
 /// The variant of a [`Trigger`].
@@ -127,7 +127,8 @@ impl CompiledAxiom {
 }
 
 fn contains_ask(term: &SmtTerm) -> bool {
-    matches!(term.head(), TermHead::Operator(SmtOperator::Ask(_))) || term.parts().iter().any(contains_ask)
+    matches!(term.head(), TermHead::Operator(SmtOperator::Ask(_)))
+        || term.parts().iter().any(contains_ask)
 }
 
 /// Flattens the triggers of one multi-pattern.

@@ -3,7 +3,7 @@
 use super::arena::{InternedHead, TermArena, TermRef};
 use super::table::{AxiomInstance, InstanceTable};
 use crate::smt::ground::GroundSolver;
-use crate::smt::terms::{Axiom, FunctionSymbol, TermHead, Sort, AxiomSource, SmtTerm, binders};
+use crate::smt::terms::{Axiom, AxiomSource, FunctionSymbol, SmtTerm, Sort, TermHead, binders};
 use itertools::Itertools as _;
 use rustc_hash::FxHashMap;
 use semantics::budget::Budget;

@@ -312,7 +312,9 @@ impl InstantiationRound<'_> {
         let value = self.model_value(term);
         let parts = self.table.arena.parts(term).to_vec();
         match self.table.arena.head(term) {
-            InternedHead::Operator(SmtOperator::Or) if value == TRUE => self.note_one_of(parts, TRUE),
+            InternedHead::Operator(SmtOperator::Or) if value == TRUE => {
+                self.note_one_of(parts, TRUE)
+            }
             InternedHead::Operator(SmtOperator::And) if value == FALSE => {
                 self.note_one_of(parts, FALSE)
             }

@@ -2,7 +2,7 @@
 //! [quantifier instantiation](crate::smt::instantiation) which instances are worth trying. Hints
 //! never affect what an axiom means.
 
-use super::{TermHead, SmtOperator, SmtTerm};
+use super::{SmtOperator, SmtTerm, TermHead};
 
 /// A term with variables, like a `:pattern` in SMT-LIB. Matching it binds the variables of an
 /// axiom.

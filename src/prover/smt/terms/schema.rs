@@ -12,7 +12,7 @@
 //! relation `vote(#Node, Ballot)`, `Row` stands for two sorts, and `x` for the variables `x!0` and
 //! `x!1`.
 
-use super::{Axiom, SmtOperator, Sort, SmtTerm, Trigger};
+use super::{Axiom, SmtOperator, SmtTerm, Sort, Trigger};
 use itertools::Itertools as _;
 use std::collections::BTreeMap;
 
@@ -176,7 +176,8 @@ impl Expander<'_> {
             return variables.clone();
         }
 
-        let operands: Vec<Vec<SmtTerm>> = operands.iter().map(|operand| self.terms(operand)).collect();
+        let operands: Vec<Vec<SmtTerm>> =
+            operands.iter().map(|operand| self.terms(operand)).collect();
         let Some(result_sort) = self.theory.result_sorts.get(name) else {
             return vec![apply_built_in(name, &operands)];
         };

@@ -5,7 +5,7 @@
 
 use super::{ClauseBuilder, TypedTerm};
 use crate::obstacle::TranslationError;
-use crate::smt::terms::{Sort, SmtTerm};
+use crate::smt::terms::{SmtTerm, Sort};
 use crate::translate::operations::{arithmetic, bottom, compare, if_then_else, membership, minus};
 use crate::translate::rules::{ClauseConstant, ClauseLiteral, escaped};
 use crate::translate::sorts::{ClassIndex, Classes};
@@ -68,7 +68,11 @@ impl ClauseBuilder<'_, '_> {
                 let set_class = self.translator.classes.fresh();
                 // This marks it as a class of sets.
                 self.translator.classes.elements(set_class);
-                Ok(SmtTerm::apply("size", vec![self.expression(&operands[0], set_class)?], Sort::Int))
+                Ok(SmtTerm::apply(
+                    "size",
+                    vec![self.expression(&operands[0], set_class)?],
+                    Sort::Int,
+                ))
             }
             Function::Min | Function::Max | Function::Join(Lattice::Min | Lattice::Max) => {
                 self.min_or_max(function, operands, class)

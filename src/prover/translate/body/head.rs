@@ -11,11 +11,12 @@
 
 use super::{ClauseBuilder, TypedTerm, Viewpoint, split_terms_and_classes};
 use crate::obstacle::TranslationError;
-use crate::smt::terms::{Sort, SmtTerm};
+use crate::smt::terms::{SmtTerm, Sort};
 use crate::translate::Translator;
 use crate::translate::operations::{arguments_of, bottom, membership};
 use crate::translate::rules::{
-    ClauseAtom, NormalClause, ClauseLiteral, PredicateIndex, PredicateKind, AggregateKind, TimeDomain, escaped, predicate_of,
+    AggregateKind, ClauseAtom, ClauseLiteral, NormalClause, PredicateIndex, PredicateKind,
+    TimeDomain, escaped, predicate_of,
 };
 use crate::translate::sorts::{ClassIndex, NODES};
 use dedalus::program::rule::AggregateFunction;
@@ -32,7 +33,11 @@ struct AggregateColumn<'r> {
 impl ClauseBuilder<'_, '_> {
     /// Adds the clauses that derive the head from the body. With `step`, they apply only in the
     /// step with this number.
-    pub fn add_clauses(mut self, kind: RuleKind, step: Option<u64>) -> Result<(), TranslationError> {
+    pub fn add_clauses(
+        mut self,
+        kind: RuleKind,
+        step: Option<u64>,
+    ) -> Result<(), TranslationError> {
         let mut arguments = self.head_arguments(step)?;
         let copied_atom = self.find_copied_lattice_atom(&arguments);
         self.literals.extend(self.restart_guard.take());
@@ -40,7 +45,8 @@ impl ClauseBuilder<'_, '_> {
         let rows = if let Some(index) = copied_atom {
             self.copy_parts(index, &mut arguments);
             vec![arguments]
-        } else if matches!(self.head_kind(), PredicateKind::Aggregate(AggregateKind::Collection, _)) {
+        } else if matches!(self.head_kind(), PredicateKind::Aggregate(AggregateKind::Collection, _))
+        {
             self.split_into_elements(arguments)
         } else {
             if let Some(value) = arguments.last() {
@@ -285,7 +291,11 @@ impl ClauseBuilder<'_, '_> {
         let translator = &mut *self.translator;
         let is_static =
             body.iter().all(|literal| translator.rules.time_of(literal) == TimeDomain::Static);
-        let time = if self.time == TimeDomain::Local && is_static { TimeDomain::Static } else { self.time };
+        let time = if self.time == TimeDomain::Local && is_static {
+            TimeDomain::Static
+        } else {
+            self.time
+        };
         let is_located = self.location.is_some();
         let name = escaped(&translator.program.relation(self.rule.head.relation).name);
 

@@ -5,7 +5,7 @@
 
 use super::{ClauseBuilder, TypedTerm, Viewpoint, split_terms_and_classes};
 use crate::smt::terms::SmtTerm;
-use crate::translate::rules::{ClauseAtom, NormalClause, ClauseLiteral, PredicateKind, TimeDomain};
+use crate::translate::rules::{ClauseAtom, ClauseLiteral, NormalClause, PredicateKind, TimeDomain};
 use crate::translate::sorts::{ClassIndex, NODES};
 use dedalus::program::RelationId;
 
@@ -52,7 +52,8 @@ impl ClauseBuilder<'_, '_> {
         };
         // Any other one is evaluated like the body. But in a history rule, whose body is local, it
         // reads history or a static relation, and so needs no step.
-        let time = if is_located || self.time == TimeDomain::Local { original.time } else { self.time };
+        let time =
+            if is_located || self.time == TimeDomain::Local { original.time } else { self.time };
 
         let wildcards = arguments.iter().map(Argument::wildcard).collect();
         let key = ProjectionKey { relation, wildcards, time, viewpoint: self.viewpoint };
@@ -67,8 +68,13 @@ impl ClauseBuilder<'_, '_> {
         let (head_terms, head_classes) = split_terms_and_classes(head_row);
 
         let name = format!("{}.some", original.name);
-        let predicate =
-            self.translator.add_predicate(&name, time, is_located, PredicateKind::Derived, head_classes);
+        let predicate = self.translator.add_predicate(
+            &name,
+            time,
+            is_located,
+            PredicateKind::Derived,
+            head_classes,
+        );
         self.translator.projections.insert(key, predicate);
         let rules = &mut self.translator.rules;
         rules.predicates[predicate].is_projection = true;

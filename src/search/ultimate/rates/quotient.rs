@@ -17,7 +17,7 @@ use crate::explore::components::components;
 use crate::sorting::SharedSort;
 use crate::system::MessageNumber;
 use crate::ultimate::adjacency::EdgeOffsets;
-use crate::ultimate::fairness::{GraphComponent, ComponentEdge};
+use crate::ultimate::fairness::{ComponentEdge, GraphComponent};
 use crate::words::SetInterner;
 use rustc_hash::FxHashMap;
 
@@ -47,7 +47,11 @@ pub struct QuotientArc {
 impl Quotient {
     /// Creates the quotient of `part`. `omega` contains the messages whose count is ω in some
     /// state, sorted. Returns `None` if no message can run short. Then nothing can be dropped.
-    pub fn new(part: &GraphComponent, omega: &[MessageNumber], message_sets: &SetInterner) -> Option<Quotient> {
+    pub fn new(
+        part: &GraphComponent,
+        omega: &[MessageNumber],
+        message_sets: &SetInterner,
+    ) -> Option<Quotient> {
         let kinds = EdgeKinds::new(part, omega, message_sets);
 
         // Step 1. The messages that may run short are called scarce, and are indices into `omega`.
@@ -227,7 +231,11 @@ impl EdgeKinds {
 }
 
 /// Returns how many copies of each message in `omega` a transition gains: −1, 0 or 1.
-fn edge_gain(edge: &ComponentEdge, omega: &[MessageNumber], message_sets: &SetInterner) -> Vec<i64> {
+fn edge_gain(
+    edge: &ComponentEdge,
+    omega: &[MessageNumber],
+    message_sets: &SetInterner,
+) -> Vec<i64> {
     let mut gain = vec![0; omega.len()];
     for (set, copies) in [(edge.delivered, -1), (edge.sent, 1)] {
         for message in message_sets.members(set) {

@@ -2,7 +2,7 @@
 //! cycles, and finds prices by Fourier-Motzkin elimination.
 
 use super::*;
-use crate::system::{BufferId, TransitionChoice, NodeId};
+use crate::system::{BufferId, NodeId, TransitionChoice};
 use crate::ultimate::fairness::split;
 use proptest::prelude::*;
 use std::collections::BTreeSet;
@@ -115,7 +115,12 @@ fn by_definition(part: &GraphComponent, steps: &[Step], omega: &MessageSet) -> B
 }
 
 /// Returns the gain of each message along a cycle. Only the messages in `omega` count.
-fn cycle_gain(part: &GraphComponent, cycle: &[usize], steps: &[Step], omega: &MessageSet) -> Vec<i128> {
+fn cycle_gain(
+    part: &GraphComponent,
+    cycle: &[usize],
+    steps: &[Step],
+    omega: &MessageSet,
+) -> Vec<i128> {
     let mut gain = vec![0; MESSAGES];
     for &edge in cycle {
         let step = steps[part.edges[edge].choice.rest];

@@ -4,12 +4,12 @@
 //! [`UltimateModels`]. The [parent module](super) explains `exact`.
 
 use super::{FairRuns, Judge};
-use crate::knowledge::{DivergentRuns, RunEnding, Evidence, KnownStatus, UltimateModel};
+use crate::knowledge::{DivergentRuns, Evidence, KnownStatus, RunEnding, UltimateModel};
 use crate::task::WantedRun;
 use bitvec::vec::BitVec;
 use dedalus::program::LocatedFact;
 use dedalus::schedule::Schedule;
-use search::system::{SystemOutcomes as _, OutputNumber, TransitionError};
+use search::system::{OutputNumber, SystemOutcomes as _, TransitionError};
 use search::ultimate::{FairRunAnalysis, UltimateModels};
 
 /// A fact that is in the model `holds`, but not in the model `lacks`.
@@ -179,15 +179,16 @@ impl Judge<'_> {
     ) -> Option<Difference> {
         let first_outputs = models.facts(&mut self.system, first);
         let second_outputs = models.facts(&mut self.system, second);
-        let least_missing = |candidates: &[OutputNumber], model: usize, model_outputs: &[OutputNumber]| {
-            candidates
-                .iter()
-                .copied()
-                .filter(|output| model_outputs.binary_search(output).is_err())
-                .filter(|&output| !models.has_stopped(model, self.system.output_node(output)))
-                .map(|output| (self.system.output(output), output))
-                .min()
-        };
+        let least_missing =
+            |candidates: &[OutputNumber], model: usize, model_outputs: &[OutputNumber]| {
+                candidates
+                    .iter()
+                    .copied()
+                    .filter(|output| model_outputs.binary_search(output).is_err())
+                    .filter(|&output| !models.has_stopped(model, self.system.output_node(output)))
+                    .map(|output| (self.system.output(output), output))
+                    .min()
+            };
 
         if let Some((fact, output)) = least_missing(&first_outputs, second, &second_outputs) {
             return Some(Difference { fact, output, holds: first, lacks: second });

@@ -47,7 +47,9 @@ impl Judge<'_> {
                 is_complete && real.is_satisfied(index) && widest.is_satisfied(index);
             statuses.push(match &real.paths[index] {
                 Some(path) => KnownStatus::Fails(self.finite_schedule(path)),
-                None if is_satisfied && property.kind == PropertyKind::Never => KnownStatus::EXPLORED,
+                None if is_satisfied && property.kind == PropertyKind::Never => {
+                    KnownStatus::EXPLORED
+                }
                 None => KnownStatus::Open,
             });
         }
@@ -65,7 +67,8 @@ impl Judge<'_> {
         // The whole graph is already numbered in breadth-first order, and knows the parent of each
         // state. The exact part needs a traversal of its own.
         let graph = &self.exploration.graph;
-        let traversal = exact.map(|exact| lasso::breadth_first_tree(graph, |state| exact[state as usize]));
+        let traversal =
+            exact.map(|exact| lasso::breadth_first_tree(graph, |state| exact[state as usize]));
         let states = match &traversal {
             Some(traversal) => Either::Left(traversal.order.iter().copied()),
             None => Either::Right(0..graph.states.len() as u32),

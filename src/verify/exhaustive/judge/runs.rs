@@ -8,11 +8,13 @@
 use super::Judge;
 use bitvec::vec::BitVec;
 use dedalus::schedule::{Delivered, Schedule, ScheduledStep};
-use search::system::{TransitionChoice, SystemOutcomes as _, OutputNumber, TransitionError};
+use search::system::{OutputNumber, SystemOutcomes as _, TransitionChoice, TransitionError};
 use search::ultimate::fairness::{GraphComponent, GraphRegion};
-use search::ultimate::lasso::{LoopClaim, ChoicePath};
+use search::ultimate::lasso::{ChoicePath, LoopClaim};
 use search::ultimate::timely::waiting_loops;
-use search::ultimate::{UltimateModels, component_outputs, fair_parts_keeping, lasso, find_part_with_model};
+use search::ultimate::{
+    UltimateModels, component_outputs, fair_parts_keeping, find_part_with_model, lasso,
+};
 
 struct LassoPath {
     stem: ChoicePath,
@@ -71,7 +73,8 @@ impl Judge<'_> {
         let Some(mut component) = choose_component(components, anchor) else { return Ok(None) };
 
         // The loop must avoid the steps in which the fact is false.
-        let always_holds = component_outputs(&mut region, &component).always_holds(region.system, fact);
+        let always_holds =
+            component_outputs(&mut region, &component).always_holds(region.system, fact);
         if !always_holds {
             let parts = fair_parts_keeping(&mut region, &component, fact)?;
             let Some(part) = choose_component(parts, anchor) else { return Ok(None) };
@@ -144,7 +147,10 @@ impl Judge<'_> {
 }
 
 /// Returns the maximal fair components within the strongly connected component of `state`.
-fn fair_components_near(region: &mut GraphRegion<'_>, state: u32) -> Result<Vec<GraphComponent>, TransitionError> {
+fn fair_components_near(
+    region: &mut GraphRegion<'_>,
+    state: u32,
+) -> Result<Vec<GraphComponent>, TransitionError> {
     let states = region.strongly_connected_with(state);
     let connected = region.component(states)?;
     region.fair_parts(connected)

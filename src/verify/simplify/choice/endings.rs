@@ -3,7 +3,7 @@
 //! An *ending* is the ultimate model of a run, together with the nodes that crash in it and the
 //! inputs that it takes. The [parent module](super) says which endings must agree.
 
-use crate::knowledge::{RunEnding, Evidence};
+use crate::knowledge::{Evidence, RunEnding};
 use dedalus::program::{FaultLimits, LocatedFact, Program};
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -12,9 +12,9 @@ use itertools::{Itertools, izip};
 use semantics::StepRecord;
 use std::collections::BTreeSet;
 use witness::provenance::FactPattern;
-use witness::provenance::rules::{bodies, blocked_bodies, firings};
-use witness::reorder::{HappensBefore, DelayUntil, Variation, deliver_later, deliver_earlier};
-use witness::why::readings::{MessageArrival, RuleOutcome, ReadingFinder, RuleReading};
+use witness::provenance::rules::{blocked_bodies, bodies, firings};
+use witness::reorder::{DelayUntil, HappensBefore, Variation, deliver_earlier, deliver_later};
+use witness::why::readings::{MessageArrival, ReadingFinder, RuleOutcome, RuleReading};
 
 /// The maximum number of sets of deliveries to move from each side of a step.
 const MAX_MOVES_PER_SIDE: usize = 6;
@@ -121,7 +121,7 @@ struct Application<'a> {
 impl BaseRun<'_> {
     /// Returns the trials for a site, in the step in which its rule fires or fails.
     pub fn trials(&mut self, site: &RaceSite, reading: &RuleReading) -> Vec<RaceTrial> {
-        let rule = &self.program.rules[reading.rule.0 as usize];
+        let rule = &self.program.rules[reading.rule];
         let step = reading.step;
         let application = match (&reading.outcome, site) {
             (RuleOutcome::Fires { head, holding }, _) => Application { rule, step, head, holding },

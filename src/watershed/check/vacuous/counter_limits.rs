@@ -11,7 +11,7 @@ use dedalus::program::{Comparator, Condition, Program, Rule, RuleKind};
 use dedalus::source::Span;
 use std::collections::BTreeSet;
 use verify::answer::ReplayedViolation;
-use verify::probe::{Prober, BodyTruth, last_step_with};
+use verify::probe::{BodyTruth, Prober, last_step_with};
 use verify::simplify::relevant::slice_for;
 
 /// Returns the limits that some run is known to reach, in the order of the source.

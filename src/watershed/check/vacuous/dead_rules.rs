@@ -7,7 +7,7 @@ use super::DeadRule;
 use super::rules::{contributing_rules, isolate_atom, written_rules};
 use dedalus::program::{Condition, Program, RelationId, Rule};
 use dedalus::source::Span;
-use verify::probe::{SampledProbes, Prober, BodyTruth};
+use verify::probe::{BodyTruth, Prober, SampledProbes};
 
 /// A possible explanation for a dead rule, which is right if the body of `probe` is never true.
 struct Hypothesis<'p> {

@@ -8,7 +8,7 @@ use super::rules::{contributing_rules, isolate_atom};
 use dedalus::program::{Condition, Property, RelationId, Rule, Term, Value, VariableId, scalar};
 use itertools::iproduct;
 use std::collections::{BTreeMap, BTreeSet};
-use verify::probe::{Prober, BodyTruth, VariableValues};
+use verify::probe::{BodyTruth, Prober, VariableValues};
 
 /// A comparison with more combinations of values is not examined.
 const MAX_COMBINATIONS: usize = 1 << 12;

@@ -76,7 +76,7 @@ fn is_generated(rule: &Rule) -> bool {
 }
 
 fn is_in_user_file(program: &Program, rule: &Rule) -> bool {
-    !is_ready_made(&program.files[rule.span.file.0 as usize])
+    !is_ready_made(&program.files[rule.span.file])
 }
 
 fn needs_any(program: &Program, rule: &Rule, relations: &BTreeSet<RelationId>) -> bool {

@@ -3,7 +3,9 @@
 
 use super::property_names;
 use crate::check::CheckCase;
-use crate::check::vacuous::{DeadRule, FalseLiteral, Vacuity, possibly_vacuous, limit_in_run, unreached};
+use crate::check::vacuous::{
+    DeadRule, FalseLiteral, Vacuity, limit_in_run, possibly_vacuous, unreached,
+};
 use crate::check::wrong_node::WrongNode;
 use crate::view::scope::on_one_line;
 use dedalus::diagnostic::{Diagnostic, codes};
@@ -100,7 +102,7 @@ pub fn false_literal(
     for (variable, values) in values.iter().flatten() {
         let values: Vec<String> =
             values.iter().map(|&value| format!("`{}`", case.program.show_value(value))).collect();
-        let name = &rule.variables[variable.0 as usize];
+        let name = &rule.variables[*variable];
         // An expression inside an atom is compared with a generated variable.
         let name = if case.sources.text(rule.span).contains(name) {
             format!("`{name}`")
@@ -183,7 +185,10 @@ pub(super) fn firing_counts<'a>(case: &CheckCase<'_>) -> Option<DocumentPart<'a>
             BodyTruth::Unknown => "unknown".to_string(),
         };
         let head = quoted(case.sources, rule.head.span);
-        rows.push(LabeledRow::new(count, Text::place(case.sources, rule.span).and(format!(" {head}"))));
+        rows.push(LabeledRow::new(
+            count,
+            Text::place(case.sources, rule.span).and(format!(" {head}")),
+        ));
     }
 
     let steps = counted(*steps as u64, "distinct local step");
@@ -191,7 +196,11 @@ pub(super) fn firing_counts<'a>(case: &CheckCase<'_>) -> Option<DocumentPart<'a>
         "How often each rule fires, in {steps} of random runs (`never`: in no step of any \
          run)"
     );
-    Some(DocumentPart::new("rules", vec![Block::Rows(rows)]).heading(heading).with_visibility(PartVisibility::Verbose))
+    Some(
+        DocumentPart::new("rules", vec![Block::Rows(rows)])
+            .heading(heading)
+            .with_visibility(PartVisibility::Verbose),
+    )
 }
 
 /// Returns the sentences that say why a `reachable` property is violated.

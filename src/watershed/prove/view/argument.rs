@@ -28,8 +28,9 @@ pub fn parts<'a>(proof: &ProveCase<'a>) -> Vec<DocumentPart<'a>> {
         arguments.push(Block::Text(advice.into()));
     }
 
-    let part =
-        |name, heading, blocks| DocumentPart::new(name, blocks).heading(heading).with_visibility(PartVisibility::OnPage);
+    let part = |name, heading, blocks| {
+        DocumentPart::new(name, blocks).heading(heading).with_visibility(PartVisibility::OnPage)
+    };
     vec![
         part("claims", "What was proved", vec![Block::List(claims)]),
         part("assumptions", "What the proof assumes", vec![Block::List(assumptions(proof))]),

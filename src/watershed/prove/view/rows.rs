@@ -5,7 +5,7 @@ use crate::check::view::outcome_rows;
 use crate::prove::proof::{ProveCase, covered_faults};
 use crate::view::{self, MAX_NAMES, classification, labeled, scope};
 use dedalus::program::Promise;
-use prover::{ProofStatus, CandidateCounterexample};
+use prover::{CandidateCounterexample, ProofStatus};
 use report::document::{LabeledRow, Text};
 use report::words::{conjoined, counted, listed};
 use std::collections::BTreeSet;
@@ -21,7 +21,10 @@ pub fn rows(proof: &ProveCase<'_>) -> Vec<LabeledRow> {
     rows.extend(other_instance_rows(proof));
 
     let case = proof.case();
-    if searched_for_divergence(proof) || case.instance.is_some() || !proof.found.own_answer.goals.outcome {
+    if searched_for_divergence(proof)
+        || case.instance.is_some()
+        || !proof.found.own_answer.goals.outcome
+    {
         rows.extend(outcome_rows(&case));
     }
     rows
@@ -120,16 +123,20 @@ fn goal_rows(proof: &ProveCase<'_>) -> Vec<LabeledRow> {
     for (span, finding) in proof.hints() {
         let status = match finding {
             Some(ProofStatus::Proved(_)) => ": proved under the program's assumptions",
-            Some(ProofStatus::Open(Some(CandidateCounterexample { is_reached: Some(true), .. }))) => {
-                ": false in a simulated run, and not used"
-            }
+            Some(ProofStatus::Open(Some(CandidateCounterexample {
+                is_reached: Some(true),
+                ..
+            }))) => ": false in a simulated run, and not used",
             _ => ": not proved, and not used",
         };
         rows.push(LabeledRow::new("lemma", Text::place(proof.sources, span).and(status)));
     }
 
     if default_goals.outcome && !default_goals.properties.is_empty() {
-        rows.push(LabeledRow::new("outcome", describe_status(proof, Goal::Outcome, &default_goals)));
+        rows.push(LabeledRow::new(
+            "outcome",
+            describe_status(proof, Goal::Outcome, &default_goals),
+        ));
     }
     rows
 }
@@ -188,7 +195,10 @@ fn other_instance_rows(proof: &ProveCase<'_>) -> Vec<LabeledRow> {
     let mut rows = Vec::new();
     if instances.random_count > 0 && !proof.is_proved() {
         let count = counted(instances.random_count as u64, "random instance");
-        rows.push(LabeledRow::new("searched", format!("{count}, with up to 5 nodes or similar to yours")));
+        rows.push(LabeledRow::new(
+            "searched",
+            format!("{count}, with up to 5 nodes or similar to yours"),
+        ));
     }
     if let Some(counterexample) = &instances.counterexample {
         rows.push(LabeledRow::new("instance", counterexample.instance.text.as_str()));

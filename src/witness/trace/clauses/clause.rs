@@ -132,7 +132,8 @@ impl Clause {
             }
             self.head.resize(1 + program.relation(table).arity, None);
             self.target = table;
-            self.action = if change == TableUpdate::Deletion { Action::Delete } else { Action::Write };
+            self.action =
+                if change == TableUpdate::Deletion { Action::Delete } else { Action::Write };
         }
 
         let sends_helper =

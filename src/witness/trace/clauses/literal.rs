@@ -189,8 +189,8 @@ pub(super) fn expression(term: Term) -> Option<Expr> {
 
 /// Returns the value of an expression, or `None` if a variable is unbound or the evaluation fails.
 pub(super) fn evaluate(expr: &Expr, binding: &Binding) -> Option<Value> {
-    if expr.variables().any(|variable| binding[variable.0 as usize].is_none()) {
+    if expr.variables().any(|variable| binding[variable].is_none()) {
         return None;
     }
-    scalar::evaluate(expr, &|variable| binding[variable.0 as usize].unwrap_or(Value::Int(0))).ok()
+    scalar::evaluate(expr, &|variable| binding[variable].unwrap_or(Value::Int(0))).ok()
 }

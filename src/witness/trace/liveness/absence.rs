@@ -97,7 +97,11 @@ impl<'a> Search<'a> {
 
     /// Returns the last step that removed such a fact which is still gone at `moment`, and that
     /// fact.
-    fn last_removal(&self, pattern: &FactPattern, moment: usize) -> Option<(&'a Step<'a>, &'a Fact)> {
+    fn last_removal(
+        &self,
+        pattern: &FactPattern,
+        moment: usize,
+    ) -> Option<(&'a Step<'a>, &'a Fact)> {
         let run = self.run;
         let is_gone =
             |fact: &&Fact| pattern.matches(fact) && !run.scope_at(moment).facts.contains(fact);

@@ -180,8 +180,10 @@ impl<'a> Search<'a> {
         is_derivable: bool,
     ) {
         let Search { clauses, run, .. } = *self;
-        let keeps_coming =
-            run.loop_steps().flat_map(Step::outgoing).any(|sent| FactPattern::from_fact(sent) == *wanted);
+        let keeps_coming = run
+            .loop_steps()
+            .flat_map(Step::outgoing)
+            .any(|sent| FactPattern::from_fact(sent) == *wanted);
         if keeps_coming || !self.can_nearly_miss(clause) {
             return;
         }

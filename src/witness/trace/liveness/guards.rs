@@ -199,9 +199,9 @@ impl<'a> Search<'a> {
     fn is_too_low(&self, refusal: &Refusal<'_>, atom: &Literal) -> bool {
         for variable in atom.variables() {
             let mut binding = refusal.binding.clone();
-            let Some(Value::Int(number)) = binding[variable.0 as usize] else { continue };
+            let Some(Value::Int(number)) = binding[variable] else { continue };
             for shortfall in 1..=MAX_SHORTFALL {
-                binding[variable.0 as usize] = Some(Value::Int(number.saturating_add(shortfall)));
+                binding[variable] = Some(Value::Int(number.saturating_add(shortfall)));
                 if !refusal.guard().extend(&binding, &self.run.last).is_empty() {
                     return true;
                 }

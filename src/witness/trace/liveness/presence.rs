@@ -121,8 +121,8 @@ impl<'a> Search<'a> {
 
         for clause in clauses.with_head(fact.relation) {
             let head = clause.unify_head(&slot, None).map(|start| clause.head(&start));
-            let can_replace =
-                clauses.is_replaceable(fact) && head.is_some_and(|head| head != FactPattern::from_fact(fact));
+            let can_replace = clauses.is_replaceable(fact)
+                && head.is_some_and(|head| head != FactPattern::from_fact(fact));
             if clause.action == Action::Delete || can_replace {
                 self.explain_not_firing(path, clause, &slot, window);
             }
@@ -195,7 +195,12 @@ impl<'a> Search<'a> {
         let window = Window { begin: sender.index.min(step.index), end: step.index };
         for clause in &clauses.cancellations {
             if clause.target == message.relation {
-                self.explain_not_firing(path.plus(POSSIBLE), clause, &FactPattern::from_fact(message), window);
+                self.explain_not_firing(
+                    path.plus(POSSIBLE),
+                    clause,
+                    &FactPattern::from_fact(message),
+                    window,
+                );
             }
         }
 

@@ -353,7 +353,10 @@ impl<'a> Search<'a> {
                 && !matches!(theirs.values.last(), Some(Value::Int(_)));
             let question = match ours {
                 Some(ours) if is_collection => Question::Has { fact: ours.clone(), moment },
-                _ => Question::Lacks { pattern: at_node(&FactPattern::from_fact(theirs), node), moment },
+                _ => Question::Lacks {
+                    pattern: at_node(&FactPattern::from_fact(theirs), node),
+                    moment,
+                },
             };
             self.ask(path, question);
         } else if let Some(ours) = ours {

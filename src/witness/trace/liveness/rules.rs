@@ -216,8 +216,7 @@ impl<'a> Search<'a> {
                 return false;
             }
             let is_there = has_match(&run.last, &pattern);
-            let is_bound =
-                guard.variables().iter().all(|variable| start[variable.0 as usize].is_some());
+            let is_bound = guard.variables().iter().all(|variable| start[*variable].is_some());
             if guard.is_positive() { !is_there } else { is_there && is_bound }
         };
         if clause.body.iter().any(would_fail) {
@@ -338,7 +337,12 @@ impl<'a> Search<'a> {
 
     /// Returns the trigger that fits the state of a node, such as `release(a)` for
     /// `release(C), holder(C)`.
-    fn awaited_trigger(&self, clause: &Clause, wanted: &FactPattern, moment: usize) -> Option<FactPattern> {
+    fn awaited_trigger(
+        &self,
+        clause: &Clause,
+        wanted: &FactPattern,
+        moment: usize,
+    ) -> Option<FactPattern> {
         let mut binding = clause.unify_head(wanted, None)?;
         for literal in clause.body.iter().filter(|literal| literal.needs(&self.clauses.varying)) {
             let is_located = literal.pattern(&binding)?.location().is_some();
@@ -522,7 +526,12 @@ impl<'a> Search<'a> {
 
     /// Whether this clause, or another with the same action, may have such an effect at some
     /// moment.
-    pub(super) fn may_have_effect(&self, clause: &Clause, effect: &FactPattern, moment: usize) -> bool {
+    pub(super) fn may_have_effect(
+        &self,
+        clause: &Clause,
+        effect: &FactPattern,
+        moment: usize,
+    ) -> bool {
         let Search { clauses, run, .. } = *self;
         let scope = run.scope_at(moment);
         if clause.action == Action::Derive && !clauses.is_offer(clause) {

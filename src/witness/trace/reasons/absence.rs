@@ -260,7 +260,7 @@ impl<'a> Explanation<'a> {
     fn excludes_destination(&self, guard: &Literal, address: &Binding) -> bool {
         let is_constant = guard.relation().is_none_or(|read| self.clauses.is_constant(read));
         let tests_destination =
-            guard.variables().iter().any(|variable| address[variable.0 as usize].is_some());
+            guard.variables().iter().any(|variable| address[*variable].is_some());
         // In a sparse topology, the nodes that do have a link are the ones to ask.
         let has_link =
             guard.pattern(address).is_some_and(|link| has_match(&self.run().last, &link));
@@ -269,7 +269,12 @@ impl<'a> Explanation<'a> {
 
     /// No step came close to using a clause, so this asks about its triggers, or else about the
     /// literal that fails in the end.
-    fn ask_what_is_missing(&mut self, clause: &'a Clause, wanted: &FactPattern, range: SearchRange) {
+    fn ask_what_is_missing(
+        &mut self,
+        clause: &'a Clause,
+        wanted: &FactPattern,
+        range: SearchRange,
+    ) {
         let clauses = self.clauses;
         let Some(start) = clause.unify_head(wanted, None) else { return };
         if clause.action == Action::Send {
@@ -278,7 +283,8 @@ impl<'a> Explanation<'a> {
 
         let triggers =
             clause.positive_atoms().filter(|atom| clause.gathers || atom.needs(&clauses.events));
-        let mut missing: Vec<FactPattern> = triggers.filter_map(|atom| atom.pattern(&start)).collect();
+        let mut missing: Vec<FactPattern> =
+            triggers.filter_map(|atom| atom.pattern(&start)).collect();
         if missing.is_empty()
             && let Err(failure) = clauses.solve(clause, start.clone(), &self.run().last)
         {
@@ -327,7 +333,12 @@ impl<'a> Explanation<'a> {
 
     /// Asks about the table rows that a clause with a failed test reads. Returns its other atoms,
     /// of which further facts might pass the test.
-    fn follow_failed_test(&mut self, clause: &Clause, start: &Binding, end: usize) -> Vec<FactPattern> {
+    fn follow_failed_test(
+        &mut self,
+        clause: &Clause,
+        start: &Binding,
+        end: usize,
+    ) -> Vec<FactPattern> {
         let mut missing = Vec::new();
         for pattern in clause.positive_atoms().filter_map(|atom| atom.pattern(start)) {
             if !self.clauses.is_table(pattern.relation) {

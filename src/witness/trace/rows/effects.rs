@@ -10,7 +10,11 @@ use crate::trace::steps::{Run, Sent, Step};
 use dedalus::program::Property;
 
 impl TraceWriter<'_> {
-    pub(super) fn effects(&self, run_index: usize, step: &Step<'_>) -> Vec<(StepEffectKind, String)> {
+    pub(super) fn effects(
+        &self,
+        run_index: usize,
+        step: &Step<'_>,
+    ) -> Vec<(StepEffectKind, String)> {
         let clauses = self.clauses;
         let run = &self.runs[run_index];
         let mut effects = Vec::new();
@@ -42,7 +46,10 @@ impl TraceWriter<'_> {
         // Progress often depends on whether a timer keeps going.
         if self.claim.is_liveness && !step.in_loop {
             for timer in step.timers.iter().filter(|timer| step.triggers.contains(timer)) {
-                effects.push((StepEffectKind::Plain, format!("sets {} again", clauses.show_fact(timer))));
+                effects.push((
+                    StepEffectKind::Plain,
+                    format!("sets {} again", clauses.show_fact(timer)),
+                ));
             }
         }
 
@@ -58,7 +65,8 @@ impl TraceWriter<'_> {
             } else {
                 self.describe_futile_deletion(run, step)
             };
-            effects.push((StepEffectKind::Plain, remark.unwrap_or_else(|| "no change".to_string())));
+            effects
+                .push((StepEffectKind::Plain, remark.unwrap_or_else(|| "no change".to_string())));
         }
         effects
     }

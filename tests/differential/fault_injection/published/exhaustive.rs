@@ -11,7 +11,7 @@ use dedalus::program::{Program, Value};
 use ldfi::circuit::{AggregateCondition, Circuit, CircuitGate, GateId, GateLiteral, Switch};
 use ldfi::unroll::unroll;
 use ldfi::{
-    FaultSet, RunCriteria, MAX_LINEAGE_RUNS, Omission, FaultsQuestion, Specification, VerdictRule,
+    FaultSet, FaultsQuestion, MAX_LINEAGE_RUNS, Omission, RunCriteria, Specification, VerdictRule,
     investigate, run,
 };
 use semantics::budget::Budget;
@@ -66,7 +66,8 @@ impl Lanes<'_> {
     fn switch(&self, switch: Switch) -> u64 {
         match switch {
             Switch::Lost(lost) => {
-                all(self.crashes.crashed(lost.from, lost.time)) | self.with(RoundFault::Omission(lost))
+                all(self.crashes.crashed(lost.from, lost.time))
+                    | self.with(RoundFault::Omission(lost))
             }
             Switch::Crashed(crash) => all(self.crashes.crashed(crash.node, crash.time)),
             Switch::Crashes(crash) => all(self.crashes.crashes().any(|other| other == crash)),
@@ -195,7 +196,12 @@ fn exhaust(program: &Program, specification: Specification, row: &Row) -> [Tried
     let judgements = rules.map(|rule| RunCriteria::new(program, rule, &free));
     let found = rules.map(|rule| {
         let [taught, told] = [MAX_LINEAGE_RUNS, 0].map(|max_lineage_runs| {
-            let question = FaultsQuestion { specification, rule, max_counterexamples: usize::MAX, max_lineage_runs };
+            let question = FaultsQuestion {
+                specification,
+                rule,
+                max_counterexamples: usize::MAX,
+                max_lineage_runs,
+            };
             let answer = investigate(program, &question, &budget).expect("no rule errs");
             assert!(answer.complete, "{}", row.name);
             answer.counterexamples.into_iter().map(|found| found.faults).collect::<Vec<FaultSet>>()

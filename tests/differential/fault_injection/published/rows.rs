@@ -6,7 +6,8 @@
 
 use super::table::{Row, checked, enumerated};
 use ldfi::{
-    FaultSet, RunCriteria, MAX_LINEAGE_RUNS, FaultsQuestion, Specification, VerdictRule, investigate, run,
+    FaultSet, FaultsQuestion, MAX_LINEAGE_RUNS, RunCriteria, Specification, VerdictRule,
+    investigate, run,
 };
 use semantics::budget::Budget;
 use semantics::rounds::global::RoundProgram;
@@ -47,8 +48,12 @@ fn rows_have_the_counterexamples_that_all_fault_sets_have() {
                     minimal_counterexamples(&program, &global, &specification, &judgement, &budget);
                 let all = all.expect("no rule errs");
                 for max_lineage_runs in [MAX_LINEAGE_RUNS, 0] {
-                    let question =
-                        FaultsQuestion { specification, rule, max_counterexamples: usize::MAX, max_lineage_runs };
+                    let question = FaultsQuestion {
+                        specification,
+                        rule,
+                        max_counterexamples: usize::MAX,
+                        max_lineage_runs,
+                    };
                     let answer = investigate(&program, &question, &budget).expect("no rule errs");
                     let found: Vec<FaultSet> =
                         answer.counterexamples.iter().map(|found| found.faults.clone()).collect();

@@ -11,8 +11,8 @@
 use dedalus::program::{Program, RelationId, Value};
 use ldfi::unroll::{UnrolledProgram, unroll};
 use ldfi::{
-    FaultsAnswer, FaultCounterexample, CrashMode, FaultSet, RunCriteria, MAX_LINEAGE_RUNS, FaultsQuestion,
-    Specification, VerdictRule, investigate,
+    CrashMode, FaultCounterexample, FaultSet, FaultsAnswer, FaultsQuestion, MAX_LINEAGE_RUNS,
+    RunCriteria, Specification, VerdictRule, investigate,
 };
 use rand::rngs::ChaCha8Rng;
 use rand::{RngExt, SeedableRng};
@@ -157,8 +157,9 @@ fn injected(program: &Program, specification: &Specification, rng: &mut ChaCha8R
     faults.extend(omissions.into_iter().filter(|_| rng.random_bool(chance)));
     for _ in 0..specification.crashes {
         let crash = crashes[rng.random_range(0..crashes.len())];
-        let node =
-            |fault: &RoundFault| if let RoundFault::Crash(crash) = fault { Some(crash.node) } else { None };
+        let node = |fault: &RoundFault| {
+            if let RoundFault::Crash(crash) = fault { Some(crash.node) } else { None }
+        };
         if faults.iter().all(|other| node(other) != node(&crash)) {
             faults.push(crash);
         }
@@ -216,8 +217,13 @@ fn the_published_table() {
                 max_counterexamples: 1,
                 max_lineage_runs: MAX_LINEAGE_RUNS,
             };
-            let FaultsAnswer { verdict, criteria: judgement, counterexamples, statistics: effort, .. } =
-                investigate(&program, &question, &Budget::default()).expect("no rule errs");
+            let FaultsAnswer {
+                verdict,
+                criteria: judgement,
+                counterexamples,
+                statistics: effort,
+                ..
+            } = investigate(&program, &question, &Budget::default()).expect("no rule errs");
             let seconds = start.elapsed().as_secs_f64();
             searching += seconds;
             let random = match counterexamples.first().filter(|_| seeds::is_full()) {

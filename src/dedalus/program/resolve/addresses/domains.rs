@@ -47,11 +47,11 @@ impl Domains {
 
     /// Returns the values of a variable, or `None` if it can have any.
     pub fn get(&self, variable: VariableId) -> Option<&Values> {
-        self.by_variable[variable.0 as usize].as_ref()
+        self.by_variable[variable].as_ref()
     }
 
     pub fn set(&mut self, variable: VariableId, values: Values) {
-        self.by_variable[variable.0 as usize] = Some(values);
+        self.by_variable[variable] = Some(values);
     }
 
     /// Requires a term to have one of the `allowed` values.
@@ -73,7 +73,7 @@ impl Domains {
         variable: VariableId,
         keep: impl Fn(Value) -> bool,
     ) -> Result<(), CannotFire> {
-        let Some(values) = &mut self.by_variable[variable.0 as usize] else { return Ok(()) };
+        let Some(values) = &mut self.by_variable[variable] else { return Ok(()) };
         values.retain(|&value, _| keep(value));
         require(!values.is_empty())
     }

@@ -17,13 +17,13 @@ use super::{
 };
 use crate::diagnostic::{Diagnostic, codes};
 use crate::program::resolve::drafts::location_arguments;
-use crate::program::{RelationKind, Program, RelationId, RuleKind};
+use crate::program::{Program, RelationId, RelationKind, RuleKind};
 use crate::source::Span;
 use crate::syntax::ast::{
     Argument, Ast, Atom, Comparator, ExprKind, Item, ItemKind, Literal, LiteralKind, Rule, Term,
     TermKind, Time,
 };
-use crate::syntax::expand::{RelationCatalog, generated_item, parse_generated, as_term};
+use crate::syntax::expand::{RelationCatalog, as_term, generated_item, parse_generated};
 use itertools::Itertools;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -61,7 +61,12 @@ impl<'p> ForallWriter<'p> {
     pub fn new(outline: &'p Program, trees: &[Ast]) -> Self {
         let named = outline.relations.iter().zip(0..).filter(|(relation, _)| !relation.builtin);
         let ids = named.map(|(relation, id)| (relation.name.as_str(), RelationId(id))).collect();
-        ForallWriter { outline, ids, relations: RelationCatalog::collect(trees), generated: Vec::new() }
+        ForallWriter {
+            outline,
+            ids,
+            relations: RelationCatalog::collect(trees),
+            generated: Vec::new(),
+        }
     }
 
     /// Writes out all rules, and returns the errors.
@@ -437,7 +442,8 @@ impl<'p> ForallWriter<'p> {
     /// Returns the literal `running(#node)`, which holds at every node, and defines it if
     /// necessary.
     fn running(&mut self, node: &TermKind, span: Span) -> Option<Literal> {
-        let name = self.relations.running_relation(Span { end: span.start, ..span }, &mut self.generated);
+        let name =
+            self.relations.running_relation(Span { end: span.start, ..span }, &mut self.generated);
         parse_literal(&format!("{name}({}{node})", self.relations.location_mark()), span)
     }
 

@@ -27,10 +27,8 @@ impl Checker<'_> {
 
         // A value that comes straight from a lattice column is never ⊥.
         let is_never_bottom = |variable| {
-            let mut lattice_atoms = rule
-                .positive
-                .iter()
-                .filter(|atom| relations[atom.relation.0 as usize].lattice.is_some());
+            let mut lattice_atoms =
+                rule.positive.iter().filter(|atom| relations[atom.relation].lattice.is_some());
             lattice_atoms.any(|atom| atom.terms.last() == Some(&Term::Variable(variable)))
         };
         let guard = |expr: &Expr| Condition::Compare {
@@ -51,15 +49,17 @@ impl Checker<'_> {
     /// and the totally ordered arguments of declared functions.
     pub(super) fn ordered_operands<'e>(&self, expr: &'e Expr) -> Vec<&'e Expr> {
         let mut operands = Vec::new();
-        for part in
-            expr.subexpressions().filter(|part| self.infer(part).is_ok_and(|inferred| inferred.grows))
+        for part in expr
+            .subexpressions()
+            .filter(|part| self.infer(part).is_ok_and(|inferred| inferred.grows))
         {
             match part {
                 Expr::Apply(Function::Min | Function::Max, _) => {
                     operands.extend(self.parts_to_guard(part))
                 }
                 Expr::Apply(Function::UserDefined(declared), arguments) => {
-                    for (argument, lattice) in arguments.iter().zip(&declared.definition.parameters) {
+                    for (argument, lattice) in arguments.iter().zip(&declared.definition.parameters)
+                    {
                         if lattice.as_ref().is_some_and(Lattice::is_total) {
                             operands.extend(self.parts_to_guard(argument));
                         }

@@ -17,7 +17,7 @@ impl Checker<'_> {
                     self.require_final(value, *span, "an equation");
                     // If the value grows, that has just been reported, so the variable need not.
                     let lattice = self.infer(value).unwrap_or_default().lattice;
-                    self.types[variable.0 as usize] = ValueType { lattice, grows: false };
+                    self.types[variable.index()] = ValueType { lattice, grows: false };
                 }
                 Condition::Member { pattern, value, each, span } => {
                     self.resolve_joins(value, *span);
@@ -67,7 +67,7 @@ impl Checker<'_> {
             && let Pattern::Tuple(entry) = pattern
             && let Some(Pattern::Bind(result)) = entry.last()
         {
-            self.types[result.0 as usize] = ValueType { lattice: Some(*values), grows };
+            self.types[*result] = ValueType { lattice: Some(*values), grows };
         }
     }
 
@@ -90,7 +90,7 @@ impl Checker<'_> {
         for (field, lattice) in fields.iter().zip(field_types) {
             let field_type = ValueType { lattice, grows };
             match field {
-                Pattern::Bind(variable) => self.types[variable.0 as usize] = field_type,
+                Pattern::Bind(variable) => self.types[*variable] = field_type,
                 Pattern::Any => {}
                 _ if grows => {
                     self.report_equality(span, "a field of a record");

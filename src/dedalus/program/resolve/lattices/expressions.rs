@@ -15,7 +15,7 @@ impl Checker<'_> {
     pub(super) fn infer(&self, expr: &Expr) -> Result<ValueType, NotMonotone> {
         match expr {
             Expr::Constant(_) => Ok(ValueType::default()),
-            Expr::Variable(variable) => Ok(self.types[variable.0 as usize].clone()),
+            Expr::Variable(variable) => Ok(self.types[*variable].clone()),
             Expr::Negate(operand) => {
                 if self.infer(operand)?.grows {
                     Err(NotMonotone)

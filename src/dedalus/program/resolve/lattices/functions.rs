@@ -11,7 +11,7 @@
 
 use super::{Checker, ValueType, bottom};
 use crate::diagnostic::Diagnostic;
-use crate::function::{Function, UserFunction, Monotonicity};
+use crate::function::{Function, Monotonicity, UserFunction};
 use crate::lattice::Lattice;
 use crate::program::{Condition, Expr, HeadTerm, Pattern, Rule, Term, VariableId};
 
@@ -25,7 +25,7 @@ pub fn check_clause(
     let mut checker = Checker::new(clause, diagnostics);
     for (term, lattice) in parameters(clause).zip(parameter_types) {
         if let Term::Variable(variable) = term {
-            checker.types[variable.0 as usize].lattice = lattice.clone();
+            checker.types[*variable].lattice = lattice.clone();
         }
     }
 
@@ -57,8 +57,7 @@ pub fn keeps_promise(clause: &Rule, function: &UserFunction) -> bool {
     let mut growing = Vec::new();
     for (term, lattice) in parameters(&clause).zip(&function.parameters) {
         if let (Term::Variable(variable), Some(lattice)) = (term, lattice) {
-            checker.types[variable.0 as usize] =
-                ValueType { lattice: Some(lattice.clone()), grows: true };
+            checker.types[*variable] = ValueType { lattice: Some(lattice.clone()), grows: true };
             growing.push((*variable, lattice));
         }
     }

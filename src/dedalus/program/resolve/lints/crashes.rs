@@ -21,7 +21,7 @@ pub fn check(program: &Program, diagnostics: &mut Vec<Diagnostic>) {
     }
     let mut rules_of: Vec<Vec<&Rule>> = vec![Vec::new(); program.relations.len()];
     for rule in program.observers.iter().filter(|rule| rule.kind == RuleKind::Deductive) {
-        rules_of[rule.head.relation.0 as usize].push(rule);
+        rules_of[rule.head.relation].push(rule);
     }
 
     // Walk down from the properties, and track the polarity of each relation: whether having more
@@ -36,7 +36,7 @@ pub fn check(program: &Program, diagnostics: &mut Vec<Diagnostic>) {
         if !visited.insert((relation, helps)) {
             continue;
         }
-        for rule in &rules_of[relation.0 as usize] {
+        for rule in &rules_of[relation] {
             // An aggregate has no polarity.
             if rule.head.is_aggregated() || excludes_crashes(program, rule) {
                 continue;
@@ -74,7 +74,7 @@ fn negation_satisfied_by_crash(
     rules_of: &[Vec<&Rule>],
 ) -> Option<Span> {
     for atom in &rule.negative {
-        let definition = &rules_of[atom.relation.0 as usize];
+        let definition = &rules_of[atom.relation];
         for (column, term) in atom.terms.iter().enumerate() {
             if has_only_running_nodes(program, atom.relation, definition, column)
                 && may_have_crashed(program, rule, as_term(term))
@@ -142,7 +142,7 @@ fn tests_crashed(program: &Program, rule: &Rule, node: Term) -> bool {
         for atom in located_atoms(part) {
             let is_same_node = match (node, atom.location) {
                 (Term::Variable(in_rule), Term::Variable(in_part)) => {
-                    rule.variables[in_rule.0 as usize] == part.variables[in_part.0 as usize]
+                    rule.variables[in_rule] == part.variables[in_part]
                 }
                 _ => node == atom.location,
             };

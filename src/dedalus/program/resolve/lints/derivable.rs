@@ -32,8 +32,7 @@ pub fn check(
     let mut is_derivable = &actual;
     for rule in &drafts.rules {
         let Some(function) = count_or_sum(rule) else { continue };
-        let can_fire =
-            |derivable: &[bool]| positive_relations(rule).all(|id| derivable[id.0 as usize]);
+        let can_fire = |derivable: &[bool]| positive_relations(rule).all(|id| derivable[id]);
         if can_fire(&expected) && !can_fire(&actual) {
             let name = drafts.entry(rule.head.relation).name;
             let label = "no row can be derived before this result";
@@ -45,7 +44,7 @@ pub fn check(
 
     for &(id, span) in outputs {
         if let Some(span) = span
-            && !is_derivable[id.0 as usize]
+            && !is_derivable[id]
         {
             diagnostics.push(underivable_output(drafts.entry(id).name, span));
         }
@@ -56,7 +55,7 @@ pub fn check(
         let is_defined = entry.first_head.is_some()
             || entry.first_fact.is_some()
             || ["crashed", "restarted"].contains(&entry.name);
-        if !is_defined || !is_derivable[property.relation.0 as usize] {
+        if !is_defined || !is_derivable[property.relation] {
             diagnostics.push(underivable_property(drafts, property));
         }
     }
@@ -146,7 +145,7 @@ fn derivable_relations(
     for (index, rule) in drafts.rules.iter().enumerate() {
         for relation in positive_relations(rule) {
             missing[index] += 1;
-            readers[relation.0 as usize].push(index);
+            readers[relation].push(index);
         }
         if missing[index] == 0 || always_fires(rule) {
             worklist.push(rule.head.relation);
@@ -155,11 +154,11 @@ fn derivable_relations(
 
     let mut is_derivable = vec![false; drafts.relations.len()];
     while let Some(relation) = worklist.pop() {
-        if is_derivable[relation.0 as usize] {
+        if is_derivable[relation] {
             continue;
         }
-        is_derivable[relation.0 as usize] = true;
-        for &reader in &readers[relation.0 as usize] {
+        is_derivable[relation] = true;
+        for &reader in &readers[relation] {
             missing[reader] -= 1;
             if missing[reader] == 0 {
                 worklist.push(drafts.rules[reader].head.relation);

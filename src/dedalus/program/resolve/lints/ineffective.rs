@@ -63,7 +63,7 @@ fn ineffective_fifo(program: &Program, relation: RelationId) -> Option<Reason> {
 fn ineffective_durable(program: &Program, relation: RelationId) -> Option<Reason> {
     let is_stored = program.is_timer(relation) || has_rule(program, relation, RuleKind::Inductive);
     // No restart changes these, so the declaration is redundant but true.
-    let survives = program.static_relations()[relation.0 as usize] || program.is_history(relation);
+    let survives = program.static_relations()[relation] || program.is_history(relation);
     // The declaration keeps these facts from holding again after a restart.
     let has_initial_facts =
         program.given_in_any_instance().any(|given| given == (relation, When::Step(1)));

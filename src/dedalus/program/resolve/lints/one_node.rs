@@ -19,7 +19,7 @@ pub fn check_aggregates(program: &Program, diagnostics: &mut Vec<Diagnostic>) {
             HeadTerm::Expr(_) => false,
         });
         if aggregates_location && matches!(rule.head.destination, Destination::Here) {
-            diagnostics.push(counts_itself(rule, &rule.variables[location.0 as usize]));
+            diagnostics.push(counts_itself(rule, &rule.variables[location]));
         }
     }
 }

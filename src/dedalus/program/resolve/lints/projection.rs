@@ -71,9 +71,9 @@ fn determined_variables(rule: &Rule, summed: VariableId) -> FxHashSet<VariableId
 
 fn warning(rule: &Rule, aggregate: &Aggregate, dropped: Term, atom: Span) -> Diagnostic {
     let function = aggregate.function.name();
-    let summed = &rule.variables[aggregate.variable.0 as usize];
+    let summed = &rule.variables[aggregate.variable];
     let dropped_name = match dropped {
-        Term::Variable(variable) => Some(rule.variables[variable.0 as usize].as_str()),
+        Term::Variable(variable) => Some(rule.variables[variable].as_str()),
         _ => None,
     };
     let name = dropped_name.unwrap_or("_");

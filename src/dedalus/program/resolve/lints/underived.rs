@@ -20,7 +20,7 @@ pub fn check(
         let entry = drafts.entry(id);
         let Some(span) = entry.first_read else { continue };
         // A persistence rule alone derives nothing.
-        let is_derived = entry.first_head.is_some() && !relations[id.0 as usize].normalised;
+        let is_derived = entry.first_head.is_some() && !relations[id].normalised;
         let is_built_in = entry.builtin || fault_relations.contains(&Some(id));
         if is_derived || is_built_in || entry.given_at().is_some() {
             continue;

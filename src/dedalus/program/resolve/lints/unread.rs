@@ -27,7 +27,7 @@ pub fn check(program: &Program, options: &ResolveOptions, diagnostics: &mut Vec<
     let unread = first_rules.filter(|rule| {
         !uses.generated.contains(&rule.head.relation)
             && !uses.is_used(rule.head.relation)
-            && !is_ready_made(&program.files[rule.span.file.0 as usize])
+            && !is_ready_made(&program.files[rule.span.file])
     });
     // Programs for Molly share libraries of which each uses a part, and `--compare` leaves outputs
     // aside on purpose.

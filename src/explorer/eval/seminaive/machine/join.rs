@@ -145,7 +145,7 @@ impl StepMachine {
 
         let row = extent.row(position);
         for &(column, register) in binds {
-            self.registers[register.0 as usize] = row[column];
+            self.registers[register] = row[column];
         }
         true
     }
@@ -197,11 +197,11 @@ impl StepMachine {
     }
 
     fn register(&self, register: VariableId) -> Value {
-        self.registers[register.0 as usize]
+        self.registers[register]
     }
 
     fn set_register(&mut self, register: VariableId, value: Value) {
-        self.registers[register.0 as usize] = value;
+        self.registers[register] = value;
     }
 
     /// Like [`Result::ok`], but defers the error instead of dropping it.
@@ -228,7 +228,7 @@ impl StepMachine {
 fn value_of(operand: KeyOperand, registers: &[Value]) -> Value {
     match operand {
         KeyOperand::Constant(value) => value,
-        KeyOperand::Register(register) => registers[register.0 as usize],
+        KeyOperand::Register(register) => registers[register],
     }
 }
 

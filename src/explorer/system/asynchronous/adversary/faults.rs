@@ -89,7 +89,10 @@ fn add_duplications(
 }
 
 /// Returns a crash for each subset of `sent` that it can lose.
-fn crash_variants(base: &Injections, sent: &[AddressedFact]) -> Result<Vec<Injections>, TransitionError> {
+fn crash_variants(
+    base: &Injections,
+    sent: &[AddressedFact],
+) -> Result<Vec<Injections>, TransitionError> {
     let mut variants = vec![Injections { crashes: true, ..base.clone() }];
     add_subsets(&mut variants, 0, sent, |variant| &mut variant.lost)?;
     // Move the crash that loses nothing to the end.

@@ -90,7 +90,11 @@ impl FifoBuffers {
     }
 
     /// Appends a delivery for each combination of cuts.
-    fn push_batch_deliveries(&mut self, buffer: BufferId, addressee: NodeId) -> Result<(), TransitionError> {
+    fn push_batch_deliveries(
+        &mut self,
+        buffer: BufferId,
+        addressee: NodeId,
+    ) -> Result<(), TransitionError> {
         let channels = self.channels(buffer);
         self.deliveries
             .check_combinations(channels.iter().map(|channel| self.max_cuts(channel)))?;

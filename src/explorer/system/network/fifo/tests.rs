@@ -26,7 +26,8 @@ fn exact_buffers() -> FifoBuffers {
 }
 
 fn send_all(buffers: &mut FifoBuffers, sets: &[&[u32]]) -> BufferId {
-    sets.iter().fold(EMPTY_BUFFER, |buffer, set| buffers.send(buffer, LANE, ADDRESSEE, cast_slice(set)))
+    sets.iter()
+        .fold(EMPTY_BUFFER, |buffer, set| buffers.send(buffer, LANE, ADDRESSEE, cast_slice(set)))
 }
 
 fn list_deliveries(buffers: &mut FifoBuffers, buffer: BufferId) -> Vec<BufferDelivery> {

@@ -16,7 +16,7 @@
 //! with `exact`, if the relation is not complete from the first step on.
 
 use analysis::{Dependencies, Sign};
-use dedalus::program::{InitialFact, RelationKind, Program, RelationId, RuleId, RuleKind, When};
+use dedalus::program::{InitialFact, Program, RelationId, RelationKind, RuleId, RuleKind, When};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// What must end before a relation is complete at a node.
@@ -91,7 +91,7 @@ impl ChannelGraph {
     /// relations.
     pub fn new(program: &Program, dependencies: &Dependencies) -> Self {
         let mut channel_of_rule = BTreeMap::new();
-        for (id, rule) in (0..).map(RuleId).zip(&program.rules) {
+        for (id, rule) in RuleId::enumerate(&program.rules) {
             if rule.kind == RuleKind::Async && program.is_message(rule.head.relation) {
                 channel_of_rule.insert(id, channel_of_rule.len());
             }
@@ -100,10 +100,10 @@ impl ChannelGraph {
 
         let mut channels = Vec::new();
         for &id in channel_of_rule.keys() {
-            let rule = &program.rules[id.0 as usize];
+            let rule = &program.rules[id];
             let mut awaits = Awaits::default();
             for read in rule.reads() {
-                awaits.join(&relation_awaits[read.0 as usize]);
+                awaits.join(&relation_awaits[read]);
             }
             channels.push(RuleChannel {
                 rule: id,
@@ -166,7 +166,7 @@ pub fn given_as_events(program: &Program) -> Vec<bool> {
         matches!(fact.when, When::Step(_)) && !program.relation(fact.fact.relation).normalised
     };
     for fact in program.facts.iter().filter(is_event) {
-        given[fact.fact.relation.0 as usize] = true;
+        given[fact.fact.relation] = true;
     }
     given
 }
@@ -175,8 +175,8 @@ pub fn given_as_events(program: &Program) -> Vec<bool> {
 fn awaits_by_relation(program: &Program, channel_of_rule: &BTreeMap<RuleId, usize>) -> Vec<Awaits> {
     let is_event = given_as_events(program);
     let mut rules_by_head: Vec<Vec<RuleId>> = vec![Vec::new(); program.relations.len()];
-    for (id, rule) in (0..).map(RuleId).zip(&program.rules) {
-        rules_by_head[rule.head.relation.0 as usize].push(id);
+    for (id, rule) in RuleId::enumerate(&program.rules) {
+        rules_by_head[rule.head.relation].push(id);
     }
 
     let search_backward = |start: RelationId| {
@@ -184,19 +184,19 @@ fn awaits_by_relation(program: &Program, channel_of_rule: &BTreeMap<RuleId, usiz
         let mut seen = vec![false; program.relations.len()];
         let mut stack = vec![start];
         while let Some(relation) = stack.pop() {
-            if seen[relation.0 as usize] {
+            if seen[relation] {
                 continue;
             }
-            seen[relation.0 as usize] = true;
+            seen[relation] = true;
 
-            if is_event[relation.0 as usize] {
+            if is_event[relation] {
                 awaits.events = true;
             }
-            for &id in &rules_by_head[relation.0 as usize] {
+            for &id in &rules_by_head[relation] {
                 if let Some(&channel) = channel_of_rule.get(&id) {
                     awaits.channels.insert(channel);
                 } else {
-                    stack.extend(program.rules[id.0 as usize].reads());
+                    stack.extend(program.rules[id].reads());
                 }
             }
         }
@@ -215,7 +215,7 @@ fn form_groups(
     let mut groups: Vec<ChannelGroup> = Vec::new();
     let mut group_of_component = BTreeMap::new();
     for (index, channel) in channels.iter_mut().enumerate() {
-        let rule = &program.rules[channel.rule.0 as usize];
+        let rule = &program.rules[channel.rule];
         if !rule.reads().any(|read| dependencies.on_cycle(read, channel.relation)) {
             continue;
         }
@@ -243,7 +243,7 @@ fn form_groups(
 fn find_points(dependencies: &Dependencies, relation_awaits: &[Awaits]) -> Vec<WaitPoint> {
     let mut reads_by_rule: BTreeMap<RuleId, BTreeMap<RelationId, Awaits>> = BTreeMap::new();
     for (read, _, dependency) in dependencies.edges() {
-        let awaits = &relation_awaits[read.0 as usize];
+        let awaits = &relation_awaits[read];
         if dependency.sign != Sign::Positive && !awaits.is_empty() {
             reads_by_rule.entry(dependency.rule).or_default().insert(read, awaits.clone());
         }

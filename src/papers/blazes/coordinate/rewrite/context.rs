@@ -54,7 +54,7 @@ impl<'p> RewriteContext<'p> {
         let mut last_numbers: BTreeMap<RelationId, usize> = BTreeMap::new();
         let mut channel_prefixes = Vec::new();
         for relation in messages {
-            let prefix = &relation_prefixes[relation.0 as usize];
+            let prefix = &relation_prefixes[relation];
             if channel_counts[&relation] == 1 {
                 channel_prefixes.push(prefix.clone());
             } else {
@@ -110,7 +110,7 @@ impl<'p> RewriteContext<'p> {
 
     /// Returns the name of the relation that holds at a node when `relation` is complete there.
     pub(super) fn done(&self, relation: RelationId) -> String {
-        self.names.fresh(&format!("{}_done", self.relation_prefixes[relation.0 as usize]))
+        self.names.fresh(&format!("{}_done", self.relation_prefixes[relation]))
     }
 
     /// Returns the name of the relation that holds at a node when its events are over.

@@ -64,7 +64,7 @@ impl<'p> RuleEditor<'p> {
     /// Turns an async rule into a deductive rule at the sender. For example,
     /// `p(#N, X)@async :- q(#L, N, X)` becomes `outbox(#L, N, X) :- q(#L, N, X), everyone(#L, N)`.
     pub fn redirect_to_outbox(&self, id: RuleId, rule: &mut Rule, outbox: &str) {
-        debug_assert_eq!(self.program.rules[id.0 as usize].kind, RuleKind::Async);
+        debug_assert_eq!(self.program.rules[id].kind, RuleKind::Async);
         let here = self.name_location(rule);
 
         let mut addressee = self.addressee(id, &rule.head, &here);
@@ -90,7 +90,7 @@ impl<'p> RuleEditor<'p> {
 
     /// Returns where an async rule sends its head. For a broadcast, this is a fresh variable.
     fn addressee(&self, id: RuleId, head: &Atom, here: &TermKind) -> Expr {
-        if let Destination::Everywhere = self.program.rules[id.0 as usize].head.destination {
+        if let Destination::Everywhere = self.program.rules[id].head.destination {
             return term_expr(self.fresh_variable("There"));
         }
         match self.program.spelling {

@@ -42,7 +42,7 @@ use std::collections::BTreeSet;
 /// event. Then the sequencer may start too early. As with all plans, the check of the rewritten
 /// program detects this.
 pub fn supports_sequencer(program: &Program, channels: &ChannelGraph, channel: usize) -> bool {
-    let sending_rule = &program.rules[channels.channels[channel].rule.0 as usize];
+    let sending_rule = &program.rules[channels.channels[channel].rule];
     let mut stack: Vec<_> = sending_rule.reads().collect();
     let mut seen = BTreeSet::new();
     while let Some(relation) = stack.pop() {

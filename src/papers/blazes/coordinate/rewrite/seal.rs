@@ -88,7 +88,7 @@ pub(super) fn add_seals(
         if let Some(guards) = guards.by_rule.get(&id) {
             editor.add_guards(rule, guards);
         }
-        if plan.makes_deductive(&program.rules[id.0 as usize]) {
+        if plan.makes_deductive(&program.rules[id]) {
             rule.head.time = None;
         }
     }
@@ -152,7 +152,7 @@ fn transient_inputs(program: &Program) -> Vec<&Relation> {
     let is_persisted = persistence::guarded(program);
     let mut is_input = given_as_events(program);
     for rule in program.rules.iter().filter(|rule| rule.kind == RuleKind::Async) {
-        is_input[rule.head.relation.0 as usize] = true;
+        is_input[rule.head.relation] = true;
     }
     (0..program.relations.len())
         .filter(|&index| is_input[index] && !is_persisted[index])
@@ -330,7 +330,7 @@ pub fn named_sender(program: &Program, channels: &ChannelGraph, point: usize) ->
     let point = &channels.points[point];
     let [(relation, awaits)] = point.reads.as_slice() else { return None };
     let column = sender_column(program, channels, *relation, awaits)?;
-    let rule = &program.rules[point.rule.0 as usize];
+    let rule = &program.rules[point.rule];
 
     let mut senders = Vec::new();
     for atom in rule.negative.iter().filter(|atom| atom.relation == *relation) {
@@ -370,14 +370,14 @@ fn sender_column(
     }
 
     let has_given_facts = program.facts.iter().any(|fact| fact.fact.relation == relation);
-    let has_other_rules = (0..).map(RuleId).zip(&program.rules).any(|(id, rule)| {
+    let has_other_rules = RuleId::enumerate(&program.rules).any(|(id, rule)| {
         rule.head.relation == relation && id != channel.rule && !rule.is_exact_persistence()
     });
     if has_given_facts || has_other_rules {
         return None;
     }
 
-    let sending_rule = &program.rules[channel.rule.0 as usize];
+    let sending_rule = &program.rules[channel.rule];
     let Some(Term::Variable(sender)) = sending_rule.location else { return None };
     head_column(sending_rule, sender)
 }
@@ -395,7 +395,7 @@ fn source_term(program: &Program, rule: &Rule, term: Term) -> Option<TermKind> {
     match term {
         Term::Constant(value) => Some(TermKind::Constant(program.constant(value))),
         Term::Variable(variable) => {
-            let name = &rule.variables[variable.0 as usize];
+            let name = &rule.variables[variable];
             if name.starts_with('_') { None } else { Some(TermKind::Variable(name.clone())) }
         }
         Term::Anonymous => None,

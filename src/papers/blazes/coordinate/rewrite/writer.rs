@@ -15,8 +15,8 @@ use dedalus::syntax::visit::read::{Part, parts};
 use itertools::Itertools;
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
-use watershed::rewrite::wrap_as_comments;
 use watershed::rewrite::names::UsedNames;
+use watershed::rewrite::wrap_as_comments;
 
 /// Returns a variable for each column, such as `, X1, X2`.
 pub fn column_variables(arity: usize) -> String {
@@ -98,7 +98,13 @@ impl<'p> CoordinationWriter<'p> {
     pub fn declare(&mut self, declaration: Declaration) {
         let span = Span::new(FileId(0), 0, 0);
         let kind = ItemKind::Declaration(declaration);
-        let item = Item { kind, span, leading: Vec::new(), trailing: Vec::new(), follows_empty_line: false };
+        let item = Item {
+            kind,
+            span,
+            leading: Vec::new(),
+            trailing: Vec::new(),
+            follows_empty_line: false,
+        };
         self.text.push_str(&print(&Ast { items: vec![item], ..Ast::default() }));
     }
 

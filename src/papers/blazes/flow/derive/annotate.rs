@@ -77,7 +77,7 @@ impl Annotator<'_> {
             return None;
         }
 
-        let mut rules = self.rules.iter().map(|id| &self.program.rules[id.0 as usize]);
+        let mut rules = self.rules.iter().map(|id| &self.program.rules[*id]);
         let span = match rules.find(|rule| rule.head.relation == output) {
             Some(rule) => rule.head.span,
             None => self.program.relation(output).span,

@@ -75,9 +75,7 @@ fn variable_names(program: &Program, relation: RelationId) -> Vec<Option<String>
 
 fn variable_of_head(rule: &Rule, column: usize) -> Option<String> {
     match rule.head.terms.get(column)? {
-        HeadTerm::Expr(Expr::Variable(variable)) => {
-            Some(rule.variables[variable.0 as usize].to_lowercase())
-        }
+        HeadTerm::Expr(Expr::Variable(variable)) => Some(rule.variables[*variable].to_lowercase()),
         HeadTerm::Expr(_) | HeadTerm::Aggregate(_) => None,
     }
 }
@@ -90,7 +88,7 @@ fn variable_of_first_reader(
     for rule in &program.rules {
         for atom in rule.positive.iter().filter(|atom| atom.relation == relation) {
             if let Some(Term::Variable(variable)) = atom.terms.get(column) {
-                return Some(rule.variables[variable.0 as usize].to_lowercase());
+                return Some(rule.variables[*variable].to_lowercase());
             }
         }
     }

@@ -40,7 +40,7 @@ impl<'a> ColumnLineage<'a> {
             let mut changed = false;
             for id in rules {
                 for &input in inputs {
-                    if lineage.apply(&program.rules[id.0 as usize], input) {
+                    if lineage.apply(&program.rules[*id], input) {
                         changed = true;
                     }
                 }

@@ -69,7 +69,7 @@ impl Ownership {
         let mut is_guarded = vec![false; relation_count];
         let mut is_persisted = vec![false; relation_count];
         for (rule, &is_persistence) in program.rules.iter().zip(&is_persistence_rule) {
-            let head = rule.head.relation.0 as usize;
+            let head = rule.head.relation.index();
             match rule.kind {
                 RuleKind::Async => is_message[head] = true,
                 RuleKind::Inductive => is_persisted[head] = true,
@@ -83,13 +83,13 @@ impl Ownership {
         let mut of_rule = Vec::new();
         let mut readers = vec![BTreeSet::new(); relation_count];
         for (rule, &is_persistence) in program.rules.iter().zip(&is_persistence_rule) {
-            let head = rule.head.relation.0 as usize;
+            let head = rule.head.relation.index();
             let runs_at_receiver = is_persistence && is_message[head];
             let owner = if runs_at_receiver { None } else { of_relation[head] };
             of_rule.push(owner);
             if let Some(component) = owner {
                 for relation in rule.reads() {
-                    readers[relation.0 as usize].insert(component);
+                    readers[relation].insert(component);
                 }
             }
         }
@@ -113,8 +113,8 @@ impl Ownership {
     pub fn streams(&self, program: &Program) -> Vec<StreamRelation> {
         let mut is_derived_outside = vec![false; program.relations.len()];
         for id in self.outside_rules() {
-            let head = program.rules[id.0 as usize].head.relation;
-            is_derived_outside[head.0 as usize] = true;
+            let head = program.rules[id].head.relation;
+            is_derived_outside[head] = true;
         }
         let outputs = Self::system_outputs(program);
 
@@ -156,14 +156,12 @@ impl Ownership {
 
     /// Returns the rules of a component.
     pub fn rules(&self, component: usize) -> impl Iterator<Item = RuleId> {
-        self.rule_ids().filter(move |id| self.of_rule[id.0 as usize] == Some(component))
+        self.rule_ids().filter(move |id| self.of_rule[*id] == Some(component))
     }
 
     /// Returns the rules that belong to no component, apart from exact persistence rules.
     fn outside_rules(&self) -> impl Iterator<Item = RuleId> {
-        self.rule_ids().filter(|id| {
-            self.of_rule[id.0 as usize].is_none() && !self.is_persistence_rule[id.0 as usize]
-        })
+        self.rule_ids().filter(|id| self.of_rule[*id].is_none() && !self.is_persistence_rule[*id])
     }
 
     fn rule_ids(&self) -> impl Iterator<Item = RuleId> {
@@ -173,14 +171,12 @@ impl Ownership {
     /// Returns whether the relation of a stream is an input of a component. A relation that the
     /// component derives itself is an input only if messages carry it.
     pub fn is_input(&self, component: usize, relation: RelationId) -> bool {
-        self.readers[relation.0 as usize].contains(&component)
-            && !self.is_local(component, relation)
+        self.readers[relation].contains(&component) && !self.is_local(component, relation)
     }
 
     /// Returns whether a component derives a relation without sending it.
     pub fn is_local(&self, component: usize, relation: RelationId) -> bool {
-        self.of_relation[relation.0 as usize] == Some(component)
-            && !self.is_message[relation.0 as usize]
+        self.of_relation[relation] == Some(component) && !self.is_message[relation]
     }
 
     /// Reports, for each stream, the first rule outside all components whose contribution may
@@ -195,7 +191,7 @@ impl Ownership {
         let racing_rules: Vec<_> = self
             .outside_rules()
             .filter(|&id| !analysis.polarity.derived(id).occurs)
-            .map(|id| &program.rules[id.0 as usize])
+            .map(|id| &program.rules[id])
             .collect();
 
         for stream in streams {
@@ -239,7 +235,7 @@ fn assign_relations(
             };
             match mentions.insert(relation, *span) {
                 Some(earlier) => diagnostics.push(in_two_components(name, *span, earlier)),
-                None => owners[relation.0 as usize] = Some(index),
+                None => owners[relation] = Some(index),
             }
         }
     }

@@ -185,7 +185,7 @@ impl RouteFinder<'_> {
         loop {
             let mut changed = false;
             for &id in rules {
-                let head = self.program.rules[id.0 as usize].head.relation;
+                let head = self.program.rules[id].head.relation;
                 for route in self.routes_through(id) {
                     if self.routes.by_target.entry(head).or_default().insert(route) {
                         changed = true;
@@ -200,7 +200,7 @@ impl RouteFinder<'_> {
 
     /// Returns the routes to the relations in the body of a rule, extended to its head.
     fn routes_through(&self, id: RuleId) -> Vec<InputRoute> {
-        let rule = &self.program.rules[id.0 as usize];
+        let rule = &self.program.rules[id];
         let mut routes = Vec::new();
         for (index, relation) in rule.reads().enumerate() {
             for mut route in self.routes_to_literal(relation) {
@@ -222,7 +222,7 @@ impl RouteFinder<'_> {
         }
 
         // A relation that messages carry is persisted where they arrive, not here.
-        let head = rule.head.relation.0 as usize;
+        let head = rule.head.relation.index();
         let is_persisted_here = self.owners.is_persisted[head] && !self.owners.is_message[head];
         for route in &mut routes {
             if rule.kind == RuleKind::Inductive || is_persisted_here {
@@ -240,7 +240,7 @@ impl RouteFinder<'_> {
     /// Returns the routes to a relation in a body. An input starts a new route.
     fn routes_to_literal(&self, relation: RelationId) -> Vec<InputRoute> {
         if self.inputs.contains(&relation) {
-            let writes = self.owners.is_persisted[relation.0 as usize];
+            let writes = self.owners.is_persisted[relation];
             return vec![InputRoute { input: relation, writes, mark: None }];
         }
         self.routes.ending_at(relation).collect()
@@ -249,10 +249,10 @@ impl RouteFinder<'_> {
     /// Returns whether a rule does not occur, although no route through it has a race. For example,
     /// it may read something that depends on local time.
     fn is_unexplained(&self, id: RuleId) -> bool {
-        if self.races.occurs(id) || self.owners.is_persistence_rule[id.0 as usize] {
+        if self.races.occurs(id) || self.owners.is_persistence_rule[id] {
             return false;
         }
-        let changing = self.races.changing_literals(&self.program.rules[id.0 as usize]);
+        let changing = self.races.changing_literals(&self.program.rules[id]);
         let has_unmarked_literal = changing
             .iter()
             .any(|literal| !self.point_by_literal.contains_key(&(id, literal.index)));
@@ -264,7 +264,7 @@ impl RouteFinder<'_> {
 
     /// Conservatively treats all changing literals of an unexplained rule as races.
     fn mark_changing_literals(&mut self, rule: RuleId) {
-        for literal in self.races.changing_literals(&self.program.rules[rule.0 as usize]) {
+        for literal in self.races.changing_literals(&self.program.rules[rule]) {
             self.add_point(RacePoint { rule, literal, race: RaceScope::Momentary });
         }
     }

@@ -37,7 +37,7 @@
 use crate::flow::derive::owners::{Ownership, StreamRelation};
 use analysis::polarity::Granted;
 use analysis::recurrence::Recurrence;
-use analysis::{Analysis, PolarityFlags, Polarity};
+use analysis::{Analysis, Polarity, PolarityFlags};
 use dedalus::program::{
     Expr, HeadTerm, NegatedTerm, Program, RelationId, Rule, RuleId, RuleKind, Term, VariableId,
     When,
@@ -103,11 +103,12 @@ impl RaceAnalysis {
         let mut granted = Granted::nothing(program);
         let mut is_assumed = owners.is_guarded.clone();
         for (flags, &is_guarded) in granted.relations.iter_mut().zip(&owners.is_guarded) {
-            *flags = PolarityFlags { up: is_guarded, occurs: is_guarded, ..PolarityFlags::default() };
+            *flags =
+                PolarityFlags { up: is_guarded, occurs: is_guarded, ..PolarityFlags::default() };
         }
         for stream in streams {
-            granted.relations[stream.relation.0 as usize].occurs = true;
-            is_assumed[stream.relation.0 as usize] = true;
+            granted.relations[stream.relation].occurs = true;
+            is_assumed[stream.relation] = true;
         }
 
         let polarity = polarity_assuming(program, analysis, granted);
@@ -134,7 +135,7 @@ impl RaceAnalysis {
 
     /// Returns the literals of a rule that race.
     pub fn racing_literals(&self, program: &Program, id: RuleId) -> Vec<(RelationRead, RaceScope)> {
-        let rule = &program.rules[id.0 as usize];
+        let rule = &program.rules[id];
         if self.occurs(id) {
             return Vec::new();
         }
@@ -142,8 +143,7 @@ impl RaceAnalysis {
         let is_nonmonotonic =
             |literal: &RelationRead| rule.head.is_aggregated() || counts_as_negated(rule, literal);
 
-        let reads_only_states =
-            changing.iter().all(|literal| self.is_state[literal.relation.0 as usize]);
+        let reads_only_states = changing.iter().all(|literal| self.is_state[literal.relation]);
         if reads_only_states {
             return changing
                 .into_iter()
@@ -226,7 +226,7 @@ fn find_states(program: &Program, polarity: &Polarity) -> Vec<bool> {
         .collect();
     for given in &program.facts {
         if given.when != When::Always && !never_shrinks(given.fact.relation) {
-            is_state[given.fact.relation.0 as usize] = false;
+            is_state[given.fact.relation] = false;
         }
     }
 
@@ -234,10 +234,10 @@ fn find_states(program: &Program, polarity: &Polarity) -> Vec<bool> {
         let was_state = is_state.clone();
         for rule in &program.rules {
             let head = rule.head.relation;
-            let is_view_of_states = rule.kind == RuleKind::Deductive
-                && rule.reads().all(|relation| is_state[relation.0 as usize]);
+            let is_view_of_states =
+                rule.kind == RuleKind::Deductive && rule.reads().all(|relation| is_state[relation]);
             if !is_view_of_states && !never_shrinks(head) {
-                is_state[head.0 as usize] = false;
+                is_state[head] = false;
             }
         }
         if is_state == was_state {

@@ -51,10 +51,10 @@ impl<'a> NodePlacement<'a> {
         }
         for given in &program.facts {
             let relation = given.fact.relation;
-            locations[relation.0 as usize].insert(given.node);
+            locations[relation].insert(given.node);
             for (column, &value) in given.fact.values.iter().enumerate() {
                 if let Some(node) = program.node_of(value) {
-                    column_values[relation.0 as usize][column].insert(node);
+                    column_values[relation][column].insert(node);
                 }
             }
         }
@@ -84,13 +84,13 @@ impl<'a> NodePlacement<'a> {
 
         let head = rule.head.relation;
         let destinations = self.destinations(rule, &firing_nodes);
-        self.locations[head.0 as usize].extend(destinations);
+        self.locations[head].extend(destinations);
         for (column, term) in rule.head.terms.iter().enumerate() {
             let values = match term {
                 HeadTerm::Expr(expr) => self.expr_values(rule, &firing_nodes, expr),
                 HeadTerm::Aggregate(_) => self.all_nodes(),
             };
-            self.column_values[head.0 as usize][column].extend(values);
+            self.column_values[head][column].extend(values);
         }
     }
 
@@ -105,7 +105,7 @@ impl<'a> NodePlacement<'a> {
             nodes.retain(|&node| self.program.node_value(node) == value);
         }
         for atom in &rule.positive {
-            nodes.retain(|node| self.locations[atom.relation.0 as usize].contains(node));
+            nodes.retain(|node| self.locations[atom.relation].contains(node));
         }
         nodes
     }
@@ -132,7 +132,7 @@ impl<'a> NodePlacement<'a> {
         let is_location = rule.location == Some(Term::Variable(variable));
         let mut nodes = if is_location { firing_nodes.clone() } else { self.all_nodes() };
         for atom in &rule.positive {
-            let columns = &self.column_values[atom.relation.0 as usize];
+            let columns = &self.column_values[atom.relation];
             for (term, values) in atom.terms.iter().zip(columns) {
                 if *term == Term::Variable(variable) {
                     nodes.retain(|node| values.contains(node));
@@ -146,8 +146,8 @@ impl<'a> NodePlacement<'a> {
     pub fn component_nodes(&self, component: usize) -> Nodes {
         let mut nodes = Nodes::new();
         for id in self.owners.rules(component) {
-            let rule = &self.program.rules[id.0 as usize];
-            if rule.reads().any(|relation| !self.owners.is_constant[relation.0 as usize]) {
+            let rule = &self.program.rules[id];
+            if rule.reads().any(|relation| !self.owners.is_constant[relation]) {
                 nodes.extend(self.firing_nodes(rule));
             }
         }
@@ -211,7 +211,7 @@ impl<'a> NodePlacement<'a> {
             .iter()
             .filter(|atom| atom.terms.contains(&Term::Variable(addressee)))
             .collect();
-        if binding_atoms.iter().any(|atom| !self.owners.is_constant[atom.relation.0 as usize]) {
+        if binding_atoms.iter().any(|atom| !self.owners.is_constant[atom.relation]) {
             return false;
         }
 

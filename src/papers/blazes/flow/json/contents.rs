@@ -1,7 +1,9 @@
 //! The result of exploring each stream, as JSON. The doc comments of these types are published in
 //! the schema of `flow`.
 
-use crate::flow::contents::{ContentsComparison, ContentsDifference, StreamDeterminism, ReplicaDifference};
+use crate::flow::contents::{
+    ContentsComparison, ContentsDifference, ReplicaDifference, StreamDeterminism,
+};
 use crate::flow::question::{DescribedGraph, FlowAnswer, StreamEvidence};
 use crate::keywords::{ContentsClaim, ContentsVerdict};
 use dedalus::program::Program;

@@ -7,7 +7,7 @@ use analysis::Analysis;
 use dedalus::diagnostic::{Diagnostic, any_error, codes};
 use dedalus::program::{Program, resolve, unsupported};
 use dedalus::source::{SourceMap, Span};
-use dedalus::syntax::load::{SourceInput, ReadableDirectories};
+use dedalus::syntax::load::{ReadableDirectories, SourceInput};
 use std::path::{Path, PathBuf};
 use verify::read::read as read_program;
 
@@ -59,7 +59,9 @@ impl DescribedGraph {
 pub fn read(input: &SourceInput, includes: &[PathBuf]) -> LoadedFlow {
     let ParsedDescription { sources, graph, program, diagnostics } = flow::read(input);
     match program {
-        None => LoadedFlow { sources, described: graph.map(DescribedGraph::Annotated), diagnostics },
+        None => {
+            LoadedFlow { sources, described: graph.map(DescribedGraph::Annotated), diagnostics }
+        }
         Some(names) => load_white_box(sources, &names, &base_directory(input), includes),
     }
 }
@@ -67,7 +69,9 @@ pub fn read(input: &SourceInput, includes: &[PathBuf]) -> LoadedFlow {
 /// Returns the directory to which the file names in a description are relative.
 fn base_directory(input: &SourceInput) -> PathBuf {
     let path = match input {
-        SourceInput::Path(path) | SourceInput::Includes(path) | SourceInput::Edited { path, .. } => path.as_path(),
+        SourceInput::Path(path)
+        | SourceInput::Includes(path)
+        | SourceInput::Edited { path, .. } => path.as_path(),
         SourceInput::Text { name, .. } | SourceInput::Isolated { name, .. } => Path::new(name),
         SourceInput::Stdin | SourceInput::Constant(_) => Path::new(""),
     };

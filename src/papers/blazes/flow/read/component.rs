@@ -1,7 +1,7 @@
 //! Reads a component whose paths the user has annotated. Its interfaces are not declared: they are
 //! whatever its paths name in `from` and `to`.
 
-use crate::flow::graph::{Annotation, FlowComponent, ComponentPath, PathGate};
+use crate::flow::graph::{Annotation, ComponentPath, FlowComponent, PathGate};
 use crate::flow::read::shape::{REPLICATED, Spellings, YamlFields, YamlReader};
 use crate::flow::yaml::{YamlNode, clipped};
 use dedalus::diagnostic::codes;

@@ -79,7 +79,10 @@ pub fn named_files(root: &YamlNode) -> Option<Vec<(String, Span)>> {
 }
 
 /// Reads the description in `file`. It is incomplete if one of the diagnostics is an error.
-pub fn read_description(sources: &SourceMap, file: FileId) -> (ProgramDescription, Vec<Diagnostic>) {
+pub fn read_description(
+    sources: &SourceMap,
+    file: FileId,
+) -> (ProgramDescription, Vec<Diagnostic>) {
     let mut reader = YamlReader::default();
     let mut description = ProgramDescription::default();
     let root = match yaml::parse(sources, file) {

@@ -198,7 +198,11 @@ fn unknown_port_help(name: &str, components: &[FlowComponent], side: Side) -> St
 }
 
 /// Connects each interface without a stream to the outside world, with a warning if it is an input.
-fn connect_remaining_ports(graph: &mut FlowGraph, port_spans: &[PortSpans], reader: &mut YamlReader) {
+fn connect_remaining_ports(
+    graph: &mut FlowGraph,
+    port_spans: &[PortSpans],
+    reader: &mut YamlReader,
+) {
     for (component, spans) in port_spans.iter().enumerate() {
         for (interface, &span) in spans.inputs.iter().enumerate() {
             let port = Port { component, interface };

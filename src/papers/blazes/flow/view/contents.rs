@@ -1,7 +1,9 @@
 //! Shows whether the runs of a program confirm each label, with the runs that differ.
 
 use crate::flow::StreamLabel;
-use crate::flow::contents::{ContentsComparison, ContentsDifference, StreamDeterminism, ReplicaDifference};
+use crate::flow::contents::{
+    ContentsComparison, ContentsDifference, ReplicaDifference, StreamDeterminism,
+};
 use crate::flow::question::{DescribedGraph, FlowAnswer, StreamEvidence};
 use dedalus::escape;
 use dedalus::program::Program;
@@ -44,8 +46,12 @@ pub fn evidence_view<'a>(
         let name = white_box.derived.graph.streams[stream].name.as_str();
         let label = &examined.analysis.labelling.labels[stream];
         match &evidence.contents.determinism {
-            StreamDeterminism::Same(basis) => rows.push(LabeledRow::new(name, describe_same(label, basis))),
-            StreamDeterminism::Open(bound) => rows.push(LabeledRow::new(name, describe_open(label, *bound))),
+            StreamDeterminism::Same(basis) => {
+                rows.push(LabeledRow::new(name, describe_same(label, basis)))
+            }
+            StreamDeterminism::Open(bound) => {
+                rows.push(LabeledRow::new(name, describe_open(label, *bound)))
+            }
             StreamDeterminism::Different(difference) => {
                 let schedules = difference.schedules.each_ref();
                 let run_numbers = schedules.map(|schedule| runs.intern(schedule.show(program)));
@@ -125,7 +131,9 @@ fn describe_difference(
     let fact = program.show_fact(difference.fact.node, &difference.fact.fact);
     let refuted = if label.is_anomaly() { "" } else { ": the label is wrong" };
     let detail = match difference.claim {
-        ContentsComparison::Carried => format!("{fact} is carried in run {first}, but never in run {second}"),
+        ContentsComparison::Carried => {
+            format!("{fact} is carried in run {first}, but never in run {second}")
+        }
         ContentsComparison::Ultimate => {
             format!("{fact} becomes permanently true in run {first}, but not in run {second}")
         }
@@ -180,7 +188,8 @@ fn describe_replicas(
     for pair in &evidence.replica_differences {
         lines.push(format!("in run {}: {}", run_numbers[pair.run], describe_pair(program, pair)));
     }
-    let states_converge = evidence.replica_differences.iter().all(|pair| pair.extra_state.is_none());
+    let states_converge =
+        evidence.replica_differences.iter().all(|pair| pair.extra_state.is_none());
     if *label == StreamLabel::Diverge && states_converge {
         lines.push("the replicas converge in every run here".to_string());
     }

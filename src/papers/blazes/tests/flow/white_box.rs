@@ -3,7 +3,9 @@
 
 use super::{graph_of, label};
 use blazes::flow::contents::{ContentsComparison, ContentsDifference, StreamDeterminism};
-use blazes::flow::question::{DescribedGraph, FlowAnswer, LoadedFlow, AnomalyVerdict, WhiteBox, examine};
+use blazes::flow::question::{
+    AnomalyVerdict, DescribedGraph, FlowAnswer, LoadedFlow, WhiteBox, examine,
+};
 use blazes::flow::{analyse, question};
 use dedalus::syntax::load::SourceInput;
 use semantics::budget::Budget;
@@ -82,7 +84,11 @@ fn white(described: &DescribedGraph) -> &WhiteBox {
     }
 }
 
-fn found<'e>(described: &DescribedGraph, examined: &'e FlowAnswer, stream: &str) -> &'e StreamDeterminism {
+fn found<'e>(
+    described: &DescribedGraph,
+    examined: &'e FlowAnswer,
+    stream: &str,
+) -> &'e StreamDeterminism {
     let at = described
         .graph()
         .streams
@@ -144,7 +150,8 @@ fn rules_have_the_labels_of_the_annotations() {
                 StreamDeterminism::Open(bound) => panic!("{file}, {}: {bound}", stream.name),
             }
         }
-        let expected = if differ.is_empty() { AnomalyVerdict::NoAnomaly } else { AnomalyVerdict::Anomaly };
+        let expected =
+            if differ.is_empty() { AnomalyVerdict::NoAnomaly } else { AnomalyVerdict::Anomaly };
         assert_eq!(examined.verdict(), expected, "{file}");
     }
 }
@@ -364,7 +371,11 @@ replaced(X) :- value(X), set(Y), X != Y;";
 
 /// Checks that the evidence names a kept fact in exactly those runs in which the copies `a` and `b`
 /// end differently. Returns the number of these runs.
-fn count_runs_with_different_copies(written: &Written, examined: &FlowAnswer, stream: &str) -> usize {
+fn count_runs_with_different_copies(
+    written: &Written,
+    examined: &FlowAnswer,
+    stream: &str,
+) -> usize {
     let described = written.described();
     let at = described
         .graph()
@@ -388,7 +399,10 @@ fn count_runs_with_different_copies(written: &Written, examined: &FlowAnswer, st
     let differing = (0..2).filter(|&run| {
         let differ = state(run, "a") != state(run, "b");
         assert_eq!(
-            evidence.replica_differences.iter().any(|apart| apart.run == run && apart.extra_state.is_some()),
+            evidence
+                .replica_differences
+                .iter()
+                .any(|apart| apart.run == run && apart.extra_state.is_some()),
             differ,
             "run {run}"
         );
@@ -456,7 +470,11 @@ seen(X)@next :- seen(X);";
     assert_eq!(written.label("seen"), "Run");
     let examined = examined(written.described());
     assert!(matches!(found(written.described(), &examined, "seen"), StreamDeterminism::Same(_)));
-    assert_eq!(examined.verdict(), AnomalyVerdict::NoAnomaly, "no two runs of this instance differ");
+    assert_eq!(
+        examined.verdict(),
+        AnomalyVerdict::NoAnomaly,
+        "no two runs of this instance differ"
+    );
 }
 
 #[test]
@@ -466,7 +484,11 @@ fn a_bound_leaves_sealed_labels_open() {
     let budget = Budget { max_states: 2, ..Budget::default() };
     let examined = examine(&described, &budget, Plan::CHECK.without_proofs(), &mut |_| ())
         .expect("no rule errs");
-    assert!(matches!(examined.verdict(), AnomalyVerdict::Inconclusive(_)), "{:?}", examined.verdict());
+    assert!(
+        matches!(examined.verdict(), AnomalyVerdict::Inconclusive(_)),
+        "{:?}",
+        examined.verdict()
+    );
 }
 
 #[test]
