@@ -6,7 +6,7 @@ mod reading;
 use criterion::{BenchmarkId, Criterion, Throughput, criterion_group, criterion_main};
 use dedalus::program::{Fact, NodeId, Program, When};
 use explorer::eval::seminaive::SemiNaive;
-use explorer::system::asynchronous::{Asynchronous, Counting};
+use explorer::system::asynchronous::{AsynchronousSystem, CopyCounting};
 use families::Family;
 use search::explore::explore;
 use semantics::budget::Budget;
@@ -42,7 +42,7 @@ fn local_steps(criterion: &mut Criterion) {
         let mut fast = SemiNaive::new(&program, Budget::default());
         let ids: Vec<_> = facts.iter().map(|fact| fast.facts_mut().intern(fact)).collect();
         group.bench_function(BenchmarkId::new("semi-naive", messages), |bench| {
-            bench.iter(|| fast.step_ids(node, &ids).expect("nothing errs"));
+            bench.iter(|| fast.step_interned(node, &ids).expect("nothing errs"));
         });
     }
     group.finish();
@@ -57,10 +57,10 @@ fn order_recording(criterion: &mut Criterion) {
         group.bench_function(BenchmarkId::from_parameter(messages), |bench| {
             bench.iter(|| {
                 let budget = Budget::default();
-                let mut system = Asynchronous::new(
+                let mut system = AsynchronousSystem::new(
                     &program,
                     &budget,
-                    &Counting { cap: 1, ..Counting::default() },
+                    &CopyCounting { cap: 1, ..CopyCounting::default() },
                 );
                 let found = explore(&mut system, &budget);
                 assert_eq!(found.graph.states.len() as u64, 2 * models + 1);

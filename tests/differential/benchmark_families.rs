@@ -25,7 +25,7 @@ fn figures(text: &str, reductions: Reductions) -> (&'static str, &'static str, u
         instance::ExhaustiveOptions { reductions, ..instance::ExhaustiveOptions::default() };
     let options = Plan::CHECK
         .without_theorems()
-        .until(verify::plan::Until::AllContested)
+        .until(verify::plan::StopCondition::AllContested)
         .with_search_options(instance);
     let answer: ProblemAnswer =
         decide(&Problem::new(&program, &analysis), options, &Budget::default(), &mut |_| {})

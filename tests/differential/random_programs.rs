@@ -349,7 +349,7 @@ fn witnesses_replay(model: &Model, tally: &mut Tally) -> Result<(), String> {
     let analysis = analysis::analyze(&program);
     let plan = verify::Plan::CHECK
         .without_theorems()
-        .until(verify::plan::Until::AllContested)
+        .until(verify::plan::StopCondition::AllContested)
         .with_search_options(answers::WHOLE);
     let answer = verify::decide(
         &verify::Problem::new(&program, &analysis).with_single_outcome(),
@@ -500,12 +500,12 @@ fn a_planted_mistake_in_a_reduction_is_caught() {
     // Each mutation has the seed of a program that reveals it. The other programs are tried only if
     // this one no longer does.
     let plain =
-        [(PolarityBug::EarlyLatches, 14), (PolarityBug::Steady, 67), (PolarityBug::Senders, 130)];
+        [(ReductionBug::EarlyLatches, 14), (ReductionBug::Steady, 67), (ReductionBug::Senders, 130)];
     type Made<'f> = (fn(u64) -> Model, &'f [(ReductionBug, u64)]);
     let made: [Made; 3] = [
         (random, &plain),
-        (relays::program, &[(PolarityBug::EagerBatches, 1)]),
-        (symmetric::program, &[(PolarityBug::OutcomeImages, 14)]),
+        (relays::program, &[(ReductionBug::EagerBatches, 1)]),
+        (symmetric::program, &[(ReductionBug::OutcomeImages, 14)]),
     ];
     for (program, flaws) in made {
         for &(mutation, known) in flaws {

@@ -5,7 +5,7 @@ use support::load::{Checked, checked};
 
 fn points(checked: &Checked) -> Vec<(String, Sign, Vec<String>)> {
     let channel = |rule: &dedalus::program::RuleId| {
-        checked.name(checked.program.rules[rule].head.relation).to_string()
+        checked.name(checked.program.rules[*rule].head.relation).to_string()
     };
     analyze(&checked.program)
         .points_of_order

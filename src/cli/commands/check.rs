@@ -14,7 +14,7 @@ use crate::session::cluster::{ClusterOptions, ProcessRole, SearchBackend, Topolo
 use crate::session::console::Verbosity;
 use crate::session::format::{Format, PageOptions};
 use crate::session::limits::LimitOptions;
-use crate::session::options::{FaultOptions, ProgramOptions};
+use crate::session::options::{FaultArguments, ProgramOptions};
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::source::SourceMap;
 use search::explore::SearchProgress;
@@ -72,7 +72,7 @@ pub struct QuestionOptions {
     #[command(flatten)]
     pub(super) page: PageOptions,
     #[command(flatten)]
-    pub(super) faults: FaultOptions,
+    pub(super) faults: FaultArguments,
     #[command(flatten)]
     limits: LimitOptions,
     #[command(flatten)]

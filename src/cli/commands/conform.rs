@@ -5,7 +5,7 @@ use crate::session::Session;
 use crate::session::answer::CommandAnswer;
 use crate::session::format::FormatOptions;
 use crate::session::limits::RunLimitOptions;
-use crate::session::options::{FaultOptions, ProgramOptions, SourceOptions, collect_errors};
+use crate::session::options::{FaultArguments, ProgramOptions, SourceOptions, collect_errors};
 use conform::json::ConformObject;
 use conform::log::ParsedLog;
 use conform::question::{ConformFailure, Conformance, conform, violation_in_order};
@@ -43,7 +43,7 @@ pub struct ConformArguments {
     #[arg(required = true, value_name = "LOG")]
     log: OsString,
     #[command(flatten)]
-    faults: FaultOptions,
+    faults: FaultArguments,
     #[command(flatten)]
     format: FormatOptions,
     #[command(flatten)]

@@ -8,7 +8,7 @@ use crate::session::Session;
 use crate::session::answer::CommandAnswer;
 use crate::session::format::Format;
 use crate::session::limits::LimitOptions;
-use crate::session::options::{FaultOptions, ProgramOptions};
+use crate::session::options::{FaultArguments, ProgramOptions};
 use analysis::Analysis;
 use blazes::coordinate;
 use blazes::coordinate::answer::CoordinateCase;
@@ -47,7 +47,7 @@ pub struct CoordinateArguments {
     #[arg(long, default_value = "text", value_parser = Format::parser([Format::Html]))]
     format: Format,
     #[command(flatten)]
-    faults: FaultOptions,
+    faults: FaultArguments,
     #[command(flatten)]
     limits: LimitOptions,
     /// Write the rewrite P(S) of Marczak et al., in which every rule with a negation or an
@@ -122,13 +122,13 @@ pub fn run(arguments: &CoordinateArguments, session: &mut Session) -> Result<Exi
     if let Some(chosen) = case.chosen() {
         case.robustness = coordinate::check_robustness(program, &chosen.trial, &budget, options);
     }
-    Ok(conclude(arguments, &CoordinateAnswer { case, analysis }, session))
+    Ok(conclude(arguments, &CoordinateReport { case, analysis }, session))
 }
 
 /// Warns if the plan costs fault tolerance, writes the coordinated program, and prints the answer.
 fn conclude(
     arguments: &CoordinateArguments,
-    answer: &CoordinateAnswer<'_>,
+    answer: &CoordinateReport<'_>,
     session: &mut Session,
 ) -> Exit {
     if let Some(loss) = coordinate::answer::loss_warning(&answer.case) {
@@ -198,13 +198,13 @@ fn parse_aims(texts: &[String], program: &Program) -> Result<Vec<String>, Error>
     Ok(aims)
 }
 
-struct CoordinateAnswer<'a> {
+struct CoordinateReport<'a> {
     case: CoordinateCase<'a>,
     /// The analysis of the original program.
     analysis: &'a Analysis,
 }
 
-impl CoordinateAnswer<'_> {
+impl CoordinateReport<'_> {
     /// Returns whether a signal ended the check of the original program, the search for a plan, or
     /// the check of the full rewrite.
     fn is_interrupted(&self) -> bool {
@@ -216,7 +216,7 @@ impl CoordinateAnswer<'_> {
     }
 }
 
-impl CommandAnswer for CoordinateAnswer<'_> {
+impl CommandAnswer for CoordinateReport<'_> {
     fn exit(&self) -> Exit {
         match self.case.verdict() {
             CoordinateVerdict::Found | CoordinateVerdict::Unneeded => Exit::Yes,

@@ -162,7 +162,7 @@ pub fn run(arguments: &FaultsArguments, session: &mut Session) -> Result<Exit, E
     let warning = diagnostics::check_failure_free_run(&program, &question, &answer);
     session.report_without_span(warning.as_slice());
 
-    let answer = FaultsAnswer { files: names, sources, program, question, answer, sweep, why };
+    let answer = FaultsReport { files: names, sources, program, question, answer, sweep, why };
     Ok(session.print_answer(&answer))
 }
 
@@ -223,7 +223,7 @@ fn parse_specification(arguments: &FaultsArguments, errors: &mut Vec<Diagnostic>
 }
 
 /// The result of a search or a sweep.
-struct FaultsAnswer {
+struct FaultsReport {
     files: Vec<String>,
     sources: SourceMap,
     program: Program,
@@ -288,7 +288,7 @@ fn first_lost_fact(answer: &FaultsAnswer) -> Option<Fact> {
     Some(Fact { relation: answer.criteria.post?, values })
 }
 
-impl CommandAnswer for FaultsAnswer {
+impl CommandAnswer for FaultsReport {
     fn exit(&self) -> Exit {
         match self.answer.verdict {
             LdfiVerdict::Certified => Exit::Yes,
@@ -299,7 +299,7 @@ impl CommandAnswer for FaultsAnswer {
     }
 
     fn document(&self, _: &Statistics) -> Document<'_> {
-        let FaultsAnswer { sources, program, question, answer, sweep, why, .. } = self;
+        let FaultsReport { sources, program, question, answer, sweep, why, .. } = self;
         let why = why.as_ref().map(|FactExplanation { fact, run, why }| {
             (fact.as_str(), *run == RoundsRun::Counterexample, why)
         });
@@ -314,7 +314,7 @@ impl CommandAnswer for FaultsAnswer {
     }
 
     fn object(&self, diagnostics: Vec<DiagnosticObject>, statistics: Statistics) -> impl Serialize {
-        let FaultsAnswer { files, sources, program, question, answer, sweep, why } = self;
+        let FaultsReport { files, sources, program, question, answer, sweep, why } = self;
         let object =
             FaultsObject::new(program, files.clone(), question, answer, diagnostics, statistics);
         let why = why.as_ref().map(|FactExplanation { fact, run, why }| {

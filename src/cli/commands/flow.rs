@@ -69,11 +69,11 @@ pub fn run(arguments: &FlowArguments, session: &mut Session) -> Result<Exit, Err
 
     let files = session.request.files.clone();
     let is_verbose = session.verbosity == Verbosity::Verbose;
-    Ok(session.print_answer(&FlowAnswer { files, sources, described, examined, is_verbose }))
+    Ok(session.print_answer(&FlowReport { files, sources, described, examined, is_verbose }))
 }
 
 /// A graph with its labels.
-struct FlowAnswer {
+struct FlowReport {
     files: Vec<String>,
     sources: SourceMap,
     described: DescribedGraph,
@@ -81,7 +81,7 @@ struct FlowAnswer {
     is_verbose: bool,
 }
 
-impl CommandAnswer for FlowAnswer {
+impl CommandAnswer for FlowReport {
     fn exit(&self) -> Exit {
         match self.examined.verdict() {
             AnomalyVerdict::NoAnomaly => Exit::Yes,

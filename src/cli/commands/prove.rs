@@ -7,7 +7,7 @@ use crate::session::Session;
 use crate::session::answer::CommandAnswer;
 use crate::session::format::PageOptions;
 use crate::session::limits::LimitOptions;
-use crate::session::options::{FaultOptions, ProgramOptions, read_file_argument};
+use crate::session::options::{FaultArguments, ProgramOptions, read_file_argument};
 use dedalus::source::SourceMap;
 use report::document::Document;
 use report::formats::DrawableRuns;
@@ -39,7 +39,7 @@ pub struct ProveArguments {
     #[command(flatten)]
     program: ProgramOptions,
     #[command(flatten)]
-    faults: FaultOptions,
+    faults: FaultArguments,
     #[command(flatten)]
     page: PageOptions,
     #[command(flatten)]

@@ -84,6 +84,9 @@ pub struct ReadingOptions {
     /// Symbols that occur outside the program, such as in the log of `conform`.
     #[arg(skip)]
     pub symbols: Vec<String>,
+    /// Whether the inputs of a log replace the events of the program.
+    #[arg(skip)]
+    pub replaces_events: bool,
     /// The program on the page of `serve`. It is read instead of the files.
     #[arg(skip)]
     pub served: Option<SourceInput>,
@@ -107,7 +110,7 @@ impl ReadingOptions {
 /// Options that limit the faults of a run.
 #[derive(Debug, Clone, Args)]
 #[command(next_help_heading = "Faults")]
-pub struct FaultOptions {
+pub struct FaultArguments {
     /// Maximum number of omissions, which lose messages [default: 0]
     ///
     /// An omission loses some of the messages that one node sends another in one step
@@ -131,7 +134,7 @@ pub struct FaultOptions {
     pub faulty: Option<String>,
 }
 
-impl FaultOptions {
+impl FaultArguments {
     /// Returns the program with these limits on faults.
     ///
     /// # Errors
@@ -235,6 +238,7 @@ impl ProgramOptions {
             nodes: reading.nodes.as_deref().map(list::items),
             outputs: self.compare.as_deref().map(list::items),
             symbols: reading.symbols.clone(),
+            replaces_events: reading.replaces_events,
             lasting: Vec::new(),
             order: reading.network,
             serial: reading.delivery.as_ref().map(|delivery| delivery == "one"),

@@ -67,7 +67,7 @@ pub struct ReclaimedProgram {
 
 /// The result of a comparison of the programs before and after.
 #[derive(Debug)]
-pub struct OutcomeComparison {
+pub struct OutputCheck {
     /// Whether the outcomes agree.
     pub comparison: OutcomeComparison,
     /// The number of ultimate models of the new program.
@@ -308,11 +308,11 @@ fn both_sides<'p>(program: &'p Program, trees: &[Ast], text: &str) -> [Side<'p>;
 #[derive(Debug)]
 pub struct ReclaimChecks {
     /// Whether the outputs are the same.
-    pub outputs: OutcomeComparison,
+    pub outputs: OutputCheck,
     /// Whether each outcome with faults is one that the program before can have, with the numbers
     /// of omissions and duplications. If a limit stopped this, there are more comparisons with
     /// fewer faults.
-    pub faults: Vec<([u32; 2], OutcomeComparison)>,
+    pub faults: Vec<([u32; 2], OutputCheck)>,
 }
 
 impl ReclaimChecks {
@@ -344,12 +344,12 @@ pub fn recheck(
 ) -> Result<ReclaimChecks, Box<RuntimeFailure>> {
     let sides = both_sides(program, trees, text);
     let mut compare =
-        |faults: [u32; 2], demand| -> Result<OutcomeComparison, Box<RuntimeFailure>> {
+        |faults: [u32; 2], demand| -> Result<OutputCheck, Box<RuntimeFailure>> {
             let programs = sides.each_ref().map(|side| side.read(faults).0);
             let result = compare_by(&programs, demand, budget, options.instance, watch)
                 .map_err(|(_, error)| error)?;
             let [_, new_models] = result.models;
-            Ok(OutcomeComparison { comparison: result.comparison, models: new_models })
+            Ok(OutputCheck { comparison: result.comparison, models: new_models })
         };
 
     let mut checks =

@@ -2,7 +2,7 @@
 
 use crate::clause::{TextAtom, TextClause};
 use crate::keywords::{KeptReason, ReclaimVerdict};
-use crate::question::{OutcomeComparison, ReclaimAnswer, ReclaimChecks};
+use crate::question::{OutputCheck, ReclaimAnswer, ReclaimChecks};
 use crate::relations::RelationTable;
 use crate::storage::StorageUse;
 use crate::uses::RetentionReason;
@@ -290,7 +290,7 @@ fn describe_storage(before: &StorageUse, after: &StorageUse) -> String {
     )
 }
 
-fn describe_comparison(compared: &OutcomeComparison, success: &str, scope: &str) -> String {
+fn describe_comparison(compared: &OutputCheck, success: &str, scope: &str) -> String {
     match &compared.comparison {
         OutcomeComparison::Same => {
             format!("{success} {scope} ({})", counted(compared.models as u64, "ultimate model"))

@@ -139,7 +139,7 @@ impl FaultsObject {
             program: files,
             verdict: answer.verdict.into(),
             basis: match answer.verdict {
-                crate::Verdict::Inconclusive(bound) => format!("bound:{bound}"),
+                crate::LdfiVerdict::Inconclusive(bound) => format!("bound:{bound}"),
                 _ => "searched".to_string(),
             },
             nodes: watershed::json::nodes(program),

@@ -139,7 +139,7 @@ fn a_message_that_is_carried_for_one_step_is_delivered() {
     assert_eq!(found.contested.len(), 1);
     let program = program(text);
     let analysis = analysis::analyze(&program);
-    let options = verify::Plan::CHECK.without_theorems().until(verify::plan::Until::AllContested);
+    let options = verify::Plan::CHECK.without_theorems().until(verify::plan::StopCondition::AllContested);
     let answer = verify::decide(
         &verify::Problem::new(&program, &analysis),
         options,
@@ -267,7 +267,7 @@ fn observers_see_the_order_of_steps_of_different_nodes() {
         blink()@next :- go(); o() :- blink();
         both() :- blink(#a), blink(#b);";
     let found = explored(text);
-    assert!(matches!(found.properties[0], verify::knowledge::Status::Fails(_)));
+    assert!(matches!(found.properties[0], verify::knowledge::KnownStatus::Fails(_)));
 }
 
 /// Returns a program with a race at each of n nodes: whether it waits for a step before its message

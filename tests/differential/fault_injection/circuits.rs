@@ -77,7 +77,7 @@ fn pick(spec: &Specification, program: &Program, mut chosen: u64) -> FaultSet {
         if chosen & 3 != 3 {
             continue;
         }
-        if let semantics::rounds::specification::Fault::Crash(crash) = fault {
+        if let semantics::rounds::specification::RoundFault::Crash(crash) = fault {
             if crashed.contains(&crash.node) || crashed.len() == spec.crashes {
                 continue;
             }

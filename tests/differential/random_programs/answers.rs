@@ -79,7 +79,7 @@ pub fn budget() -> Budget {
 pub const WHOLE: instance::ExhaustiveOptions = instance::ExhaustiveOptions {
     max_models: 64,
     reductions: Reductions::NONE,
-    detail: instance::Detail::Models,
+    detail: instance::OutcomeDetail::Models,
     ..instance::ExhaustiveOptions::DEFAULT
 };
 

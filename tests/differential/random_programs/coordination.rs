@@ -63,7 +63,7 @@ fn in_full(model: &Model, tally: &mut Tally) -> Result<(), String> {
         return Err("no stratified model".to_string());
     };
     let points = match &found.plan {
-        blazes::coordinate::rewrite::Plan::Seals(sealing) => sealing.points.len(),
+        blazes::coordinate::rewrite::CoordinationPlan::Seals(sealing) => sealing.points.len(),
         _ => 0,
     };
     tally.count_if(points > 0, "some rule waits");
@@ -133,13 +133,13 @@ fn least(model: &Model, tally: &mut Tally) -> Result<(), String> {
         PlanResult::NotFound(Some(_)) => tally.count("no plan passed, some were cut"),
         PlanResult::Found(found) => {
             tally.count(match &found.plan {
-                blazes::coordinate::rewrite::Plan::Nothing => "nothing",
-                blazes::coordinate::rewrite::Plan::Once(_) => "sent once",
-                blazes::coordinate::rewrite::Plan::Seals(sealing) if sealing.points.is_empty() => {
+                blazes::coordinate::rewrite::CoordinationPlan::Nothing => "nothing",
+                blazes::coordinate::rewrite::CoordinationPlan::Once(_) => "sent once",
+                blazes::coordinate::rewrite::CoordinationPlan::Seals(sealing) if sealing.points.is_empty() => {
                     "kept only"
                 }
-                blazes::coordinate::rewrite::Plan::Seals(_) => "sealed",
-                blazes::coordinate::rewrite::Plan::Order(..) => "ordered",
+                blazes::coordinate::rewrite::CoordinationPlan::Seals(_) => "sealed",
+                blazes::coordinate::rewrite::CoordinationPlan::Order(..) => "ordered",
             });
             // Reads the rewritten program again from its text, and searches it without reductions.
             let again = try_program(&found.trial.text)?;

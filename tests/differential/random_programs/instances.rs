@@ -68,7 +68,7 @@ pub fn what_is_proved_holds_in_small_instances(
     let budget = answers::budget();
     let by_meaning = || super::confluence_proofs::proof(&program, &analysis).is_some();
     let is_proved = analysis.theorem.is_some() || by_meaning();
-    let options = Plan::CHECK.without_theorems().until(verify::plan::Until::AllContested);
+    let options = Plan::CHECK.without_theorems().until(verify::plan::StopCondition::AllContested);
     let Ok(outcome) = search_small_instances(
         &Problem::new(&program, &analysis).with_single_outcome(),
         &bare,

@@ -22,7 +22,7 @@ fn options(reductions: Reductions) -> instance::ExhaustiveOptions {
     instance::ExhaustiveOptions {
         max_models: 64,
         reductions,
-        detail: instance::Detail::Models,
+        detail: instance::OutcomeDetail::Models,
         is_large: reductions.symmetry,
         ..instance::ExhaustiveOptions::DEFAULT
     }

@@ -69,7 +69,7 @@ fn one_node(program: &Program) -> Program {
         name: "network".to_string(),
         arity: 1,
         lattice: None,
-        kind: dedalus::program::Kind::Static,
+        kind: dedalus::program::RelationKind::Static,
         observer: false,
         builtin: false,
         normalised: false,

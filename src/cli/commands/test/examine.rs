@@ -127,7 +127,7 @@ pub fn test_program(
         search: base.statistics(),
         expectations: expectations.len(),
         failures,
-        malformed: malformed,
+        malformed,
         warnings,
         sources: base.sources,
     }

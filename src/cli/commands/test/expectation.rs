@@ -17,7 +17,7 @@
 use crate::commands::test::faults;
 use crate::commands::test::faults::FaultExpectation;
 use crate::session::list::items;
-use crate::session::options::FaultOptions;
+use crate::session::options::FaultArguments;
 use clap::Parser;
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::{DeliveryOrder, resolve};
@@ -226,7 +226,7 @@ fn malformed(span: Span, message: &str, help: &str) -> Box<Diagnostic> {
 #[command(no_binary_name = true, disable_help_flag = true)]
 struct ExpectationOptions {
     #[command(flatten)]
-    faults: FaultOptions,
+    faults: FaultArguments,
     #[arg(long, value_parser = ["any", "fifo"])]
     network: Option<String>,
     #[arg(long, value_parser = ["any", "one"])]

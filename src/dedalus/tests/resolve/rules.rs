@@ -21,7 +21,7 @@ fn order(rule: &Rule) -> Vec<String> {
         .map(|condition| match condition {
             Condition::Compare { checked: true, .. } => "c".to_string(),
             Condition::Compare { .. } => "C".to_string(),
-            Condition::Bind { variable, .. } => rule.variables[variable].clone(),
+            Condition::Bind { variable, .. } => rule.variables[*variable].clone(),
             Condition::Member { .. } => "m".to_string(),
         })
         .collect()
@@ -50,7 +50,7 @@ fn expressions_in_positive_atoms_become_conditions() {
         panic!("{:?}", rule.conditions)
     };
     assert_eq!(rule.positive[1].terms, [Term::Variable(*made)]);
-    assert!(rule.variables[made].starts_with('_'));
+    assert!(rule.variables[*made].starts_with('_'));
     assert!(rule.can_err);
 }
 

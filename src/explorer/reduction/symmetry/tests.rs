@@ -240,7 +240,7 @@ fn each_difference_in_rules_or_facts_is_needed() {
         let program = parse(&format!("{BASE} {rules}"));
         assert_eq!(format_classes(&program, None), remaining, "{rules}");
         assert!(is_sound(&program, None), "{rules}");
-        assert!(!is_sound(&program, Some(Mutation::Overlooked(difference))), "{rules}");
+        assert!(!is_sound(&program, Some(ReductionBug::Overlooked(difference))), "{rules}");
     }
 }
 
@@ -256,7 +256,7 @@ fn nodes_must_have_the_same_restrictions_and_faults() {
     {
         assert_eq!(format_classes(&program, None), "u,v");
         assert_eq!(
-            format_classes(&program, Some(Mutation::Overlooked(difference))),
+            format_classes(&program, Some(ReductionBug::Overlooked(difference))),
             "u,v worker1,worker2"
         );
     }
@@ -266,7 +266,7 @@ fn nodes_must_have_the_same_restrictions_and_faults() {
 fn a_node_is_not_exchanged_with_another_value() {
     let program = parse("nodes a, b; peer(#a, b); peer(#a, c); ping(#P)@async :- peer(P);");
     assert_eq!(format_classes(&program, None), "");
-    assert!(!is_sound(&program, Some(Mutation::Overlooked(SymbolDifference::Network))));
+    assert!(!is_sound(&program, Some(ReductionBug::Overlooked(SymbolDifference::Network))));
 }
 
 #[test]
