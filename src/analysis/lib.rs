@@ -1,6 +1,6 @@
 //! The classifier, and everything else that the rules of a program say without a search.
 //!
-//! Start with [`analyse`]. Most analyses read the graph in [`dependency`], which [`dot`] draws, and
+//! Start with [`analyze`]. Most analyses read the graph in [`dependency`], which [`dot`] draws, and
 //! their time is linear in the size of the program.
 //!
 //! | Module | Question |
@@ -72,13 +72,13 @@ pub struct Analysis {
 /// Runs all analyses. The time is linear in the size of the program.
 ///
 /// ```
-/// use analysis::{Class, analyse};
+/// use analysis::{Class, analyze};
 /// use support::load::Source;
 ///
 /// let text = "nodes a, b; output got; item(#a, x);
 ///             got(#b, X)@async :- item(#a, X);
 ///             got(X)@next :- got(X);";
-/// let analysis = analyse(&Source::text(text).program());
+/// let analysis = analyze(&Source::text(text).program());
 /// assert_eq!(analysis.classification.class, Class::DedalusPlus);
 /// assert!(analysis.theorem.is_some());
 /// ```

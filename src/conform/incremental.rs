@@ -72,7 +72,7 @@ impl FactSetStore {
 pub enum EvaluatedRules {
     /// The operational rules, at this node.
     Operational(NodeId),
-    /// The history rules, after a step of this node. Their results are in [`DerivedSets::kept`].
+    /// The history rules, after a step of this node. Their results are in [`DerivedSets::stored`].
     History(NodeId),
     /// The deductive observer rules.
     Observers,

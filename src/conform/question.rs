@@ -65,22 +65,23 @@ impl StateLimit {
 /// Finds a run of `program` that explains a log.
 ///
 /// ```
-/// use conform::log::Log;
+/// use conform::log::ParsedLog;
 /// use conform::question::{Conformance, conform};
-/// use dedalus::syntax::load::Input;
-/// use semantics::{budget::Budget, log::Options};
+/// use dedalus::syntax::load::SourceInput;
+/// use semantics::{budget::Budget, log::LogGuarantees};
 ///
 /// let text = "nodes a, b; event start; start(#a)@1; ping(#b)@async <- start(#a);";
-/// let input = Input::Text { name: "ping.ded".into(), text: text.into() };
+/// let input = SourceInput::Text { name: "ping.ded".into(), text: text.into() };
 /// let model = verify::read::read(&[input], &Default::default()).into_model().unwrap();
 ///
 /// // The message is sent once, but the log says that it arrives twice.
 /// let line = r#"{"node": "b", "received": "ping(#b)"}"#;
-/// let log = Log::read("ping.ndjson", &[line, line].join("\n")).unwrap();
+/// let log = ParsedLog::read("ping.ndjson", &[line, line].join("\n")).unwrap();
 /// let steps = log.steps(&model.program).unwrap();
 ///
 /// let budget = Budget::default();
-/// let answer = conform(&model.program, &steps, LogGuarantees::default(), &budget, &mut |_| ()).unwrap();
+/// let guarantees = LogGuarantees::default();
+/// let answer = conform(&model.program, &steps, guarantees, &budget, &mut |_| ()).unwrap();
 /// assert!(matches!(answer.result, Conformance::Refused { logged: 1, .. }));
 /// ```
 ///
@@ -124,8 +125,8 @@ pub fn conform(
 /// Checks whether a log was only accepted because its lines could be reordered, given the
 /// `accepted` run.
 ///
-/// If a short search shows that the log violates an invariant with [`LogGuarantees::ordered`], returns
-/// the index of the logged step at which it does, and the invariant. Only programs with an
+/// If a short search shows that the log violates an invariant with [`LogGuarantees::ordered`],
+/// returns the index of the logged step at which it does, and the invariant. Only programs with an
 /// invariant across nodes are searched.
 pub fn violation_in_order(
     program: &Program,

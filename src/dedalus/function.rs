@@ -2,8 +2,8 @@
 //! functions such as `size`, and those that a program declares (lattices §1 and §6).
 //!
 //! To add a built-in function, give it a variant of [`Function`], a name in [`Function::NAMED`], a
-//! result in [`Function::apply`], and, if it is monotone, an arm in [`Function::of_lattice`]. The
-//! parser, all evaluators and the checks follow from that.
+//! result in [`Function::apply`], and, if it is monotone, an arm in [`Function::monotonicity_in`].
+//! The parser, all evaluators and the checks follow from that.
 
 use crate::lattice::{Lattice, bottom};
 use crate::value::{CompoundShape, Value, ValueTooLarge};

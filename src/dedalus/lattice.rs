@@ -141,7 +141,7 @@ impl Lattice {
         }
     }
 
-    /// Merges two values, which must be in the normal form of [`Lattice::admit`].
+    /// Merges two values, which must be in the normal form of [`Lattice::normalize`].
     ///
     /// # Errors
     /// Fails if the result is too large, or if a declared join fails.

@@ -11,7 +11,7 @@
 //! ```
 //! use dedalus::program::RuleKind;
 //! use dedalus::program::resolve::resolve;
-//! use dedalus::syntax::load::{Input, load};
+//! use dedalus::syntax::load::{SourceInput, load};
 //!
 //! let text = "
 //!     nodes client, server;
@@ -24,7 +24,7 @@
 //! ";
 //!
 //! // Parse the text, and expand shorthands such as `keep`.
-//! let loaded = load(&[Input::Text { name: "store.ded".into(), text: text.into() }]);
+//! let loaded = load(&[SourceInput::Text { name: "store.ded".into(), text: text.into() }]);
 //! assert!(loaded.diagnostics.is_empty());
 //!
 //! // Resolve names, and check the rules.

@@ -25,10 +25,10 @@
 //!
 //! ```
 //! use dedalus::program::resolve::resolve;
-//! use dedalus::syntax::load::{Input, load};
+//! use dedalus::syntax::load::{SourceInput, load};
 //! use explorer::driver::{Driver, Storage};
 //! use explorer::reduction::Reductions;
-//! use explorer::safety::TableSearch;
+//! use explorer::safety::SafetySearch;
 //! use semantics::budget::Budget;
 //!
 //! let text = "
@@ -37,18 +37,18 @@
 //!     ping(#b)@async :- start(#a);
 //!     pinged() :- ping();
 //!     never pinged;";
-//! let loaded = load(&[Input::Text { name: "ping.ded".into(), text: text.into() }]);
+//! let loaded = load(&[SourceInput::Text { name: "ping.ded".into(), text: text.into() }]);
 //! let (program, _diagnostics) = resolve(&loaded.sources, &loaded.trees, &Default::default());
 //! let program = program.expect("the program is valid");
 //!
 //! let budget = Budget::default();
-//! let search = TableSearch::new(&program, &budget, Reductions::ALL);
+//! let search = SafetySearch::new(&program, &budget, Reductions::ALL);
 //! let mut storage = Storage::Memory;
 //! let mut driver = Driver::new(search, &"ping", &mut storage);
 //! while driver.step(&mut storage, false).is_none() {}
 //!
-//! let counterexample = driver.search.run_to(Some(0), &budget).expect("no limit is reached");
-//! assert_eq!(counterexample.map(|run| run.stem.len()), Some(2));
+//! let run = driver.search.counterexample(Some(0), &budget).expect("no limit is reached");
+//! assert_eq!(run.map(|run| run.stem.len()), Some(2));
 //! ```
 
 pub mod driver;

@@ -234,19 +234,19 @@ struct Control {
 ///
 /// ```
 /// use dedalus::program::resolve;
-/// use dedalus::syntax::load::{Input, load};
-/// use explorer::driver::Search as _;
-/// use explorer::liveness::{Detail, FairSearch, Options};
+/// use dedalus::syntax::load::{SourceInput, load};
+/// use explorer::driver::ResumableSearch as _;
+/// use explorer::liveness::{FairSearch, FairSearchOptions, OutcomeDetail};
 /// use explorer::reduction::Reductions;
-/// use search::cover::Shards;
+/// use search::cover::ShardedStore;
 /// use semantics::budget::Budget;
 ///
 /// let text = "nodes a, b; start(#a)@1; hello(#b)@async :- start(#a); keep hello; output hello;";
-/// let loaded = load(&[Input::Text { name: "hello.ded".into(), text: text.into() }]);
+/// let loaded = load(&[SourceInput::Text { name: "hello.ded".into(), text: text.into() }]);
 /// let (program, _) = resolve::resolve(&loaded.sources, &loaded.trees, &Default::default());
 /// let program = program.unwrap();
 ///
-/// let options = Options {
+/// let options = FairSearchOptions {
 ///     reductions: Reductions::ALL,
 ///     can_fail: true,
 ///     detail: OutcomeDetail::Verdict,
@@ -256,7 +256,7 @@ struct Control {
 ///     is_large: false,
 /// };
 /// let mut search = FairSearch::new(&program, &Budget::default(), options).unwrap();
-/// let mut store = Shards::default();
+/// let mut store = ShardedStore::default();
 /// while search.advance(&mut store).unwrap().is_none() {}
 ///
 /// // Every fair run ends with `hello` at `b`.

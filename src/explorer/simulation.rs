@@ -80,7 +80,7 @@ enum Purpose {
 ///
 /// ```
 /// # use dedalus::program::resolve::resolve;
-/// # use dedalus::syntax::load::{Input, load};
+/// # use dedalus::syntax::load::{SourceInput, load};
 /// use explorer::simulation::Sampler;
 /// use semantics::budget::Budget;
 ///
@@ -90,11 +90,11 @@ enum Purpose {
 ///     ping(#b)@async :- start(#a);
 ///     pinged() :- ping();
 ///     never pinged;";
-/// # let loaded = load(&[Input::Text { name: "ping.ded".into(), text: text.into() }]);
+/// # let loaded = load(&[SourceInput::Text { name: "ping.ded".into(), text: text.into() }]);
 /// # let (program, _) = resolve(&loaded.sources, &loaded.trees, &Default::default());
 /// # let program = program.expect("the program is valid");
 /// let mut sampler = Sampler::new(&program, &Budget::default());
-/// sampler.seeks.fill(true);
+/// sampler.seeks_violation.fill(true);
 ///
 /// let counterexamples = sampler.sample(10_000);
 /// let (property, run) = &counterexamples[0];
@@ -127,8 +127,9 @@ pub struct Sampler<'p> {
 }
 
 impl<'p> Sampler<'p> {
-    /// Creates a sampler, which looks for nothing until [`Self::seeks`] or [`Self::compares`] is
-    /// set. The limits on states and transitions both apply to the total number of steps.
+    /// Creates a sampler, which looks for nothing until [`Self::seeks_violation`] or
+    /// [`Self::collects_outcomes`] is set. The limits on states and transitions both apply to the
+    /// total number of steps.
     pub fn new(program: &'p Program, budget: &Budget) -> Self {
         let budget = Budget { max_facts: budget.max_facts.min(MAX_FACTS), ..budget.clone() };
         Sampler {
@@ -208,8 +209,8 @@ impl<'p> Sampler<'p> {
         Vec::new()
     }
 
-    /// Takes one run. For each property in [`Self::seeks`] that it violates, returns the index and
-    /// a shortened counterexample, and stops seeking that property.
+    /// Takes one run. For each property in [`Self::seeks_violation`] that it violates, returns the
+    /// index and a shortened counterexample, and stops seeking that property.
     pub fn take_run(&mut self) -> Vec<(usize, Schedule)> {
         if self.run.evaluation_work() > MAX_EVALUATION_WORK {
             self.empty_tables();

@@ -114,7 +114,7 @@ pub fn audit_proof(
     })
 }
 
-/// Like [`cross_examine`], with the prover whose translation the proof uses.
+/// Like [`audit_proof`], with the prover whose translation the proof uses.
 fn examine(
     task: ProofTask<'_>,
     prover: Option<&Prover<'_>>,

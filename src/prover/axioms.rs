@@ -74,7 +74,8 @@ pub struct SymbolicRun<'s> {
     suffix: &'static str,
     /// The predicates that were passed to [`Self::ever`], and so need the axioms about it.
     used_in_ever: RefCell<BTreeSet<PredicateIndex>>,
-    /// The predicates that were passed to [`Self::shows`], and so need the axioms about snapshots.
+    /// The predicates that were passed to [`Self::snapshot_shows`], and so need the axioms about
+    /// snapshots.
     used_in_snapshot: RefCell<BTreeSet<PredicateIndex>>,
 }
 

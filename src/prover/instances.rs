@@ -108,13 +108,13 @@ fn roles_of(program: &Program) -> Vec<NodeRole> {
 /// Creates instances of a program. The same seed always gives the same instance.
 ///
 /// ```
-/// use dedalus::program::resolve::{Options, resolve};
-/// use dedalus::syntax::load::{Input, load};
-/// use prover::instances::Generator;
+/// use dedalus::program::resolve::{ResolveOptions, resolve};
+/// use dedalus::syntax::load::{SourceInput, load};
+/// use prover::instances::InstanceGenerator;
 ///
 /// let text = "nodes a, b; output heavy; weight(#a, 7); heavy() :- weight(W), W > 5;";
-/// let loaded = load(&[Input::Text { name: "heavy.ded".into(), text: text.into() }]);
-/// let (program, _) = resolve(&loaded.sources, &loaded.trees, &Options::default());
+/// let loaded = load(&[SourceInput::Text { name: "heavy.ded".into(), text: text.into() }]);
+/// let (program, _) = resolve(&loaded.sources, &loaded.trees, &ResolveOptions::default());
 /// let generator = InstanceGenerator::new(&program.unwrap());
 ///
 /// // Seed 0 gives the program's own instance.

@@ -50,10 +50,10 @@
 //! On any network, a node gets answers only from those that it has asked:
 //!
 //! ```
-//! use dedalus::program::resolve::{Options, resolve};
-//! use dedalus::syntax::load::{Input, load};
-//! use prover::obstacle::{Obstacle, obstacle};
-//! use prover::{Finding, Limits, Task, prove};
+//! use dedalus::program::resolve::{ResolveOptions, resolve};
+//! use dedalus::syntax::load::{SourceInput, load};
+//! use prover::obstacle::{ProofObstacle, obstacle};
+//! use prover::{ProofLimits, ProofStatus, ProofTask, prove};
 //! use semantics::budget::Budget;
 //!
 //! let text = "
@@ -63,12 +63,12 @@
 //!     ping(#P, N)@async :- start(#N, P);
 //!     pong(#N, P)@async :- ping(#P, N);
 //!     unasked(P) :- pong(P), notin asked(P);";
-//! let loaded = load(&[Input::Text { name: "ping.ded".into(), text: text.into() }]);
-//! let (program, _) = resolve(&loaded.sources, &loaded.trees, &Options::default());
+//! let loaded = load(&[SourceInput::Text { name: "ping.ded".into(), text: text.into() }]);
+//! let (program, _) = resolve(&loaded.sources, &loaded.trees, &ResolveOptions::default());
 //! let program = program.expect("the program has no errors");
-//! let analysis = analysis::analyse(&program);
+//! let analysis = analysis::analyze(&program);
 //!
-//! let task = Task {
+//! let task = ProofTask {
 //!     program: &program,
 //!     analysis: &analysis,
 //!     properties: &[0],
@@ -79,7 +79,7 @@
 //! let is_proved = matches!(report.properties[..], [(0, ProofStatus::Proved(_))]);
 //!
 //! // Without the feature `z3`, nothing is proved.
-//! let has_solver = obstacle(task, Some(0)) != Some(Obstacle::NoSolver);
+//! let has_solver = obstacle(task, Some(0)) != Some(ProofObstacle::NoSolver);
 //! assert_eq!(is_proved, has_solver);
 //! ```
 
@@ -216,7 +216,7 @@ fn is_provable(task: ProofTask<'_>) -> bool {
 /// error.
 ///
 /// The result is empty if this build has no solver, or if the program as a whole has an
-/// [obstacle](obstacle::Obstacle).
+/// [obstacle](obstacle::ProofObstacle).
 pub fn prove(task: ProofTask<'_>, limits: ProofLimits, budget: &Budget) -> ProverReport {
     if !IS_AVAILABLE || !is_provable(task) {
         return ProverReport::default();

@@ -22,18 +22,19 @@ pub struct ProverReport {
     /// and after a timeout or an interrupt, others may be missing too.
     pub properties: Vec<(usize, ProofStatus)>,
     /// The result for each of [`dedalus::program::Premises::hints`], if the attempt has judged
-    /// them. A false hint is open, with a counterexample that [is reached](CandidateCounterexample::is_reached).
+    /// them. A false hint is open, with a counterexample that [is
+    /// reached](CandidateCounterexample::is_reached).
     pub hints: Vec<ProofStatus>,
     /// The result for confluence, if the task asks for it.
     pub outcome: Option<ProofStatus>,
     /// Without a proof of confluence: the first relation on which runs may differ.
     pub differing: Option<RelationId>,
-    /// With [`crate::Limits::certifies`], the SMT-LIB scripts for all proved goals. In their
+    /// With [`crate::ProofLimits::certifies`], the SMT-LIB scripts for all proved goals. In their
     /// comments, `@2:17` stands for the rule at offset 17 of file 2.
     pub certificate: String,
     /// The number of queries.
     pub queries: u64,
-    /// The work that the attempt took, in the units of [`crate::Limits`].
+    /// The work that the attempt took, in the units of [`crate::ProofLimits`].
     pub work: u64,
 }
 

@@ -46,7 +46,7 @@ pub fn show_facts<'a>(
     texts
 }
 
-/// Formats each set of facts with [`shown`], and sorts the results.
+/// Formats each set of facts with [`show_facts`], and sorts the results.
 pub fn show_models<'a, M>(
     program: &Program,
     models: impl IntoIterator<Item = M>,

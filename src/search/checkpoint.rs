@@ -157,7 +157,7 @@ impl Checkpoints {
 
     /// Saves a search: `contents` writes its segment. Those of all other searches stay in the file,
     /// because a resumed command can be stopped before it gets to them. If writing fails,
-    /// [`Self::unwritten`] returns the reason.
+    /// [`Self::write_error`] returns the reason.
     pub fn save(
         &self,
         search: u64,

@@ -8,9 +8,9 @@
 //!
 //! For a maximal fair component C, U(C) is the smallest model of all parts of C. Every other model
 //! belongs to a smaller part. It is U(C') for a maximal fair component C' of C, restricted to the
-//! transitions that keep some further facts. [`analyse`] finds out, fact by fact and exactly, which
-//! facts are in every model, and which are in some model. It lists the models themselves up to a
-//! given number.
+//! transitions that keep some further facts. [`analyze_fair_runs`] finds out, fact by fact and
+//! exactly, which facts are in every model, and which are in some model. It lists the models
+//! themselves up to a given number.
 //!
 //! **Example.** Node `a` sends `ping` to node `b` forever, and the output `busy` holds in exactly
 //! the steps of `b` that receive one. The maximal fair component has steps of `b` with and without
@@ -18,14 +18,15 @@
 //! idle steps of `b`. The rest is still fair, so {`busy`} is a second model.
 //!
 //! **Lattices.** If a column merges, a run has a value for each cell that becomes permanently true:
-//! the greatest one that the cell never falls below from some step on (lattices §3). [`keeping`]
-//! restricts a component to the steps with at least a given value. The values to try are the
-//! *pieces* into which [`common_outputs`](crate::system::Outcomes::common_outputs) splits the
-//! values of the steps. Let c be the value of a component, and let a run in it have another value
-//! u. Then u is greater than c, and has a piece that is not below c. All steps of the run have at
-//! least this piece, so the restriction by it leaves a component with another value than c. So the
-//! pieces decide whether there is another model. They find all models if there are fewer than the
-//! given number.
+//! the greatest one that the cell never falls below from some step on (lattices §3).
+//! [`fair_parts_keeping`] restricts a component to the steps with at least a given value. The
+//! values to try are the *pieces* into which
+//! [`common_outputs`](crate::system::SystemOutcomes::common_outputs) splits the values of the
+//! steps. Let c be the value of a component, and let a run in it have another value u. Then u is
+//! greater than c, and has a piece that is not below c. All steps of the run have at least this
+//! piece, so the restriction by it leaves a component with another value than c. So the pieces
+//! decide whether there is another model. They find all models if there are fewer than the given
+//! number.
 //!
 //! **Representation.** A fact belongs to a node, so a model consists of one set of output facts per
 //! node. The system numbers these sets. A model is stored as a row of these numbers until its facts
@@ -176,7 +177,7 @@ impl UltimateModels {
     }
 
     /// Identifies the inputs of the runs with this model
-    /// ([`Outcomes::inputs`](crate::system::Outcomes::inputs)).
+    /// ([`SystemOutcomes::inputs`](crate::system::SystemOutcomes::inputs)).
     pub fn inputs(&self, model: usize) -> Option<u32> {
         self.rows.get(model as u32).get(self.nodes).copied()
     }

@@ -37,7 +37,7 @@ pub fn map_growth<K, V, H>(map: &std::collections::HashMap<K, V, H>) -> usize {
 /// A table of distinct slices of any length.
 ///
 /// ```
-/// use search::words::Slices;
+/// use search::words::SliceInterner;
 ///
 /// let mut states = SliceInterner::default();
 /// assert_eq!(states.intern(&[7, 8]), 0);

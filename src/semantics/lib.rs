@@ -28,8 +28,8 @@
 //! let [a, b] = [NodeId(0), NodeId(1)];
 //! let mut simulation = Simulation::new(&program, &Budget::default());
 //!
-//! simulation.deliver(&ScheduledStep::of(a, [])).expect("an idle step is possible");
-//! let receive = ScheduledStep::of(b, simulation.in_flight_to(b));
+//! simulation.deliver(&ScheduledStep::new(a, [])).expect("an idle step is possible");
+//! let receive = ScheduledStep::new(b, simulation.in_flight_to(b));
 //! assert!(simulation.deliver(&receive).is_ok());
 //! assert!(simulation.deliver(&receive).is_err(), "the only copy has arrived");
 //! ```

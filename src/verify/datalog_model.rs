@@ -11,8 +11,8 @@
 //! the strata below.
 //!
 //! Both are computed as one local step of a *global program*, in which each relation has its
-//! location as its first column, and all rules are deductive. `tests/properties/datalog.rs`
-//! computes them in another way.
+//! location as its first column, and all rules are deductive.
+//! `tests/support/oracles/datalog.rs` computes them in another way.
 //!
 //! **Example.** With `nodes a, b;` and the fact `item(#a, 1)`, the rules on the left become those
 //! on the right, whose fixpoint has `copy(b, 1)`. Every fair run indeed ends with `copy(#b, 1)`.

@@ -1,9 +1,9 @@
 //! Reads files, and returns a checked and analyzed program.
 //!
-//! Reading parses the files, expands the items that depend on the instance ([`with_facts`]),
-//! resolves names, tests the instance against the assumptions, and runs the static analysis. Two
-//! kinds of program are templates from which many can be read: one that is [`bare`] lacks its
-//! instance, and one that is [`open`] has unknown inputs.
+//! Reading parses the files, expands the items that depend on the instance
+//! ([`expand_facts_and_foralls`]), resolves names, tests the instance against the assumptions, and
+//! runs the static analysis. Two kinds of program are templates from which many can be read: one
+//! that is [`bare`] lacks its instance, and one that is [`open`] has unknown inputs.
 
 pub mod bare;
 mod computed_facts;

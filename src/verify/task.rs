@@ -23,7 +23,7 @@ pub struct ExhaustiveOptions {
     /// makes the racing searches due on small programs, where they would otherwise never run.
     pub head_start: usize,
     /// For tests: whether to use from the start what only pays off in a large search
-    /// ([`explorer::liveness::Options::is_large`]).
+    /// ([`explorer::liveness::FairSearchOptions::is_large`]).
     pub is_large: bool,
 }
 

@@ -1,7 +1,7 @@
 //! Turns a transformed program back into source text, for commands such as `coordinate` and
 //! `reclaim`.
 //!
-//! A rewrite starts from the author's [`items`] with their comments, adds rules with [fresh
+//! A rewrite starts from the author's [`merged_items`] with their comments, adds rules with [fresh
 //! names](names), and formats the result like `watershed fmt`.
 //!
 //! The text is parsed and checked again like any other program, so no answer relies on a rewrite

@@ -96,17 +96,17 @@ impl<'a> RecordedRun<'a> {
 /// use dedalus::program::NodeId;
 /// use dedalus::program::resolve::resolve;
 /// use dedalus::schedule::ScheduledStep;
-/// use dedalus::syntax::load::{Input, load};
+/// use dedalus::syntax::load::{SourceInput, load};
 /// use semantics::Simulation;
-/// use witness::trace::{Recorded, Subject};
+/// use witness::trace::{RecordedRun, TraceSubject};
 ///
 /// let text = "nodes a, b; go(#a)@1; ping(#b)@async :- go(#a);";
-/// let loaded = load(&[Input::Text { name: "ping.ded".into(), text: text.into() }]);
+/// let loaded = load(&[SourceInput::Text { name: "ping.ded".into(), text: text.into() }]);
 /// let (program, _) = resolve(&loaded.sources, &loaded.trees, &Default::default());
 /// let program = program.expect("the text has no errors");
 ///
 /// let mut simulation = Simulation::new(&program, &Default::default());
-/// let records = [simulation.deliver(&ScheduledStep::of(NodeId(0), [])).expect("a can start")];
+/// let records = [simulation.deliver(&ScheduledStep::new(NodeId(0), [])).expect("a can start")];
 /// let run = RecordedRun::new(&records, records.len());
 ///
 /// let trace = TraceSubject::new(&program, &loaded.sources, [run]).trace(false);

@@ -38,8 +38,8 @@ pub struct Valuation {
     pub is_present: Vec<bool>,
 }
 
-/// Returns whether a symbol looks like those that [`Unknowns::stand_ins`] gives to unknown
-/// constants.
+/// Returns whether a symbol looks like those that [`Unknowns::placeholder_valuation`] gives to
+/// unknown constants.
 pub(crate) fn is_stand_in(symbol: &str) -> bool {
     symbol.starts_with('?')
 }
@@ -215,7 +215,8 @@ impl Unknowns {
         self.assumptions.iter().find(|assumption| !valuation.satisfies(assumption))
     }
 
-    /// Returns the valuation as text. Its literals can be converted back with [`Unknowns::read`].
+    /// Returns the valuation as text. Its literals can be converted back with
+    /// [`Unknowns::read_valuation`].
     pub fn show(&self, valuation: &Valuation) -> String {
         let mut literals = Vec::new();
         for (name, _) in &self.constants {

@@ -109,7 +109,7 @@ impl SemiNaive {
         Ok(result)
     }
 
-    /// Like [`Self::step_ids`], but overwrites `result` in order to reuse its memory.
+    /// Like [`Self::step_interned`], but overwrites `result` in order to reuse its memory.
     pub(crate) fn step_into(
         &mut self,
         node: NodeId,

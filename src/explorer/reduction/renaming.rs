@@ -79,7 +79,7 @@ struct SortKey {
     index: u32,
 }
 
-/// Working memory that calls of [`Renaming::represent`] can reuse.
+/// Working memory that calls of [`Renaming::normalize`] can reuse.
 #[derive(Debug, Default)]
 pub struct RenamingScratch {
     keys: Inline<SortKey>,
@@ -302,7 +302,7 @@ impl Renaming {
         Ok(())
     }
 
-    /// Adds an entry that [`Self::represent`] has missed.
+    /// Adds an entry that [`Self::normalize`] has missed.
     pub fn compute(&mut self, system: &mut dyn Parts, miss: RenamingMiss) {
         match miss {
             RenamingMiss::Colors { position, word } => {

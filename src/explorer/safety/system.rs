@@ -1,9 +1,10 @@
 //! The reduced transition system, whose transitions are the [moves](super::moves) of the nodes.
 //!
-//! A state is a slice of words, as in [`Asynchronous`](crate::system::asynchronous::Asynchronous):
-//! a local state and a buffer for each node, and then, if the program needs them, a snapshot for
-//! each node, the history and the adversary. A node has [`NO_SNAPSHOT`] if it is enough to test the
-//! snapshots along its silent paths.
+//! A state is a slice of words, as in
+//! [`AsynchronousSystem`](crate::system::asynchronous::AsynchronousSystem): a local state and a
+//! buffer for each node, and then, if the program needs them, a snapshot for each node, the history
+//! and the adversary. A node has [`NO_SNAPSHOT`] if it is enough to test the snapshots along its
+//! silent paths.
 //!
 //! Several threads expand states at once, so the methods for this only read the tables, and return
 //! a [`TableMiss`] if an entry is absent. A single thread then fills it in and tries again

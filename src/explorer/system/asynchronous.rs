@@ -1,8 +1,8 @@
 //! The transition system of a program on an asynchronous network (semantics §2).
 //!
-//! In a transition, one node receives some of the messages in flight to it, takes a
-//! [local step](super::local), and adds what it sends to the [buffers](super::network) of the
-//! addressees. A [`TransitionChoice`] says which node that is, what it receives, and which inputs and faults
+//! In a transition, one node receives some of the messages in flight to it, takes a [local
+//! step](super::local), and adds what it sends to the [buffers](super::network) of the addressees.
+//! A [`TransitionChoice`] says which node that is, what it receives, and which inputs and faults
 //! are injected.
 //!
 //! | Module | Subject |
@@ -61,17 +61,18 @@ use transitions::TransitionCaches;
 /// states.
 ///
 /// ```
-/// use dedalus::program::resolve::{Options, resolve};
-/// use dedalus::syntax::load::{Input, load};
-/// use explorer::system::asynchronous::{Asynchronous, Counting};
+/// use dedalus::program::resolve::{ResolveOptions, resolve};
+/// use dedalus::syntax::load::{SourceInput, load};
+/// use explorer::system::asynchronous::{AsynchronousSystem, CopyCounting};
 /// use search::system::System;
 /// use semantics::budget::Budget;
 ///
 /// let text = "nodes a, b;  peer(#a, b)@1;  ping(#To)@async :- peer(To);";
-/// let loaded = load(&[Input::Text { name: "ping.ded".into(), text: text.into() }]);
-/// let (program, _) = resolve(&loaded.sources, &loaded.trees, &Options::default());
+/// let loaded = load(&[SourceInput::Text { name: "ping.ded".into(), text: text.into() }]);
+/// let (program, _) = resolve(&loaded.sources, &loaded.trees, &ResolveOptions::default());
 /// let program = program.expect("a valid program");
-/// let mut system = AsynchronousSystem::new(&program, &Budget::default(), &CopyCounting::default());
+/// let counting = CopyCounting::default();
+/// let mut system = AsynchronousSystem::new(&program, &Budget::default(), &counting);
 ///
 /// // At first, each node can only take an idle step.
 /// let mut state = Vec::new();
@@ -85,7 +86,7 @@ use transitions::TransitionCaches;
 /// system.step(&state, choices[0], &mut next)?;
 /// system.enabled(&next, &mut choices)?;
 /// assert_eq!(choices.len(), 3);
-/// # Ok::<(), search::system::Stop>(())
+/// # Ok::<(), search::system::TransitionError>(())
 /// ```
 #[derive(Debug)]
 pub struct AsynchronousSystem<'p> {

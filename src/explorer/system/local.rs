@@ -57,7 +57,7 @@ pub(crate) struct LocalTransition {
     pub sent: u32,
     /// The node's [snapshot word](observation) after the step, or 0 if there are no observers.
     pub snapshot: u32,
-    /// The facts of the step that history rules read, as a number for [`LocalSteps::snapshot`].
+    /// The facts of the step that history rules read, as a number for [`LocalSteps::observed_set`].
     pub recorded: u32,
     /// Whether the node derives a fact of a `never` relation in the step.
     pub violates_invariant: bool,
@@ -105,7 +105,7 @@ pub(crate) struct LocalSteps {
     observed_sets: ListInterner<FactId>,
     output_tables: OutputTables,
 
-    /// The results of [`Self::moved`].
+    /// The results of [`Self::step`].
     transitions: DirectMappedCache<StepKey, LocalTransition>,
     /// The results of [`Self::idle_snapshot`].
     idle_snapshots: DirectMappedCache<(NodeId, LocalId), u32>,
@@ -116,7 +116,7 @@ pub(crate) struct LocalSteps {
     input: Vec<FactId>,
     /// Its result.
     result: InternedStepResult,
-    /// The step of the latest call of [`Self::moved_anew`].
+    /// The step of the latest call of [`Self::step_uncached`].
     latest_step: EvaluatedStep,
     /// See [`Self::work`].
     work: usize,
@@ -178,7 +178,7 @@ impl LocalSteps {
         Ok(self.transitions.put(key, transition))
     }
 
-    /// Like [`Self::moved`], with an empty inbox.
+    /// Like [`Self::step`], with an empty inbox.
     #[inline(always)]
     pub fn idle_step(
         &mut self,
@@ -188,7 +188,7 @@ impl LocalSteps {
         self.step(node, local, EMPTY_INBOX, &[])
     }
 
-    /// Like [`Self::moved`], but neither reads nor fills its cache.
+    /// Like [`Self::step`], but neither reads nor fills its cache.
     #[inline(always)]
     pub fn step_uncached(
         &mut self,

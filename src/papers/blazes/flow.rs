@@ -1,10 +1,10 @@
 //! Finds where a graph of components needs coordination (`watershed flow`).
 //!
-//! A system is a [`FlowGraph`] of *components*, connected by *streams*. Each *path* from an input of a
-//! component to one of its outputs has an [`Annotation`], which says whether the path is sensitive
-//! to message order and whether it writes state. From these annotations, each stream gets a
-//! [`StreamLabel`] that describes its *contents*: the set of all facts that it ever carries. A label
-//! above `Async` is an *anomaly*, which means that the contents may depend on message order.
+//! A system is a [`FlowGraph`] of *components*, connected by *streams*. Each *path* from an input
+//! of a component to one of its outputs has an [`Annotation`], which says whether the path is
+//! sensitive to message order and whether it writes state. From these annotations, each stream gets
+//! a [`StreamLabel`] that describes its *contents*: the set of all facts that it ever carries. A
+//! label above `Async` is an *anomaly*, which means that the contents may depend on message order.
 //!
 //! [`question`] is the entry point, and the work has five stages:
 //!
@@ -59,10 +59,10 @@ pub struct FlowAnalysis {
 ///
 /// ```
 /// use blazes::flow::{analyse, read};
-/// use dedalus::syntax::load::Input;
+/// use dedalus::syntax::load::SourceInput;
 ///
 /// let text = "Count: { paths: [{ from: words, to: counts, label: OW, gate: [batch] }] }";
-/// let input = Input::Text { name: "count.yaml".into(), text: text.into() };
+/// let input = SourceInput::Text { name: "count.yaml".into(), text: text.into() };
 /// let graph = read(&input).graph.unwrap();
 ///
 /// let analysis = analyse(&graph);

@@ -128,7 +128,7 @@ impl ReclaimAnswer {
 /// Writes the program in which as many logs as possible lose entries. The text is not checked yet.
 ///
 /// ```
-/// use dedalus::syntax::load::Input;
+/// use dedalus::syntax::load::SourceInput;
 ///
 /// let text = "
 ///     output inbox;

@@ -131,7 +131,8 @@ pub struct FaultsAnswer {
     pub failure_free: SynchronousRun,
     /// The criteria by which runs are judged.
     pub criteria: RunCriteria,
-    /// The minimal counterexamples that were found, sorted. There are at most [`FaultsQuestion::most`].
+    /// The minimal counterexamples that were found, sorted. There are at most
+    /// [`FaultsQuestion::max_counterexamples`].
     pub counterexamples: Vec<FaultCounterexample>,
     /// Whether these are all minimal counterexamples.
     pub complete: bool,
@@ -179,7 +180,7 @@ pub struct FailedRun {
 /// A message that is sent only once can be lost:
 ///
 /// ```
-/// use dedalus::program::resolve::{Options, resolve};
+/// use dedalus::program::resolve::{ResolveOptions, resolve};
 ///
 /// let text = r#"
 ///     send("a", "b")@1;
@@ -191,14 +192,14 @@ pub struct FailedRun {
 /// let mut sources = dedalus::source::SourceMap::new();
 /// let file = sources.add("once.ded", text);
 /// let (tree, _) = dedalus::syntax::parser::parse(&sources, file);
-/// let options = Options { synchronous: true, ..Options::default() };
+/// let options = ResolveOptions { synchronous: true, ..ResolveOptions::default() };
 /// let program = resolve(&sources, &[tree], &options).0.unwrap();
 ///
 /// let crash_mode = ldfi::CrashMode::LosesSends;
-/// let question = ldfi::Question {
+/// let question = ldfi::FaultsQuestion {
 ///     specification: ldfi::Specification { eot: 3, eff: 2, crashes: 0, crash_mode },
 ///     rule: ldfi::VerdictRule::Invariant,
-///     most: 1,
+///     max_counterexamples: 1,
 ///     max_lineage_runs: ldfi::MAX_LINEAGE_RUNS,
 /// };
 /// let answer = ldfi::investigate(&program, &question, &Default::default()).unwrap();

@@ -160,7 +160,7 @@ pub struct Series {
 }
 
 /// Returns the names of the artifacts in a directory, sorted. Artifacts are folders with the file
-/// `file` ([`file_name`]).
+/// `file` ([`artifact_file_name`]).
 ///
 /// # Errors
 /// Returns an error if the directory cannot be read.

@@ -1,5 +1,5 @@
-//! Compares the [transition system](System) that inductive invariants are about with the first
-//! state and the steps of a run.
+//! Compares the [transition system](SymbolicSystem) that inductive invariants are about with the
+//! first state and the steps of a run.
 //!
 //! The system leaves open what a node has before a step and what it receives. The audit fills that
 //! in from the run, and the system must then derive, store, send and record exactly what the

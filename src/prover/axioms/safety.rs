@@ -248,7 +248,7 @@ impl Prover<'_> {
     }
 
     /// Simulates runs against which to test guesses. Returns `None` if they show that a goal is
-    /// false, unless [`crate::Limits::simulates`] is off.
+    /// false, unless [`crate::ProofLimits::simulates`] is off.
     fn sample_runs_unless_violated(&mut self, goals: &[ClaimIndex]) -> Option<SampledRuns> {
         let samples = SampledRuns::simulate(
             self.task.program,

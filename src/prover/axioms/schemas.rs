@@ -26,8 +26,8 @@ const PROJECTED_CAUSE_COST: u8 = 2;
 impl SymbolicRun<'_> {
     /// Returns the axioms about the predicates in `cone`, which must include all that they read.
     ///
-    /// Call this last, because it covers only the uses of [`Self::ever`] and [`Self::shows`] so
-    /// far.
+    /// Call this last, because it covers only the uses of [`Self::ever`] and
+    /// [`Self::snapshot_shows`] so far.
     pub fn axioms(&self, cone: &BTreeSet<PredicateIndex>) -> Vec<Axiom> {
         let rules = self.setting.rules;
         // These are built first, because clauses can read snapshots too.

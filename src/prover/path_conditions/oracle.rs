@@ -210,7 +210,7 @@ impl<'l> CaseOracle<'l> {
         Ok(place)
     }
 
-    /// Returns at most `count` further [valuations](Self::places) of the current case. To get each,
+    /// Returns at most `count` further [valuations](Self::sample) of the current case. To get each,
     /// it rules out the latest value of one unknown, taking the unknowns in turn.
     pub fn further_samples(&mut self, count: usize) -> Vec<Vec<i128>> {
         let original_case = self.case.clone();

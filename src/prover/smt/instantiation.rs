@@ -16,7 +16,7 @@
 //! ```
 //!
 //! To prove `never bad`, we assert that `bad()` holds at some node, and
-//! [ask](super::terms::Operator::Ask) for its causes. The solver finds a model in which b has
+//! [ask](super::terms::SmtOperator::Ask) for its causes. The solver finds a model in which b has
 //! `bad()` for no reason. This triggers the axiom that each fact has a cause, whose instance says
 //! that b has received `ping(2)`. That in turn triggers the axiom that each message was sent: some
 //! node a has applied the first rule, and therefore 1 = 2. These instances have no model.

@@ -8,7 +8,8 @@
 
 use serde::{Deserialize, Serialize};
 
-/// The 128-bit signature in a [`Digest`](super::Digest). Two halves need less padding than `u128`.
+/// The 128-bit signature in a [`StateDigest`](super::StateDigest). Two halves need less padding
+/// than `u128`.
 pub type Signature = [u64; 2];
 
 /// The signature that every signature includes.

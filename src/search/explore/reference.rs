@@ -6,9 +6,9 @@
 //!
 //! **Pumping.** While copies are counted exactly, a message that is sent again and again would make
 //! the system infinite. When the count of a message grows
-//! ([`Counted::grew`](crate::system::Counted::grew)), the search looks for an ancestor of the new
-//! state with the same local states and fewer messages. The path between them is a *self-covering*
-//! loop (Karp and Miller, *Parallel program schemata*, 1969,
+//! ([`CountsMessages::grew`](crate::system::CountsMessages::grew)), the search looks for an
+//! ancestor of the new state with the same local states and fewer messages. The path between them
+//! is a *self-covering* loop (Karp and Miller, *Parallel program schemata*, 1969,
 //! <https://doi.org/10.1016/S0022-0000(69)80011-5>). The search stops at the first such loop, and
 //! reports the messages that it *pumps*, so that the caller can count them only up to a cap.
 //!

@@ -2,7 +2,7 @@
 //! stratum, until nothing changes.
 //!
 //! If the last column of a relation merges, there is at most one fact for each *cell*: the values
-//! of the other columns. Wherever facts are united, the values of a cell are joined ([`add`];
+//! of the other columns. Wherever facts are united, the values of a cell are joined ([`add_fact`];
 //! lattices §3).
 //!
 //! All other evaluators must give the same results. So this code is written to be read, not to be

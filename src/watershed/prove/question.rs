@@ -56,7 +56,7 @@ impl ProveResult {
     }
 
     /// Returns the answer with the counterexample if another instance has one, and otherwise
-    /// [`Self::own`].
+    /// [`Self::own_answer`].
     pub fn answer(&self) -> &ProblemAnswer {
         self.refuting().map_or(&self.own_answer, |(_, answer)| answer)
     }

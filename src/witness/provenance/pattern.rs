@@ -7,11 +7,11 @@ use dedalus::program::{Fact, RelationId, Value};
 ///
 /// ```
 /// use dedalus::program::{Fact, RelationId, Value};
-/// use witness::provenance::Pattern;
+/// use witness::provenance::FactPattern;
 ///
 /// // The pattern `edge(X, X)`.
 /// let relation = RelationId(0);
-/// let self_loop = Pattern { relation, values: vec![None, None], equal: vec![(0, 1)] };
+/// let self_loop = FactPattern { relation, values: vec![None, None], equal: vec![(0, 1)] };
 ///
 /// let edge = |from, to| Fact { relation, values: vec![Value::Int(from), Value::Int(to)].into() };
 /// assert!(self_loop.matches(&edge(1, 1)));

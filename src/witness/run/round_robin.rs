@@ -5,9 +5,9 @@
 //!
 //! Rounds contain no choices. So once all timed events are over, two round boundaries with equal
 //! carried facts and messages in flight enclose a loop. The run is fair, because every node takes a
-//! step in the loop and no message survives two rounds. [`lasso`] confirms this. For example, if
-//! node `a` sends `ping` to `b` in each step, the loop is `a ; b{ping}`. If a node has infinitely
-//! many states, the run may never repeat, and a limit ends it.
+//! step in the loop and no message survives two rounds. [`check_lasso_in`] confirms this. For
+//! example, if node `a` sends `ping` to `b` in each step, the loop is `a ; b{ping}`. If a node has
+//! infinitely many states, the run may never repeat, and a limit ends it.
 //!
 //! Two restrictions from semantics §2 need more care:
 //!

@@ -1,6 +1,6 @@
 //! Tests the rewriting P(S), which adds coordination, on random Dedalusˢ programs. A search of the
 //! rewritten program must find a single ultimate model. This must be the stratified model, which
-//! other code evaluates ([`super::datalog`]).
+//! other code evaluates ([`support::oracles::datalog`]).
 
 use super::answers;
 use analysis::{Class, analyze};

@@ -80,7 +80,8 @@ pub(super) enum ReadError {
         "it is neither below the directory of the program nor a `.ded` file below the current one"
     )]
     Outside,
-    /// An [isolated input](super::Input::Isolated) includes a file that does not come with it.
+    /// An [isolated input](super::SourceInput::Isolated) includes a file that does not come with
+    /// it.
     #[error("a program in the browser cannot open more files")]
     Isolated,
     /// A program in the first-column spelling includes a ready-made file.

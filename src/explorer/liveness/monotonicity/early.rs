@@ -88,7 +88,7 @@ pub fn timing_sensitive_relations(
 struct Sensitivity<'a> {
     program: &'a Program,
     polarities: &'a StepPolarities,
-    /// See [`crate::liveness::Options::can_fail`].
+    /// See [`crate::liveness::FairSearchOptions::can_fail`].
     can_fail: bool,
     mutation: Option<ReductionBug>,
     sensitive: RelationSubset,

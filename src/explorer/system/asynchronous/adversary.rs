@@ -135,7 +135,7 @@ pub struct Adversary {
     /// The states, and also the lists of [`Self::intern_input_log`].
     pub(super) states: SliceInterner,
     injections: SliceInterner,
-    /// The results of [`Self::after`], by its arguments.
+    /// The results of [`Self::state_after`], by its arguments.
     successors: DirectMappedCache<(u32, NodeId, u32), u32>,
     /// The greatest lead that a node may have.
     drift: Option<u32>,
@@ -261,7 +261,7 @@ impl Adversary {
         self.injections.intern(&injections.encode())
     }
 
-    /// The injections for which [`Self::number`] has returned this number.
+    /// The injections for which [`Self::intern_injections`] has returned this number.
     pub fn injections(&self, number: u32) -> Injections {
         Injections::decode(self.injections.get(number))
     }

@@ -3,7 +3,7 @@
 //! The *history* is a global set of facts that only grows, and that the protocol cannot read. After
 //! each step, the history rules are applied once. They see the earlier history, the crashes so far,
 //! and the facts of this step. Of the latter, we keep only those that they read, and pass them
-//! around as `recorded` ([`crate::system::local::Moved::recorded`]).
+//! around as `recorded` ([`crate::system::local::LocalTransition::recorded`]).
 
 use super::AsynchronousSystem;
 use super::layout::adversary_state;

@@ -3,7 +3,8 @@
 //!
 //! A symmetry permutes the names of nodes and values, which affects a word in two ways. If it swaps
 //! the nodes `a` and `b`, then the buffer `{vote(b)}` of `a` becomes `{vote(a)}`
-//! ([`Parts::renamed`]), and moves to the position of the buffer of `b` ([`StatePart::moved`]).
+//! ([`Parts::renamed`]), and moves to the position of the buffer of `b`
+//! ([`StatePart::renamed_position`]).
 
 use super::AsynchronousSystem;
 use super::layout::WORDS_PER_NODE;

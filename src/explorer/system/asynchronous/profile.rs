@@ -100,7 +100,8 @@ impl AsynchronousSystem<'_> {
         sample
     }
 
-    /// Like [`Self::profile`], for a search that has already picked its states with [`samples`].
+    /// Like [`Self::profile`], for a search that has already picked its states with
+    /// [`sample_indices`].
     pub(crate) fn profile_samples(&mut self, states: &[SampledState]) -> StateProfile {
         let mut profiler = Profiler::new(self.program, &mut self.steps);
         for state in states {

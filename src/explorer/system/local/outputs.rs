@@ -102,7 +102,7 @@ impl LocalSteps {
         Ok(self.output_tables.sets[node].intern(&self.output_tables.scratch))
     }
 
-    /// The output facts of the step that [`Self::moved_anew`] has just taken, sorted.
+    /// The output facts of the step that [`Self::step_uncached`] has just taken, sorted.
     pub fn latest_outputs(&self) -> &[FactId] {
         &self.latest_step.outputs
     }
@@ -135,7 +135,7 @@ impl LocalSteps {
 
     /// Like [`Self::output_bounds`], but for each lattice cell, the intersection has the meet of
     /// its values, and the union has the parts of its values that the meet lacks. See
-    /// [`search::system::Outcomes::common_outputs`].
+    /// [`search::system::SystemOutcomes::common_outputs`].
     pub fn common_outputs(&mut self, node: NodeId, sets: &[OutputSet]) -> OutputBounds {
         let bounds = self.output_bounds(node, sets);
         let tables = &mut self.output_tables;

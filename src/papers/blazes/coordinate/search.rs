@@ -187,7 +187,7 @@ struct PlanSearch<'a, 'w> {
     options: instance::ExhaustiveOptions,
     watch: &'w mut dyn FnMut(SearchProgress),
     attempts: Vec<PlanAttempt>,
-    /// See [`CoordinateAnswer::own`].
+    /// See [`CoordinateAnswer::original_models`].
     original_models: Option<KnownModels>,
     /// The first limit that stopped the check of a plan.
     first_bound: Option<Bound>,

@@ -62,7 +62,7 @@ struct WrittenRow {
     published: String,
     #[serde(default)]
     command: Vec<String>,
-    /// See [`ArtifactRow::value`].
+    /// See [`ArtifactRow::pointer`].
     value: Option<String>,
     exit: Option<u8>,
     /// The value that we expect instead of the published one.

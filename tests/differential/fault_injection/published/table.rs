@@ -1,4 +1,5 @@
-//! Compares the published table of lineage-driven fault injection with the results of [`rounds`].
+//! Compares the published table of lineage-driven fault injection with the results of
+//! [`semantics::rounds`].
 //!
 //! The comparison is in `paper-artifacts/lineage-2015/table.md`, and `WATERSHED_BLESS=1` updates
 //! it. To print it with the times on your machine, run

@@ -1,7 +1,7 @@
 //! Defines plans: what to coordinate, and how.
 //!
 //! Plans name *channels* (async rules) and *points* (rules that may have to wait) by their indexes
-//! in [`super::Channels`].
+//! in [`super::ChannelGraph`].
 
 use dedalus::program::{Rule, RuleKind};
 use std::collections::{BTreeMap, BTreeSet};
@@ -20,7 +20,7 @@ pub enum SealMethod {
 /// sealed.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Sealing {
-    /// The points that wait, by index into [`super::Channels::points`].
+    /// The points that wait, by index into [`super::ChannelGraph::points`].
     pub points: BTreeSet<usize>,
     /// The points among them that wait only for the sender that the rule names, instead of all
     /// senders. A point without such a sender ([`super::seal::named_sender`]) waits for all.
