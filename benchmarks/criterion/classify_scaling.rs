@@ -15,7 +15,7 @@ use std::time::Duration;
 const RUNS: usize = 15;
 
 fn main() -> ExitCode {
-    println!("| rules | parse | resolve | analyse | total | per rule |");
+    println!("| rules | parse | resolve | analyze | total | per rule |");
     println!("|---:|---:|---:|---:|---:|---:|");
     let mut per_rule = Vec::new();
     for rules in [1_000, 3_000, 10_000, 30_000] {
@@ -23,10 +23,10 @@ fn main() -> ExitCode {
         let count = reading::classify(&text).0.rules.len();
         let best = (0..RUNS).map(|_| reading::classify(&text).2).min().expect("some runs");
         let milliseconds = |time: Duration| format!("{:.1} ms", time.as_secs_f64() * 1e3);
-        let [parse, resolve, analyse, total] =
-            [best.parse, best.resolve, best.analyse, best.total].map(milliseconds);
+        let [parse, resolve, analyze, total] =
+            [best.parse, best.resolve, best.analyze, best.total].map(milliseconds);
         let each = best.total.as_secs_f64() * 1e6 / count as f64;
-        println!("| {count} | {parse} | {resolve} | {analyse} | {total} | {each:.2} µs |");
+        println!("| {count} | {parse} | {resolve} | {analyze} | {total} | {each:.2} µs |");
         per_rule.push(each);
     }
     let linear = per_rule.last() < per_rule.first().map(|first| first * 3.0).as_ref();

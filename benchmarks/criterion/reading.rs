@@ -18,7 +18,7 @@ pub struct Stages {
     /// The time of the resolver.
     pub resolve: Duration,
     /// The time of the static analyses.
-    pub analyse: Duration,
+    pub analyze: Duration,
 }
 
 /// Reads and analyzes a program.
@@ -41,7 +41,7 @@ pub fn classify(text: &str) -> (Program, Analysis, Stages) {
         total: end.duration_since(start),
         parse: parsed.duration_since(start),
         resolve: resolved.duration_since(parsed),
-        analyse: end.duration_since(resolved),
+        analyze: end.duration_since(resolved),
     };
     (program, analysis, stages)
 }

@@ -1,8 +1,9 @@
 //! Reads a log with one JSON object per line, as docs/interface.md specifies under `conform`.
 //!
 //! This takes two passes, because the program must know all symbols of the log before facts can be
-//! resolved against it. [`ParsedLog::read`] parses the JSON ([`parse`]), and once the program is loaded
-//! with [`ParsedLog::symbols`], [`ParsedLog::steps`] turns the strings into nodes and facts ([`resolve`]).
+//! resolved against it. [`ParsedLog::read`] parses the JSON ([`parse`]), and once the program is
+//! loaded with [`ParsedLog::symbols`], [`ParsedLog::steps`] turns the strings into nodes and facts
+//! ([`resolve`]).
 
 mod parse;
 mod resolve;
@@ -70,8 +71,8 @@ impl ParsedLog {
         }
     }
 
-    /// Returns all symbols in the facts of the log, sorted. The program for [`ParsedLog::steps`] must be
-    /// loaded with them.
+    /// Returns all symbols in the facts of the log, sorted. The program for [`ParsedLog::steps`]
+    /// must be loaded with them.
     pub fn symbols(&self) -> Vec<String> {
         let facts = self.lines.iter().flat_map(ParsedLine::fact_lists).flatten();
         let distinct_facts: BTreeSet<&str> = facts.map(|fact| fact.text.as_str()).collect();
@@ -115,7 +116,8 @@ impl ParsedLog {
     }
 }
 
-/// Adds the symbols in the text of a fact. Syntax errors are left for [`ParsedLog::steps`] to report.
+/// Adds the symbols in the text of a fact. Syntax errors are left for [`ParsedLog::steps`] to
+/// report.
 fn collect_symbols(fact: &str, symbols: &mut BTreeSet<String>) {
     let mut sources = SourceMap::new();
     let file = sources.add("", fact);

@@ -1,8 +1,8 @@
 //! The aggregate functions (semantics §1, *Aggregates*).
 //!
-//! To add one, define it here: its name, its [`AggregateBehavior`] and, if it is arithmetic, its fold. The
-//! parser, all evaluators, the analyses and the searches follow from that. The exception is
-//! the search with unknown inputs, which rejects arithmetic functions other than `sum`.
+//! To add one, define it here: its name, its [`AggregateBehavior`] and, if it is arithmetic, its
+//! fold. The parser, all evaluators, the analyses and the searches follow from that. The exception
+//! is the search with unknown inputs, which rejects arithmetic functions other than `sum`.
 
 use serde::{Deserialize, Serialize};
 use std::cmp::Ordering;

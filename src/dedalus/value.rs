@@ -15,8 +15,8 @@ use std::hash::{Hash, Hasher};
 use std::sync::{LazyLock, Mutex, PoisonError};
 
 crate::define_id! {
-    /// Identifies a symbol of a [`Symbols`] table: its index in byte order. So identifiers compare like
-    /// the symbols.
+    /// Identifies a symbol of a [`Symbols`] table: its index in byte order. So identifiers compare
+    /// like the symbols.
     pub struct SymbolId;
 }
 

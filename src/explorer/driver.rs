@@ -1,7 +1,8 @@
 //! Runs an exhaustive search in slices, so that the scheduler can let other jobs work in between.
 //!
-//! The safety search and the liveness search both implement [`ResumableSearch`]. A [`Driver`] advances one
-//! of them, gives it a store for its states on this or other machines, and writes its checkpoints.
+//! The safety search and the liveness search both implement [`ResumableSearch`]. A [`Driver`]
+//! advances one of them, gives it a store for its states on this or other machines, and writes its
+//! checkpoints.
 
 use search::checkpoint::{CheckpointReader, CheckpointWriter, Checkpoints};
 use search::cover::{ShardedStore, StateStore};

@@ -1,5 +1,5 @@
-//! Turns a program into predicates and clauses ([`ClausalProgram`]), so that each run of the program is a
-//! run of the clauses.
+//! Turns a program into predicates and clauses ([`ClausalProgram`]), so that each run of the
+//! program is a run of the clauses.
 //!
 //! - An aggregate gets a predicate for the members of its groups, and one for the result.
 //! - A lattice relation is an aggregate of its *parts*: all values, or elements of sets, that are

@@ -29,8 +29,8 @@ pub fn headline(headline: &Headline, style: Style) -> String {
     format!("{}: {meaning}\n", style.paint(*tone, verdict))
 }
 
-/// Returns the answer as text. `verbose` adds the parts marked [`PartVisibility::Verbose`], and shows lists
-/// in full.
+/// Returns the answer as text. `verbose` adds the parts marked [`PartVisibility::Verbose`], and
+/// shows lists in full.
 pub fn print(document: &Document<'_>, style: Style, verbose: bool) -> String {
     let mut writer = Writer { style, verbose, output: headline(&document.headline, style) };
 

@@ -32,9 +32,10 @@
 //! can receive only `ping` and only `pong` become one in which it can receive both.
 //!
 //! **Rounds.** A round expands the next states, and then offers all their successors, the
-//! *candidates*, to a [`StateStore`]. States of different classes do not affect each other, so threads
-//! or processes can each store some classes. All that changes the system happens on one thread, in
-//! the order of the states. So the result is the same for any number of threads and processes.
+//! *candidates*, to a [`StateStore`]. States of different classes do not affect each other, so
+//! threads or processes can each store some classes. All that changes the system happens on one
+//! thread, in the order of the states. So the result is the same for any number of threads and
+//! processes.
 
 mod index;
 mod order;
@@ -82,8 +83,8 @@ pub trait MonotoneSystem: Sync {
         false
     }
 
-    /// Makes `new` cover `stored` too. The two differ only in words that are [`WordOrder::Joined`] or
-    /// ignored.
+    /// Makes `new` cover `stored` too. The two differ only in words that are [`WordOrder::Joined`]
+    /// or ignored.
     fn join(&mut self, _stored: &[u32], _new: &mut [u32]) {}
 
     /// States with a lower number are expanded first, and those with the same number in the order
@@ -103,8 +104,8 @@ pub struct Expansion {
     pub successors: Vec<u32>,
     /// The goals that the state violates.
     pub violated: Vec<u32>,
-    /// Annotations of the state, which the search passes on to [`CoverSearch::notes`] without reading
-    /// them.
+    /// Annotations of the state, which the search passes on to [`CoverSearch::notes`] without
+    /// reading them.
     pub notes: Vec<Vec<u32>>,
 }
 
@@ -262,7 +263,8 @@ struct StoredState {
 }
 
 /// A coverability search. It numbers its states in the order in which they are stored, and leaves
-/// their words to a [`StateStore`]. After a pause or a limit, it goes on as if it had never stopped.
+/// their words to a [`StateStore`]. After a pause or a limit, it goes on as if it had never
+/// stopped.
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub struct CoverSearch {
     order: CoverOrder,

@@ -1,7 +1,8 @@
 //! The transition system of a program (semantics §2), as a trait.
 //!
 //! [`System`] separates what a program does from how its runs are searched. Three further traits
-//! add fairness and outputs ([`SystemOutcomes`]), message counts ([`CountsMessages`]) and saving ([`SystemTables`]).
+//! add fairness and outputs ([`SystemOutcomes`]), message counts ([`CountsMessages`]) and saving
+//! ([`SystemTables`]).
 //!
 //! A search sees states as words and choices as numbers. It learns just enough about a transition
 //! to decide which runs are fair and which facts become permanently true. Searches know nothing

@@ -7,11 +7,12 @@
 //! them. It need not be complete: messages may still be in flight at its end. No run has a step in
 //! which a rule fails.
 //!
-//! Steps of different nodes have no order, unless a message orders them. With [`LogGuarantees::ordered`],
-//! a described step comes before another one if its last line comes before the first line of the
-//! other. With [`LogGuarantees::complete`], no message arrives that the log does not have. Timers may
-//! fire in any step, whether the log has them or not, unless [`LogGuarantees::has_timers`] is set. With
-//! [`LogGuarantees::has_sends`], a described step sends no other messages than the logged ones.
+//! Steps of different nodes have no order, unless a message orders them. With
+//! [`LogGuarantees::ordered`], a described step comes before another one if its last line comes
+//! before the first line of the other. With [`LogGuarantees::complete`], no message arrives that
+//! the log does not have. Timers may fire in any step, whether the log has them or not, unless
+//! [`LogGuarantees::has_timers`] is set. With [`LogGuarantees::has_sends`], a described step sends
+//! no other messages than the logged ones.
 //!
 //! A restart or a crash is the end of a step. If a line says nothing else, this may be the step of
 //! the node's line before it, or any later one. The faults of the log do not count for the limits

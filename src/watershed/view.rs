@@ -2,8 +2,8 @@
 //! statistics.
 //!
 //! A *view* builds a [`Document`](report::document::Document), which `report` renders for a
-//! terminal or as a web page. A document consists of [`DocumentPart`]s, many of which are lists of labeled
-//! [`LabeledRow`]s, such as `faults  at most 1 crash`.
+//! terminal or as a web page. A document consists of [`DocumentPart`]s, many of which are lists of
+//! labeled [`LabeledRow`]s, such as `faults  at most 1 crash`.
 
 pub mod advice;
 pub mod classification;

@@ -5,9 +5,9 @@
 //! shortest trace. If the search grows, random runs are tried too. Every trace that is returned was
 //! replayed with exact message counts.
 //!
-//! **Why [`Reachability::Impossible`] is right.** It is returned only if the search has taken every step
-//! in every state, and no step has failed. Three things make the search smaller, and none loses a
-//! sequence of local steps:
+//! **Why [`Reachability::Impossible`] is right.** It is returned only if the search has taken every
+//! step in every state, and no step has failed. Three things make the search smaller, and none
+//! loses a sequence of local steps:
 //!
 //! - A step receives at most one copy of an unordered message. A node sees a set of messages, and
 //!   the copies that stay in flight prevent no later step.

@@ -116,11 +116,11 @@ pub enum SchedulingChoice {
     Step(ScheduledStep),
     /// Continue in rounds until the run repeats itself.
     Finish,
-    /// Like [`SchedulingChoice::Finish`], but with several steps in each round. Every node takes an empty
-    /// step, and then one step for each message in flight to it, with all copies.
+    /// Like [`SchedulingChoice::Finish`], but with several steps in each round. Every node takes an
+    /// empty step, and then one step for each message in flight to it, with all copies.
     ///
-    /// With ordered channels, this is the same as [`SchedulingChoice::Finish`], because the number of copies
-    /// would grow.
+    /// With ordered channels, this is the same as [`SchedulingChoice::Finish`], because the number
+    /// of copies would grow.
     FinishApart,
     /// End the run here.
     Leave,

@@ -499,8 +499,11 @@ fn a_planted_mistake_in_a_reduction_is_caught() {
     use reduction::ReductionBug;
     // Each mutation has the seed of a program that reveals it. The other programs are tried only if
     // this one no longer does.
-    let plain =
-        [(ReductionBug::EarlyLatches, 14), (ReductionBug::Steady, 67), (ReductionBug::Senders, 130)];
+    let plain = [
+        (ReductionBug::EarlyLatches, 14),
+        (ReductionBug::Steady, 67),
+        (ReductionBug::Senders, 130),
+    ];
     type Made<'f> = (fn(u64) -> Model, &'f [(ReductionBug, u64)]);
     let made: [Made; 3] = [
         (random, &plain),

@@ -45,7 +45,7 @@ fn a_hundred_thousand_rules_in_a_chain_do_not_overflow_the_stack() {
 #[test]
 fn time_is_linear_in_the_rules() {
     let mut per_rule = Vec::new();
-    println!("{:>8} {:>12} {:>14}", "rules", "analyse", "per rule");
+    println!("{:>8} {:>12} {:>14}", "rules", "analyze", "per rule");
     for rules in seeds::size(vec![500, 15_000], vec![1_000, 3_000, 10_000, 30_000]) {
         let checked = checked(&program(rules));
         let count = checked.program.rules.len();

@@ -9,8 +9,8 @@ use serde::{Deserialize, Serialize};
 pub struct Delivery {
     /// For each node, whether it receives at most one message in each step. Empty if no node does.
     pub serial: Vec<bool>,
-    /// The relations of each ordered connection. With [`DeliveryOrder::Fifo`] and without connections, all
-    /// messages from one node to another are one connection.
+    /// The relations of each ordered connection. With [`DeliveryOrder::Fifo`] and without
+    /// connections, all messages from one node to another are one connection.
     pub connections: Vec<Vec<RelationId>>,
     /// By how many steps a node can be ahead of another. `None` if there is no limit.
     pub drift: Option<u32>,

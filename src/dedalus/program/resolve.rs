@@ -95,7 +95,8 @@ pub struct ResolveOptions {
     /// replaced, these are the inputs that had one there. Otherwise snapshots would read them as
     /// events in some instances only, and a proof about one reading would not cover the other.
     pub lasting: Vec<String>,
-    /// Whether the caller replaces the input events, as `conform` does with those of a log. An inferred network must then suit any events.
+    /// Whether the caller replaces the input events, as `conform` does with those of a log. An
+    /// inferred network must then suit any events.
     pub replaces_events: bool,
     /// Replaces the declared order of deliveries (`--network`).
     pub order: Option<DeliveryOrder>,

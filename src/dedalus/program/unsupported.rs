@@ -1,8 +1,8 @@
 //! What each command does not support, and why.
 //!
-//! A command refuses a program that uses a construct in its [`Unsupported`] list, because ignoring the
-//! construct would change the answer. The table in `docs/interface.md` is generated from [`ALL`],
-//! and a test runs each command with each [`Construct`].
+//! A command refuses a program that uses a construct in its [`Unsupported`] list, because ignoring
+//! the construct would change the answer. The table in `docs/interface.md` is generated from
+//! [`ALL`], and a test runs each command with each [`Construct`].
 
 use super::Program;
 use super::environment::EnvironmentKeyword;

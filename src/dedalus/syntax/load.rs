@@ -6,8 +6,8 @@
 //! are not looked up.
 //!
 //! An included file must be a regular file below the directory of the first file or below an
-//! [`SourceInput::Includes`], or a `.ded` file below the current directory. So a program from someone
-//! else cannot read other files of the user.
+//! [`SourceInput::Includes`], or a `.ded` file below the current directory. So a program from
+//! someone else cannot read other files of the user.
 
 mod access;
 

@@ -6,8 +6,9 @@
 //! 2. [`RandomRun::evaluate`] applies the rules.
 //! 3. [`RandomRun::commit`] updates the state and sends the messages.
 //!
-//! The state is that of [`AsynchronousSystem`], with local states, snapshots, history, inputs, crashes
-//! and drift. Its buffers stay empty, because the messages are kept in [`super::envelopes`].
+//! The state is that of [`AsynchronousSystem`], with local states, snapshots, history, inputs,
+//! crashes and drift. Its buffers stay empty, because the messages are kept in
+//! [`super::envelopes`].
 
 use super::envelopes::{Envelope, SentKind};
 use super::log::Event;

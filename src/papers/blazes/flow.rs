@@ -58,18 +58,18 @@ pub struct FlowAnalysis {
 /// A counter that does not wait for all words may report different counts in different runs.
 ///
 /// ```
-/// use blazes::flow::{analyse, read};
+/// use blazes::flow::{analyze, read};
 /// use dedalus::syntax::load::SourceInput;
 ///
 /// let text = "Count: { paths: [{ from: words, to: counts, label: OW, gate: [batch] }] }";
 /// let input = SourceInput::Text { name: "count.yaml".into(), text: text.into() };
 /// let graph = read(&input).graph.unwrap();
 ///
-/// let analysis = analyse(&graph);
+/// let analysis = analyze(&graph);
 /// assert_eq!(analysis.labelling.worst().unwrap().name(), "Run");
 /// assert!(!analysis.plan.after.is_anomalous());
 /// ```
-pub fn analyse(graph: &FlowGraph) -> FlowAnalysis {
+pub fn analyze(graph: &FlowGraph) -> FlowAnalysis {
     let labelling = infer(graph, &Coordination::declared(graph));
     let plan = plan(graph, &labelling);
     FlowAnalysis { labelling, plan }

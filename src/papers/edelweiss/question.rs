@@ -343,14 +343,13 @@ pub fn recheck(
     watch: &mut dyn FnMut(SearchProgress),
 ) -> Result<ReclaimChecks, Box<RuntimeFailure>> {
     let sides = both_sides(program, trees, text);
-    let mut compare =
-        |faults: [u32; 2], demand| -> Result<OutputCheck, Box<RuntimeFailure>> {
-            let programs = sides.each_ref().map(|side| side.read(faults).0);
-            let result = compare_by(&programs, demand, budget, options.instance, watch)
-                .map_err(|(_, error)| error)?;
-            let [_, new_models] = result.models;
-            Ok(OutputCheck { comparison: result.comparison, models: new_models })
-        };
+    let mut compare = |faults: [u32; 2], demand| -> Result<OutputCheck, Box<RuntimeFailure>> {
+        let programs = sides.each_ref().map(|side| side.read(faults).0);
+        let result = compare_by(&programs, demand, budget, options.instance, watch)
+            .map_err(|(_, error)| error)?;
+        let [_, new_models] = result.models;
+        Ok(OutputCheck { comparison: result.comparison, models: new_models })
+    };
 
     let mut checks =
         ReclaimChecks { outputs: compare(NO_FAULTS, EquivRequirement::Same)?, faults: Vec::new() };

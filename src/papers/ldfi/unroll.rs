@@ -318,7 +318,8 @@ impl Unroller<'_> {
     }
 }
 
-/// Iterates over the possible facts of a table, without the auxiliary relations of [`RoundProgram`].
+/// Iterates over the possible facts of a table, without the auxiliary relations of
+/// [`RoundProgram`].
 fn program_facts<'t>(
     program: &Program,
     table: &'t PossibleFacts,

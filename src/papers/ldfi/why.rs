@@ -62,8 +62,8 @@ pub enum LineageClaim {
 pub enum LineageCause {
     /// The program text gives the fact.
     Given,
-    /// The rule at this position derives the fact. For a [`LineageClaim::Fails`], this is the rule that
-    /// fails.
+    /// The rule at this position derives the fact. For a [`LineageClaim::Fails`], this is the rule
+    /// that fails.
     Rule(Span),
     /// The fact was delivered. This node sent it in this round, by the rule at this position.
     Sent(NodeId, u64, Span),
@@ -350,7 +350,8 @@ impl Explainer<'_> {
         }
     }
 
-    /// Returns whether [`RoundProgram`] added this relation to say which nodes exist and take steps.
+    /// Returns whether [`RoundProgram`] added this relation to say which nodes exist and take
+    /// steps.
     fn is_guard(&self, relation: RelationId) -> bool {
         [self.global.stepping, self.global.network, self.global.stopped].contains(&relation)
     }

@@ -6,7 +6,8 @@
 //! the defined rows of helper predicates, of which the run knows nothing.
 //!
 //! What cannot be evaluated, such as a predicate that the axioms leave arbitrary, is `None`, and
-//! whatever reads it is not compared. Steps are identified by their `index` in [`RandomRun::steps`].
+//! whatever reads it is not compared. Steps are identified by their `index` in
+//! [`RandomRun::steps`].
 
 use super::evaluate::{ClauseEvaluator, Rows, TermValues};
 use crate::axioms::snapshots::SnapshotStep;

@@ -9,8 +9,8 @@
 //!   crashed ones. This is still a model of the axioms, and so of each proved lemma. It has the
 //!   same snapshot and history at `now`, and *after* is a real step.
 //! - For `finally`, the run must stay fair, so its next step may receive something. That step
-//!   agrees with *after* on a relation only if nothing [disturbs](PredicateStructure::disturbances) it. In
-//!   return, there are no restarts, and `now` is as late as we like.
+//!   agrees with *after* on a relation only if nothing [disturbs](PredicateStructure::disturbances)
+//!   it. In return, there are no restarts, and `now` is as late as we like.
 //!
 //! For example, let node b receive `put(1)` from node a, with `value(X)@next :- put(X)`. The
 //! snapshot after this step shows both the event `put(1)`, which it reads in that step of b, and

@@ -223,8 +223,8 @@ fn prepend_atom(body: &mut BodyFormula, atom: SmtTerm) {
     body.triggers.insert(0, Trigger::Present(atom));
 }
 
-/// Returns the formula that a fact holds at some time. Unlike [`SymbolicRun::ever`], it names a step, to
-/// which the axioms about clauses can then apply.
+/// Returns the formula that a fact holds at some time. Unlike [`SymbolicRun::ever`], it names a
+/// step, to which the axioms about clauses can then apply.
 fn holds_in_some_step(run: &SymbolicRun<'_>, atom: &ClauseAtom) -> SmtTerm {
     let mut ever = run.ever(atom);
     // Only the cause of a choice says what it means for the rest of the run.

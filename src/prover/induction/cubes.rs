@@ -23,7 +23,8 @@ use std::collections::BTreeMap;
 /// A comparison of a cube, with its left and its right side.
 pub type CubeComparison = (Comparator, Operand, Operand);
 
-/// The [class](crate::translate::sorts) and the sort of a column, as in [`ClausalProgram::columns`].
+/// The [class](crate::translate::sorts) and the sort of a column, as in
+/// [`ClausalProgram::columns`].
 pub(super) type Column = (usize, Sort);
 
 /// Iterates over the tables of all atoms of a cube.

@@ -9,9 +9,9 @@
 //! ```
 //!
 //! A copy is the number of a new predicate, or `None` if it is known to be empty. What a query
-//! leaves open, here `seen0`, `add0` and `add1`, is an arbitrary [subset](StepEncoding::subset). Copies
-//! with the same definition are shared, so many obligations hold without a solver, because they
-//! compare a predicate with itself.
+//! leaves open, here `seen0`, `add0` and `add1`, is an arbitrary [subset](StepEncoding::subset).
+//! Copies with the same definition are shared, so many obligations hold without a solver, because
+//! they compare a predicate with itself.
 //!
 //! A *guard* is an atom that says who takes a step. It is `node(actor)` for a single node, and
 //! `node(Here_)` for all nodes at once. A guard may have further columns, its *parameters*, and

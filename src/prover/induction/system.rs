@@ -378,8 +378,8 @@ fn is_supported(encoding: &StepEncoding, cone: &BTreeSet<usize>, predicate: usiz
     }
 }
 
-/// Returns [`SymbolicSystem::guessable`]. A view is cheap if it is in its own [`basis`], which means that
-/// it needs no sum, join or recursion.
+/// Returns [`SymbolicSystem::guessable`]. A view is cheap if it is in its own [`basis`], which
+/// means that it needs no sum, join or recursion.
 fn guessable_predicates(encoding: &StepEncoding, local: &BTreeSet<usize>) -> BTreeSet<usize> {
     let StepEncoding { program: rules, structure, .. } = encoding;
     let carried: BTreeSet<usize> =

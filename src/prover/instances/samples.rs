@@ -1,8 +1,8 @@
 //! Simulates random runs of random instances, so that the prover wastes no work on false guesses.
 //! Samples only discard guesses, so no proof depends on them.
 //!
-//! [`SampledRuns`] has the facts of whole runs, for lemmas. [`reachable`] collects single states, for
-//! inductive invariants, and [`fair_runs`] compares runs with each other, for confluence.
+//! [`SampledRuns`] has the facts of whole runs, for lemmas. [`reachable`] collects single states,
+//! for inductive invariants, and [`fair_runs`] compares runs with each other, for confluence.
 
 mod fair_runs;
 mod reachable;

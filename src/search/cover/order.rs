@@ -36,13 +36,14 @@ impl WordOrder {
     }
 }
 
-/// A summary of a state, which rules out most pairs before [`CoverOrder::covers`] compares them. If a
-/// state covers another, both have the same class, and its signature includes that of the other.
+/// A summary of a state, which rules out most pairs before [`CoverOrder::covers`] compares them. If
+/// a state covers another, both have the same class, and its signature includes that of the other.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct StateDigest {
     /// A hash of the words that must be equal.
     pub class: u64,
-    /// A Bloom filter of the members of the [`WordOrder::More`] and [`WordOrder::Joined`] multisets.
+    /// A Bloom filter of the members of the [`WordOrder::More`] and [`WordOrder::Joined`]
+    /// multisets.
     pub signature: Signature,
 }
 

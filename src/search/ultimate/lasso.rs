@@ -120,7 +120,8 @@ pub fn path_to(
 
 /// Returns a closed walk in `component` that is fair and shows the claim. It starts at `start`,
 /// which must be a state of `component`. `component` must be a fair component with exact counts.
-/// For [`LoopClaim::Lacks`], it must have a step of the fact's node in which the fact does not hold.
+/// For [`LoopClaim::Lacks`], it must have a step of the fact's node in which the fact does not
+/// hold.
 ///
 /// # Panics
 /// Panics if `start` is not in `component`, or if `component` is not strongly connected.

@@ -4,9 +4,9 @@
 //! over machines.
 //!
 //! While it works, it can raise an *alarm*: it has reached a state that appears to violate a
-//! property ([`SearchProgress::violates_invariant`]). It returns its counterexamples only when it ends,
-//! so we may dismiss it to get them sooner. Because a search can have more runs than the program,
-//! the alarm may turn out to be false, and then the search has to start over.
+//! property ([`SearchProgress::violates_invariant`]). It returns its counterexamples only when it
+//! ends, so we may dismiss it to get them sooner. Because a search can have more runs than the
+//! program, the alarm may turn out to be false, and then the search has to start over.
 
 use crate::exhaustive::{ExhaustiveSearch, initial_state};
 use crate::knowledge::{Evidence, StopReason};

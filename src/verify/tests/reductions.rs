@@ -139,7 +139,8 @@ fn a_message_that_is_carried_for_one_step_is_delivered() {
     assert_eq!(found.contested.len(), 1);
     let program = program(text);
     let analysis = analysis::analyze(&program);
-    let options = verify::Plan::CHECK.without_theorems().until(verify::plan::StopCondition::AllContested);
+    let options =
+        verify::Plan::CHECK.without_theorems().until(verify::plan::StopCondition::AllContested);
     let answer = verify::decide(
         &verify::Problem::new(&program, &analysis),
         options,

@@ -2,8 +2,8 @@
 //! case.
 //!
 //! Rules are evaluated symbolically, and each comparison of unknown values is a *question* for the
-//! [`CaseOracle`]. If the conditions of the current case do not answer it, the case is split in two. A
-//! case is *settled* once no question remains.
+//! [`CaseOracle`]. If the conditions of the current case do not answer it, the case is split in
+//! two. A case is *settled* once no question remains.
 //!
 //! For each choice of the `maybe` facts, we first split by the questions that the assumptions ask.
 //! Only the parts that the assumptions allow are then split by the questions that runs ask.
@@ -93,8 +93,8 @@ struct Evaluation<'e> {
 }
 
 impl Evaluation<'_> {
-    /// Decodes a solution of the solver, which represents each value by its place on a [`ValueEncoding`] of
-    /// integers.
+    /// Decodes a solution of the solver, which represents each value by its place on a
+    /// [`ValueEncoding`] of integers.
     fn valuation_at(&self, places: &[i128]) -> Valuation {
         let line = self.oracle.encoding();
         let values = values_at(self.program, line, places);

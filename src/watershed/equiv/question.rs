@@ -178,7 +178,8 @@ pub fn compare_by(
     options: instance::ExhaustiveOptions,
     watch: &mut dyn FnMut(SearchProgress),
 ) -> Result<EquivResult, (usize, Box<RuntimeFailure>)> {
-    let options = instance::ExhaustiveOptions { detail: instance::OutcomeDetail::Models, ..options };
+    let options =
+        instance::ExhaustiveOptions { detail: instance::OutcomeDetail::Models, ..options };
     let first = Exploration::new(sides, 0, budget, options, watch)?;
     let second = Exploration::new(sides, 1, budget, options, watch)?;
 

@@ -21,8 +21,8 @@ pub enum StepClaim {
 pub enum StepJustification {
     /// The program text gives the fact, or the fact is built in.
     Given,
-    /// The rule at this position derives the fact. For a [`StepClaim::Fails`], this is the rule that
-    /// fails.
+    /// The rule at this position derives the fact. For a [`StepClaim::Fails`], this is the rule
+    /// that fails.
     Rule(Span),
     /// The fact was delivered. The step with this index sent it, by the rule at this position.
     Sent(usize, Span),

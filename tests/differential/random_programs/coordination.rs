@@ -135,7 +135,9 @@ fn least(model: &Model, tally: &mut Tally) -> Result<(), String> {
             tally.count(match &found.plan {
                 blazes::coordinate::rewrite::CoordinationPlan::Nothing => "nothing",
                 blazes::coordinate::rewrite::CoordinationPlan::Once(_) => "sent once",
-                blazes::coordinate::rewrite::CoordinationPlan::Seals(sealing) if sealing.points.is_empty() => {
+                blazes::coordinate::rewrite::CoordinationPlan::Seals(sealing)
+                    if sealing.points.is_empty() =>
+                {
                     "kept only"
                 }
                 blazes::coordinate::rewrite::CoordinationPlan::Seals(_) => "sealed",

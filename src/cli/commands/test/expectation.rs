@@ -237,8 +237,8 @@ struct ExpectationOptions {
     constants: Vec<String>,
 }
 
-/// Parses the options of an expectation into those of the resolver, and an [`SourceInput::Constant`] for
-/// each `--const`. Returns `None` if they are invalid.
+/// Parses the options of an expectation into those of the resolver, and an
+/// [`SourceInput::Constant`] for each `--const`. Returns `None` if they are invalid.
 pub fn parse_options(text: &str) -> Option<(resolve::ResolveOptions, Vec<SourceInput>)> {
     let ExpectationOptions { faults, network, delivery, drift, constants } =
         ExpectationOptions::try_parse_from(text.split_whitespace()).ok()?;

@@ -1,7 +1,7 @@
 //! Desugars `const quorum = 2;` by replacing the symbol `quorum` with its value everywhere.
 //!
-//! If several files declare a name, the one with the greatest [`ConstPrecedence`] wins, and `--const`
-//! overrides them all. A value can be the name of another constant.
+//! If several files declare a name, the one with the greatest [`ConstPrecedence`] wins, and
+//! `--const` overrides them all. A value can be the name of another constant.
 
 use super::{ConstPrecedence, DeclaredRole};
 use crate::diagnostic::{Diagnostic, codes};
@@ -162,8 +162,8 @@ fn follow_aliases<'a>(
     None
 }
 
-/// Returns [`ConstDefinitions::used`]. The size of a role and the limit of a `may` rule do not count,
-/// because proofs vary them.
+/// Returns [`ConstDefinitions::used`]. The size of a role and the limit of a `may` rule do not
+/// count, because proofs vary them.
 fn used_constants(trees: &[Ast], values: &BTreeMap<String, TermKind>) -> Vec<String> {
     let mut used = BTreeSet::new();
     let mut record_use = |part: read::Part<'_>| {

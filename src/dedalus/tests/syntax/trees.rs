@@ -182,8 +182,10 @@ fn item_kind() -> impl Strategy<Value = ItemKind> {
 
 /// Creates roles, timers, history and `may` rules.
 fn environment() -> impl Strategy<Value = ItemKind> {
-    let role =
-        || (name(identifier()), term(constant())).prop_map(|(name, size)| NetworkMember::Role(name, size));
+    let role = || {
+        (name(identifier()), term(constant()))
+            .prop_map(|(name, size)| NetworkMember::Role(name, size))
+    };
     let members = || vec(prop_oneof![role(), term(constant()).prop_map(NetworkMember::Node)], 0..3);
     let declaration = prop_oneof![
         (members(), role(), members()).prop_map(|(before, role, after)| Declaration::Roles(

@@ -1,5 +1,5 @@
-//! Translates a [`TransitionChoice`], which consists of interned numbers, back into facts and faults. From
-//! these, callers build the schedule of a counterexample.
+//! Translates a [`TransitionChoice`], which consists of interned numbers, back into facts and
+//! faults. From these, callers build the schedule of a counterexample.
 
 use super::adversary::{NO_INJECTIONS, by_addressee};
 use super::layout::adversary_state;

@@ -125,6 +125,7 @@ pub fn ultimate_models(
 
     let fault_free =
         Program { faults: FaultLimits::default(), properties: Vec::new(), ..program.clone() };
-    let options = instance::ExhaustiveOptions { detail: instance::OutcomeDetail::Models, ..options };
+    let options =
+        instance::ExhaustiveOptions { detail: instance::OutcomeDetail::Models, ..options };
     KnownModels::new(program, &explore_instance(&fault_free, &budget, options, watch))
 }

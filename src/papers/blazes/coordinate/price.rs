@@ -1,5 +1,6 @@
 //! Estimates the price of a plan before it is written as a program, and measures the cost of a run
-//! afterwards. Both use a *run in rounds*, in which the nodes take turns ([`SchedulingPolicy::Fifo`]).
+//! afterwards. Both use a *run in rounds*, in which the nodes take turns
+//! ([`SchedulingPolicy::Fifo`]).
 
 use crate::coordinate::rewrite::{
     ChannelGraph, CoordinationPlan, QueueSite, RuleChannel, SealMethod, Sealing,

@@ -2,8 +2,8 @@
 //!
 //! By an [`InferenceRule`], a path turns the label of its input into a *contribution* to its
 //! output. An output joins the contributions of its paths, and a stream joins the labels of its
-//! producers. All these functions are monotonic in the order of [`StreamLabel`], which has finite height,
-//! so raising labels until none changes gives the least fixpoint.
+//! producers. All these functions are monotonic in the order of [`StreamLabel`], which has finite
+//! height, so raising labels until none changes gives the least fixpoint.
 //!
 //! All streams on a cycle get the most severe label of the cycle, as in the paper. None of them is
 //! sealed, because the last punctuation of a partition would have to wait for itself.

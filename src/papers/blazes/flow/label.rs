@@ -5,8 +5,8 @@ use std::fmt;
 
 /// What is known about the contents of a stream, from the least severe label to the most severe.
 ///
-/// Combine labels with [`StreamLabel::join`] rather than `max`, because the derived order also ranks
-/// seals with different keys, neither of which implies the other.
+/// Combine labels with [`StreamLabel::join`] rather than `max`, because the derived order also
+/// ranks seals with different keys, neither of which implies the other.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub enum StreamLabel {
     /// Like `Async`, and each partition by this key ends with a punctuation.

@@ -17,7 +17,7 @@ use crate::flow::contents::{
     ContentsQuery, ExploredContents, ReplicaDifference, StreamDeterminism, compare_replicas,
     contents,
 };
-use crate::flow::{FlowAnalysis, FlowGraph, Stream, analyse};
+use crate::flow::{FlowAnalysis, FlowGraph, Stream, analyze};
 use dedalus::diagnostic::{Diagnostic, codes};
 use search::explore::SearchProgress;
 use semantics::budget::{Bound, Budget};
@@ -150,7 +150,7 @@ pub fn examine(
     plan: Plan,
     watch: &mut dyn FnMut(SearchProgress),
 ) -> Result<FlowAnswer, Box<RuntimeFailure>> {
-    let graph_analysis = analyse(described.graph());
+    let graph_analysis = analyze(described.graph());
     let mut search = SearchStatistics::default();
     let DescribedGraph::Derived(white_box) = described else {
         return Ok(FlowAnswer { analysis: graph_analysis, evidence: None, search });

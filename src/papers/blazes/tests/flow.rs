@@ -4,7 +4,7 @@
 mod white_box;
 
 use blazes::flow::strategy::RaceMeasure;
-use blazes::flow::{FlowAnalysis, FlowGraph, StreamLabel, analyse, read};
+use blazes::flow::{FlowAnalysis, FlowGraph, StreamLabel, analyze, read};
 use dedalus::syntax::load::SourceInput;
 use proptest::prelude::*;
 use support::repository::root;
@@ -31,7 +31,7 @@ fn label(graph: &FlowGraph, answer: &FlowAnalysis, stream: &str) -> String {
 
 fn label_in(text: &str, stream: &str) -> String {
     let graph = graph_of(text);
-    label(&graph, &analyse(&graph), stream)
+    label(&graph, &analyze(&graph), stream)
 }
 
 #[test]
@@ -56,7 +56,7 @@ fn the_oracles_of_the_paper() {
         let path = format!("{}/benchmarks/programs/flow/{file}.yaml", root().display());
         let text = std::fs::read_to_string(path).expect("the oracle's file");
         let graph = graph_of(&text);
-        let answer = analyse(&graph);
+        let answer = analyze(&graph);
         assert_eq!(label(&graph, &answer, stream), expected, "{file}, {stream}");
         assert!(!answer.plan.after.is_anomalous(), "{file}");
     }
@@ -181,7 +181,7 @@ streams:
     ] {
         let text = cycle(annotation, rep);
         let graph = graph_of(&text);
-        let answer = analyse(&graph);
+        let answer = analyze(&graph);
         assert_eq!(label(&graph, &answer, "there"), there, "{annotation}");
         assert_eq!(label(&graph, &answer, "back"), there, "{annotation}");
         assert_eq!(label(&graph, &answer, "sink"), sink, "{annotation}");
@@ -198,7 +198,7 @@ components:
   B: { rep: true, paths: [{ from: w, to: out, label: CW }, { from: q, to: out, label: OR, gate: [k] }] }
 streams: { a: { to: A.a }, w: { from: A.out, to: B.w }, q: { to: B.q }, out: { from: B.out } }";
     let graph = graph_of(text);
-    let answer = analyse(&graph);
+    let answer = analyze(&graph);
     assert_eq!(label(&graph, &answer, "out"), "Inst");
     let [strategy] = answer.plan.strategies.as_slice() else {
         panic!("one race: {:?}", answer.plan.strategies)
@@ -341,10 +341,10 @@ proptest! {
     #[test]
     fn every_graph_has_labels_and_a_plan_that_works((text, _) in graphs()) {
         let graph = graph_of(&text);
-        let answer = analyse(&graph);
+        let answer = analyze(&graph);
         prop_assert!(!answer.plan.after.is_anomalous(), "{}", text);
         prop_assert_eq!(answer.labelling.is_anomalous(), !answer.plan.strategies.is_empty(), "{}", text);
-        let again = analyse(&graph_of(&text));
+        let again = analyze(&graph_of(&text));
         prop_assert_eq!(format!("{answer:?}"), format!("{again:?}"));
     }
 
@@ -353,9 +353,9 @@ proptest! {
         prop_assume!(!open.is_empty());
         let stream = open[which.index(open.len())];
         let mut graph = graph_of(&text);
-        let before = analyse(&graph).labelling.labels;
+        let before = analyze(&graph).labelling.labels;
         graph.streams[stream].seal = Some([["k", "j"][key].to_string()].into());
-        let after = analyse(&graph).labelling.labels;
+        let after = analyze(&graph).labelling.labels;
         // If the stream already has a key, the declared key replaces it. That is a change, and not
         // an additional seal.
         prop_assume!(!matches!(before[stream], StreamLabel::Seal(_)));
@@ -367,10 +367,10 @@ proptest! {
     #[test]
     fn replication_never_makes_labels_less_severe((text, _) in graphs(), which in any::<prop::sample::Index>()) {
         let mut graph = graph_of(&text);
-        let before = analyse(&graph).labelling.labels;
+        let before = analyze(&graph).labelling.labels;
         let component = which.index(graph.components.len());
         graph.components[component].replicated = true;
-        let after = analyse(&graph).labelling.labels;
+        let after = analyze(&graph).labelling.labels;
         for (before, after) in before.iter().zip(&after) {
             prop_assert!(severity(after) >= severity(before), "{}", text);
         }
@@ -388,7 +388,7 @@ proptest! {
         mangled.replace_range(at..(at + 1).min(text.len()), &with);
         let read = read(&SourceInput::Text { name: "graph.yaml".to_string(), text: mangled });
         if let Some(graph) = read.graph {
-            let _ = analyse(&graph);
+            let _ = analyze(&graph);
         }
     }
 }

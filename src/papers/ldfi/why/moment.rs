@@ -1,6 +1,6 @@
 //! The facts of each round, and of the snapshot that observer rules see after the last one. They
-//! include the auxiliary relations of [`RoundProgram`] and the facts that atoms such as `log(N, X)@2`
-//! read.
+//! include the auxiliary relations of [`RoundProgram`] and the facts that atoms such as
+//! `log(N, X)@2` read.
 
 use dedalus::program::{Fact, NodeId, Program};
 use semantics::rounds::global::RoundProgram;

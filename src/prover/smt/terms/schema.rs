@@ -7,10 +7,10 @@
 //!   :pattern ((r x t)))) :named facts-hold-at-some-time))
 //! ```
 //!
-//! A [`SchemaScope`] says what its sorts and functions mean for one relation. Since relations differ in
-//! their arity, each sort stands for a list of sorts, and each term for a list of terms. For a
-//! relation `vote(#Node, Ballot)`, `Row` stands for two sorts, and `x` for the variables `x!0` and
-//! `x!1`.
+//! A [`SchemaScope`] says what its sorts and functions mean for one relation. Since relations
+//! differ in their arity, each sort stands for a list of sorts, and each term for a list of terms.
+//! For a relation `vote(#Node, Ballot)`, `Row` stands for two sorts, and `x` for the variables
+//! `x!0` and `x!1`.
 
 use super::{Axiom, SmtOperator, SmtTerm, Sort, Trigger};
 use itertools::Itertools as _;

@@ -1,7 +1,7 @@
 //! Decides confluence on the graph of a reference search, and lists its facts and ultimate models.
 //!
-//! The search refers to an output fact by a number ([`OutputNumber`]), and to a model by its index in
-//! [`UltimateModels`]. The [parent module](super) explains `exact`.
+//! The search refers to an output fact by a number ([`OutputNumber`]), and to a model by its index
+//! in [`UltimateModels`]. The [parent module](super) explains `exact`.
 
 use super::{FairRuns, Judge};
 use crate::knowledge::{DivergentRuns, Evidence, KnownStatus, RunEnding, UltimateModel};

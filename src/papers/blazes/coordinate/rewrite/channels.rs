@@ -51,8 +51,8 @@ pub struct RuleChannel {
     /// What must end before a sender has sent all messages of the channel. Channels of the same
     /// group are not included.
     pub awaits: Awaits,
-    /// The index of the channel's group in [`ChannelGraph::groups`], if its messages can lead to more
-    /// messages of the channel.
+    /// The index of the channel's group in [`ChannelGraph::groups`], if its messages can lead to
+    /// more messages of the channel.
     pub group: Option<usize>,
 }
 

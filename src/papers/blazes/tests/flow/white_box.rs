@@ -6,7 +6,7 @@ use blazes::flow::contents::{ContentsComparison, ContentsDifference, StreamDeter
 use blazes::flow::question::{
     AnomalyVerdict, DescribedGraph, FlowAnswer, LoadedFlow, WhiteBox, examine,
 };
-use blazes::flow::{analyse, question};
+use blazes::flow::{analyze, question};
 use dedalus::syntax::load::SourceInput;
 use semantics::budget::Budget;
 use semantics::replay::check_lasso;
@@ -50,7 +50,7 @@ impl Written {
 
     fn label(&self, stream: &str) -> String {
         let graph = self.described().graph();
-        label(graph, &analyse(graph), stream)
+        label(graph, &analyze(graph), stream)
     }
 
     /// Returns the annotations of the paths from one stream to another.
@@ -129,7 +129,7 @@ fn rules_have_the_labels_of_the_annotations() {
         let text =
             std::fs::read_to_string(corpus(&format!("{file}.yaml"))).expect("the annotations");
         let annotated = graph_of(&text);
-        let by_annotations = analyse(&annotated);
+        let by_annotations = analyze(&annotated);
         let read = read(&SourceInput::Path(corpus(&format!("{file}-rules.yaml"))));
         let described = read.described.unwrap_or_else(|| panic!("{:#?}", read.diagnostics));
         let examined = examined(&described);
