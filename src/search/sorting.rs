@@ -93,7 +93,9 @@ mod tests {
 
     proptest! {
         #[test]
-        fn the_order_is_that_of_the_standard_library(keys in prop::collection::vec(0..8u8, 0..4 * SHORT)) {
+        fn the_order_is_that_of_the_standard_library(
+            keys in prop::collection::vec(0..8u8, 0..4 * SHORT),
+        ) {
             let mut ours: Vec<(usize, u8)> = keys.into_iter().enumerate().collect();
             let mut theirs = ours.clone();
             ours.shared_sort_by_key(|&(_, key)| key);

@@ -113,7 +113,8 @@ fn node_facts(
         @for fact in facts.iter().copied().take(MAX_LISTED) {
             @let text = visible(&program.show_fact(node, fact));
             @if derived.contains(fact) {
-                @let (how, parts) = explainer.explain_presence(&located(program, node, fact), last_step);
+                @let (how, parts) =
+                    explainer.explain_presence(&located(program, node, fact), last_step);
                 details .fact {
                     summary title="Why is this true?" { code { (text) } }
                     p .note { (visible(&brief(program, sources, records, how, &parts))) }
@@ -149,7 +150,9 @@ fn step_buttons(simulation: &mut Simulation<'_>, records: &[StepRecord], node: N
                         span .note { "with " (offer.ahead.len()) " ahead of it" }
                     }
                     @if index < MAX_PREVIEWS {
-                        span .effect { (preview(simulation, &step_receiving(node, &offers, &[index]))) }
+                        span .effect {
+                            (preview(simulation, &step_receiving(node, &offers, &[index])))
+                        }
                     }
                 }
             }

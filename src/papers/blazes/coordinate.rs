@@ -31,7 +31,7 @@
 //! cheapest.
 //!
 //! **Other instances.** The search checks plans on the given instance only. Afterwards,
-//! [`limits()`] tries to prove the chosen plan for all instances.
+//! [`robustness()`] tries to prove the chosen plan for all instances.
 //!
 //! **Nothing is printed without a check.** Each rewritten program passes through the parser, the
 //! resolver and the classification. Then `check` explores it on the instance, with all properties

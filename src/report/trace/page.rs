@@ -230,7 +230,8 @@ fn effects(row: &TraceRow) -> Markup {
     html! {
         @for (index, (effect, words)) in row.effects.iter().enumerate() {
             @if index > 0 { "; " }
-            span .refusal[*effect == StepEffectKind::Refusal] .fault[*effect == StepEffectKind::Fault] {
+            span .refusal[*effect == StepEffectKind::Refusal]
+                .fault[*effect == StepEffectKind::Fault] {
                 (escape::lines(words))
             }
         }
