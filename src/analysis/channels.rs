@@ -1,9 +1,9 @@
 //! Finds the async rules that feed each relation.
 //!
 //! Complete sets would need quadratic space, and readers want only the first few rules. So each set
-//! has at most [`FeedingRules::SHOWN`] rules, those with the smallest numbers. The union of two
-//! truncated sets is the same as the truncated union. So one pass over the components in order is
-//! sufficient.
+//! has at most [`FeedingRules::SHOWN`] rules, those with the smallest numbers. Truncating early
+//! loses nothing, because the first rules of a union are among the first rules of its parts. So one
+//! pass over the strongly connected components of the dependency graph is sufficient.
 
 use crate::dependency::Dependencies;
 use dedalus::program::{Program, RelationId, RuleId, RuleKind};
@@ -90,7 +90,8 @@ pub fn channels(
         }
     }
 
-    // The members of a component share their rules, and inherit those of all that they read.
+    // The members of a component share their rules, and inherit the rules of every relation that a
+    // member reads.
     for members in
         dependencies.components_where(|head, dependency| is_followed(head, dependency.kind))
     {

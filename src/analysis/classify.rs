@@ -2,10 +2,10 @@
 //! smaller one does.
 //!
 //! The sublanguages Dedalus⁺ ⊂ Dedalusˢ ⊂ Dedalus are defined as in Marczak et al., *Confluence
-//! analysis for distributed programs*, §3–4 (semantics §4). Both require *guarded asynchrony*,
-//! which means that each message is persisted once it arrives ([`crate::persistence`]). The class
-//! depends only on the form of the operational rules and facts, and not on observer rules or on
-//! what we can prove.
+//! analysis for distributed programs*, §3–4 (semantics §4). The two smaller ones require *guarded
+//! asynchrony*, which means that each message is persisted once it arrives
+//! ([`crate::persistence`]). The class depends only on the form of the operational rules and facts,
+//! and not on observer rules or on what we can prove.
 
 use crate::dependency::{CycleFinder, Dependencies, Dependency, Sign};
 use crate::persistence;
@@ -111,6 +111,7 @@ pub fn classify(program: &Program, dependencies: &Dependencies) -> Classificatio
     reasons.extend(unguarded_async_reasons(program));
     reasons.extend(nonmonotonic_reasons(program, dependencies));
     reasons.extend(lattice_reasons(program));
+    // Hidden relations are generated for observer rules, so they are not part of the protocol.
     reasons.retain(|reason| !program.is_hidden(reason.relation));
     reasons.sort_by_key(|reason| (reason.span, reason.kind, reason.rule));
 
@@ -150,7 +151,8 @@ fn lattice_reasons(program: &Program) -> Vec<Exclusion> {
     reason = "the instance only supplies examples: each relation gets a reason either way"
 )]
 fn event_reasons(program: &Program) -> Vec<Exclusion> {
-    // Facts that differ only in their node share one reason.
+    // Facts that differ only in their node share one reason. A `normalised` relation gets no reason
+    // here, because its `@1` facts and its persistence rule were turned into static facts.
     let mut copies: BTreeMap<(RelationId, u64, &[Value]), Vec<&InitialFact>> = BTreeMap::new();
     for initial in &program.facts {
         let relation = initial.fact.relation;

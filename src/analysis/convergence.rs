@@ -13,6 +13,8 @@ pub fn warnings(program: &Program, dependencies: &Dependencies) -> Vec<Diagnosti
     if program.convergences.is_empty() || program.spelling == Spelling::FirstColumn {
         return Vec::new();
     }
+    // Find what can go on holding if async rules, which also implement timers and inputs, take
+    // effect only finitely often.
     let while_idle =
         Recurrence::assuming(program, dependencies, |rule| rule.kind == RuleKind::Async);
 

@@ -198,8 +198,8 @@ impl<'a> CycleFinder<'a> {
         }
     }
 
-    /// Finds a shortest cycle through an edge from `from` to `to`. It starts with `from` and `to`,
-    /// and ends with `from`. Returns `None` if there is no cycle or if the limit on work is
+    /// Finds a shortest cycle through an edge from `from` to `to`, as the list
+    /// `[from, to, …, from]`. Returns `None` if there is no cycle or if the limit on work is
     /// reached.
     pub fn through(&mut self, from: RelationId, to: RelationId) -> Option<Vec<RelationId>> {
         if !self.dependencies.on_cycle(from, to) {
@@ -274,6 +274,7 @@ fn in_order(components: Vec<Vec<NodeIndex>>) -> Vec<Vec<RelationId>> {
         members.sort_unstable();
         members
     };
+    // `kosaraju_scc` returns the components in reverse topological order.
     components.into_iter().rev().map(sorted).collect()
 }
 

@@ -2,9 +2,10 @@
 //!
 //! Line style and label show the kind of each edge. Deductive rules are solid, inductive rules
 //! dashed with `next`, and async rules dotted with `async`. Negated literals have the label `not`,
-//! and aggregated ones `agg`. Points of order are bold and labeled. EDB relations are boxes and IDB
-//! relations are ellipses; persisted relations have a double border. Parallel edges that look the
-//! same are drawn once. The output is deterministic.
+//! and aggregated ones `agg`. Points of order (nonmonotonic reads of a relation that depends on
+//! messages) are bold and labeled. EDB relations are boxes and IDB relations are ellipses;
+//! persisted relations have a double border. Parallel edges that look the same are drawn once. The
+//! output is deterministic.
 
 use crate::dependency::{Dependencies, Dependency, Sign};
 use crate::order::asynchronous;
@@ -91,6 +92,7 @@ pub fn to_dot(program: &Program, dependencies: &Dependencies) -> String {
             RelationKind::Event => "shape=box, style=dashed",
             RelationKind::Idb => "shape=ellipse",
         };
+        // A `normalised` relation had a persistence rule before its facts were made static.
         let border = if persisted[id] || relation.normalised { ", peripheries=2" } else { "" };
         let output = if outputs.contains(&id) { ", penwidth=2" } else { "" };
         let name = escape::dot(&format!("{}/{}", relation.name, relation.arity));

@@ -5,10 +5,10 @@
 //! nothing changes. This is sound: each value reaches a column through a chain of rules that starts
 //! at a fact or a constant.
 //!
-//! A rule cannot fail under these conditions. All values that it uses in arithmetic and in checked
-//! comparisons are integers. It divides only by constants other than 0. It reads and merges only
-//! values of the declared types. Values beyond 64 bits are a limit of the tool, not a runtime
-//! error.
+//! A rule cannot fail under these conditions. All values that it uses in arithmetic and in
+//! *checked* comparisons (those that fail on an integer and a symbol) are integers. It divides only
+//! by constants other than 0. It reads and merges only values of the declared types. Values beyond
+//! 64 bits are a limit of the tool, not a runtime error.
 
 use dedalus::function::Function;
 use dedalus::lattice::Lattice;
@@ -90,6 +90,7 @@ impl Content {
 /// Returns whether no rule fails with a runtime error in any reachable step of this instance. The
 /// analysis is conservative, so `false` means "unknown".
 pub fn is_faultless(program: &Program) -> bool {
+    // Setting a timer at another node is a runtime error that involves no expression.
     let misplaces_timer =
         program.environment.timers.iter().any(|&timer| program.misplacing_rule(timer).is_some());
     !misplaces_timer && are_faultless(program, program.rules.iter().chain(&program.observers))
@@ -112,7 +113,8 @@ pub fn are_faultless<'r>(program: &Program, asked: impl IntoIterator<Item = &'r 
     false
 }
 
-/// Whether a join can have another kind of value than its operands, as in `1 < top, 2 < top`.
+/// Whether a join can have another kind of value than its operands, as in the finite lattice
+/// `1 < top, 2 < top`, where the join of two integers is a symbol.
 fn creates_values(lattice: &Lattice) -> bool {
     match lattice {
         Lattice::Max | Lattice::Min | Lattice::Bool(_) | Lattice::Set => false,
@@ -132,6 +134,7 @@ impl<'p> Columns<'p> {
     fn from_facts(program: &'p Program) -> Self {
         let mut contents = Vec::new();
         for relation in &program.relations {
+            // The built-in `node/1` holds the names of the nodes, which are not among the facts.
             let initial = if relation.builtin { Anything } else { Nothing };
             let mut columns = vec![initial; relation.arity];
             if relation.lattice.as_ref().is_some_and(creates_values)
@@ -225,6 +228,7 @@ impl<'p> Columns<'p> {
     fn of_variable(&self, rule: &Rule, variable: VariableId) -> Content {
         for atom in &rule.positive {
             let contents = &self.contents[atom.relation];
+            // Skip the location, which an atom of an observer rule has before its columns.
             let mut columns = atom.terms[atom.terms.len() - contents.len()..].iter().zip(contents);
             if let Some((_, content)) = columns.find(|(term, _)| **term == Term::Variable(variable))
             {
@@ -318,6 +322,8 @@ impl<'p> Columns<'p> {
                     Expr::Apply(Function::Entries | Function::Values, _) => true,
                     _ => matches!(self.lattice(rule, value), Some(Lattice::Set | Lattice::Map(_))),
                 };
+                // With `each`, the condition iterates over the value, as in `X in S`. Otherwise, it
+                // matches the whole value against the pattern, which needs no collection.
                 if *each && !is_collection {
                     return false;
                 }

@@ -99,7 +99,8 @@ pub fn unlimited(
     let mut unlimited = counters_among(program, dependencies, &recurrence, |rule| {
         recurrence.is_recurrent_rule(rule)
     });
-    // A single input is enough to start an endless step.
+    // A single input is enough to start an endless step, so limits do not help against counters
+    // within one step. We take all of those from the original list.
     unlimited.retain(|counter| counter.extent == CounterExtent::OverTime);
     unlimited.extend(
         counters.iter().filter(|counter| counter.extent == CounterExtent::OneStep).cloned(),
@@ -146,6 +147,7 @@ fn counters_among(
         } else {
             continue;
         };
+        // If the edge ends at a variable instead of a column, name a column of its component.
         if let Some(column) = flows.graph[edge.target()].or(first_columns[component]) {
             counters.push(Counter { rule, extent, column, stored: stored_columns[component] });
         }
@@ -182,9 +184,10 @@ fn growing_edges(
 
 /// Finds the comparisons that limit a counter, each as its rule and its index among the conditions.
 ///
-/// Without its comparisons, some rule could count from step to step forever. A limit compares a
-/// column on this cycle with a fixed value, and becomes false if the counter goes on. It is in the
-/// rule that counts, or in one on which this rule depends. A rule counts down if it subtracts.
+/// An example is `N < 3` in `p(N + 1)@next :- p(N), N < 3`. We remove all comparisons, and look for
+/// cycles that could then count from step to step forever. A limit compares a column on such a
+/// cycle with a fixed value, and becomes false if the counter goes on. The limit is in the counting
+/// rule, or in a rule on which the counting rule depends. A rule counts down if it subtracts.
 ///
 /// A column that one rule counts up and another down, such as a number of free slots, has no limits
 /// in this sense. Its comparisons belong to the protocol, and are not there to keep the model

@@ -148,6 +148,7 @@ impl<'a> MeetingFinder<'a> {
     fn new(program: &'a Program, dependencies: &Dependencies) -> Self {
         let persisted = persistence::persisted(program);
         let transient_feeds = channels(program, dependencies, |relation| !persisted[relation]);
+        // These relations carry the effect of a message to the next step without being persisted.
         let mutable_state = program
             .rules
             .iter()
@@ -187,12 +188,13 @@ impl<'a> MeetingFinder<'a> {
         let groups: Vec<&[Literal]> =
             by_relation.chunk_by(|a, b| a.relation == b.relation).collect();
 
+        let no_growing: &[Literal] = &[];
         let mut meetings = Vec::new();
         for group in groups.iter().filter(|group| group.len() > 1 && !same_terms(rule, group)) {
-            meetings.push(self.meeting(MeetingKind::SameChannel, id, rule, group, &[]));
+            meetings.push(self.meeting(MeetingKind::SameChannel, id, rule, group, no_growing));
         }
         if groups.len() > 1 {
-            meetings.push(self.meeting(MeetingKind::Scratches, id, rule, &transient, &[]));
+            meetings.push(self.meeting(MeetingKind::Scratches, id, rule, &transient, no_growing));
         }
         if !growing.is_empty() {
             meetings.push(self.meeting(MeetingKind::Growing, id, rule, &transient, &growing));
@@ -296,7 +298,9 @@ fn distinct(literals: &[Literal]) -> impl Iterator<Item = RelationId> {
     relations.into_iter()
 }
 
-/// Whether all these literals of one relation are copies of the same positive atom.
+/// Whether all these literals of one relation are copies of the same positive atom, so that they
+/// always match the same fact. Atoms with `_` do not count, because each `_` can have another
+/// value.
 fn same_terms(rule: &Rule, group: &[Literal]) -> bool {
     let terms =
         |literal: &Literal| rule.positive.get(literal.index).map(|atom| atom.terms.as_slice());

@@ -118,13 +118,13 @@
 //!
 //! Proof of (2). The program gives f in neither run.
 //!
-//! - Let the rules of R be deductive. Take a late step of r₂. By then, everything that has become
-//!   true or false in r₁ by (x, t) has also become so in r₂. This refers to lower strata, and to
-//!   the finitely many facts that matter. Assume that this step has facts of the current stratum
-//!   that it should not have. Take one of them that is derived in the fewest rounds. The atoms of
-//!   the body that derives it also hold in D(x, t) of r₁. No fact matches a negated atom in r₁
-//!   either, because otherwise that fact would also hold in r₂. So r₁ derives the fact, which is a
-//!   contradiction.
+//! - Let the rules of R be deductive. Take a step far enough into r₂. By then, everything that has
+//!   become true or false in r₁ by (x, t) has also become so in r₂. This refers to lower strata,
+//!   and to the finitely many facts that matter. Assume that this step has facts of the current
+//!   stratum that it should not have. Take one of them that is derived in the fewest rounds. The
+//!   atoms of the body that derives it also hold in D(x, t) of r₁. No fact matches a negated atom
+//!   in r₁ either, because otherwise that fact would also hold in r₂. So r₁ derives the fact, which
+//!   is a contradiction.
 //! - Let the rules of R be narrowing persistences. If t = 1, then f is not a fact `@1`, so it never
 //!   holds. If t > 1, there are two cases. If f is not in D(x, t−1) of r₁, then by induction it is
 //!   absent from some step of r₂ on. Otherwise, the rest of each body for f fails at t−1 in r₁, and
@@ -133,8 +133,8 @@
 //! # Settled relations
 //!
 //! A relation is *settled* if, from some step on at each node, its facts are a function of the step
-//! number. This function must be the same in all fair runs. If they have finitely many facts in
-//! each run, these relations are settled:
+//! number. This function must be the same in all fair runs. The following relations are settled,
+//! provided that they have finitely many facts in each run:
 //!
 //! 1. Relations that are up, down or timed.
 //! 2. Relations that *end*: they hold at finitely many steps only ([`crate::recurrence`]).

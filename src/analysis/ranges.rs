@@ -179,8 +179,9 @@ impl Ranges {
         self.lower[root] = true;
     }
 
-    /// Applies the condition `bounded comparator limit`. If it is `checked`, it fails unless both
-    /// sides are integers or neither is.
+    /// Records the bound from a condition such as `N < 10`, where `bounded` is `N` and `limit` is
+    /// `10`. A `checked` comparison is a runtime error unless both sides are integers or neither
+    /// is.
     fn compare(&mut self, bounded: &Expr, comparator: Comparator, limit: &Expr, checked: bool) {
         let Some(Linear { root, .. }) = self.linear(bounded) else { return };
         if !self.is_fixed(limit) {

@@ -82,7 +82,8 @@ struct RecurrenceSearch<'a> {
     program: &'a Program,
     /// For each relation, the rules that derive it, apart from those that are assumed to end.
     rules_of: Vec<Vec<RuleId>>,
-    /// For each relation, those of these rules in its own component that read it, once per atom.
+    /// For each relation, the rules in `rules_of` that read it and whose head is in the same
+    /// component. A rule is listed once per positive atom.
     readers: Vec<Vec<RuleId>>,
     /// For each relation, whether it has facts that hold at every step.
     is_given: Vec<bool>,
@@ -173,6 +174,7 @@ impl<'a> RecurrenceSearch<'a> {
             self.is_recurrent[head] = false;
             for &reader in &self.readers[head] {
                 self.missing_atoms[reader] += 1;
+                // Only the first missing atom ends a rule, so that no rule is subtracted twice.
                 if self.missing_atoms[reader] == 1 {
                     ending_rules.push(reader);
                 }

@@ -16,9 +16,9 @@
 //! **Claim.** If none of these is reported, every node stabilizes in every fair run.
 //!
 //! The proof is by induction over the components. Consider a component C. From some step T on, the
-//! facts that C reads from outside are constant. The same is true for the carried facts from rules
-//! whose bodies are outside C. The messages of such rules either end ([`crate::recurrence`]), or
-//! their relation is persisted exactly, so that it only grows.
+//! facts that C reads from outside are constant. The same is true for the *carried* facts (those
+//! that `@next` passes on) from rules whose bodies are outside C. The messages of such rules either
+//! end ([`crate::recurrence`]), or their relation is persisted exactly, so that it only grows.
 //!
 //! Let p in C be the head of an inductive or async rule that reads C. The relation p is *kept* if
 //! one of these conditions holds:
@@ -114,7 +114,7 @@ pub fn instabilities(
     cycles.into_values().chain(resent).collect()
 }
 
-/// A recurrent rule that reads the component of its own head.
+/// A rule that may fire infinitely often, and reads the component of its own head.
 struct RecursiveRule<'p> {
     id: RuleId,
     rule: &'p Rule,
@@ -230,6 +230,7 @@ pub fn unintended(program: &Program, analysis: &Analysis) -> Vec<Instability> {
     let unprompted =
         Recurrence::assuming(program, dependencies, |rule| !program.is_message(rule.head.relation));
 
+    // `is_message` is false only for timers, their cancellations and inputs.
     let is_explained = |&rule: &RuleId| {
         !program.is_message(head(rule)) || counting.contains(&dependencies.component(head(rule)))
     };

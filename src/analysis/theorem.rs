@@ -113,8 +113,8 @@ pub const TEMPORAL_POLARITY: Theorem = Theorem {
 
 /// Returns the theorem that makes every instance of a program confluent, if there is one.
 ///
-/// There is no such theorem for Dedalusˢ with the semantics of plain Dedalus: the marriage ceremony
-/// is in Dedalusˢ and is diffluent.
+/// There is no such theorem for Dedalusˢ with the semantics of plain Dedalus: the marriage
+/// ceremony, an example of Marczak et al., is in Dedalusˢ and is diffluent.
 pub fn applies(
     program: &Program,
     classification: &Classification,

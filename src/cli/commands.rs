@@ -252,6 +252,7 @@ pub fn main(arguments: Vec<OsString>, meter: MemoryMeter) -> Exit {
         }
     };
     let exit = session.output().unless_denied(exit);
+    // From here on, the watchdog must not print an answer of its own.
     session.output().printed_exit = Some(exit);
     exit
 }

@@ -53,7 +53,8 @@ pub fn schema() -> Schema {
         ("witness", WitnessFile::json_schema(&mut generator)),
     ];
 
-    let mut definitions = generator.take_definitions(true);
+    let apply_transforms = true;
+    let mut definitions = generator.take_definitions(apply_transforms);
     let mut alternatives = Vec::new();
     for (name, schema) in schemas {
         definitions.insert(name.to_string(), schema.to_value());

@@ -62,7 +62,8 @@ pub struct Session {
     pub outputs: Vec<OutputFile>,
     /// When the command started.
     pub started: Instant,
-    /// The output state, which the watchdog shares.
+    /// The output state, shared with the *watchdog*: the thread that prints the answer so far and
+    /// ends the process if the command overruns a limit.
     output: Arc<Mutex<OutputState>>,
     /// Whether a file could not be written. The answer is still printed, but with the exit code of
     /// an error.

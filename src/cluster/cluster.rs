@@ -132,6 +132,7 @@ impl Cluster {
         let (commands, command_receiver) = channel();
         let (reply_sender, replies) = channel();
         let (finish, finished) = channel();
+        // All workers run the same closure, so worker 0 takes its channels out of a mutex.
         let channels = Mutex::new(Some((command_receiver, reply_sender)));
 
         // Process 0 decides when the time is over, and what an interrupt means.
@@ -221,6 +222,8 @@ impl Cluster {
 
     /// Returns the processes that have closed their connection. This discards all unread messages.
     fn closed(&self) -> Vec<usize> {
+        // Draining an open connection ends with `WouldBlock`, and a closed one with the end of the
+        // stream or another error.
         let is_open = |mut stream: &TcpStream| {
             let read =
                 stream.set_nonblocking(true).and_then(|()| io::copy(&mut stream, &mut io::sink()));
@@ -275,8 +278,9 @@ impl Cluster {
         Ok(exit_code)
     }
 
-    /// Process 0 tells the user which processes have ended. This one stays until then, so that it
-    /// does not seem to be the cause.
+    /// Process 0 tells the user which processes have ended. So this process waits, for at most
+    /// `LINGER`, until process 0 has closed its connection. Otherwise, it would be listed as a
+    /// cause of the failure.
     fn outlive_process_zero(&self) {
         let noticed = Instant::now();
         while noticed.elapsed() < LINGER && !self.closed().contains(&0) {
@@ -285,7 +289,7 @@ impl Cluster {
     }
 }
 
-/// Returns a second handle to each connection, after the number of its process.
+/// Returns the number of each other process, paired with a second handle to its connection.
 fn clone_connections(connections: &[Option<TcpStream>]) -> io::Result<Vec<(usize, TcpStream)>> {
     let mut handles = Vec::new();
     for (process, connection) in connections.iter().enumerate() {
@@ -351,6 +355,7 @@ impl Service<'_> {
                 Command::Store(request) => store.handle(request, &self.mailbox, budget),
                 Command::Finish(code) => return code,
             };
+            // A single letter goes to worker 0, which collects the replies of all workers.
             self.mailbox.send([reply]);
             if let Some((_, replies)) = &self.coordinator {
                 let _ = replies.send(self.mailbox.receive_all());
@@ -361,6 +366,7 @@ impl Service<'_> {
     /// Waits for the next command, which worker 0 first forwards to all workers.
     fn next_command(&mut self) -> Command {
         if let Some((commands, _)) = &self.coordinator {
+            // If the channel is closed, no command can come any more, so all workers must end.
             let command =
                 commands.recv().unwrap_or_else(|_| Letter::new(&Command::Finish(u8::MAX)));
             self.mailbox.send(vec![command; self.mailbox.workers()]);

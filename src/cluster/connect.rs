@@ -133,7 +133,8 @@ const HELLO_LEN: usize = GREETING_LEN + 32;
 /// The length of an HMAC in bytes.
 const PROOF_LEN: usize = 32;
 
-/// The values of the last byte of a greeting.
+/// The values of the byte with which the listening process accepts or refuses a connection (step
+/// 4).
 const WELCOME: u8 = 1;
 const REFUSED: u8 = 2;
 
@@ -227,6 +228,7 @@ pub fn connect(
     let Some(listener) = listener else { return Ok(connections) };
 
     let mut guests: Vec<Guest> = Vec::new();
+    // Why a connection was last turned away.
     let mut ignored = None;
     while let Some(missing) =
         (own + 1..addresses.len()).find(|&process| connections[process].is_none())
@@ -475,7 +477,8 @@ impl Host<'_> {
         let listens: Hello = answer[..HELLO_LEN].try_into().map_err(|_| GreetingError::Stranger)?;
         let theirs = Greeting::read(&listens).ok_or(GreetingError::Stranger)?;
         if proof(secret, b"listens", ours, &listens).verify_slice(&answer[HELLO_LEN..]).is_err() {
-            // This tells the other process why the greeting failed.
+            // Send an invalid proof, so that the other process also reports that the secrets
+            // differ.
             let _ = self.stream.write_all(&[0; PROOF_LEN]);
             return Err(GreetingError::Wrong(ConnectError::Secret { process: theirs.process }));
         }

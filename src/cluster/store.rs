@@ -1,9 +1,12 @@
 //! The states of a search ([`search::cover`]), stored by all workers.
 //!
-//! Process 0 expands the states, and needs its memory for the tables of the system. So if there are
-//! other processes, only their workers store states. States that could cover each other go to the
-//! same worker. The exception is a search for fair runs on two processes: its states are wide and
-//! usually outweigh the tables, so both processes share them.
+//! Process 0 expands the states, and needs its memory for the tables of memoized local steps. So if
+//! there are other processes, only their workers store states. The exception is a search for fair
+//! runs on two processes: its states are wide and usually outweigh the tables, so both processes
+//! store states.
+//!
+//! A state *covers* another if it can match all the other's steps and violations. States that could
+//! cover each other go to the same worker, which can then compare them on its own.
 
 use crate::cluster::Command;
 use crate::dataflow::{Letter, Mailbox};
@@ -165,7 +168,8 @@ impl StateStore for Workers {
 
     fn clear(&mut self) {
         if self.definitions_sent.take().is_some() {
-            // If a process is lost, the next request reports it.
+            // Opening an empty store frees the old one. If a process is lost, the next request
+            // reports it.
             let _ = self.ask::<()>(StoreRequest::Open {
                 kinds: Vec::new(),
                 first_storing: self.first_storing,

@@ -18,8 +18,9 @@
 //!
 //! **Lattices.** If the last column of a relation merges, its other columns identify a *cell*. (Any
 //! other fact is a cell of its own.) All values that are derived for a cell are counted, but only
-//! their join is a fact. During rederivation, cells only grow. Recursive rules are monotone, so
-//! what the old value derived is below what the new one derives, and losing it deletes nothing.
+//! their join is a fact. During rederivation, cells only grow. When a cell grows, the derivations
+//! from its old value are lost. No fact needs to be deleted for that, because recursive rules are
+//! monotone, so the new value derives at least as much.
 
 mod facts;
 mod groups;
@@ -116,7 +117,8 @@ impl StoredFacts {
 pub struct DerivedSets {
     /// The facts that inductive rules derive.
     pub stored: StoredFacts,
-    /// The facts of watched relations. Those of an operational step have its node as first value.
+    /// The facts of the relations that the evaluator was created to watch. With operational rules,
+    /// each fact has the node as an additional first value.
     pub watched: MapId,
 }
 
@@ -289,6 +291,7 @@ impl<'p> IncrementalEvaluator<'p> {
             *old = new;
         }
         for entry in changed {
+            // A set maps its members to 1, and all other keys to 0.
             let change = if entry.new == 0 { Change::Remove } else { Change::Add };
             self.count_support(store, FactId(entry.key), change);
         }
@@ -319,7 +322,8 @@ impl<'p> IncrementalEvaluator<'p> {
         &self.state.sent
     }
 
-    /// Such rules can fire on an empty database, where no change would trigger them.
+    /// Rules without positive atoms can fire on an empty database, where no change would trigger
+    /// them.
     fn apply_rules_without_positive_atoms(&mut self, store: &mut FactSetStore) {
         for (id, rule) in self.selection.select(self.rules) {
             if rule.positive.is_empty()
@@ -391,6 +395,7 @@ impl<'p> IncrementalEvaluator<'p> {
         let cell = self.cell_of(store, fact);
         change.apply(&mut self.state.support, (cell, fact));
 
+        // The encoded relations of inductive and async heads lie beyond the end of `components`.
         let component = match self.components.get(store.relation_of(fact).index()) {
             Some(&component) => component,
             None => Component { number: AFTER_DEDUCTION, is_recursive: false },
@@ -484,7 +489,7 @@ impl<'p> IncrementalEvaluator<'p> {
             return Ok(());
         };
 
-        // In both directions, the joins must see the fact.
+        // The joins must see the fact, so we insert it before them, or remove it after them.
         if change == Change::Add {
             self.state.facts.insert(id, &fact);
         }
@@ -511,6 +516,8 @@ impl<'p> IncrementalEvaluator<'p> {
             self.state.facts.affected_matches(&store.facts, rule, &location, fact, &self.budget)?;
 
         for BodyMatch { premises, binding } in matches {
+            // If a positive atom reads the fact, the match does not exist without it. Otherwise,
+            // only negated atoms can notice the difference.
             let without_fact = if premises.contains(&fact) {
                 Vec::new()
             } else {

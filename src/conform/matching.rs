@@ -35,8 +35,9 @@ use verify::statistics::SearchStatistics;
 /// What varies between the searches for one log.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct MatchSettings {
-    /// If an unlogged step sends an unordered message of which this many copies are in flight,
-    /// their number becomes unbounded. Without this, resending would create states forever.
+    /// How many copies of an unordered message in flight are counted exactly. If an unlogged step
+    /// sends one more, the count becomes "any number". Without this, resending would create states
+    /// forever.
     pub cap: u32,
     pub strategy: DeliveryStrategy,
     /// Whether steps that violate a `never` property are left out.

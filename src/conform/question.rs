@@ -47,7 +47,8 @@ const SHORT_SEARCHES: [ShortSearch; 2] = [
     },
 ];
 
-/// After a limit is reached, only this many states are examined for near misses.
+/// After a limit is reached, only this many states are examined for *near misses*: the steps that
+/// come closest to the first unexplained line.
 const NEAR_MISS_STATES_AFTER_LIMIT: usize = 16;
 
 /// A number of states that grows with the log.
@@ -108,7 +109,8 @@ pub fn conform(
     };
     let mut result = searches.search_with_rising_caps()?;
 
-    // A search checks the properties after each step, which leaves out the initial state.
+    // A search checks the properties after each step, which leaves out the initial state. Replaying
+    // an empty run checks that state, and blames a violation on logged step 0.
     let empty_run = MatchedRun::default();
     let is_accepted = matches!(result, Conformance::Accepted(_));
     if is_accepted && let Some(replayed) = problem.replay_violation(0, &empty_run).transpose() {
@@ -173,6 +175,7 @@ enum SearchOutcome {
 
 impl Searches<'_> {
     fn search_with_rising_caps(&mut self) -> Result<Conformance, Box<ConformFailure>> {
+        // This stays the answer if even the highest cap gives a spurious run.
         let mut result = self.inconclusive(Bound::Copies);
         for cap in CAPS {
             let SearchOutcome::Answered(answer) = self.search_with_cap(cap)? else {
@@ -319,6 +322,8 @@ impl Searches<'_> {
 
         let lacks_message = attempts.first().is_some_and(|attempt| !attempt.absent.is_empty());
         let suspects = if lacks_message { self.suspects(search, logged) } else { Vec::new() };
+        // If no run up to the refused step replays, the search may have got there only with copies
+        // that were never sent. The limit tells the caller to try a higher cap.
         let limit = if attempts.is_empty() { Some(Bound::Copies) } else { None };
         Conformance::Refused { logged, attempts, suspects, limit }
     }

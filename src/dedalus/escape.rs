@@ -55,7 +55,8 @@ fn push_rust_escape(output: &mut String, c: char) {
 
 /// Escapes text for a single line of output. Line breaks become `\n`.
 pub fn line(text: &str) -> String {
-    escape_hidden(text, &[], push_rust_escape)
+    let keep_none = &[];
+    escape_hidden(text, keep_none, push_rust_escape)
 }
 
 /// Escapes text of several lines. Line breaks stay. This is also the form for HTML and SVG.
@@ -130,7 +131,8 @@ pub fn shell(text: &str) -> String {
             let _ = write!(output, "\\{byte:03o}");
         }
     };
-    format!("$'{}'", escape_hidden(&quoted, &[], push_octal_bytes))
+    let keep_none = &[];
+    format!("$'{}'", escape_hidden(&quoted, keep_none, push_octal_bytes))
 }
 
 /// Returns a file name as a percent-encoded URI reference. Absolute paths get the scheme `file`.

@@ -246,8 +246,8 @@ impl Lattice {
         }
     }
 
-    /// Returns whether the laws of the type are known for all its values. Without a proof, those of
-    /// a declared join are checked on small values only.
+    /// Returns whether the join is known to be associative, commutative and idempotent for all
+    /// values. Without a proof, these laws of a declared join are checked on small values only.
     pub fn is_proved(&self) -> bool {
         match self {
             Lattice::UserDefined(declared) => declared.definition.proved.get().is_some(),
@@ -279,8 +279,8 @@ impl Lattice {
         self.meet(a, b) == Some(a)
     }
 
-    /// Returns whether this is a built-in total order. On those, every monotone function is a
-    /// morphism.
+    /// Returns whether this is a built-in total order. On a total order, a join is one of its
+    /// operands, so every monotone function is a *morphism*: it preserves joins.
     pub fn is_total(&self) -> bool {
         matches!(self, Lattice::Max | Lattice::Min | Lattice::Bool(_))
     }

@@ -81,8 +81,8 @@ pub struct Program {
     pub given_constants: Vec<String>,
     /// All relations in order of first appearance, indexed by [`RelationId`].
     pub relations: Vec<Relation>,
-    /// The operational rules in source order, indexed by [`RuleId`]. Rules that normalization made
-    /// superfluous are removed.
+    /// The operational rules in source order, indexed by [`RuleId`]. A persistence rule is missing
+    /// here if *normalization* has turned it and the `@1` facts of its relation into static facts.
     pub rules: Vec<Rule>,
     /// The observer rules. The deductive ones read a global snapshot of all nodes, and have strata
     /// of their own. The inductive ones derive history. The first argument of each atom is its
@@ -226,7 +226,8 @@ impl Program {
     }
 
     /// Returns whether outcomes count `fact` as true in a step that has the output fact `derived`.
-    /// This is [`Program::is_below`], except that it is equality in lattices without meets.
+    /// This is [`Program::is_below`], except that the facts must be equal if their lattice lacks
+    /// greatest lower bounds, as `dom` does.
     pub fn is_implied_output(&self, fact: &Fact, derived: &Fact) -> bool {
         match self.relation(fact.relation).outcome_lattice() {
             Some(_) => self.is_below(fact, derived),

@@ -34,9 +34,9 @@ pub struct ScheduledStep {
     /// The faults of the step, sorted and without duplicates.
     pub faults: Vec<Fault>,
     /// Evidence that the timers of this step do not fire early: loops from the state before the
-    /// step, in which the system could wait for them forever. They are not part of the run.
-    /// `timely` requires them if the step repeats forever and the system is not quiescent
-    /// (semantics §2).
+    /// step, in which the system could wait for them forever. They are not part of the run. The
+    /// declaration `timely` (timeouts are eventually long enough) requires such loops if the step
+    /// repeats forever and the system is not quiescent (semantics §2).
     pub waiting_loops: Vec<Vec<ScheduledStep>>,
 }
 
@@ -45,8 +45,8 @@ pub struct ScheduledStep {
 pub struct Delivered {
     /// The fact that is delivered.
     pub fact: Fact,
-    /// The sender, which matters only with ordered channels. If it is missing there, only one
-    /// sender is possible.
+    /// The sender, which matters only with ordered channels. On such a channel, it may be `None` if
+    /// only one sender is possible.
     pub from: Option<NodeId>,
     /// The number of copies, at least 1.
     pub copies: u64,
@@ -104,6 +104,7 @@ impl Schedule {
     pub fn inputs(&self, program: &Program) -> Vec<LocatedFact> {
         let mut inputs = Vec::new();
         for step in self.steps() {
+            // An obligation comes from a `must` rule, which belongs to the protocol.
             if let Some(offer) = &step.input
                 && !program.is_obligation(offer.relation)
             {

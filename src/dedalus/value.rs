@@ -243,6 +243,7 @@ impl Value {
     /// Returns the entries of a map, sorted by key.
     pub fn entries(self) -> Option<impl ExactSizeIterator<Item = (Value, Value)> + Clone> {
         let compound = self.compound()?;
+        // The empty map is stored as the empty set.
         let is_map = compound.shape() == CompoundShape::Map || compound.parts().is_empty();
         if !is_map {
             return None;

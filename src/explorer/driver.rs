@@ -20,16 +20,17 @@ pub enum SearchEnd {
     Dismissed,
     /// A rule fails with a runtime error.
     Failure,
-    /// A limit was reached. [`Bound::Copies`] means that the caller should try another algorithm,
-    /// for example because an ordered channel grows, or because a node can receive too many
-    /// batches.
+    /// A limit was reached. Despite its name, [`Bound::Copies`] here means any reason why the
+    /// caller should try another algorithm, for example because an ordered channel grows, or
+    /// because a node can receive too many different sets of messages in one step.
     Bound(Bound),
 }
 
 /// A search that can pause and resume, and that keeps its states in a [`StateStore`].
 pub trait ResumableSearch {
     /// Returns the size of the search. Its count of transitions measures all work so far, so it
-    /// includes the local steps in the tables and the work before the search last started over.
+    /// includes the steps of single nodes, which the search memoizes in its *tables*, and the work
+    /// before the search last started over.
     fn progress(&self) -> SearchProgress;
 
     /// Whether its states usually need more memory than its tables, which decides how two processes
@@ -138,8 +139,9 @@ impl<S: ResumableSearch> Driver<S> {
             is_damaged = !is_intact;
         }
 
-        // A checkpoint may lack the counterexamples. Until the search has found them again, the
-        // caller must not dismiss it in the belief that it has one.
+        // The saved `progress` may report a violation whose counterexample was not saved. Clear the
+        // flag until the search finds the violation again, or the caller might stop the search
+        // without a counterexample.
         if !search.progress().violates_invariant {
             progress.violates_invariant = false;
         }
@@ -182,6 +184,8 @@ impl<S: ResumableSearch> Driver<S> {
 
     /// Writes a last checkpoint if that is worthwhile, and frees the states.
     fn finish(&mut self, storage: &mut Storage<'_>, end: SearchEnd) -> SearchEnd {
+        // `Bound::Copies` asks for another algorithm, so resuming with a higher limit would not
+        // help.
         let raisable_limit = match end {
             SearchEnd::Bound(bound) if bound != Bound::Copies => Some(bound),
             _ => None,

@@ -133,8 +133,8 @@ pub fn supports(feature: Feature) -> bool {
 }
 
 /// Returns whether this search suits a program with only `never` properties better than
-/// [`crate::safety`] does: its nodes receive batches, and some messages can be staged (see
-/// [`monotonicity`]).
+/// [`crate::safety`] does: its nodes receive batches, and some messages can be staged, that is,
+/// added to the local state one by one (see [`monotonicity`]).
 pub fn reduces_batches(program: &Program, reductions: Reductions) -> bool {
     let can_fail = true;
     let treatments = monotonicity::treatments(program, reductions, can_fail);
@@ -225,8 +225,8 @@ struct Control {
     /// The number of states at which [`FairSearch::review`] is next called.
     next_review: usize,
     reduced_states: Vec<ReducedState>,
-    /// The number of expanded states with two due copies of a message, counted since [`pumping`]
-    /// last marked a message.
+    /// The number of expanded states in which two copies of a message are due (must arrive),
+    /// counted since [`pumping`] last marked a message.
     states_with_duplicates: usize,
 }
 
@@ -489,8 +489,9 @@ impl<'p> FairSearch<'p> {
             return Ok(None);
         }
 
-        // Outputs that flicker can make the loops far larger than the stems, so we pause for other
-        // jobs. The next attempt gets more work, because the work of this one counts.
+        // Outputs that flicker (hold in only some steps of a loop) can make the loops far larger
+        // than the stems, so we pause for other jobs. The next attempt gets a higher limit, because
+        // its `work_so_far` includes this attempt.
         let work_so_far = tables.learned.work + self.cover.transitions;
         let pause_at = JUDGING_WORK_FACTOR * (work_so_far + MIN_WORK_BEFORE_PAUSE);
         tables.max_work = tables.max_work.min(pause_at);
@@ -529,8 +530,8 @@ impl<'p> FairSearch<'p> {
     }
 }
 
-/// Returns those of some reduced states that nothing covers, and whose reduction the known steps no
-/// longer justify.
+/// Returns the members of `reduced_states` whose reduction the known steps no longer justify.
+/// States that another state covers are skipped.
 fn unjustified_states(
     tables: &mut FairTables<'_>,
     stems: &mut StoredStems<'_>,

@@ -30,7 +30,8 @@
 //! | early facts† | harmless delays | `liveness/monotonicity/early.rs` | `batches`, `eager` |
 //! | symmetry reduction | states that differ only in names | `liveness/symmetry.rs` | `symmetry` |
 //!
-//! `liveness/monotonicity/additivity.rs` and `liveness/symmetry/orbits.rs` refine the last three.
+//! `liveness/monotonicity/additivity.rs` extends dead messages to nodes that receive batches, and
+//! `liveness/symmetry/orbits.rs` refines symmetry reduction.
 //!
 //! † The name is our own. Eager steps are closest to singleton ample sets, lasting messages to
 //! counter abstraction, and dead messages to dead-variable reduction.
@@ -94,8 +95,8 @@ pub struct Reductions {
     pub batches: bool,
     /// Explore only one of several states that differ only in the names of values.
     pub symmetry: bool,
-    /// Search on tables of local steps, merge silent steps and skip covered states. All other
-    /// reductions build on this.
+    /// Search on tables of local steps, merge the steps that no other node notices, and skip the
+    /// states that another one subsumes. All other reductions build on this.
     pub tables: bool,
     /// A deliberate bug in one of the reductions, for tests.
     #[serde(skip)]

@@ -18,10 +18,10 @@
 //! # Why the reductions are sound together
 //!
 //! Each reduction has its own argument. By induction over the moves of a run, they combine to the
-//! following. Take the state that the run has reached, and remove its dead messages. Then some
-//! symmetric image of it is covered by a state that silent steps lead to from an expanded state.
-//! Hence the local steps of the run are images of steps in the tables, and its snapshots are images
-//! of those that the search tests.
+//! following. Let S be the state that the run has reached, without its dead messages. Then silent
+//! steps lead from some expanded state to one that *covers* a symmetric image of S, meaning that it
+//! can do all that this image can. Hence the local steps of the run are images of steps in the
+//! tables, and its snapshots are images of those that the search tests.
 //!
 //! # Starting over
 //!

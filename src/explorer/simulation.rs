@@ -114,8 +114,8 @@ pub struct Sampler<'p> {
     random: SplitMix64,
     corpus: PrefixCorpus,
     outcomes: SampledOutcomes,
-    /// The messages that still get a run of their own. This is `None` until the first run, from
-    /// which they are taken, has ended.
+    /// The messages that still get a run of their own, which delivers them as early or as late as
+    /// it can. This is `None` until the first run, from which they are taken, has ended.
     focuses: Option<Vec<Focus>>,
     run_count: usize,
     /// The number of steps of the latest run, without its rounds.

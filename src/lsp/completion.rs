@@ -1,5 +1,5 @@
 //! Suggests names and keywords at a position. It only needs the tokens before the position, so it
-//! works in items that are not complete.
+//! works in items (rules, facts and declarations) that are not complete.
 
 use crate::document::TextDocument;
 use crate::hover::signature;

@@ -74,7 +74,8 @@ fn to_protocol(
     Some((main_location.uri.to_string(), converted))
 }
 
-/// How a help line becomes a change. The code in backticks after the words is the new text.
+/// How a help line becomes a change. The code in backticks after a phrase such as "did you mean" is
+/// the new text.
 #[derive(Debug, Clone, Copy)]
 enum Change {
     /// The code replaces the name that the message mentions, or else the text at the diagnostic.
@@ -118,8 +119,8 @@ pub fn actions(
             .iter()
             .flat_map(|help| suggested_fixes(document, diagnostic, &span, help))
             .collect();
-        // Editors preselect the first fix. Replacements come before insertions, so that it corrects
-        // a typo instead of declaring it.
+        // Editors preselect the first fix. Replacements come before insertions, so that the
+        // preselected fix corrects a misspelled name instead of declaring it.
         fixes.sort_by_key(|fix| fix.bytes.is_empty());
         for QuickFix { title, bytes, text } in fixes {
             let action = CodeAction {
@@ -170,6 +171,7 @@ fn suggested_fixes(
 
     let text = &document.file().text;
     let mut fixes = Vec::new();
+    // Splitting at backticks yields prose and code in turn.
     for (words, code) in help.split('`').tuples() {
         let is_whole_item = code.ends_with(';') && !code.contains('…');
         match change_after(words, diagnostic) {

@@ -13,7 +13,8 @@ use std::ops::Range;
 use watershed::json::PolarityObject;
 use watershed::view::classification::changes;
 
-/// The maximum number of reasons to show why a program is not in a smaller class.
+/// The maximum number of reasons to show why a program is not in a smaller class, which is a more
+/// restricted sublanguage such as Dedalus+.
 const MAX_REASONS: usize = 3;
 
 /// The keywords that describe the environment of a protocol, with their explanations.
@@ -61,8 +62,8 @@ pub fn keyword(document: &TextDocument, offset: usize) -> Option<(Range<usize>, 
     Some((start..start + word.len(), meaning.to_string()))
 }
 
-/// Returns a relation with its columns, as a declaration writes them, or else a rule, or else a
-/// fact.
+/// Returns a relation with its columns, such as `log(N, X)`. The text comes from the first of these
+/// that shows columns: a declaration, the head of a rule, another use, or a fact.
 pub fn signature<'a>(references: &[Reference<'a>]) -> Option<&'a str> {
     let signature_in = |role| {
         let mut of_role = references.iter().filter(move |reference| reference.role() == role);

@@ -133,6 +133,7 @@ impl NameCollector<'_> {
         match &literal.kind {
             LiteralKind::Positive(atom) => {
                 self.add(NameKind::Relation, NameRole::Used, atom.name.span);
+                // A positive atom binds its variables, which counts as declaring them.
                 self.visit_columns(atom, NameRole::Declared);
             }
             LiteralKind::Negative(atom) => self.visit_atom(atom, NameRole::Used),

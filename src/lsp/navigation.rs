@@ -72,8 +72,8 @@ impl<'a> SelectedName<'a> {
     }
 
     /// Returns the places that define the name: its declarations, or else the rules that derive it,
-    /// or else its first fact. Of the rules, those that read the relation itself do not count,
-    /// unless there are no others.
+    /// or else its first fact. Recursive rules, such as `p(X)@next :- p(X)`, are returned only if
+    /// no other rule derives the relation.
     pub fn definitions(&self) -> Vec<Reference<'a>> {
         let references = self.references();
         let Some(role) = references.iter().map(Reference::role).min() else {
@@ -119,6 +119,7 @@ impl<'a> SelectedName<'a> {
         };
         let references = self.references();
         let is_declared = references.iter().any(|reference| reference.role() != NameRole::Used);
+        // A function or type that the program only uses is taken to be built in, as is `node`.
         if !is_declared && (matches!(kind, NameKind::Function | NameKind::Type) || old == "node") {
             return Err(format!("`{old}` is part of the language"));
         }

@@ -1,7 +1,7 @@
 //! Finds the programs of the open files and has them analyzed, on a thread of its own.
 //!
-//! An open file is a program, unless another program includes it. Such programs are searched in the
-//! directory of the file and in the directories above it, up to the folder that is open in the
+//! An open file is a program, unless another program includes it. We look for including files in
+//! the directory of the file and in the directories above it, up to the folder that is open in the
 //! editor. The *root* of a program is its outermost including file. If there are several candidates
 //! in a directory, open files come first, and then the alphabet decides.
 
@@ -45,6 +45,7 @@ impl AnalyzedProgram {
             .collect();
         let summary = worker.analyze(&AnalysisRequest { root: root.to_string(), texts });
         let AnalysisSummary { files, relations, diagnostics } = summary.unwrap_or_else(|failure| {
+            // Without an analysis, the only known files are the root and the open ones.
             let files = std::iter::once(root).chain(members.filter(|name| *name != root));
             let files = files.map(|name| (name.to_string(), None)).collect();
             AnalysisSummary { files, relations: None, diagnostics: vec![*failure] }
@@ -144,7 +145,8 @@ pub struct AnalysisJob {
     pub disk_changed: bool,
 }
 
-/// Analyzes the texts of each job. If jobs come faster than that, only the last one counts.
+/// Analyzes the texts of each job. If several jobs arrive during an analysis, only the latest is
+/// analyzed next.
 ///
 /// `folders` are the folders that are open in the editor. `finish` gets the result of each job.
 pub fn analyze(
@@ -165,8 +167,8 @@ pub fn analyze(
 
 /// Returns the first file of the program to which each open file belongs.
 fn roots(documents: &Documents, folders: &[String]) -> BTreeMap<String, String> {
-    let mut includes = RootFinder { documents, folders, by_directory: BTreeMap::new() };
-    documents.keys().map(|name| (name.clone(), includes.root(name))).collect()
+    let mut finder = RootFinder { documents, folders, by_directory: BTreeMap::new() };
+    documents.keys().map(|name| (name.clone(), finder.root(name))).collect()
 }
 
 /// A file, with the names of the files that it includes.

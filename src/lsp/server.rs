@@ -1,7 +1,7 @@
 //! Talks to the client. One thread reads messages, another analyzes programs, and this one answers.
 //!
-//! Requests that need the analysis of the current texts wait for it. All others are answered at
-//! once.
+//! Requests that need the analysis of the current texts wait for it, and a check is answered when
+//! it ends. All others are answered at once.
 
 use crate::check::{self, CheckPage};
 use crate::document::TextDocument;
@@ -60,7 +60,7 @@ struct Server<W> {
     /// Whether the client can open a document (`window/showDocument`).
     shows_documents: bool,
     documents: Documents,
-    /// The number of changes to the open files.
+    /// The number of changes that the client has reported, to open files or on disk.
     revision: u64,
     jobs: Sender<AnalysisJob>,
     analyzed: WorkspaceAnalysis,
@@ -385,6 +385,7 @@ impl<W: Write> Server<W> {
         let document = self.documents.get(&name);
         let is_newly_opened = document.is_some() && !self.analyzed.roots.contains_key(&name);
         let is_outdated = self.analyzed.revision < self.revision;
+        // Any request about a newly opened file waits, because its program is not known yet.
         if is_newly_opened || (needs_analysis && is_outdated) {
             // Use the wait to parse the text, which the answer will need.
             if let Some(document) = document {
@@ -409,7 +410,8 @@ impl<W: Write> Server<W> {
     fn files(&self, name: &str) -> Vec<Arc<TextDocument>> {
         let files =
             self.analyzed.program(name).map(|program| program.files.as_slice()).unwrap_or_default();
-        // The editor can neither open nor change the ready-made files, which come last.
+        // The editor can neither open nor change the ready-made files, which are built into the
+        // binary. They come last.
         let files = &files[..files.partition_point(|file| !is_ready_made(&file.file().name))];
         let current = |file: &Arc<TextDocument>| {
             self.documents.get(&file.file().name).unwrap_or(file).clone()

@@ -1,7 +1,7 @@
 //! Reads and analyzes a program in a process of its own.
 //!
 //! Unlike a thread, a process can be ended at any time, so no input can exhaust the server's memory
-//! or keep it from answering. The server writes a [`AnalysisRequest`] to the process, and reads a
+//! or keep it from answering. The server writes an [`AnalysisRequest`] to the process, and reads an
 //! [`AnalysisSummary`].
 
 use crate::hover;
@@ -101,7 +101,7 @@ impl AnalysisWorker {
     }
 }
 
-/// Answers the [`AnalysisRequest`] in `input` with the text of a [`AnalysisSummary`]. The process
+/// Answers the [`AnalysisRequest`] in `input` with the text of an [`AnalysisSummary`]. The process
 /// that [`AnalysisWorker`] starts does this.
 ///
 /// # Errors
@@ -127,6 +127,7 @@ fn summarize(AnalysisRequest { root, texts }: &AnalysisRequest) -> AnalysisSumma
         let text = if texts.contains_key(&name) { None } else { Some(file.text.clone()) };
         (name, text)
     });
+    // `read.open` is a program with unknown inputs, whose relations can be described too.
     let checked = read.program.or(read.open.map(|open| (open.program, open.analysis)));
 
     // Only some commands need values for unknown inputs.

@@ -1,10 +1,11 @@
 //! Audits a proof for every network, by testing what it took for granted on small instances.
 //!
-//! A solver can only confirm that the axioms imply a goal. If a side condition or the translation
-//! of a rule is wrong, then so is the proof, and no second solver will notice. But both are
-//! statements about all runs, so a single run can refute them. The runs come from the reference
-//! evaluator, and the instances include odd ones that nobody would write, because that is where
-//! such mistakes hide ([`InstanceGenerator::varied`]).
+//! A solver can only confirm that the axioms imply a goal. If a *side condition* (a result of the
+//! static analysis that the proof assumes) or the translation of a rule is wrong, then so is the
+//! proof, and no second solver will notice. But both are statements about all runs, so a single run
+//! can refute them. The runs come from the reference evaluator, and the instances include odd ones
+//! that nobody would write, because that is where such mistakes hide
+//! ([`InstanceGenerator::varied`]).
 //!
 //! | Module | What it checks |
 //! |---|---|

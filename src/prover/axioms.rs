@@ -14,12 +14,12 @@
 //!
 //! Suppose that node a has `pong(b)` but not `asked(b)`. Facts have causes, so b had `ping(a)`
 //! earlier in the run, and a had `start(b)` before that. True bodies have their heads, so a had
-//! `asked(b)` in that step, and kept it. This is a contradiction, however many other nodes exist.
-//!
-//! This file has the vocabulary of such formulas. [`clauses`] writes the completion, [`schemas`]
-//! selects the schemas that are true of a predicate, and [`scope`] says what their symbols mean.
-//! [`snapshots`] and [`values`] cover observers and data. The proof strategies that use the axioms
-//! are in [`safety`], [`guess`] and [`confluence`].
+//! `asked(b)` in that step, and kept it. This is a contradiction, however many other nodes exist. A
+//! *step* is numbered by its own node, whereas a *position* counts the steps of all nodes in the
+//! order of the run. This file has the vocabulary of such formulas. [`clauses`] writes the
+//! completion, [`schemas`] selects the schemas that are true of a predicate, and [`scope`] says
+//! what their symbols mean. [`snapshots`] and [`values`] cover observers and data. The proof
+//! strategies that use the axioms are in [`safety`], [`guess`] and [`confluence`].
 //!
 //! **Instantiation.** Triggers, costs and [`SmtTerm::asked`] only guide quantifier instantiation
 //! (`theories/README.md`). They can be ignored when checking that an axiom is true.
@@ -90,7 +90,8 @@ pub fn late() -> SmtTerm {
     SmtTerm::apply("late", Vec::new(), Sort::Int)
 }
 
-/// Returns the constant for the position of the counterexample. In an induction, it is the first.
+/// Returns the constant for the position of the counterexample. In an induction, this is the
+/// earliest counterexample of the run.
 pub fn now() -> SmtTerm {
     SmtTerm::apply("now", Vec::new(), Sort::Int)
 }
@@ -167,8 +168,8 @@ impl<'s> SymbolicRun<'s> {
         self.suffix.is_empty()
     }
 
-    /// Whether this is the second run, and a predicate is the same as in the first, whose axioms
-    /// already define it.
+    /// Whether this is the second run and a predicate is the same in all runs. The axioms of the
+    /// first run then define the predicate for both.
     fn inherits(&self, predicate: PredicateIndex) -> bool {
         !self.is_first_run() && self.setting.structure.is_deterministic[predicate]
     }

@@ -78,8 +78,9 @@ pub struct CertificateContents {
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 enum Header {
-    /// The start of an attempt, which numbers its claims anew. It says whether confluence was a
-    /// goal, because the translation then has further predicates.
+    /// The start of an *attempt*, which is one call of the prover and numbers its claims anew. The
+    /// field says whether confluence was a goal, because the translation then has further
+    /// predicates.
     Attempt { confluence: bool },
     /// The start of a claim: what it states, and by which method it is proved.
     Claim { number: ClaimIndex, states: Origin, by: Method },

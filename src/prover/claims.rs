@@ -126,6 +126,7 @@ impl ProofClaim {
         let predicate = predicate_of(property.relation);
         match property.kind {
             PropertyKind::Reachable => None,
+            // Unlike a claim about snapshots, a lemma can serve as an induction hypothesis.
             PropertyKind::Never if rules.predicates[predicate].has_first_step() => {
                 let any_fact = ClauseLiteral::Positive(rules.generic_atom(predicate, "X_"));
                 Some(ProofClaim::Never(Lemma::new(rules, vec![any_fact])))
@@ -204,8 +205,8 @@ pub struct ClaimEntry {
     pub guess: Option<Cube>,
     pub strengthened_from: Option<StrengthenedFrom>,
 
-    /// Lemmas that say about the same, and are easier. The claim is tried only once they are
-    /// proved.
+    /// Lemmas that are roughly equivalent to the claim, but easier to prove. The claim is tried
+    /// only once they are proved.
     pub prerequisites: Vec<ClaimIndex>,
     pub last_query: LastQuery,
     /// Whether a proof from updates that commute is still worth trying.
@@ -369,7 +370,7 @@ impl<'p> Prover<'p> {
         cone.iter().any(|&predicate| self.structure.is_carried[predicate])
     }
 
-    /// Returns states of simulated runs. The first call for each batch simulates them.
+    /// Returns states of simulated runs. The first call for each set of samples simulates them.
     pub fn sampled_states(&mut self, batch: SampleSet) -> Rc<[NumericFacts]> {
         let states = self.states_by_batch[batch as usize].get_or_insert_with(|| {
             let max_work = self.limits.work / 8;
@@ -471,7 +472,7 @@ impl<'p> Prover<'p> {
 }
 
 /// Marks the heads of the rules that may count forever, such as `n(X + 1)@next :- n(X)`, as
-/// endless.
+/// *endless*: a run may have infinitely many different facts of them.
 fn mark_counters(rules: &mut ClausalProgram, task: ProofTask<'_>) {
     let eventually_empty = crate::commutativity::brief_predicates(rules);
     for counter in &task.analysis.counters {

@@ -84,10 +84,12 @@ impl Prover<'_> {
             return;
         }
         let work_limit = self.limits.work;
+        // The plan for `Growth` comes last, and the others must not use up its work.
         let reserve_for_growth = (work_limit - self.work) / 4;
         let Some(mut induction) = self.start_induction(Some(claim)) else { return };
         let plans = plans::for_claim(&induction, claim);
 
+        // A *story* is the counterexample that explains a failed plan to the user.
         let mut best_story = None;
         let mut best_stages = 0;
         for (index, plan) in plans.iter().enumerate() {
@@ -119,7 +121,8 @@ impl Prover<'_> {
             }
         }
 
-        // Only *agree* can profit from what the axioms about runs prove later.
+        // Another try is worthwhile only if a plan failed at *agree*, the obligation that all runs
+        // have the same updates, because no other one profits from claims that are proved later.
         self.entries[claim].may_commute = induction.lacks_agreement;
         self.entries[claim].counterexample = best_story;
     }
@@ -164,7 +167,8 @@ impl Induction<'_, '_> {
 /// An obligation has failed. If there is an explanation, it is in [`Induction::story`].
 struct Unproved;
 
-/// Which of the updates that a replica sends to another one it applies itself in the same step.
+/// A replica that sends updates to another one may also apply them to its own state in the same
+/// step. This says which of them it applies.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum LocalEcho {
     None,
@@ -190,7 +194,7 @@ struct Attempt<'a, 'i, 'p> {
     rules: &'a ClausalProgram,
     system: &'a SymbolicSystem,
     plan: &'a UpdatePlan,
-    /// The guard for a step of the actor.
+    /// The atom `node(actor)`, which as a *guard* tells the encoding who takes a step.
     at_actor: ClauseAtom,
     peer: SmtTerm,
     /// The name of the obligation that a test leaves out.

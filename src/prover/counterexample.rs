@@ -62,8 +62,9 @@ impl CandidateCounterexample {
     }
 }
 
-/// Returns the relation by which users know a predicate. For an offer, that is the input, and for
-/// parts, it is the lattice relation that merges them.
+/// Returns the relation by which users know a predicate. For the helper through which a `may` or
+/// `must` rule offers an input, that is the input's relation. For the values that are merged into a
+/// lattice relation, it is that relation.
 pub fn user_relation(
     program: &Program,
     rules: &ClausalProgram,

@@ -135,10 +135,11 @@ pub struct Obligation {
     pub title: String,
     /// The description of a counterexample.
     pub encoding: StepEncoding,
-    /// A state of the actor that is only known to be [reordered](ProofPart::Reordered).
+    /// A state of the node that takes the step, which is only known to be
+    /// [reordered](ProofPart::Reordered).
     pub reordered: Option<EncodedFacts>,
-    /// The aspects of the reachable state about which cubes are guessed. An obligation about the
-    /// first state has none.
+    /// The aspects of the reachable state, such as `kept` or `flying`, about which cubes are
+    /// guessed. An obligation about the first state has none.
     pub aspects: &'static [Aspect],
     /// What to show of a counterexample beside the state, each with a label such as "it sends".
     pub labels: Vec<(&'static str, EncodedFacts)>,
@@ -187,7 +188,8 @@ pub struct Induction<'i, 'p> {
     pub story: Option<CandidateCounterexample>,
     /// For the rule of commuting updates, how far the current plan has come.
     pub passed_stages: usize,
-    /// Whether a plan has failed only because runs are not known to agree on the updates.
+    /// Whether a plan has reached its last obligation, that runs agree on the updates, and further
+    /// claims could show this. It is read only after all plans have failed.
     pub lacks_agreement: bool,
     /// The parts that could not be proved.
     pub dropped: BTreeSet<ProofPart>,
@@ -268,8 +270,8 @@ impl<'p> Prover<'p> {
         }
     }
 
-    /// Returns the result for each hint of the program. Those that no proof has needed get an
-    /// attempt of their own, with some further work.
+    /// Returns the result for each *hint* of the program, which is a lemma that only proofs read.
+    /// Those that no proof has needed get an attempt of their own, with some further work.
     pub fn judge_hints(&mut self) -> Vec<ProofStatus> {
         let hints = self.rules.hints.clone();
         let mut findings = vec![ProofStatus::Open(None); hints.len()];
@@ -279,6 +281,7 @@ impl<'p> Prover<'p> {
             }
         }
 
+        // The goals may have used up the limit, so the hints get a new one.
         self.limits.work = self.work + MAX_WORK;
         if findings.contains(&ProofStatus::Open(None))
             && let Some(mut induction) = self.start_induction(None)
@@ -400,6 +403,7 @@ impl<'i, 'p> Induction<'i, 'p> {
         if is_proved {
             ProofStatus::Proved(Default::default())
         } else if self.is_sampled(hint) {
+            // A simulated state violates the hint, so it is false, and no obligation is to blame.
             ProofStatus::Open(Some(CandidateCounterexample {
                 is_reached: Some(true),
                 ..CandidateCounterexample::without_facts("")

@@ -28,9 +28,10 @@
 //! A `max` or `min` field can also be ⊥, written `{}`, which `|` ignores although comparisons give
 //! it a place in the order. It is the real constant `bottom`, about which nothing else is known.
 //!
-//! There is no proof for clauses that compute numbers, or for fields of other types. Neither is
-//! there one if a clause puts a field into a set, because theorems assume that a join creates no
-//! values that could nest forever. The functions below return `None` for all that is not supported.
+//! There is no proof for clauses that compute numbers, or for fields of other types. Nor is there a
+//! proof if a clause puts a field into a set: repeated joins could then build `{x}`, `{{x}}` and so
+//! on, which theorems assume cannot happen. The functions below return `None` for all that is not
+//! supported.
 
 use crate::smt::script::{DEFAULT_WORK_LIMIT, ScriptAnswer, satisfiable};
 use dedalus::diagnostic::{Diagnostic, codes};
@@ -220,6 +221,7 @@ impl JoinEncoder<'_> {
         // The join gets variables of its own, so that nested joins stay short.
         let value = self.declare_value()?;
         let mut definition = "true".to_string();
+        // The `ite` is built from the inside out, so that the first clause is tested first.
         for result in results.iter().rev() {
             let is_result = equal(&value, &result.value)?;
             definition = format!("(ite {} {is_result} {definition})", result.is_defined);

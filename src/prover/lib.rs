@@ -40,10 +40,11 @@
 //! # Faults
 //!
 //! The axioms for `never` do not say that messages arrive or that nodes go on, so such a proof
-//! covers lost messages and crashes. It covers duplications unless it uses the one axiom against
-//! them, and restarts if the program has them. The axioms about fair runs allow no faults, whereas
-//! [`commutativity`] says which ones it covers. `drift` and `timely` only remove runs, and are not
-//! used. Only [`induction`] and [`commutativity`] use `fifo`.
+//! covers lost messages and crashes. It covers duplications unless it uses the axiom that each copy
+//! of a message arrives once. It covers restarts only if the program declares them. The axioms
+//! about fair runs allow no faults, whereas [`commutativity`] says which faults its proofs cover.
+//! `drift` and `timely` only remove runs, and are not used. Only [`induction`] and
+//! [`commutativity`] use `fifo`.
 //!
 //! # Example
 //!

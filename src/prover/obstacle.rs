@@ -36,7 +36,8 @@ pub enum ProofObstacle {
     /// The goal is confluence, and the [axioms about fair runs](covers_fair_runs) do not describe
     /// the program.
     ConfluenceWithoutFairness,
-    /// The goal is a liveness property that reads history, which only those axioms describe.
+    /// The goal is a liveness property that reads history, which only the axioms about fair runs
+    /// could prove, and these do not describe the program.
     HistoryWithoutFairness,
     /// The goal is a liveness property, and nodes can crash.
     LivenessWithCrashes,

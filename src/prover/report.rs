@@ -1,4 +1,5 @@
-//! The result of an attempt: for each goal, what its proof rests on, or how it might fail.
+//! The result of an *attempt*, or one call of the prover: for each goal, what its proof rests on,
+//! or how it might fail.
 //!
 //! An answer must name the assumptions that a proof uses, and the faults that it covers. Both
 //! follow from the *support* of the proof: the claims and axioms that it uses, directly or not.
@@ -210,7 +211,8 @@ impl Prover<'_> {
         if let Some(candidate) = &entry.counterexample {
             return Some(candidate.clone());
         }
-        // While a prerequisite is open, it is tried in place of the claim.
+        // A prerequisite is an easier lemma that must be proved before the claim is tried. While
+        // one is open, the latest model is therefore found in its entry.
         let open_prerequisite =
             entry.prerequisites.iter().copied().find(|&lemma| !self.is_proved(lemma));
         let model = self.entries[open_prerequisite.unwrap_or(claim)].last_query.model.as_ref()?;
@@ -373,6 +375,7 @@ impl Prover<'_> {
             restarts: program.has(Feature::Restarts),
         };
         if self.needs_fairness(goal) {
+            // A proof about fair runs covers only declared faults, and never crashes.
             return FaultCoverage { crashes: false, ..declared };
         }
 

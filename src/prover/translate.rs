@@ -221,7 +221,8 @@ impl Translator<'_> {
         let head = self.head_predicate(relation);
         let predicate = &mut self.rules.predicates[head];
         predicate.kind = PredicateKind::Arbitrary;
-        // The relation may copy a counter, and no clause shows that.
+        // The item might copy a counter, which no clause would show, so a relation that changes
+        // must be assumed to get infinitely many different facts.
         predicate.is_endless = predicate.time != TimeDomain::Static;
         self.rules.untranslated.push(UntranslatedItem { span, reason, relation: Some(relation) });
     }
@@ -245,6 +246,8 @@ impl Translator<'_> {
         }
 
         let cancels_timer = program.cancellation(relation).is_some();
+        // A cancellation holds in the step that derives it. History needs no `@next` clause either,
+        // because its predicate is marked as kept.
         let kind = if is_observer || cancels_timer { RuleKind::Deductive } else { rule.kind };
         if kind == RuleKind::Async {
             self.declare_arrival(relation)?;
@@ -317,8 +320,14 @@ impl Translator<'_> {
 
         let name = format!("{}.enabled", self.rules.predicates[offer].name);
         let classes = self.rules.predicates[offer].classes.clone();
-        let enabled =
-            self.add_predicate(&name, TimeDomain::Local, true, PredicateKind::Derived, classes);
+        let is_located = true;
+        let enabled = self.add_predicate(
+            &name,
+            TimeDomain::Local,
+            is_located,
+            PredicateKind::Derived,
+            classes,
+        );
         for clause in &mut self.rules.clauses[first_clause..] {
             if clause.head.predicate == offer {
                 clause.head.predicate = enabled;
@@ -361,7 +370,8 @@ impl Translator<'_> {
         let first_clause = self.rules.clauses.len();
         let mut builder = ClauseBuilder::new(self, rule, TimeDomain::Static, Viewpoint::Observer);
         builder.read_body()?;
-        builder.add_clauses(RuleKind::Deductive, Some(1))?;
+        let step = Some(1);
+        builder.add_clauses(RuleKind::Deductive, step)?;
         self.repeat_after_restart(first_clause, rule.head.relation);
         Ok(Treatment::Clauses)
     }

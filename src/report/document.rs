@@ -127,8 +127,8 @@ pub enum Block<'a> {
     Tree(ExplanationGraph),
     /// A table: its header and its rows, each with its tone.
     Table(Vec<String>, Vec<(Tone, Vec<String>)>),
-    /// The text of a program, with the positions of its points of order. A terminal does not show
-    /// it.
+    /// The text of a program, with the positions of its points of order: the negations and
+    /// aggregates whose results may depend on the order of deliveries. A terminal does not show it.
     Program(&'a SourceMap, Vec<Span>),
     /// The text of a rewritten program, and the lines to mark with `+`, counted from 1. A terminal
     /// does not show it.

@@ -5,8 +5,8 @@
 //! A state has the node that took the step, the messages that the step received and sent, the facts
 //! of each node's latest step, and the messages in flight. An integer is written as
 //! `{"#bigint": "…"}`, a relation as a set of tuples, and a symbol as a string. If the run is about
-//! a property that reads snapshots, the facts are those of the snapshot, so that the trace contains
-//! the state that violates it.
+//! a property that reads snapshots, which are views of all nodes at one time, the facts are those
+//! of the snapshot. So the trace contains the state that violates the property.
 //!
 //! `loop` names the state that follows the last one. For a run with a stem of s steps and a loop of
 //! c steps, the trace has the loop twice, and `loop` is s + c + 1. The first pass may still contain
@@ -88,6 +88,8 @@ struct Replay<'a> {
 
 impl<'a> Replay<'a> {
     fn new(program: &'a Program, run: &RecordedRun<'_>) -> Self {
+        // A run that is about a fact is one of two with different outcomes, and not the
+        // counterexample to a property.
         let is_divergence = run.fact.is_some();
         let shows_snapshots =
             !is_divergence && program.properties.iter().any(|property| program.is_global(property));

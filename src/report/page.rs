@@ -311,6 +311,7 @@ pub(crate) fn fact_list(facts: &[String]) -> Markup {
 /// unbalanced, all backticks are shown literally.
 pub(crate) fn prose(words: &str) -> Markup {
     let is_balanced = words.matches('`').count().is_multiple_of(2);
+    // Every second piece between double quotes is the inside of a quoted symbol.
     let mut quoted_symbols = words.split('"').skip(1).step_by(2);
     if !is_balanced || quoted_symbols.any(|symbol| symbol.contains('`')) {
         return html! { (escape::lines(words)) };

@@ -67,6 +67,7 @@ pub fn tree(reasons: &ExplanationGraph, in_full: bool) -> (Vec<TreeLine>, bool) 
             text = text.and(format!(" ({label})"));
         }
         lines.push(TreeLine { depth, text });
+        // In reverse, so that the first premise is popped first.
         stack.extend(premises.iter().rev().map(|&premise| (premise, depth + 1)));
     }
     (lines, is_truncated)
@@ -78,6 +79,7 @@ pub fn nothing_derives(program: &Program, pattern: &FactPattern) -> &'static str
     if program.is_history(pattern.relation) {
         return ": no step has recorded it so far";
     }
+    // The field `builtin` marks only `node`, which leaves `restarted` and `crashed`.
     let is_fault =
         program.is_built_in(pattern.relation) && !program.relation(pattern.relation).builtin;
     if is_fault {

@@ -53,6 +53,7 @@ impl RecordedRounds<'_> {
                     continue;
                 }
 
+                // No reason cites these rows. The flag only serves to highlight them.
                 row.is_cited = compared_run
                     .is_some_and(|run| run.effects(program, node, round) != row.effects);
                 if row.effects.is_empty() {

@@ -36,7 +36,8 @@ pub fn print(document: &Document<'_>, style: Style, verbose: bool) -> String {
 
     let mut parts = &document.parts[..];
     if let Some(subject) = leading_trace(document) {
-        // The claim of this trace spells out the headline, so it comes before the summary.
+        // The claim of this trace (what it shows, such as the violated property) spells out the
+        // headline, so it comes before the summary.
         let [claim, steps] = writer.render_trace(subject);
         writer.output.push_str(&claim);
         writer.write_paragraphs("  ", &document.summary);

@@ -118,6 +118,7 @@ fn sentence(reason: &TraceReason) -> String {
     let mut references = Vec::new();
     for rule in &reason.mentioned {
         let place = &rule.line;
+        // A text such as "line 7 needs …" refers to the rule by itself.
         let is_already_named = reason.text.contains(&format!("{place} needs"));
         if is_already_named {
             continue;
@@ -162,6 +163,7 @@ impl Layout {
         let line_count = |layout: &Layout| -> usize {
             rows().take(SAMPLE_ROWS).map(|row| layout.row_lines(trace, row).len()).sum()
         };
+        // `min_by_key` returns the first minimum, so the widest candidate must come first.
         candidates.rev().min_by_key(line_count).unwrap_or(narrowest)
     }
 

@@ -155,8 +155,8 @@ impl Checkpoints {
         self.state().search_began.elapsed() >= MIN_TIME_WORTH_SAVING
     }
 
-    /// Saves a search: `contents` writes its segment. Those of all other searches stay in the file,
-    /// because a resumed command can be stopped before it gets to them. If writing fails,
+    /// Saves a search: `contents` writes its segment. The segments of all other searches stay in
+    /// the file, because a resumed command can be stopped before it gets to them. If writing fails,
     /// [`Self::write_error`] returns the reason.
     pub fn save(
         &self,

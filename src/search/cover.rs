@@ -57,10 +57,11 @@ use std::collections::{BTreeMap, VecDeque};
 /// A transition system with an order of its states. A state is a slice of words, and all have the
 /// same length.
 ///
-/// A state covers another if each of its [`WordOrder`]s does.
+/// A state covers another if the two words at each position compare as the [`WordOrder`] of that
+/// position requires.
 pub trait MonotoneSystem: Sync {
-    /// Writes the successors of a state and the goals that it violates into `expansion`. It must be
-    /// empty, or be what [`Self::try_expand`] has left.
+    /// Writes the successors of a state and the goals that it violates into `expansion`.
+    /// `expansion` must be empty, or be what [`Self::try_expand`] has left.
     ///
     /// # Errors
     /// Returns an error if a limit is reached.
@@ -181,7 +182,8 @@ struct ExpansionBuffer {
     /// The result of [`MonotoneSystem::try_expand`].
     is_complete: bool,
     expansion: Expansion,
-    /// The digests of the successors, up to the first one with an unknown multiset.
+    /// The digests (summaries for quick comparison) of the successors, up to the first successor
+    /// with a multiset that the covering order has not learned yet.
     digests: Vec<StateDigest>,
 }
 
@@ -587,7 +589,8 @@ impl CoverSearch {
         }
     }
 
-    /// Returns the ancestors of `state` whose class has the same hash, back to `class_start`.
+    /// Returns the ancestors of `state` whose class has the same hash. No state of the class has a
+    /// number below `class_start`, so the walk stops there.
     fn ancestors_in_class(&self, state: u32, class_start: u32) -> Vec<u32> {
         let class = self.address(state).class;
         self.path(state)

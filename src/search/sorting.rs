@@ -2,9 +2,9 @@
 //!
 //! The standard library compiles its sorting algorithms anew for each element type and each
 //! closure, and collecting into a `BTreeMap` or `BTreeSet` sorts too. Those copies once made up a
-//! fifth of the machine code of `engine`, mostly for lists that are sorted once per program. The
-//! functions here share one copy, at the price of an indirect call for each comparison. So hot
-//! loops over integers still use `sort_unstable`.
+//! fifth of the machine code of the model checker, mostly for lists that are sorted once per
+//! program. The functions here share one copy, at the price of an indirect call for each
+//! comparison. So hot loops over integers still use `sort_unstable`.
 
 use std::cmp::Ordering;
 

@@ -245,8 +245,9 @@ pub trait SystemOutcomes: System {
     /// Like [`Self::output_bounds`], but aware of columns that merge (lattices §3).
     ///
     /// `sets` are the outputs of steps that a run repeats forever, and the `intersection` has the
-    /// facts that are then permanently true. For a cell that merges, that is the greatest value
-    /// that it never falls below: steps with the sets `{1, 2}` and `{1, 3}` have `{1}` in common.
+    /// facts that are then permanently true. A *cell* is a row without its merging column, and its
+    /// permanent value is the greatest one that it never falls below: steps with the sets `{1, 2}`
+    /// and `{1, 3}` have `{1}` in common.
     ///
     /// The `union` has a further fact for each way in which the outcome can grow if a run repeats
     /// only some of the steps. For a cell that merges, these facts are parts of its values.

@@ -22,11 +22,11 @@
 //! [`fair_parts_keeping`] restricts a component to the steps with at least a given value. The
 //! values to try are the *pieces* into which
 //! [`common_outputs`](crate::system::SystemOutcomes::common_outputs) splits the values of the
-//! steps. Let c be the value of a component, and let a run in it have another value u. Then u is
-//! greater than c, and has a piece that is not below c. All steps of the run have at least this
-//! piece, so the restriction by it leaves a component with another value than c. So the pieces
-//! decide whether there is another model. They find all models if there are fewer than the given
-//! number.
+//! steps. They suffice for this reason. Let c be the permanent value of a cell in a component, and
+//! let a run in the component have another value u. Then u is greater than c, and has a piece that
+//! is not below c. Every step that the run repeats has at least this piece, so restricting the
+//! component to such steps leaves a component with a value other than c. So the pieces decide
+//! whether there is another model, and they find all models if there are fewer than `max_models`.
 //!
 //! **Representation.** A fact belongs to a node, so a model consists of one set of output facts per
 //! node. The system numbers these sets. A model is stored as a row of these numbers until its facts
@@ -130,6 +130,8 @@ impl UltimateModels {
 
         let mut seen = FxHashSet::default();
         let mut worklist = vec![(component, outputs)];
+        // Only the first entry of the worklist is the maximal component. The later ones are its
+        // parts.
         let mut is_maximal = true;
         while let Some((component, outputs)) = worklist.pop() {
             for &fact in &outputs.sometimes {

@@ -26,7 +26,8 @@ pub enum Breach {
 }
 
 /// Returns the position of the first assumption that is false, or else of the first one that cannot
-/// be evaluated. One assumption can therefore exclude the values for which another fails.
+/// be evaluated. So if one assumption rules out a zero by which another divides, the first is
+/// reported, and not the division.
 pub fn first_breach(program: &Program) -> Option<(Span, Breach)> {
     if program.nodes.is_empty() {
         return None;

@@ -32,8 +32,8 @@ pub fn check_faults(program: &Program, schedule: &Schedule) -> Result<(), ClaimE
     Ok(())
 }
 
-/// Checks that two runs show that `program` is diffluent. `fact` becomes permanently true in the
-/// first run only.
+/// Checks that two runs show that `program` is diffluent, which means that its fair runs can have
+/// different outcomes. `fact` becomes permanently true in the first run only.
 ///
 /// Each node must get the same inputs from `may` rules in both runs.
 ///

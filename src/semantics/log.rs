@@ -14,9 +14,9 @@
 //! [`LogGuarantees::has_timers`] is set. With [`LogGuarantees::has_sends`], a described step sends
 //! no other messages than the logged ones.
 //!
-//! A restart or a crash is the end of a step. If a line says nothing else, this may be the step of
-//! the node's line before it, or any later one. The faults of the log do not count for the limits
-//! on faults.
+//! A restart or a crash is the end of a step. If a line reports only such a fault, the fault may
+//! end the step that the node's previous line describes, or any later step of the node. The faults
+//! of the log do not count for the limits on faults.
 
 use crate::StepRecord;
 use dedalus::program::{Fact, Fault, LocatedFact, NodeId, Program};

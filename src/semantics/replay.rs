@@ -47,10 +47,11 @@
 //! timer that the loop cancels need not fire. The loop takes each step of a `must` rule that is
 //! possible in all its states.
 //!
-//! With `timely`, a timer fires in the loop only if the system is quiet, or if the step comes with
-//! a *waiting loop* for it. That is a loop from the state before the step to exactly this state,
-//! which fires no timer, does not cancel this one, and is fair to everything but timers. If a timer
-//! fires, B' must be B, so that each iteration passes through the same states.
+//! With `timely`, a timer fires in the loop only if the system is quiet (it has no other work), or
+//! if the step comes with a *waiting loop* for it. That is a loop from the state before the step to
+//! exactly this state, which fires no timer, does not cancel this one, and is fair to everything
+//! but timers. If a timer fires, B' must be B, so that each iteration passes through the same
+//! states.
 //!
 //! # Ordered channels
 //!
@@ -231,8 +232,8 @@ fn fair_cycle(
 
     let start = Boundary::of(simulation);
     let mut repeated = Vec::new();
-    // For each node, the offers of `must` rules that all its steps have passed over. Only its own
-    // steps change what it can do.
+    // For each node, the inputs that `must` rules have offered before each of its steps, and that
+    // no step has taken. The steps of other nodes cannot change these offers.
     let mut passed_over: BTreeMap<NodeId, Vec<Fact>> = BTreeMap::new();
     for (index, step) in (first..).zip(steps) {
         let offered = simulation.obligations(step.node).map_err(|error| {

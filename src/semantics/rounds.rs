@@ -81,7 +81,8 @@ impl SynchronousRun {
     }
 }
 
-/// Simulates `program` with `faults`. `global` is the translation of the program.
+/// Simulates `program` with `faults`. `global` is the same program, translated so that one step of
+/// a single node computes a round of all nodes.
 ///
 /// # Errors
 /// Fails if a rule fails with a runtime error or if the budget is exhausted.

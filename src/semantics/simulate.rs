@@ -43,7 +43,8 @@ pub struct StepRecord {
     /// The facts that the node carries to its next step. After a restart, these are the durable
     /// ones.
     pub carried: BTreeSet<Fact>,
-    /// The offer of a `may` rule that the step took.
+    /// The input that the step took, as an *offer*: the internal fact with which a `may` or `must`
+    /// rule allows it.
     pub input: Option<Fact>,
     /// The messages that were sent, one copy each. This includes messages that a fault loses or
     /// doubles, and the timers that are set after the step only because of it.
@@ -164,7 +165,7 @@ struct NodeState {
     /// The state before the latest step, or `None` if there is no such step or the node restarted
     /// in it.
     previous: Option<Arc<NodeState>>,
-    /// What snapshots show of the node, once one of them has needed it.
+    /// The facts of the node that properties see in a snapshot. They are computed on first use.
     shown: Option<Arc<BTreeSet<Fact>>>,
     /// Whether the next step is the first one after a restart, and has facts because of that.
     boots: bool,
@@ -207,7 +208,8 @@ pub struct Simulation<'p> {
     program: &'p Program,
     budget: Budget,
     evaluator: Naive<'p>,
-    /// What evaluates local steps instead, if the run is not meant as evidence.
+    /// A faster replacement for `evaluator` in local steps, for runs that need not confirm a
+    /// counterexample.
     fast: Option<Box<dyn LocalStep>>,
     /// The results of earlier local steps by node and input, if they are memoized.
     memo: Option<BTreeMap<(NodeId, BTreeSet<Fact>), StepResult>>,

@@ -12,7 +12,7 @@ use std::collections::BTreeSet;
 #[derive(Debug, Clone)]
 pub struct Snapshot<'s> {
     /// For each node, the facts that it [shows](shown), without their location. `None` if they are
-    /// undefined, because an idle step of the node fails.
+    /// undefined, because an idle step of the node (one in which nothing arrives) fails.
     pub latest: Vec<Option<&'s BTreeSet<Fact>>>,
     /// For each node, whether it has crashed.
     pub crashed: Vec<bool>,

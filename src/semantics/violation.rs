@@ -172,8 +172,8 @@ pub fn check_violation_in(
 ///
 /// A snapshot depends on the latest step of each node. From the second iteration of the loop on,
 /// these are all steps of the loop, so the snapshots of each iteration are the same. So the
-/// snapshots of the second iteration are checked. If the first iteration has no such snapshot at
-/// the same place, it counts as part of the steps before the loop.
+/// snapshots of the second iteration are checked. If the first iteration does not show the same
+/// contradiction at the same step, that iteration counts as part of the steps before the loop.
 fn eventual_violation(
     simulation: &mut Simulation<'_>,
     schedule: &Schedule,
@@ -195,7 +195,8 @@ fn eventual_violation(
             _ => !facts.is_empty(),
         };
         if is_contradicted && contradiction.is_none() {
-            let snapshot = simulation.snapshot(property.relation, true).ok().flatten();
+            let running_only = true;
+            let snapshot = simulation.snapshot(property.relation, running_only).ok().flatten();
             let difference =
                 snapshot.and_then(|facts| simulation.program().replica_difference(&facts));
             contradiction = Some((offset, facts, difference));

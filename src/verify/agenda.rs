@@ -33,8 +33,8 @@ pub(crate) struct Agenda<'d> {
     /// The comparison of outcomes that the latest task is part of, if any.
     comparison: Option<ChoiceComparison<'d>>,
 
-    /// The goals of the searches that were not dismissed. If one of them is still open, another
-    /// search would do no better.
+    /// The goals of the searches that ran to their end or to a limit, instead of being *dismissed*
+    /// as no longer needed. If one of these goals is still open, another search would do no better.
     searched_goals: Vec<Goal>,
     /// Whether the task that ended last was the separate one for `never` properties.
     follows_invariants: bool,
@@ -81,6 +81,7 @@ impl<'d> Agenda<'d> {
             comparison: None,
             searched_goals: Vec::new(),
             follows_invariants: false,
+            // A question about all instances may come without an instance to search.
             is_closed: problem.inputs == InputDomain::Any && !problem.has_instance(),
         }
     }
@@ -161,7 +162,7 @@ impl<'d> Agenda<'d> {
         }
 
         // An answer about all instances excludes those with errors. We still search until the first
-        // tick, in case the user's own instance has one.
+        // tick of the scheduler's clock, in case the user's own instance has an error.
         if self.problem.inputs == InputDomain::Any && clock.work > 0 {
             return false;
         }
@@ -240,9 +241,9 @@ impl<'d> Agenda<'d> {
         let split_helps = self.plan.search.reductions.tables && invariants::split_helps(&narrowed);
         let may_fail = known.error_free < self.required_error_free;
 
-        // The search for invariants evaluates the observer rules on every snapshot. We need it if a
-        // search for the wanted goals would skip observer rules that may fail, and we want it if it
-        // spares the liveness search that work.
+        // The search for invariants evaluates the observer rules on every snapshot. That search is
+        // necessary if a search for the wanted goals would skip observer rules that may fail. It is
+        // also worthwhile if the liveness search then need not test every snapshot.
         let would_miss_errors = ErrorFree::after_search(&narrowed) < self.required_error_free
             && self.must_rule_out_errors(known, clock);
         let has_snapshots_to_test =

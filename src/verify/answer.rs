@@ -102,8 +102,9 @@ impl GoalStatus<'_> {
 }
 
 impl ProblemAnswer {
-    /// Replays the divergence of `known`, if it has one, and derives the verdict. `violations` has
-    /// the violations of `known`, which must have been replayed already.
+    /// Replays the divergence of `known` (two runs with different outcomes), if it has one, and
+    /// derives the verdict. `violations` has the violations of `known`, which must have been
+    /// replayed already.
     pub(crate) fn new(
         problem: &Problem<'_>,
         mut known: Evidence,
@@ -176,8 +177,8 @@ impl ProblemAnswer {
         if self.verdict.is_negative() { &self.violations } else { &self.examples }
     }
 
-    /// Returns the report of an internal error if a proof was withdrawn. The answer does not rest
-    /// on that proof.
+    /// Returns the report of an internal error if a proof was withdrawn, because a test against the
+    /// reference evaluator contradicted it. The answer does not rest on that proof.
     pub fn withdrawal(&self) -> Option<Diagnostic> {
         let reason = self.known.withdrawn.as_ref()?;
         let message = format!("internal error: a proof was withdrawn, because {reason}");

@@ -1,7 +1,8 @@
 //! Checks the evidence of a job before it becomes knowledge: the reference evaluator replays its
 //! runs for properties, and [`prover::audit`] tests its proofs.
 //!
-//! A divergence is replayed later, when the answer is created, because only the shortest is shown.
+//! A divergence (two runs with different outcomes) is replayed later, when the answer is created,
+//! because only the shortest is shown.
 
 use crate::answer::{ReplayedViolation, replay_violation};
 use crate::knowledge::{Evidence, KnownStatus, StopReason};

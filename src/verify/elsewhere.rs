@@ -8,7 +8,8 @@ use crate::read::ReadResult;
 use semantics::budget::Bound;
 use std::fmt;
 
-/// An instance or a valuation that refutes a goal, and whose runs an answer shows.
+/// An instance, or a valuation (values for the unknown inputs), that refutes a goal, and whose runs
+/// an answer shows.
 #[derive(Debug)]
 pub struct RefutingCase {
     /// The text of its instance or of its valuation.

@@ -52,7 +52,8 @@ enum Stage<'d> {
     Liveness(Box<Driver<FairSearch<'d>>>),
     Reference(Box<ReferenceSearches<'d>>),
     /// The reference search has left facts undecided. Before it counts more copies, it waits for a
-    /// search of a [relaxed](relaxation) program.
+    /// search of a [relaxed](relaxation) program, which has fewer rules or fewer restrictions on
+    /// its network.
     Relaxed {
         relaxed: Box<ExhaustiveSearch<'d>>,
         reference: Box<ReferenceSearches<'d>>,
@@ -135,7 +136,8 @@ impl<'d> ExhaustiveSearch<'d> {
     /// Ends the search as soon as possible, and returns what it has found.
     pub fn dismiss(&mut self, storage: &mut Storage<'_>) -> Evidence {
         loop {
-            if let Some(evidence) = self.step(storage, true) {
+            let dismiss = true;
+            if let Some(evidence) = self.step(storage, dismiss) {
                 return evidence;
             }
         }
@@ -188,7 +190,9 @@ impl<'d> ExhaustiveSearch<'d> {
         }
 
         // A counterexample is spurious. The only legitimate cause is that the search has dropped
-        // dead messages from an ordered channel, where they hold up the later ones.
+        // dead messages (which can no longer affect their addressee) from an ordered channel, where
+        // they hold up the later ones. In the safety search, `eager` is the switch for dropping
+        // them.
         let reductions = &mut self.task.options.reductions;
         let may_be_spurious = self.task.program.has(Feature::Fifo) && reductions.eager;
         assert!(may_be_spurious, "internal error: a run of the search on tables does not replay");

@@ -76,6 +76,7 @@ impl<'f> Family<'f> {
     pub fn new(problem: &'f Problem<'f>, plan: Plan, budget: &'f Budget) -> Self {
         Family {
             problem,
+            // A case needs an answer only for itself, and no proof for all instances.
             plan: Plan { generalizes: false, ..plan },
             budget,
             holding: problem.goals.iter().collect(),
@@ -90,7 +91,7 @@ impl<'f> Family<'f> {
     }
 
     /// Decides one case within `budget`, without adding it yet. `text` is its instance or
-    /// valuation, and `read` the program with that.
+    /// valuation, and `read` is the program combined with `text`.
     pub fn decide_case(
         &self,
         text: &str,
@@ -137,8 +138,9 @@ impl<'f> Family<'f> {
 
     /// Adds the answer for one case, and returns the verdict on that case.
     ///
-    /// `unsettled` is given if the program that was searched represents only a part of the case,
-    /// and is the limit that caused this. Then only its counterexamples count.
+    /// A case can stand for many valuations, of which one is searched. If a limit kept us from
+    /// showing that the others behave alike, `unsettled` is that limit. Then only the
+    /// counterexamples of `answer` count.
     pub fn add_case(
         &mut self,
         text: &str,

@@ -43,6 +43,7 @@ pub fn run_with_model(
 ) -> Option<Schedule> {
     let ending = RunEnding { model: model.clone(), ..RunEnding::default() };
     let mut task = Task::new(program, options, budget.clone());
+    // Only the model has to match, whichever nodes crash and whichever inputs the run takes.
     task.wanted_run = Some(WantedRun { ending, is_exact: false });
     search_task(task, SchedulerContext::new(budget, watch)).run
 }

@@ -139,12 +139,14 @@ impl InstanceSearch<'_> {
         self.searched.instances += 1;
         let answer = match self.family.decide_case(text, &read, self.budget, self.watcher) {
             Ok(answer) => answer,
+            // A violation that was confirmed before the runtime error still counts.
             Err(FailedCase { earlier_violation: Some(answer), .. }) => *answer,
             Err(FailedCase { earlier_violation: None, .. }) => {
                 self.searched.with_runtime_error += 1;
                 return;
             }
         };
-        self.family.add_case(text, read, answer, None);
+        let unsettled = None;
+        self.family.add_case(text, read, answer, unsettled);
     }
 }

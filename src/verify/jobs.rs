@@ -28,8 +28,9 @@ const M: usize = 1 << 20;
 /// Placeholder: this job sets its own budget.
 const OWN_BUDGET: usize = 0;
 
-/// Appends the rows with which all plans end. The two racing searches rarely beat the lead search,
-/// but when they do, it is by orders of magnitude.
+/// Appends the rows with which all plans end. The *lead search* is the main exhaustive search, and
+/// two others race it on the same task. They rarely beat it, but when they do, it is by orders of
+/// magnitude.
 macro_rules! with_searches {
     ($($row:expr,)*) => {
         &[
@@ -64,7 +65,7 @@ const EXPLORE: &[(JobKind, WorkShare)] = with_searches![
 ];
 
 /// Most wrong programs have a counterexample among their first states, so even the proofs wait for
-/// the first tick.
+/// the first tick, at which the lead search pauses after `8 * K` transitions.
 const PROVE: &[(JobKind, WorkShare)] = with_searches![
     (THEOREM, Once { at: 0, work: OWN_BUDGET }),
     (SIMULATION, Once { at: 8 * K, work: 256 * K }),

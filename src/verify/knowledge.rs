@@ -50,7 +50,8 @@ impl Knowledge {
         self.0.merge(confirmed);
     }
 
-    /// Records that another search takes over from one that was dismissed.
+    /// Records that another search takes over from one that was dismissed (ended early on purpose),
+    /// so the early end no longer makes the answer incomplete.
     pub(crate) fn forget_dismissal(&mut self) {
         if self.0.stop_reason == Some(StopReason::Dismissed) {
             self.0.stop_reason = None;
@@ -266,8 +267,8 @@ impl Evidence {
         assert!(!self.is_contradictory(), "internal error: a fact is both certain and contested");
     }
 
-    /// Takes over the certain, undecided, contested and chosen facts of `later`. This must happen
-    /// before the statuses of the outcome are merged.
+    /// Takes over the certain, undecided, contested and chosen facts of `later`. This compares the
+    /// two statuses of the outcome, so it must happen before they are merged.
     fn merge_facts(&mut self, later: &mut Evidence) {
         // Certain and undecided facts come from a result about all runs. Of two such results, one
         // that shows confluence has more certain facts than one that does not.

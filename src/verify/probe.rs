@@ -39,8 +39,8 @@ const STEPS_PER_TRANSITION: usize = 8;
 const MIN_STEPS: usize = 1 << 8;
 const MAX_STEPS: usize = 1 << 13;
 
-/// After a large main search, they may exceed [`MAX_STEPS`] and take one step for this many of its
-/// transitions, because a second search would cost far more.
+/// After a large main search, the random runs may exceed [`MAX_STEPS`] and take one step for this
+/// many of its transitions, because a second search would cost far more.
 const TRANSITIONS_PER_STEP: usize = 32;
 
 /// The maximum number of times that [`Prober::values`] looks for more values.
@@ -98,7 +98,8 @@ impl Prober<'_> {
     /// Finds out whether the bodies of `rules` are ever true. Their heads are ignored, except to
     /// tell which of them are observer rules.
     pub fn probe(&self, rules: &[Rule]) -> Vec<BodyTruth> {
-        let mut truths = self.sample(rules, false).truths;
+        let wants_counts = false;
+        let mut truths = self.sample(rules, wants_counts).truths;
         let unknown: Vec<usize> =
             truths.iter().positions(|truth| *truth == BodyTruth::Unknown).collect();
         if unknown.is_empty() {
@@ -107,7 +108,8 @@ impl Prober<'_> {
 
         debug!(probes = unknown.len(), "searching for the bodies that no random run made true");
         let remaining: Vec<Rule> = unknown.iter().map(|&index| rules[index].clone()).collect();
-        let program = with_probes(self.program, &remaining, &[]);
+        let no_columns = &[];
+        let program = with_probes(self.program, &remaining, no_columns);
         let evidence = self.search(&program, StopCondition::AllDecided, &mut self.limits());
         for (index, status) in unknown.into_iter().zip(&evidence.properties) {
             truths[index] = match status {
@@ -126,7 +128,8 @@ impl Prober<'_> {
             return SampledProbes::default();
         }
 
-        let program = with_probes(self.program, rules, &[]);
+        let no_columns = &[];
+        let program = with_probes(self.program, rules, no_columns);
         let mut sampler = self.sampler(&program);
         while sampler.can_go_on() && sampler.error.is_none() {
             if !wants_counts && sampler.hits().iter().all(Option::is_some) {
@@ -242,7 +245,8 @@ impl Prober<'_> {
 /// Returns the index of the last step of a run in which the body of `rule` is true. It must not be
 /// an observer rule.
 pub fn last_step_with(program: &Program, rule: Rule, run: &Schedule) -> Option<usize> {
-    let probed = with_probes(program, &[rule], &[]);
+    let no_columns = &[];
+    let probed = with_probes(program, &[rule], no_columns);
     let steps = replay(&probed, run, &Budget::default()).ok()?;
     let probe = probed.properties[0].relation;
     steps.iter().rposition(|step| step.derived.iter().any(|fact| fact.relation == probe))
@@ -288,6 +292,8 @@ fn with_probes(program: &Program, rules: &[Rule], columns: &[VariableId]) -> Pro
         choices: Vec::new(),
         ..program.clone()
     };
+    // Observer rules and history serve only properties, so they can go unless a probe is an
+    // observer rule.
     if !rules.iter().any(|rule| is_observer_rule(program, rule)) {
         probed.observers = Vec::new();
         probed.environment.history = Vec::new();

@@ -158,7 +158,8 @@ fn read_open(
     read.diagnostics.retain(|diagnostic| !is_about_stand_in(diagnostic, &read.sources));
 
     let Some((program, analysis)) = read.program.take() else { return read };
-    // Each valuation gets this network by the names of its nodes, which a tuple does not have.
+    // Once the unknown inputs have values, the program is resolved again, with this network as a
+    // list of names. A node that is a tuple has no name.
     if let Some(&node) = program.nodes.iter().find(|node| node.compound().is_some()) {
         let node = program.show_value(node);
         let message = format!("the program has unknown inputs, so `{node}` cannot be a node");

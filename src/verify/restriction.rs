@@ -103,7 +103,8 @@ pub(crate) fn of_proved_goals(
         return BTreeSet::new();
     }
 
-    // A theorem about the form of the rules has no finding, and makes no assumptions.
+    // A theorem about the form of the rules has no finding (a result of the prover), and makes no
+    // assumptions.
     let proofs = proved.into_iter().filter_map(|goal| known.finding(goal)?.proof());
     of_proof(program, proofs.flat_map(|proof| proof.assumptions.iter().cloned()))
 }

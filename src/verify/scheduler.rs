@@ -252,6 +252,7 @@ impl<'d, 'c: 'd> Scheduler<'d, 'c> {
         let row = self.rows[index];
         let clock = self.clock_for(row);
         let mut work = row.share.due_work(clock, row.last_used)?;
+        // The lead search's share is the total to reach by the next tick.
         if row.is_lead() {
             work = work.saturating_sub(self.lead_work);
         }
@@ -296,9 +297,10 @@ impl<'d, 'c: 'd> Scheduler<'d, 'c> {
 
     /// Returns the time as the job of a row sees it.
     ///
-    /// For a racing search, time starts with the current task, and work that was restored from a
-    /// checkpoint does not count. Racing searches are not saved, so each command that resumes would
-    /// otherwise spend all its time letting them catch up.
+    /// A *racing search* competes with the lead search on the same task. Its time starts with the
+    /// current task, and work that was restored from a checkpoint does not count. Racing searches
+    /// are not saved, so each command that resumes would otherwise spend all its time letting them
+    /// catch up.
     fn clock_for(&self, row: Row) -> WorkClock {
         let is_racing = row.is_search() && !row.is_lead();
         if !is_racing {
@@ -328,6 +330,7 @@ impl<'d, 'c: 'd> Scheduler<'d, 'c> {
         let Some(lead_row) = self.rows.iter().find(|row| row.is_lead()) else { return false };
         let JobKind { name, create, .. } = lead_row.kind;
 
+        // Processing the report of the dismissed search ends its task, and so this loop.
         while self.agenda.task().is_some()
             && let Some(reason) = self.reason_to_dismiss()
         {

@@ -34,7 +34,7 @@ pub struct SearchStatistics {
     /// node, and the number of messages in flight to it.
     pub fullest_buffer: Option<(NodeId, usize)>,
     /// How many copies of a pumped message the last search counted. It is 0 if that search was
-    /// exact, or on tables.
+    /// exact, or *on tables*: a safety or liveness search, which memoizes local steps.
     pub cap: u32,
     /// What the last search has left out, if it was a search on tables of local steps.
     pub tables: Option<Savings>,

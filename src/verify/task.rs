@@ -19,8 +19,9 @@ pub struct ExhaustiveOptions {
     pub reductions: Reductions,
     /// How much to find out about outcomes. For a verdict, two different ones are enough.
     pub detail: OutcomeDetail,
-    /// For tests: a number of transitions that the lead search pretends to have taken already. This
-    /// makes the racing searches due on small programs, where they would otherwise never run.
+    /// For tests: a number of transitions that the lead search pretends to have taken already. The
+    /// lead search is the one whose transitions are the scheduler's clock, so a head start lets the
+    /// searches that race it run even on small programs.
     pub head_start: usize,
     /// For tests: whether to use from the start what only pays off in a large search
     /// ([`explorer::liveness::FairSearchOptions::is_large`]).
@@ -110,8 +111,9 @@ pub(crate) struct Task<'d> {
     pub budget: Budget,
     /// The algorithm to begin with.
     pub algorithm: Algorithm,
-    /// The number of open goals of the problem. `None` if the task only lists models or looks for a
-    /// run, in which case a violation does not end it.
+    /// This field also says what the task is for. A task for a verdict has `Some`, with the number
+    /// of open goals of the problem. A task that only lists models or looks for a run has `None`,
+    /// and a violation does not end such a task.
     pub goal_count: Option<usize>,
     /// If this is given, two outcomes are compared only if they agree on their inputs and on these
     /// relations. The reference search cannot do that.

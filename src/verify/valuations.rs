@@ -197,6 +197,7 @@ impl CaseSearch<'_> {
             if self.family.is_over() {
                 break;
             }
+            // With the full budget, no case is postponed again.
             self.add_or_postpone(cases, &case, self.budget)?;
         }
         Ok(())
@@ -229,7 +230,9 @@ impl CaseSearch<'_> {
             (Err(failure), None) => {
                 return Err(ValuationsError::RuntimeError(failure, Box::new(read), valuation));
             }
-            // The assumptions do not allow this valuation, so only a positive answer counts.
+            // The assumptions do not allow this valuation, but may allow others of its case. A
+            // positive answer can speak for those too, whereas a counterexample needs allowed
+            // values.
             (Ok(Some(answer)), Some(_)) if answer.verdict.is_positive() => {
                 self.family.add_case(&valuation, read, answer, case.unsettled)
             }
@@ -269,6 +272,7 @@ impl CaseSearch<'_> {
         if !answer.known.has_violation() {
             return Ok(None);
         }
+        // These plans stop at the first violation, so the goals that are still open do not matter.
         if self.until <= StopCondition::Violated {
             return Ok(Some(answer));
         }

@@ -248,7 +248,8 @@ fn render_without_commands(mut document: Document<'_>) -> String {
         part.blocks.retain(|block| !matches!(block, Block::Commands(_)));
     }
     document.parts.retain(|part| !part.blocks.is_empty());
-    report::terminal::print(&document, Style::plain(), false)
+    let verbose = false;
+    report::terminal::print(&document, Style::plain(), verbose)
 }
 
 /// Renders the warnings among `diagnostics` that no `// allow:` comment suppresses.
@@ -256,7 +257,8 @@ fn render_warnings(sources: &SourceMap, diagnostics: &[Diagnostic]) -> Vec<Warni
     let mut warnings = Vec::new();
     for diagnostic in diagnostics {
         if diagnostic.severity() == Severity::Warning && !sources.silences(diagnostic) {
-            let text = render(sources, std::slice::from_ref(diagnostic), false);
+            let color = false;
+            let text = render(sources, std::slice::from_ref(diagnostic), color);
             warnings.push(Warning { code: diagnostic.code.0, text });
         }
     }

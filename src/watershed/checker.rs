@@ -340,16 +340,19 @@ impl Checker {
         let no_file_names = Default::default();
         let mut case = decided.case(command, &no_file_names);
 
-        // With unknown inputs, the model has only one of many valuations. That can explain why a
-        // `reachable` property fails for it, but a rule that never fires here may fire for others.
+        // With unknown inputs, the model has only one of many valuations. Its runs can explain why
+        // a `reachable` property fails. Otherwise we do not look for vacuity, because a rule that
+        // never fires with this valuation may fire with another.
         let has_unknowns = subject.open.is_some();
         let vacuity;
         if !has_unknowns || !vacuous::unreached(case.program, case.answer).is_empty() {
-            vacuity = vacuous::examine(&case, self.limits.reductions, false, &budget);
+            let is_verbose = false;
+            vacuity = vacuous::examine(&case, self.limits.reductions, is_verbose, &budget);
             case.vacuity = Some(&vacuity);
         }
 
-        let warnings = [subject.warnings.clone(), warnings(&case, &[])].concat();
+        let no_reported_codes = &[];
+        let warnings = [subject.warnings.clone(), warnings(&case, no_reported_codes)].concat();
         Ok(Answer::from_case(&case, &warnings, start))
     }
 }

@@ -76,8 +76,9 @@ impl Error {
 
 impl fmt::Display for Error {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let color = false;
         for (sources, diagnostics) in &self.reports {
-            f.write_str(&render(sources, diagnostics, false))?;
+            f.write_str(&render(sources, diagnostics, color))?;
         }
         Ok(())
     }

@@ -32,6 +32,8 @@ pub fn statistics(searched: &SearchStatistics, start: Instant, peak: fn() -> usi
         states: searched.states,
         transitions: searched.transitions,
         local_steps: searched.local_steps,
+        // The output counts schedules by the fair component in which they end, which is a strongly
+        // connected set of states in which a fair run can stay forever.
         schedules: searched.components,
         duplicates: searched.duplicates,
         solver_calls: searched.solver_calls,

@@ -20,8 +20,8 @@ pub struct ReplayedSchedule {
     pub records: Vec<StepRecord>,
     /// The contested fact, if the schedule is one of the two runs of a divergence.
     pub fact: Option<LocatedFact>,
-    /// The first property that it takes the whole run to violate (or to reach), with the index of
-    /// the step that does so.
+    /// The first property that the whole run violates (or reaches) but no shorter part of it, with
+    /// the index of the violating step.
     pub property: Option<(Property, usize)>,
     /// The run, if it is fair.
     pub lasso: Option<LassoRun>,

@@ -211,9 +211,9 @@ fn no_span() -> Span {
 /// Makes the locations of heads explicit, so that `r(X) :- s(#N, X)` becomes
 /// `r(#N, X) :- s(#N, X)`.
 ///
-/// Without a location, a relation that a property reads can count as a helper about the whole
-/// network, unless an output declaration, a key or `@next` keeps it local. A rewrite may remove
-/// these.
+/// If a property reads a relation whose head has no location, that relation can be taken to
+/// describe the whole network instead of one node. An output declaration, a key or `@next` prevents
+/// this, but a rewrite may remove them.
 pub fn locate_heads(program: &Program, items: &mut [Item]) {
     if program.properties.is_empty() {
         return;

@@ -259,8 +259,9 @@ pub fn search(statistics: &Statistics, search: &SearchStatistics) -> Vec<Labeled
     rows
 }
 
-/// Says how many fair components a search has found. Levels 1 and 2 belong to the liveness search
-/// on tables, and level 0 is a safety search, which ignores loops.
+/// Says how many fair components a search has found: sets of states in which a fair run can stay
+/// forever. The liveness search has two levels of precision, 1 and 2. Level 0 stands for the safety
+/// search, which ignores loops.
 fn loops_row(statistics: &Statistics, search: &SearchStatistics) -> Option<LabeledRow> {
     let components = counted(statistics.schedules as u64, "fair component");
     let text = match search.tables.map(|savings| savings.level) {
@@ -278,7 +279,7 @@ fn loops_row(statistics: &Statistics, search: &SearchStatistics) -> Option<Label
     Some(LabeledRow::new("loops", text))
 }
 
-/// Returns a phrase for each reduction that a search on tables has used.
+/// Returns a phrase for each reduction that the safety or liveness search has used.
 fn describe_savings(savings: Savings) -> Vec<String> {
     let mut phrases = vec!["silent steps merged".to_string()];
     for (count, noun, suffix) in [

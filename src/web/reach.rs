@@ -123,7 +123,8 @@ pub(crate) fn current_facts(
 ) -> Result<Vec<Fact>, EvalError> {
     let program = simulation.program();
     if program.relation(relation).observer {
-        return Ok(simulation.snapshot(relation, false)?.unwrap_or_default());
+        let running_only = false;
+        return Ok(simulation.snapshot(relation, running_only)?.unwrap_or_default());
     }
     let mut facts = Vec::new();
     for node in program.node_ids() {
@@ -196,7 +197,7 @@ fn intern<T: Hash + Eq>(numbers: &mut HashMap<T, u64>, part: T) -> u64 {
 /// A state that still has steps to try.
 struct FrontierState {
     moment: SavedState,
-    /// The messages in flight to each node.
+    /// The offers of each node: the messages in flight to it, and the inputs that it can take.
     offers: Vec<Vec<StepOffer>>,
     /// The index of the [`Arrival`] that led here, or `None` for the start.
     arrival: Option<usize>,
@@ -333,8 +334,10 @@ impl GoalSearch<'_, '_> {
 
     /// Applies the cap to the current state, remembers the state, and returns whether it is new.
     ///
-    /// The number of steps of a node matters only up to its last event, and for `drift`. Only
-    /// observer rules read snapshots. The same nodes have crashed in all states.
+    /// What no later step reads is left out. A node's step count matters only up to its last timed
+    /// event, and with `drift`, relative to the slowest node. The facts that a node shows to
+    /// observer rules matter only if such rules derive the goal. Crashed nodes are skipped, because
+    /// the search adds no faults, so they are the same in all states.
     fn visit(&mut self, cap: u64) -> bool {
         self.simulation.saturate(cap);
         let GoalSearch { simulation, seen, .. } = self;

@@ -110,9 +110,11 @@ pub fn walk(
     // The picture shows the whole run.
     let run_error = walker.replay(&schedule, ALL_STEPS).or_else(|| walker.note_outcome(&schedule));
     let steps = walker.records.len();
+    // After an error, no loop is drawn: all steps count as the stem, the part before the loop.
     let stem = if run_error.is_some() { steps } else { schedule.stem.len() };
-    let trace =
-        TraceSubject::new(program, sources, [RecordedRun::new(&walker.records, stem)]).trace(true);
+    let all_steps = true;
+    let trace = TraceSubject::new(program, sources, [RecordedRun::new(&walker.records, stem)])
+        .trace(all_steps);
     let picture =
         html! { svg .markers { (page::markers()) } (page::steps(&trace, 0)) }.into_string();
 

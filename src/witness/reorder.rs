@@ -2,11 +2,12 @@
 //! the outcome, these deliveries are part of a race.
 //!
 //! A step depends on the previous step of its node, and on the steps that sent its messages, as in
-//! Lamport's happens-before relation. A delivery can move before a *pivot* step if its message does
-//! not depend on the pivot, provided that the steps on which it does depend move too. For example,
-//! if the two steps of `a` in `a ; b{m} ; a ; b{n}` send `m` and `n`, then moving `n` before the
-//! pivot `b{m}` gives a run that starts with `a ; a ; b{n} ; b{m}`. A delivery can always move
-//! later, although the steps that depend on it may become impossible.
+//! Lamport's happens-before relation. The *pivot* is the step around which deliveries move. A
+//! delivery can move before the pivot unless its message depends on the pivot, and the steps that
+//! lead to the message move with it. For example, if the two steps of `a` in `a ; b{m} ; a ; b{n}`
+//! send `m` and `n`, then moving `n` before the pivot `b{m}` gives a run that starts with
+//! `a ; a ; b{n} ; b{m}`. A delivery can always move later, although the steps that depend on it
+//! may become impossible.
 //!
 //! Correctness does not depend on this analysis. Each variation is simulated from the start, and an
 //! impossible one is discarded.
@@ -191,6 +192,7 @@ pub fn deliver_later(
         ],
         DelayUntil::After => {
             let mut variation = Variation::new(&before, &[pivot_step], &after);
+            // This step is added afterwards, because `new` would take it for the pivot.
             variation.prefix.push(new_step);
             vec![variation]
         }

@@ -268,7 +268,8 @@ impl<'p> Runner<'p> {
     /// Returns the steps so far as a schedule, in which those from `loop_start` on repeat forever.
     fn schedule(&self, loop_start: usize) -> Schedule {
         let (stem, cycle) = self.records.split_at(loop_start);
-        // `timely` only restricts the steps that repeat, so the stem needs no waiting loops.
+        // `timely` only restricts the steps that repeat, so the stem needs no waiting loops. These
+        // justify a timeout, by showing that the system could otherwise stay busy forever.
         let stem =
             stem.iter().map(|record| record.scheduled().with_waiting_loops(Vec::new())).collect();
         Schedule { stem, cycle: cycle.iter().map(StepRecord::scheduled).collect() }

@@ -101,7 +101,8 @@ pub fn shrink_schedule(
 enum Segment {
     Stem,
     Cycle,
-    /// One of the [`ScheduledStep::waiting_loops`] of a step in the cycle.
+    /// One of the [`ScheduledStep::waiting_loops`] of a step in the cycle. Under `timely`, such a
+    /// loop justifies a timeout, by showing that the system could otherwise stay busy forever.
     WaitingLoop {
         step: usize,
         index: usize,

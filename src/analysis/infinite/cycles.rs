@@ -34,7 +34,7 @@ impl<'g> FlowCycles<'g> {
         self.component[node.index()]
     }
 
-    /// Iterates over the edges that are on a cycle, each after the index of its component.
+    /// Iterates over the edges that are on a cycle, as pairs of the component's index and the edge.
     pub fn edges(&self) -> impl Iterator<Item = (usize, EdgeReference<'g, Flow>)> {
         self.flows
             .graph

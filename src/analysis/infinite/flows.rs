@@ -50,6 +50,7 @@ pub struct ValueFlowGraph {
     pub graph: DiGraph<Option<Column>, Flow>,
     /// For each relation, the index of the node of its first column. Its other columns follow.
     first_column: Vec<usize>,
+    /// For each relation, whether it has the rule `p(X̄)@next :- p(X̄)`, which keeps all its facts.
     guarded: Vec<bool>,
 }
 
@@ -89,7 +90,8 @@ impl ValueFlowGraph {
             nesting: 0,
         };
 
-        // From the columns of the body to variables.
+        // From the columns of the body to variables. Inputs and bounded variables have finitely
+        // many values, so they need no edges.
         for atom in rule.positive.iter().filter(|atom| !program.relation(atom.relation).is_edb()) {
             for (column, &term) in atom.terms.iter().enumerate() {
                 if let Term::Variable(variable) = term
@@ -112,7 +114,8 @@ impl ValueFlowGraph {
             }
         }
 
-        // From the key of the head to its column that merges.
+        // From the key of the head to its column that merges, because each new key starts with a
+        // value of its own.
         let head = rule.head.relation;
         let lattice = program.relation(head).lattice.as_ref();
         let last = rule.head.terms.len().saturating_sub(1);
@@ -131,6 +134,7 @@ impl ValueFlowGraph {
                 let mut flow = copy.computed_from(source);
                 if is_absorbed && source.grows {
                     flow.in_step = Growth::UnlessMerged;
+                    // Across steps, the merge only helps if the earlier value is still there.
                     if self.guarded[head] {
                         flow.over_time = Growth::UnlessMerged;
                     }
@@ -256,6 +260,7 @@ fn sources(ranges: &Ranges, expr: &Expr) -> Vec<Source> {
         _ => {}
     }
 
+    // `N + 1` needs an upper bound on N, and `N - 1` a lower one.
     let is_bounded = ranges.linear(expr).is_some_and(|linear| match linear.offset {
         0 => true,
         1.. => ranges.has_upper(linear.root),
@@ -270,6 +275,7 @@ fn sources(ranges: &Ranges, expr: &Expr) -> Vec<Source> {
 
 fn sources_of_function(ranges: &Ranges, function: &Function, arguments: &[Expr]) -> Vec<Source> {
     let (creates_integers, added_nesting) = match function {
+        // Its result is always 0 or 1.
         Function::Above(_) => return Vec::new(),
         Function::Tuple | Function::Set | Function::Map | Function::Entries => (false, 1),
         Function::Size | Function::Sum => (true, 0),

@@ -1,4 +1,6 @@
-//! Computes the flags of rule bodies and of derived facts.
+//! Computes the flags of rule bodies and of derived facts. The parent module defines the flags:
+//! *up* (only grows), *down* (only shrinks), *timed* (depends only on the step number), and
+//! *occurs* (holds at some step in every fair run or in none).
 
 use crate::polarity::distributive::reads_distributively;
 use crate::polarity::thresholds::{ValueColumn, ValueUse, use_of_atom, use_of_negated};
@@ -74,6 +76,8 @@ pub fn of_literal(
 ) -> PolarityFlags {
     let reads_group = matches!(literal.read, ValueUse::Group | ValueUse::Threshold);
     plant_bug!(mutation, PolarityBug::Thresholds, reads_group = literal.read != ValueUse::Rows);
+    // That a group has a row, or has passed a threshold, can be up or down even though the rows
+    // themselves come and go as the aggregate changes.
     let atom = if reads_group { rows.or(PolarityFlags { occurs: false, ..groups }) } else { rows };
 
     let is_negated = literal.negated;
@@ -120,6 +124,8 @@ pub fn of_derived(
     if !rule.head.is_aggregated() {
         return body;
     }
+    // When the body changes, one row of the aggregate replaces another, which is neither up nor
+    // down.
     let constant = body.is_constant();
     PolarityFlags {
         up: constant,

@@ -1,5 +1,6 @@
-//! Computes the greatest flags that all rules allow. Flags can only be lost, so a rule is checked
-//! again when a relation that it reads has lost one.
+//! Computes the greatest polarity flags (up, down, timed and occurs, as the parent module defines
+//! them) that all rules allow. Flags can only be lost, so a rule is checked again when a relation
+//! that it reads has lost one.
 
 use crate::dependency::Dependencies;
 use crate::polarity::bodies::{PolarLiteral, literals, of_body, of_derived, of_literal};
@@ -20,10 +21,10 @@ pub struct InferredFlags {
     pub literals: Vec<Vec<PolarLiteral>>,
     /// Whether each rule is an exact persistence.
     pub persists: Vec<bool>,
-    /// Whether each relation is guarded.
+    /// Whether each relation is *guarded*: it has the exact persistence rule `p(X̄)@next :- p(X̄)`.
     pub guarded: Vec<bool>,
-    /// For each relation with a value column, the flags of the condition that a group has a row, or
-    /// a row beyond a threshold.
+    /// For each relation with a value column (one that holds the result of an aggregate), the flags
+    /// of the condition that a group has a row, or a row beyond a threshold.
     pub groups: Vec<PolarityFlags>,
 }
 
@@ -33,6 +34,7 @@ struct Shape {
     guarded: bool,
     has_async: bool,
     all_deductive: bool,
+    /// Whether all its rules only copy some of its facts, as `p(X)@next :- p(X), notin q(X)` does.
     all_narrowing: bool,
     /// Whether it has facts `@k`.
     events: bool,
@@ -62,6 +64,7 @@ pub fn infer_flags(
         }
     }
 
+    // The worklist is a stack, so reversing it makes the first rule come out first.
     let mut worklist: Vec<RuleId> = rules.into_iter().rev().collect();
     let mut is_queued = vec![true; program.rules.len()];
     while let Some(rule) = worklist.pop() {
@@ -243,6 +246,8 @@ impl InferredFlags {
 
         let mut derived = of_derived(&program.rules[rule], body, mutation);
         let literals = &self.literals[rule];
+        // A late literal, such as `notin ack(X)` in a rule that resends, becomes false only once
+        // the head has held. So it cannot keep the head from occurring.
         let can_skip_literals =
             !granted.all_literals && literals.iter().any(|literal| literal.late);
         if !derived.occurs && can_skip_literals {

@@ -1,4 +1,4 @@
-//! Finds the guards of rules that send or derive a fact until it has arrived.
+//! Finds the *guards* (negated literals) of rules that send or derive a fact until it has arrived.
 //!
 //! Most protocols repeat a message until it is acknowledged:
 //!
@@ -15,7 +15,8 @@
 //! is f, or that is itself late. This is the greatest fixpoint over all atoms to which the search
 //! leads. It is correct by induction on the derivation of g, because each atom of a body has a
 //! smaller derivation. The search ignores conditions and negated atoms, so it only considers more
-//! derivations than there are. Values that it cannot follow are equal to no others.
+//! derivations than there are. A value that the search cannot follow, such as `X + 1`, becomes an
+//! unknown that never matches a value of f.
 
 use super::PolarityBug;
 use crate::dependency::Dependencies;
@@ -29,8 +30,8 @@ use std::collections::{BTreeMap, BTreeSet};
 /// The maximum number of atoms that the search for one literal considers.
 const MAX_ATOMS: usize = 30;
 
-/// The maximum if the guard does not depend on the head. It is then late only if it never holds,
-/// which is rare.
+/// The maximum if the negated relation does not depend on the head. The guard is then late only if
+/// its atom never holds, which is rare.
 const MAX_UNRELATED_ATOMS: usize = 5;
 
 /// Unknown values get their numbers from three separate ranges. A computed column of a guard has

@@ -14,7 +14,8 @@ use std::collections::VecDeque;
 /// The long-term behavior of a relation.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Settling {
-    /// The relation is up, down or timed.
+    /// The relation is up, down or timed: it only grows, only shrinks, or depends only on the step
+    /// number.
     Flagged,
     /// The relation holds at finitely many steps only.
     Ends,
@@ -151,7 +152,9 @@ impl SettlingSearch<'_> {
         self.is_candidate(self.head(rule)) && self.recurrence.is_recurrent_rule(rule)
     }
 
-    /// A latch matters even if its rule is not recurrent, because its result is kept.
+    /// Rejects the heads of *latches*, which are rules that keep a fact forever although timing may
+    /// decide whether they fire. Because the fact is kept, even a rule that fires only finitely
+    /// often matters.
     fn reject_latches(&mut self) {
         for rule in RuleId::range(self.program.rules.len()) {
             let is_kept = self.flags.guarded[self.head(rule)];

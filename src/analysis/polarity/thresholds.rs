@@ -9,23 +9,24 @@
 //! In general, let r be a relation without facts whose rules are all deductive and aggregate into
 //! the same single column, its *value column*. Its other columns Ḡ identify a *group*.
 //!
-//! If the bodies of these rules are up, a group that has a row keeps one. Its count and its maximum
-//! never decrease, and its minimum never increases. So these literals are up, for every k:
+//! If the bodies of these rules are *up* (once true, they stay true), a group that has a row keeps
+//! one. Its count and its maximum never decrease, and its minimum never increases. So these
+//! literals are up, for every k:
 //!
 //! - `r(Ḡ, _)`,
 //! - `∃N: r(Ḡ, N), N >= k` for counts and maximum values,
 //! - `∃N: r(Ḡ, N), N <= k` for minimum values.
 //!
-//! If the bodies are down, all of this is reversed. The row disappears with the last tuple of its
-//! group, and each of these literals is down.
+//! If the bodies are *down* (once false, they stay false), all of this is reversed. The row
+//! disappears with the last tuple of its group, and each of these literals is down.
 //!
 //! The same is true across fair runs. Let the body be up. A tuple that a group has at some step of
 //! one run is in the group from some step on in any other run. So its count eventually is at least
 //! as high there. Let the body be down. A tuple that is missing at some step of one run is
 //! eventually missing in the other. So its count eventually is at most as high there.
 //!
-//! Several rules create several rows, and one of them is sufficient. For sums, only the existence
-//! of a row matters, because terms may be negative.
+//! If r has several rules, a group can have a row from each, and a literal holds as soon as one row
+//! satisfies it. For sums, only the existence of a row matters, because terms may be negative.
 
 use crate::ranges::mirrored;
 use dedalus::program::rule::{AggregateBehavior, Comparator};
@@ -143,6 +144,7 @@ pub fn use_of_negated(
         .iter()
         .filter(|term| matches!(term, NegatedTerm::Existential(other) if *other == variable))
         .count();
+    // A repeated variable, as in `notin r(X, X)`, compares the value with another column.
     if uses == 1 { ValueUse::Group } else { ValueUse::Rows }
 }
 

@@ -2,7 +2,9 @@
 //! messages arrive.
 //!
 //! The library's [`Checker`] does the work. This module adds checkpoints, distributed searches and
-//! fallback answers for the watchdog, all of which `explore` shares.
+//! fallback answers for the watchdog, all of which `explore` shares. The *watchdog* is the thread
+//! that ends a command which overruns its limits, and a *fallback* is the answer that it then
+//! prints.
 
 pub(super) mod show;
 mod sizes;
@@ -180,7 +182,7 @@ impl<'a> CheckRequest<'a> {
         self.question.checkpoint.is_enabled() || self.topology.is_some()
     }
 
-    /// Reports warnings, except those that a smaller size had too.
+    /// Reports warnings. If `--const` has a range, leaves out those that earlier values had too.
     fn warn(&self, sources: &SourceMap, mut warnings: Vec<Diagnostic>, session: &mut Session) {
         if let Some(sizes) = &self.sizes {
             sizes::retain_new_warnings(&mut warnings, sources, sizes, session);
@@ -228,7 +230,8 @@ impl<'a> CommandHost<'a> {
         CommandHost { request, show_progress: session.progress(), session, backend }
     }
 
-    /// Removes the progress line, so that the answer can be printed, and gives back the backend.
+    /// Drops `show_progress`, which removes the progress line so that the answer can be printed,
+    /// and gives back the backend.
     fn finish(self) -> SearchBackend {
         self.backend
     }

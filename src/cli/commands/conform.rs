@@ -150,11 +150,12 @@ fn replay_arguments(
     let reading = &mut options.reading;
     if instance.is_some() {
         reading.instance = instance;
+        // The instance declares the nodes itself.
         reading.nodes = None;
     }
 
-    // `--instance` cannot be combined with a valuation, and it would replace a symbol that has the
-    // name of a constant.
+    // `--instance` cannot be combined with `--valuation`. Also, if the log has a symbol `n` and the
+    // program a `const n`, the text after `--instance` would mean the constant.
     let is_ambiguous = reading.symbols.iter().any(|symbol| program.constant_names.contains(symbol));
     if reading.instance.is_some() && (reading.valuation.is_some() || is_ambiguous) {
         return None;

@@ -97,6 +97,7 @@ pub fn run(arguments: &CoordinateArguments, session: &mut Session) -> Result<Exi
     } else {
         None
     };
+    // This removes the progress line before anything else is printed.
     drop(progress);
     if arguments.full && full.is_none() {
         let message = "the program has no stratified model, so there is no rewrite P(S)";
@@ -136,6 +137,7 @@ fn conclude(
             .help("`--omissions 1` looks for a plan that survives it");
         session.report_without_span(&[warning]);
     }
+    // With `--format html`, the output file gets the web page instead, in `print_answer`.
     if arguments.format != Format::Html
         && let Some(path) = &arguments.output_file
         && let Some(text) = answer.case.text()

@@ -133,11 +133,11 @@ pub fn run(arguments: &FaultsArguments, session: &mut Session) -> Result<Exit, E
         VerdictOption::Invariant => VerdictRule::Invariant,
         VerdictOption::Baseline => VerdictRule::Baseline,
     };
-    let most = if arguments.all { limits.search_options().max_models } else { 1 };
+    let max_counterexamples = if arguments.all { limits.search_options().max_models } else { 1 };
     let question = FaultsQuestion {
         specification,
         rule,
-        max_counterexamples: most,
+        max_counterexamples,
         max_lineage_runs: MAX_LINEAGE_RUNS,
     };
     let runtime_error = |failure: &ldfi::FailedRun| {

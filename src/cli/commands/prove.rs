@@ -90,13 +90,16 @@ pub fn run(arguments: &ProveArguments, session: &mut Session) -> Result<Exit, Er
     session.report(sources, &obstacles::warnings(&problem));
 
     let valuation = checker.valuation.as_deref();
+    // Interim results go to the watchdog, the thread that prints an answer if the command overruns
+    // a limit. `found.cut` is the limit that such a result names.
     let on_interim = &mut |found: &ProveResult| {
         let shell_words = &replay_arguments(&options, found);
         let proof =
             ProveCase { files: &names, shell_words, valuation, sources, program, analysis, found };
         match found.cut {
             Some(bound) => session.set_partial_fallback(&proof, bound),
-            // Exit code 0 promises that the certificate was written.
+            // Exit code 0 promises that the certificate was written, so `write_files` hands over
+            // this answer later.
             None if arguments.certificate.is_some() && proof.exit() == Exit::Yes => {}
             None => session.set_fallback(&proof),
         }
@@ -148,6 +151,7 @@ fn recheck_certificate(
 ) -> Result<Exit, Error> {
     let (_, certificate) = read_file_argument(path)?;
     let result = recheck(problem, &model.sources, &certificate, budget);
+    // A declared join or function that has broken its laws voids every answer about the program.
     if let Some(error) = model.program.broken_law() {
         return Err(Error::new(&model.sources, [error]));
     }

@@ -138,7 +138,8 @@ fn reproduce_all(
 
         if arguments.format == Format::Text && session.verbosity > Verbosity::Quiet {
             let part = view::artifact(&reproduced, session.verbosity == Verbosity::Verbose);
-            let text = terminal::parts(&[part], session.style(), false);
+            let shows_verbose_parts = false;
+            let text = terminal::parts(&[part], session.style(), shows_verbose_parts);
             if session.print(&text, Exit::Yes) != Exit::Yes {
                 return Exit::Invalid;
             }

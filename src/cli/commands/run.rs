@@ -196,6 +196,7 @@ fn find_violation(
         &property.as_searched(),
     )?;
     let Some(schedule) = part else { return Ok(None) };
+    // Satisfying `reachable` is no violation. We evaluated it only to find runtime errors.
     if property.kind == PropertyKind::Reachable {
         return Ok(None);
     }
@@ -279,8 +280,8 @@ impl RunAnswer<'_> {
         Some(show_facts(&self.model.program, &lasso.ultimate_model(&self.model.program)))
     }
 
-    /// Returns the part of the run that violates each property, preceded by the whole run unless
-    /// one of them is all of it.
+    /// Returns the whole run, followed by the part of it that violates each property. The whole run
+    /// is left out if one of these parts already has all its steps.
     fn subjects(&self) -> Vec<TraceSubject<'_>> {
         let Model { program, sources, .. } = &self.model;
         let mut runs = Vec::new();

@@ -89,6 +89,7 @@ fn read_files(arguments: &ServeArguments) -> Result<Vec<(String, String)>, Error
     inputs.extend(arguments.include.iter().cloned().map(SourceInput::Includes));
     let loaded = load(&inputs);
 
+    // Ready-made files are built into the executable, so the page need not hold their text.
     let user_files = loaded.sources.files().filter(|(_, file)| !is_ready_made(&file.name));
     let texts: Vec<_> =
         user_files.map(|(_, file)| (file.name.clone(), file.text.to_string())).collect();

@@ -1,7 +1,8 @@
 //! Prints the answer of any command in any format.
 //!
 //! A command describes its answer with [`CommandAnswer`], and passes it to
-//! [`Session::print_answer`].
+//! [`Session::print_answer`]. It can also prepare *fallback* answers for the *watchdog*, the thread
+//! that ends a command which overruns its limits.
 
 use crate::commands::Exit;
 use crate::session::console::Verbosity;
@@ -131,6 +132,7 @@ impl Session {
         let text = if self.verbosity == Verbosity::Quiet {
             self.render_headline(answer)
         } else {
+            // The watchdog appends the statistics as they are when it ends the command.
             let document = Document { statistics: String::new(), ..answer.document(&statistics) };
             terminal::print(&document, self.style(), self.verbosity == Verbosity::Verbose)
         };

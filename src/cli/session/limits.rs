@@ -30,9 +30,10 @@ pub struct ResourceOptions {
 }
 
 impl ResourceOptions {
-    /// Hands these limits to the watchdog, for a command whose computations take no budget. Returns
-    /// an error if one is invalid.
+    /// Hands these limits to the watchdog (the thread that ends a command which overruns them), for
+    /// a command whose computations take no budget. Returns an error if one is invalid.
     pub fn enforce(&self, session: &Session) -> Result<(), Error> {
+        // Creating a budget tells the watchdog its limits.
         self.budget(session)?;
         Ok(())
     }

@@ -2,8 +2,9 @@
 //! the watchdog ends it.
 //!
 //! Programs such as `timeout` send a signal to the process and to its group, so two signals can
-//! arrive at once. The second one ends the process only if the watchdog has begun to end it, and
-//! is waiting for a write to finish.
+//! arrive at once. A second signal therefore does not normally end the process. It does so only
+//! once the watchdog thread has begun to shut down, when that thread may be stuck waiting for a
+//! write.
 
 use crate::commands::Exit;
 use signal_hook::consts::{SIGINT, SIGTERM};

@@ -85,7 +85,7 @@ pub struct KnownVerdict {
 /// command.
 #[derive(Debug)]
 pub struct PartialAnswer {
-    /// The text for a terminal, without its last line.
+    /// The text for a terminal, without the last line, which has the statistics.
     pub text: String,
     /// The JSON object, if the command line asks for one.
     pub object: Option<serde_json::Value>,

@@ -116,7 +116,8 @@ impl IndexedFacts {
 
         let fact = table.get(id);
         let atom_count = rule.positive.len();
-        // The join overwrites the premises of all atoms that it visits.
+        // All premises start as `id`. That is right for the atom that matched the changed fact, and
+        // a placeholder for the others, which the join overwrites.
         let seed = |binding| BodyMatch { premises: vec![id; atom_count], binding };
         for (position, atom) in rule.positive.iter().enumerate() {
             if atom.relation == fact.relation

@@ -2,7 +2,8 @@
 //!
 //! A *group* consists of the bindings that agree on the head's other columns, as with SQL's
 //! `GROUP BY`. In `votes(T, count<V>) <- vote(T, V)`, there is one for each `T`. Each aggregate
-//! ranges over the distinct tuples that these bindings give it, and reads their first values.
+//! gets one tuple from each binding, and ignores duplicates. The first value of a tuple is the one
+//! to aggregate, here `V`, and any others only keep tuples distinct.
 
 use super::Change;
 use dedalus::aggregate::{AggregateBehavior, AggregateFunction, AggregateTotals};
@@ -76,6 +77,7 @@ impl Tuples {
         let distinct_before = self.counts.len();
         change.apply(&mut self.counts, tuple);
 
+        // The totals cover distinct tuples, so only a tuple's first and last binding change them.
         if self.counts.len() != distinct_before
             && let Value::Int(value) = value
         {

@@ -32,6 +32,7 @@ pub(super) struct ParsedLine {
     pub received: Option<Vec<LoggedString>>,
     pub sent: Option<Vec<LoggedString>>,
     pub holds: Option<Vec<LoggedString>>,
+    /// The restart or crash with which the step ends.
     pub ending: Option<LoggedFault>,
 }
 

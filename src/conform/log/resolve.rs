@@ -32,6 +32,8 @@ pub(super) fn steps(
         let Some(step) = resolver.resolve_line(line) else { continue };
 
         let label = line.step.as_deref();
+        // A restart or crash ends a step, so the next line starts a new one even with the same
+        // label.
         if label.is_some()
             && let Some(latest) = latest_steps.get(&step.node)
             && latest.label == label
@@ -68,7 +70,8 @@ fn merge(step: &mut LoggedStep, later: LoggedStep) {
     step.ending = later.ending;
 }
 
-/// Whatever it cannot resolve is reported in `errors`, and left out of its results.
+/// Turns the strings of a line into nodes and facts. Whatever it cannot resolve is reported in
+/// `errors`, and left out of its results.
 struct Resolver<'p> {
     program: &'p Program,
     /// The nodes by name. A name that the program writes in quotes is also listed without them.

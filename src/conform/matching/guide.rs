@@ -3,8 +3,9 @@
 //! A state costs more the more lines it leaves unexplained, plus a *penalty* for recent steps that
 //! strayed from the log. Its steps are tried in stages:
 //!
-//! - Stage 0 delivers a message that is not awaited, because its line is probably missing from the
-//!   log. If there is none, or with [`DeliveryStrategy::Late`], it does the same as stage 1.
+//! - Stage 0 delivers a message that is not *awaited* (no unexplained line receives it), because
+//!   the line for its arrival is probably missing from the log. If there is none, or with
+//!   [`DeliveryStrategy::Late`], it does the same as stage 1.
 //! - Stage 1 takes the next line as logged, without any other step before it.
 //! - Stage 2 + n tries all steps with n deliveries that the log does not mention.
 //!
@@ -22,11 +23,12 @@
 //! unordered messages, as when `b` ignores a stale `ack(1)` from `a`. Every run from the state
 //! after it is also possible from the state before it, because nothing has to arrive.
 //!
-//! **Partial-order reduction** for complete logs, in the style of persistent sets (Godefroid,
-//! *Partial-Order Methods for the Verification of Concurrent Systems*, LNCS 1032, 1996). If a node
-//! can take its next line now, without a fault or a limited input, only the steps of this node are
-//! expanded. Suppose that `a` logs the arrival of `x()`, `b` logs that of `y()`, and both are in
-//! flight. Then we try `a` before `b`, and never `b` before `a`.
+//! **Partial-order reduction** for complete logs (those that have every message that arrived), in
+//! the style of persistent sets (Godefroid, *Partial-Order Methods for the Verification of
+//! Concurrent Systems*, LNCS 1032, 1996). If a node can take its next line now, without a fault or
+//! a limited input, only the steps of this node are expanded. Suppose that `a` logs the arrival of
+//! `x()`, `b` logs that of `y()`, and both are in flight. Then we try `a` before `b`, and never `b`
+//! before `a`.
 //!
 //! To see why, let π be a run from this state that explains some lines. No step of another node
 //! changes what the chosen node can do first: the messages of its next line are in flight, only the
@@ -234,7 +236,8 @@ impl<'a> LogGuide<'a> {
             .filter_map(|(id, node)| self.system.lines.of_node(id, node.explained))
     }
 
-    /// Returns the next lines that `--ordered` does not hold back, sorted by rank.
+    /// Returns the next lines that `--ordered` does not hold back, sorted by *rank*: the order in
+    /// which they probably happened.
     fn enabled_lines(&self, state: &State) -> Vec<LineIndex> {
         let lines = &self.system.lines;
         let mut enabled: Vec<LineIndex> = self.next_lines(state).collect();
@@ -261,7 +264,8 @@ impl<'a> LogGuide<'a> {
     fn deliver_unawaited(&mut self, from: &mut Expansion<'_, 'a>) -> Result<bool, Bound> {
         for node in self.system.program.node_ids() {
             let explained = from.state.nodes[node].explained;
-            for delivery in self.system.unlogged_messages(&from.state, node, 1) {
+            let batch_size = 1;
+            for delivery in self.system.unlogged_messages(&from.state, node, batch_size) {
                 let is_duplicate = delivery.slot.is_some_and(|slot| slot.is_duplicate);
                 if is_duplicate
                     || self.system.lines.awaited_copies(node, explained, delivery.fact) > 0
@@ -337,6 +341,7 @@ impl<'a> LogGuide<'a> {
     fn can_move_to_front(&self, step: &Step) -> bool {
         let has_drift = self.system.program.delivery.drift.is_some();
         let checks_snapshots = self.settings.avoids_violations && self.system.has_global_invariants;
+        // Only ordered messages and duplicates have a slot in a packet.
         let receives_from_packet = step.deliveries.iter().any(|delivery| delivery.slot.is_some());
         self.system.options.complete && !has_drift && !checks_snapshots && !receives_from_packet
     }
@@ -398,7 +403,7 @@ impl<'a> LogGuide<'a> {
                 bases.push(BaseStep { step, optional });
             }
         }
-        // A step that takes an offer receives nothing.
+        // A step that takes an *offer* (an input from a `may` or `must` rule) receives nothing.
         if extra == 0 {
             let with_offers = self.variants_with_offers(&from.state, &bases);
             bases.extend(with_offers);

@@ -24,8 +24,9 @@ pub(super) struct Line {
     pub rank: u32,
     /// The inputs that are events.
     pub events: Vec<FactId>,
-    /// The offers of `may` or `must` rules that could have given the line its remaining input. The
-    /// step must take one of them, where `None` stands for taking no offer.
+    /// If the line has an input that is not an event, the *offers* of it: one fact for each `may`
+    /// or `must` rule that could have provided it. The step must take one entry of this list, where
+    /// `None` stands for taking no offer.
     pub offers: Vec<Option<FactId>>,
     pub received: Option<Vec<FactId>>,
     pub sent: Vec<Message>,

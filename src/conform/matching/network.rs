@@ -253,6 +253,7 @@ impl Network<'_> {
         for &delivery in batch {
             self.lose_overtaken(inbox, left, delivery, batch, &mut faults)?;
         }
+        // This includes unordered duplicates, which `take_from_packet` has just put in flight.
         for delivery in batch {
             if !self.is_ordered(delivery.fact) {
                 self.take_direct_copy(inbox, delivery.fact)?;
@@ -345,6 +346,7 @@ impl Network<'_> {
         let counts = if self.is_timer(fact) { &mut inbox.timers } else { &mut inbox.unordered };
         let remaining = match self.maps.get(*counts, fact.0) {
             0 => return None,
+            // The log receives no further copy, so the rest can be dropped.
             UNBOUNDED if (self.max_receipts)(fact) == 0 => 0,
             UNBOUNDED => UNBOUNDED,
             copies => copies - 1,

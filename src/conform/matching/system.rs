@@ -38,7 +38,8 @@ pub(super) struct State {
 }
 
 impl State {
-    /// Makes all leads relative to the slowest running node again.
+    /// Shifts each running node's `lead`, the number of steps that it is ahead, so that the slowest
+    /// has 0 again.
     fn normalize_leads(&mut self) {
         let running = self.nodes.iter().filter(|node| !node.has_crashed);
         let slowest = running.map(|node| node.lead).min().unwrap_or(0);
@@ -100,7 +101,7 @@ impl Step {
 pub(super) struct LocalResult {
     pub derived: DerivedSets,
     /// What the async rules derive, sorted. Besides messages, these are timers, their
-    /// cancellations, and offers.
+    /// cancellations, and *offers*: the inputs that `may` and `must` rules let the node take.
     sent: Vec<Message>,
     /// How many of the facts that the line lists under `holds` are not derived.
     missing_facts: usize,
@@ -337,6 +338,8 @@ impl<'a> LogSystem<'a> {
         state: &State,
         step: &Step,
     ) -> Result<Vec<FactId>, EvalError> {
+        // The offers are what the input rules derive if the line's events arrive, but no message
+        // does.
         let idle = Step { line: step.line, ..Step::idle(step.node) };
         let local = self.evaluate(&state.nodes[step.node], &idle)?;
 
@@ -566,8 +569,8 @@ impl<'a> LogSystem<'a> {
         for (to, addressee) in NodeId::enumerate(&mut state.nodes) {
             let originals: Vec<FactId> =
                 local.sent_to(to).filter(|&fact| self.is_message(fact)).collect();
-            // The sender's own inbox is always normalized, because the step may have received from
-            // it.
+            // The sender's own inbox is always normalized, because the step may have taken messages
+            // out of that inbox.
             let is_affected = to == from || !originals.is_empty();
             if addressee.has_crashed || !is_affected {
                 continue;

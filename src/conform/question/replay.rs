@@ -65,7 +65,8 @@ impl<'a> LogProblem<'a> {
     }
 
     /// Replays a run, and returns [`Conformance::Violated`] at the step `logged` if a property is
-    /// violated right before the run's rejected step or after it.
+    /// violated right before or after the run's *rejected step*: the final step, which the search
+    /// tried but did not take.
     pub fn replay_violation(
         &self,
         logged: usize,
@@ -95,8 +96,9 @@ impl<'a> LogProblem<'a> {
     /// Returns the runtime error of a run, if the reference evaluator confirms it.
     pub fn replay_failure(&self, run: &MatchedRun) -> Option<Box<ConformFailure>> {
         let program = self.program_with_events(run);
+        let evaluated_steps = 0;
         let ExplainingRun { mut schedule, instance, logged, .. } =
-            self.explanation(&program, run.all_steps(), 0);
+            self.explanation(&program, run.all_steps(), evaluated_steps);
         let failing = match failing_step(&program, &schedule) {
             Some(failing) => failing,
             None => {
@@ -172,8 +174,8 @@ impl<'a> LogProblem<'a> {
         }
 
         // For the remaining steps, we trust the search about what is sent, and check only that the
-        // deliveries are possible. Stored facts then matter only to the rejected step, so its node
-        // gets them in its preceding step.
+        // deliveries are possible. Stored facts then matter only to the rejected step, so we supply
+        // `run.carried` as the result of the same node's preceding step.
         let before_rejected = run.rejected.as_ref().and_then(|rejected| {
             run.steps.iter().rposition(|earlier| earlier.step.node == rejected.step.node)
         });
@@ -293,7 +295,11 @@ fn violated_invariant(
     let program = simulation.program();
     let mut facts = BTreeSet::new();
     if has_global_invariants(program) {
-        facts = simulation.whole_snapshot(false).map_err(StepError::Observe)?.unwrap_or_default();
+        let running_only = false;
+        facts = simulation
+            .whole_snapshot(running_only)
+            .map_err(StepError::Observe)?
+            .unwrap_or_default();
         facts.retain(|fact| program.relation(fact.relation).observer);
     }
     facts.extend(last_step.derived.iter().map(|fact| located(program, last_step.node, fact)));
@@ -324,6 +330,7 @@ fn instance_text(program: &Program) -> String {
         }
         let when = match given.when {
             When::Step(step) => format!("@{step}"),
+            // The source gave this fact `@1` and persisted it, which normalization made static.
             When::Always if relation.normalised => "@1".to_string(),
             When::Always => String::new(),
         };

@@ -18,8 +18,8 @@ const MAX_LINE_BYTES: usize = 2000;
 /// Maximum number of lines for a label. A longer label is drawn at its first line only.
 const MAX_LABEL_LINES: usize = 12;
 
-/// Maximum distance in lines between labels of one window. Labels further apart are drawn in
-/// separate windows.
+/// Maximum distance in lines between labels of one *window*, an excerpt of consecutive lines.
+/// Labels further apart are drawn in separate windows.
 const WINDOW_GAP: usize = 10;
 
 /// Formats diagnostics as text, with an empty line between two of them.
@@ -106,6 +106,7 @@ fn windows<'a>(sources: &SourceMap, diagnostic: &'a Diagnostic) -> Vec<Window<'a
         }
     }
 
+    // `false` sorts first, so this moves the window with the primary label to the front.
     windows.sort_by_key(|window| window.primary_label().is_none());
     windows
 }

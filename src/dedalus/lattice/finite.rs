@@ -77,7 +77,8 @@ impl FiniteLattice {
 /// The transitive closure of the declared pairs, on indices into `elements`.
 struct TransitiveClosure<'a> {
     elements: &'a [Value],
-    /// `next[low][high]` follows `low` on a nonempty path up to `high`, if there is such a path.
+    /// `next[low][high]` is the element right after `low` on a nonempty path up to `high`, if there
+    /// is such a path.
     next: Vec<Vec<Option<usize>>>,
 }
 

@@ -41,6 +41,8 @@ pub fn satisfying(
 }
 
 /// Evaluates a [`Condition::Member`] with these fields, which extends each binding once per match.
+/// With `each`, the pattern is matched against every member of the value of `expr`, and otherwise
+/// against that value itself.
 fn match_pattern(
     pattern: &Pattern,
     expr: &Expr,

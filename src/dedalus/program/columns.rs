@@ -56,7 +56,8 @@ impl Program {
             return format!("column {} of `{name}`", column + 1);
         };
 
-        // The helper for an update of one column has the key, directly followed by that column.
+        // The generated relation for an update of one column has only the table's key and that
+        // column. To find the column's name, we skip the table's `index` columns in between.
         let skipped_columns = match self.table_writes.get(&relation) {
             Some(&(_, TableUpdate::Column(index))) if columns.keys == Some(column) => index,
             _ => 0,

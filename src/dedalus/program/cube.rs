@@ -38,13 +38,14 @@ impl Operand {
     }
 }
 
-/// What an atom reads, such as `kept leader`: an aspect, and the index of a relation.
+/// What an atom reads, such as `kept leader`: an *aspect* (the keyword before the atom, here
+/// `kept`), and the index of a relation.
 pub type RelationAspect = (Aspect, usize);
 
 /// A conjunction of literals, which IC3 calls a cube (Bradley, *SAT-Based Model Checking without
 /// Unrolling*, VMCAI 2011, §2).
 ///
-/// The row of an atom starts with its location. That of a message which is [`Aspect::Flying`] or
+/// The row of an atom starts with its location. The row of a message which is [`Aspect::Flying`] or
 /// [`Aspect::Sent`] ends with its *stamp*: the sender, and the position of the sending step in the
 /// run.
 #[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]

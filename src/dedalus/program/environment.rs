@@ -191,7 +191,7 @@ impl Program {
     }
 
     /// Returns whether outcomes are compared only between runs with the same inputs from `may`
-    /// rules.
+    /// rules. That requires a check of confluence with an output, and a limit on each such rule.
     pub fn compares_inputs(&self) -> bool {
         let has_inputs = self.may_rules().next().is_some();
         let are_limited = self.may_rules().all(|rule| rule.limit.is_some());
@@ -222,8 +222,8 @@ impl Program {
         self.environment.hidden.get(&relation).copied().unwrap_or(relation)
     }
 
-    /// Iterates over the operational rules, without those of hidden relations. These come last, so
-    /// each rule keeps its number.
+    /// Iterates over the operational rules, without those of hidden relations. The omitted rules
+    /// come last, so each visible rule keeps its number.
     pub fn visible_rules(&self) -> impl Iterator<Item = &Rule> {
         self.rules.iter().filter(|rule| !self.is_hidden(rule.head.relation))
     }
@@ -252,7 +252,7 @@ impl Program {
     }
 
     /// Returns whether the `@1` facts of a relation hold again in the first step after a restart.
-    /// Those of inputs and of durable relations do not.
+    /// They do not if the relation is an input or is durable.
     pub fn reinitializes_on_restart(&self, relation: RelationId) -> bool {
         self.relation(relation).kind == RelationKind::Idb
             && !self.is_durable(relation)

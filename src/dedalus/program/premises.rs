@@ -60,8 +60,8 @@ pub struct Premises {
     pub initial: Vec<Rule>,
     /// The other facts of derived relations.
     pub facts: Vec<WrittenFact>,
-    /// The event relations to which the program also gives a static fact. Their instances may have
-    /// facts of both kinds.
+    /// The event relations to which the program also gives a static fact. An instance may then give
+    /// such a relation both static facts and events.
     pub lasting: Vec<RelationId>,
     /// Pairs of a helper and the relation whose facts it accumulates. A lemma reads the helper,
     /// because its atoms mean "in some step so far".
@@ -83,13 +83,13 @@ pub struct Premises {
 pub struct AppliedValuation {
     /// Its text, as `--valuation` reads it.
     pub text: String,
-    /// Whether it decides facts of a derived relation. Unlike inputs, these then stay the same in
-    /// all instances.
+    /// Whether the valuation decides facts of a derived relation. Unlike input facts, such facts
+    /// stay the same in all instances.
     pub fixes_derived_facts: bool,
 }
 
 impl Premises {
-    /// Returns the relations that assumptions, facts with a body and lemmas about states read.
+    /// Returns the relations that assumptions, facts with a body and `hints` read.
     pub(super) fn reads(&self) -> Vec<RelationId> {
         let mut relations = Vec::new();
         for (premise, _) in &self.assumptions {

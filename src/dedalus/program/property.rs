@@ -11,7 +11,8 @@ use std::collections::{BTreeMap, BTreeSet};
 pub struct Property {
     /// What it claims about `relation`, such as `never` or `finally`.
     pub kind: PropertyKind,
-    /// The relation whose facts decide the property. For a promise, it is a generated one.
+    /// The relation whose facts decide the property. For a `key`, `seal` or `lemma`, it is a
+    /// generated relation that collects the violations.
     pub relation: RelationId,
     /// The position of the relation's name in the declaration.
     pub span: Span,
@@ -69,8 +70,9 @@ pub struct Key {
 pub type ReplicaDifference = [(String, Vec<String>); 2];
 
 impl Program {
-    /// Marks the relations on which the `wanted` ones depend through any rules, including
-    /// themselves and those that cancel their timers. The result is indexed by relation.
+    /// Marks the `wanted` relations, and all relations on which they depend through any rules. A
+    /// timer also depends on the helpers of the `delete` rules that cancel it. The result is
+    /// indexed by relation.
     pub fn cone_of_influence(&self, wanted: impl Iterator<Item = RelationId>) -> Vec<bool> {
         let mut is_needed = vec![false; self.relations.len()];
         let mut worklist: Vec<RelationId> = wanted.collect();

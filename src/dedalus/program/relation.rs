@@ -65,7 +65,8 @@ impl Relation {
     }
 
     /// Returns the lattice in which outcomes are computed: the ultimate value of a cell is the
-    /// greatest lower bound of the values that it keeps taking (lattices §3).
+    /// greatest lower bound of the values that it keeps taking (lattices §3). A *cell* consists of
+    /// the facts that agree in all columns but the last, and so merge.
     ///
     /// Returns `None` if outcomes treat the facts as plain ones, because no column merges, or
     /// because its type has no such bounds.

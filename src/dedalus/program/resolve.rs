@@ -91,9 +91,10 @@ pub struct ResolveOptions {
     pub outputs: Option<Vec<String>>,
     /// Additional symbols. Programs that are evaluated together need the same symbols.
     pub symbols: Vec<String>,
-    /// Input relations to treat as if they had a static fact. When the program's own instance is
-    /// replaced, these are the inputs that had one there. Otherwise snapshots would read them as
-    /// events in some instances only, and a proof about one reading would not cover the other.
+    /// Input relations to treat as if they had a static fact. A caller that replaces the program's
+    /// own instance lists the inputs that had a static fact in the original. Without this list,
+    /// snapshots would read them as events in some instances only, and a proof about one reading
+    /// would not cover the other.
     pub lasting: Vec<String>,
     /// Whether the caller replaces the input events, as `conform` does with those of a log. An
     /// inferred network must then suit any events.
@@ -144,8 +145,9 @@ pub fn resolve(
     let (mut program, mut diagnostics) = expand_and_build(sources, trees, &is_observer, options);
 
     program.environment.events = program.find_events();
-    // Lemmas are about the steps that a run has taken. Their helpers count as events, so that a
-    // snapshot shows them as of the latest step, not the next one, which a crash may prevent.
+    // Lemmas are about the steps that a run has taken. The helpers that remember facts for lemmas
+    // count as events, so that a snapshot shows them as of the latest step, not the next one, which
+    // a crash may prevent.
     program.environment.events.extend(program.premises.seen.iter().map(|&(helper, _)| helper));
 
     if !any_error(&diagnostics) {
@@ -183,6 +185,7 @@ fn observers_for_lemmas(
     if !items.any(|item| matches!(item.kind, ItemKind::Declaration(Declaration::Lemma(_)))) {
         return FxHashSet::default();
     }
+    // This pass treats every relation as an observer relation, so lemmas read all of them directly.
     let (preliminary, _) = expand_and_build(sources, trees, &|_| true, options);
     let observers = preliminary.relations.into_iter().filter(|relation| relation.observer);
     observers.map(|relation| relation.name).collect()
@@ -378,7 +381,8 @@ fn check_whole_program(
     options: &ResolveOptions,
     diagnostics: &mut Vec<Diagnostic>,
 ) {
-    diagnostics.extend(ambiguous_locations(program, &[]));
+    let assumed_to_differ = &[];
+    diagnostics.extend(ambiguous_locations(program, assumed_to_differ));
     if !options.synchronous {
         observers::reject_round_features(program, observers::molly_crash(drafts), diagnostics);
     }
@@ -392,8 +396,8 @@ fn check_whole_program(
         diagnostics.extend(lattices::elements_without_sets(program));
     }
 
-    let gap = if options.synchronous { Some(&unsupported::ROUNDS) } else { options.gap };
-    diagnostics.extend(gap.and_then(|gap| gap.refusal(program)));
+    let rejected = if options.synchronous { Some(&unsupported::ROUNDS) } else { options.gap };
+    diagnostics.extend(rejected.and_then(|features| features.refusal(program)));
     diagnostics.extend(environment::unlimited_inputs(program));
     diagnostics.extend(unlocated::mismatched_pre_and_post(program));
 

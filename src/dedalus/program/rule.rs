@@ -393,6 +393,7 @@ pub enum Condition {
         span: Span,
     },
     /// Binds the variables of a pattern, once for each match, as in `X in S` or `(A, B) == Pair`.
+    /// Despite the name, the second form is no membership: see `each`.
     Member {
         /// The pattern to match.
         pattern: Pattern,

@@ -16,8 +16,8 @@ pub enum Visibility {
     /// A relation that no arrival can change within a step, such as a table or a view of tables.
     /// Its facts are those of the node's next idle step, so they depend on the local state alone.
     After,
-    /// Any other relation. A fact is read like an event if an arrival made it true or false in the
-    /// latest step, and like a row of a table otherwise.
+    /// Any other relation. If an arrival made a fact true or false in the latest step, that fact is
+    /// read as for `During`, and otherwise as for `After`.
     Mixed,
 }
 
@@ -72,6 +72,7 @@ impl Program {
     }
 
     /// Returns the relations that cannot be event relations, whatever the other relations are.
+    /// These are the observer relations, and those that can have a fact although nothing happens.
     fn obvious_non_events(&self) -> Vec<RelationId> {
         let mut non_events = Vec::new();
         for (id, relation) in RelationId::enumerate(&self.relations) {

@@ -189,8 +189,8 @@ impl Resolver<'_> {
         Some(ScheduledStep { input, faults, waiting_loops, ..ScheduledStep::new(node, deliveries) })
     }
 
-    /// Resolves an input to the offer of a `may` or `must` rule. `number` is the term after `by`,
-    /// which selects among the rules of the relation.
+    /// Resolves an input to an *offer*: a fact of the helper relation of a `may` or `must` rule.
+    /// `number` is the term after `by`, which selects among the rules of the relation.
     fn input(&mut self, atom: &Atom, number: Option<&Term>, expected_node: NodeId) -> Option<Fact> {
         let LocatedFact { fact, .. } = self.fact(atom, Some(expected_node))?;
         let index = match number {

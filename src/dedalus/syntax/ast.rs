@@ -59,7 +59,7 @@ pub struct Ast {
     /// The [facts with a body](Item::fact_with_body), once plain facts have replaced them in
     /// `items`.
     pub facts_with_body: Vec<Rule>,
-    /// The `maybe` facts that a valuation has removed.
+    /// The `maybe` facts that a valuation, which decides the unknown inputs, has removed.
     pub absent_facts: Vec<Atom>,
     /// The `converge` declarations of the program, after they were desugared. Only its first tree
     /// has them.

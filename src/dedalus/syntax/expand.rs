@@ -43,7 +43,8 @@ pub type ConstPrecedence = (usize, Reverse<usize>);
 
 /// Desugars the trees of a program in place, and returns the errors in its shorthands.
 ///
-/// `ranks` has the rank of each tree, and `overrides` the arguments of `--const`, such as `n=5`.
+/// `ranks` has the `ConstPrecedence` of each tree, and `overrides` the arguments of `--const`, such
+/// as `n=5`.
 pub fn expand(trees: &mut [Ast], ranks: &[ConstPrecedence], overrides: &[&str]) -> Vec<Diagnostic> {
     let mut diagnostics = Vec::new();
     if overrides.is_empty() && !all_items(trees).any(is_shorthand) {
@@ -72,7 +73,8 @@ pub fn expand(trees: &mut [Ast], ranks: &[ConstPrecedence], overrides: &[&str]) 
     }
     let Expander { relations, tables, convergences, diagnostics, .. } = expander;
 
-    // The declaration of a table comes last, because its rules depend on how it is updated.
+    // `table` declarations are desugared last, because their rules depend on the kinds of update
+    // that the pass above has found.
     for tree in trees.iter_mut() {
         rewrite_items(&mut tree.items, |item| {
             let ItemKind::Declaration(Declaration::Table(table)) = &item.kind else { return None };
@@ -220,8 +222,8 @@ fn rewrite_items(items: &mut Vec<Item>, mut expand: impl FnMut(&Item) -> Option<
 fn inherit_source(original: Item, mut generated: Vec<Item>) -> Vec<Item> {
     for (index, item) in (0..).zip(&mut generated) {
         item.span = original.span;
-        // Other modules identify a rule by the span of its head, so shorten each by a different
-        // amount.
+        // Other modules identify a rule by the span of its head, but generated rules may share one.
+        // So shorten the head of the item at `index` by that many bytes.
         if let ItemKind::Rule(rule) = &mut item.kind {
             let head = &mut rule.head.span;
             head.end = head.end.saturating_sub(index).max(head.start);

@@ -20,7 +20,8 @@ pub struct LexedFile {
     pub tokens: Vec<Token>,
     /// The comments in source order, each with the index of the next token.
     pub comments: Vec<(usize, Comment)>,
-    /// The errors, at most [`MAX_ERRORS`] + 1.
+    /// The errors, at most [`MAX_ERRORS`] + 1. The extra one tells the parser that there were too
+    /// many.
     pub diagnostics: Vec<Diagnostic>,
 }
 
@@ -194,6 +195,8 @@ impl Lexer<'_> {
             (b'+', _) => self.emit(Plus, 1),
             (b'-', _) => self.emit(Minus, 1),
             (b'*', _) => self.emit(Star, 1),
+            // This is the conjunction of TLA+, which gets its own advice instead of being read as
+            // `/`.
             (b'/', b'\\') => self.scan_invalid(),
             (b'/', _) => self.emit(Slash, 1),
             (b'%', _) => self.emit(Percent, 1),

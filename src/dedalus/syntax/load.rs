@@ -2,8 +2,8 @@
 //!
 //! Files are identified by their canonical paths. So cycles of includes end, and a file that is
 //! named twice is read once. An include is looked up in the directory of the file that names it,
-//! then in the directory of the first file (semantics §1, §5). The names of [`ready_made`] files
-//! are not looked up.
+//! then in the directory of the first file (semantics §1, §5). The [`ready_made`] files are built
+//! into the binary, so their names are not looked up.
 //!
 //! An included file must be a regular file below the directory of the first file or below an
 //! [`SourceInput::Includes`], or a `.ded` file below the current directory. So a program from
@@ -194,7 +194,7 @@ pub fn read_text(input: &SourceInput) -> Result<(String, String), Box<Diagnostic
 #[derive(Default)]
 struct Loader<'a> {
     loaded: LoadedSources,
-    /// The rank of each tree.
+    /// The *rank* of each tree: the precedence of its `const` declarations.
     ranks: Vec<ConstPrecedence>,
     /// Canonical paths of the files that were read or replaced by [`SourceInput::Text`].
     seen: BTreeSet<PathBuf>,
@@ -231,7 +231,7 @@ impl<'a> Loader<'a> {
     fn configure(&mut self, input: &'a SourceInput) {
         match input {
             SourceInput::Text { name, .. } => {
-                // The name need not be that of a file.
+                // If the name is that of a file, the text replaces it, so the file counts as read.
                 if let Ok(path) = files::canonicalize(Path::new(name)) {
                     self.seen.insert(path);
                 }
@@ -309,6 +309,7 @@ impl<'a> Loader<'a> {
         rank: ConstPrecedence,
     ) {
         let mut stack = self.add_file(name, directory, text, rank);
+        // Includes are pushed in reverse, so that they are popped in source order.
         stack.reverse();
         while let Some(PendingInclude { include, directory, rank }) = stack.pop() {
             let Some(path) = self.find_include(&include.value, &directory) else {
@@ -379,7 +380,8 @@ impl<'a> Loader<'a> {
     /// relations.
     fn add_ready_made(&mut self) -> Vec<String> {
         let Some((first, _)) = self.ready_made.first() else { return Vec::new() };
-        // Their `#` would silently change what the first columns of the program mean.
+        // Ready-made files use `#`, and one `#` anywhere means that first columns are no longer
+        // locations. That would silently change the meaning of a program without `#`.
         if !self.loaded.trees.iter().any(Ast::marks_locations) {
             self.loaded
                 .diagnostics

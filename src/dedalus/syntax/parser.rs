@@ -1,9 +1,10 @@
 //! The parser: recursive descent with one token of lookahead, or more where a word may be a keyword
 //! or a name.
 //!
-//! After an error, the parser continues after the next end mark, or at the next line that starts
-//! with an atom in its first column. So one mistake leads to one diagnostic. If only a `;` or `,`
-//! is missing between two complete parts, the parser reports it and continues as if it were there.
+//! After an error, the parser continues after the next *end mark* (`;` or `.`), or at the next line
+//! that starts with an atom in its first column. So one mistake leads to one diagnostic. If only a
+//! `;` or `,` is missing between two complete parts, the parser reports it and continues as if it
+//! were there.
 //!
 //! A method that is named after a part of the grammar (semantics §1) parses that part at the
 //! *cursor*, the current token. Methods that start with `at_` or `peek_` only look, `accept`
@@ -159,7 +160,8 @@ impl<'a> Parser<'a> {
     }
 
     fn report(&mut self, diagnostic: Diagnostic) -> Reported {
-        // The lexer's errors may fill half of the list, and `finish` keeps the earliest of both.
+        // The list starts with the lexer's errors, which may all lie later in the file. Leave room
+        // for as many again, so that `finish` can keep the earliest of both kinds.
         if self.diagnostics.len() <= 2 * MAX_ERRORS {
             self.diagnostics.push(diagnostic);
         }
@@ -440,7 +442,7 @@ impl<'a> Parser<'a> {
     fn item(&mut self) -> Parsed<Item> {
         let mut leading = self.take_comments();
         start_line(&mut leading);
-        let mut spaced = self.token().spacing == Spacing::AfterEmptyLine;
+        let mut follows_empty_line = self.token().spacing == Spacing::AfterEmptyLine;
         let start = self.span();
         let kind = self.item_kind()?;
 
@@ -448,15 +450,16 @@ impl<'a> Parser<'a> {
         // the item then precedes them instead.
         let mut inner = self.take_comments();
         if let Some(first) = inner.first_mut() {
-            first.spacing = if spaced { Spacing::AfterEmptyLine } else { Spacing::NewLine };
-            spaced = false;
+            first.spacing =
+                if follows_empty_line { Spacing::AfterEmptyLine } else { Spacing::NewLine };
+            follows_empty_line = false;
         }
         leading.append(&mut inner);
 
         let has_end_mark = self.end_mark(&kind)?;
         let span = start.to(self.previous_span());
         let trailing = if has_end_mark { self.take_trailing_comments() } else { Vec::new() };
-        Ok(Item { kind, span, leading, trailing, follows_empty_line: spaced })
+        Ok(Item { kind, span, leading, trailing, follows_empty_line })
     }
 }
 

@@ -366,7 +366,8 @@ impl Display for Comparator {
 
 impl Display for Atom {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
-        write_atom(f, self, &[])
+        let named_arguments = &[];
+        write_atom(f, self, named_arguments)
     }
 }
 

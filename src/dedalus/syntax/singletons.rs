@@ -10,8 +10,8 @@ use crate::diagnostic::{Diagnostic, codes};
 use crate::source::Span;
 use rustc_hash::{FxHashMap, FxHashSet};
 
-/// Warns about each singleton variable, unless the program is in Molly's dialect, where it is
-/// customary to name every column.
+/// Warns about each singleton variable, unless the program is in Molly's dialect (it has no `#`),
+/// where it is customary to name every column.
 pub(super) fn warnings(trees: &[Ast]) -> Vec<Diagnostic> {
     if !trees.iter().any(Ast::marks_locations) {
         return Vec::new();

@@ -86,8 +86,8 @@ impl Unknowns {
         Unknowns { facts, ..self.clone() }
     }
 
-    /// Converts a valuation of `distinct`, the result of [`Self::distinct`], into one of these
-    /// unknown inputs.
+    /// Converts a valuation of `distinct`, the result of [`Self::distinct`], into a valuation of
+    /// `self`, in which facts with the same text are all present or all absent.
     #[must_use]
     pub fn valuation_from_distinct(&self, distinct: &Unknowns, valuation: &Valuation) -> Valuation {
         let given =
@@ -282,6 +282,7 @@ impl Valuation {
     /// Returns the trees of the program for this valuation: unknown constants become values, and
     /// absent facts are removed.
     pub fn apply(&self, trees: &[Ast]) -> Vec<Ast> {
+        // The flags are in source order, so each `maybe` fact consumes the next one.
         let mut presence = self.is_present.iter().copied();
         let mut trees = trees.to_vec();
         for tree in &mut trees {

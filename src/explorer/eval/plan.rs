@@ -44,7 +44,7 @@ pub struct PlannedRule {
     /// the evaluator can start with the smallest relation. Other rules have a single plan.
     pub full_plans: Vec<JoinPlan>,
     /// For each of `recursive_atoms`, a plan in which it reads only new facts. Empty if there are
-    /// too many recursive atoms.
+    /// too many recursive atoms. The rule is then evaluated in full whenever one of them grows.
     pub delta_plans: Vec<JoinPlan>,
     pub register_count: usize,
     /// Whether the rule has the form `r(X̄)@next :- r(X̄)`, which needs no join.

@@ -207,6 +207,7 @@ impl Component {
 
     /// Derives all facts of the component, with only the final values in lattice columns.
     fn evaluate(&mut self, machine: &mut StepMachine) -> Result<(), EvalError> {
+        // The machine only records runtime errors, and `step_into` raises them after the stratum.
         let earlier_error = machine.deferred_error;
         self.iterate_to_fixpoint(machine)?;
         if !self.has_lattice {

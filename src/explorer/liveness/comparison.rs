@@ -1,7 +1,8 @@
 //! Compares the outcomes of a search, to decide confluence.
 //!
 //! The search may have outcomes that the program does not. So what all of its outcomes agree on is
-//! certain, but only [real](super::outcomes) ones can show a difference or be listed.
+//! certain, but only [real](super::outcomes) ones, which some run of the program has, can show a
+//! difference or be listed.
 //!
 //! A *group* is a set of outcomes that have to agree. Usually that is all of them. But a `choice`
 //! may be decided by a race, and inputs by the environment, so with [`FairSearchOptions::choices`]
@@ -152,6 +153,7 @@ impl OutcomeReplayer<'_, '_> {
         // program need not have a timely run.
         let is_trivially_real = is_search_complete && outcome_count <= 1 && !program.is_timely();
         if !is_trivially_real {
+            // A partial search can only refute confluence, which takes outcomes that differ.
             let max_replays = if !is_search_complete && maybe_contested.is_empty() {
                 0
             } else if options.detail == OutcomeDetail::Verdict {
@@ -273,7 +275,8 @@ impl OutcomeReplayer<'_, '_> {
         facts
     }
 
-    /// Removes the outcomes that are neither exact nor confirmed by one of the first replays.
+    /// Keeps only the outcomes that are exact (known to be real without a replay), or that one of
+    /// the first `max_replays` replays confirms.
     fn retain_real(&mut self, groups: &mut [Group], max_replays: usize) -> Result<(), Bound> {
         let mut replays = 0;
         let mut failures = 0;

@@ -67,7 +67,8 @@ impl Precision {
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Configuration {
     pub local: LocalRef,
-    /// The counters that are not used up. They are the same at all nodes of a state.
+    /// The counters (limits on restarts and inputs) that are not used up. They are the same at all
+    /// nodes of a state.
     pub counters: CounterSet,
     /// The snapshot after the latest step if [`FairTables::tests_every_snapshot`], and otherwise 0.
     pub snapshot: SnapshotWord,
@@ -80,9 +81,9 @@ pub struct Configuration {
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub struct ConfigurationEntry {
     pub configuration: Configuration,
-    /// The part that must be equal for one configuration to cover another: everything except
-    /// `coverable_due` and the lasting messages. The store only compares states whose classes are
-    /// equal, so it pays to put as much here as possible.
+    /// The part that must be equal for one configuration to cover another (to be able to do all
+    /// that the other can): everything except `coverable_due` and the lasting messages. The store
+    /// only compares states whose classes are equal, so it pays to put as much here as possible.
     pub class: List<u32>,
     /// The due copies that may be lasting in a covering configuration, because they are unordered,
     /// and their relation has had a lasting message.
@@ -210,7 +211,8 @@ impl FairTables<'_> {
         id
     }
 
-    /// Interns `base`, with its messages replaced by those of `buffer` that are not dead.
+    /// Interns `base`, with its messages replaced by those of `buffer` that are not dead. A message
+    /// is dead if the node will always ignore it.
     pub fn intern_without_dead(
         &mut self,
         base: Configuration,
@@ -292,8 +294,9 @@ impl FairTables<'_> {
         }
     }
 
-    /// Returns a configuration after one step has sent it a set of messages. Early ones go straight
-    /// into its local state, dead ones are dropped, and the rest join its buffer.
+    /// Returns a configuration after one step has sent it a set of messages. Early ones, whose
+    /// delay cannot matter, go straight into its local state, dead ones are dropped, and the rest
+    /// join its buffer.
     pub fn with_messages(
         &mut self,
         configuration: ConfigurationId,

@@ -1,10 +1,11 @@
 //! Finds the local steps that a run may take infinitely often. Loops consist of these alone.
 //!
-//! A known step is *cyclic* if
+//! A known step, one that the search has found possible, is *cyclic* if
 //!
-//! - it is an ordinary step that uses no counter and does not fail,
+//! - it is an ordinary step that uses no counter (a limit on restarts or inputs) and does not fail,
 //! - it lies on a cycle of cyclic steps of its node, and
-//! - it receives only offers and *recurring* messages, which are those that a cyclic step sends.
+//! - it receives only offers (inputs from `may` and `must` rules) and *recurring* messages, which
+//!   are those that a cyclic step sends.
 //!
 //! The definition is recursive, and we take the greatest such set. The steps that a run takes
 //! infinitely often meet all three conditions, so they are in this set.

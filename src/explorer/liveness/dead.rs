@@ -6,11 +6,13 @@
 //!
 //! A node *ignores* a message in a local state if receiving it has the same effect as an idle step.
 //! At a `serial` node, a message is *dead* if it is ignored in every local state that known steps
-//! lead to, using only the [counters](super::counters) that are left.
+//! lead to, using only the [counters](super::counters) that are left. Known steps are those that
+//! the search has found possible, and counters limit restarts and inputs.
 //!
 //! At other nodes, a message that is ignored by itself may still matter in a batch. There the same
 //! test applies only if the rules are [additive](super::monotonicity::is_additive). Apart from
-//! that, a staged message is dead if its node already keeps its fact forever.
+//! that, an *absorbed* message, which only adds a fact that its node keeps forever, is dead once
+//! the node has that fact.
 //!
 //! # Example
 //!

@@ -5,6 +5,11 @@
 //! fair run. We deliver them where they seem harmless. No verdict depends on this being right,
 //! because the reference evaluator replays the result. This file executes the stem, and [`lasso`]
 //! the loop.
+//!
+//! The search adds a *staged* message to a local state without evaluating rules, and stages an
+//! *early* one as soon as it is sent. A staged message is *absorbed* if its fact is kept forever.
+//! The search drops *dead* messages, which have no effect, and does not count the copies of
+//! *lasting* ones.
 
 mod lasso;
 

@@ -4,6 +4,10 @@
 //! take each of them with every combination of [faults](super::faults), then take the
 //! [free steps](super::free_steps), and finally replace the result by its representative under
 //! [symmetry](super::symmetry).
+//!
+//! A *move* is a path of *silent* steps of one node, which no other node notices, and one more
+//! step. A *free* step, such as a retry, can repeat at will, so its messages become *lasting*:
+//! their copies are not counted. Counted copies are *due*.
 
 use super::configurations::SendMode;
 use super::faults::FaultVariant;
@@ -25,7 +29,8 @@ use semantics::budget::Bound;
 /// Something about an expanded state that the search has to follow up after the round.
 #[derive(Debug, Clone, Copy)]
 pub enum ExpansionNote<'a> {
-    /// Only this eager transition was taken, which is a guess that needs a confirmation.
+    /// Only this transition was taken, because it is *eager*: it commutes with all that its node
+    /// could do first. That is a guess that needs a confirmation.
     Eager(TransitionId),
     /// Only the nodes of this persistent set have moved, which needs a confirmation too.
     Persistent(&'a [NodeId]),

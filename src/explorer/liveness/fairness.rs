@@ -35,7 +35,7 @@ pub enum FairnessDefect {
     StarvedMessage(MessageId),
     /// This message is received but never sent, so its copies would run out.
     NeverSent(MessageId),
-    /// This lasting message is sent, but never received.
+    /// This lasting message (one whose copies are not counted) is sent, but never received.
     NeverReceived(MessageId),
 }
 
@@ -57,7 +57,8 @@ struct Activity {
     takes_step: Vec<bool>,
     received: Vec<MessageId>,
     sent: Vec<MessageId>,
-    /// The sent messages that are lasting afterward. No due copy reminds us to deliver these.
+    /// The sent messages that are lasting afterward. They may have no due (counted) copy, so the
+    /// test for starved messages can miss them.
     sent_lasting: Vec<MessageId>,
 }
 
@@ -114,6 +115,7 @@ impl LoopGraph {
 
         let mut fair = Vec::new();
         let mut stack = strongly_connected_components(edges);
+        // Reversed here and below, so that the stack yields components in their original order.
         stack.reverse();
         while let Some(mut component) = stack.pop() {
             tables.count_work()?;

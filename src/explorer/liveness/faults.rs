@@ -38,7 +38,7 @@ pub struct RemainingFaults {
 pub struct FaultVariant {
     /// The state of the adversary after the step.
     pub adversary: u32,
-    /// The counters that are left after the step.
+    /// The counters (limits on restarts and inputs) that are not used up after the step.
     pub counters: CounterSet,
     /// The sent messages that are not lost.
     pub mail: Mail,
@@ -185,6 +185,7 @@ impl FairTables<'_> {
             .map_err(stop_to_bound)?;
 
         let mut possible = vec![faultless];
+        // In this search, a restart is a step of its own and not a variant.
         possible.extend(faulty.into_iter().filter(|injections| !injections.restarts));
         Ok(possible)
     }

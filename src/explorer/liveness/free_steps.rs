@@ -4,10 +4,10 @@
 //! schemata*, 1969, <https://doi.org/10.1016/S0022-0000(69)80011-5>). [`super::pumping`] handles
 //! longer cycles.
 //!
-//! A step is *free* if it sends something, uses no counter, and leaves the configuration of its
-//! node as it is. It can then repeat any number of times, so its messages become
-//! [lasting](super::configurations). After each move, the search *saturates* the state: it takes
-//! free steps until nothing changes.
+//! A step is *free* if it sends something, is no restart or limited input, and leaves the
+//! configuration of its node (its local state and buffer) as it is. It can then repeat any number
+//! of times, so its messages become [lasting](super::configurations). After each move, the search
+//! *saturates* the state: it takes free steps until nothing changes.
 //!
 //! # Example
 //!
@@ -24,8 +24,9 @@
 //!
 //! A lasting message need not arrive, so the saturated state also represents the runs that never
 //! take the free step. Early messages ([`super::monotonicity`]) are the exception, because they
-//! arrive at once. A free step may only send those that every run is going to send. Likewise,
-//! saturation takes an *inevitable* idle step, which only derives early facts that every run gets.
+//! arrive at once. A free step may therefore send an early message only if every run is going to
+//! send that message. Likewise, saturation takes an *inevitable* idle step, which only derives
+//! early facts that every run gets.
 
 use super::configurations::{Configuration, MessageCopy, SendMode};
 use super::counters::CounterSet;
@@ -96,7 +97,8 @@ impl FairTables<'_> {
         }
 
         let mut free = Vec::new();
-        if self.is_free(from, idle, &[]) {
+        let nothing_received = &[];
+        if self.is_free(from, idle, nothing_received) {
             self.steps.learn(idle);
             free.push(idle);
         }

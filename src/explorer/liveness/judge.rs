@@ -3,6 +3,10 @@
 //!
 //! The search has more runs than the program. So a property holds if nothing in a complete search
 //! contradicts it, but it is violated only if a counterexample replays. Otherwise it stays open.
+//!
+//! A *stem* is the finite prefix of a run, and a *fair component* is a strongly connected set of
+//! edges in which a fair run can stay forever. The reductions *guess* from the *known* steps, those
+//! that the search has found possible so far.
 
 use super::comparison::ComparedOutcomes;
 use super::contradictions::LoopContradiction;
@@ -99,7 +103,8 @@ impl FairFindings {
             "judging the graph of loops"
         );
 
-        // This must come after the graph, in which a message may become lasting for the first time.
+        // The new table notes whether any message is lasting (has uncounted copies). Building the
+        // graph can make a message lasting, so it has to come first.
         let mut outcomes = OutcomeTable::new(tables, coverage, outcome_limit(options));
         // For each contradicted goal, the number of components that contradict it.
         let mut contradicted = BTreeMap::new();
@@ -177,7 +182,8 @@ impl FairFindings {
     }
 }
 
-/// Returns the number of outcomes at which we stop enumerating combinations of flickering facts.
+/// Returns the number of outcomes at which we stop enumerating combinations of flickering facts,
+/// which hold in only some steps of a loop.
 fn outcome_limit(options: &FairSearchOptions) -> usize {
     let needed = if options.choices.is_some() { MIN_GROUPED_OUTCOMES } else { MIN_OUTCOMES };
     options.max_models.max(needed)

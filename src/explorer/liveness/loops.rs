@@ -1,10 +1,12 @@
 //! The graph of loops: the global states in which every node is [at rest](super::rest), and the
-//! [cyclic](super::cycles) steps between them.
+//! [cyclic](super::cycles) steps between them. A step is cyclic if a run may take it infinitely
+//! often, and a node is at rest if it can go on fairly with such steps alone.
 //!
 //! Take a fair run, and end its stem anywhere in the part that repeats. The search for stems has a
-//! state from which silent paths lead to configurations that represent this end, and [`starts`]
-//! adds them to the graph. From there on, the run is a path of the graph, and the edges that it
-//! takes infinitely often lie in a fair component ([`super::fairness`]).
+//! state from which silent paths (steps that no other node notices) lead to configurations that
+//! represent this end, and [`starts`] adds them to the graph. From there on, the run is a path of
+//! the graph, and the edges that it takes infinitely often lie in a fair component
+//! ([`super::fairness`]).
 //!
 //! An edge is a single transition without a fault. Unlike the search for stems, the graph does not
 //! merge silent steps, reorder steps, or rename and cover states.
@@ -205,7 +207,8 @@ impl LoopGraph {
     }
 
     /// Returns whether a transition leaves all nodes at rest, and adds neither history nor early
-    /// facts. These two only grow, so they do not change in a loop.
+    /// facts (messages that are stored as soon as they are sent). Both only grow, so they do not
+    /// change in a loop.
     fn may_lie_on_loop(
         &mut self,
         tables: &mut FairTables<'_>,

@@ -18,7 +18,7 @@ use serde::{Deserialize, Serialize};
 pub enum MessageSource {
     Network,
     Timer,
-    /// A `may` rule offers it. Taking it uses the counter of the rule, if that has one.
+    /// A `may` rule offers it. Taking it counts against the rule's limit, if the rule has one.
     MayRule(CounterSet),
     /// A `must` rule offers it.
     MustRule,
@@ -51,8 +51,9 @@ pub struct MessageInfo {
     /// The channel, if the message is ordered.
     pub channel: Option<IncomingChannel>,
     pub source: MessageSource,
-    /// If the message is staged ([`super::monotonicity`]), the fact that this adds to the local
-    /// state.
+    /// The fact that staging adds, or `None` if the message is not staged. To *stage* a message is
+    /// to put a fact into its addressee's local state without evaluating any rule, so that the next
+    /// step sees it ([`super::monotonicity`]).
     pub staged_as: Option<FactId>,
     /// Whether it is staged as a fact that is kept forever, so that further copies change nothing.
     pub is_absorbed: bool,
@@ -60,7 +61,7 @@ pub struct MessageInfo {
     pub is_early: bool,
     /// Whether some cycle was seen to add copies of it ([`super::pumping`]).
     pub is_pumped: bool,
-    /// The greatest number of copies that were due at once, and at least 1.
+    /// The greatest number of copies that were due (counted as in flight) at once, and at least 1.
     pub max_copies: u32,
 }
 
@@ -130,6 +131,7 @@ impl Steps<'_> {
             source: MessageSource::of_relation(program, relation),
             staged_as,
             is_absorbed: treatment.is_absorbed && staged_as.is_some(),
+            // This needs no such guard, because a program with `serial` has no early facts.
             is_early: treatment.is_early,
             is_pumped: false,
             max_copies: 1,

@@ -7,7 +7,8 @@
 //!   trying all batches.
 //! - [`early`] facts are stored messages whose effects are monotonic. They arrive as soon as they
 //!   are sent.
-//! - [`additivity`] lets a node drop dead messages although it receives batches.
+//! - [`additivity`] lets a node drop dead messages, which it will always ignore, although it
+//!   receives batches.
 //!
 //! They build on [`polarity`], which finds the relations that only grow. A relation is *kept* if it
 //! has the rule `r(X)@next :- r(X);`, for which `keep r;` is short.
@@ -33,7 +34,7 @@ use staging::{is_staging_invisible, staging_targets};
 /// What the search may do with the facts of one relation.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct RelationTreatment {
-    /// If its messages are staged, the relation to which that adds them.
+    /// If its messages are staged, the relation of the facts that staging adds.
     pub staged_as: Option<RelationId>,
     /// Whether it is staged as a kept relation, so that further copies make no difference.
     pub is_absorbed: bool,
@@ -80,7 +81,8 @@ pub fn treatments(
         });
     }
 
-    // The last two flags were optimistic: they do not hold if a body can become false again.
+    // `is_resent` and `is_inevitable` were optimistic: they do not hold if a body can become false
+    // again.
     for rule in program.rules.iter().filter(|rule| !polarities.body_grows(rule)) {
         let head = &mut treatments[relation_index(rule.head.relation)];
         match rule.kind {

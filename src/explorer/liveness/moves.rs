@@ -4,9 +4,10 @@
 //! This is Lipton's reduction, with silent steps as the right movers (*Reduction: a method of
 //! proving properties of parallel programs*, 1975, <https://doi.org/10.1145/361227.361234>).
 //!
-//! A transition is *silent* if it sends nothing, uses no counter and records no history. A *move*
-//! is a path of silent transitions of one node, followed by one more transition, by which the code
-//! identifies the move. The configurations that silent paths reach are the *silent closure*.
+//! A transition is *silent* if it sends nothing, uses no counter (a limit on restarts or inputs)
+//! and records no history. A *move* is a path of silent transitions of one node, followed by one
+//! more transition, by which the code identifies the move. The configurations (local states with
+//! their buffers) that silent paths reach are the *silent closure*.
 //!
 //! # Example
 //!
@@ -105,7 +106,8 @@ impl FairTables<'_> {
             }
         }
 
-        // No other node notices the moves so far, so one for each target is enough.
+        // So far, `moves` has only transitions that no other node notices, so one for each target
+        // is enough.
         moves.shared_sort_by_key(|&transition| self.transition(transition).to);
         moves.dedup_by_key(|transition| self.transition(*transition).to);
         self.add_unless_redundant(&visible, &mut moves)?;

@@ -21,7 +21,8 @@ pub const EMPTY_SNAPSHOT: SnapshotWord = 1;
 /// If one state has more global snapshots, the program needs the reference search.
 const MAX_GLOBAL_SNAPSHOTS: usize = 1 << 18;
 
-/// All that observers can see in a state and on its silent paths.
+/// All that observers can see in a state and on its *silent paths*, which consist of steps that no
+/// other node notices. The *silent closure* of a node is all that these paths reach.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct ObserverView {
     /// For each node, the snapshots in its silent closure. Nodes take silent steps independently,

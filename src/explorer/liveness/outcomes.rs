@@ -9,8 +9,9 @@
 //! `alive() :- ping();`. The whole component includes the idle step of `b`, so its outcome lacks
 //! `alive`. Without that step it is still fair, which gives a second outcome with `alive`.
 //!
-//! The search has more runs than the program, so an outcome need not be *real*. It is if the search
-//! is [exact](has_exact_paths), or if [`replay`] finds a run for it.
+//! The search has more runs than the program, so an outcome need not be *real*. We know that a run
+//! of the program has the outcome if the search is [exact](has_exact_paths), or if [`replay`] finds
+//! a run for it.
 
 mod replay;
 
@@ -129,8 +130,8 @@ pub struct OutcomeTable {
     has_exact_paths: bool,
 }
 
-/// Returns whether each path of the search is a run of the program, in which the dead messages stay
-/// in flight.
+/// Returns whether each path of the search is a run of the program, in which the dead messages
+/// (those that the search drops as having no effect) stay in flight.
 fn has_exact_paths(tables: &FairTables<'_>, coverage: StemCoverage) -> bool {
     let program = tables.steps.program;
     let has_lasting_messages = !tables.learned.lasting_relations.is_empty();
@@ -346,7 +347,8 @@ impl OutcomeTable {
     pub fn add_images(&mut self, tables: &mut FairTables<'_>) -> Result<(), Bound> {
         plant_bug!(tables.steps.mutation, ReductionBug::OutcomeImages, return Ok(()));
 
-        // New images join the end of the table, so they are swapped in turn.
+        // New images join the end of the table, so the loop applies the swaps to them too. The
+        // swaps generate all permutations, so no image is missed.
         let mut index = 0;
         while index < self.count() {
             for swap in tables.swaps() {

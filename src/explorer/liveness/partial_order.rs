@@ -56,10 +56,10 @@
 //!
 //! Hence the last step is known after all.
 //!
-//! A node that gets early facts ([`super::monotonicity`]) is the exception, because the search
-//! skips the steps that it would take with fewer of them. But it sends at least as much with more.
-//! So we assume that it can send whatever it ever sends with the given events that are still to
-//! come, and give it no eager steps.
+//! A node that gets early facts ([`super::monotonicity`]) is the exception. The search delivers
+//! these as soon as they are sent, and so skips the steps that the node would take with fewer of
+//! them. But more early facts never make a node send less. So we assume that the node can send
+//! whatever it ever sends with the given events that are still to come, and give it no eager steps.
 
 mod commutation;
 mod eager;

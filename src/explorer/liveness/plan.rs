@@ -5,8 +5,13 @@
 //! step](super::free_steps) is taken. If `a` retries `ping`, and the path lets `b` receive that
 //! lasting message three times, then the plan repeats the retry three times.
 //!
-//! A message may also have become lasting by a join or by pumping, and then no free step supplies
-//! its copies. Such a plan can fail when it is [executed](super::execution).
+//! A message may also have become lasting because two states were joined, or because a longer cycle
+//! piles up its copies (pumping), and then no free step supplies its copies. Such a plan can fail
+//! when it is [executed](super::execution).
+//!
+//! A *move* is one step with the *silent path* before it, the steps of its node that no other node
+//! notices. A *free* step can repeat at will, so its messages are *lasting*: the search does not
+//! count their copies.
 
 use super::configurations::SendMode;
 use super::faults::FaultVariant;

@@ -3,8 +3,9 @@
 //! This is the acceleration test of Karp and Miller (*Parallel program schemata*, 1969,
 //! <https://doi.org/10.1016/S0022-0000(69)80011-5>). If a path returns to the same local states
 //! with no fewer copies of any message, it can repeat. We mark the messages of which it adds copies
-//! as *pumped*. From then on, a second due copy of such a message makes it
-//! [lasting](super::configurations), in any state. That is always sound, because it only adds runs.
+//! as *pumped*. From then on, a second due (counted) copy of such a message makes it
+//! [lasting](super::configurations), in any state, so that it can arrive any number of times. That
+//! is always sound, because it only adds runs.
 //!
 //! # Example
 //!

@@ -5,6 +5,10 @@
 //! canceling it if it is a timer. A configuration is *at rest* if that is possible within the
 //! cycles through its local state. A node *must move* if no silent path brings it to rest.
 //!
+//! A *configuration* is a local state with its buffer, whose *due* messages must arrive. A *cyclic*
+//! step is one that a run may take infinitely often, and a *silent* step is one that no other node
+//! notices.
+//!
 //! # Example
 //!
 //! A node at rest need not be idle. If `a` sends heartbeats forever and `b` acknowledges each, then

@@ -30,10 +30,12 @@ const GROWTH_AFTER_WRONG_GUESS: usize = 2;
 /// complete search.
 const MIN_STATES_FOR_LOOPS: usize = 1 << 10;
 
-/// If a dropped message revives after more starts than this, even a small search gets a warm-up.
+/// If a dropped message turns out to matter after more starts than this, even a small search gets a
+/// warm-up, in which random runs fill the table of steps.
 const MAX_COLD_STARTS: usize = 2;
 
-/// The search considers orbits once it knows this many local steps.
+/// The search considers orbits once it knows this many local steps. Orbits are a mode of symmetry
+/// reduction that also keeps the table of steps small.
 const MIN_STEPS_FOR_ORBITS: usize = 1 << 14;
 
 /// With fewer symmetric values, orbits are not worth the reductions that they switch off.
@@ -148,7 +150,8 @@ impl FairSearch<'_> {
         tables.renaming = if self.control.uses_symmetry { tables.find_symmetries() } else { None };
     }
 
-    /// Requests a restart if a relation has got its first lasting message.
+    /// Requests a restart if a relation has got its first lasting message, one whose copies are not
+    /// counted.
     pub(super) fn restart_if_newly_lasting(&mut self) {
         if let Some(relation) = self.stems.tables.cache.newly_lasting {
             let relation = &self.program().relation(relation).name;

@@ -33,7 +33,8 @@ pub fn stop_to_bound(stop: TransitionError) -> Bound {
 }
 
 impl FairTables<'_> {
-    /// Returns the initial state, before any free step.
+    /// Returns the initial state, before any free step (one that can repeat at will, such as a
+    /// retry).
     pub fn initial_state(&mut self) -> Result<GlobalState, Bound> {
         let counters = self.counters_left(INITIAL_ADVERSARY);
         let mut nodes = Vec::new();
@@ -93,8 +94,9 @@ impl TableAccess<'_, '_> {
         Ok(())
     }
 
-    /// Takes a transition with the faults of `variant`. It may start anywhere in the silent closure
-    /// of its node, so this takes a whole move.
+    /// Takes a transition with the faults of `variant`. The transition need not start in the node's
+    /// current configuration: steps that no other node notices may lead there first, and are then
+    /// taken with it.
     ///
     /// The messages of a free transition become lasting, unless `sending` is [`SendMode::Exact`].
     pub fn take_transition(

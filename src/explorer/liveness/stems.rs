@@ -9,6 +9,7 @@
 //! - it has at least as many faults and inputs left, and
 //! - it [represents](super::configurations) all real buffers that the other does.
 //!
+//! A *due* copy must arrive, whereas a *lasting* message can arrive any number of times or never.
 //! Two states that differ only in lasting messages can be *joined*: we replace them by the state
 //! with the union of these messages, which covers both. That can add runs, but loses none.
 //!

@@ -102,7 +102,7 @@ pub struct StepInfo {
     pub from: LocalRef,
     pub action: StepAction,
     pub inbox: List<MessageId>,
-    /// The counter that the step decrements, if it is a restart or takes a limited input.
+    /// The limit that the step counts against, if it is a restart or takes a limited input.
     pub used_counters: CounterSet,
     /// What `may` and `must` rules offer in `from`. Only the idle step lists this.
     pub offers: List<MessageId>,

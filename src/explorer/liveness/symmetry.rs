@@ -150,7 +150,8 @@ impl Parts for FairTables<'_> {
                 }
             }
             // The visited items decide which permutation a state gets. We leave out the lasting
-            // messages, so that states that can be joined get the same one.
+            // messages, whose copies are not counted. The search can merge states that differ only
+            // in these, provided that it has renamed them by the same permutation.
             StatePart::Buffer(node) => {
                 for copy in self.due(ConfigurationId(word)) {
                     let message = self.steps.message(copy.message);
@@ -264,14 +265,15 @@ impl FairTables<'_> {
         self.steps.step(from, action, inbox)
     }
 
-    /// Makes all images of the known steps known, unless the search uses orbits.
+    /// Makes all images of the known steps known, unless the search uses orbits. A step is *known*
+    /// once the search has found it possible.
     pub fn learn_images(&mut self) -> Result<(), Bound> {
         if self.renaming.is_none() || self.learned.uses_orbits {
             return Ok(());
         }
         plant_bug!(self.steps.mutation, ReductionBug::DeadImages, return Ok(()));
 
-        // New images join the end of the list, so they are swapped in turn.
+        // New images join the end of the list, so the loop applies the swaps to them too.
         while let Some(&step) = self.steps.table.known.get(self.learned.renamed_steps) {
             self.check_work()?;
             self.count_work()?;
@@ -300,7 +302,9 @@ impl TableAccess<'_, '_> {
         state: &mut GlobalState,
         last_step: StepId,
     ) -> Result<u32, Bound> {
-        // Such a step may be cyclic, and orbits need to know cycles without renamings in them.
+        // With orbits, we do not rename after a step that neither receives nor sends. That step may
+        // lie on a cycle, and since orbits compute no images of steps, a renaming along the way
+        // could hide the cycle.
         if self.learned.uses_orbits && !self.steps[last_step].communicates() {
             return Ok(IDENTITY);
         }

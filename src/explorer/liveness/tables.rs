@@ -57,7 +57,8 @@ pub enum TableQuery {
 }
 
 impl TableQuery {
-    /// Returns whether the answer has to be computed again when more steps are known.
+    /// Returns whether the answer has to be computed again when more steps are known, that is, when
+    /// the search has found more local steps to be possible.
     fn is_guess(&self) -> bool {
         match self {
             Self::ClosureSummary { .. }
@@ -94,8 +95,9 @@ pub struct ConfigurationCache {
     answers: FxHashMap<TableQuery, u32>,
     /// The answers that [`FairTables::analyze_known_steps`] forgets.
     guesses: FxHashMap<TableQuery, u32>,
-    /// A relation that has got its first lasting message since the last start. That invalidates
-    /// [`ConfigurationEntry::class`], so the search has to start over.
+    /// A relation that has got its first lasting message (one whose copies are not counted) since
+    /// the last start. That invalidates [`ConfigurationEntry::class`], so the search has to start
+    /// over.
     pub newly_lasting: Option<RelationId>,
 }
 
@@ -113,7 +115,8 @@ pub struct SearchMemory {
     pub is_unique: Vec<bool>,
     /// The relations of which some message has been lasting.
     pub lasting_relations: RelationSubset,
-    /// For each node, whether it has got an early fact.
+    /// For each node, whether it has got an early fact: a message that is stored as soon as it is
+    /// sent.
     pub has_early_facts: Vec<bool>,
     /// For each node, the number of steps that [`FairTables::mail_if_commuting`] has made known.
     pub commuted_steps: Vec<usize>,

@@ -3,6 +3,10 @@
 //! A step only leads from one local state to the next. A *transition* is a step together with what
 //! it does to the node's own buffer: it removes the received copies, updates the timers, and drops
 //! dead messages. What the step sends reaches the buffers later, in [`super::states`].
+//!
+//! In a buffer, *due* copies are counted and must arrive, whereas a *lasting* message can arrive
+//! any number of times or never. A *dead* message is one that the node will always ignore. To
+//! *stage* a message is to add it to the local state without evaluating rules.
 
 use super::configurations::{BufferDraft, Configuration, MessageCopy};
 use super::counters::CounterSet;
@@ -114,18 +118,19 @@ impl FairTables<'_> {
         let Configuration { local, counters, .. } = self[from];
 
         let idle = self.steps.idle_step(local)?;
-        self.add_transition(from, idle, &[])?;
+        let no_copies = &[];
+        self.add_transition(from, idle, no_copies)?;
         self.add_deliveries(from)?;
 
         for offer in self.steps.offers(local, counters)? {
             let step = self.steps.receiving_step(local, offer)?;
-            self.add_transition(from, step, &[])?;
+            self.add_transition(from, step, no_copies)?;
         }
 
         let node = self.steps.local(local).node;
         if counters.includes(CounterSet::RESTARTS) && self.steps.program.faults.allow_at(node) {
             let restart = self.steps.step(local, StepAction::Restart, List::EMPTY)?;
-            self.add_transition(from, restart, &[])?;
+            self.add_transition(from, restart, no_copies)?;
         }
         Ok(())
     }
@@ -276,6 +281,7 @@ impl FairTables<'_> {
             TransitionKind::Silent
         };
 
+        // Only a batch can have two copies of a message, and so differ from the inbox.
         let received = if copies.len() <= 1 {
             step.inbox
         } else {

@@ -1,7 +1,8 @@
 //! Builds a closed walk in a [fair component](super::fairness), as the loop of a counterexample.
 //!
 //! A walk through all edges of the component would be fair, but too long to read. So we begin with
-//! the edges that the counterexample needs, and add a shortest detour for each defect that remains.
+//! the edges that the counterexample needs, and add a shortest detour for each *defect* that
+//! remains: a reason why the walk is unfair, such as a node that takes no step.
 
 use super::fairness::FairnessDefect;
 use super::ids::LoopStateId;

@@ -54,7 +54,8 @@ pub fn confirm_violation(
     Some(Schedule { stem, cycle: Vec::new() })
 }
 
-/// Returns a finite run for a goal that is violated on the silent paths of a state.
+/// Returns a finite run for a goal that is violated in a state, or after steps from there that no
+/// other node notices.
 pub fn finite_run(
     tables: &mut FairTables<'_>,
     stems: &mut StoredStems<'_>,
@@ -67,7 +68,8 @@ pub fn finite_run(
 
     let mut planner = RunPlanner::to_stem_state(tables, stems, state)?;
     plan_violation(&mut planner, goal)?;
-    let Some(plan) = if_feasible(planner.finish(&[]))? else { return Ok(None) };
+    let no_spare_copies = &[];
+    let Some(plan) = if_feasible(planner.finish(no_spare_copies))? else { return Ok(None) };
     let Some(execution) = if_feasible(PlanExecution::from_plan(tables, &plan))? else {
         return Ok(None);
     };

@@ -7,7 +7,8 @@
 //! `b`. Renaming a state therefore permutes the colors along with the values.
 //!
 //! A color is a sum with a term for each occurrence of the value, so the share of each word of a
-//! state can be cached. A collision of hashes can only make the reduction less effective.
+//! state (the number of one local state or buffer, for example) can be cached. A collision of
+//! hashes can only make the reduction less effective.
 
 use crate::system::asynchronous::parts::{Parts, StateItem, StatePart};
 use dedalus::program::Value;

@@ -27,7 +27,8 @@
 //! **Guess and check.** Which local states follow is known only after the search. So the search
 //! guesses from the steps that it has seen so far, and notes each message that it drops. Then
 //! [`DeadMessages::find_revived`] tests them again with all steps of the search. If one is not dead
-//! after all, the search starts over, and now guesses from more steps. Otherwise it is *confirmed*.
+//! after all, the search starts over, and now guesses from more steps. If all are dead, the search
+//! is *confirmed*.
 //!
 //! **A confirmed search misses nothing.** By induction, each run of the program has a run of the
 //! search with the same local steps, whose buffers lack only dead messages. If the program delivers
@@ -78,9 +79,11 @@ pub struct LocalEdge {
 enum Status {
     /// Known steps lead to a local state in which the message is not ignored. This is final.
     Alive,
-    /// The message is ignored here. `traversal` is the last one that has visited it, or 0.
+    /// The message is ignored here. `traversal` numbers the latest call of `is_dead` that has
+    /// visited it, or is 0.
     Ignored { traversal: u32 },
-    /// The message was found to be dead in this epoch. A later epoch has to test it again.
+    /// The message was found to be dead in this epoch. Each call of `find_revived` begins a new
+    /// epoch, which has to test it again.
     Dead { epoch: u32 },
 }
 
@@ -146,7 +149,8 @@ impl DeadMessages {
         })
     }
 
-    /// Adds a step to the graph, unless it cannot revive a message. Returns whether the graph grew.
+    /// Adds a step to the graph, unless it cannot affect which messages are dead, because it stays
+    /// in its local state or its node drops none. Returns whether the graph grew.
     pub fn note_step(&mut self, edge: LocalEdge) -> bool {
         let LocalEdge { node, from, to } = edge;
         if from == to || !self.may_drop[node] {

@@ -9,7 +9,8 @@
 //! positively, and no additional fact that they read negatively. By monotonicity, the rules then
 //! derive every violation with the first that they derive with the second. This fails for
 //! aggregates, negated observer relations, lattice heads and rules that can fail, so
-//! `ObserverPolarities::new` lets no snapshot that differs in what such rules read subsume another.
+//! `ObserverPolarities::new` then either gives up on subsumption, or requires the two snapshots to
+//! agree on all that the relevant rules read.
 //!
 //! # Example
 //!

@@ -35,7 +35,8 @@ const MAX_VALUES: usize = 1 << 8;
 /// The number of the permutation that changes nothing.
 pub const IDENTITY: u32 = 0;
 
-/// A word at some position of a state, and the number of a permutation to apply to it.
+/// A word at some position of a state, and the number of a permutation to apply to it. A *word* is
+/// the number of one part of the state, such as a local state or a buffer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub struct ImageKey {
     permutation: u32,
@@ -67,8 +68,9 @@ struct Permutation {
 
 /// The key by which the values of a class are sorted.
 ///
-/// Buffers and snapshots only break ties, because a state differs in them from one that covers it,
-/// and the two should get the same renaming if possible.
+/// Buffers and snapshots only break ties, because a state can *cover* (make redundant) another one
+/// that differs in these parts. The search is likelier to notice that if both get the same
+/// renaming.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct SortKey {
     /// The color from the local states, the history and the adversary.

@@ -36,10 +36,10 @@
 //! - Building and reading tuples, sets and maps, unions, `size` and `count` commute with it.
 //! - All other operations get values that it does not change, by condition 3.
 //!
-//! So each rule derives the renamed facts from the renamed facts, and fails on both or on neither.
-//! By induction over the strata, the same is true of a local step, of the history rules, and of the
-//! observer rules. Like all evaluators, this assumes that declared joins obey their laws, so that
-//! the order of evaluation does not matter.
+//! So renaming the input of a rule just renames what it derives, and does not change whether it
+//! fails. By induction over the strata, the same is true of a local step, of the history rules, and
+//! of the observer rules. Like all evaluators, this assumes that declared joins obey their laws, so
+//! that the order of evaluation does not matter.
 //!
 //! The rest of the definition of a run either refers to relations, which are not renamed, or is
 //! covered by condition 1. So a renaming maps the initial state to itself, runs to runs, and fair
@@ -192,6 +192,7 @@ fn analyze(program: &Program, mutation: Option<ReductionBug>) -> Symmetries {
     if !program.is_supported_by(supports) || !program.synchronous.is_empty() {
         return Symmetries::default();
     }
+    // This is `None` unless a test plants the bug of overlooking one kind of difference.
     let overlooked = match mutation {
         Some(ReductionBug::Overlooked(difference)) => Some(difference),
         _ => None,

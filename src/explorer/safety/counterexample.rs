@@ -2,7 +2,8 @@
 //!
 //! The run is built backward from the violation, and undoes three reductions on the way:
 //!
-//! - **Moves.** The tables have only the last step of a move, so its silent path is found again.
+//! - **Moves.** A move is a *silent path*, whose steps no other node notices, and one more step.
+//!   The tables have only that last step, so the path is found again.
 //! - **Symmetry.** Each state of the path is a renaming of what the move before it leads to, so all
 //!   earlier steps are renamed in the same way. They still start in the initial state, which is its
 //!   own image.
@@ -336,6 +337,7 @@ impl<'b> RunBuilder<'b, '_> {
         let system = &mut self.move_system.node_states.system;
         let (input, faults) = system.input_and_faults(state, choice);
         let mut deliveries = Vec::new();
+        // A step with an input takes nothing from its buffer.
         if input.is_none() {
             for (fact, from, copies) in system.delivered_copies(state, choice) {
                 deliveries.push(Delivered { fact, from, copies });

@@ -139,8 +139,9 @@ impl MoveSystem<'_> {
         if snapshot == NO_SNAPSHOT { Vec::new() } else { vec![[snapshot, 1]] }
     }
 
-    /// An adversary covers another if each node has the same status, such as having crashed, and if
-    /// at least as many faults and inputs are left.
+    /// The adversary is the part of a state that tracks faults and inputs. It covers another if
+    /// each node has the same status, such as having crashed, and if at least as many faults and
+    /// inputs are left.
     fn adversary_multiset(&self, word: u32) -> Multiset {
         let Some(adversary) = &self.node_states.system.adversary else { return Vec::new() };
         let mut multiset = Vec::new();

@@ -3,9 +3,10 @@
 //! See Lipton, *Reduction: a method of proving properties of parallel programs* (1975),
 //! <https://doi.org/10.1145/361227.361234>. Our silent steps are his right movers.
 //!
-//! A step is *silent* if it sends nothing to other nodes, leaves the history and the adversary as
-//! they are, and would also leave a later history as it is. A *silent path* is a sequence of silent
-//! steps of one node, and a *move* is a silent path followed by one other step of that node.
+//! A step is *silent* if it sends nothing to other nodes, changes neither the history nor the
+//! adversary (which tracks faults, inputs and `drift`), and would add nothing to the history even
+//! if it were taken later. A *silent path* is a sequence of silent steps of one node, and a *move*
+//! is a silent path followed by one other step of that node.
 //!
 //! # Example
 //!
@@ -31,8 +32,8 @@
 //! **Snapshots.** A property across nodes reads a *snapshot* of each node (semantics §3), which
 //! silent steps can change. So in each state, the search tests all combinations of the snapshots
 //! along the silent paths. The state after a move also stores the snapshot of its last step,
-//! because the node may never take another, unless a silent path from there has that snapshot
-//! anyway. Throughout, a snapshot can be replaced by one that
+//! because the node may never take another step. That snapshot is not stored if a silent path from
+//! the new state has it anyway. Throughout, a snapshot can be replaced by one that
 //! [subsumes](crate::reduction::observed) it.
 //!
 //! **Redundant moves.** Let two moves send the same messages, and let a silent path lead from the
@@ -57,7 +58,8 @@ use search::words::number;
 use serde::{Deserialize, Serialize};
 use std::ops::Range;
 
-/// The maximum number of node states on the silent paths from one node state.
+/// The maximum number of node states on the silent paths from one node state. A *node state* is the
+/// part of a global state on which the steps of one node depend.
 const MAX_NODE_STATES: usize = 1 << 10;
 
 /// Silent paths are cut so that the snapshots of all nodes have at most about this many
@@ -251,6 +253,7 @@ impl NodeStates<'_> {
             return Ok(moves.to_vec());
         }
 
+        // Reversed, so that popping yields the moves in their original order.
         let mut remaining: Vec<NodeStep> = moves.iter().rev().copied().collect();
         let mut kept: Vec<NodeStep> = Vec::new();
         while let Some(mut step) = remaining.pop() {

@@ -30,7 +30,8 @@ use std::io;
 use std::ops::Range;
 
 /// The maximum number of equal entries in an ordered channel. Loops that add such entries cannot be
-/// accelerated, so the search gives up when they pile up.
+/// accelerated (summed up by a count of ω, or "any number"), so the search gives up when they pile
+/// up.
 const MAX_ORDERED_COPIES: u32 = 4;
 
 /// With more distinct steps between local states, finding dead messages costs more than it saves.
@@ -133,7 +134,7 @@ pub struct OptionalWords {
 pub struct NodeStates<'p> {
     pub system: AsynchronousSystem<'p>,
     pub layout: OptionalWords,
-    /// `None` if no dead messages are dropped.
+    /// `None` if the search does not drop *dead* messages, which can no longer have an effect.
     pub dead: Option<DeadMessages>,
     /// `None` without symmetry reduction.
     pub renaming: Option<Renaming>,
@@ -157,7 +158,8 @@ impl<'p> NodeStates<'p> {
         budget: &Budget,
         mutation: Option<ReductionBug>,
     ) -> Self {
-        // Delivering several copies at once is the same local step, and leads to a covered state.
+        // Delivering several copies at once is the same local step as delivering one, but leaves
+        // fewer in flight, so it can lead to no further violation.
         if let (_, Traffic::Unordered(buffers)) = system.tables_mut() {
             buffers.takes_single_copies = true;
         }
@@ -422,7 +424,8 @@ impl<'p> NodeStates<'p> {
         let node = before.node;
         let mut after = self.read(next, node);
 
-        // A node that has crashed receives nothing more, so its last step revives no message.
+        // A node that has crashed receives nothing more, so its last step cannot make a dropped
+        // message matter again.
         let may_revive = !self.system.has_stopped(next, node);
         plant_bug!(
             self.mutation,

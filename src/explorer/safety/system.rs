@@ -1,4 +1,5 @@
-//! The reduced transition system, whose transitions are the [moves](super::moves) of the nodes.
+//! The reduced transition system, whose transitions are the [moves](super::moves) of the nodes. A
+//! move is a *silent path*, whose steps no other node notices, and one more step.
 //!
 //! A state is a slice of words, as in
 //! [`AsynchronousSystem`](crate::system::asynchronous::AsynchronousSystem): a local state and a
@@ -31,7 +32,8 @@ use std::ops::Range;
 /// If the snapshots of one state have more combinations, the program needs another algorithm.
 const MAX_COMBINATIONS: usize = 1 << 18;
 
-/// Adding newly sent messages to the buffer of a node. Its local state decides which are dead.
+/// Adding newly sent messages to the buffer of a node. Its local state decides which of them can no
+/// longer have an effect, and are dropped as *dead*.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub struct BufferAppend {
     node: NodeId,

@@ -162,7 +162,7 @@ impl RandomRun<'_> {
     }
 
     /// Puts the messages of a step in flight, subject to its faults, and sets and cancels its
-    /// timers.
+    /// timers. `sent` is the number of the interned set of facts that the step sends.
     pub fn send(&mut self, from: NodeId, sent: u32, faults: &[Event]) {
         let count = self.sent(sent).len();
         let mut has_cancellation = false;
@@ -177,6 +177,7 @@ impl RandomRun<'_> {
                     has_cancellation = true;
                     continue;
                 }
+                // An offer, a message to a crashed node, or a timer that is already set.
                 _ => continue,
             };
 

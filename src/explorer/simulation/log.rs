@@ -117,8 +117,8 @@ impl RandomRun<'_> {
         None
     }
 
-    /// Takes a logged step with those of its messages and inputs that are available. If it had some
-    /// and all are missing, it is skipped.
+    /// Takes a logged step with those of its messages and inputs that are available. The step is
+    /// skipped if it originally received something, and none of that is available now.
     fn replay_step(&mut self, step: StepEvents<'_>) -> Result<(), TransitionError> {
         let node = step.node;
         if !self.may_step(node) {

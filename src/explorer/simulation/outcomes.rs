@@ -58,7 +58,7 @@ impl Lasso {
     }
 }
 
-/// Identifies an [`SampledOutcome`] by interned numbers, which are cheap to compare.
+/// Identifies a [`SampledOutcome`] by interned numbers, which are cheap to compare.
 #[derive(Debug, PartialEq, Eq, Hash)]
 struct OutcomeKey {
     /// For each node, the number of its set of ultimate output facts, or `None` if it has crashed.

@@ -4,7 +4,7 @@
 //! step in it. It also takes each `must` step that stays possible, but has no other inputs and no
 //! faults. With `drift`, all nodes take equally many steps in it. With `timely` (semantics §2),
 //! only the oldest timer fires, and only if the system is quiet or if rounds without timers have
-//! formed a *waiting loop*.
+//! returned to the same state, which makes them a *waiting loop*.
 //!
 //! For example, let `b` send a ping to `a` in every step. The first round starts with nothing in
 //! flight, and ends with one ping. The second delivers that ping and sends another. If this changes
@@ -18,7 +18,8 @@
 //!   given events, and carry the same facts.
 //! - The ordered channels and the timers are the same. So are the other messages in flight, of
 //!   which the end has at least as many copies, or exactly as many with `timely`.
-//! - Each envelope at the end has a stamp from the loop. So the loop has delivered or cancelled
+//! - Each *envelope* (a message in flight or a set timer) at the end has a *stamp* from the loop:
+//!   it was sent there, or had a copy delivered there. So the loop has delivered or cancelled
 //!   whatever was in flight at its start.
 
 use super::envelopes::{ALL_COPIES, Envelope, Stamp};
@@ -242,8 +243,9 @@ impl RoundRobin<'_, '_> {
         Ok(obligations)
     }
 
-    /// Whether nothing but timers is in flight, and all running nodes are at rest. Idle steps
-    /// preserve this, so it is still true when the owner of a timer has its turn.
+    /// Whether nothing but timers is in flight, and no idle step of a running node would send or
+    /// change anything. Idle steps preserve this, so it is still true when the owner of a timer has
+    /// its turn.
     fn has_only_timers(&mut self) -> Result<bool, TransitionError> {
         if !self.run.envelopes.iter().all(|envelope| self.run.is_timer(envelope)) {
             return Ok(false);
@@ -338,7 +340,8 @@ impl RoundRobin<'_, '_> {
     /// Takes a step without faults, and notes which properties the snapshot after it contradicts.
     fn take_step(&mut self, node: NodeId) -> Result<(), TransitionError> {
         let step = self.run.evaluate(node)?;
-        self.run.commit(step, &[])?;
+        let no_faults = &[];
+        self.run.commit(step, no_faults)?;
         for property in self.run.system.contradicted(&self.run.state)? {
             self.last_contradicted[property as usize] = self.run.clock;
         }

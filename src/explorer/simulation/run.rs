@@ -28,7 +28,7 @@ use semantics::budget::{Bound, Budget};
 /// The maximum number of steps of a run.
 pub const MAX_STEPS: u32 = 1 << 12;
 
-/// The maximum number of envelopes in flight.
+/// The maximum number of envelopes, that is, of entries for messages in flight and timers.
 const MAX_ENVELOPES: usize = 1 << 11;
 
 /// The number of steps between two checks of the budget.

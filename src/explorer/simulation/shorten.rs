@@ -1,8 +1,9 @@
 //! Shortens a run by delta debugging, while preserving its violation or outcome.
 //!
 //! See Zeller and Hildebrandt, *Simplifying and isolating failure-inducing input* (2002),
-//! <https://doi.org/10.1109/32.988498>. We remove ever smaller chunks of steps from the stem, and
-//! then single deliveries, inputs and faults. The loop, if there is one, is found anew each time.
+//! <https://doi.org/10.1109/32.988498>. We remove ever smaller chunks of steps from the stem (the
+//! part before the loop), and then single deliveries, inputs and faults. The loop, if there is one,
+//! is found anew each time.
 //!
 //! A replay skips what has become impossible. So removing the step in which `a` sends a ping also
 //! removes the step in which `b` receives it, and the one in which `a` receives the answer.

@@ -26,7 +26,8 @@ const MAX_LOG_WEIGHT: u32 = 50;
 /// The binary logarithm of the least weight that delays can lead to.
 const MIN_LOG_WEIGHT: u32 = 8;
 
-/// The weight of a message that the focus of the run holds back.
+/// The weight of a message that is held back, so that the one message on which the run focuses
+/// arrives first or last.
 const HELD_BACK_WEIGHT: u64 = 1;
 
 /// The additional delay of a message that is picked as a straggler.
@@ -314,7 +315,7 @@ impl RandomWalk<'_, '_> {
             return effect.is_resent || self.bias.defers_no_ops;
         };
 
-        // On an ordered channel, it must not hold up other messages.
+        // On an ordered channel, we defer a message only if no other waits behind it.
         let is_held_up = |queued: &Envelope| queued.is_blocked && queued.channel() == Some(channel);
         effect.is_resent && !self.run.envelopes.iter().any(is_held_up)
     }

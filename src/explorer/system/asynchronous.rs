@@ -93,7 +93,7 @@ pub struct AsynchronousSystem<'p> {
     pub(crate) program: &'p Program,
     pub(crate) steps: LocalSteps,
     traffic: Traffic,
-    /// The messages that are counted only up to the cap.
+    /// The messages whose copies pile up, and are therefore counted only up to a cap.
     pumped: FxHashSet<MessageKey>,
     /// `None` if the program has no faults, `may` or `must` rules, or `drift`.
     pub(crate) adversary: Option<Adversary>,
@@ -127,7 +127,8 @@ impl<'p> AsynchronousSystem<'p> {
         let mut pumped_on_lanes = Vec::new();
         for (sender, message) in &counting.pumped {
             let fact = steps.intern_fact(&message.fact);
-            // Only an unordered message has no sender, and its lane does not depend on one.
+            // Only an unordered message has no sender, and its lane (the number of its channel)
+            // does not depend on one.
             let lane = lanes.lane(sender.unwrap_or_default(), message.fact.relation, fact);
             pumped_on_lanes.push((lane, message.node, fact));
         }

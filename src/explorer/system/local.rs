@@ -95,7 +95,8 @@ pub(crate) struct LocalSteps {
     relation_uses: Vec<RelationUses>,
     /// Reads no relation if the program has no global property.
     observation: ObservedRelations,
-    /// The timers that might be set at another node, each with the rule to blame for that error.
+    /// The timers that a node might try to set at another node, which is a runtime error. Each
+    /// comes with the rule to blame.
     misplaced_timers: Vec<(RelationId, RuleId)>,
 
     /// Indexed by node.

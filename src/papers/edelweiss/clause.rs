@@ -2,7 +2,7 @@
 //!
 //! Unlike the resolved program, a *clause* keeps the author's names. Unlike the syntax tree, it has
 //! no positions, stores expressions as text, and keeps the location of an atom apart from its
-//! columns in both spellings.
+//! columns in both spellings, `p(#L, X)` and `p(L, X)`.
 
 use dedalus::program::{RuleKind, Spelling};
 use dedalus::syntax::ast::{
@@ -287,8 +287,8 @@ impl TextLiteral {
         }
     }
 
-    /// Returns whether the literal can fail with a runtime error, if other literals do not prevent
-    /// it.
+    /// Returns whether the literal, taken alone, can fail with a runtime error. For example,
+    /// `X / Y > 1` can, even if its rule also requires `Y != 0`.
     pub fn can_fail(&self) -> bool {
         match self {
             TextLiteral::Positive(atom) | TextLiteral::Negative(atom) => atom.is_computed(),

@@ -192,6 +192,7 @@ fn declaration_object(case: &ReclaimCase<'_>, promise: &Property) -> Declaration
     let answer = case.answer;
     let violation =
         answer.broken.iter().find(|violation| violation.property.relation == promise.relation);
+    // Both cases are reached only after all keys and seals have passed their check.
     let all_promises_hold = answer.checks.is_some() || answer.verdict() == ReclaimVerdict::Nothing;
     DeclarationObject {
         text: case.program.show_property(promise),

@@ -33,27 +33,28 @@
 //! the argument for that.
 //!
 //! **Why the outputs stay the same.** Let P be the program before, and Q the new one without
-//! ranges. For each fair run of one there is a fair run of the other in which each message first
-//! arrives at each node in the same step. Compare the facts of a node in a step of both runs, by
-//! induction over the steps and strata:
+//! ranges. For each fair run of either program, there is a fair run of the other in which each
+//! message first arrives at each node in the same step. Compare the facts of a node in a step of
+//! both runs, by induction over the steps and strata:
 //!
 //! 1. All relations of P have the same facts, except logs and acknowledged messages. Q has no other
 //!    facts of logs.
 //! 2. If Q lacks an entry of a log, the entry is *spent*: no rule derives anything new from it, in
 //!    this step or later.
 //!
-//! *An entry is spent when Q drops it.* Then all its uses are false. A use has only literals that
-//! stay false once they are false: comparisons, atoms of constant relations, and `notin r` where r
-//! only grows in P. A joined atom may still get facts, but only until its relation is complete for
-//! this entry, because of a `key` or a `seal`. Another use holds until then. So no later rule
-//! instance derives a fact from the entry, with two exceptions, and neither needs the entry: facts
-//! of a memory at the same node that are there already, and messages that were acknowledged.
+//! *An entry is spent when Q drops it.* Then all its *uses*, the conditions under which a rule may
+//! still need it, are false. A use has only literals that stay false once they are false:
+//! comparisons, atoms of constant relations, and `notin r` where r only grows in P. A joined atom
+//! may still get facts, but only until its relation is complete for this entry, because of a `key`
+//! or a `seal`. Until then, a separate use keeps the entry. So no later rule instance derives a
+//! fact from the entry, with two exceptions, and neither needs the entry: facts of a memory at the
+//! same node that are there already, and messages that were acknowledged.
 //!
 //! *An entry stays spent.* What a use reads may itself be a log that loses facts. If it is a
 //! positive atom, the dropped fact was spent, too, so the rule instance with both derives nothing.
-//! If it is negated, the fact is dropped only when the entry that it hides is gone, and the log of
-//! the entry refuses it from then on. The entry is identified by its key, which the negated atom
-//! names. So no rule instance has the entry without the fact that hides it.
+//! If it is negated, the fact is dropped only when the entry that it hides is gone, and the entry's
+//! log refuses new copies of the entry from then on. The entry is identified by its key, which the
+//! negated atom names. So no rule instance has the entry without the fact that hides it.
 //!
 //! *Messages.* An acknowledged message is sent at each step from some step on in P, because its
 //! rule reads only relations that grow. Q sends it at the same steps until an acknowledgement

@@ -3,6 +3,10 @@
 //! The rewrite has three passes: it drops spent entries, drops replaced versions, and compresses
 //! identifiers into ranges. It relies on the program's *promises*, its declared keys and seals. So
 //! these are checked first, and then the outcomes of both programs are compared.
+//!
+//! A *memory* is a relation with the rule `r(X)@next :- r(X)`, and a *log* is a memory that no user
+//! or property reads. Its facts are *entries*, which are *spent* once no rule can derive anything
+//! new from them.
 
 use crate::keywords::ReclaimVerdict;
 use crate::ranges;
@@ -187,6 +191,7 @@ impl ReclaimedProgram {
 
             for log in versions.freed_logs() {
                 self.plan.kept.remove(log);
+                // These entries stay until they are replaced, so there are no uses to list.
                 self.plan.freed.insert(log.to_string(), Vec::new());
             }
             let items = watershed::rewrite::merged_items(&program, &trees);

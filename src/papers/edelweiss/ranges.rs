@@ -1,23 +1,25 @@
 //! Stores the integers of a memory as ranges, which the [paper](crate) calls *range compression*.
 //!
-//! A memory `r` that holds identifiers becomes two relations. All identifiers from 1 to the
-//! watermark `r_upto` were here, and `r_beyond` has those above a gap. So a gap costs a fact, and
-//! never a wrong answer. All columns but the last one are groups, and each group has its own
-//! watermark.
+//! A *memory* is a relation with the rule `r(X)@next :- r(X)`. If it holds identifiers, it becomes
+//! two relations. All identifiers from 1 to the watermark `r_upto` were here, and `r_beyond` has
+//! those above a gap. So a gap costs a fact, and never a wrong answer. All columns but the last one
+//! are groups, and each group has its own watermark.
 //!
 //! For example, `a` sends the identifiers 1 to 4 to `b`, and 3 is delayed. Then `b` stores
 //! `r_upto(2)` and `r_beyond(4)`. After 3 has arrived, it stores only `r_upto(4)`.
 //!
 //! **Why this is the same.** At each step, `r_had` contains `r_beyond` and the new identifiers.
-//! Those that hold in the same step are also in `r_new`, where rules can ask for them. `r_run`
-//! follows the integers of `r_had` without a gap from the watermark on, and from 1. The greatest
-//! one becomes the new watermark, and what it does not cover stays in `r_beyond`. So by induction
-//! over the steps, an identifier is in `r` if and only if it is at least 1 and at most the
-//! watermark, or in `r_beyond`. Integers below 1 always stay in `r_beyond`. The identifiers must be
-//! integers in each instance: comparing a symbol with the watermark is a runtime error.
+//! Identifiers from deductive rules must be visible in the same step, so they are also in `r_new`,
+//! which lookups read. `r_run` follows the integers of `r_had` without a gap from the watermark on,
+//! and from 1. The greatest one becomes the new watermark, and what it does not cover stays in
+//! `r_beyond`. So by induction over the steps, an identifier is in `r` if and only if it is at
+//! least 1 and at most the watermark, or in `r_beyond`. Integers below 1 always stay in `r_beyond`.
+//! The identifiers must be integers in each instance: comparing a symbol with the watermark is a
+//! runtime error.
 //!
-//! Rules that read `r` ask for single identifiers, which other atoms of their bodies bind. Each has
-//! a relation of its own for the answers, because a shared one can close a cycle through negation.
+//! Rules that read `r` ask for single identifiers, which other atoms of their bodies bind. Each
+//! such *lookup* has a relation of its own for the answers, because a shared relation can close a
+//! cycle through negation.
 
 use crate::clause::{Column, TextAtom, TextClause, TextFilter, TextLiteral, fresh_variable};
 use crate::items::{NewRule, commented, replace_item};

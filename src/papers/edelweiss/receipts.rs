@@ -4,6 +4,9 @@
 //! For example, if `a` sends `inbox(1)` to `b` in every step and `b` stores it, all copies but the
 //! first are redundant. But if `b` only joins the message with an event, a later copy may meet an
 //! event that the first one missed, so `a` has to keep sending.
+//!
+//! A *memory* is a relation that keeps its facts by the rule `r(X)@next :- r(X)`. A *log* is a
+//! memory that no user or property reads, and its facts are *entries*.
 
 use crate::clause::{Column, TextAtom, TextClause};
 use crate::relations::RelationTable;
@@ -60,8 +63,8 @@ struct ReceiptFinder<'a> {
 impl ReceiptFinder<'_> {
     /// Returns a receipt that repeats the whole message.
     ///
-    /// The rule must read only relations that grow, so that it sends its messages forever. And each
-    /// receiver must do with the first copy what it does with the others.
+    /// The rule must read only relations that grow, so that it sends its messages forever. Also,
+    /// copies after the first must have no effect at the receiver.
     fn whole_receipt(&self, clause: &TextClause) -> Receipt {
         if clause.kind != RuleKind::Async || !clause.atoms().all(|atom| self.relations.grows(atom))
         {
@@ -152,8 +155,8 @@ impl ReceiptFinder<'_> {
         !relation.is_observed && readers.all(|reader| self.stores_first_copy(reader, message))
     }
 
-    /// Returns whether a rule derives a memory at the same node, and does so upon the first copy of
-    /// the message or never.
+    /// Returns whether a rule stores what it derives from a message forever at the same node, and
+    /// fires either on the first copy of the message or on none.
     fn stores_first_copy(&self, reader: &TextClause, message: &str) -> bool {
         let relations = self.relations;
         let (copies, joins): (Vec<_>, Vec<_>) =
@@ -161,8 +164,9 @@ impl ReceiptFinder<'_> {
         let stores_head = reader.kind != RuleKind::Async
             && !reader.is_aggregated
             && relations.relation(&reader.head.relation).is_memory;
-        let stays_disabled = joins.iter().all(|atom| relations.is_constant(atom))
+        // If the rest of the body is false for the first copy, it must stay false for later ones.
+        let cannot_become_true = joins.iter().all(|atom| relations.is_constant(atom))
             && reader.negative().all(|atom| atom.relation != message && relations.grows(atom));
-        stores_head && copies.len() == 1 && stays_disabled
+        stores_head && copies.len() == 1 && cannot_become_true
     }
 }

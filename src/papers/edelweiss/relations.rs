@@ -4,7 +4,8 @@
 //! has only one such rule, which is plain persistence: `r(X̄)@next :- r(X̄)`.
 //!
 //! These terms are about the rules as written. The resolver replaces a memory that has only facts
-//! `@1` by a static relation, but more facts may come to it in other instances.
+//! `@1` by a static relation, but here it remains a memory, because other instances may give it
+//! facts in later steps.
 
 use crate::clause::{Column, TextAtom, TextClause};
 use dedalus::program::premises::Premise;
@@ -133,6 +134,7 @@ impl RelationTable {
         let mut table =
             RelationTable { rules: Vec::new(), all: BTreeMap::new(), seals: Vec::new(), spelling };
         for relation in &program.relations {
+            // Assume integers until `add_fact` or `find_integers` finds another value.
             let integers = vec![relation.lattice.is_none(); relation.arity];
             let known = RelationInfo {
                 arity: relation.arity,
@@ -252,6 +254,7 @@ impl RelationTable {
             if !clause.reads_positively(&clause.head.relation) {
                 continue;
             }
+            // A second rule that carries the relation resets this to false.
             relation.is_memory = relation.carrier.is_none() && clause.is_persistence();
             relation.carrier.get_or_insert(index);
         }

@@ -8,14 +8,15 @@
 //! value(K, V) :- write(K, V, T), latest(K, T);
 //! ```
 //!
-//! When `write(k, y, 2)` reaches `b`, it can drop the first write, which is outdone in the first
-//! rule and guarded in the second. Node `a` keeps it until it has the second write too.
+//! When `write(k, y, 2)` reaches `b`, it can drop the first write, which no longer affects the
+//! maximum in the first rule, and fails the test `latest(K, T)` in the second. Node `a` keeps it
+//! until it has the second write too.
 //!
 //! A rule that takes the `max` or `min` of a column, or compares it between two entries, suggests
 //! that this column is a *version* and some others are its *key*. This [`Layout`] spreads to the
-//! relations that copy both. An entry of a log *replaces* the facts with the same key and an
-//! earlier version at its node, in the relations that the log *covers*. A log covers a relation if
-//! no user reads the relation, and each atom of it is harmless in one of these ways:
+//! relations that copy both key and version. An entry of a log *replaces* the facts with the same
+//! key and an earlier version at its node, in the relations that the log *covers*. A log covers a
+//! relation if no user reads the relation, and each atom of it is harmless in one of these ways:
 //!
 //! - **Guarded.** The body also needs the version to be the greatest one, or not to be outdated by
 //!   a later entry.
@@ -27,8 +28,8 @@
 //!   Both are stored there. No entry waits for a condition before it is copied to the log that is
 //!   sent.
 //!
-//! A log that covers a relation may be replaced only by logs that cover this relation too. So some
-//! replacing entry stays.
+//! A log that covers a relation may be replaced only by logs that cover this relation too. So even
+//! if a replacing entry is itself dropped, a still later entry in a covering log stays.
 //!
 //! **Why the outputs stay the same.** Let P be the program before, and Q the one that does not keep
 //! replaced entries. Take runs of both in which the same messages arrive first in the same steps,
@@ -38,11 +39,11 @@
 //! derives the same head from a replacing entry that stays. A negated atom is guarded, or true for
 //! the replacing entry too. Outputs are not covered.
 //!
-//! Each run of one program has such a run of the other. An entry holds in Q for at least the step
-//! in which it comes, so Q sends each message at the first step at which P does, and that copy can
-//! arrive whenever the first copy in P does. Later copies change nothing, because the message is
-//! stored. If Q loses its last copy, P delays its copies until the replacing entry has arrived,
-//! which is sent forever. That is not possible with `fifo`.
+//! It remains to show that each run of either program has a matching run of the other. An entry
+//! holds in Q for at least the step in which it comes, so Q sends each message at the first step at
+//! which P does, and that copy can arrive whenever the first copy in P does. Later copies change
+//! nothing, because the message is stored. If Q loses its last copy, P delays its copies until the
+//! replacing entry has arrived, which is sent forever. That is not possible with `fifo`.
 
 mod harmless;
 mod layout;
@@ -129,7 +130,9 @@ impl<'a> VersionedLogs<'a> {
         self.layouts.get(atom.relation.as_str()).map(|layout| layout.stamp(atom))
     }
 
-    /// Finds a layout for one more relation, because a rule has a known stamp in an atom of it.
+    /// Finds a layout for one more relation. The *stamp* of an atom is its key and version, such as
+    /// `K, T` in `write(K, V, T)`. If the same rule also has `copy(T, K)`, this shows where `copy`
+    /// has its key and version.
     fn infer_layout(&self, program: &Program) -> Option<(&'a str, Layout)> {
         for rule in self.rules() {
             let stamps = self.stamps_in(rule);

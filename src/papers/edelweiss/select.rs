@@ -1,7 +1,9 @@
 //! Selects the logs that can lose entries.
 //!
-//! All logs are candidates at first. If a condition fails for a candidate, it keeps its facts, and
-//! the others are examined again, because the conditions depend on each other.
+//! A *log* is a persisted relation that no user or property reads, and its facts are *entries*. A
+//! *use* is a condition under which a rule may still need an entry. All logs are candidates at
+//! first. If a condition fails for a candidate, it keeps its facts, and the others are examined
+//! again, because the conditions depend on each other.
 //!
 //! A log that a rule negates holds *tombstones*, which the [paper](crate) frees by *negative
 //! difference reclamation* (DR−). For example, `a` sends `post(1)` and `deleted(1)` to `b`, which
@@ -90,10 +92,10 @@ pub fn select_logs(
         }
     };
 
-    let guarded = freed.keys().filter(|log| selection.must_refuse(log, &freed)).cloned().collect();
+    let refusing = freed.keys().filter(|log| selection.must_refuse(log, &freed)).cloned().collect();
     ReclaimPlan {
         freed,
-        refusing: guarded,
+        refusing,
         acknowledged: selection.acknowledged_rules(),
         kept: selection.kept,
     }
@@ -107,7 +109,7 @@ type Rejections = BTreeMap<String, RetentionReason>;
 struct Selection<'a> {
     relations: &'a RelationTable,
     names: &'a UsedNames,
-    /// The receipt of each rule.
+    /// For each rule, whether and how its messages can be acknowledged.
     receipts: Vec<Receipt>,
     /// Whether the program restricts how messages are delivered, for example with `fifo`.
     is_restricted: bool,
@@ -141,7 +143,8 @@ impl Selection<'_> {
         }
     }
 
-    /// Returns the rules that derive a relation, apart from its carrier.
+    /// Returns the rules that derive a relation, apart from its carrier, the `@next` rule that
+    /// persists it.
     fn filling_rules(&self, relation: &str) -> impl Iterator<Item = &TextClause> {
         let clauses = self.relations.rules_besides_carrier(relation).map(|(_, clause)| clause);
         clauses.filter(move |clause| clause.head.relation == relation)
@@ -214,8 +217,8 @@ impl Selection<'_> {
         Ok(uses)
     }
 
-    /// Uses become rules of the new program, so the facts that they negate are tombstones too.
-    /// Adds the uses of those, or rejects the first log whose tombstones are needed forever.
+    /// Uses become rules of the new program, so the facts that they negate are tombstones too. Adds
+    /// the uses of these tombstones, or rejects the first log whose tombstones are needed forever.
     fn add_uses_by_uses(&self, uses: &mut UsesByLog) -> Result<(), Rejections> {
         let readers: Vec<EntryUse> = uses.values().flatten().cloned().collect();
         for reader in &readers {
@@ -292,8 +295,9 @@ impl Selection<'_> {
         names_key && depends_only_on_entry
     }
 
-    /// Returns whether a log can refuse entries that it has lost: it remembers less than the
-    /// entries, and each rule that fills it knows the identifier.
+    /// Returns whether a log can refuse entries that it has lost: their keys must take less space
+    /// than the entries did, and each rule that fills the log must be able to test the key in its
+    /// body.
     fn can_refuse(&self, log: &str) -> bool {
         // Messages to the log would be renamed, and so escape a declaration of their order.
         let is_ordered_message =
@@ -303,6 +307,8 @@ impl Selection<'_> {
             && !definitions.any(|clause| clause.is_aggregated || is_ordered_message(clause))
     }
 
+    /// Returns whether a log must refuse entries that it has had, either because the tombstones
+    /// that hid them are dropped, or because rules would keep deriving them.
     fn must_refuse(&self, log: &str, uses: &UsesByLog) -> bool {
         let seen = Auxiliary::Seen.name(log, self.names);
         let loses_tombstones =

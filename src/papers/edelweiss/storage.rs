@@ -164,7 +164,8 @@ fn measure_simulated_runs(
         let storage = measured.get_or_insert_default();
         let mut latest: BTreeMap<NodeId, Counts> = BTreeMap::new();
 
-        // In a second pass through the loop, the latest steps of all nodes are in the loop.
+        // During the first pass through the loop, `latest` may still hold counts from before the
+        // loop. So only the states of a second pass count as recurrent.
         let second_pass = &run.records[run.stem..];
         for (step, record) in run.records.iter().chain(second_pass).enumerate() {
             let derived = record.derived.iter().map(|fact| fact.relation);

@@ -1,6 +1,7 @@
 //! Finds out how long the rules that read a log need its entries.
 //!
-//! A **use** is a condition on an entry: as long as it holds, a rule may still derive something new
+//! A *log* is a persisted relation that no user or property reads, and its facts are *entries*. A
+//! **use** is a condition on an entry: as long as it holds, a rule may still derive something new
 //! from the entry. It is the body of the rule without the literals that may become true later.
 //! Leaving out a literal only keeps entries longer.
 //!
@@ -10,7 +11,7 @@
 //! - atoms of constant relations,
 //! - `notin r(…)` if `r` only grows. Once it is false, it stays false, and the use ends.
 //! - atoms of relations that are complete at some time, because of a `key` or a `seal`. Until then,
-//!   the entry has another use, which waits for this time.
+//!   a separate use keeps the entry. The atom that signals this time is the *completion*.
 //!
 //! For example, take `show(X) :- post(X), online(), notin deleted(X)`, where `deleted` only grows
 //! and `online` is a message. The use of `post(X)` is `notin deleted(X)`. If nodes `a` and `b` both
@@ -154,8 +155,8 @@ pub(crate) fn find_uses(
     body.add_joins(clause, position);
     body.add_filters(clause);
 
-    // If the head is stored at this node and the whole body is stable, the rule has done its work
-    // as soon as its joins are complete. Otherwise, a negated atom has to end the use.
+    // If the head is stored at this node and no literal of the body was left out, the rule has done
+    // its work as soon as its joins are complete. Otherwise, a negated atom has to end the use.
     let mut uses = Vec::new();
     let stores_head =
         clause.kind != RuleKind::Async && relations.relation(&clause.head.relation).is_memory;
@@ -206,7 +207,7 @@ struct StableBody<'a> {
     mutation: Option<ReclaimMutation>,
     /// The variables of the entry and its location.
     entry_variables: BTreeSet<String>,
-    /// Those, and the variables of all joins that were added.
+    /// The `entry_variables`, and the variables of all joins that were added.
     bound: BTreeSet<String>,
     /// The positive atoms. The completion of each depends only on the entry and on earlier joins.
     joins: Vec<Join<'a>>,
@@ -305,6 +306,7 @@ impl<'a> StableBody<'a> {
     /// Removes joins that only say that some fact exists. Without them, the use ends later, and
     /// needs no other use that waits until they are complete.
     fn drop_existential_joins(&mut self) {
+        // Go backward, because removing a join can make the earlier ones that it reads unnecessary.
         for index in (0..self.joins.len()).rev() {
             let earlier = self.joins[..index].iter().flat_map(|join| join.atom.variables());
             let bound_earlier: BTreeSet<&String> = earlier.chain(&self.entry_variables).collect();

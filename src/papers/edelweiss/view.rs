@@ -255,7 +255,9 @@ pub fn document<'a>(case: &'a ReclaimCase<'a>) -> Document<'a> {
     if !answer.broken.is_empty() {
         let schedules: Vec<String> =
             answer.broken.iter().map(|violation| violation.schedule.show(case.program)).collect();
-        parts.push(view::next(view::replay_commands(case.shell_words, None, &schedules), &[]));
+        let commands = view::replay_commands(case.shell_words, None, &schedules);
+        let no_next_steps = &[];
+        parts.push(view::next(commands, no_next_steps));
     }
     Document { headline: headline(case), parts, ..Document::default() }
 }
@@ -306,7 +308,8 @@ fn describe_comparison(compared: &OutputCheck, success: &str, scope: &str) -> St
 /// returns only the answer.
 pub fn program(case: &ReclaimCase<'_>) -> String {
     let style = Style { color: false, width: 120 - "// ".len() };
-    let text = terminal::print(&document(case), style, false);
+    let verbose = false;
+    let text = terminal::print(&document(case), style, verbose);
     let Some(program) = case.answer.text() else { return text };
     let mut commented = String::new();
     for line in text.lines() {

@@ -2,6 +2,10 @@
 //!
 //! The author's rules, names, comments and order stay. Each changed persistence rule gets a comment
 //! that says when its entries are dropped.
+//!
+//! A *log* is a persisted relation that no user or property reads, and its *carrier* is its
+//! persistence rule. A *use* is a condition under which an entry must stay. A log *refuses* entries
+//! if it remembers the keys that it has had, and ignores later copies.
 
 use crate::clause::{Column, TextAtom, TextClause, TextLiteral, fresh_variable};
 use crate::items::{NewRule, commented, replace_item};
@@ -105,6 +109,7 @@ impl<'a> LogRewriter<'a> {
 
         if rule.kind == RuleKind::Async && self.wrapped.contains(head.as_str()) {
             let mut rules = vec![NewRule::new(self.sending_rule(index, rule))];
+            // All senders of a relation share the receiving rules, so write those only once.
             let is_last_sender =
                 self.senders(&head).last().is_some_and(|(last, _)| Some(last) == index);
             if is_last_sender {
@@ -123,6 +128,7 @@ impl<'a> LogRewriter<'a> {
 
     /// Returns the rules that carry the entries of a log on while they are needed.
     fn persistence_rules(&self, mut carrier: TextClause, uses: &[EntryUse]) -> Vec<TextClause> {
+        // Without uses, no entry is needed in a later step, so the carrier is deleted.
         let Some(first_use) = uses.first() else { return Vec::new() };
         adopt_variable_names(&mut carrier, &first_use.entry);
 

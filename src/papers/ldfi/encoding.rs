@@ -5,9 +5,9 @@
 //! approximated. On a cycle, the clauses allow every fixpoint, not only the least one. For sums,
 //! they require only that the group is not empty.
 //!
-//! So every run satisfies the clauses, and a certificate that was found with them is valid. If only
-//! the clauses allow a fault set, it is simulated like any other hypothesis, and its lineage
-//! excludes it.
+//! So every run satisfies the clauses, and a certificate that was found with them is valid. The
+//! approximation may make a good fault set look bad to the solver. The search then evaluates its
+//! run as usual, and excludes it by what it learns from that run.
 
 use crate::circuit::{AggregateCondition, Circuit, CircuitGate, GateId, GateLiteral};
 use crate::sat::{SatLiteral, SatSolver};

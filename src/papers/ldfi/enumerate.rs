@@ -12,7 +12,8 @@
 //! **Why this finds all minimal bad sets.** Let M be such a set, and add its faults in this order.
 //! Suppose that one of its omissions loses no message when it is added. Later faults do not change
 //! which messages its round sends. So M without this omission has the same run, and is bad, too.
-//! This contradicts that M is minimal. So each step to M is taken, and no set on the way is bad.
+//! This contradicts that M is minimal. So each fault of M is added in turn, and because no proper
+//! subset of M is bad, the search does not stop on the way.
 
 use crate::search::FailedRun;
 use dedalus::program::NodeId;

@@ -1,6 +1,8 @@
 //! Fault sets that may still be bad. They are the models of clauses that the search learns from the
 //! lineage of good runs.
 //!
+//! A *switch* is an input of the circuit that says whether a message is lost or a node has crashed.
+//! A *support* of a goal is a set of switches whose values in some run suffice to meet the goal.
 //! The clauses say:
 //!
 //! - Some goal is missed.

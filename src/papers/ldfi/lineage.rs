@@ -1,7 +1,8 @@
 //! Computes the lineage of gates: the switches on which the value of a gate in a run depends.
 //!
-//! A *support* of a gate in a run is a set of switches. In every run that agrees on these switches,
-//! the gate has the same value. Supports are built as follows:
+//! A *gate* of the circuit says whether a fact holds in a round, and a *switch* is an input that
+//! says whether a fault happens. A *support* of a gate in a run is a set of switches. In every run
+//! that agrees on these switches, the gate has the same value. Supports are built as follows:
 //!
 //! - A gate that holds depends on one rule whose literals are all true.
 //! - A gate that does not hold depends on one false literal of each rule.
@@ -15,8 +16,9 @@
 //! while it is off, no other fault matters. If both are lost, the support needs both switches.
 //!
 //! On a cycle, the gates that hold depend on rules in the order in which the least fixpoint derives
-//! them. The gates that do not hold are an unfounded set. A rule that needs another gate of this
-//! set fails because that gate does not hold. All gates of the set share one support.
+//! them. The gates that do not hold are an *unfounded set*: they could at most be derived from each
+//! other. A rule that needs another gate of this set fails because that gate does not hold. All
+//! gates of the set share one support.
 
 use crate::circuit::{AggregateCondition, Circuit, CircuitGate, GateId, GateLiteral};
 use dedalus::program::Value;
@@ -68,6 +70,7 @@ impl<'c> Lineage<'c> {
                     bits
                 }
                 CircuitGate::Rules(rules) if values[gate as usize] => {
+                    // Outside a cycle, all inputs of a gate already have their supports.
                     supports.derivation_support(rules, &|_| true).unwrap_or_default()
                 }
                 CircuitGate::Rules(rules) => {
@@ -239,6 +242,7 @@ impl<'c> Lineage<'c> {
                     Ordering::Equal => None,
                     Ordering::Greater => Some(self.union_of_smallest(present, wanted + 1)),
                     Ordering::Less => {
+                        // With this many members absent, at most `wanted - 1` can be present.
                         let needed = (aggregate.members.len() + 1).saturating_sub(wanted);
                         Some(self.union_of_smallest(missing, needed))
                     }

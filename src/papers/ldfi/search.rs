@@ -6,9 +6,9 @@
 //!    ([`crate::hypotheses`]).
 //! 2. Evaluate the run with this fault set.
 //! 3. If the run is bad, look for a smaller bad fault set within it, until there is none.
-//! 4. If the run is good, learn from it. Each goal was met for a reason, which is a set of switches
-//!    ([`crate::lineage`]). Every fault set that agrees on these switches meets the goal, too, so
-//!    it is covered for this goal.
+//! 4. If the run is good, learn from it. Each goal was met for a reason, which is a set of
+//!    *switches*, the circuit's inputs that say which faults happen ([`crate::lineage`]). Every
+//!    fault set that agrees on these switches meets the goal, too, so it is covered for this goal.
 //!
 //! The goals are that each `pre` tuple has its `post` tuple and that no rule fails. If no
 //! hypothesis is left, each fault set is covered for every goal. So no fault set is bad, and the
@@ -17,9 +17,9 @@
 //! This is the loop of the [paper](https://doi.org/10.1145/2723372.2723711). For example, node a
 //! sends `log` to b in rounds 1 and 2, and the goal is that b has it in the end. Say that the
 //! failure-free run is explained by the first message. The next hypothesis must lose it, but that
-//! run is good because of the second message, so a bad fault set must lose both. With EFF = 3, this
-//! is a counterexample. With EFF = 2 and no crashes, the second message cannot be lost, so no
-//! hypothesis is left.
+//! run is good because of the second message, so a bad fault set must lose both. Omissions are
+//! possible only before round EFF. With EFF = 3, losing both is a counterexample. With EFF = 2 and
+//! no crashes, the second message cannot be lost, so no hypothesis is left.
 //!
 //! After [`MAX_LINEAGE_RUNS`] runs, the solver also gets the circuit as clauses
 //! ([`crate::encoding`]). Then hypotheses that the circuit refutes are no longer tried.
@@ -307,7 +307,7 @@ impl Investigation<'_> {
 
     fn enumerate(
         &self,
-        judgement: &RunCriteria,
+        criteria: &RunCriteria,
         budget: &Budget,
         statistics: &mut FaultSearchStatistics,
     ) -> Result<Candidates, FailedRun> {
@@ -316,7 +316,7 @@ impl Investigation<'_> {
             self.program.nodes.len(),
             self.question.max_counterexamples,
             &|faults| self.simulate(faults),
-            &|run| !judgement.missing_tuples(run).is_empty(),
+            &|run| !criteria.missing_tuples(run).is_empty(),
             budget,
         )?;
         statistics.runs = enumeration.runs;
@@ -325,7 +325,7 @@ impl Investigation<'_> {
 
     fn search_circuit(
         &self,
-        judgement: &RunCriteria,
+        criteria: &RunCriteria,
         budget: &Budget,
         statistics: &mut FaultSearchStatistics,
     ) -> Result<Candidates, FailedRun> {
@@ -337,7 +337,7 @@ impl Investigation<'_> {
         };
         tracing::debug!(?specification, gates = unrolled.circuit.len(), "unrolled the rounds");
 
-        let mut search = FaultSearch::new(&unrolled, judgement, specification, budget);
+        let mut search = FaultSearch::new(&unrolled, criteria, specification, budget);
         let result = search.run(self.question, &mut bad_sets);
         *statistics = search.statistics();
         match result {
@@ -357,11 +357,11 @@ impl Investigation<'_> {
     /// run must be good without any one of its faults.
     fn confirm(
         &self,
-        judgement: &RunCriteria,
+        criteria: &RunCriteria,
         faults: &FaultSet,
     ) -> Result<FaultCounterexample, RoundError> {
         let run = self.simulate(faults)?;
-        let lost = judgement.missing_tuples(&run);
+        let lost = criteria.missing_tuples(&run);
         assert!(
             !lost.is_empty(),
             "internal error: a counterexample is good by definition: {faults:?}"
@@ -370,7 +370,7 @@ impl Investigation<'_> {
         for fault in faults.iter() {
             let run_without = self.simulate(&faults.without(fault))?;
             assert!(
-                judgement.missing_tuples(&run_without).is_empty(),
+                criteria.missing_tuples(&run_without).is_empty(),
                 "internal error: {faults:?} is bad without {fault:?} too"
             );
         }
@@ -389,14 +389,14 @@ enum Goal {
 }
 
 /// Returns a goal for each tuple that may be in `pre`, and for each possible runtime error.
-fn goals(unrolled: &UnrolledProgram, judgement: &RunCriteria) -> Vec<Goal> {
+fn goals(unrolled: &UnrolledProgram, criteria: &RunCriteria) -> Vec<Goal> {
     let facts_of = |relation: Option<RelationId>| {
         unrolled.outcome.iter().filter(move |(fact, _)| Some(fact.relation) == relation)
     };
     let mut goals = Vec::new();
-    for (pre_fact, pre) in facts_of(judgement.pre) {
-        if judgement.is_checked(&pre_fact.values) {
-            let post = facts_of(judgement.post)
+    for (pre_fact, pre) in facts_of(criteria.pre) {
+        if criteria.is_checked(&pre_fact.values) {
+            let post = facts_of(criteria.post)
                 .find(|(fact, _)| fact.values == pre_fact.values)
                 .map(|&(_, gate)| gate);
             goals.push(Goal::PreImpliesPost { pre: *pre, post });
@@ -431,11 +431,11 @@ struct FaultSearch<'b> {
 impl<'b> FaultSearch<'b> {
     fn new(
         unrolled: &UnrolledProgram,
-        judgement: &RunCriteria,
+        criteria: &RunCriteria,
         specification: &Specification,
         budget: &'b Budget,
     ) -> Self {
-        let goals = goals(unrolled, judgement);
+        let goals = goals(unrolled, criteria);
         let roots: Vec<GateId> = goals.iter().flat_map(|goal| goal.gates()).collect();
         let (circuit, new_ids) = unrolled.circuit.cone(&roots);
         let renumber =
@@ -542,7 +542,8 @@ impl<'b> FaultSearch<'b> {
         Ok(is_good)
     }
 
-    /// Checks that a support is valid, by evaluating the circuit with all other switches unknown.
+    /// Checks that the switches in `support` alone force `gate` to be `wanted`, by evaluating the
+    /// circuit with all other switches unknown.
     fn check_support(&self, support: &[GateId], gate: GateId, wanted: bool, values: &[bool]) {
         let bounds = self.circuit.bounds(&|switch, _| {
             if support.binary_search(&switch).is_ok() {

@@ -1,5 +1,5 @@
 //! Checks specifications with increasing numbers of rounds and faults, until one has a
-//! counterexample.
+//! counterexample. EOT is the last round, and omissions are possible only before round EFF.
 //!
 //! ```text
 //! for EOT = 1, 2, … up to the limit
@@ -14,8 +14,9 @@
 //! no message is sent before round 1.
 //!
 //! A protocol needs some rounds before its outcome means anything. So a failure-free run that is
-//! bad or vacuous is ignored as long as EOT can still grow. Such a stage is *early*. At the last
-//! EOT, or once a failure-free run has been good, the run is reported.
+//! bad or vacuous (with an empty `pre` or `post`) is ignored as long as EOT can still grow. Such a
+//! stage is *early*. At the last EOT, or once a failure-free run has been good, the run is
+//! reported.
 
 use crate::search::{FailedRun, FaultsAnswer, FaultsQuestion, LdfiVerdict, investigate};
 use dedalus::program::Program;

@@ -1,7 +1,8 @@
 //! Unrolls the rounds of a program into a circuit whose inputs are the faults.
 //!
-//! The facts that may hold in a round are computed without negated atoms, from all facts that may
-//! be given, carried or delivered. Each binding of a rule to these facts becomes a rule of a gate.
+//! The facts that may hold in a round are over-approximated, by assuming that a negated atom can be
+//! true unless it certainly is not. They are computed from all facts that may be given, carried or
+//! delivered. Each binding of a rule to these facts becomes a rule of a gate.
 //!
 //! For example, with `got(To)@async :- send(From, To);` and `got(N)@next :- got(N);`, where a may
 //! send to b, one gate of round 3 amounts to:
@@ -51,7 +52,8 @@ pub struct UnrolledProgram {
 /// A fact that a rule derives, with the literals on which it depends.
 type Consequence = (Fact, Vec<GateLiteral>);
 
-/// Unrolls the rounds of a program. `global` is its translation.
+/// Unrolls the rounds of a program. `global` is its translation into rules over the facts of all
+/// nodes, with locations as first columns.
 ///
 /// # Errors
 /// Returns the limit that was reached: facts, time, memory or an interrupt.
@@ -100,7 +102,8 @@ struct Unroller<'p> {
     rounds: Vec<PossibleFacts>,
     /// What observer rules see and derive, for the rounds in which they are evaluated.
     snapshots: BTreeMap<u64, PossibleFacts>,
-    /// The gates to settle at the end of the current stratum.
+    /// The gates to settle at the end of the current stratum. Settling simplifies a gate, after
+    /// which it accepts no more rules.
     pending: Vec<GateId>,
     /// Gates that hold if a rule fails with a runtime error.
     error_gates: Vec<GateId>,

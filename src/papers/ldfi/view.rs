@@ -22,7 +22,7 @@ use watershed::view::advice;
 
 /// The maximum number of facts in a sentence.
 const MAX_FACTS: usize = 8;
-/// The maximum number of counterexamples that a page draws.
+/// The maximum number of counterexamples that a page draws in addition to the first.
 const MAX_DRAWN: usize = 6;
 
 /// An answer of `faults`, with everything that is needed to present it.
@@ -259,13 +259,13 @@ fn summary_rows(case: &FaultsCase<'_>) -> Vec<LabeledRow> {
 
 /// Returns the `pre` and `post` facts of the run without faults.
 fn describe_outcome(program: &Program, answer: &FaultsAnswer) -> String {
-    let judgement = &answer.criteria;
-    let pre = judgement.failure_free_pre();
-    let post = judgement.failure_free_post();
+    let criteria = &answer.criteria;
+    let pre = criteria.failure_free_pre();
+    let post = criteria.failure_free_post();
     let groups = [
-        (judgement.pre, pre & post, "with the same `post` fact"),
-        (judgement.pre, pre - post, "without the same `post` fact"),
-        (judgement.post, post - pre, "without a `pre` fact"),
+        (criteria.pre, pre & post, "with the same `post` fact"),
+        (criteria.pre, pre - post, "without the same `post` fact"),
+        (criteria.post, post - pre, "without a `pre` fact"),
     ];
 
     let mut phrases = Vec::new();

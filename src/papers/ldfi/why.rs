@@ -10,7 +10,7 @@
 //! Each claim is explained once, so the explanation is a graph. Claims that a fact holds have no
 //! cycles, because each depends on facts that the fixpoint derives earlier, or on an earlier round
 //! ([`moment`]). Claims that no fact holds may have cycles if rules depend on one another. Such
-//! facts are an unfounded set.
+//! facts are an *unfounded set*: they could only be derived from each other, so none holds.
 
 mod moment;
 
@@ -198,6 +198,7 @@ impl Explainer<'_> {
 
     fn explain_presence(&self, fact: &Fact, when: RunPoint) -> Justification {
         let moment = self.moment(when);
+        // Rank 0 means that the fact holds before any deductive rule is applied.
         let is_deduced = moment.rank_of(fact).is_some_and(|rank| rank > 0);
         if is_deduced {
             let Some((rule, firing)) = moment.derivation(fact) else {
@@ -266,8 +267,9 @@ impl Explainer<'_> {
         // `r(addressee, …)` was derived as `sent_r(sender, addressee, …)`.
         let previous = RunPoint::Round(round - 1);
         let moment = self.moment(previous);
+        let deductive = false;
         let relation = moment
-            .deriving(false)
+            .deriving(deductive)
             .map(|rule| rule.head.relation)
             .find(|&head| self.global.arriving(head) == Some(fact.relation))?;
         let sender = self.program.node_value(sent.from);
@@ -342,6 +344,7 @@ impl Explainer<'_> {
         if round >= now {
             RunPoint::Later(round)
         } else if round == 0 {
+            // Rounds start at 1, so there is none to look up. `Observed` ends the explanation.
             RunPoint::Observed(0)
         } else if self.program.relation(relation).observer {
             RunPoint::Observed(round)
@@ -367,7 +370,8 @@ impl Explainer<'_> {
         }
 
         let mut premises = Vec::new();
-        for rule in self.moment(when).deriving(true) {
+        let deductive = true;
+        for rule in self.moment(when).deriving(deductive) {
             if rule.head.relation == pattern.relation {
                 premises.push(LineageClaim::Fails(rule.span, pattern.clone(), when));
             }
@@ -378,8 +382,8 @@ impl Explainer<'_> {
             premises.extend(self.missed_sources(pattern, round - 1));
         }
 
-        // Omit rules that do derive the fact, whose message was lost, and rules whose head can
-        // never match.
+        // Omit rules without a failure to show. Either such a rule did send the fact and the
+        // message was lost, or its head can never match.
         premises.retain(|premise| match premise {
             LineageClaim::Fails(span, pattern, when) => {
                 !self.failures(*span, pattern, *when).is_empty()
@@ -401,7 +405,8 @@ impl Explainer<'_> {
         }
 
         let when = RunPoint::Round(round);
-        for rule in self.moment(when).deriving(false) {
+        let deductive = false;
+        for rule in self.moment(when).deriving(deductive) {
             let head = rule.head.relation;
             if head == pattern.relation {
                 claims.push(LineageClaim::Fails(rule.span, pattern.clone(), when));
@@ -427,7 +432,8 @@ impl Explainer<'_> {
     }
 
     fn explain_failure(&self, span: Span, pattern: &FactPattern, when: RunPoint) -> Justification {
-        let is_deductive = self.moment(when).deriving(true).any(|rule| rule.span == span);
+        let deductive = true;
+        let is_deductive = self.moment(when).deriving(deductive).any(|rule| rule.span == span);
         let rule_failures = self.failures(span, pattern, when).into_iter();
         let premises = rule_failures.map(|failure| match failure {
             RuleFailure::Missing(pattern) => self.claim_absent(&pattern, when),

@@ -43,7 +43,8 @@ pub enum ProcessOutcome {
         /// The standard output.
         output: String,
     },
-    /// The process was killed, because it reached the time limit or the command was interrupted.
+    /// The process was killed, because it reached the time limit or the user interrupted
+    /// `reproduce`.
     TimedOut,
     /// The process could not be started. The text is the reason.
     NotStarted(String),
@@ -151,7 +152,8 @@ fn run_command(folder: &Path, arguments: &[String], executable: &Executable<'_>)
     }
 }
 
-/// Waits for a process. Kills it if it reaches the time limit or if the command is interrupted.
+/// Waits for a process. Kills it if it reaches the time limit or if the user interrupts
+/// `reproduce`.
 fn wait_for(mut child: Child, executable: &Executable<'_>) -> ProcessOutcome {
     let mut pipe = child.stdout.take().expect("standard output was asked for");
     // Another thread reads the output, because a process with a full pipe does not end.

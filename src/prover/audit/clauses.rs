@@ -1,9 +1,10 @@
 //! Evaluates the translation of a program on a run, to see whether the run is a model of it.
 //!
-//! The axioms about a predicate say that its facts are exactly those that its clauses derive, that
-//! it keeps, and that arrive. So in each step, the rows that are *defined* in this way must equal
-//! the rows that the run has *recorded*. A clause reads the recorded rows of other relations, and
-//! the defined rows of helper predicates, of which the run knows nothing.
+//! The axioms about a predicate say that its facts are exactly those that its clauses (the
+//! translated rules) derive, those that it keeps from the previous step, and those that arrive. So
+//! in each step, the rows that are *defined* in this way must equal the rows that the run has
+//! *recorded*. A clause reads the recorded rows of other relations, and the defined rows of helper
+//! predicates, of which the run knows nothing.
 //!
 //! What cannot be evaluated, such as a predicate that the axioms leave arbitrary, is `None`, and
 //! whatever reads it is not compared. Steps are identified by their `index` in
@@ -56,15 +57,17 @@ pub fn find_mistranslation(
 /// Returns an input whose clause reads something that taking an input can change.
 ///
 /// The axioms evaluate this clause in the step that takes the input, whereas its rule is about the
-/// idle step. So the clause for `may go() :- notin go();` must leave out `notin go()`.
+/// idle step, in which the node has the same state but nothing arrives. So the clause for
+/// `may go() :- notin go();` must leave out `notin go()`.
 pub fn unstable_offer(
     rules: &ClausalProgram,
     structure: &PredicateStructure,
 ) -> Option<RelationId> {
     let is_offer =
         |predicate: usize| rules.predicates[predicate].arrival == Some(ArrivalKind::Offer);
+    let is_late = false;
     let depends_on_input = |atom: &ClauseAtom| {
-        structure.disturbances(rules, atom.predicate, false).into_iter().any(is_offer)
+        structure.disturbances(rules, atom.predicate, is_late).into_iter().any(is_offer)
     };
 
     for clause in &rules.clauses {
@@ -135,7 +138,8 @@ impl RunModel<'_> {
     }
 
     /// Checks the snapshot just before a step. The [axioms](crate::axioms::snapshots) describe what
-    /// it shows of the node by two steps: its latest one, and an idle one after that.
+    /// a snapshot shows of a node in terms of two steps: the node's latest step, and an idle step
+    /// after that.
     fn has_right_snapshot(&self, predicate: usize, index: usize) -> Option<bool> {
         let RunModel { rules, structure, trace, .. } = *self;
         if !self.is_recorded(predicate) || rules.predicates[predicate].time != TimeDomain::Local {
@@ -147,7 +151,9 @@ impl RunModel<'_> {
         // This step can stand in for the idle one, unless an arrival can affect the predicate.
         let record = &trace.steps[index];
         let is_idle = record.delivered.is_empty() && record.input.is_none();
-        if !is_idle && !structure.disturbances(rules, predicate, false).is_empty() {
+        // The snapshot is one of a finite prefix, rather than a late one of a fair run.
+        let is_late = false;
+        if !is_idle && !structure.disturbances(rules, predicate, is_late).is_empty() {
             return None;
         }
 
@@ -159,7 +165,7 @@ impl RunModel<'_> {
         let during = self.recorded_rows(predicate, latest)?;
         let next = self.recorded_rows(predicate, index)?;
 
-        Some(match structure.snapshot_step(rules, predicate, false) {
+        Some(match structure.snapshot_step(rules, predicate, is_late) {
             SnapshotStep::During => snapshot == during,
             SnapshotStep::Next => snapshot == next,
             SnapshotStep::Either => {
@@ -338,6 +344,7 @@ impl<'m> RunModel<'m> {
                 let members = self.rows(members, index)?;
                 evaluator.aggregate(predicate, &members)
             }
+            // The parts of a lattice relation are the values that it merges.
             PredicateKind::Input if declaration.is_part => {
                 let relation = evaluator.relation(predicate)?;
                 let merged = self.rows(relation.index(), index)?;

@@ -5,7 +5,11 @@
 //! election. So this part of the audit takes one relation at a time, and gives it arbitrary facts
 //! of the relations that it reads. The reference evaluator applies its rules to them, the [step
 //! encoding](crate::induction::encoding) applies its clauses, and the results must be equal. The
-//! states come from the [solver](super::firing), and from the runs if none of those fires a rule.
+//! states come from the [solver](super::firing), and from the simulated runs if no state from the
+//! solver fires the item.
+//!
+//! A *copy* is a predicate of the step encoding that stands for a predicate of the program in one
+//! state or step. The *actor* is the node that takes the step.
 
 mod encoder;
 mod reference;

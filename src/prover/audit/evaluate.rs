@@ -38,8 +38,8 @@ pub struct ClauseEvaluator<'e> {
 }
 
 impl ClauseEvaluator<'_> {
-    /// Returns the relation that a predicate stands for, or whose parts it has. Helpers of the
-    /// translation have none.
+    /// Returns the relation that a predicate stands for. For a predicate of parts, this is the
+    /// lattice relation that merges them. Helpers of the translation have none.
     pub fn relation(self, predicate: usize) -> Option<RelationId> {
         let mut relations = 0..self.program.relations.len();
         let index = if self.rules.predicates[predicate].is_part {
@@ -122,11 +122,11 @@ impl ClauseEvaluator<'_> {
             }
             AggregateKind::Join(relation) => {
                 let lattice = self.program.relations[relation].lattice.as_ref()?;
-                let admit = |value| lattice.normalize(value).ok().flatten();
+                let normalize = |value| lattice.normalize(value).ok().flatten();
                 let (&first, rest) = values.split_first()?;
-                let mut joined = admit(first)?;
+                let mut joined = normalize(first)?;
                 for &value in rest {
-                    joined = lattice.join(joined, admit(value)?).ok()?;
+                    joined = lattice.join(joined, normalize(value)?).ok()?;
                 }
                 Some(joined)
             }

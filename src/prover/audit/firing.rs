@@ -68,8 +68,8 @@ impl<'f> StateFinder<'f> {
             match self.solve(&body, body.conditions()) {
                 Satisfiability::Sat => return self.candidates_near_model(rule, &body),
                 Satisfiability::Unsat if body.is_exact => {
-                    // The rule never fires. Any values will do to test that its clauses don't
-                    // either.
+                    // The rule never fires. To test that its clauses don't fire either, any values
+                    // will do, so get a model without constraints.
                     self.solve(&body, Vec::new());
                     let states = self.candidates_near_model(rule, &body).states;
                     return CandidateStates {
@@ -129,8 +129,8 @@ impl<'f> StateFinder<'f> {
         states
     }
 
-    /// Adds another match of the body to the `state` of the latest model, once for each unknown in
-    /// which the two can differ.
+    /// Returns variants of `state`, which comes from the latest model, that have a second match of
+    /// the body. There is one variant for each unknown in which the two matches can differ.
     fn with_second_match(
         &mut self,
         body: &BodyConstraints<'_>,

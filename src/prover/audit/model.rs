@@ -30,6 +30,7 @@ impl IndexedEncoding {
         let mut graph = DiGraphMap::<usize, ()>::new();
         let mut clauses = vec![Vec::new(); rules.predicates.len()];
         for mut clause in std::mem::take(&mut rules.clauses) {
+            // A clause applies only at nodes, and this atom also binds its location.
             if let Some(place) = clause.location {
                 let is_node = ClauseAtom { predicate: rules.node, arguments: vec![place] };
                 clause.body.insert(0, ClauseLiteral::Positive(is_node));
@@ -77,7 +78,8 @@ impl<'m> EncodingModel<'m> {
         EncodingModel { definitions, program, constants, given, cache: BTreeMap::new() }
     }
 
-    /// Returns the rows of a copy. As everywhere in an encoding, no copy means no rows.
+    /// Returns the rows of a copy. An encoding writes `None` for a copy that is known to be empty,
+    /// so that has no rows.
     pub fn rows_of_copy(&mut self, copy: Option<usize>) -> Option<Rows> {
         match copy {
             Some(copy) => self.rows(copy).as_deref().cloned(),

@@ -52,8 +52,9 @@ pub fn compare(program: &Program, translated: &Program, budget: &Budget) -> Opti
     })
 }
 
-/// Returns an instance with two rules for each relation that has an `@async` rule, and with random
-/// events that trigger them. Returns `None` if there is no such relation.
+/// Replaces the rules of an instance. Each relation that had an `@async` rule and has no lattice
+/// column gets two new ones, which random events trigger. Returns `None` if there is no such
+/// relation.
 pub fn with_random_traffic(instance: &Program) -> Option<Program> {
     let sending = instance.rules.iter().filter(|rule| rule.kind == RuleKind::Async);
     let mut relations: BTreeSet<RelationId> = sending.map(|rule| rule.head.relation).collect();

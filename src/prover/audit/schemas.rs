@@ -32,7 +32,8 @@ const DELIVERY_PROBABILITY: f64 = 0.6;
 const COST_DIVISOR: u8 = 4;
 const MAX_COST: u32 = 16;
 
-/// The schemas about fair runs hold if `late` is large enough, so it lies this far beyond the run.
+/// The schemas about fair runs speak of a step `late`, and hold if its number is large enough. We
+/// put it this many steps beyond the end of the run.
 const LATE_MARGIN: i64 = 3;
 
 /// Checks the axioms against a random run of the program's instance, within `work` units of work.
@@ -69,7 +70,8 @@ fn check_trace(
         axiom.cost /= COST_DIVISOR;
     }
 
-    match prover.refute(vec![(axioms, 1)], QueryLimits { work, max_cost: MAX_COST }) {
+    let share = 1;
+    match prover.refute(vec![(axioms, share)], QueryLimits { work, max_cost: MAX_COST }) {
         QueryResult::Unsatisfiable(mut refutation) => {
             refutation.trim(work, budget);
             Err(refutation.script())
@@ -83,6 +85,7 @@ fn axioms_with_trace(prover: &Prover<'_>, trace: &RandomRun) -> Vec<Axiom> {
     let rules = &prover.rules;
     let is_fair = trace.cycle_start.is_some();
     let setting = prover.setting((rules, &prover.structure), is_fair);
+    // Unless it is fair, the run is *cut off*: all steps after the end of the trace are idle.
     let run = SymbolicRun::new(RunSetting { is_cut_off: !setting.is_fair, ..setting }, "");
 
     // Mentioning `ever` for a relation makes the run include the schemas about it.
@@ -99,6 +102,7 @@ fn axioms_with_trace(prover: &Prover<'_>, trace: &RandomRun) -> Vec<Axiom> {
 
 /// Returns a fair run that ends with an idle step of each node, or else a prefix of a run.
 fn simulate(program: &Program, random: &mut ChaCha8Rng, budget: &Budget) -> Option<RandomRun> {
+    // No relation is watched for endless growth, which would prolong the run.
     let mut trace = RandomRun::simulate(
         program,
         DELIVERY_PROBABILITY,

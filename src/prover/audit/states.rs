@@ -51,6 +51,7 @@ impl TestState {
         let actor = instance.node_value(record.node);
 
         let mut facts = trace.snapshots[index + 1].clone().unwrap_or_default();
+        // At the actor, the facts of the step replace what the snapshot shows.
         facts.retain(|fact| {
             fact.values[LOCATION] != actor || instance.relation(fact.relation).observer
         });
@@ -68,7 +69,8 @@ impl TestState {
         let mut larger_network = self.clone();
         larger_network.nodes.insert(STRANGER);
         neighbors.push(larger_network);
-        // `well_formed` adds the actor and the locations of facts again, but not an addressee.
+        // This tests an addressee outside the network, because `well_formed` restores only the
+        // actor and the nodes that the facts need.
         neighbors.push(TestState { nodes: BTreeSet::new(), ..self.clone() });
 
         neighbors.push(TestState { restarts: true, ..self.clone() });

@@ -21,7 +21,7 @@ use semantics::StepRecord;
 use semantics::snapshot::located;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The rows that a run gives to the free copies of the system, by the number of the copy.
+/// The rows that a run gives to the copies that the system leaves open, by the number of the copy.
 type GivenRows = BTreeMap<usize, Rows>;
 
 /// The transition system for all relations that can have one.
@@ -35,8 +35,8 @@ impl TransitionChecker {
         let mut tables: Vec<RelationAspect> =
             (0..program.relations.len()).map(|relation| (Aspect::Plain, relation)).collect();
         let system = SymbolicSystem::new(program, rules, &tables).or_else(|| {
-            // No system describes an observer that reads `crashed`, for example, so no proof has
-            // used one.
+            // Some observers have no transition system, such as one that reads `crashed`. No proof
+            // can have used a system for them, so try again without them.
             let is_global = |&(_, predicate): &RelationAspect| {
                 rules.predicates[predicate].time == TimeDomain::Global
             };
@@ -81,10 +81,10 @@ impl TransitionChecker {
         ClauseEvaluator { program, rules }: ClauseEvaluator<'_>,
     ) -> impl Iterator<Item = RelationId> {
         (0..program.relations.len() as u32).map(RelationId).filter(move |&relation| {
-            let written = rules.head_predicate(relation.index());
-            let declaration = &rules.predicates[written];
+            let head_predicate = rules.head_predicate(relation.index());
+            let declaration = &rules.predicates[head_predicate];
             let is_described = declaration.time == TimeDomain::Local
-                || self.system.tables.contains_key(&(Aspect::Plain, written));
+                || self.system.tables.contains_key(&(Aspect::Plain, head_predicate));
             let is_lemma = rules.lemmas.iter().any(|(lemma, _)| *lemma == relation);
             let is_recorded = !is_lemma
                 && !program.is_built_in(relation)
@@ -174,10 +174,10 @@ impl TransitionChecker {
     ) -> bool {
         let ClauseEvaluator { program, rules } = evaluator;
         let predicate = relation.index();
-        let written = rules.head_predicate(predicate);
-        let width = rules.predicates[written].sorts.len();
+        let head_predicate = rules.head_predicate(predicate);
+        let width = rules.predicates[head_predicate].sorts.len();
         let mut differs_from = |aspect: Aspect, facts: &BTreeSet<Fact>| {
-            let Some(rows) = model.rows_of_copy(self.copy((aspect, written), AFTER)) else {
+            let Some(rows) = model.rows_of_copy(self.copy((aspect, head_predicate), AFTER)) else {
                 return false;
             };
             // A message in flight has further columns for its sender and its time.
@@ -185,11 +185,11 @@ impl TransitionChecker {
             differ(evaluator.aggregate(predicate, &rows), evaluator.rows_among(predicate, facts))
         };
 
-        if rules.predicates[written].time == TimeDomain::Global {
+        if rules.predicates[head_predicate].time == TimeDomain::Global {
             return program.is_history(relation) && differs_from(Aspect::Plain, &expected.history);
         }
 
-        let carries_wrongly = if rules.has_state(written) {
+        let carries_wrongly = if rules.has_state(head_predicate) {
             differs_from(Aspect::Kept, &expected.carried)
         } else {
             expected.carried.iter().any(|fact| fact.relation == relation)

@@ -13,7 +13,8 @@ use dedalus::program::RuleKind;
 use itertools::Itertools;
 use std::collections::BTreeSet;
 
-/// The cost of following a cause that lies on a cycle of clauses, which could go on forever.
+/// The cost of following a cause that lies on a cycle of clauses. That could go on forever, and a
+/// cost makes quantifier instantiation try it later.
 const CYCLE_COST: u8 = 4;
 
 #[derive(Clone, Copy)]
@@ -60,11 +61,13 @@ impl SymbolicRun<'_> {
                 self.predicate_function("sends", head, arguments, Sort::Bool)
             }
             (RuleKind::Async, _) => return None,
+            // A subset may lack a fact although the body of its clause holds.
             _ if rules.predicates[head].kind == PredicateKind::Subset => return None,
             _ => self.holds(&clause.head, &time),
         };
         let name = format!("rule{}.{}.{index}", self.suffix, rules.predicates[head].name);
         let mut axiom = body.implying(name, conclusion)?;
+        // The solver gets an instance only if its head leads to a conflict or another instance.
         axiom.is_lazy = true;
 
         let is_recursive_or_negated = |literal: &ClauseLiteral| match literal {

@@ -6,7 +6,8 @@
 //! their dependencies, and prove as many of these claims as we can, for later queries to use:
 //!
 //! - [`ProofClaim::Ever`]: both runs have the same facts at some time.
-//! - [`ProofClaim::Late`]: both runs have the same facts in all late steps.
+//! - [`ProofClaim::Late`]: both runs have the same facts in all *late* steps, that is, from some
+//!   step on.
 //! - [`ProofClaim::Stays`]: in one run, a fact that ever holds also holds in all late steps.
 //!
 //! **Outputs.** If two runs have the same facts in all late steps, the same facts become
@@ -123,6 +124,7 @@ impl Prover<'_> {
     fn prove_confluence(&mut self) -> Agreement {
         self.add_initial_arguments();
         let outputs = self.output_predicates();
+        // The *cone* of the outputs consists of them and all that they depend on.
         let cone = self.structure.cone(outputs.clone());
         // The predicates of a component depend on each other, so the first speaks for all.
         let mut components = self.structure.components.clone();
@@ -159,7 +161,7 @@ impl Prover<'_> {
     }
 
     fn pass_effort(&self, pass: Pass) -> QueryLimits {
-        // An attempt with guesses saves work for them.
+        // If lemmas may be guessed later, these passes leave most of the work for proving them.
         let saves_work = self.limits.guesses;
         match pass {
             Pass::Quick if saves_work => {
@@ -171,6 +173,8 @@ impl Prover<'_> {
         }
     }
 
+    /// Tries to prove the open outputs from updates that commute. Before and after each try, it
+    /// adds the claims that follow without a query.
     fn try_commuting_outputs(&mut self, components: &[Vec<PredicateIndex>], pass: Pass) {
         for component in components {
             self.draw_conclusions(component);
@@ -191,7 +195,10 @@ impl Prover<'_> {
     pub fn output_claims(&mut self) -> Vec<ClaimIndex> {
         let outputs = self.output_predicates().into_iter();
         let open = outputs.filter(|&output| self.outcome_agreement(output).is_none()).collect();
-        let mut predicates = basis(&self.rules, &self.structure, &open, &BTreeSet::new(), false);
+        // The claims compare a node with itself, so a view need not be the same at all nodes.
+        let is_uniform = false;
+        let mut predicates =
+            basis(&self.rules, &self.structure, &open, &BTreeSet::new(), is_uniform);
         predicates.retain(|&predicate| self.late_agreement(predicate).is_none());
         self.find_or_add_claims(ProofClaim::Late, predicates)
     }
@@ -343,7 +350,7 @@ impl Prover<'_> {
     }
 
     /// If a predicate is the helper for the result of an aggregate, returns a view that reads it.
-    /// That view stands in for it in simulations, which do not compute the helper.
+    /// Simulations do not compute the helper, so we look at their facts of the view instead.
     fn view_of_aggregate(&self, predicate: PredicateIndex) -> Option<PredicateIndex> {
         let is_helper = predicate >= self.task.program.relations.len();
         if !is_helper || self.rules.predicates[predicate].members().is_none() {

@@ -32,7 +32,7 @@ use itertools::{Itertools, iproduct};
 use semantics::budget::Budget;
 use std::collections::BTreeSet;
 
-/// The maximum number of guesses from each template.
+/// The maximum number of guesses from each template, except for "later ballots agree".
 const MAX_GUESSES: usize = 96;
 
 /// The maximum number of guesses that later ballots agree.
@@ -131,15 +131,16 @@ impl Guesser<'_> {
         self.rules.numbers.contains(&self.class(predicate, column))
     }
 
-    /// Iterates over the constants that the program uses in the class of a column.
+    /// Iterates over the constants that the program uses in the *class* of a column, which consists
+    /// of the columns that rules connect with it.
     fn constants(&self, predicate: PredicateIndex, column: usize) -> impl Iterator<Item = Value> {
         let class = self.class(predicate, column);
         let constants = self.rules.constants.iter();
         constants.filter(move |constant| constant.class == class).map(|constant| constant.value)
     }
 
-    /// Guesses that a column is above the least integer constant of its class, or else not below
-    /// it.
+    /// Guesses `X > least` for each column X, where `least` is the least integer constant of its
+    /// class. If that does not survive the samples, tries the weaker `X >= least`.
     fn lower_bounds(&self, predicate: PredicateIndex) -> Vec<Cube> {
         let mut guesses = Vec::new();
         for column in 0..self.width(predicate) {
@@ -150,6 +151,7 @@ impl Guesser<'_> {
                 self.constants(predicate, column).filter(|value| value.integer().is_some());
             let Some(least) = integers.min() else { continue };
 
+            // A guess is the body that must have no match, so these comparisons are the negations.
             let candidates = [Comparator::Le, Comparator::Lt].map(|comparator| Cube {
                 tests: vec![(comparator, Variable(column), Operand::Constant(least))],
                 ..cubes::any_fact(self.rules, (Aspect::Plain, predicate))
@@ -167,6 +169,9 @@ impl Guesser<'_> {
         let width = self.width(predicate);
 
         let mut guesses = Vec::new();
+        // The first loop finds the columns that never decrease. The second guesses that each
+        // remaining column is stable while the columns of some entry in `joins` stay the same: the
+        // key alone, or the key and one column that the first loop has found.
         let mut joins = vec![key.clone()];
         let mut remaining = Vec::new();
         for column in (0..width).filter(|column| !key.contains(column)) {
@@ -254,6 +259,8 @@ impl Guesser<'_> {
             predicate.arrival.is_some() || predicate.is_kept
         });
 
+        // That order is for the fact with the later ballot. The fact that it must agree with is
+        // taken in reverse order, which starts with messages and logs, such as a kept `chosen`.
         iproduct!(&readings, readings.iter().rev())
             .filter_map(|(later, earlier)| self.disagreement(later, earlier))
             .filter(|guess| self.survives(guess))

@@ -58,7 +58,7 @@ enum Until<'g> {
 enum Priority {
     /// A lemma of the program, or a property that a declaration implies, such as a table's key.
     Supporting,
-    /// A hint, or a strengthened property.
+    /// A *hint*, which is a lemma that only proofs read, or a lemma that strengthens a property.
     Auxiliary,
     /// Any other property.
     Main,
@@ -120,8 +120,9 @@ impl Prover<'_> {
             self.add_strengthened(claim, Strengthening::Exact);
         }
 
-        // If guesses follow, most of the work is saved for them. But the lemmas of the program are
-        // more promising than guesses.
+        // Each divisor stands for one pass, whose queries get that fraction of the full effort. If
+        // guesses follow, most of the work is saved for them. Less is saved if the program has
+        // lemmas, which are more promising than guesses.
         let divisors: &[u64] = if !self.limits.guesses {
             &[6, 1]
         } else if !self.rules.lemmas.is_empty() {
@@ -138,7 +139,8 @@ impl Prover<'_> {
         }
     }
 
-    /// Tries the stated claims one by one, and then the remaining lemmas together.
+    /// Tries the *stated* claims, which are those that were not guessed, one by one, and then the
+    /// remaining lemmas together.
     fn prove_stated(&mut self, until: Until<'_>, effort: QueryLimits) {
         self.prove_one_by_one(until, effort);
 
@@ -330,7 +332,8 @@ impl Prover<'_> {
     ) {
         let subject = |guess: ClaimIndex| self.entries[guess].claim.predicates()[0];
         let mut promising = guesses.to_vec();
-        // A guess about a mere copy follows easily from the guess about the original.
+        // With a rule such as `log(V) :- commit(V)`, a guess about the copy `log` follows easily
+        // from the guess about `commit`.
         promising.retain(|&guess| !self.rules.is_copy(subject(guess)));
         promising.sort_by_key(|&guess| self.rules.predicates[subject(guess)].sorts.len());
 

@@ -4,6 +4,9 @@
 //! Many schemas are true only under a side condition, such as that the run is fair or that the
 //! predicate only grows. Soundness therefore depends on the conditions here. The order of the
 //! schemas matters only for the order in which their instances are tried.
+//!
+//! A *kept* fact stays forever, whereas a *carried* one is mutable state that a node can lose. The
+//! *cost* of an axiom only delays its instances.
 
 use super::clauses::source_comment;
 use super::scope::PredicateScope;
@@ -30,7 +33,8 @@ impl SymbolicRun<'_> {
     /// [`Self::snapshot_shows`] so far.
     pub fn axioms(&self, cone: &BTreeSet<PredicateIndex>) -> Vec<Axiom> {
         let rules = self.setting.rules;
-        // These are built first, because clauses can read snapshots too.
+        // Building these axioms adds to `used_in_snapshot` if a clause reads a snapshot, so it must
+        // come before that set is tested.
         let predicate_axioms: Vec<Axiom> =
             cone.iter().flat_map(|&predicate| self.predicate_axioms(predicate)).collect();
         let reads_snapshot = !self.used_in_snapshot.borrow().is_empty();
@@ -355,7 +359,8 @@ impl SymbolicRun<'_> {
         let mut axioms = Vec::new();
         for &index in cone {
             let predicate = &self.setting.rules.predicates[index];
-            // One message of a lattice relation can have several parts.
+            // One message of a lattice relation can be translated to several facts, such as the
+            // elements of a set, so even a serial step may receive more than one of these.
             if predicate.is_message_or_timer() && !predicate.is_part {
                 axioms.extend(self.instantiate_for(index, &["serial-steps-take-one-message"]));
             }

@@ -126,6 +126,7 @@ impl<'a, 's> PredicateScope<'a, 's> {
             }
             PredicateKind::Derived | PredicateKind::Subset => {}
         }
+        // The predicate is the same in both runs, and the axioms of the first give its causes.
         if self.run.inherits(self.index) {
             return SmtTerm::truth(true);
         }
@@ -165,6 +166,7 @@ impl<'a, 's> PredicateScope<'a, 's> {
 
     /// Returns the formula that the assumption `serial`, which must exist, covers a node.
     fn is_serial(&self, node: &SmtTerm) -> SmtTerm {
+        // A `serial` without a list of roles and nodes covers every node.
         for (_, statement) in &self.run.setting.rules.assumptions {
             if let Statement::Serial(Some((roles, nodes))) = statement {
                 let has_role =

@@ -1,8 +1,9 @@
 //! What a snapshot shows, in terms of the steps of a run (semantics §3, *Snapshots*).
 //!
-//! A snapshot is defined by the facts *during* the latest step of a node, and by two idle steps
-//! that the run need not take: *before* in place of that step, and *after* following it. The axioms
-//! only know the steps that a run does take. They therefore describe one snapshot, the
+//! A snapshot is defined by three sets of facts for each node. *During* has those of its latest
+//! step. The others come from *idle* steps, in which nothing arrives, and which the run need not
+//! take: *before* from one in place of the latest step, and *after* from one that follows it. The
+//! axioms only know the steps that a run does take. They therefore describe one snapshot, the
 //! counterexample at the position `now`, and it has one of two forms:
 //!
 //! - For `never`, we cut the run off at `now` and let all nodes take idle steps from there, even
@@ -70,8 +71,8 @@ impl PredicateStructure {
     }
 
     /// Returns the predicates through which a step can have other facts of `predicate` than the
-    /// idle step from the same state. These are the arriving and the arbitrary ones from which it
-    /// is deduced.
+    /// idle step from the same state. They are those among `predicate` and its sources within a
+    /// step whose facts arrive or are arbitrary.
     ///
     /// With `is_late`, a finite predicate that accumulates is no longer disturbed. Two successive
     /// steps have the same facts of it by then, and the idle step lies between them.

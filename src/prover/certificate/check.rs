@@ -17,7 +17,7 @@ use semantics::budget::Budget;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 
-/// A bound on the numbers of claims, since the checker allocates an entry for each smaller number.
+/// A bound on the numbers of claims, since claim n makes the checker allocate n + 1 entries.
 const MAX_CLAIMS: usize = 1 << 16;
 
 /// Checks a certificate against the program of a task, whose goals are ignored. This calls no
@@ -35,6 +35,7 @@ pub fn read(
     let sections = parse_sections(text)?;
 
     let mut contents = CertificateContents::default();
+    // Each chunk has the header of an attempt, followed by the claims of that attempt.
     for attempt in sections.chunk_by(|_, next| matches!(next.header, Header::Claim { .. })) {
         let start = &attempt[0];
         let Header::Attempt { confluence } = start.header else {
@@ -237,6 +238,7 @@ impl AttemptChecker<'_> {
         commands: &[Command<'_>],
         header_line: usize,
     ) -> Result<(), CertificateFlaw> {
+        // The empty callback declares no functions beyond those in the axioms.
         let derived = axiom_definitions(axioms.iter(), |_| ());
         let derived_lines: BTreeSet<&str> = derived.lines().collect();
         let sources: BTreeMap<&str, AxiomSource> =

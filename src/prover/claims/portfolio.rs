@@ -39,7 +39,8 @@ enum Opaque {
     Nothing,
     /// The mutable tables that a proved lemma mentions.
     LemmaTables,
-    /// Those tables, and the subjects of the program's proved lemmas and properties.
+    /// Those tables, and the subjects of the program's proved lemmas and properties. A *subject* is
+    /// the first positive atom that can change.
     AlsoSubjects,
     /// All mutable tables.
     AllTables,
@@ -125,9 +126,10 @@ struct Selector<'a, 'p> {
     subjects: Vec<PredicateIndex>,
     /// For each predicate, the number of messages between it and the claim.
     distances: Vec<usize>,
-    /// Whether the claim says that facts spread, and this is already proved of some mutable table,
-    /// such as a buffer of undelivered updates. Since it is known what enters the buffer, its
-    /// causes and the network are best left out, but it must still keep its facts.
+    /// Whether the claim says that facts reach all replicas, and the same is already proved of some
+    /// mutable table, such as a buffer of undelivered updates. That lemma says what enters the
+    /// buffer, so the axioms about causes and the network are best left out. The axioms that facts
+    /// last in the buffer are still needed.
     spreads_from_buffer: bool,
 }
 

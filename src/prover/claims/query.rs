@@ -25,7 +25,8 @@ use std::collections::BTreeSet;
 /// The cost of carrying a fact over to the other run by [`ProofClaim::Ever`].
 const TRANSFER_COST: u8 = 2;
 
-/// In a safety query, the cost of bringing a node into the snapshot that no formula reads there.
+/// In a safety query, the cost of adding a node to the snapshot although no formula reads its facts
+/// there.
 const UNREAD_NODE_COST: u8 = 4;
 
 /// The predicates about which a query has axioms.
@@ -155,7 +156,8 @@ pub fn with_background_axioms(
     axioms
 }
 
-/// Returns the variable for the time of the fact that a claim is about, such as a lemma's subject.
+/// Returns the variable for the time of the fact that a claim is about, such as a lemma's
+/// *subject*: the atom by whose position an induction orders the violations.
 fn fact_time() -> SmtTerm {
     integer_variable("Time_")
 }
@@ -178,6 +180,8 @@ fn violation(lemma: &Lemma, run: &SymbolicRun<'_>, subject_time: SubjectTime) ->
     let Some(subject) = &lemma.subject else { return run.untimed_body(&lemma.body) };
     let time = fact_time();
 
+    // If the lemma looks back, `notin r` means that r has not held up to the subject. Such atoms go
+    // into `not_yet`, whereas the atoms in `untimed` mean "at some time".
     let mut not_yet = Vec::new();
     let mut untimed = Vec::new();
     for literal in &lemma.body {
@@ -227,7 +231,8 @@ fn prepend_atom(body: &mut BodyFormula, atom: SmtTerm) {
 /// step, to which the axioms about clauses can then apply.
 fn holds_in_some_step(run: &SymbolicRun<'_>, atom: &ClauseAtom) -> SmtTerm {
     let mut ever = run.ever(atom);
-    // Only the cause of a choice says what it means for the rest of the run.
+    // That a fact of a `choice` relation holds says little about the run until we know what derived
+    // it, so ask for its causes.
     if run.setting.rules.choices.contains(&atom.predicate) {
         ever = ever.asked(0);
     }

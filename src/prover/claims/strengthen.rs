@@ -21,7 +21,8 @@ pub enum Strengthening {
     /// Forget the snapshot only if all positive atoms in all rules of the property stay true, so
     /// that atoms which hold at different times eventually hold together.
     Exact,
-    /// Forget it in each rule that can be written as a lemma, although that may make it false.
+    /// Forget the snapshot in each rule that can be written as a lemma, although that lemma may be
+    /// false even if the property holds.
     Loose,
 }
 
@@ -104,6 +105,8 @@ impl Prover<'_> {
     /// Lets the negations of local facts in a lemma, if it has any, mean "not so far".
     fn looking_back(&self, mut lemma: Lemma) -> Lemma {
         lemma.looks_back = self.can_look_back(&lemma);
+        // A projection such as `proposed(#_, V)` belongs to no node's step, so negate its history
+        // instead, which has all its facts so far.
         for literal in &mut lemma.body {
             if let ClauseLiteral::Negative(atom) = literal
                 && let Some(&history) = self.rules.histories.get(&atom.predicate)

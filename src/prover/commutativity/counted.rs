@@ -2,13 +2,13 @@
 //! each is applied exactly once. Operation-based CRDTs assume this of their network (Shapiro et al.
 //! 2011, §2, <https://doi.org/10.1007/978-3-642-24550-3_29>), whereas we have to prove it.
 //!
-//! If finitely many messages are sent and each is applied once, the lemma holds without *again*,
-//! for the multiset of these messages. A batch is a set, though, so the obligation *once* says that
-//! no step applies two equal messages.
+//! If finitely many messages are sent and each is applied once, the lemma holds without the
+//! obligation *again* (idempotence), for the multiset of these messages. A batch is a set, though,
+//! so the obligation *once* says that no step applies two equal messages.
 //!
 //! Under `fifo`, two nodes moreover apply the messages of one sender in the same order. Their
-//! sequences are then linear extensions of one partial order, so *swap* is needed only for messages
-//! from different senders, or from one step.
+//! sequences are then linear extensions of one partial order, so *swap* (commutativity) is needed
+//! only for messages from different senders, or from one step.
 //!
 //! # Example
 //!
@@ -125,12 +125,14 @@ impl Attempt<'_, '_, '_> {
         Ok(())
     }
 
-    /// Requires that a step which receives an update neither receives nor echoes an equal one. For
-    /// operations, each repetition must also reach all replicas.
+    /// Requires that a step which receives an update does not apply an equal one too, either by
+    /// receiving it or as the local *echo* of sending it. For operations, each repetition must also
+    /// reach all replicas.
     fn require_once(&mut self, echo: LocalEcho) -> Result<(), Unproved> {
         let system = self.system;
         for &predicate in &self.plan.updates {
             let row = system.encoding.row_at(predicate, &system.actor);
+            // Two copies of a message differ only in their *stamps*: who sent them, and when.
             let with_stamp =
                 |letter| [&row[..], &system.stamped_row(predicate, letter)[row.len()..]].concat();
             let first = with_stamp("X");

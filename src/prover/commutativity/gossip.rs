@@ -2,9 +2,10 @@
 //! al. 2011, §2, <https://doi.org/10.1007/978-3-642-24550-3_29>).
 //!
 //! Local operations and faults may do anything, because the [lemma](super::lemma) is applied to the
-//! late steps only. It shows that all nodes become *quiescent*, in a reachable state that absorbs
-//! whatever arrives afterwards. That includes what is in flight, and what is sure to be sent from
-//! then on, since no late message is lost. The obligation *meet* derives the goal from this.
+//! *late* steps only, which come after all of these. It shows that all nodes become *quiescent*:
+//! they reach a state that *absorbs* whatever arrives afterwards, which means that it has no
+//! lasting effect. That includes what is in flight, and what is sure to be sent from then on, since
+//! no late message is lost. The obligation *meet* says that the goal holds in such a state.
 //!
 //! A predicate is *steady* if it has the facts of the idle step in all steps of a quiescent node,
 //! no matter what arrives.
@@ -197,6 +198,7 @@ impl Attempt<'_, '_, '_> {
     }
 
     /// Assumes N(F(state, a)) = state for each fact a in `updates`, which is a copy of `predicate`.
+    /// In words, receiving a and then taking the plan's idle steps leads back to `state`.
     fn assume_absorbs_each(
         &self,
         query: &mut Obligation,
@@ -257,7 +259,8 @@ impl Attempt<'_, '_, '_> {
         self.require_similar("absorbed", &title, query, sides)
     }
 
-    /// Returns the brief predicates, and those that decide what is sent and are provably steady.
+    /// Returns the *brief* predicates, which are empty in late steps, and those that decide what is
+    /// sent and are provably steady.
     fn prove_steady(&mut self) -> BTreeSet<usize> {
         let mut steady = self.plan.brief.clone();
         for predicate in self.sending_conditions() {
@@ -354,9 +357,9 @@ impl Attempt<'_, '_, '_> {
         !self.system.encoding.is_static(predicate) && !steady.contains(&predicate)
     }
 
-    /// Whether all literals of a clause are steady, except for at most one positive atom. It is
-    /// then sure to fire if those are true and that atom is sure to hold, whereas two such atoms
-    /// might never hold in the same step.
+    /// Whether all literals of a clause are steady, except for at most one positive atom. The
+    /// clause is then sure to fire if its steady literals are true and that atom holds at some
+    /// time, whereas two unsteady atoms might never hold in the same step.
     fn has_single_trigger(&self, clause: &NormalClause, steady: &BTreeSet<usize>) -> bool {
         plant_bug!(self.omitted, "one event", return true);
         let is_unsteady = |literal: &&ClauseLiteral| {

@@ -2,11 +2,11 @@
 //! the CALM theorem (Hellerstein and Alvaro, "Keeping CALM: When Distributed Consistency Is Easy",
 //! CACM 2020).
 //!
-//! Updates that wait in a buffer fail *idle*, so this argument does without the
-//! [lemma](super::lemma). If the goal reads only views of relations that are kept and finite, these
-//! stop changing, and it is enough that each of their facts reaches all replicas. The axioms about
-//! runs can show that by induction. A snapshot also reads an idle step, which lies between two real
-//! ones if arrivals only add facts.
+//! Updates that wait in a buffer fail the obligation *idle*, by which the state stops changing soon
+//! after an arrival, so this argument does without the [lemma](super::lemma). If the goal reads
+//! only views of relations that are kept and finite, these stop changing, and it is enough that
+//! each of their facts reaches all replicas. The axioms about runs can show that by induction. A
+//! snapshot also reads an idle step, which lies between two real ones if arrivals only add facts.
 //!
 //! # Example
 //!
@@ -18,8 +18,8 @@
 //! ```
 //!
 //! Suppose that a receives the entries 1, 2 and 3 in order, and b in reverse. Then b goes on to log
-//! one in each idle step, and no fixed lag covers buffers of all lengths. But if a logs I, then b
-//! logs `I - 1` by induction, and has I waiting until it logs that too.
+//! one in each idle step, and no fixed number of idle steps covers buffers of all lengths. But if a
+//! logs I, then b logs `I - 1` by induction, and has I waiting until it logs that too.
 
 use super::slices::{Views, are_finite, is_view, local_cone, unfold_views};
 use super::{Attempt, Unproved};
@@ -59,7 +59,8 @@ impl Attempt<'_, '_, '_> {
     }
 
     /// Returns the located predicates that the goal reads, with each uniform view replaced by what
-    /// it reads in turn.
+    /// it reads in turn. A *uniform view* is computed afresh in each step, in the same way at all
+    /// nodes.
     fn stored_behind_goal(&self) -> BTreeSet<usize> {
         let structure = &self.system.encoding.structure;
         let non_views = (0..self.rules.predicates.len())

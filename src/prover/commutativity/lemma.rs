@@ -1,5 +1,7 @@
-//! The lemma that a node's slice is a function of the updates that it applies. [`super`] has the
-//! sources and an example, and defines F, N and ≈.
+//! The lemma that a node's *slice*, the part of its state that a claim depends on, is a function of
+//! the updates that it applies. F(s, B) is the slice after a step from s that receives the updates
+//! B, N(s) is s after a fixed number of idle steps, and s ≈ z means N(s) = N(z). [`super`] has the
+//! other terms, the sources and an example.
 //!
 //! Below, a and b are updates of the run, and s is any *reordered* state: one that satisfies
 //! *idle*, and those parts of the invariant that every update preserves. Real states are among

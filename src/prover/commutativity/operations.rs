@@ -3,10 +3,11 @@
 //! lost.
 //!
 //! The obligation *spread* says that the first step which sends an update to some replica sends it
-//! to all of them, except perhaps to the sender, which by *echo* then applies it at once. So two
-//! replicas apply the same updates. *Alike* gives them the same first state and the same F, and by
-//! the [lemma](super::lemma) they end up equal. For [counted](super::counted) updates, every step
-//! must spread what it sends.
+//! to all of them, except perhaps to the sender, which then applies it at once (the obligation
+//! *echo*). So two replicas apply the same updates. The obligation *alike* gives them the same
+//! first state and the same function F from a state and updates to the next state, and by the
+//! [lemma](super::lemma) they end up equal. For [counted](super::counted) updates, every step must
+//! spread what it sends.
 //!
 //! # Example
 //!
@@ -142,7 +143,8 @@ impl Attempt<'_, '_, '_> {
         self.require_like_peer("alike", &title, query, &at_actor, &at_peer, &self.plan.slice)
     }
 
-    /// Requires that the idle step from N(s) has the same facts at the actor and at the peer.
+    /// Requires that the idle step from N(s) has the same facts at the actor and at the peer. N(s)
+    /// is the state s after the idle steps that store pending results.
     fn require_alike_in_view(&mut self) -> Result<(), Unproved> {
         let actor = &self.system.actor;
         let (mut query, state) = self.reordered_query();

@@ -63,13 +63,13 @@ pub(super) struct UpdatePlan {
     /// The [basis](super::basis) of `observed`.
     pub basis: BTreeSet<usize>,
     pub updates: BTreeSet<usize>,
-    /// The predicates that F evaluates.
+    /// The predicates that are evaluated by F, the step in which only updates arrive.
     pub cone: BTreeSet<usize>,
     /// The carried predicates in `cone`.
     pub slice: BTreeSet<usize>,
     /// The predicates that have facts in finitely many steps only.
     pub brief: BTreeSet<usize>,
-    /// The number of idle steps in N.
+    /// The number of idle steps that it may take until the result of an update is stored.
     pub lag: usize,
     /// Whether F leaves out the [filters](is_filter) for duplicates.
     pub is_unfiltered: bool,
@@ -181,8 +181,9 @@ impl<'s> Planner<'s> {
             plans.push(self.plan(Dissemination::Operations, updates, &empty));
         }
 
-        // A set that only filters out duplicates often lacks a replica's own updates, so it fails
-        // *echo*. If there are no duplicates, F can do without it.
+        // A set that only filters out duplicates often lacks a replica's own updates, so sending an
+        // update and receiving it have different effects, which fails the obligation *echo*. If
+        // there are no duplicates, F can do without that set.
         if let Some(updates) = choices.first()
             && !self.filters.is_empty()
         {

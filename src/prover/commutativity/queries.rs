@@ -4,6 +4,11 @@
 //!
 //! A query describes a counterexample. It starts as the transition system, and the methods here add
 //! states and assumptions to it.
+//!
+//! In short, F(s, B) is the state after a step from s that receives the updates B, N(s) is s after
+//! a few idle steps, and s ≈ z means N(s) = N(z). A *reordered* state may result from applying
+//! updates in another order than a run does. The *actor* takes the step, and the *peer* is another
+//! replica.
 
 use super::plans::Dissemination;
 use super::{Attempt, LocalEcho};
@@ -245,7 +250,8 @@ impl Attempt<'_, '_, '_> {
         self.assume_equal(query, &self.at_actor, &settled, &later);
     }
 
-    /// Assumes that nothing brief is left anywhere, and that all events have happened.
+    /// Assumes that the *brief* predicates, which have facts in finitely many steps only, are empty
+    /// everywhere, and that all events have happened.
     pub(super) fn assume_late(&self, query: &mut Obligation) {
         let encoding = &mut query.encoding;
         let kept = self.system.state(Aspect::Kept, BEFORE);

@@ -1,10 +1,11 @@
 //! Confluence from commuting updates. This rule is our own variant of strong eventual consistency
 //! ([`super`]), which compares one node in two runs instead of two replicas in one run.
 //!
-//! The obligation *agree* says that a node gets the same updates in all fair runs, which is the
-//! claim `Ever`. By the [lemma](super::lemma), it then ends up with the same facts. If the senders
-//! read nothing that depends on the run, even the repetitions of the updates and the order of
-//! sending are the same, so the updates may be [counted](super::counted).
+//! The proof must show that a node gets the same updates in all fair runs. We call this obligation
+//! *agree*, and prove it with the claim `Ever`, which says that a fact that holds at some time in
+//! one fair run does so in each. By the [lemma](super::lemma), the node then ends up with the same
+//! facts. If the senders read nothing that depends on the run, even the repetitions of the updates
+//! and the order of sending are the same, so the updates may be [counted](super::counted).
 //!
 //! # Example
 //!
@@ -65,6 +66,8 @@ impl Attempt<'_, '_, '_> {
         let only_arrive = updates.iter().all(|&update| {
             self.rules.clauses_of(update).all(|clause| clause.kind == RuleKind::Async)
         });
+        // The flag is set in advance, because it is read only if the proof fails. It then allows
+        // another try, which is pointless unless `Ever` can be used.
         self.induction.lacks_agreement = only_arrive;
         plant_bug!(self.omitted, "only arrives", only_arrive = true);
 

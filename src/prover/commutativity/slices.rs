@@ -1,5 +1,6 @@
-//! The analyses behind a slice, which read only the form of the rules: which predicates are empty,
-//! brief or finite, and which are just views of others.
+//! The analyses that find the *slice*, which is the part of a node's state that a claim depends on.
+//! They tell from the form of the rules which predicates are empty, *brief* (eventually empty) or
+//! finite, and which are just views of others.
 
 use crate::induction::encoding::StepEncoding;
 use crate::translate::rules::{

@@ -87,6 +87,7 @@ impl CauseTree {
                 continue;
             }
             let Some(node) = Node::new(fact, rules, &mut printer) else { continue };
+            // Helpers have no node, so the parent is the nearest effect that has one.
             let parent = effects(model, fact).find_map(|effect| node_of_fact[effect]);
             node_of_fact[index] = Some(tree.insert(node, parent.unwrap_or(ROOT)));
         }

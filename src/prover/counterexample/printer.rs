@@ -23,7 +23,8 @@ pub struct ModelPrinter<'m> {
     program: &'m Program,
     rules: &'m ClausalProgram,
     model: &'m PartialModel,
-    /// The names so far, by class and value.
+    /// The names so far, by class and value. A *class* is a set of columns that rules connect, and
+    /// the same integer can stand for different values in different classes.
     names: BTreeMap<(ClassIndex, i64), String>,
 }
 

@@ -68,14 +68,16 @@ pub fn from_obligation(
     }
     let lines = tabulate(printed);
 
-    // A simulated state with the same order of values need not give a function the same results, or
-    // a set the same members.
+    // To see if the state is reachable, we look for a simulated one whose values are ordered in the
+    // same way. That says nothing if the model also relies on the results of a function or the
+    // members of a set.
     let is_order_enough = !has_function(model, "function!") && !has_function(model, "in/");
     let is_about_updates = obligation.reordered.is_some();
     let may_simulate = induction.allowance > 0;
     let mut is_reached = None;
     if may_simulate && is_about_updates && is_order_enough && !lines.is_empty() {
-        // Without guesses, we only get here through `crate::explain`.
+        // Without guesses, we only get here through `crate::explain`, whose goal is already
+        // refuted.
         let addressees = if induction.prover.limits.guesses {
             Addressees::Compared
         } else {

@@ -241,8 +241,8 @@ impl StepEncoding {
         });
     }
 
-    /// Returns a copy of `original` with these clauses, or `None` if all are trivially false. The
-    /// role of an aggregate defines it, so its clause only gives the sorts.
+    /// Returns a copy of `original` with these clauses, or `None` if all are trivially false. An
+    /// aggregate is defined by `role` alone, so its clause only gives the sorts.
     pub fn define(
         &mut self,
         original: usize,

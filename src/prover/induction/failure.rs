@@ -55,8 +55,9 @@ impl Induction<'_, '_> {
         is_about_goal && !guess.is_some_and(restates_goal)
     }
 
-    /// Puts the most relevant failure into [`Self::story`], or the earliest of several. `attempted`
-    /// has the parts that the search has tried to prove.
+    /// Puts the most relevant failure into [`Self::story`], which the user sees. Of equally
+    /// relevant ones, it takes the earliest. `attempted` has the parts that the search has tried to
+    /// prove.
     pub(super) fn report_best_failure(
         &mut self,
         mut failures: Vec<Failure>,
@@ -69,6 +70,7 @@ impl Induction<'_, '_> {
         if let Some(index) = first_plausible {
             self.report(failures.swap_remove(index));
         } else if let Some(failure) = failures.into_iter().next() {
+            // No guess is worth suggesting, so show the counterexample without a lemma.
             self.report(Failure { guess: None, ..failure });
         }
     }
@@ -119,6 +121,7 @@ impl Induction<'_, '_> {
             query.encoding.given.extend(matches_guess);
         }
 
+        // Queries assume `outline.parts`, so go back to the invariant at the time of the failure.
         let current = std::mem::replace(&mut self.outline.parts, failure.assumed.clone());
         let smaller = self.small_counterexample(query, SmallNumbers::SingleDigit);
         self.outline.parts = current;

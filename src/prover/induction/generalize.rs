@@ -1,5 +1,6 @@
-//! Generalizes a counterexample to a cube: the simplest one that the counterexample matches and no
-//! simulated state does. The result is only a guess, which a proof must still confirm.
+//! Generalizes a counterexample to a *cube*, or conjunction of literals: the simplest one that the
+//! counterexample matches and no simulated state does. The result is only a guess, which a proof
+//! must still confirm.
 //!
 //! The positive atoms of the cube, its *skeleton*, are up to three facts of the counterexample,
 //! with a variable for each column. To these it adds some [*conditions*](conditions): comparisons
@@ -60,7 +61,8 @@ pub struct BadState<'o> {
     pub facts: NumericFacts,
     /// The tables whose missing facts may be what makes it a counterexample.
     pub absence_matters: BTreeSet<RelationAspect>,
-    /// Its copies, if it is the reordered state of the obligation instead of the reachable one.
+    /// `None` for the reachable state of the obligation. For its *reordered* state, which results
+    /// from applying updates in another order, the predicates that encode this state.
     pub reordered: Option<&'o EncodedFacts>,
 }
 
@@ -138,6 +140,8 @@ fn cost_of_atoms(rules: &ClausalProgram, atoms: &Cube) -> usize {
 }
 
 fn skeletons<'b>(rules: &ClausalProgram, state: &'b BadState<'b>) -> Vec<Skeleton<'b>> {
+    // Static facts and history sort first, so in reverse they are the first that `MAX_FACTS` cuts
+    // off.
     let facts = state.facts.rows.iter().rev().flat_map(|(&table, rows)| {
         rows.iter().map(move |row| BadFact { table, values: &row.values })
     });
@@ -289,7 +293,8 @@ impl<'g> Generalizer<'g> {
             return None;
         }
 
-        // An instance may combine static facts in ways that no sample does.
+        // A cube of static facts alone is rejected, because some instance may combine these facts
+        // although no sample does.
         let is_static = |(_, predicate): RelationAspect| {
             self.rules.predicates[predicate].time == TimeDomain::Static
         };

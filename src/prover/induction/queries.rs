@@ -1,5 +1,9 @@
 //! Derives the obligations of each cube of an invariant, and turns an obligation into axioms for
 //! the solver. The check of a certificate derives its queries with the same code.
+//!
+//! A *cube* is a conjunction of literals that no reachable state should match. A *copy* is the
+//! predicate that stands for a relation in one state of a query. A *reordered* state results from
+//! applying updates to one node in another order than a run does.
 
 use super::encoding::{EncodedFacts, StepEncoding, equal, insert_copy, simplified};
 use super::system::{AFTER, BEFORE, START, SymbolicSystem, Version};
@@ -51,6 +55,8 @@ impl Induction<'_, '_> {
     /// Returns the obligation that no step leads to a match of the cube with this number.
     fn consecution(&self, number: usize) -> Option<Obligation> {
         let SymbolicSystem { batch, step, .. } = &*self.system;
+        // These sets only serve to show a counterexample. What has merely arrived or was already
+        // stored is not listed again as derived.
         let mut derived = step.facts.clone();
         derived.retain(|&predicate, &mut copy| {
             let has_arrived = batch.get(&predicate) == Some(&copy);
@@ -303,8 +309,9 @@ impl Induction<'_, '_> {
 /// about a few steps. This cannot make a proof wrong.
 fn tune_instantiation(axioms: &mut Vec<Axiom>) {
     for axiom in axioms.iter_mut() {
-        // A lazy axiom is first applied on trial. A rule with a negated atom, which always has a
-        // cost, could then derive a false fact, and so hide a contradiction.
+        // The conclusion of a lazy axiom is first taken to be true without telling the solver. A
+        // rule with a negated atom, which always has a cost, could then derive a false fact, and so
+        // hide a contradiction.
         if axiom.cost > 0 {
             axiom.is_lazy = false;
         }

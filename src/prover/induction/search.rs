@@ -1,5 +1,8 @@
 //! The search for an inductive invariant, which alternates between asking the solver and guessing
 //! cubes. The check of a certificate needs none of it.
+//!
+//! A *cube* is a conjunction of literals that no reachable state should match. A *part* of the
+//! proof is either this statement about one cube, or an obligation that the caller requires.
 
 use super::cubes::{Column, CubeMatcher, NumericFacts};
 use super::encoding::EncodedFacts;
@@ -243,7 +246,7 @@ impl Induction<'_, '_> {
     }
 
     /// Makes later guesses treat the state that violates an obligation like a simulated one. No
-    /// cube excludes the way to it, so it is probably reachable.
+    /// cube was found that excludes its predecessor, so the state is probably reachable.
     fn presume_reachable(&mut self, mut obligation: Obligation) {
         let version = if obligation.is_about_first_state() { START } else { AFTER };
         let copies: BTreeMap<RelationAspect, usize> = self
@@ -310,7 +313,8 @@ impl Induction<'_, '_> {
     fn solve(&mut self, obligation: &Obligation, max_work: u64) -> QueryResult {
         let effort =
             QueryLimits { max_cost: u32::MAX, work: self.prover.limits.query.min(max_work) };
-        self.prover.refute(vec![(self.axioms(obligation), 1)], effort)
+        let share = 1;
+        self.prover.refute(vec![(self.axioms(obligation), share)], effort)
     }
 }
 

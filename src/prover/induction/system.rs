@@ -54,11 +54,13 @@ pub struct SymbolicSystem {
     /// The predicates that guesses may read as [`Aspect::Kept`]: the carried ones, and the views
     /// that are cheap to compute.
     pub guessable: BTreeSet<usize>,
-    /// The copies of each table.
+    /// For each version of a table, its *copy*: the predicate of the encoding that has its facts,
+    /// or `None` if it is empty.
     pub tables: BTreeMap<RelationAspect, Versions<Option<usize>>>,
     /// What arrives in the step, including its events.
     pub batch: EncodedFacts,
-    /// The timers and messages that arrive in the step, the latter with their stamps.
+    /// The timers and messages that arrive in the step, the latter with their *stamps*, which say
+    /// who sent them and when.
     pub delivered: EncodedFacts,
     /// What the step derives.
     pub step: EncodedStep,
@@ -199,8 +201,8 @@ impl SymbolicSystem {
     fn add_node_states(&mut self) -> Versions<EncodedFacts> {
         let mut next_events = Versions::<EncodedFacts>::default();
         for predicate in self.local.clone() {
-            let role = self.encoding.program.predicates[predicate].kind;
-            if matches!(role, PredicateKind::Input | PredicateKind::Arbitrary) {
+            let kind = self.encoding.program.predicates[predicate].kind;
+            if matches!(kind, PredicateKind::Input | PredicateKind::Arbitrary) {
                 insert_versions(&mut next_events, predicate, self.arbitrary_versions(predicate));
             }
             if self.encoding.program.has_state(predicate) {
@@ -209,7 +211,7 @@ impl SymbolicSystem {
                 self.set_copy((Aspect::Kept, predicate), BEFORE, before);
                 self.set_copy((Aspect::Kept, predicate), START, start);
             }
-            if role == PredicateKind::Input {
+            if kind == PredicateKind::Input {
                 let happened = self.arbitrary_facts(predicate);
                 self.set_copy((Aspect::Happened, predicate), BEFORE, happened);
             }
@@ -397,11 +399,11 @@ fn guessable_predicates(encoding: &StepEncoding, local: &BTreeSet<usize>) -> BTr
 
 /// Whether a predicate has the values that rules merge into a `max` or `min` column.
 fn is_merged_by_max_or_min(rules: &ClausalProgram, predicate: usize) -> bool {
-    let merging_roles = [
+    let merging_kinds = [
         PredicateKind::Aggregate(AggregateKind::Least, predicate),
         PredicateKind::Aggregate(AggregateKind::Greatest, predicate),
     ];
     rules.predicates[predicate].is_part
         && rules.predicates[predicate].kind == PredicateKind::Derived
-        && rules.predicates.iter().any(|merged| merging_roles.contains(&merged.kind))
+        && rules.predicates.iter().any(|merged| merging_kinds.contains(&merged.kind))
 }

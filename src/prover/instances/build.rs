@@ -14,15 +14,17 @@ impl InstanceGenerator {
         inputs: BTreeSet<InputFact>,
     ) -> Option<GeneratedInstance> {
         let program = self.program_with(nodes, &inputs)?;
+        let may_differ: &[&str] = &[];
         // An observer may leave out the location only of facts that all nodes have.
-        let has_ambiguous_atom = !ambiguous_locations(&program, &[]).is_empty();
+        let has_ambiguous_atom = !ambiguous_locations(&program, may_differ).is_empty();
         if has_ambiguous_atom || !self.keeps_roles(&program) || is_excluded(&program) {
             return None;
         }
         Some(GeneratedInstance { inputs, program })
     }
 
-    /// Whether an instance has all roles of the program, with the same fixed nodes in each.
+    /// Whether an instance has all roles of the program, with the same fixed nodes in each. A node
+    /// is *fixed* if every instance must have it, for example because a rule names it.
     fn keeps_roles(&self, instance: &Program) -> bool {
         let roles = roles_of(instance);
         let have_same_fixed_nodes = roles
@@ -65,8 +67,9 @@ impl InstanceGenerator {
         Some(program)
     }
 
-    /// Returns the nodes of an instance that receive one message at a time. A node does so if it
-    /// does in the program, or if all nodes of the program or of its role do.
+    /// Returns the nodes of an instance that receive one message at a time. A node is serial if it
+    /// is so in the original program, or if all original nodes are, or all original members of its
+    /// role.
     fn serial_nodes(&self, instance: &Program) -> BTreeSet<Value> {
         let original = &self.program;
         let all_are_serial =
@@ -87,8 +90,8 @@ impl InstanceGenerator {
     }
 }
 
-/// Returns an input as a fact of the program, unless its node is missing, or it has a column that
-/// merges whose type does not accept the value as it is.
+/// Returns an input as a fact of the program, unless its node is missing or the value in its
+/// lattice column is not a normalized value of that lattice.
 fn initial_fact(program: &Program, input: &InputFact) -> Option<InitialFact> {
     let relation = program.relation(input.fact.relation);
     if let Some(lattice) = &relation.lattice

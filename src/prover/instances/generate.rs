@@ -9,7 +9,7 @@ use rand::seq::{IndexedRandom as _, SliceRandom as _};
 use rand::{RngExt as _, SeedableRng as _};
 use std::collections::BTreeSet;
 
-/// The positive multiples of this seed give an instance from scratch.
+/// The seeds that are positive multiples of this number give an instance from scratch.
 const SCRATCH_PERIOD: u64 = 3;
 
 /// Such an instance may have one more node after this many seeds.
@@ -70,6 +70,8 @@ impl InstanceGenerator {
         random: &mut ChaCha8Rng,
     ) {
         let roll = random.random_range(..10u8);
+        // The index can be one past the end, which selects no input and also works if there is
+        // none.
         let existing = inputs.iter().nth(random.random_range(..=inputs.len())).cloned();
         match (roll, existing) {
             (0..2, Some(input)) => {
@@ -190,8 +192,8 @@ impl InstanceGenerator {
         is_outsider: bool,
         random: &mut ChaCha8Rng,
     ) -> Option<GeneratedInstance> {
-        // An integer comes before all names, so that guesses cannot rely on the order of the
-        // program's own nodes.
+        // Half of the time, the new node is an integer, which sorts before all names, so that
+        // guessed invariants cannot rely on the order of the program's own nodes.
         let new_node =
             if random.random_bool(0.5) { Value::Int(0) } else { self.new_nodes[MAX_NODES - 1] };
         let mut nodes = instance.nodes();

@@ -184,7 +184,8 @@ impl InstanceGenerator {
     ) -> Option<InputFact> {
         let donor = self.random_input(self.input_relation(input.fact.relation)?, nodes, random)?;
 
-        // Each column is twice as likely as `width`, which stands for the step or the node.
+        // The result `column == width` means that the step or the node changes. It is half as
+        // likely as each real column.
         let width = input.fact.values.len();
         let column = random.random_range(..=2 * width) / 2;
         if column < width {

@@ -52,8 +52,9 @@ impl InstanceGenerator {
         self.program.premises.assumptions.iter().map(|(premise, _)| premise)
     }
 
-    /// Gives each node that is not fixed exactly one role: the one that it has in the program if
-    /// the inputs still say so, and otherwise the next one in turn.
+    /// Gives each node exactly one role, except for the *fixed* nodes that every instance has. A
+    /// node keeps its role from the program if the inputs still have that fact, and the others get
+    /// the roles in turn.
     fn assign_roles(&self, nodes: &[Value], inputs: &mut BTreeSet<InputFact>) {
         let free_nodes = nodes.iter().filter(|node| !self.fixed_nodes.contains(node));
         for (&node, next_role) in free_nodes.zip(self.roles.iter().cycle()) {
@@ -174,7 +175,7 @@ struct Violation<'p> {
 
 impl Violation<'_> {
     /// Whether an atom of the rule can stand for an input in this match. A `shared` fact counts at
-    /// every node, since it must go at all of them.
+    /// every node, since it must be removed from all of them.
     fn reads(&self, atom: &Atom, input: &InputFact, shared: &BTreeSet<RelationId>) -> bool {
         if input.fact.relation != atom.relation {
             return false;

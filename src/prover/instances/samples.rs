@@ -95,8 +95,9 @@ impl SampledRuns {
             }
         }
 
+        let running_only = false;
         // Observers are evaluated only at the end of the run.
-        let snapshot = simulation.whole_snapshot(false).ok().flatten().unwrap_or_default();
+        let snapshot = simulation.whole_snapshot(running_only).ok().flatten().unwrap_or_default();
         for (index, property) in program.properties.iter().enumerate() {
             let is_derived = !facts.rows_of((Aspect::Plain, property.relation.index())).is_empty();
             let is_observed = snapshot.iter().any(|fact| fact.relation == property.relation);

@@ -23,7 +23,8 @@ pub const MAX_ROUNDS: usize = 200;
 /// A relation that got no new value in this many rounds has stopped growing.
 const QUIET_ROUNDS: usize = 6;
 
-/// As long as a watched relation is growing, a run may evaluate this many rules and facts.
+/// A run may evaluate this many rules and facts while a *watched* relation is growing, which is one
+/// whose finiteness the caller wants to test.
 const MAX_WORK_WHILE_GROWING: usize = 1 << 17;
 
 const MAX_FACTS_PER_STEP: usize = 800;
@@ -104,6 +105,7 @@ impl RandomRun {
         trace.continue_fairly(&mut simulation, max_work, is_watched)
     }
 
+    /// Takes rounds until two start in the same state, or the work or the rounds run out.
     fn continue_fairly(
         mut self,
         simulation: &mut Simulation<'_>,
@@ -178,8 +180,9 @@ impl RandomRun {
         if simulation.program().properties.is_empty() {
             self.snapshots.push(None);
         } else {
+            let running_only = false;
             // A snapshot is undefined only if a rule fails.
-            let Ok(Some(snapshot)) = simulation.whole_snapshot(false) else { return None };
+            let Ok(Some(snapshot)) = simulation.whole_snapshot(running_only) else { return None };
             self.snapshots.push(Some(snapshot));
         }
         Some(())
@@ -264,8 +267,9 @@ fn random_node(program: &Program, random: &mut ChaCha8Rng) -> NodeId {
     NodeId(random.random_range(..program.nodes.len() as u32))
 }
 
-/// Returns one copy of `message`, or on an ordered channel of the oldest message there. Returns
-/// `None` if it is a timer that an earlier step of the round has cancelled.
+/// Returns one copy of the message to deliver next. That is `message` itself, unless its channel is
+/// ordered, in which case it is the oldest message on that channel. Returns `None` if `message` is
+/// a timer that an earlier step of the round has cancelled.
 fn next_in_place_of(
     simulation: &Simulation<'_>,
     node: NodeId,

@@ -4,6 +4,9 @@
 //! `assume never` is an observer rule over the inputs, so the argument of [`super`] applies to it.
 //! `assume shared` and `assume once` depend only on which facts are equal, and `assume ring` only
 //! on which node each successor is.
+//!
+//! A *valuation* gives each unknown constant a value, and a *case* is a set of valuations. The
+//! *oracle* answers questions about values for one case, or reports that the case must be split.
 
 use crate::path_conditions::oracle::{CaseOracle, SymbolicHalt};
 use crate::path_conditions::possible::decide_relations;

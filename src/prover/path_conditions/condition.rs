@@ -169,7 +169,8 @@ impl ValueEncoding {
         let mut right = self.encode_expr(program, &assumption.right, &mut conjuncts);
 
         // A computed integer is below every symbol, even if it is so large that it has the place of
-        // one. So if the other side is a symbol, we compare that with 0 instead.
+        // one. So if the other side is a symbol, 0 replaces the computed integer, because 0 is
+        // below the places of all symbols.
         match (is_computed(&assumption.left), is_computed(&assumption.right)) {
             (true, false) => left = format!("(ite {} {left} 0)", encode_is_integer(&right)),
             (false, true) => right = format!("(ite {} {right} 0)", encode_is_integer(&left)),

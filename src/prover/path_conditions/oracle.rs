@@ -1,4 +1,5 @@
-//! Answers questions about unknown constants, for one case after another.
+//! Answers questions about unknown constants, for one case after another. A *case* is a set of
+//! *valuations*, each of which gives every unknown a value.
 //!
 //! A question is answered from its terms alone, if possible. Otherwise it is answered from the
 //! conditions and earlier answers of the case, and then by a solver. If both answers are possible,
@@ -174,8 +175,9 @@ impl<'l> CaseOracle<'l> {
         }
     }
 
-    /// Returns a valuation of the current case, as a [place](super::condition) for each unknown.
-    /// Small positive integers are preferred, because they make counterexamples easy to read.
+    /// Returns a valuation of the current case, as a [place](super::condition) for each unknown,
+    /// which is the integer that encodes its value. Small positive integers are preferred, because
+    /// they make counterexamples easy to read.
     ///
     /// # Errors
     /// Returns an error if the solver finds no valuation.

@@ -1,4 +1,6 @@
 //! Settles a case by over-approximating the facts of all runs, as a flow-insensitive analysis does.
+//! A *case* is a set of values for the unknown constants, and is *settled* if they agree on each
+//! comparison that a run can make. The *oracle* answers these questions.
 //!
 //! Rules of all kinds are applied to all *possible* facts at once, until they derive nothing new.
 //! `@next` and `@async` cause no delay, and a negated atom counts as true unless a matching fact

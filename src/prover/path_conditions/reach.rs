@@ -1,5 +1,7 @@
 //! Settles a case by evaluating the steps of all runs over terms. This is more precise than
-//! [`super::possible`], and can terminate where that derives new facts forever.
+//! [`super::possible`], and can terminate where that derives new facts forever. A *case* is a set
+//! of values for the unknown constants, and is *settled* if they agree on each comparison that a
+//! run can make.
 //!
 //! It is a breadth-first search of the transition system (semantics §2), with symbolic
 //! facts. Each local step is evaluated exactly, so negated atoms are decided by the facts of the

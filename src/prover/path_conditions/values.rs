@@ -1,7 +1,8 @@
 //! Turns the [places](super::condition) that the solver has chosen for unknowns back into values.
 //!
-//! An integer is its own place. A place between two symbols of the program needs a new name that
-//! sorts between them, such as `xa` between `x` and `y`.
+//! A *place* is the integer by which the solver knows a value, and an integer is its own place. A
+//! place between two symbols of the program needs a new name that sorts between them, such as `xa`
+//! between `x` and `y`.
 
 use crate::path_conditions::condition::{FIRST_SYMBOL_PLACE, ValueEncoding};
 use dedalus::program::Program;

@@ -18,8 +18,8 @@ const WORK_PER_QUERY: u64 = 300;
 const WORK_PER_NEW_TERM: u64 = 4;
 const WORK_PER_VALUE: u64 = 8;
 
-/// The opaque values of a model are numbered from here on, far from the integers that it is likely
-/// to have.
+/// The *opaque* values of a model, which are neither truth values nor 64-bit integers, are numbered
+/// from here on, far from the integers that it is likely to have.
 const FIRST_OPAQUE_VALUE: i64 = i64::MAX / 2;
 
 /// Calls `body` in a new Z3 context, so that earlier queries of this thread cannot affect its
@@ -86,7 +86,8 @@ impl GroundSolver {
 
     /// Decides whether the asserted formulas have a model, which [`Self::value`] can then read.
     pub fn check(&mut self, max_work: u64, budget: &Budget) -> Satisfiability {
-        let result = self.solve(&[], max_work, budget);
+        let assumptions: &[Bool] = &[];
+        let result = self.solve(assumptions, max_work, budget);
         self.opaque_values.clear();
         self.model = if result == SatResult::Sat { self.solver.get_model() } else { None };
         match result {
@@ -116,7 +117,13 @@ impl GroundSolver {
     /// uninterpreted sort gets a number of its own.
     pub fn value(&mut self, arena: &TermArena, term: TermRef) -> i64 {
         let term = self.translate(arena, term);
-        let value = self.model.as_ref().and_then(|model| model.eval(&term, true)).unwrap_or(term);
+        // With completion, Z3 picks a value for a term that the model leaves open.
+        let model_completion = true;
+        let value = self
+            .model
+            .as_ref()
+            .and_then(|model| model.eval(&term, model_completion))
+            .unwrap_or(term);
         self.work += WORK_PER_VALUE;
 
         if let Some(is_true) = value.as_bool().and_then(|constant| constant.as_bool()) {

@@ -49,7 +49,8 @@ use round::InstantiationRound;
 use semantics::budget::Budget;
 use table::{InstanceIndex, InstanceTable};
 
-/// How far each entry of a portfolio starts ahead of the next, in [`Contender::virtual_time`].
+/// A query works in turns on a *portfolio* of subsets of its axioms. Each entry starts this far
+/// ahead of the next, in [`Contender::virtual_time`].
 const HEAD_START: u64 = 8_000;
 
 /// The limits of one query.
@@ -177,6 +178,7 @@ impl Attempt {
         let mut roots = Vec::new();
         for axiom in 0..axioms.len() {
             if table.axioms[axiom].needs_no_trigger() {
+                // Such an axiom has no variables, so its only instance needs no terms.
                 let root = table.instantiate(axiom, &[]);
                 table.select(root);
                 roots.push(root);

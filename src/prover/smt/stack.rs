@@ -45,7 +45,9 @@ impl StackSolver {
             if stack.check(&self.declarations, assertions, budget) != Satisfiability::Sat {
                 return None;
             }
-            let value = stack.solver.get_model()?.eval(&Int::new_const(constant), true)?;
+            let model_completion = true;
+            let value =
+                stack.solver.get_model()?.eval(&Int::new_const(constant), model_completion)?;
             parse_integer(&value.to_string())
         })
     }

@@ -17,8 +17,8 @@ impl ClausalProgram {
     /// done() :- done.now();
     /// ```
     ///
-    /// Often, a condition that holds once also holds in all late steps. That helps to prove
-    /// confluence, and is a claim about only one run.
+    /// Often, a condition that holds once also holds in all *late* steps, that is, from some step
+    /// on. That helps to prove confluence, and is a claim about only one run.
     pub fn separate_latches(&mut self) {
         let structure = PredicateStructure::new(self);
         for predicate in 0..self.predicates.len() {
@@ -58,8 +58,14 @@ impl ClausalProgram {
         let original = self.predicates[latch].clone();
         let name = format!("{}.now", original.name);
         let columns = (original.classes, original.sorts);
-        let condition =
-            self.add_predicate(&name, TimeDomain::Local, true, PredicateKind::Derived, columns);
+        let is_located = true;
+        let condition = self.add_predicate(
+            &name,
+            TimeDomain::Local,
+            is_located,
+            PredicateKind::Derived,
+            columns,
+        );
         self.predicates[condition].is_endless = original.is_endless;
 
         for clause in &mut self.clauses {
@@ -90,10 +96,11 @@ impl ClausalProgram {
 
             let name = format!("{}.ever", head.name);
             let columns = (head.classes, head.sorts);
+            let is_located = false;
             let history = self.add_predicate(
                 &name,
                 TimeDomain::Global,
-                false,
+                is_located,
                 PredicateKind::Derived,
                 columns,
             );

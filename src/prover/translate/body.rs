@@ -190,6 +190,7 @@ impl<'b, 'p> ClauseBuilder<'b, 'p> {
         }
 
         if let Some(node) = self.only_visible_node(atom.relation) {
+            // The location must be that node, or a wildcard that no other column repeats.
             let can_use_node = match &arguments[0] {
                 Argument::Given(location) => *location == node,
                 wildcard @ Argument::Any(_) => !arguments[1..].contains(wildcard),
@@ -226,7 +227,8 @@ impl<'b, 'p> ClauseBuilder<'b, 'p> {
         let predicate = if lists_nodes { rules.node } else { read };
         let mut literals = vec![ClauseLiteral::Positive(ClauseAtom { predicate, arguments })];
 
-        // A shared predicate loses its location later, and then no longer says that this is a node.
+        // If all nodes share a static predicate, its location column is dropped later. The atom
+        // then no longer implies that `location` is a node, so a separate literal says so.
         let may_be_shared =
             rules.predicates[read].time == TimeDomain::Static && rules.predicates[read].is_located;
         if self.viewpoint == Viewpoint::Observer && may_be_shared {
@@ -235,9 +237,9 @@ impl<'b, 'p> ClauseBuilder<'b, 'p> {
         literals
     }
 
-    /// Returns the predicate that an atom reads. For the sake of searches, a lemma reads helper
-    /// relations that remember all facts of others. Here its atoms mean "at some time" anyway, so
-    /// it reads the originals.
+    /// Returns the predicate that an atom reads. So that searches can check a lemma, its atoms were
+    /// redirected to helpers that remember all past facts of a relation. In the prover, these atoms
+    /// mean "at some time" anyway, so they read the original relations.
     fn predicate_to_read(&self, relation: RelationId) -> PredicateIndex {
         let remembered = &self.translator.program.premises.seen;
         match remembered.iter().find(|(helper, _)| *helper == relation) {

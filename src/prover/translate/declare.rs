@@ -27,10 +27,11 @@ impl Translator<'_> {
             };
             self.declare_relation(id, time);
         }
+        let is_located = false;
         self.rules.node = self.add_predicate(
             "node",
             TimeDomain::Static,
-            false,
+            is_located,
             PredicateKind::BuiltIn("node"),
             vec![NODES],
         );
@@ -89,17 +90,21 @@ impl Translator<'_> {
 
     /// Adds a local predicate whose only column is its location.
     fn declare_step_flag(&mut self, name: &str, kind: PredicateKind) -> PredicateIndex {
-        self.add_predicate(name, TimeDomain::Local, true, kind, vec![NODES])
+        let is_located = true;
+        self.add_predicate(name, TimeDomain::Local, is_located, kind, vec![NODES])
     }
 
     /// Turns a lattice relation `r` into an aggregate over a new predicate `r.part`.
     fn declare_parts(&mut self, relation: RelationId, lattice: &Lattice) {
         let function = match lattice {
+            // All facts have the same value in this column, so there is nothing to merge.
             Lattice::Bool(_) => return,
             Lattice::Max => AggregateKind::Greatest,
             Lattice::Min => AggregateKind::Least,
             Lattice::Set => AggregateKind::Collection,
             _ if lattice.is_proved() => {
+                // A lattice is identified by the first relation that uses it, so that all such
+                // relations share one order.
                 let mut relations = self.program.relations.iter();
                 let first_user = relations.position(|user| user.lattice.as_ref() == Some(lattice));
                 AggregateKind::Join(

@@ -22,8 +22,8 @@ impl Translator<'_> {
     }
 }
 
-/// If one item of a relation was left out, the axioms must say nothing about the relation. So this
-/// removes what its other items have added.
+/// If one rule or fact of a relation has no translation, the axioms must say nothing about the
+/// relation. So this removes what its other rules and facts have added.
 fn unconstrain_arbitrary_predicates(rules: &mut ClausalProgram) {
     rules.clauses.retain(|clause| match rules.predicates[clause.head.predicate].kind {
         PredicateKind::Derived => true,

@@ -57,14 +57,15 @@ pub fn roles(program: &Program) -> Vec<(RelationId, BTreeSet<Value>)> {
 
 /// Returns the literal that a node has a role.
 fn has_role(role: RelationId, node: &SmtTerm) -> ClauseLiteral {
-    // Any location will do, because roles are shared and so lose their location later.
+    // Any location will do, because all nodes have the same facts of a role, so its location column
+    // is dropped later.
     let arguments = vec![node.clone(), node.clone()];
     ClauseLiteral::Positive(ClauseAtom { predicate: predicate_of(role), arguments })
 }
 
 impl Translator<'_> {
-    /// Adds all assumptions, lemmas and hints. The rules must be translated by now, because some
-    /// assumptions are about their constants.
+    /// Adds all assumptions, lemmas and hints (lemmas that only proofs read). The rules must be
+    /// translated by now, because some assumptions are about their constants.
     pub fn add_premises(&mut self) {
         let program = self.program;
         self.assume_declarations();
@@ -166,7 +167,8 @@ impl Translator<'_> {
         }
     }
 
-    /// Adds a hint, and unifies the classes of the columns that it joins or compares.
+    /// Adds a hint, and unifies the classes of the columns that it joins or compares. A *class* is
+    /// a set of columns that will get the same sort.
     fn add_hint(&mut self, cube: &Cube) {
         let mut class_of_variable = BTreeMap::new();
         for (operand, class) in self.classify_operands(cube) {
@@ -266,6 +268,7 @@ impl Translator<'_> {
             return;
         }
         if serial.len() == program.nodes.len() {
+            // Empty lists and `None` both stand for all nodes.
             self.assume(ProofAssumption::Serial(Vec::new(), Vec::new()), Statement::Serial(None));
             return;
         }

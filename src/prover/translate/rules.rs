@@ -108,8 +108,9 @@ pub struct Predicate {
     pub kind: PredicateKind,
     /// `None` if it has no `@async` clauses.
     pub arrival: Option<ArrivalKind>,
-    /// For an offered input: the helper with the whole body of its rule, which must hold in the
-    /// idle step.
+    /// For an offered input: the helper with the whole body of its rule, which says when the node
+    /// may take the input. The body must hold in the step that the node would take instead, from
+    /// the same state, if it received nothing (its *idle step*).
     pub enabled: Option<PredicateIndex>,
     /// For a timer: the heads of its `delete` rules, each with the columns of the timer that it
     /// matches.
@@ -117,7 +118,8 @@ pub struct Predicate {
     /// Whether its facts stay forever, as with `keep` and `history`. No clause says so, because
     /// special axioms do.
     pub is_kept: bool,
-    /// Whether it has facts in finitely many steps only.
+    /// Whether it has facts in finitely many steps only. This is about *when* facts hold, whereas
+    /// `is_endless` is about *how many* there are: a static input has neither flag.
     pub ends: bool,
     /// Whether a run may have infinitely many different facts of it, as with a counter.
     pub is_endless: bool,
@@ -132,8 +134,9 @@ pub struct Predicate {
 
 impl Predicate {
     /// Whether a fact that ever holds does so for a first time, as an induction needs. This fails
-    /// for observers other than history: positions range over all integers, and an observer can
-    /// have a fact at all of those before the run.
+    /// for observers other than history. Positions range over all integers, including the
+    /// infinitely many before the run, and an observer such as `none() :- notin p(#a)` needs no
+    /// step to become true. So it can hold at all of these positions, none of which is the first.
     pub fn has_first_step(&self) -> bool {
         self.time != TimeDomain::Global || self.is_kept
     }
@@ -284,8 +287,8 @@ pub enum ProofAssumption {
     Declared(usize),
     /// The key of an input, by its index in [`dedalus::program::Program::keys`].
     Key(usize),
-    /// Each role has at least one node, and all nodes know them. No node has two roles. The other
-    /// nodes of the program exist, and have none.
+    /// Each role has at least one member, and every node knows the members of every role. No node
+    /// has two roles. The nodes that the program names outside of roles exist, and have no role.
     Roles,
     /// No node has this name. Rules use it as a value, and the network of the program has no such
     /// node.
@@ -342,7 +345,8 @@ pub struct ClausalProgram {
     pub assumptions: Vec<(ProofAssumption, Statement)>,
     /// For each lemma, the relation of its property and the body that it forbids.
     pub lemmas: Vec<(RelationId, Vec<ClauseLiteral>)>,
-    /// The cubes of [`dedalus::program::Premises::hints`].
+    /// The cubes of [`dedalus::program::Premises::hints`]. A *hint* is a lemma that only proofs
+    /// read, and its *cube* is the conjunction of literals that it forbids.
     pub hints: Vec<Cube>,
     /// Maps projections to their history predicates (see [`Self::add_histories`]).
     pub histories: BTreeMap<PredicateIndex, PredicateIndex>,
@@ -391,7 +395,7 @@ impl ClausalProgram {
     }
 
     /// Returns the predicate in the heads of the clauses for a relation. That is its own, except
-    /// for a lattice relation, whose clauses derive its parts.
+    /// for a lattice relation, whose clauses derive its *parts*, the values that it then merges.
     pub fn head_predicate(&self, relation: PredicateIndex) -> PredicateIndex {
         self.predicates[relation].members().unwrap_or(relation)
     }
@@ -429,8 +433,9 @@ impl ClausalProgram {
         self.predicates[predicate].is_kept || self.clauses_of(predicate).any(stores_facts)
     }
 
-    /// Returns the class and the sort of each column of a table. Messages that are in flight or
-    /// were sent have two extra columns: the sender, and the position at which it sent them.
+    /// Returns the class and the sort of each column of a predicate under an aspect, such as `kept`
+    /// or `flying`. Messages that are in flight or were sent have two extra columns: the sender,
+    /// and the position at which it sent them.
     pub fn columns(&self, (aspect, predicate): RelationAspect) -> Vec<(ClassIndex, Sort)> {
         let Predicate { classes, sorts, arrival, .. } = &self.predicates[predicate];
         let mut columns: Vec<_> = classes.iter().copied().zip(sorts.iter().cloned()).collect();

@@ -41,6 +41,7 @@ pub fn drop_locations(rules: &mut ClausalProgram) {
         if let Statement::Key(predicate, columns) = statement
             && shared.contains(predicate)
         {
+            // A key starts with the location. Without that, the other columns move left by one.
             *columns = columns[1..].iter().map(|column| column - 1).collect();
         }
     }
@@ -109,8 +110,9 @@ fn ignores_location(clause: &NormalClause, shared: &BTreeSet<PredicateIndex>) ->
     clause.location.as_ref().is_some_and(|node| node.is_variable() && !used.contains(node))
 }
 
-/// Drops the location of each shared atom, unless the hint could lose a match by that. Such an atom
-/// then has more columns than its predicate, which keeps the prover from using the hint.
+/// Drops the location of each shared atom in a hint (a lemma that only proofs read), unless the
+/// hint could lose a match by that. An atom that keeps its location has more columns than its
+/// predicate, so the prover will not use the hint.
 fn drop_locations_in_hint(hint: &mut Cube, shared: &BTreeSet<PredicateIndex>) {
     let original = hint.clone();
     for ((_, predicate), row) in &mut hint.present {

@@ -32,7 +32,8 @@ pub struct PredicateStructure {
     pub is_deterministic: Vec<bool>,
     /// Whether each run has finitely many different facts of it.
     pub is_finite: Vec<bool>,
-    /// Whether an arrival can only add facts of it, compared to the idle step from the same state.
+    /// Whether an arrival can only add facts of it, compared to a step from the same state in which
+    /// nothing arrives.
     pub is_monotonic: Vec<bool>,
 }
 
@@ -102,7 +103,7 @@ impl PredicateStructure {
 
 impl ClausalProgram {
     /// Returns, for each predicate, the fewest `@async` hops by which it influences one of
-    /// `targets`. The number of predicates stands for infinity.
+    /// `targets`. A predicate that influences none gets the number of predicates, as infinity.
     pub fn message_distances(&self, targets: &[PredicateIndex]) -> Vec<usize> {
         let infinity = self.predicates.len();
         let mut distances = vec![infinity; self.predicates.len()];
@@ -201,8 +202,8 @@ impl<'r> Graph<'r> {
         Components { members, index_of }
     }
 
-    /// Starts with a flag for each predicate, and clears that of the head of each edge which is not
-    /// allowed, until nothing changes. `is_allowed` gets the current flags.
+    /// Starts with one flag for each predicate. As long as `is_allowed` rejects an edge whose head
+    /// is flagged, clears the flag of that head. `is_allowed` gets the current flags.
     fn greatest_fixpoint(
         &self,
         candidates: impl Iterator<Item = bool>,

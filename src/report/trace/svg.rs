@@ -1,5 +1,5 @@
-//! Traces as an SVG file: the claim, and the steps beside their sequence diagram. Sizes are in
-//! pixels.
+//! Traces as an SVG file: what they show, such as a violated property, and the steps beside their
+//! sequence diagram. Sizes are in pixels.
 
 use super::diagram::{Diagram, RowPosition, markers};
 use super::lists::{wrap_item, wrap_list};

@@ -1,5 +1,6 @@
 //! An index of states by their signatures, which finds the few that can cover a given state or be
-//! covered by it.
+//! covered by it. A *signature* is a set of bits, and a state can cover (subsume) another only if
+//! it has all the bits of the other.
 //!
 //! It is a signature tree (Deppisch, *S-tree: a dynamic balanced signature index for office
 //! retrieval*, SIGIR 1986): each branch knows which bits some or all of its members have, so a

@@ -1,4 +1,5 @@
-//! Stores the states of a search, and finds those that others cover.
+//! Stores the states of a search, and finds those that others cover. A state *covers* another if it
+//! can match all its steps and violations.
 //!
 //! Only states of the same class ([`StateDigest::class`]) can cover each other. So the classes are
 //! divided among *workers*, which can be in other processes, and each worker divides its classes
@@ -42,7 +43,8 @@ pub struct OfferedBatch<'c> {
 pub struct AcceptedState {
     /// Its index in the offer.
     pub index: u32,
-    /// Whether it was not stored, because it can be joined with a stored state.
+    /// Whether it was not stored, because it can be joined with a stored state. Their *join* is one
+    /// state that covers both.
     pub is_joinable: bool,
     /// Where it was stored. If it is joinable, this is the address of the state to join it with.
     pub address: StateAddress,
@@ -166,7 +168,8 @@ impl Shard {
         let class_start = class.class_start;
         let stored = |slot: u32| nth_state(&self.words, state.len(), slot as usize);
 
-        // Only the system can compute a join, so the caller does that and offers the result.
+        // Only the system can compute a join, so the caller does that and offers the result. A
+        // partner can have any signature, and every signature includes `NO_BITS`.
         let is_partner =
             |slot| order.can_join(stored(slot), state) && !order.covers(state, stored(slot));
         if order.has_joins()

@@ -26,6 +26,7 @@ impl StateLabel {
     ) -> StateLabel {
         // A run that stays here has to deliver the messages in flight, if there are any.
         let may_stay = choices.iter().zip(is_self_loop).any(|(choice, is_self_loop)| {
+            // `inbox` identifies the set of delivered facts, and 0 is the empty set.
             let delivers = choice.inbox != 0;
             is_self_loop && (delivers || system.at_rest(state))
         });

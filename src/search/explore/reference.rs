@@ -45,8 +45,9 @@ pub struct ReferenceSearch {
 }
 
 impl ReferenceSearch {
-    /// Prepares a search. Given a slot, it resumes from the checkpoint there, if any, and saves new
-    /// ones. If the checkpoint cannot be read, the search ends as if it had been interrupted.
+    /// Prepares a search. Given a slot, which is its place in a checkpoint file, it resumes from
+    /// the checkpoint there, if any, and saves new ones. If the checkpoint cannot be read, the
+    /// search ends as if it had been interrupted.
     pub fn new(system: &mut dyn Explorable, budget: Budget, slot: Option<CheckpointSlot>) -> Self {
         let mut initial = Vec::new();
         system.initial(&mut initial);

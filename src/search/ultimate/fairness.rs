@@ -101,7 +101,8 @@ pub struct GraphRegion<'a> {
     pub message_sets: SetInterner,
     /// The weakly fair steps of the states analyzed so far, if they have any.
     obligations: FxHashMap<u32, Vec<MessageNumber>>,
-    /// The waiting parts of the whole region, once a system with history has needed them.
+    /// The waiting parts of the whole region, once a system with history has needed them. In a
+    /// *waiting part*, the system can stay busy forever while a timer stays set.
     pub(super) waiting: Option<Rc<WaitingParts>>,
 }
 
@@ -189,6 +190,8 @@ impl<'a> GraphRegion<'a> {
     pub fn component(&mut self, states: Vec<u32>) -> Result<GraphComponent, TransitionError> {
         let (mut component, mut early) = self.transitions(states)?;
         if !early.is_empty() {
+            // An early transition fires a timer while the system has other work. It can repeat only
+            // if that work could go on forever, in a waiting loop.
             let waiting = WaitingParts::new(self, &component)?;
             early.retain(|edge| waiting.loop_starts(self, component.source(edge), edge).is_some());
             component.edges.append(&mut early);

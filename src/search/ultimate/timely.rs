@@ -26,12 +26,13 @@
 //! the component has a state on a waiting loop that differs only in its snapshot, and from which
 //! the same steps are possible.
 //!
-//! **Nor does history.** If a waiting loop records something, the run with the inserted loops ends
-//! in a component with a larger history than the run without them. So with history we collect the
-//! waiting parts of all components.
+//! **Nor does history.** If a waiting loop adds a fact to a `history` relation, the run with the
+//! inserted loops ends in a component with a larger history than the run without them. So with
+//! history we collect the waiting parts of all components.
 //!
-//! **Approximated counts.** A graph with ω contains every waiting loop of the program, so it keeps
-//! all timely runs. Its part without ω has only real loops, so its runs are timely.
+//! **Approximated counts.** The count ω stands for any large number of copies. A graph with ω
+//! contains every waiting loop of the program, so it keeps all timely runs. Its part without ω has
+//! only real loops, so its runs are timely.
 
 use super::fairness::{ComponentEdge, GraphComponent, GraphRegion};
 use super::lasso::{ChoicePath, LoopClaim, cycle};

@@ -110,6 +110,7 @@ impl<'p> Naive<'p> {
         let program = self.program;
         let mut errors = RuntimeErrors::new();
         for (id, rule) in RuleId::enumerate(&program.observers) {
+            // The history rules are the inductive ones among the observer rules.
             if rule.kind != RuleKind::Inductive {
                 continue;
             }

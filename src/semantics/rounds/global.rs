@@ -264,6 +264,7 @@ impl<'p> Translator<'p> {
         // Only a node that takes a step can send or carry facts, and a stopped node derives none.
         match &sender {
             Expr::Constant(value) if self.program.node_of(*value).is_none() => {
+                // This guard is never true, so it switches the rule off.
                 add_guard(&mut translated, self.network, Term::Constant(*value));
             }
             Expr::Constant(value) if rule.kind != RuleKind::Deductive => {

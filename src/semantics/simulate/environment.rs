@@ -18,7 +18,8 @@ pub(super) struct AsyncEffects {
     pub timers: Vec<Fact>,
     /// The facts of `delete` rules.
     pub cancellations: Vec<Fact>,
-    /// The inputs that may come, if the step is idle.
+    /// The inputs that `may` and `must` rules allow. They count only if this step is *idle*, which
+    /// means that it receives nothing. The node can then take one of them instead.
     pub offers: Vec<Fact>,
 }
 
@@ -157,7 +158,8 @@ impl Simulation<'_> {
         let Ok((next, sent)) = self.idle_step(node) else { return false };
 
         let timers = self.timers(node);
-        let keeps_timers = sent.timers_after(self.program, &timers, false) == timers;
+        let restarts = false;
+        let keeps_timers = sent.timers_after(self.program, &timers, restarts) == timers;
         let has_obligation =
             sent.offers.iter().any(|offer| self.program.is_obligation(offer.relation));
         next == *self.carried(node) && sent.messages.is_empty() && keeps_timers && !has_obligation
@@ -224,7 +226,8 @@ impl Simulation<'_> {
         Ok(self.nodes[node].shown.insert(Arc::new(shown)).clone())
     }
 
-    /// Returns all facts of the current global snapshot. See [`Snapshot::facts`].
+    /// Returns all facts of the current global snapshot. With `running_only`, crashed nodes are
+    /// left out. See [`Snapshot::facts`].
     ///
     /// # Errors
     /// Fails if an observer rule fails. The rule in the error is an index into

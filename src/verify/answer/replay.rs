@@ -227,6 +227,7 @@ fn settle_history(
             schedule.stem.push(step.clone().with_waiting_loops(Vec::new()));
         }
     }
+    // The history keeps growing, which we report as too many facts.
     Err(StopReason::Bound(Bound::Facts))
 }
 

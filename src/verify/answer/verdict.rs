@@ -219,8 +219,9 @@ fn limit_to_blame(problem: &Problem<'_>, known: &Evidence, budget: &Budget) -> O
         return Some(bound);
     }
 
-    // No limit is recorded if the search was dismissed, as in an interim answer, or if time ran out
-    // between finding a contested fact and finding the two runs for it.
+    // No limit is recorded if the search was dismissed (cut short by the scheduler), as in an
+    // interim answer, or if time ran out between finding a contested fact and finding the two runs
+    // for it.
     let lacks_divergence =
         problem.goals.outcome && known.outcome.is_open() && !known.contested.is_empty();
     if known.stop_reason.is_some() || lacks_divergence {
@@ -229,8 +230,9 @@ fn limit_to_blame(problem: &Problem<'_>, known: &Evidence, budget: &Budget) -> O
     None
 }
 
-/// Returns whether the prover has shown some goal, unless that was plain confluence, as the only
-/// goal and without any assumption.
+/// Returns whether some goal rests on the prover, whose proofs can make assumptions. There is one
+/// exception: confluence is the only goal, no `choice` or compared input qualifies it, and its
+/// proof has used no assumption.
 fn may_rest_on_assumptions(problem: &Problem<'_>, known: &Evidence) -> bool {
     let Problem { program, goals, .. } = problem;
     let uses_prover =

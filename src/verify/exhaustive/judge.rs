@@ -1,5 +1,5 @@
-//! Turns the graph of a finished reference search into evidence: which facts are certain or
-//! contested, which properties hold, and which runs show it.
+//! Turns the graph of a finished reference search into evidence: which facts are certain (in every
+//! outcome) or contested (in only some), which properties hold, and which runs show it.
 //!
 //! The graph may approximate message counts ([`super::reference`]). So a goal holds only if it does
 //! in the whole graph, and a counterexample must lie in the *exact part*, the states that are
@@ -117,6 +117,7 @@ impl Judge<'_> {
         fair_runs: &FairRuns,
         exact: Option<&BitVec>,
     ) {
+        // If the exact part has no fair component, every fair run exceeds the exact counts.
         let messages_pile_up = fair_runs.approximate.is_some() && fair_runs.real.components == 0;
         if self.task.program.is_timely() && messages_pile_up {
             evidence.piling_relations = self.system.pumped_relations();
@@ -158,7 +159,8 @@ impl Judge<'_> {
     fn explain_stop(&mut self) -> Option<StopReason> {
         match self.exploration.stopped {
             None if self.has_overflowing_channel() => Some(StopReason::Bound(Bound::Copies)),
-            // A search that has found a pumped message starts over, and is never asked this.
+            // A search that has found a pumped message (a loop adds copies of it) starts over
+            // instead of being judged.
             None | Some(ExplorationStop::Pumped(_)) => None,
             Some(ExplorationStop::Dismissed) => Some(StopReason::Dismissed),
             Some(ExplorationStop::At { stop: TransitionError::Bound(bound), state }) => {
@@ -207,7 +209,8 @@ impl Judge<'_> {
             }
         }
 
-        // If the path has approximated message counts, the error may not occur in any real run.
+        // If the path has approximated message counts, the error may not occur in any real run. The
+        // approximation is then to blame, which `Bound::Copies` says.
         let schedule = self.finite_schedule(&path);
         if failing_step(self.task.program, &schedule).is_some() {
             StopReason::RuntimeError { error, schedule }

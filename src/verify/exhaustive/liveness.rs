@@ -61,7 +61,9 @@ pub fn evidence(program: &Program, search: FairSearch<'_>, end: SearchEnd) -> Ev
     }
     for (goal, run) in violations {
         if goal == FAILURE {
-            // The run should end with a runtime error. If it does not, it was spurious.
+            // The run should end with a runtime error. If it does not, it was spurious. We then
+            // report `Bound::Copies`, the limit for approximated message counts, which makes the
+            // caller fall back on the reference search.
             let error = StopReason::from_failing_run(program, &run);
             evidence.stop_reason = Some(error.unwrap_or(StopReason::Bound(Bound::Copies)));
         } else {
@@ -79,8 +81,8 @@ fn outcome_evidence(program: &Program, comparison: ComparedOutcomes) -> Evidence
         None => KnownStatus::Open,
     };
 
-    // Endings that differ only in their inputs, or in which nodes have crashed, have the same
-    // model.
+    // An *ending* is a model with the inputs and the crashed nodes of its runs. Endings that differ
+    // only in their inputs, or in which nodes have crashed, have the same model.
     let endings = comparison.endings;
     let mut models: Vec<_> = endings.iter().map(|ending| ending.model.clone()).collect();
     models.sort();
@@ -99,6 +101,8 @@ fn outcome_evidence(program: &Program, comparison: ComparedOutcomes) -> Evidence
         ..Evidence::open(program)
     };
     if program.faults.crashes > 0 || program.compares_inputs() {
+        // `real_count` counts the endings of real runs. Here, several of them can share a model, so
+        // we count the distinct models instead.
         evidence.models_found = evidence.models.len();
         evidence.endings = endings.into_iter().collect();
     }

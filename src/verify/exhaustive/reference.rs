@@ -7,9 +7,10 @@
 //! message only up to a *cap* K, above which the count is ω ([`explorer::system::network`]). The
 //! resulting graph is read in two ways:
 //!
-//! - The whole graph contains all runs, and perhaps more. So what is certain there is certain.
+//! - The whole graph contains all runs, and perhaps more. So a fact that is in all its outcomes is
+//!   in all real ones: it is *certain*.
 //! - The *exact part*, which is reachable without ω, contains only real runs, but none with more
-//!   than K copies in flight. So what is contested there is contested.
+//!   than K copies in flight. So a fact that is in only some of its outcomes is really *contested*.
 //!
 //! If neither decides a fact, K grows, up to [`MAX_CAP`], or further if a node is `serial`. If a
 //! limit then ends the search, its exact part still counts.
@@ -83,8 +84,9 @@ impl<'d> ReferenceSearches<'d> {
         self.running.is_none()
     }
 
-    /// Returns whether now is the time to try a relaxed program: the latest step has completed the
-    /// search with the first cap, and that left the outcome undecided.
+    /// Returns whether now is the time to try a relaxed program (one with fewer restrictions or
+    /// rules): the latest step has completed the search with the first cap, and that left the
+    /// outcome undecided.
     pub fn wants_relaxation(&self) -> bool {
         self.wants_relaxation
     }
@@ -172,6 +174,7 @@ impl<'d> ReferenceSearches<'d> {
                     .pumped
                     .extend(messages.iter().map(|&key| system.sender_and_message(key)));
             }
+            // This search has ended early, but there is a result with a smaller cap.
             Some(stopped) if self.best.is_some() => {
                 if let (Storage::File(checkpoints), ExplorationStop::At { .. }) = (storage, stopped)
                 {
@@ -225,6 +228,7 @@ impl<'d> ReferenceSearches<'d> {
             && may_be_confluent;
         self.is_finished =
             !greater_cap_may_help || cap >= max_cap(task.program, &evidence.statistics);
+        // Only a program with a `serial` node goes beyond `MAX_CAP`, and it does so by doubling.
         self.counting.cap = if cap < MAX_CAP { cap + 1 } else { 2 * cap };
         if !self.is_finished {
             info!(

@@ -1,4 +1,5 @@
-//! Looks for shorter counterexamples to `never` properties than a search on tables has found.
+//! Looks for shorter counterexamples to `never` properties than the safety or liveness search has
+//! found.
 //!
 //! A reduction may leave out the shortest run to a violation. The reference search is breadth-first
 //! and has no reductions, so it finds that run, if it gets far enough on a small budget.

@@ -251,8 +251,9 @@ impl Inference<'_> {
     fn visit_assumptions(&mut self) {
         for (premise, _) in &self.program.premises.assumptions {
             match premise {
-                // `assume never` may allow an instance but not its image, so we give up all
-                // symmetry. Unifying its columns, as for a rule, would take values away from them.
+                // `assume never` may allow an instance but not a renamed copy of it, so we give up
+                // all symmetry. Unifying its columns, as for a rule, would take values away from
+                // them.
                 Premise::Never(_) => self.sorts.mark_all_ordered(),
                 Premise::Ring(_) | Premise::Shared(_) | Premise::Once(_) | Premise::Node(_) => {}
             }
@@ -327,6 +328,8 @@ impl Inference<'_> {
             Condition::Member { pattern, value, each, .. } => {
                 let whole = self.sorts.new_slot();
                 self.visit_expr(whole, value);
+                // With `each`, the pattern matches the elements of the value, and otherwise the
+                // value itself.
                 let matched = if *each { self.sorts.parts_slot(whole) } else { whole };
                 self.visit_pattern(matched, pattern);
             }

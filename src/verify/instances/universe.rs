@@ -13,8 +13,8 @@ use dedalus::program::{Constant, Premise, Program, RelationId, RelationKind, Spe
 use itertools::Itertools;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The maximum number of permutations under which instances are compared, which is 7!. If a sort
-/// would exceed it, its values are not exchanged.
+/// The maximum number of permutations under which instances are compared, which is 7!. If a sort (a
+/// group of columns that share their values) would exceed this limit, its values are not exchanged.
 const MAX_PERMUTATIONS: usize = 5040;
 
 /// More values than this have too many permutations all by themselves.

@@ -5,8 +5,9 @@
 //!
 //! While it works, it can raise an *alarm*: it has reached a state that appears to violate a
 //! property ([`SearchProgress::violates_invariant`]). It returns its counterexamples only when it
-//! ends, so we may dismiss it to get them sooner. Because a search can have more runs than the
-//! program, the alarm may turn out to be false, and then the search has to start over.
+//! ends, so we may *dismiss* it (end it early) to get them sooner. Because a search can have more
+//! runs than the program, the alarm may turn out to be false, and then the search has to start
+//! over.
 
 use crate::exhaustive::{ExhaustiveSearch, initial_state};
 use crate::knowledge::{Evidence, StopReason};
@@ -102,7 +103,8 @@ fn run_until_tick(
     request: &JobRequest<'_, '_>,
     resources: &mut Resources<'_>,
 ) -> Result<JobResult, FalseAlarm> {
-    // With a head start, the racing searches are due as soon as this one has begun.
+    // A head start sets the clock of the competing searches ahead, so that they are due as soon as
+    // this one has begun.
     let pauses_at_once = task.options.head_start > 0 && search.work == 0;
     let work = if pauses_at_once { request.work.min(1) } else { request.work };
     let pause_at = search.work + work;
@@ -136,6 +138,8 @@ fn run_until_tick(
 /// Returns whether a search of this size should end at an alarm, instead of finishing its other
 /// goals.
 fn should_end_at_alarm(task: &Task<'_>, until: StopCondition, progress: SearchProgress) -> bool {
+    // A task without a count is for a list of models or for a run, which a violation does not make
+    // unnecessary.
     let Some(goal_count) = task.goal_count else { return false };
     match until {
         StopCondition::Refuted | StopCondition::Violated | StopCondition::AllDecided

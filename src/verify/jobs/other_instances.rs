@@ -97,6 +97,7 @@ impl<'d> Job<'d> for RandomInstances<'d> {
         let search = self.search.get_or_insert_with(|| {
             RandomSearch::new(&problem, bare, self.size, request.plan, request.budget)
         });
+        // Other jobs may have decided some goals since the search was created.
         search.problem.goals = problem.goals;
 
         let work_before = search.work;
@@ -296,9 +297,10 @@ impl<'s> RandomSearch<'s> {
         let budget = Budget { max_transitions, ..self.budget.clone() };
         let mut family = Family::new(&self.problem, self.plan, &self.budget);
         let answer = family.decide_case(&text, &read, &budget, &mut |_| ()).ok()?;
-        family.add_case(&text, read, answer, None);
-
-        let (answer, refuting) = family.finish(None);
+        let unsettled = None;
+        family.add_case(&text, read, answer, unsettled);
+        let enumeration_limit = None;
+        let (answer, refuting) = family.finish(enumeration_limit);
         Some(RandomCounterexample {
             answer,
             instance: refuting?,

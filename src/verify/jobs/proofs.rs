@@ -107,7 +107,8 @@ impl ProofJob {
             return self.full_limits;
         }
 
-        // For one instance, the job keeps to its share, and nobody asks for a certificate.
+        // For one instance, the job keeps to the requested amount of work, and nobody asks for a
+        // certificate (a saved proof).
         let work = self.full_limits.work.min(request.work as u64);
         ProofLimits {
             work,
@@ -146,9 +147,10 @@ impl Job<'_> for ProofJob {
     }
 }
 
-/// Audits the proofs of several goals before they exist, which is possible because an audit does
-/// not read their queries. Otherwise, a timeout or an interrupt after the first few goals would
-/// leave no time for an audit, and their proofs would be lost.
+/// Audits the proofs of several goals before they exist, which is possible because an audit tests
+/// the goals and the translation against the reference evaluator, and does not read the solver's
+/// queries. Otherwise, a timeout or an interrupt after the first few goals would leave no time for
+/// an audit, and their proofs would be lost.
 ///
 /// Returns `None` unless the audit passes. A contradiction means nothing yet, because a goal may
 /// simply be false, so the scheduler then audits whatever is proved as usual.

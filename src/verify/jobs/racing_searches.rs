@@ -1,4 +1,5 @@
-//! Searches that race the lead search on its task, because they occasionally finish much sooner.
+//! Searches that race the lead search (the main exhaustive search) on its task, because they
+//! occasionally finish much sooner.
 //!
 //! A racing search starts over each time that it is due, with more work than before. So it holds no
 //! memory in between, and if it never wins, it costs only a fixed share of the time.
@@ -69,6 +70,7 @@ impl<'d> Job<'d> for RacingSearch<'d> {
             self.lead_algorithm = Some(lead_algorithm);
             self.variants = self.choose_variants(task, lead_algorithm);
         }
+        // Once the lead search seems to have found a violation, a race would only delay it.
         !self.variants.is_empty() && !request.lead.progress.violates_invariant
     }
 
@@ -124,6 +126,7 @@ impl<'d> RacingSearch<'d> {
         let ends_at_violation = variant.is_for_verdict() || self.strategy == Strategy::Relaxed;
 
         let attempt = loop {
+            // This order means that the safety search has fallen back on the liveness search.
             if search.algorithms.ends_with(&[Algorithm::Safety, Algorithm::Liveness]) {
                 break Attempt::Hopeless { reason: "the safety search cannot handle it" };
             }

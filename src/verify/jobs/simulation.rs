@@ -58,8 +58,9 @@ fn wanted_goals(request: &JobRequest<'_, '_>) -> Goals {
     let JobRequest { problem, clock, .. } = request;
     let mut goals = request.open_goals();
 
-    // A divergence would end the search, but a small search should finish, since it then lists all
-    // contested facts. For a problem about all instances, any divergence will do.
+    // A divergence (two runs with different outcomes) would end the search, but a small search
+    // should finish, since it then lists all facts in which outcomes differ. For a problem about
+    // all instances, any divergence will do.
     let search_may_finish_soon = !clock.has_ended && clock.work < LARGE_SEARCH / 4;
     if search_may_finish_soon && problem.inputs != InputDomain::Any {
         goals.outcome = false;
@@ -156,8 +157,8 @@ fn find_divergence(program: &Program, sampler: &mut Sampler<'_>) -> Evidence {
     }
 }
 
-/// Returns, for each group and each fact that is contested in it, the simplest outcome with the
-/// fact and the simplest one without.
+/// Returns, for each group of outcomes that must agree and each fact in which they differ, the
+/// simplest outcome with the fact and the simplest one without.
 fn find_disagreements<'o>(
     program: &Program,
     outcomes: &'o [SampledOutcome],

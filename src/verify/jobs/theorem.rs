@@ -41,7 +41,7 @@ impl Job<'_> for TheoremJob {
         }
 
         // Properties need a search anyway, and a small one also finds the outcome. In that case,
-        // the theorem waits for the first tick.
+        // the theorem waits for the first tick, at which that search pauses.
         let is_before_first_tick = request.clock == WorkClock::default();
         let needs_search =
             !problem.goals.properties.is_empty() && problem.inputs == InputDomain::Given;

@@ -27,8 +27,8 @@ pub enum StopReason {
 }
 
 impl StopReason {
-    /// Returns why a search on tables is not complete. For a runtime error this is `None`, because
-    /// the caller still has to find the run and pass it to [`Self::from_failing_run`].
+    /// Returns why a safety or liveness search is not complete. For a runtime error this is `None`,
+    /// because the caller still has to find the run and pass it to [`Self::from_failing_run`].
     pub(crate) fn from_end(end: SearchEnd) -> Option<StopReason> {
         match end {
             SearchEnd::Complete | SearchEnd::Failure => None,

@@ -56,7 +56,8 @@ pub(crate) struct JobRequest<'r, 'd> {
     pub known: &'r Knowledge,
     /// What the searches are working on.
     pub task: Option<&'r Task<'d>>,
-    /// How far the lead search has got with that task.
+    /// How far the lead search (the exhaustive search that drives the clock) has got with that
+    /// task.
     pub lead: LeadStatus,
     pub clock: WorkClock,
     /// The amount of work to do now.
@@ -79,8 +80,9 @@ impl JobRequest<'_, '_> {
         self.known.open_among(&self.problem.goals)
     }
 
-    /// Returns the goals that a proof could still decide. These include the goals that a search has
-    /// shown for one instance if the problem is about all instances, but never `reachable`.
+    /// Returns the goals that a proof could still decide. If the problem is about all instances,
+    /// these include the goals that a search has shown for only one. They never include a
+    /// `reachable` property.
     pub fn unproved_goals(&self) -> Goals {
         let JobRequest { problem, known, .. } = self;
         let needs_proof = |goal| {

@@ -37,8 +37,8 @@ pub struct BareProgram {
     /// Whether the removed facts were the only ones that wrote locations with `#`. Then each
     /// instance gets a fact of [`LOCATION_MARKER`].
     needs_location_marker: bool,
-    /// Declarations for what only the removed facts said: which relations exist, and which are
-    /// event relations.
+    /// Declarations that preserve what the resolver had learned from the removed facts: which
+    /// relations exist, and which are event relations.
     input_declarations: String,
     /// The relations of the program, by name.
     relations: BTreeMap<String, Relation>,

@@ -8,8 +8,8 @@
 //! can treat them differently.
 //!
 //! In another instance, the same item gives other facts. So [`Program::computed_facts`] switches
-//! off the theorems, which take the facts of derived relations as fixed. The prover reads the
-//! item itself. With `maybe`, it stands for the unknown facts of this instance, and no proof covers
+//! off the theorems, which take the facts of derived relations as fixed. The prover reads the item
+//! itself. An item with `maybe` stands for the unknown facts of this instance, and no proof covers
 //! unknown facts of a derived relation.
 
 use crate::read::LOCATION_MARKER;
@@ -403,8 +403,9 @@ impl Expander<'_> {
         atom
     }
 
-    /// Returns the replacement for an item that gives no facts. It says what facts of `head` would
-    /// have said: that there is such an input, and how the program writes locations.
+    /// Returns the replacement for an item that gives no facts. The replacement tells the resolver
+    /// what it would have learned from facts of `head`: that there is such an input, and how the
+    /// program writes locations.
     fn placeholders(&self, head: &Atom) -> Vec<ItemKind> {
         let mut items = Vec::new();
         if !self.is_derived(head) {

@@ -82,7 +82,8 @@ enum Awaited<'d> {
     Models,
     /// The same list for the program without faults.
     ModelsWithoutFaults,
-    /// A run that ends with a contested fact. `next_task` will look for one that does not.
+    /// A run that ends with a *contested* fact, in which two outcomes differ although they should
+    /// agree. `next_task` will look for one that does not.
     RunWithFact { fact: LocatedFact, next_task: Box<Task<'d>> },
     /// A run that ends without the fact, whereas `holds` ends with it.
     RunWithoutFact { fact: LocatedFact, holds: Schedule },
@@ -133,6 +134,7 @@ impl<'d> ChoiceComparison<'d> {
         match std::mem::replace(&mut self.awaited, Awaited::Models) {
             Awaited::Verdict => self.add_verdict(result, end),
             Awaited::Models => self.add_models(result, end),
+            // A follow-up search was cut short, so the comparison cannot be completed.
             _ if end == TaskEnd::Dismissed => {
                 self.evidence = std::mem::take(&mut self.evidence).without_outcome();
                 self.give_up(Some(StopReason::Dismissed))
@@ -156,6 +158,7 @@ impl<'d> ChoiceComparison<'d> {
     }
 
     fn add_verdict(&mut self, result: Evidence, end: TaskEnd) -> NextStep<'d> {
+        // The liveness search reports `Bound::Copies` for what it cannot decide.
         if result.bound() == Some(Bound::Copies) && end == TaskEnd::Finished {
             info!("falling back on a list of all models: the liveness search cannot compare them");
             self.evidence.statistics.searches = result.statistics.searches;
@@ -199,7 +202,8 @@ impl<'d> ChoiceComparison<'d> {
     }
 
     /// Compares the listed models with each other, and with the endings of the runs without faults.
-    /// `fault_free` is empty if the program allows no faults anyway.
+    /// An *ending* is a model with the crashed nodes and the inputs of its run. `fault_free` is
+    /// empty if the program allows no faults anyway.
     fn compare_models(
         &mut self,
         fault_free: Result<EndingsByInputs, MissingModels>,
@@ -264,6 +268,7 @@ fn ensure_all_models(evidence: &Evidence) -> Result<(), MissingModels> {
     }
     let reason = match &evidence.stop_reason {
         Some(reason) => Some(reason.clone()),
+        // The search has finished and decided every fact, so we blame the limit on models.
         None if evidence.undecided.is_empty() => Some(StopReason::Bound(Bound::Models)),
         None => None,
     };

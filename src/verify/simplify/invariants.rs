@@ -4,8 +4,8 @@
 //! The split is our own, and follows the usual division of properties into safety and liveness
 //! (Alpern and Schneider, IPL 1985, <https://doi.org/10.1016/0020-0190(85)90056-0>). A `never`
 //! property across nodes is about every *snapshot* (the state of all nodes at one time). It can
-//! therefore notice the order of steps, which switches off reductions of the liveness search. That
-//! search is smaller without it, and [`explorer::safety`] is smaller still.
+//! therefore notice the order of steps, which switches off reductions of the liveness search. The
+//! liveness search is smaller without such a property, and [`explorer::safety`] is smaller still.
 //!
 //! **Example.** Node `a` passes a token to `b`, which then becomes `done`.
 //!
@@ -88,6 +88,7 @@ pub fn safety_program(goals: &Goals, program: &Program) -> Program {
 /// Returns the program for the second search, without the observer rules that its goals do not
 /// need. If `observers_can_fail`, the rules that may raise a runtime error stay too.
 pub fn liveness_program(mut program: Program, observers_can_fail: bool) -> Program {
+    // `slice_for` keeps the rules that are marked `can_err`, so we clear the marks.
     if !observers_can_fail {
         for rule in &mut program.observers {
             rule.can_err = false;

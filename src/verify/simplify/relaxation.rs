@@ -4,8 +4,8 @@
 //! <https://doi.org/10.1145/186025.186051>): what holds in the relaxed program holds in the
 //! original, but its counterexamples may be spurious. Although it has more runs, its search can be
 //! far smaller, because restrictions switch reductions off, and the order of a channel multiplies
-//! the states. So this search races the lead search, and is made in full if the reference search
-//! leaves the outcome undecided.
+//! the states. So the relaxed search races the search of the original program, and is made in full
+//! if the reference search leaves the outcome undecided.
 //!
 //! **Example.** Under `fifo`, node `a` sends `put(1)` and then `put(2)` to a `serial` node `b`. If
 //! `b` keeps all values, it ends with both in whichever order they arrive, so it also does under
@@ -14,9 +14,10 @@
 //!
 //! **Why restrictions can be dropped.** Ordered channels, `serial` and `drift` only remove runs,
 //! and some fair run always remains: in rounds, each node in turn receives what is in flight to it.
-//! So what is certain without the restrictions is certain with them, and a property that holds
-//! without them holds with them. If the program has a single ultimate model without them, this is
-//! the model of all runs. All this is also true if only the order of channels is removed.
+//! So a fact that is in every outcome without the restrictions is in every outcome with them, and a
+//! property that holds without them holds with them. If the program has a single ultimate model
+//! without them, this is the model of all runs. All this is also true if only the order of channels
+//! is removed.
 //!
 //! **Why rules can be dropped.** Take the slice of a program that its outputs and properties depend
 //! on ([`super::relevant`]). A fair run of the program, without the other messages, is a fair run
@@ -94,7 +95,8 @@ pub fn promising_candidates(program: &Program, reductions: Reductions) -> Vec<Pr
     }
 
     // Without `serial`, a node can receive any batch of messages, and fewer messages can be ignored
-    // for having no effect. Only the reduction for early facts can make up for that.
+    // for having no effect. Only the reduction for early facts, which delivers messages with
+    // monotonic effects as soon as they are sent, can make up for that.
     let mut promising = candidates(program);
     promising.retain(|relaxed| {
         let keeps_serial = relaxed.has(Feature::Serial) == program.has(Feature::Serial);

@@ -52,11 +52,13 @@ pub(super) struct Case {
     pub conditions: Vec<String>,
     /// A valuation that belongs to the case.
     pub valuation: Valuation,
-    /// `None` if the case is settled, and otherwise the limit that prevented it. Runs may then
-    /// distinguish the values of the case, so only a counterexample for the valuation counts.
+    /// `None` if the case is settled, and otherwise the limit that was reached first. Runs may
+    /// distinguish the values of an unsettled case, so a counterexample for the valuation counts,
+    /// but a positive answer does not extend to the other values.
     pub unsettled: Option<Bound>,
-    /// `None` if the assumptions allow the valuation. Otherwise, the limit that left it open
-    /// whether they allow others of the case. Then only a positive answer for the valuation counts.
+    /// `None` if the assumptions allow the valuation. Otherwise, this limit kept us from finding
+    /// out whether they allow any valuation of the case. A positive answer still counts then, but a
+    /// counterexample does not, because it needs allowed values.
     pub excluded: Option<Bound>,
 }
 
@@ -96,9 +98,9 @@ impl Evaluation<'_> {
     /// Decodes a solution of the solver, which represents each value by its place on a
     /// [`ValueEncoding`] of integers.
     fn valuation_at(&self, places: &[i128]) -> Valuation {
-        let line = self.oracle.encoding();
-        let values = values_at(self.program, line, places);
-        let constants = line.names.iter().cloned().zip(values).collect();
+        let encoding = self.oracle.encoding();
+        let values = values_at(self.program, encoding, places);
+        let constants = encoding.names.iter().cloned().zip(values).collect();
         Valuation { constants, is_present: self.given.to_vec() }
     }
 }
@@ -119,8 +121,8 @@ pub(super) struct Cases<'a> {
     pub counts: OracleStatistics,
     /// The first limit that left something undecided.
     pub bound: Option<Bound>,
-    /// The error for an assumption that fails with a runtime error under some valuation. No case
-    /// follows it.
+    /// The error for an assumption that fails with a runtime error under some valuation. The
+    /// enumeration stops at this error.
     pub failure: Option<Diagnostic>,
     /// The error to report if there is no case, which names the first valuation that an assumption
     /// about facts excluded.
@@ -162,8 +164,11 @@ impl<'a> Cases<'a> {
 
         // First the comparisons, such as `assume ?v > 0`.
         if !self.unknowns.assumptions.is_empty() {
-            let line = ValueEncoding::new(program, &self.unknowns, &self.stand_ins);
-            if CaseOracle::new(&line, self.budget).is_possible(&[]) == Ok(false) {
+            let encoding = ValueEncoding::new(program, &self.unknowns, &self.stand_ins);
+            let no_further_conditions = &[];
+            if CaseOracle::new(&encoding, self.budget).is_possible(no_further_conditions)
+                == Ok(false)
+            {
                 return true;
             }
         }
@@ -240,8 +245,8 @@ impl<'a> Cases<'a> {
         let stand_ins = Valuation { is_present: given.to_vec(), ..self.stand_ins.clone() };
         let read = self.instantiate(&stand_ins);
         let (program, _) = expect_program(&read, &self.unknowns.show(&stand_ins));
-        let line = ValueEncoding::new(program, &self.unknowns, &stand_ins);
-        let oracle = CaseOracle::new(&line, self.budget);
+        let encoding = ValueEncoding::new(program, &self.unknowns, &stand_ins);
+        let oracle = CaseOracle::new(&encoding, self.budget);
         action(self, &mut Evaluation { given, program, oracle })
     }
 
@@ -316,7 +321,8 @@ impl<'a> Cases<'a> {
     /// Returns a stack with the case of all values, which is empty if the comparisons after
     /// `assume` allow none, or if a limit leaves that open.
     fn initial_stack(&mut self, evaluation: &mut Evaluation<'_>) -> Vec<oracle::PathCondition> {
-        match evaluation.oracle.is_possible(&[]) {
+        let no_further_conditions = &[];
+        match evaluation.oracle.is_possible(no_further_conditions) {
             Ok(true) => vec![oracle::PathCondition::default()],
             Ok(false) => Vec::new(),
             Err(halt) => {
@@ -431,6 +437,7 @@ impl<'a> Cases<'a> {
             Questions::OfAssumptions => assumptions::decide_conditions(program, oracle),
             // Without unknown constants, a case has a single valuation.
             Questions::OfRuns if self.unknowns.constants.is_empty() => Ok(()),
+            // No limit is reached here. Reporting one marks the case as unsettled, without a split.
             Questions::OfRuns if !self.follows_runs => Err(SymbolicHalt::Stopped(Bound::Solver)),
             Questions::OfRuns => ask_questions_of_runs(&self.open.analysis, program, oracle),
         }

@@ -1,5 +1,8 @@
 //! Warnings and advice about the *environment* of a program: its timers, and the inputs that its
 //! `may` rules offer.
+//!
+//! The declaration `timely` assumes that timeouts are eventually long enough: from some point on,
+//! timers fire only if the system is quiescent or could stay busy forever.
 
 use super::CheckCase;
 use dedalus::diagnostic::{Diagnostic, codes};
@@ -97,6 +100,7 @@ pub fn needs_timely(case: &CheckCase<'_>, budget: &Budget) -> bool {
     };
 
     for run in &case.answer.violations {
+        // `timely` only restricts the loop of a run, so it cannot prevent a finite counterexample.
         if !run.property.kind.is_eventual() || survives_timely(&timely, run, &budget) {
             continue;
         }

@@ -30,7 +30,7 @@
 //! - *Negated literal.* The rule's positive facts are true again, but the literal has the other
 //!   value. In each run, a fact that it negates is true at x in some step.
 //! - *Aggregate, or literal with `exact`.* The rule's facts are true again. But the group has other
-//!   members, or the cell another value, and the rule does not derive the same fact.
+//!   members, or the lattice cell has another value, and the rule does not derive the same fact.
 //! - *Meeting.* Each of the facts is true at x in some step, but they are never all true in the
 //!   same step.
 //!
@@ -293,8 +293,8 @@ fn cost(program: &Program, records: &[StepRecord]) -> usize {
     facts + records.len() * (1 + program.rules.len())
 }
 
-/// Returns a step of the loop that shows whether a fact becomes permanently true. If it does not,
-/// the fact is false in this step.
+/// Returns a step of the loop that shows whether a fact becomes permanently true. The fact is true
+/// in this step if it is permanent, and false otherwise.
 fn deciding_step(run: &LassoRun, fact: &LocatedFact) -> Option<usize> {
     let holds = run.holds(fact);
     (run.stem..run.records.len()).find(|&step| {

@@ -53,7 +53,8 @@ fn role_members(program: &Program, role: RelationId) -> BTreeSet<NodeId> {
 }
 
 /// Returns a fact of `output` that one of the `nodes` has in the `outcome`, and another of them
-/// that lacks it. A fact that a choice decides does not count as lacking. Both lists are sorted.
+/// that lacks it. A fact in `chosen`, which only some runs have because of their choices or inputs,
+/// does not count as lacking. `outcome` and `chosen` must be sorted.
 fn disagreement<'a>(
     outcome: &'a [LocatedFact],
     chosen: &[LocatedFact],

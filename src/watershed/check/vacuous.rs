@@ -72,7 +72,8 @@ pub struct Vacuity<'p> {
     pub false_literals: Vec<FalseLiteral<'p>>,
     /// The atoms with which a property reads a node that never has their relation.
     pub wrong_nodes: Vec<WrongNode<'p>>,
-    /// The number of rules of which it is unknown whether they apply, unless `counts` shows them.
+    /// The number of rules for which probing could not tell whether they apply. It stays 0 if
+    /// `counts` is filled, which then lists these rules.
     pub unseen: usize,
     /// The comparisons that limit a counter, and stop some run.
     pub limits: Vec<Span>,
@@ -111,6 +112,7 @@ pub fn possibly_vacuous<'p>(program: &'p Program, answer: &ProblemAnswer) -> Vec
     let mut holding =
         properties_with_status(program, answer, |status| matches!(status, GoalStatus::Holds(_)));
     holding
+        // A promise is a `key`, `seal` or `lemma`, whose property is generated.
         .retain(|property| property.promise.is_none() && property.kind != PropertyKind::Reachable);
     holding
 }
@@ -140,6 +142,7 @@ pub fn examine<'p>(
     }
 
     let mut rules = rules::protocol_rules(program);
+    // Rules that get no warning are only probed if their counts are shown.
     if !counts_firings {
         rules.retain(|rule| !may_be_dead(case, rule));
     }

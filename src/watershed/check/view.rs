@@ -73,8 +73,9 @@ pub fn document<'a>(case: &CheckCase<'a>, statistics: &Statistics) -> Document<'
     }
 }
 
-/// Returns whether the verdict is about the outcome. Classes and points of order say nothing about
-/// properties.
+/// Returns whether the verdict is about the outcome. Only then does the answer show the program's
+/// class (its sublanguage) and its points of order (the literals that depend on message order),
+/// since these say nothing about properties.
 fn is_about_outcome(case: &CheckCase<'_>) -> bool {
     case.answer.goal_status(Goal::Outcome) != GoalStatus::NotAsked
         && case.answer.verdict != Verdict::Violated

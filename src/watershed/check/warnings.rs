@@ -14,8 +14,9 @@ use semantics::budget::Bound;
 use std::cmp::Reverse;
 use verify::{Basis, Verdict};
 
-/// Returns the warnings about an answer that no `// allow:` comment suppresses. Those about vacuity
-/// are left out if one of the `reported` codes may already name its cause.
+/// Returns the warnings about an answer that no `// allow:` comment suppresses. Warnings that a
+/// verdict is vacuous are left out if an earlier diagnostic, whose code is in `reported`, may
+/// already name the cause.
 pub fn warnings(case: &CheckCase<'_>, reported: &[Code]) -> Vec<Diagnostic> {
     let mut warnings = match (case.answer.verdict, case.answer.basis) {
         (Verdict::Confluent | Verdict::Holds, _) => Vec::new(),
@@ -110,7 +111,8 @@ fn suspect_instabilities(case: &CheckCase<'_>) -> Vec<Instability> {
         rules.iter().map(|rule| program.rules[*rule].head.relation).collect()
     };
     let mut instabilities = safety::unintended(program, case.analysis);
-    // Every table is a recursion, so that alone explains nothing.
+    // Every table carries its rows to the next step by recursion, so a recursion through tables
+    // alone explains nothing.
     instabilities
         .retain(|instability| !heads(instability).into_iter().all(|head| program.is_table(head)));
     let Some(profile) = advice::large_search(case.answer) else { return instabilities };

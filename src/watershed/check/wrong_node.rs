@@ -38,8 +38,9 @@ pub struct WrongNode<'p> {
     pub holders: Vec<NodeId>,
 }
 
-/// Returns the atoms at named nodes in the rules of these properties and of their helpers, unless a
-/// comment allows them.
+/// Returns the atoms at named nodes in the rules of these properties and of their helpers, except
+/// those with an `// allow:` comment. A helper is a relation that a property depends on, but the
+/// protocol does not.
 pub fn located_reads<'p>(
     case: &CheckCase<'p>,
     properties: &[&'p Property],
@@ -115,7 +116,7 @@ fn reads_of_rule<'p>(
 }
 
 /// Returns the reads at a wrong node. A node is not wrong if it gets the relation in one of the
-/// `variants` of the instance.
+/// `variants` of the instance, such as one that allows a restart.
 pub fn find<'p>(
     reads: &[LocatedRead<'p>],
     prober: &Prober<'_>,
@@ -124,7 +125,8 @@ pub fn find<'p>(
     let program = prober.program;
     let bodies: Vec<Rule> =
         reads.iter().map(|read| any_fact_probe(program, read, read.node)).collect();
-    let sampled = prober.sample(&bodies, false).truths;
+    let wants_counts = false;
+    let sampled = prober.sample(&bodies, wants_counts).truths;
 
     let mut wrong_nodes = Vec::new();
     for ((&read, body), truth) in reads.iter().zip(bodies).zip(sampled) {
@@ -140,7 +142,8 @@ pub fn find<'p>(
         let probe = [body];
         let never_has_fact =
             !possible.contains(&read.node) || prober.probe(&probe) == [BodyTruth::Never];
-        let has_fact_in = |variant: &Prober<'_>| is_seen(variant.sample(&probe, false).truths[0]);
+        let has_fact_in =
+            |variant: &Prober<'_>| is_seen(variant.sample(&probe, wants_counts).truths[0]);
         if never_has_fact && !variants.iter().any(has_fact_in) {
             wrong_nodes.push(WrongNode { read, holders });
         }
@@ -152,7 +155,8 @@ pub fn find<'p>(
 fn find_holders(read: &LocatedRead<'_>, possible: &[NodeId], prober: &Prober<'_>) -> Vec<NodeId> {
     let probes: Vec<Rule> =
         possible.iter().map(|&node| any_fact_probe(prober.program, read, node)).collect();
-    let mut truths = prober.sample(&probes, false).truths;
+    let wants_counts = false;
+    let mut truths = prober.sample(&probes, wants_counts).truths;
 
     // A relation that `never` forbids is empty everywhere, so an exhaustive search for a holder
     // pays only if the rules alone show that the node is wrong.

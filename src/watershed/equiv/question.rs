@@ -61,7 +61,8 @@ pub struct DistinguishingRun {
 /// The result of a comparison, with evidence.
 #[derive(Debug)]
 pub enum OutcomeComparison {
-    /// The programs have the same ultimate models.
+    /// The programs have the same ultimate models or, if only inclusion was required, each model of
+    /// the second is one of the first.
     Same,
     /// The programs have different ultimate models.
     Different(Box<DistinguishingRun>),
@@ -262,8 +263,8 @@ impl<'p> Exploration<'p> {
             return true;
         }
 
-        // Although models are missing, a single fact can show it: `model` may lack a fact that
-        // every run has, or have one that no run has.
+        // Although the list of models is incomplete, a single fact can rule `model` out: it may
+        // lack a fact that every run has, or have one that no run has.
         let Some(certain) = &self.known.certain else { return false };
         if !self.known.has_all_facts(self.program) {
             return false;

@@ -83,7 +83,8 @@ fn difference_parts<'a>(
 
     let schedule = difference.schedule.show(&side.program);
     let commands = view::replay_commands(&case.shell_words[difference.side], None, &[schedule]);
-    vec![trace, view::rows("answer", rows), view::next(commands, &[])]
+    let no_suggestions = &[];
+    vec![trace, view::rows("answer", rows), view::next(commands, no_suggestions)]
 }
 
 /// Returns the files of a program, for people.

@@ -43,7 +43,8 @@ impl RunWhyObject {
             subject.runs[0].property.map(|(property, _)| subject.program.show_property(&property));
 
         let mut objects = Vec::new();
-        for topic in subject.trace(false).topics {
+        let all_steps = false;
+        for topic in subject.trace(all_steps).topics {
             // Without a property, these are the runs of a divergence, and the first has the fact.
             let run = match property {
                 Some(_) => ExplainedRun::Violation,

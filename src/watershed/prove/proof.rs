@@ -106,7 +106,8 @@ impl<'a> ProveCase<'a> {
             .filter_map(|goal| Some((goal, self.finding(goal)?.proof()?)))
     }
 
-    /// Iterates over the open goals for which the prover can say why its proof failed.
+    /// Iterates over the open goals for which the prover can say why its proof failed. Its account,
+    /// the *story*, need not be a real run.
     pub fn stories(&self) -> impl Iterator<Item = (Goal, &'a CandidateCounterexample)> {
         self.open_goals().filter_map(|goal| match self.finding(goal)? {
             ProofStatus::Open(Some(story)) => Some((goal, story)),
@@ -131,8 +132,10 @@ impl<'a> ProveCase<'a> {
             return self.found.own_answer.withdrawal().into_iter().collect();
         }
         let case = self.case();
-        let vacuity = examine(&case, Reductions::ALL, false, budget);
-        warnings(&CheckCase { vacuity: Some(&vacuity), ..case }, &[])
+        let is_verbose = false;
+        let no_reported_codes = &[];
+        let vacuity = examine(&case, Reductions::ALL, is_verbose, budget);
+        warnings(&CheckCase { vacuity: Some(&vacuity), ..case }, no_reported_codes)
     }
 
     /// Returns whether the program's own instance is confluent. Returns `None` if a search did not

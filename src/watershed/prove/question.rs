@@ -65,8 +65,9 @@ impl ProveResult {
 /// Tries to prove the goals of a problem [for all instances](Problem::for_any_inputs), and searches
 /// for a counterexample.
 ///
-/// `on_interim` gets the result so far whenever more is known. If that is inconclusive, it gets one
-/// version for each limit that could end the process.
+/// `on_interim` gets the result so far whenever more is known. An inconclusive result names the
+/// limit that ended the work, which is not known yet, so `on_interim` gets one version for each
+/// limit that could end the process.
 ///
 /// # Errors
 /// Returns an error if a rule fails with a runtime error in a reachable step of the program's own

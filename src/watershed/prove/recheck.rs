@@ -1,9 +1,10 @@
 //! Checks the certificate of an earlier proof against a program (`prove --recheck`).
 //!
 //! [`prover::certificate`] derives the axioms again and says which goals follow if no query has a
-//! model. What remains is to ask the solvers, and to find a claim for each goal. A goal that a
-//! theorem or a run has shown has no queries, so it is decided again by Watershed itself, and the
-//! answer lists it as unchecked.
+//! model. What remains is to ask the solvers, and to check that each goal is among the
+//! certificate's *claims*, the statements that its queries prove. A goal that a theorem or a run
+//! has shown has no queries, so it is decided again by Watershed itself, and the answer lists it as
+//! unchecked.
 
 use crate::prove::certificate::{RULE, WITHOUT_QUERY, rule_texts};
 use crate::prove::question::MAX_STATES;
@@ -82,14 +83,16 @@ pub fn recheck(
 
     let solvers = solve(&contents, budget)?;
 
-    // The solvers cannot notice a rule that was translated wrongly, so the proofs are audited too.
+    // The solvers cannot notice a rule that was translated wrongly, so the proofs are also audited,
+    // which tests them against the reference evaluator.
     let properties: Vec<usize> = contents.properties.iter().copied().collect();
     let task = ProofTask { properties: &properties, outcome: contents.outcome, ..task };
     let mut audit = audit::Audit::default();
     if contents.outcome || !properties.is_empty() {
         let contradicted =
             |why| refuse(CertificateFlaw { line: None, message: format!("internal error: {why}") });
-        audit = audit::audit_proof(task, true, budget).map_err(contradicted)?;
+        let uses_axioms = true;
+        audit = audit::audit_proof(task, uses_axioms, budget).map_err(contradicted)?;
     }
     budget.check().map_err(CertificateObjection::Inconclusive)?;
 

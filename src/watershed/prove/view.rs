@@ -1,4 +1,7 @@
 //! The answer of `prove` as a document.
+//!
+//! A *story* is the prover's account of a failed proof, such as a counterexample to induction. It
+//! need not be a real run.
 
 mod argument;
 mod next;
@@ -165,6 +168,7 @@ fn failed_proofs<'a>(proof: &ProveCase<'a>) -> Vec<(String, &'a CandidateCounter
 
     let mut stories = Vec::new();
     for (span, finding) in proof.hints() {
+        // A lemma that a simulated run refutes is simply false, which its row already says.
         if let Some(ProofStatus::Open(Some(story))) = finding
             && story.is_reached.is_none()
         {

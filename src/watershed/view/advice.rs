@@ -44,7 +44,8 @@ pub fn detailed_meaning(program: &Program, bound: Bound, search: &SearchStatisti
             )
         }
         // The number of states is the limit only for a single reference search. A sum over several
-        // searches has no frontier, and a search on tables also limits the size of its tables.
+        // searches has no frontier of unexplored states, and the safety and liveness searches also
+        // limit the size of their tables of local steps.
         (Bound::States, _) if search.frontier > 0 && search.tables.is_none() => {
             format!("the search reached its limit of {} states", search.states)
         }
@@ -74,8 +75,8 @@ pub fn large_search(answer: &ProblemAnswer) -> Option<&StateProfile> {
     answer.known.profile.as_deref().filter(|profile| profile.states >= LARGE_SAMPLE)
 }
 
-/// Returns the counters that may be the reason for a limit. The rules alone suggest many that do
-/// not grow.
+/// Returns the counters that may be the reason for a limit. The rules alone suggest many counters
+/// that do not grow, so for most limits, the search must have seen the growth.
 pub fn growing_counters(
     program: &Program,
     analysis: &Analysis,

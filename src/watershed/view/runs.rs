@@ -36,6 +36,7 @@ pub fn violation<'a>(program: &Program, run: &'a ReplayedViolation) -> RecordedR
     let Violation { records, stem, at, .. } = &run.violation;
     let verb = if run.property.kind == PropertyKind::Reachable { "shows" } else { "violates" };
     let title = format!("Trace that {verb} `{}`", program.show_property(&run.property));
+    // The headline counts the steps of a finite counterexample, so the trace must show them all.
     let shows_idle_steps = !run.property.kind.is_eventual();
     RecordedRun {
         title,
@@ -89,11 +90,12 @@ pub struct RequestedRuns<'a> {
 pub fn document<'a>(requested: &RequestedRuns<'a>) -> Document<'a> {
     let RequestedRuns { sources, analysis, .. } = *requested;
     let points = analysis.points_of_order.iter().map(|point| point.span).collect();
+    let no_suggestions = &[];
     let details = [
         super::rows("answer", requested.rows.clone()),
         DocumentPart::new("program", vec![Block::Program(sources, points)])
             .with_visibility(PartVisibility::OnPage),
-        super::next(requested.commands.clone(), &[]),
+        super::next(requested.commands.clone(), no_suggestions),
     ];
     let parts = requested.runs.iter().cloned().map(part).chain(details).collect();
     Document { headline: requested.headline.clone(), parts, ..Document::default() }

@@ -217,6 +217,7 @@ pub fn on_one_line(sources: &SourceMap, span: Span) -> String {
 }
 
 /// Returns the places of the rules that the audit of a proof did not reach, such as `lock.ded:7`.
+/// The audit tests the prover's translation of each rule against the reference evaluator.
 pub fn unexamined(sources: &SourceMap, rules: &BTreeSet<Span>) -> Vec<String> {
     let mut places: Vec<String> = rules.iter().map(|&span| sources.file_and_line(span)).collect();
     places.dedup();

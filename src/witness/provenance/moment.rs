@@ -1,4 +1,4 @@
-//! The facts of one moment, and the order in which rules derive them.
+//! The facts of one *moment*, such as a step of a node, and the order in which rules derive them.
 //!
 //! Each fact has a *rank*. It is 0 if the fact holds before any rule is applied. Otherwise, it is
 //! one more than the highest rank of the facts from which it is first derived. Strata are evaluated
@@ -47,8 +47,8 @@ impl<'g> RankedMoment<'g> {
         self.ranks.get(fact).copied()
     }
 
-    /// Iterates over the deductive rules, which derive facts of this moment, or over all other
-    /// rules, whose facts hold later.
+    /// If `deductive` is true, iterates over the deductive rules, which derive facts of this
+    /// moment. Otherwise, iterates over all other rules, whose facts hold later.
     pub fn deriving(&self, deductive: bool) -> impl Iterator<Item = &'g Rule> + use<'g> {
         self.rules.iter().filter(move |rule| (rule.kind == RuleKind::Deductive) == deductive)
     }
@@ -65,6 +65,7 @@ impl<'g> RankedMoment<'g> {
 
     /// Returns everything that a rule derives from the facts of this moment.
     pub fn fired(&self, rule: &Rule) -> Vec<Firing> {
+        // Both the positive and the negated atoms read all facts.
         firings(rule, self.location, &self.facts, &self.facts)
     }
 

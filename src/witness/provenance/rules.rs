@@ -3,6 +3,8 @@
 //!
 //! A `location` is where the body is evaluated. It is `None` if atoms have their location as first
 //! argument.
+//!
+//! An atom's *pattern* describes the facts that it matches under a binding, such as `vote(_, 1)`.
 
 use super::FactPattern;
 pub use super::failures::failures;

@@ -11,7 +11,7 @@ use dedalus::schedule::{Schedule, ScheduledStep};
 use semantics::budget::Budget;
 use semantics::{LassoRun, StepRecord};
 
-/// The number of steps that all variations of one run may take.
+/// The number of steps that all variations (reorderings) of one run may take together.
 const MAX_STEPS: usize = 1_500;
 /// A run with at least this many steps before its loop is too long to look for neighbors.
 const STEM_LIMIT: usize = MAX_STEPS / 8;

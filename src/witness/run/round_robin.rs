@@ -12,9 +12,11 @@
 //! Two restrictions from semantics §2 need more care:
 //!
 //! - With `timely`, rounds deliver no timers. Instead, the timer that has waited longest fires
-//!   after each round that leaves the system quiet, and whenever the rounds loop without it.
+//!   after each round that leaves the system with nothing else to do (*quiet*), and whenever the
+//!   rounds repeat themselves while that timer waits.
 //! - With `drift`, a node's turn ends early if it gets too far ahead. Its next turn normally starts
-//!   afresh, but if that starves a message, nodes resume their interrupted turns from then on.
+//!   afresh. If the rounds then loop without ever delivering some message, all nodes switch to
+//!   resuming their interrupted turns.
 
 use super::{NodeChoices, Runner, SimulatedRun, SimulationEnd, Stop};
 use dedalus::program::{Feature, LocatedFact, NodeId, Program};

@@ -3,6 +3,10 @@
 //! For example, if a run violates `never two`, whose rule finds two nodes with `leader()`, the
 //! *claim* quotes that rule and has the *conditions* "a has leader" and "b has leader". Each of
 //! them becomes a *topic*, under which the trace lists its reasons.
+//!
+//! A *stored* relation is carried from step to step, an *event* holds only in a step that handles a
+//! message, timer or input, and a *view* follows from stored facts. A *snapshot* has the facts of
+//! all nodes.
 
 use super::clauses::{BodyFailure, Clause, Clauses, Literal};
 use super::facts::{Located, first_match, ground_fact, has_match, matching};
@@ -130,7 +134,8 @@ impl<'a> ClaimBuilder<'_, 'a> {
         let explains_absence = self.claim.faultless != Some(lacking);
         let explains_presence = self.claim.faultless != Some(holding);
 
-        // Of a fact that the run has instead, only its origin matters, and not why it lasts.
+        // The run without the contested fact may have a rival fact instead. Only the origin of the
+        // rival matters, and not why it lasts, so we add it before setting `is_lasting`.
         if explains_absence {
             let similar = clauses.wildcard(fact.relation, Some(fact.location()));
             let mut candidates = matching(&runs[lacking].last, &similar);
@@ -408,8 +413,8 @@ impl<'a> ClaimBuilder<'_, 'a> {
                 && previous.location().is_some()
         });
 
-        // A condition beside an event is read in the step of that event, which may itself store the
-        // fact.
+        // If the rule also reads an event, the fact only had to be absent in the step of that
+        // event. That step may itself store the fact, in which case we say "had no".
         let verb = if has_match(&run.last, &pattern) { Verb::HadNo } else { Verb::HasNo };
         let topic = self.add_condition(run_index, &pattern, verb);
 
@@ -483,7 +488,8 @@ impl<'a> ClaimBuilder<'_, 'a> {
             }
         }
 
-        // A tombstone that was refused or removed keeps a view true.
+        // A view with `notin deleted(X)` stays true if the tombstone `deleted(X)` was never written
+        // or was removed, so ask why it is missing.
         for pattern in support.absent {
             if is_lasting && clauses.is_stored(pattern.relation) {
                 let range = SearchRange { begin: 0, end, is_deep: false };

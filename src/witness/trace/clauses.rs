@@ -3,6 +3,10 @@
 //! In the checked program, a rule for a table and a `once` rule both derive a generated relation,
 //! which the user has never seen. As clauses, they write their row and send their message. All
 //! atoms get their location as first term, so that steps and snapshots are read alike.
+//!
+//! A *trigger* is a message, timer or input that a step handles. A *helper* is a deductive rule
+//! between what a step reads and its effect, and an *offer* is a `may` or `must` rule. The *target*
+//! of a clause is the relation of its head.
 
 mod clause;
 mod literal;
@@ -141,14 +145,14 @@ impl<'a> Clauses<'a> {
         }
     }
 
-    /// Adds the relations that are derived from some others within a step.
+    /// Extends `relations` by all relations that deductive rules derive from them.
     pub fn with_views(&self, relations: Relations) -> Relations {
         self.closure(relations, &|view, relations| {
             view.reads().any(|read| relations.contains(&read))
         })
     }
 
-    /// Adds the relations from which some others are derived within a step.
+    /// Extends `relations` by all relations from which deductive rules derive them.
     pub fn with_sources(&self, mut relations: Relations) -> Relations {
         let mut pending = Vec::from_iter(relations.clone());
         while let Some(relation) = pending.pop() {

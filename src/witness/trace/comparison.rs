@@ -58,6 +58,7 @@ impl RunComparison {
             if comparison.can_share(run_a, a, b) {
                 comparison.shared.insert(a.index, b.index);
             } else {
+                // No later step of this node can be shared.
                 unpaired_in_b.remove(&a.node);
                 if a.triggers != b.triggers {
                     partings.push((a, b));
@@ -65,7 +66,9 @@ impl RunComparison {
             }
         }
 
-        // A parting with unshared senders is probably just a consequence of the race.
+        // A parting is the first unshared step of a node, if it handles different messages or
+        // inputs in the two runs. If those messages come from unshared steps, the parting is
+        // probably just a consequence of the race.
         let shared_in_a = comparison.shared_in(0);
         let shared_in_b = comparison.shared_in(1);
         let race = partings.into_iter().min_by_key(|(a, b)| {

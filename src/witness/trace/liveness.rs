@@ -20,6 +20,10 @@
 //! | [`guards`] | Which of its guards fails, and why? |
 //! | [`firings`] | If it does fire, why is that in vain? |
 //! | [`findings`] | Which of the findings are worth showing? |
+//!
+//! A *guard* is a literal of a rule other than the event to which it reacts. An *obstacle* is a
+//! finding that something goes wrong, such as a guard that fails. A *topic* is a condition, such as
+//! "a has no grant", under which the trace lists reasons.
 
 mod absence;
 mod findings;
@@ -116,8 +120,8 @@ struct Search<'a> {
     /// The steps in which a replica, without a message, has written or deleted a row on which it
     /// differs from another.
     updates: Vec<&'a Step<'a>>,
-    /// The keys of the rows whose final value is being explained. A rule that waits for another
-    /// value there leads in a circle.
+    /// The keys of the rows whose final value is being explained. Asking why such a row has no
+    /// other value would lead in a circle.
     stuck: Vec<FactPattern>,
     /// The open questions, by their distance.
     open: BTreeMap<(usize, Question), Path>,
@@ -301,8 +305,9 @@ impl<'a> Search<'a> {
         self.run.steps[..end].iter().rev().take(MAX_STEPS)
     }
 
-    /// Returns the end of the run if the same facts match a pattern from some moment on, and else
-    /// that moment. Asking at the end also finds out why they never change.
+    /// Returns the moment at which to ask about a pattern. If the facts that match it stay the same
+    /// from `moment` on, that is the end of the run, because asking there also finds out why they
+    /// never change. Otherwise, and for an event, it is `moment` itself.
     fn last_moment(&self, moment: usize, pattern: &FactPattern) -> usize {
         let run = self.run;
         let mut later =

@@ -4,6 +4,10 @@
 //! and raises further questions. For example, "which step wrote `leader`?" cites the step that
 //! received the last vote, and asks why that vote was sent. This file has the queue and the
 //! citations, while [`presence`] and [`absence`] have the answers.
+//!
+//! A *condition* is a part of what the runs show, such as "a has leader", and each has a *topic*
+//! that collects its reasons. A rule *refuses* a message, timer or input, its *trigger*, if another
+//! literal of the rule fails.
 
 mod absence;
 mod presence;
@@ -34,7 +38,8 @@ pub(crate) struct SearchRange {
     pub begin: usize,
     /// The index of the step after the last.
     pub end: usize,
-    /// Whether to go on to the nodes that could have sent it.
+    /// Whether to go on to what the rules for the missing fact need, such as a message from another
+    /// node.
     pub is_deep: bool,
 }
 
@@ -253,6 +258,7 @@ impl<'a> Explanation<'a> {
             let chain = self.support(step, fact, &[Action::Send]).unwrap_or_default().chain;
             self.cite(step, clauses.describe_loss(step, fact), chain);
         }
+        // `cite` adds nothing if there is no room, or if the reason is a repetition.
         if let Some(citation) = self.citations.get_mut(new_index) {
             citation.is_fault = true;
         }
@@ -303,7 +309,9 @@ impl<'a> Explanation<'a> {
         let clauses = self.clauses;
         self.ask_about_lost_state(step, support);
 
-        // A message can also act through a negation, as the last of all votes does.
+        // A message can also act through a negation, as when the last vote makes
+        // `notin missing_vote()` true. The support then has no trigger, so we take those of the
+        // step.
         let is_untriggered = support.triggers.is_empty();
         let messages = if is_untriggered { &step.triggers } else { &support.triggers };
         self.ask_senders(step, messages);

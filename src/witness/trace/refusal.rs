@@ -1,5 +1,6 @@
-//! Why a rule does not fire. This follows the trigger of a step through helpers to the guard that
-//! stops it, which we call a *refusal*.
+//! Why a rule does not fire. This follows the *trigger* of a step (a message, timer or input)
+//! through *helpers* (intermediate deductive rules) to a *guard*, another literal of a rule, that
+//! fails. We call that a *refusal*.
 //!
 //! For example, `accept(T) :- propose(T), term(U), T > U` refuses `propose(1)` at a node with
 //! `term(2)`. The guard is `T > U`, and the stored fact `term(2)` is its *blocker*.
@@ -157,7 +158,9 @@ impl Clauses<'_> {
         }
 
         let reads_state = guard.relation().is_some_and(|read| self.varying.contains(&read));
-        // A merge of whole states tests a stored row against what it has unpacked from the message.
+        // A rule that merges another replica's state may delete a stored row, depending on what a
+        // helper has unpacked from the message. Such a guard counts although it reads no state
+        // itself.
         let is_unpacked = guard.relation().is_some_and(|read| self.is_derived_event(read));
         let tests_row = is_unpacked && refusal.clause.action == Action::Delete;
         if reads_state || tests_row || !refusal.blockers.is_empty() { Some(refusal) } else { None }

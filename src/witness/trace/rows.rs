@@ -174,7 +174,8 @@ impl<'w> TraceWriter<'w> {
             .map(|received| self.describe_received(run_index, received))
             .collect();
 
-        // An offer that the step takes is the first of its inputs.
+        // The triggers are the received messages followed by the inputs, of which one from a `may`
+        // or `must` rule comes first.
         let inputs = &step.triggers[step.received.len()..];
         for (index, input) in inputs.iter().enumerate() {
             let text = if clauses.is_recovery(input) {

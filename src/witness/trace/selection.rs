@@ -1,5 +1,8 @@
 //! Decides which steps get a row. In a short run, all do unless they are idle. A long run keeps the
 //! cited steps, the faults, the steps that touch what the claim reads, and the causes of all these.
+//!
+//! The *claim* is the violation or divergence that the trace shows, and a step is *cited* if a
+//! reason for the claim refers to it.
 
 use super::claim::Claim;
 use super::clauses::{Action, Clause, Clauses};
@@ -12,7 +15,8 @@ use std::collections::{BTreeMap, BTreeSet};
 /// A run is short if at most this many of its steps are not idle.
 const MAX_SHORT_RUN: usize = 40;
 
-/// How a step appears in a trace. A step that two runs share gets the greater of its two.
+/// How a step appears in a trace. A step that two runs share gets the greater of its visibilities
+/// in these runs.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Visibility {
     Hidden,
@@ -170,8 +174,8 @@ fn read_by_claim(clauses: &Clauses<'_>, claim: &Claim, run: &Run<'_>) -> Relatio
     clauses.with_sources(claim.watched.iter().copied().chain(property).collect())
 }
 
-/// Shows the step at which a run parts from the other, and the one in which it gets what the other
-/// run takes first, in the step `rival`.
+/// Shows the step `parting`, in place of which the other run takes the step `rival`. Also shows the
+/// step in which this run catches up, by handling a message or input of `rival`.
 fn reveal_race(run: &Run<'_>, parting: usize, rival: &Step<'_>, visibility: &mut [Visibility]) {
     visibility[parting].reveal();
     let catches_up = |step: &&Step<'_>| {
@@ -187,6 +191,7 @@ fn reveal_race(run: &Run<'_>, parting: usize, rival: &Step<'_>, visibility: &mut
 fn reveal_causes(run: &Run<'_>, visibility: &mut [Visibility]) {
     let mut nodes = BTreeSet::new();
     let mut senders = BTreeSet::new();
+    // Causes precede their effects, so one backward pass also finds the causes of causes.
     for step in run.steps.iter().rev() {
         if senders.contains(&step.index) || (step.changes_state() && nodes.contains(&step.node)) {
             visibility[step.index].reveal();

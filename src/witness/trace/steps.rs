@@ -1,5 +1,8 @@
 //! What each step of a run receives, writes and sends. A write belongs to the step that makes it,
 //! and not to the next one.
+//!
+//! A *stored* fact is one that a node carries from step to step. The *claim* is the violation or
+//! divergence that the trace shows.
 
 use super::RecordedRun;
 use super::clauses::{Clause, Clauses};
@@ -43,7 +46,8 @@ pub(crate) struct Step<'a> {
     pub before: Facts,
     /// All its stored facts after the writes of the step, and the new facts of history.
     pub written: Facts,
-    /// Its stored facts after a restart too, if there is one. This excludes history.
+    /// The stored facts with which the step leaves the node, after its restart if it has one. This
+    /// excludes history.
     pub after: Facts,
     /// The messages, without timers.
     pub sent: Vec<Sent>,

@@ -1,5 +1,11 @@
-//! Why a rule fires. This follows a derivation through helpers down to its *support*: the triggers,
-//! the stored facts and the absent facts on which it rests.
+//! Finds out why a rule fires, by following its derivation down to its *support*: the stored facts,
+//! the absent facts and the *triggers* (the messages, timers and inputs of the step) on which it
+//! rests. The way there leads through *helpers*, the deductive rules between what a step reads and
+//! its effect. A *clause* is a rule as the user wrote it.
+//!
+//! For example, take `ack(#C)@async :- valid(C);` with the helper
+//! `valid(C) :- ask(C), notin banned(C);`. The support of an `ack` to `a` is the trigger `ask(a)`
+//! and the absence of `banned(a)`.
 
 use super::clauses::{Action, BodyFailure, Clause, Clauses, Literal};
 use super::facts::{Facts, first_match, has_match};
@@ -43,7 +49,9 @@ pub(crate) struct Support<'c> {
     pub absent: Vec<FactPattern>,
     pub triggers: Vec<Fact>,
     /// The clauses on the way from the effect back to the trigger. Without a trigger, they lead to
-    /// the first stored or absent fact.
+    /// the first stored or absent fact. The traversal fills this in three places: the first stored
+    /// or absent fact sets a provisional chain, the first trigger replaces it, and an input appends
+    /// its `may` or `must` rule if that reads state.
     pub chain: Vec<&'c Clause>,
     visited: Facts,
 }
@@ -191,6 +199,7 @@ impl Clauses<'_> {
             } else if let Some(fact) = first_match(scope.facts, &pattern) {
                 self.visit_fact(scope, fact, path, support);
             }
+            // This chain is provisional: `visit_fact` replaces it on reaching the first trigger.
             if support.reads_state() && support.chain.is_empty() {
                 support.chain.clone_from(path);
             }
@@ -211,10 +220,13 @@ impl Clauses<'_> {
         support.visited.insert(fact.clone());
 
         if scope.triggers.contains(fact) {
+            // The path to the first trigger replaces any provisional chain.
             if support.triggers.is_empty() {
                 support.chain.clone_from(path);
             }
             support.triggers.push(fact.clone());
+            // An input also rests on the state that enables it, so the chain goes on through its
+            // `may` or `must` rule.
             if let Some(offer) = self.support_of_input(scope, fact)
                 && offer.reads_state()
             {
@@ -227,6 +239,7 @@ impl Clauses<'_> {
 
         if self.is_stored(fact.relation) {
             support.facts.push(fact.clone());
+            // Only a fact that is new in this step needs its derivation followed.
             if scope.old.contains(fact) {
                 return;
             }

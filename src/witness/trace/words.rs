@@ -1,5 +1,8 @@
 //! Facts, changes and rules as text. Facts lose their location, and gain the names of their
 //! columns.
+//!
+//! The *slot* of a stored fact is its node and key, under which a write would replace it. A
+//! *refusal* describes a *guard*, a literal of a rule, that fails.
 
 use super::RuleQuote;
 use super::clauses::{Action, Clause, Clauses, Literal};

@@ -37,8 +37,8 @@ fn instance_options(decided: &DecidedInstance<'_>, program: &ProgramOptions) -> 
     options
 }
 
-/// Adds the explanations to an answer, and prints it. They use the rest of the time limit, not a
-/// new one.
+/// Adds the explanations to an answer, and prints it. Finding the explanations counts toward the
+/// same time limit as the check.
 pub fn show(
     request: &CheckRequest<'_>,
     decided: DecidedInstance<'_>,
@@ -51,12 +51,14 @@ pub fn show(
     let CheckCase { program, analysis, answer, .. } = case;
     let sizes = request.sizes.as_ref();
     if matches!(answer.verdict, Verdict::Diffluent | Verdict::Violated) {
-        // The verdict stands, even if a limit ends the command while it looks for the race.
+        // The verdict stands, even if a limit ends the command while it looks for the race, that
+        // is, the deliveries whose order made the difference.
         session.set_verdict(&CheckCase { sizes, ..case }, Exit::No);
     }
 
-    // The vacuity check can take long, so the watchdog gets the answer first. After a small search
-    // without a deadline, rendering that answer would cost more than the check itself.
+    // The vacuity check can take long, so we first hand the answer to the watchdog, the thread that
+    // prints it if the command overruns a limit. After a small search without a deadline, rendering
+    // that answer would cost more than the check itself.
     let is_verbose = session.verbosity == Verbosity::Verbose;
     let checks_vacuity = needs_vacuity_check(&case, is_verbose);
     let may_be_ended =
@@ -152,8 +154,9 @@ fn conclude(
 }
 
 fn report_warnings(request: &CheckRequest<'_>, case: &CheckCase<'_>, session: &mut Session) {
-    // `warnings` leaves out what the codes in `reported` make redundant. That must not hide a
-    // warning that is denied, or that is about another size.
+    // `warnings` leaves out warnings about vacuity if a code in `reported` may already name their
+    // cause. The list stays empty with `--deny`, which must see every warning, and with a range in
+    // `--const`, where the earlier codes may be about other values.
     let mut reported = Vec::new();
     if session.request.denied.is_empty() && case.sizes.is_none() {
         reported.extend(session.diagnostics().iter().map(|earlier| codes::Code(earlier.code)));

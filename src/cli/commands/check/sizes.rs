@@ -74,6 +74,8 @@ pub fn run(
         tracing::info!("checking with {}", describe(&sizes.current()));
         select_size(&mut request, &fixed, &sizes);
         session.output().sizes = Some(sizes.clone());
+        // The inconclusive answers that were prepared for a sudden limit are about the previous
+        // size.
         session.output().partial.clear();
 
         let mut subject =
@@ -90,6 +92,7 @@ pub fn run(
         host.finish();
         let mut decided = decided.map_err(|error| mention_size(error, &sizes, session))?;
 
+        // This case is never printed, so it needs neither file names nor arguments for commands.
         let no_names = Default::default();
         let case = decided.case(request.command, &no_names);
         if !case.is_verified() {
@@ -108,7 +111,8 @@ pub fn run(
 
         // Unlike `show`, this does not look for rules that never fire, which are normal in the
         // smaller sizes.
-        request.warn(case.sources, warnings(&case, &[]), session);
+        let already_reported = &[];
+        request.warn(case.sources, warnings(&case, already_reported), session);
     }
 }
 

@@ -1,4 +1,5 @@
-//! Answers one request of the page. A verdict takes the same path as in `watershed check`.
+//! Answers one request from the web page of `watershed serve`. A verdict takes the same path as in
+//! `watershed check`.
 
 use crate::commands::{Exit, check};
 use crate::session::{Session, format, json_text};
@@ -117,8 +118,9 @@ pub fn verdict_response(
     report: &str,
     session: &Session,
 ) -> String {
+    let all_steps = false;
     let trace =
-        watershed::view::runs::case_traces(case).first().map(|subject| subject.trace(false));
+        watershed::view::runs::case_traces(case).first().map(|subject| subject.trace(all_steps));
     let runs = loadable_runs(case, trace.as_ref());
     let document = view::document(case, statistics);
     let headline = format!("{}: {}", document.headline.verdict, document.headline.meaning);

@@ -85,11 +85,16 @@ impl<'b> CheckedProgram<'b> {
         if has_unknown_inputs {
             self.instantiated = Some(decided.model.into_owned().program);
         } else {
+            // We only want the warnings, so the case needs neither file names nor arguments for
+            // commands.
             let no_names = Default::default();
             let case = decided.case("test", &no_names);
+            let is_verbose = false;
             let vacuity =
-                vacuous::examine(&case, self.checker.limits.reductions, false, self.budget);
-            self.diagnostics.extend(warnings(&CheckCase { vacuity: Some(&vacuity), ..case }, &[]));
+                vacuous::examine(&case, self.checker.limits.reductions, is_verbose, self.budget);
+            let case = CheckCase { vacuity: Some(&vacuity), ..case };
+            let already_reported = &[];
+            self.diagnostics.extend(warnings(&case, already_reported));
         }
         self.answer = Some(decided.answer);
     }
@@ -127,7 +132,9 @@ impl<'b> CheckedProgram<'b> {
         self.unreduced.or(reduced.filter(|statistics| statistics.searches > 0))
     }
 
-    /// Checks an expectation without brackets, and returns a message if it fails.
+    /// Checks an expectation such as `// expect: confluent`, and returns a message if it fails.
+    /// Panics on `WithOptions` and `Faults` (written `// expect[…]: …`), for which the caller must
+    /// load another variant of the program.
     pub fn check(&mut self, expected: &Expectation) -> Result<(), String> {
         match expected {
             Expectation::Class(name) => self.check_class(name),
@@ -174,7 +181,8 @@ impl<'b> CheckedProgram<'b> {
         let (program, answer) = self.program_and_answer();
         let result = check_contested(facts, self.instantiated.as_ref().unwrap_or(program), answer);
 
-        // A search that stopped at the first divergence has not seen all contested facts.
+        // A search that stopped at the first two runs with different outcomes has not seen all
+        // contested facts (those in only some outcomes).
         let stopped_early = answer.known.certain.is_none();
         if result.is_err()
             && stopped_early
@@ -192,7 +200,8 @@ impl<'b> CheckedProgram<'b> {
         let Some(missing) = list_missing(names, is_violated) else { return Ok(()) };
 
         let (program, answer) = self.program_and_answer();
-        let violated: Vec<String> = decided_properties(program, answer, false)
+        let holds = false;
+        let violated: Vec<String> = decided_properties(program, answer, holds)
             .into_iter()
             .map(|property| program.show_property(property))
             .collect();
@@ -291,6 +300,8 @@ impl<'b> CheckedProgram<'b> {
     fn search_unreduced(&mut self) -> Option<SearchStatistics> {
         if self.unreduced.is_none() {
             let plan = Plan { until: StopCondition::AllContested, ..PLAN.searches_only() };
+            // `theorems(true)` only leaves the choice of methods to the plan, which allows nothing
+            // but searches.
             let checker = self.checker.clone().theorems(true).reductions(false);
             self.unreduced =
                 self.decide_again(&checker, plan).map(|decided| decided.answer.known.statistics);

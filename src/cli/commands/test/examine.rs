@@ -87,7 +87,8 @@ pub fn test_program(
         theorems,
         budget,
     };
-    let mut base = loader.load(&[], resolve::ResolveOptions::default());
+    let no_constants = &[];
+    let mut base = loader.load(no_constants, resolve::ResolveOptions::default());
     let main_file = base.sources.files().next().map(|(id, _)| id);
     let (expectations, malformed) =
         main_file.map(|id| expectation::read(&base.sources, id)).unwrap_or_default();
@@ -160,8 +161,9 @@ impl<'b> ProgramLoader<'b> {
         if !is_needed {
             return None;
         }
+        let no_constants = &[];
         Some(self.load(
-            &[],
+            no_constants,
             resolve::ResolveOptions { synchronous: true, ..resolve::ResolveOptions::default() },
         ))
     }

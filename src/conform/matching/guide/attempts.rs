@@ -21,7 +21,8 @@ const MAX_TIMERS: usize = 8;
 struct RatedAttempt {
     state: StateNumber,
     step: Step,
-    /// In how many respects the step differs from the line, including its obstacles.
+    /// In how many respects the step differs from the line, including the `obstacles` of its
+    /// signature.
     mismatches: usize,
     signature: Signature,
 }
@@ -77,7 +78,8 @@ impl LogGuide<'_> {
 
         let mut extras = Vec::new();
         if self.system.lines[line].received.is_none() {
-            extras = self.system.unlogged_messages(state, base.node, 1);
+            let batch_size = 1;
+            extras = self.system.unlogged_messages(state, base.node, batch_size);
         }
         extras.extend(self.likely_timers(state, &base).into_iter().take(MAX_TIMERS));
         let mut steps = vec![base.clone()];

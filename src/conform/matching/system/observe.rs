@@ -53,9 +53,10 @@ impl LogSystem<'_> {
         let idle = Step { line: line_with_events, ..Step::idle(step.node) };
         let if_idle = defined(self.observable_facts(node, &idle))?;
 
-        // A snapshot anticipates the events of a node's next step. Any number of idle steps may
-        // precede a logged one, so its events are anticipated only in the snapshot right before it,
-        // which every run with this step has.
+        // A snapshot already shows the events of a node's next step. When we computed the snapshot
+        // of `from`, we did not know whether this logged step or an idle one would come next, so
+        // the logged events were left out. Every run with this step shows them right before the
+        // step, so we check that snapshot now.
         if line_with_events.is_some() {
             let mut just_before = from.clone();
             just_before.nodes[step.node].snapshot =
@@ -73,6 +74,8 @@ impl LogSystem<'_> {
         } else if let Some(if_idle) = if_idle {
             let last_step = Some(ObservedStep { if_idle, actual: local.derived.watched });
             node_after.snapshot = next_idle.map(|facts| self.node_snapshot(last_step, facts));
+            // Only the check of logged events above reads this. Without inputs, storing it would
+            // needlessly distinguish states.
             if self.options.has_inputs {
                 node_after.last_step = last_step;
             }

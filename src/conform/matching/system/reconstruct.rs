@@ -45,6 +45,7 @@ impl LogSystem<'_> {
                     Ok(violates) => violates,
                     Err(error) => match error.bound() {
                         Some(bound) => return Err(bound),
+                        // A runtime error in the rules of a property counts as a violation here.
                         None => true,
                     },
                 };
@@ -110,7 +111,8 @@ impl LogSystem<'_> {
 fn add_fault(faults: &mut Vec<Fault>, message: LocatedFact, fate: Fate) {
     for fault in faults.iter_mut() {
         let affected = match (fault, fate) {
-            // The messages of a step that crashes are never duplicated.
+            // The messages of a step that crashes are never duplicated, so this one is lost, and
+            // the crash accounts for that.
             (Fault::Crash(AffectedMessages::Only(affected)), _) => affected,
             (Fault::Omission(to, AffectedMessages::Only(affected)), Fate::Lost)
             | (Fault::Duplication(to, AffectedMessages::Only(affected)), Fate::Duplicated)

@@ -131,7 +131,7 @@ struct AddressSearch<'r> {
     /// The facts of each relation that a relevant rule reads.
     facts: FxHashMap<RelationId, Vec<GivenFact>>,
     derived: FxHashSet<RelationId>,
-    /// The variables that flow into an address, each after the index of its rule.
+    /// The variables that flow into an address, as (index in `rules`, variable).
     address_variables: FxHashSet<(usize, VariableId)>,
     /// The columns of derived relations that flow into an address, with their values so far.
     address_columns: BTreeMap<(RelationId, usize), Domain>,
@@ -199,6 +199,8 @@ impl AddressSearch<'_> {
             }
         }
 
+        // A stand-in is the symbol that takes the place of an unknown constant such as `?v`. An
+        // inferred network must suit every value of that constant.
         let is_unknown = |value: Value| {
             let name = value.symbol().map(|symbol| constants.symbols.name(symbol));
             self.mode != NetworkMode::Fixed && name.is_some_and(is_stand_in)
@@ -226,6 +228,8 @@ impl AddressSearch<'_> {
         }
     }
 
+    /// Applies the relevant rules until neither the address columns nor the network grow, and
+    /// collects the new addresses on the way.
     fn run_to_fixpoint(&mut self) -> Addresses {
         let mut addresses = Addresses::default();
         let mut seen: FxHashSet<Value> = self.nodes.keys().copied().collect();
@@ -363,7 +367,7 @@ impl AddressSearch<'_> {
             _ => (rule.location, &atom.terms[..]),
         };
         // Unless a lattice is a total order, a join can differ from all the values that were
-        // merged.
+        // merged. So the lattice column is left out, and restricts no variable.
         if self.mode != NetworkMode::Fixed
             && let Some((lattice, _)) = &self.drafts.entry(atom.relation).lattice
             && !lattice.is_total()
@@ -426,7 +430,7 @@ fn state_relations(rules: &[Rule]) -> FxHashSet<RelationId> {
 }
 
 /// Returns whether a rule has a negation, tests something other than its address, joins two atoms
-/// of the `state`, or selects among the rows of one.
+/// of the `state`, or selects rows of such an atom by a constant or a shared variable.
 fn is_guarded(rule: &Rule, state: &FxHashSet<RelationId>) -> bool {
     let is_address = |variable| match rule.head.destination {
         Destination::At(Expr::Variable(address)) => address == variable,

@@ -30,8 +30,8 @@ pub struct RuleContext<'c, 'a> {
     pub spelling: Spelling,
 }
 
-/// Returns the checked rule, or `None` if it has errors. [`super::integers`] sets `can_err` and
-/// `checked` later, when all rules are known.
+/// Returns the checked rule, or `None` if it has errors. [`super::integers`] sets the rule's
+/// `can_err`, and the flag `checked` of its comparisons, later, when all rules are known.
 pub fn resolve_rule<'a>(
     context: &RuleContext<'_, 'a>,
     draft: &RuleDraft<'a>,
@@ -89,7 +89,7 @@ pub fn resolve_rule<'a>(
 /// The state of resolving one rule. The methods for its head are in [`super::head`].
 ///
 /// A method that is named after a part of a rule returns its checked form, or `None` after an
-/// error.
+/// error. The exception is `location`, since a valid rule need not have one.
 pub struct RuleResolver<'b, 'c, 'a> {
     pub context: &'b RuleContext<'c, 'a>,
     pub body_location: &'b BodyLocation<'a>,
@@ -150,7 +150,8 @@ impl<'a> RuleResolver<'_, '_, 'a> {
         self.uses.push((variable, span));
     }
 
-    /// Returns [`Rule::location`], and creates the `implicit_node` if the rule needs one.
+    /// Returns [`Rule::location`], and creates the `implicit_node` if the rule needs one. Here,
+    /// `None` is not an error.
     fn location(&mut self, draft: &RuleDraft<'a>) -> Option<Term> {
         if self.role.has_located_body() {
             let omits_location =
@@ -162,6 +163,8 @@ impl<'a> RuleResolver<'_, '_, 'a> {
             if omits_location && is_unnamed {
                 self.implicit_node = Some(self.generate_variable());
             }
+            // Each atom carries its own location, so the rule as a whole needs none. Only a history
+            // rule has one, because it reads the step of a single node.
             if self.role != RuleRole::History {
                 return None;
             }
@@ -265,7 +268,8 @@ impl<'a> RuleResolver<'_, '_, 'a> {
                 Some(value) => Term::Constant(value),
                 None => Term::Anonymous,
             },
-            // `p((X, Y))` becomes `p(_1)`, and a condition that matches `_1` with `(X, Y)`.
+            // `p((X, Y))` becomes `p(_1)`, and a condition that matches `_1` with `(X, Y)`. With
+            // `each: false`, `Member` matches the value itself instead of each of its elements.
             ExprKind::Apply(ast::Function::Tuple, _) => {
                 let Some(pattern) = self.pattern(expr) else { return Term::Anonymous };
                 let id = self.generate_variable();
@@ -312,6 +316,7 @@ impl<'a> RuleResolver<'_, '_, 'a> {
     /// Resolves `at(M, K)`: the X for which (K, X) is an entry of M.
     fn map_lookup(&mut self, parts: &'a [ast::Expr], span: Span) -> Option<Expr> {
         let [map, key] = parts else {
+            // Despite its name, `UNKNOWN_LATTICE` also covers calls of the wrong arity.
             let message = format!("`at` takes 2 arguments, found {}", parts.len());
             let diagnostic =
                 Diagnostic::at(codes::UNKNOWN_LATTICE, span, message, "not a function call");
@@ -435,11 +440,16 @@ impl<'a> RuleResolver<'_, '_, 'a> {
         self.expr(expr)
     }
 
-    /// Marks the variable for the location of the rule as bound, or has it reported as unbound.
+    /// Marks `node`, the variable for the location of the rule, as bound, or has it reported.
     ///
-    /// Evaluation always binds it to the node that takes the step. Nevertheless, the text must bind
-    /// it like any other variable if no body atom names it, or if a body in the first-column
-    /// spelling has no positive atom. The exception is `N == N`, the idiom for "at every node N".
+    /// The variable normally counts as bound, because evaluation sets it to the node that takes the
+    /// step. In two cases, an atom or a condition must bind it like any other variable:
+    ///
+    /// - No body atom has a location, so the variable comes from the head or is generated.
+    /// - The program has no `#` (the first-column spelling), and the body has no positive atom.
+    ///
+    /// Even then, a rule whose only condition is `N == N` is accepted, because that is the idiom
+    /// for "at every node N".
     fn bind_location(
         &mut self,
         draft: &RuleDraft<'a>,
@@ -484,6 +494,7 @@ impl<'a> RuleResolver<'_, '_, 'a> {
         let mut uses = order.unbound_uses(pending);
         uses.append(&mut self.uses);
         for (variable, span) in uses {
+            // A waiting variable, like `Y` in `Y == X + 1`, is unbound only because another one is.
             if order.binds(variable) || order.is_waiting(variable) || is_reported[variable] {
                 continue;
             }

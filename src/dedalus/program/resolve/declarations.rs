@@ -177,7 +177,8 @@ fn check_not_derived(
     }
 }
 
-/// Finds the relations that `--compare` names. They have no position.
+/// Finds the relations that `--compare` names. Their spans are `None`, because the names come from
+/// the command line.
 fn compared_outputs(
     drafts: &Drafts<'_>,
     names: &[String],

@@ -71,6 +71,7 @@ pub fn read(
     if let Some(is_serial) = options.serial {
         delivery.serial = vec![is_serial; nodes.len()];
     }
+    // "No serial node" is always the empty list, so that it equals `Delivery::default()`.
     if !delivery.serial.contains(&true) {
         delivery.serial.clear();
     }

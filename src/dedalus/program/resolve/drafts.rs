@@ -236,7 +236,8 @@ impl<'a> Drafts<'a> {
         drafts
     }
 
-    /// Counts facts with a body and absent `maybe` facts as facts of their derived relations.
+    /// Sets `first_fact` for each derived relation that could have a fact in another instance,
+    /// because of a fact with a body or an absent `maybe` fact.
     ///
     /// Having a fact changes how properties read a relation (see [`super::network_wide`]), and the
     /// meaning of a property must not depend on the instance.
@@ -291,6 +292,8 @@ impl<'a> Drafts<'a> {
         diagnostics: &mut Vec<Diagnostic>,
     ) {
         let name = &declared.name;
+        // The keys are followed by the merging column. In the first-column spelling, one of these
+        // is the location, which does not count.
         let arity = match self.spelling {
             Spelling::Hash => declared.keys.len() + 1,
             Spelling::FirstColumn => declared.keys.len(),
@@ -448,6 +451,7 @@ impl<'a> Drafts<'a> {
         let relation = self.intern(&atom.name, namespace, columns.len());
 
         let has_right_arity = self.check_arity(relation, &atom.name, arity, diagnostics);
+        // One column too many suggests a forgotten `#`, so extend the error from `check_arity`.
         let may_lack_hash =
             !location.is_written() && columns.len() == self.entry(relation).arity + 1;
         if !has_right_arity

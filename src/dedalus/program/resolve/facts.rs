@@ -36,6 +36,7 @@ impl FactReader<'_> {
             let earlier_diagnostics = diagnostics.len();
             let Some(written) = self.evaluate(draft, diagnostics) else { continue };
             let relation = self.relation(draft);
+            // Facts of the built-in `node` only declare the network, which has already been read.
             if !draft.is_valid || relation.builtin {
                 continue;
             }
@@ -88,6 +89,7 @@ impl FactReader<'_> {
         {
             match lattice.normalize(*last) {
                 Ok(Some(value)) => *last = value,
+                // The value is the bottom of the lattice, such as `{}`, which is stored as no fact.
                 Ok(None) => {
                     diagnostics.push(super::lattices::empty_value(span));
                     return None;
@@ -119,6 +121,7 @@ impl FactReader<'_> {
 
         let error = match time {
             Time::At(0) => step_zero(span),
+            // The relation only persists its `@1` facts, so normalization has made it static.
             Time::At(_) if relation.normalised => return Some(When::Always),
             Time::At(step) => return Some(When::Step(*step)),
             Time::Named(name) => unknown_step(name, span),

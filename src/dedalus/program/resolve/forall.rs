@@ -11,8 +11,9 @@
 //! The atoms of a `forall` belong to the enclosing rule, so they must be read at the same node and
 //! the same moment after they have moved to other rules. That depends on the whole program, which
 //! is why this shorthand is not in `syntax::expand`. We first resolve an *outline*, in which each
-//! `forall` is replaced by the negations of its atoms. It tells which rules are observer rules and
-//! which relations are events, and its errors about locations and strata have no generated names.
+//! `forall` is replaced by the negations of its atoms. The outline tells which rules are observer
+//! rules and which relations are events, and its errors about locations and strata have no
+//! generated names.
 
 mod writer;
 
@@ -102,8 +103,9 @@ fn name_supply(rule: &Rule) -> VariableNames {
     names
 }
 
-/// Gives the local locations of each `forall` names of their own. Otherwise the outline of
-/// `forall (p(#N) => q(#N)), forall (r(#N) => s(#N))` would seem to be at a single node.
+/// Renames location variables that are local to a `forall`, so that no two `forall`s share one.
+/// Otherwise the outline of `forall (p(#N) => q(#N)), forall (r(#N) => s(#N))` would seem to be at
+/// a single node.
 fn rename_local_locations(rule: &mut Rule, spelling: Spelling) {
     // All other variables keep the names by which errors refer to them.
     let head = literal(LiteralKind::Positive(rule.head.clone()), rule.head.span);
@@ -193,8 +195,9 @@ fn outline(trees: &[Ast]) -> Vec<Ast> {
         rule.body.extend(parse_literal(&format!("{everywhere}()"), span));
         added.extend(parse_generated(&format!("{everywhere}();"), span));
 
-        // A helper that no rule reads may be left at its nodes, which would hide that it is about
-        // the whole network. So let it read itself.
+        // If no rule reads this head, `network_wide` may let each node evaluate it as an
+        // optimization, which would hide that it is about the whole network. Adding `head :- head;`
+        // gives it a reader.
         if rule.head.location.is_none() && is_deductive(rule) {
             let columns = numbered_variables("X", rule.head.arguments.len()).join(", ");
             let head = format!("{}({columns})", rule.head.name);

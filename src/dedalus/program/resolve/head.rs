@@ -125,6 +125,8 @@ impl<'a> RuleResolver<'_, '_, 'a> {
         order: &ConditionOrder,
     ) -> Destination {
         let variable = self.occurrences.entry(name).number;
+        // A waiting variable has an equation whose other side is unbound. That is reported as an
+        // error, and does not mean a broadcast.
         let has_binding = variable.is_some_and(|id| order.binds(id) || order.is_waiting(id));
         if has_binding || self.context.spelling == Spelling::FirstColumn {
             return Destination::At(Expr::Variable(self.bound_variable(name, span)));

@@ -2,7 +2,8 @@
 //! (semantics §1, *Lemmas*).
 //!
 //! An example is `lemma never kept token(#N), flying pass(#M);`. Unlike other lemmas, a hint is not
-//! a property that searches test. It becomes a [`Cube`], which only the prover reads.
+//! a property that searches test. It becomes a [`Cube`], a conjunction of literals, which only the
+//! prover reads.
 
 use crate::diagnostic::{Diagnostic, codes};
 use crate::program::cube::{Aspect, Cube, Operand, RelationAspect};
@@ -49,7 +50,8 @@ struct HintReader<'r> {
     program: &'r Program,
     /// Whether the hint describes one state of the system, as opposed to a whole run.
     is_about_states: bool,
-    /// The variables by number. Those that no further literal may use are anonymous.
+    /// The variables by number. A variable that is local to a negated atom is replaced by `_`
+    /// afterward, so that later literals cannot find it by name.
     variables: Vec<&'r TermKind>,
 }
 
@@ -91,7 +93,8 @@ impl<'r> HintReader<'r> {
         Ok(cube)
     }
 
-    /// Returns the table that an atom reads, and its row: location, columns and stamp.
+    /// Returns what an atom reads, which is its relation under a keyword (`aspect`), and its row:
+    /// location, columns and stamp.
     fn atom(
         &mut self,
         aspect: Aspect,

@@ -74,7 +74,8 @@ impl IntegerColumns {
         }
     }
 
-    /// Sets [`Rule::can_err`], and `checked` for each comparison that orders integers.
+    /// Sets [`Rule::can_err`], and `checked` for each comparison that orders integers. A checked
+    /// comparison raises a runtime error if only one side is an integer.
     pub fn mark_fallible(&self, rule: &mut Rule, role: RuleRole) {
         let mut is_integer = vec![false; rule.variables.len()];
         for atom in &rule.positive {

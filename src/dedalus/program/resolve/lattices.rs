@@ -62,6 +62,8 @@ pub fn check_rule(
     }
 
     let mut checker = Checker::new(rule, diagnostics);
+    // Values that come from a lemma's helper get the type of the original relation, but do not
+    // grow.
     for atom in rule.positive.iter().filter(|atom| original(atom.relation) != atom.relation) {
         if let Some(lattice) = lattice_of(original(atom.relation))
             && let Some(Term::Variable(variable)) = atom.terms.last()
@@ -78,6 +80,7 @@ pub fn check_rule(
     }
     checker.check_head(&mut rule.head, relations);
 
+    // Add conditions `E != {}` where comparing an empty value would not be monotonic.
     let guards = checker.bottom_guards(rule, relations);
     rule.conditions.extend(guards);
 }

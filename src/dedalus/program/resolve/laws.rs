@@ -94,10 +94,10 @@ impl VariedCall<'_> {
     /// Describes how the function breaks its promise for `a` and `b`, if it does. It promises
     /// nothing about parameters without a type, or values for which it is undefined.
     fn violation(&self, a: Value, b: Value, show: ShowValue<'_>) -> Option<String> {
-        let Declared { name, definition: meaning } = self.function;
-        let promise = meaning.monotonicity?;
-        let parameter_type = meaning.parameters[self.position].as_ref()?;
-        let result_type = meaning.result.as_ref()?;
+        let Declared { name, definition } = self.function;
+        let promise = definition.monotonicity?;
+        let parameter_type = definition.parameters[self.position].as_ref()?;
+        let result_type = definition.result.as_ref()?;
 
         let joined = parameter_type.join(a, b).ok()?;
         let f_a = self.apply(a)?;

@@ -35,8 +35,8 @@ use crate::source::Span;
 use itertools::Itertools;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Rewrites the observer rules on which properties depend, and warns about those that may be ahead
-/// of history.
+/// Rewrites the observer rules on which properties depend, and warns about those that can see a
+/// fact before a history relation has recorded it.
 pub fn align(program: &mut Program, diagnostics: &mut Vec<Diagnostic>) {
     let properties = program.properties.iter().map(|property| property.relation).collect();
     let mut observed = dependencies(&program.observers, properties, |_| true);
@@ -154,7 +154,8 @@ struct Aligner<'p> {
     program: &'p mut Program,
     visibility: Vec<Visibility>,
     is_static: Vec<bool>,
-    /// The copy for each relation and guard.
+    /// The results of `copy`, by original relation and guard: the event in whose steps the copy has
+    /// facts.
     copies: BTreeMap<(RelationId, Option<RelationId>), RelationId>,
 }
 
@@ -193,7 +194,8 @@ impl Aligner<'_> {
             return true;
         }
 
-        // They agree if a snapshot shows the view and all its atoms as of the same moment.
+        // The body and its view agree if a snapshot shows the view and all its atoms as of the same
+        // moment.
         let changing: Vec<RelationId> = rule.reads().filter(|&read| self.changes(read)).collect();
         let all_shown = |moment| changing.iter().all(|read| self.visibility[*read] == moment);
         if all_shown(Visibility::After) || (all_shown(Visibility::During) && self.has_event(rule)) {
@@ -302,9 +304,9 @@ impl Aligner<'_> {
         }
     }
 
-    /// Returns an event relation with the facts of `original`. It is empty in steps without a fact
-    /// of `guard`, in which the rule that reads it has no match anyway, so that fewer snapshots
-    /// differ.
+    /// Returns an event relation with the facts of `original`. The copy is empty in steps without a
+    /// fact of `guard`, so that fewer snapshots differ. This loses nothing, because the rule that
+    /// reads the copy also requires `guard`.
     fn copy(&mut self, original: RelationId, guard: Option<RelationId>, span: Span) -> RelationId {
         if let Some(&known) = self.copies.get(&(original, guard)) {
             return known;
@@ -400,8 +402,8 @@ fn is_shown_early(program: &Program, relation: RelationId) -> bool {
         return true;
     }
 
-    // For an event, this happens only before the first step and after a restart, so it must come
-    // from a given fact or from `restarted`.
+    // An event is shown early only before the first step and after a restart, so the event must
+    // come from a given fact or from `restarted`.
     let causes = dependencies(&program.rules, vec![relation], |&read| program.is_event(read));
     causes.into_iter().any(|cause| {
         program.relation(cause).is_edb()

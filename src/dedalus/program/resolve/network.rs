@@ -131,6 +131,7 @@ impl NetworkReader<'_> {
         if is_inferred {
             self.add_addresses(&mut nodes, &addresses, diagnostics);
         } else if !option_has_typo {
+            // After a typo in `--nodes`, lost messages would only repeat that warning.
             self.report_lost_messages(&nodes, &addresses, diagnostics);
         }
         node_lints::check_rule_locations(self.rules, history, &nodes, symbols, diagnostics);
@@ -202,7 +203,7 @@ impl NetworkReader<'_> {
         let role = &definitions.roles.first()?.name;
         let given: FxHashSet<Value> =
             given?.iter().filter_map(|name| self.constants.value(name)).collect();
-        // `read` reports the mistakes in the declarations.
+        // The diagnostics are discarded, because `read` reports the mistakes in the declarations.
         let declared = FxHashSet::from_iter(self.nodes_in_declarations(&mut Vec::new())?);
         if given == declared {
             return None;

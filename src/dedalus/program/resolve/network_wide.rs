@@ -25,7 +25,8 @@ use itertools::Itertools;
 /// A use that ties a relation to the nodes, so that it is not a helper.
 #[derive(Clone, Copy)]
 enum LocalUse {
-    /// The protocol or a promise needs the relation, so nobody expects it to be about the network.
+    /// The protocol, a `key` or a `seal` needs the relation, so nobody expects it to be about the
+    /// network.
     Protocol,
     /// A use that is easy to overlook, with its position and its description.
     Subtle(Span, &'static str),
@@ -105,6 +106,7 @@ impl<'h, 'a> HelperAnalysis<'h, 'a> {
             }
         };
 
+        // `watershed faults` reads these two relations without a declaration.
         add("pre", LocalUse::Protocol);
         add("post", LocalUse::Protocol);
         for declaration in &self.drafts.declarations {
@@ -190,10 +192,10 @@ impl<'h, 'a> HelperAnalysis<'h, 'a> {
     /// Returns whether a helper means the same if each node evaluates it, which needs no snapshots.
     /// An example is `never bad;` with `bad() :- red(#N), blue(#N);`.
     ///
-    /// If no rule reads it, all that matters is whether it has a fact, and it has one in the
-    /// network exactly if it has one at some node. That fails for an aggregate, and for
-    /// `notin p(#_)`. It also fails for `finally` with several rules, because a snapshot can show
-    /// each body at a different moment.
+    /// If no rule reads the helper, all that matters is whether it has a fact. Its body normally
+    /// matches in the whole network exactly if the body matches at some node. This equivalence
+    /// fails for an aggregate, and for `notin p(#_)`. It also fails for `finally` with several
+    /// rules, because a snapshot can show each body at a different moment.
     fn can_stay_at_nodes(&self, relation: RelationId) -> bool {
         let is_eventual = self.properties[relation].iter().any(|kind| kind.is_eventual());
         let spans_nodes =
@@ -203,9 +205,9 @@ impl<'h, 'a> HelperAnalysis<'h, 'a> {
             && !self.rules(relation).any(spans_nodes)
     }
 
-    /// Warns once about each relation that keeps its location for a subtle reason, although the
-    /// rule of a property reads it as if it had none. `is_observed` says on which relations a
-    /// property depends.
+    /// Warns once about each relation that keeps its location for a reason that is easy to
+    /// overlook, such as an `output` declaration, although the rule of a property reads it as if it
+    /// had none. `is_observed` says on which relations a property depends.
     pub fn warn_about_local_helpers(
         &self,
         is_observed: &[bool],

@@ -16,8 +16,8 @@
 //!
 //! An observer rule must be useful: a property, or `pre` or `post`, must depend on it. If not, it
 //! is an error, because in most cases its `@async` was forgotten. Synchronous rounds (semantics §5)
-//! allow all of this, except that operational rules must not read `crash`. The time is linear in
-//! the size of the program.
+//! allow both useless observer rules and protocol rules across nodes, but operational rules must
+//! not read `crash`. The time is linear in the size of the program.
 
 use super::ResolveOptions;
 use super::drafts::{Drafts, RuleDraft};
@@ -84,7 +84,8 @@ pub fn assign_roles<'a>(
     let graph = RuleGraph::new(drafts);
     let needed_by = graph.needed_relations(drafts);
     let is_observed = graph.observed_relations(drafts);
-    // If the name of a property is misspelled, the rules that seem useless are probably its own.
+    // If the name of a property is misspelled, the observer rules on which no property depends were
+    // probably written for that property.
     let allows_useless =
         options.synchronous || property_names(drafts).any(|name| drafts.named(name).is_none());
 
@@ -106,6 +107,7 @@ pub fn assign_roles<'a>(
             roles.rules[index] = RuleRole::History;
             continue;
         }
+        // The rules for assumptions, lemmas and facts with a body are always observer rules.
         if premises::is_generated_head(drafts.entry(head).name) {
             new_observers.push(head);
             continue;
@@ -276,7 +278,8 @@ fn nonlocal_access<'a>(
         return Some(NonlocalAccess::MollyCrash(atom.span));
     }
 
-    // Synchronous rounds allow the remaining kinds, so these must not hide those above.
+    // Synchronous rounds allow the remaining kinds, so these are tested last. Otherwise their
+    // warning would hide an error for one of the kinds above.
     if let Some(remote) = location.across {
         return Some(NonlocalAccess::OtherNode(remote));
     }

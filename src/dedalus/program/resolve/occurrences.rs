@@ -67,6 +67,7 @@ impl<'a> Occurrences<'a> {
     fn record(&mut self, name: &'a str, negation: Option<usize>) {
         let first_usage = VariableUsage { existential_in: negation, ..VariableUsage::default() };
         let usage = self.by_name.entry(name).or_insert(first_usage);
+        // A variable stays existential only while all its occurrences are in the same negated atom.
         if usage.existential_in != negation {
             usage.existential_in = None;
         }

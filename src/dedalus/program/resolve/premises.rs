@@ -1,8 +1,8 @@
 //! Reads the *premises* of proofs: assumptions, lemmas, and facts with a body.
 //!
-//! Their bodies were expanded to rules with generated heads, and resolved as observer rules. Those
-//! of lemmas stay in the program, since searches test them. The others move to
-//! [`Program::premises`].
+//! Each of their bodies has become a rule with a generated head, and was resolved as an observer
+//! rule, which reads all nodes at once. The rules for lemmas stay in the program, since searches
+//! test lemmas. The rules for assumptions and for facts with a body move to [`Program::premises`].
 
 use super::declarations::find_relation;
 use super::drafts::Drafts;
@@ -59,8 +59,9 @@ fn move_initial_rules(program: &mut Program, drafts: &Drafts<'_>, generated: &Pr
         let Some(mut rule) = take_observer_rule(program, drafts, head) else { continue };
         let Some(relation) = drafts.named(relation) else { continue };
         rule.head.relation = relation;
-        // The facts that it yields have the position of its head.
+        // Drop the facts that the rule yields in this instance, which have the span of its head.
         program.premises.facts.retain(|written| written.span != rule.head.span);
+        // Each instance chooses its own input facts, so the rule of an input is no premise.
         if !program.relation(relation).is_edb() {
             program.premises.initial.push(rule);
         }
@@ -77,6 +78,8 @@ fn add_lemmas(
     // one that negates a changing relation is an eventual property.
     for &(ref head, span, is_eventual) in &generated.lemmas {
         let Some(relation) = drafts.named(head) else { continue };
+        // An eventual property sees no facts of a crashed node, so `notin` would wrongly hold
+        // there.
         if is_eventual && program.faults.crashes > 0 {
             let message = "a lemma with `notin` is not tested if nodes can crash";
             let warning = Diagnostic::at(codes::LEMMA_NOT_TESTED, span, message, "left out");
@@ -88,7 +91,8 @@ fn add_lemmas(
     }
 }
 
-/// Returns each relation that remembers facts for lemmas, followed by the one that it remembers.
+/// Returns pairs `(helper, original)`, where the helper remembers the facts of the original for
+/// lemmas. This is the order of `Premises::seen`, whereas `generated.seen` has the original first.
 pub fn lemma_helpers(
     drafts: &Drafts<'_>,
     generated: Option<&PremiseRules>,

@@ -58,7 +58,8 @@ impl Promises {
                         .iter()
                         .filter_map(|argument| argument.checked_sub(offset))
                         .collect();
-                    // The key of a `table` is generated, so all its parts have the same position.
+                    // The key of a `table` is generated, which shows in its rules having the same
+                    // span as the name of the relation.
                     let is_implicit = promise.rules.iter().all(|rule| rule.span == span);
                     keys.push(Key { relation: subject, columns, is_implicit });
                     Promise::Key(subject)

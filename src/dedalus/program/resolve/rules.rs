@@ -75,7 +75,8 @@ impl RulesByRole {
             for rule in rules {
                 lattices::check_rule(rule, relations, lemma_helpers, diagnostics);
                 integers.mark_fallible(rule, role);
-                // Merging fails if a value does not have the type of its column.
+                // Merging fails if a value does not have the type of its column. `max` and `min`
+                // can compare any values.
                 if let Some(lattice) = &relations[rule.head.relation].lattice
                     && !matches!(lattice, Lattice::Max | Lattice::Min)
                 {

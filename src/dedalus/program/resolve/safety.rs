@@ -56,7 +56,7 @@ impl PendingCondition {
     }
 
     /// Returns whether the condition can be evaluated although `missing` of its variables are
-    /// unbound.
+    /// unbound. An equation can if it binds all of them itself.
     fn is_ready(&self, missing: usize, bound: &[bool]) -> bool {
         let is_equation = matches!(self, Self::Compare { comparator: Comparator::Eq, .. });
         missing == 0 || (is_equation && self.newly_bound(bound).len() == missing)
@@ -183,6 +183,8 @@ impl ConditionOrder {
 
         let mut is_sorted = vec![false; pending.len()];
         while let Some(Reverse(index)) = ready.pop() {
+            // An equation can be queued twice: when it can bind a variable, and when another
+            // condition has bound that variable.
             if is_sorted[index] {
                 continue;
             }

@@ -1,10 +1,10 @@
 //! Fills in the locations that observer rules and history rules leave out (semantics §1, *Observer
 //! rules*, and §3, *History*).
 //!
-//! In the hash spelling, history and the observer relations whose heads have no `#` are
-//! *unlocated*: their facts belong to no node. Yet in a checked observer rule, every atom has a
-//! location as its first term. So such a fact is derived at the dummy location [`NOWHERE`], and
-//! read at `_`.
+//! In the hash spelling, which marks locations with `#`, history and the observer relations whose
+//! heads have no `#` are *unlocated*: their facts belong to no node. Yet in a checked observer
+//! rule, every atom has a location as its first term. So such a fact is derived at the dummy
+//! location [`NOWHERE`], and read at `_`.
 
 use super::drafts::{AtomDraft, Drafts, LiteralDraft, LocationTerm, RuleDraft};
 use super::location::BodyLocation;
@@ -146,7 +146,8 @@ impl Locator<'_> {
     ) {
         let is_hash = self.spelling == Spelling::Hash;
         if is_hash && self.lacks_default_node(draft, location) {
-            // Any node will do if all have the same facts, which is checked once these are known.
+            // Any node will do if all nodes have the same facts of the relation, which
+            // `ambiguous_locations` checks once the facts are known.
             for atom in atoms_mut(draft) {
                 if self.omits_location(atom) {
                     atom.location = LocationTerm::Anonymous;

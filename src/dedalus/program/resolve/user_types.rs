@@ -187,6 +187,7 @@ impl<'a> UserTypes<'a> {
         constants: &Constants<'a>,
         diagnostics: &mut Vec<Diagnostic>,
     ) -> Result<Lattice, Box<Diagnostic>> {
+        // Each level of nesting adds a part, so stop before a long chain overflows the stack.
         if self.depth > MAX_TYPE_PARTS {
             return Err(sizes::large_type(name).into());
         }
@@ -330,7 +331,8 @@ impl<'a> UserTypes<'a> {
         }
     }
 
-    /// Proves the promises of functions where that is easy, and tests all of them on small values.
+    /// Proves that functions keep their *promise* to be `monotone` or a `morphism` where that is
+    /// easy, and tests all of them on small values.
     fn check_functions(
         &self,
         callees: &sizes::Callees<'_>,

@@ -26,8 +26,8 @@ pub struct ConstDefinitions {
 }
 
 impl ConstDefinitions {
-    /// Evaluates the `const` declarations of a program. `ranks` has the rank of each tree, and
-    /// `overrides` the arguments of `--const`. The caller fills in the roles.
+    /// Evaluates the `const` declarations of a program. `ranks` has the precedence of each tree,
+    /// and `overrides` the arguments of `--const`. The caller fills in the roles.
     pub(super) fn collect(
         trees: &[Ast],
         ranks: &[ConstPrecedence],
@@ -176,6 +176,7 @@ fn used_constants(trees: &[Ast], values: &BTreeMap<String, TermKind>) -> Vec<Str
     for item in all_items(trees) {
         match &item.kind {
             ItemKind::Rule(rule) => {
+                // Visiting the whole rule would include the limit after `may`.
                 read::Visitor(&mut record_use).atom(&rule.head);
                 read::Visitor(&mut record_use).literals(&rule.body);
             }

@@ -6,8 +6,8 @@
 //! value_differs(#A, B, X) :- value(#A, X), replica(#A, A), replica(#B, B), notin value(#B, X);
 //! ```
 //!
-//! A value that merges cannot be negated, so such a relation gets one rule for missing keys and
-//! one for unequal values.
+//! A negated atom allows only `_` in a lattice column, so a relation with such a column gets one
+//! rule for missing keys and one for unequal values.
 
 use super::{DeclaredRole, RelationCatalog, not_declared, numbered_variables, parse_generated};
 use crate::diagnostic::{Diagnostic, codes};
@@ -52,7 +52,8 @@ pub(super) fn expand(
     let mut items = Vec::new();
     let hash = relations.location_mark();
     // A role named `node` has all nodes, and its facts are those of the built-in `node/1`, which
-    // has no location.
+    // has no location. So it is treated like no role: B ranges over a generated relation that holds
+    // at every running node.
     let is_built_in = |role: &str| role == "node" && !relations.first_column;
     let replicas = match &role {
         Some(role) if !is_built_in(role) => format!("{role}({hash}A, A), {role}({hash}B, B)"),

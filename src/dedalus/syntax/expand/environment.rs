@@ -90,9 +90,10 @@ fn redirect_to_helper(
     earlier: &[EnvironmentHelper],
 ) -> EnvironmentHelper {
     let head = &mut rule.head;
+    let is_must = matches!(rule.shorthand, Some(Shorthand::Must));
     let (keyword, kind) = match rule.shorthand.take() {
-        Some(Shorthand::May(limit)) => ("may", EnvironmentHelperKind::Offer(limit, false)),
-        Some(Shorthand::Must) => ("must", EnvironmentHelperKind::Offer(None, true)),
+        Some(Shorthand::May(limit)) => ("may", EnvironmentHelperKind::Offer(limit, is_must)),
+        Some(Shorthand::Must) => ("must", EnvironmentHelperKind::Offer(None, is_must)),
         _ => ("delete", EnvironmentHelperKind::Cancellation(remove_wildcards(head, first_column))),
     };
 
@@ -133,7 +134,8 @@ fn copy_rule(helper: &EnvironmentHelper, rule: &Rule) -> Option<Item> {
     let ItemKind::Rule(copy) = &mut item.kind else { return None };
     let LiteralKind::Positive(offer) = &mut copy.body[0].kind else { return None };
     offer.name.text.clone_from(&helper.name);
-    // Other modules identify a rule by the position of its head.
+    // Other modules identify a rule by the position of its head. The copy takes the span of the
+    // name alone, which differs from that of the original head.
     copy.head.name.span = helper.relation.span;
     copy.head.span = helper.relation.span;
     Some(item)

@@ -24,7 +24,7 @@ pub struct RelationCatalog {
     taken: BTreeSet<String>,
     /// The names that [`RelationCatalog::fresh`] returned.
     pub(crate) added: Vec<String>,
-    /// The result of [`RelationCatalog::running`].
+    /// The result of `running_relation`, once it has been called.
     running: Option<String>,
 }
 
@@ -52,6 +52,7 @@ impl RelationCatalog {
         match &item.kind {
             ItemKind::Fact(fact) => self.record_arity(&fact.atom.name, fact.atom.arguments.len()),
             ItemKind::Rule(rule) => {
+                // A head with `delete` or named columns need not list all columns.
                 if !has_update_syntax(rule) {
                     self.record_arity(&rule.head.name, rule.head.arguments.len());
                 }

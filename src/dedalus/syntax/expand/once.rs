@@ -40,7 +40,8 @@ pub(super) fn expand(
     let mut variables = VariableNames::of_rule(rule);
     let mut rule = Rule { shorthand: None, ..rule.clone() };
     if relations.merges(name) {
-        // The message carries the final values of the step, but `m_due` does not merge.
+        // Unlike the message, `m_due` has no lattice column, so it cannot take a value that still
+        // grows. The body therefore reads the final values of the step.
         for literal in &mut rule.body {
             if let LiteralKind::Positive(atom) = &mut literal.kind
                 && relations.merges(&atom.name.text)
@@ -104,8 +105,8 @@ fn column_patterns(arguments: &[Argument], variables: &mut VariableNames) -> Vec
     patterns
 }
 
-/// Returns whether the body binds a destination. This is so for each variable that occurs in it: if
-/// the body does not bind such a variable, the rule is unsafe with and without `once`.
+/// Returns whether the body binds a destination. Any occurrence of the variable in the body counts,
+/// because if none of them binds it, the rule is rejected with or without `once`.
 fn is_bound(destination: &Term, rule: &Rule) -> bool {
     let TermKind::Variable(name) = &destination.kind else { return false };
     let mut occurs = false;

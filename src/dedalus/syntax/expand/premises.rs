@@ -197,7 +197,7 @@ impl<'t> Generator<'t> {
         span: Span,
     ) {
         // `notin` means "in no step", which only a whole run can show. But a lemma that reads an
-        // observer relation is about one snapshot, where it means "in no step so far".
+        // observer relation is about one snapshot, where `notin` means "in no step so far".
         let reads_snapshot = atoms(&body).any(|atom| {
             let name = atom.name.text.as_str();
             self.changing.contains(name) && is_observer(name)
@@ -230,6 +230,7 @@ impl<'t> Generator<'t> {
             // An atom with the wrong arity keeps its name for the resolver's error.
             if !is_observer(name) && self.changing.contains(name) && arity == atom.arguments.len() {
                 atom.name.text = self.seen_relation(name, arity, atom.name.span);
+                // The helper has no lattice column, and its own rule reads the final value.
                 atom.exact = false;
             }
         } else if name == "between"

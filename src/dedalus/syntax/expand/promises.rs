@@ -75,6 +75,7 @@ pub fn promises(
 /// Returns the items of all trees, with each promise replaced by its rules and a `never`
 /// declaration. A key of an input relation stays, because it is an assumption about the input.
 pub fn desugared_items(trees: &[Ast], is_input: impl Fn(&str) -> bool) -> Vec<Item> {
+    // Invalid promises are for the resolver to report, so the diagnostics are discarded.
     let (promises, _) = promises(trees, &mut Vec::new());
     let mut items = all_items(trees).cloned().collect();
     rewrite_items(&mut items, |item| expand_item(item, &promises, &is_input));
@@ -324,8 +325,8 @@ fn name_wildcards(atom: &mut Atom, variables: &mut VariableNames) {
 }
 
 /// Returns the rules that check a seal. `r_before` and `r_sealed` remember the matches of its left
-/// and right side in earlier steps, even if the node restarts. A fact is late if it is new although
-/// it was sealed:
+/// and right side in earlier steps, even if the node restarts. A fact is late if it first appears
+/// after a step in which the matching right side held:
 ///
 /// ```text
 /// r_late(E, L2) :- r(E, L2), r_sealed(E), notin r_before(E, L2);

@@ -12,7 +12,8 @@ use crate::syntax::ast::{
 };
 use std::collections::BTreeSet;
 
-/// The maximum number of nodes in all roles together. Each node gets a fact about each of them.
+/// The maximum number of nodes in all roles together. Each node gets a fact about every member of a
+/// role, so the number of facts is quadratic.
 const MAX_NODES: usize = 256;
 
 /// A role with the names of its nodes.

@@ -172,6 +172,7 @@ impl DeclaredTables {
         let has_column_updates = table.columns.iter().any(|column| column.new_values.is_used);
         let mut text =
             if has_column_updates { table.rules_by_column() } else { table.rules_by_row() };
+        // A key of all columns would promise nothing, and is an error.
         if !table.columns.is_empty() {
             text.push_str(&format!("key {};\n", table.any_row(name)));
         }
@@ -304,8 +305,9 @@ impl TableExpansion {
         if column.new_values.is_used {
             let mut new_value = vec![self.cell(&column.new_values.name, &column.variable)];
             if self.new_rows.is_used {
-                // Updates of single columns must not create a row, and in this case the final join
-                // does not check that it exists.
+                // An update of a single column must not create a row. If whole rows are written
+                // too, the join in `rules_by_column` does not require an old row, so this rule
+                // must.
                 new_value.push(self.any_row(&self.name));
             }
             text.push_str(&format!("{head} :- {};\n", new_value.join(", ")));

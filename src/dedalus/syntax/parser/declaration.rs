@@ -1,5 +1,5 @@
-//! Parses declarations. The method for each kind starts after its keyword, and stops before the end
-//! mark.
+//! Parses declarations. The method for each kind starts after its keyword, and stops before the
+//! final `;` or `.`.
 
 use super::atom::is_variable;
 use super::{MAX_NESTING, Parsed, Parser};

@@ -173,8 +173,8 @@ impl Parser<'_> {
         self.remaining_operands(function, operands, start)
     }
 
-    /// Parses the remaining operands and the closing parenthesis or brace. This leaves the level of
-    /// nesting that the caller has entered.
+    /// Parses the remaining operands and the closing parenthesis or brace. It also decrements
+    /// `nesting`, to undo the caller's `enter_nesting`.
     fn remaining_operands(
         &mut self,
         function: Function,

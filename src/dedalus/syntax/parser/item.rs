@@ -1,4 +1,4 @@
-//! Parses items (includes, declarations, facts and rules) and their end marks.
+//! Parses items (includes, declarations, facts and rules) and their *end marks*, `;` or `.`.
 
 use super::{Parsed, Parser};
 use crate::diagnostic::{Diagnostic, codes};

@@ -43,8 +43,8 @@ impl Parser<'_> {
         }
     }
 
-    /// Parses what follows `lemma`. If any atom has an [`Aspect`], the result is a *hint*, which
-    /// only proofs read.
+    /// Parses what follows `lemma`. If any atom has an [`Aspect`], a keyword such as `kept`, the
+    /// result is a *hint*, which only proofs read.
     pub(super) fn lemma(&mut self) -> Parsed<Declaration> {
         if !self.accept_word("never") {
             let help = "state the bad case: `lemma never won(#A), won(#B), A != B;`";
@@ -67,8 +67,8 @@ impl Parser<'_> {
         Aspect::WITH_KEYWORD.into_iter().find(|aspect| aspect.prefix().trim_end() == word)
     }
 
-    /// Parses a literal such as `notin flying m(#A) from S at T`. Its comments are left to the
-    /// item.
+    /// Parses a literal such as `notin flying m(#A) from S at T`. The array has the terms after
+    /// `from` and `at`. Comments stay pending, so that the enclosing item takes them.
     fn hint_literal(&mut self) -> Parsed<(Aspect, Literal, [Option<Term>; 2])> {
         let start = self.span();
         let is_negated = self.at_negation();

@@ -5,8 +5,8 @@
 //! runtime errors occur. In `p(X) :- q(X), r(X), 6 / X > 1;`, dividing before the join with `r`
 //! would fail on `q(0)` even if `r(0)` does not hold.
 //!
-//! So only the conditions before the first one that can fail are *movable*. That one and all later
-//! ones are *pinned*: they follow the last positive atom, in the order of the definition.
+//! So only the conditions before the first one that can raise an error are *movable*. That one and
+//! all later ones are *pinned*: they follow the last positive atom, in the order of the definition.
 
 use super::{JoinOperation, KeyOperand, Probe, can_match};
 use dedalus::program::rule::Comparator;
@@ -44,6 +44,8 @@ impl BodyConditions {
         conditions
     }
 
+    /// Adds an operation that cannot raise an error. After a pinned one, it is pinned too, because
+    /// testing it earlier could discard a binding on which that one raises an error.
     fn push_infallible(&mut self, operation: JoinOperation) {
         if self.pinned.is_empty() {
             self.movable.push(operation);

@@ -1,5 +1,7 @@
 //! Chooses the join order greedily: the atom with the most known columns comes next, and each
-//! [movable condition](super::conditions) follows as soon as its registers are bound.
+//! [movable condition](super::conditions) follows as soon as its registers are bound. A register
+//! holds the value of a variable. Conditions are movable up to the first one that can raise a
+//! runtime error, and the rest are *pinned* to the end of the plan.
 
 use super::conditions::BodyConditions;
 use super::{JoinInstruction, JoinOperation, JoinPlan, KeyOperand, Probe, ScanRange};
@@ -46,6 +48,8 @@ impl JoinPlanner<'_> {
         }
 
         let mut plans = Vec::new();
+        // The recursive atoms before `delta_atom` read only old facts, because earlier plans cover
+        // the bindings in which they read new ones.
         for &delta_atom in recursive_atoms {
             let range_of = |atom: usize| {
                 if atom == delta_atom {
@@ -165,7 +169,8 @@ impl JoinPlanner<'_> {
             return draft.innermost_loop;
         }
 
-        // Find the registers that the head needs, directly or through assignments.
+        // Find the registers that the head needs, directly or through assignments. An assignment
+        // reads only earlier results, so one backward pass is enough.
         let mut is_needed = vec![false; self.conditions.register_count];
         for register in head_reads(&self.rule.head) {
             is_needed[register] = true;

@@ -6,10 +6,11 @@
 //! `seen(a, {1})` holds and a rule derives `seen(a, {2})`, then `seen(a, {1, 2})` is added and
 //! `seen(a, {1})` is outdated.
 //!
-//! Outdated facts are removed only when their component has reached its fixpoint. Until then, rules
-//! still read them, but this does not change the result. The value of an ordinary positive atom may
-//! only be used monotonically, so everything that follows from an outdated fact is below what
-//! follows from the current one. All other literals read only final values.
+//! Outdated facts are removed only when their component (of mutually recursive relations) has
+//! reached its fixpoint. Until then, rules still read them, but this does not change the result.
+//! The value of an ordinary positive atom may only be used monotonically, so everything that
+//! follows from an outdated fact is below what follows from the current one. All other literals
+//! read only final values.
 
 use crate::eval::store::{FactId, FactTable};
 use dedalus::lattice::Lattice;

@@ -62,8 +62,9 @@ pub(super) struct StepMachine {
     groups: AggregateGroups,
 }
 
-/// The positions `start..end` of the facts that are new to an atom. Those before `start` are old,
-/// and those that the rule itself appends from `end` on must wait for its next application.
+/// The positions `start..end` of the facts that are new to an atom. The facts before `start` are
+/// old. The rule itself may append facts from `end` on, but reads them only in its next
+/// application.
 #[derive(Debug, Clone, Copy)]
 struct Delta {
     start: u32,
@@ -270,7 +271,8 @@ impl StepMachine {
         self.memo.look_up()
     }
 
-    /// Makes a fact hold in this step. A lattice value is first joined with that of its cell.
+    /// Makes a fact hold in this step. A lattice value is first joined with the value of its
+    /// *cell*, which the relation and the other columns identify.
     fn insert(&mut self, fact: FactId) -> Result<(), RuntimeError> {
         if let Some(merged) = self.cells.merge(&mut self.table, fact)? {
             self.facts.insert(&self.table, merged);

@@ -149,7 +149,8 @@ impl StepFacts {
 /// not borrow the extent, which may grow in the meantime.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct ExtentCursor {
-    /// Where the lookup goes on. On a chain, this is the last match, which `end` then excludes.
+    /// Where the lookup goes on. When following a chain of a hash index, the cursor stays on its
+    /// latest match, and lowers `end` so that this row does not match again.
     position: u32,
     start: u32,
     end: u32,
@@ -215,7 +216,8 @@ impl RelationExtent {
                 }
             }
             Some(index) => {
-                // A chain descends, so it may begin above the range, and is of no use below it.
+                // A chain lists positions in descending order, so we skip those from `end` on, and
+                // stop at the first one below `start`.
                 let next_in_chain = &self.indexes[index as usize].next_in_chain;
                 while cursor.position != END_OF_CHAIN && cursor.position >= cursor.start {
                     let position = cursor.position;

@@ -1,9 +1,10 @@
 //! Executes a closed walk of the graph of loops until the run forms a lasso.
 //!
-//! The real buffers have *surplus* copies, which the search has dropped as dead or does not count.
-//! So one *round* of the walk need not end where it began. We alternate between delivering surplus
-//! copies and taking a round, until the run returns to the same local states with at least the same
-//! copies in flight (semantics §3).
+//! The real buffers have *surplus* copies, which the search has dropped as *dead* (without effect),
+//! or does not count because their message is *lasting* (may arrive any number of times). So one
+//! *round* of the walk need not end where it began. We alternate between delivering surplus copies
+//! and taking a round, until the run returns to the same local states with at least the same copies
+//! in flight (semantics §3).
 
 use super::PlanExecution;
 use crate::liveness::faults::FaultVariant;
@@ -135,8 +136,8 @@ impl PlanExecution<'_, '_> {
         Ok(None)
     }
 
-    /// Returns the messages that can arrive now, and of which more copies are in flight than are
-    /// due in these configurations. Staged messages are left to [`Self::deliver`].
+    /// Returns the messages that can arrive now, and of which more copies are in flight than these
+    /// configurations count as due. Staged messages are left to [`Self::deliver`].
     fn surplus_messages(&self, configurations: &[ConfigurationId]) -> Vec<MessageId> {
         let mut messages = self.sorted_in_flight();
         messages.dedup();

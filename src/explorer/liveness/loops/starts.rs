@@ -1,10 +1,12 @@
 //! Finds the states in which a loop can start.
 //!
-//! From a state of the search for stems, each node can silently reach some [`RestPoint`]s. Every
-//! combination of one for each node is a start, with two exceptions:
+//! From a state of the search for stems, each node can reach some [`RestPoint`]s by *silent* steps,
+//! which no other node notices. A rest point is a local state and buffer with which the node can
+//! begin a loop. Every combination of one for each node is a start, with two exceptions:
 //!
 //! - The rest points must be *compatible*. If `a` is certain to send `ping` forever, then `b`
-//!   cannot rest where no cyclic step receives `ping`, unless that message is dead there.
+//!   cannot rest where no cyclic step (one that can repeat forever) receives `ping`, unless `b`
+//!   will always ignore that message.
 //! - Without outputs, a loop matters only if it passes a *bad* snapshot, one that contradicts a
 //!   property. Since a stem can end anywhere on its loop, the loop may as well start there.
 
@@ -69,7 +71,8 @@ struct StartFinder<'t, 'p> {
 
 impl<'t, 'p> StartFinder<'t, 'p> {
     fn new(tables: &'t mut FairTables<'p>) -> Self {
-        // We can choose the start of a loop only once, and a quiet state takes precedence.
+        // If timers wait for a quiet state, loops are made to start in one. We then cannot also
+        // require a bad snapshot at the start, since it may occur elsewhere in the loop.
         let needs_bad_snapshot =
             tables.steps.program.outputs.is_empty() && !tables.learned.cycles.timers_wait_for_quiet;
         StartFinder {
@@ -189,7 +192,8 @@ impl<'t, 'p> StartFinder<'t, 'p> {
     }
 
     /// Returns whether the chosen nodes can consume what they are certain to send each other. Only
-    /// mail to or from the last of them is tested, because the rest has been.
+    /// mail to or from the last of them is tested, because earlier calls have tested the mail among
+    /// the others.
     fn is_last_compatible(&mut self, chosen: &[RestPoint]) -> Result<bool, Bound> {
         let last = chosen.len() - 1;
         for (sender, &RestPoint { certain_mail, .. }) in chosen.iter().enumerate() {

@@ -6,8 +6,8 @@
 //!
 //! A body *grows* if its positive atoms stay true once they are true, and its negated ones stay
 //! false. A rule has an *effect* if it sends, derives something that is carried or that `never`
-//! forbids, or may fail. A kept relation is *early* if every rule with an effect that depends on it
-//! at the same node has a growing body.
+//! forbids, or may fail. A kept relation (one with `keep`) is *early* if every rule with an effect
+//! that depends on it at the same node has a growing body.
 //!
 //! # Example
 //!

@@ -18,7 +18,7 @@
 //! # Which messages are staged
 //!
 //! - Those of a kept relation. They are *absorbed*: once the node has the fact, any further copy is
-//!   dead.
+//!   *dead*, meaning that it has no effect and can be dropped.
 //! - Those whose only reader copies them into a kept relation, as in `item(X) :- put(X);`. We stage
 //!   `put(1)` as `item(1)`, so these are absorbed too.
 //! - Those whose only reader copies them into a relation that is carried for a while, like the

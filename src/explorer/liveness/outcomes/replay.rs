@@ -49,6 +49,7 @@ impl<'a, 'p> OutcomeReplayer<'a, 'p> {
             swaps.push(preimage.swap);
             original = preimage.outcome;
         }
+        // We have followed the renamings backward, but must apply them from the original on.
         swaps.reverse();
 
         if let ReplayStatus::NotTried = self.outcomes.provenance[original].replay {
@@ -99,7 +100,7 @@ impl<'a, 'p> OutcomeReplayer<'a, 'p> {
 }
 
 /// Returns a walk in which each node shows each set of output facts that it has in a component. In
-/// a walk that misses one, a fact that flickers could seem permanent.
+/// a walk that misses one, a fact that holds in only some steps could seem permanent.
 fn walk_through_all_outputs(
     tables: &FairTables<'_>,
     component: &[LoopEdge],

@@ -18,6 +18,11 @@
 //! the test in every local state that they lead to.
 //!
 //! Reporting a conflict is always safe, so the test does that when it gets too expensive.
+//!
+//! A step is *known* once the search has recorded it as possible, and the reductions guess the
+//! future from the known steps. Merely evaluating a step does not make it known. A message is
+//! *dead* if its node ignores it in every local state that known steps lead to, and the search then
+//! drops it.
 
 use crate::liveness::counters::CounterSet;
 use crate::liveness::dead::MessageAt;
@@ -69,7 +74,8 @@ struct Position {
 
 impl FairTables<'_> {
     /// Returns `None` if some rival may not commute with the eager step. Otherwise returns the mail
-    /// and the timers of all rivals, with which the look-ahead continues.
+    /// and the timers of all rivals, from which the caller works out what further messages can
+    /// reach the node.
     ///
     /// A success also makes the steps known that the search skips by taking the eager step first.
     /// Real runs take them, so other guesses must account for them.
@@ -164,6 +170,7 @@ impl FairTables<'_> {
                 let joint_inbox = steps.intern_set([steps.list(inbox), &[message]].concat());
                 let batch = steps.step(local, action, joint_inbox)?;
                 let can_split = !has_message_faults && diamond.equals_batch(steps, batch);
+                // If a test switches this deliberate bug on, the macro overrides `can_split`.
                 plant_bug!(steps.mutation, ReductionBug::EagerBatches, can_split = true);
                 if !can_split {
                     return Ok(None);
@@ -202,7 +209,8 @@ impl FairTables<'_> {
         }
 
         // We only test known batches, and the search takes no batch with a dead message. So if the
-        // eager step kills a message that matters now, we would miss the batches that contain it.
+        // eager step makes a message dead that matters now, we would miss the batches that contain
+        // it.
         if !self.steps.is_serial(local) {
             for rival_message in self.steps.list(available).to_vec() {
                 if self.steps.acts_alone(local, rival_message)
@@ -216,8 +224,9 @@ impl FairTables<'_> {
         Ok(false)
     }
 
-    /// Returns whether a message seems dead once all counters are used up. That is the worst case,
-    /// because then the fewest steps can revive it.
+    /// Returns whether a message seems dead once all counters are used up. Counters limit restarts
+    /// and inputs. Without these steps the node reaches the fewest local states in which the
+    /// message could matter, so the message is the likeliest to be dropped.
     fn may_be_dropped(&mut self, local: LocalRef, message: MessageId) -> Result<bool, Bound> {
         let key = MessageAt { local, counters: CounterSet::EMPTY, message };
         self.learned.dead.seems_dead(&mut self.steps, key)
@@ -227,8 +236,10 @@ impl FairTables<'_> {
     /// batches.
     ///
     /// Not every available message can really arrive in this local state. But if a run can receive
-    /// it before the eager step, it can also receive it afterward. There, the search has either
-    /// made that step known or dropped the message as dead, so we need not test other receptions.
+    /// it before the eager step, it can also receive it afterward. In `after_eager`, the search has
+    /// then either made the step that receives the message known, or dropped the message as dead.
+    /// So a single message is a rival only if a known step receives it before or after the eager
+    /// step, or if it may be dropped in `after_eager`.
     fn rival_receptions(
         &mut self,
         question: Commutation,

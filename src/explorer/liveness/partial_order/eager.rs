@@ -13,6 +13,10 @@
 //!    withheld. That includes the steps for messages that have yet to be sent. Nor may it withdraw
 //!    an offer or conflict with dropping dead messages (`has_conflict_outside_diamonds`).
 //!
+//! A *due* copy is counted and must arrive, whereas a *lasting* message can arrive any number of
+//! times or never. A *cyclic* step is one that a run may take infinitely often, and *early facts*
+//! are messages that the search delivers as soon as they are sent.
+//!
 //! # Example
 //!
 //! ```text

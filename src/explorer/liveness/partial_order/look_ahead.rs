@@ -1,9 +1,10 @@
 //! The look-ahead, which over-approximates what the nodes can send from a state on.
 //!
 //! It is a least fixed point. At first, the messages in a node's buffer are *available* to it. Each
-//! node then takes all known steps that receive only available messages, and what these send
-//! becomes available to their addressees. If `a` has a `request` on which it sends `query` to `b`,
-//! and `b` answers that with `result`, then `result` becomes available to `a`.
+//! node then takes all known steps (those that the search has found possible) that receive only
+//! available messages, and what these send becomes available to their addressees. If `a` has a
+//! `request` on which it sends `query` to `b`, and `b` answers that with `result`, then `result`
+//! becomes available to `a`.
 //!
 //! Messages are never used up, and nodes are never combined into global states. The result is thus
 //! too large, which is safe, but it is cheap to compute and easy to memoize.
@@ -67,7 +68,9 @@ impl LookAhead {
     ) -> Result<Mail, Bound> {
         let Configuration { local, counters, .. } = access[state.nodes[node]];
         if access.may_get_early_facts(node) {
-            // Its known steps have gaps, so we cannot follow them. See `partial_order.rs`.
+            // Early facts are delivered as soon as they are sent, so the steps that the node would
+            // take without them are not known, and we cannot follow its paths. See
+            // `partial_order.rs`.
             let clock = access.steps.local(local).clock;
             access.ask(TableQuery::AllKnownMail { node, clock })
         } else {

@@ -2,11 +2,12 @@
 //!
 //! The method is from Godefroid, *Partial-Order Methods for the Verification of Concurrent
 //! Systems*, 1996, <https://doi.org/10.1007/3-540-60761-7>. Our sets consist of whole nodes, with
-//! all their moves. A set is *persistent* in a state if
+//! all their moves (steps that others can notice, with the unnoticed steps before them). A set is
+//! *persistent* in a state if
 //!
 //! 1. one of its nodes [must move](crate::liveness::rest) in every fair run, and
-//! 2. while its nodes stand still, the others can send them only dead messages, or lasting ones
-//!    whose copies we do not count.
+//! 2. while its nodes stand still, the others can send them only dead messages, which they will
+//!    always ignore, or lasting ones whose copies we do not count.
 //!
 //! # Example
 //!
@@ -28,8 +29,8 @@
 //!
 //! By the first condition, the stem of a fair run contains a move of a node in the set. Take the
 //! first such move. By the second condition, it needs nothing that the moves before it have sent.
-//! Nor does it disable them, since reordering does not change how often a run uses a counter. So it
-//! can go first.
+//! Nor does it disable them, since reordering does not change how often a run restarts or takes a
+//! limited input. So it can go first.
 
 use super::look_ahead::LookAhead;
 use crate::Inline;

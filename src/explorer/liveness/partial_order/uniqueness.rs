@@ -5,7 +5,7 @@
 //! same vote again and again, and the test would fail in local states that no run reaches.
 //!
 //! A message is unique if no fault can duplicate it, only one node sends it, that node gets no
-//! early facts, and either
+//! early facts (messages that the search delivers as soon as they are sent), and either
 //!
 //! - no path of known steps sends it twice, as when `a` sends `request` only in its first step, or
 //! - all steps that send it receive the same unique message, as when `b` answers that `request`.

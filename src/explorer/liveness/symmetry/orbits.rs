@@ -5,7 +5,7 @@
 //! <https://doi.org/10.1007/BF00625968>), because it gives up the reductions that would need the
 //! images of all steps:
 //!
-//! - Each reception is a move of its own, after which the state is renamed.
+//! - A reception is never merged with the node's next steps, and the state is renamed after it.
 //! - The search guesses neither dead messages nor a partial order.
 //! - The images of known steps are not computed.
 //!

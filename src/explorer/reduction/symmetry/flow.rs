@@ -1,5 +1,6 @@
 //! A dataflow analysis that finds the classes whose symbols can reach an operation that tells them
-//! apart. This is condition 3 of [symmetry detection](super).
+//! apart. This is condition 3 of [symmetry detection](super). A *class* is a set of symbols that
+//! seem interchangeable so far.
 //!
 //! ```text
 //! vote(#a, b); vote(#b, a);
@@ -260,6 +261,7 @@ impl Dataflow {
                 }
                 Condition::Member { pattern, value, each, span } => {
                     let value = self.evaluate(value, variables, *span);
+                    // With `each`, the pattern matches each element, and otherwise the whole value.
                     let matched = if *each { value.part(MEMBERS) } else { value };
                     self.bind_pattern(pattern, matched, variables, *span);
                 }

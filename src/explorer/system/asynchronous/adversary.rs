@@ -137,7 +137,7 @@ pub struct Adversary {
     injections: SliceInterner,
     /// The results of [`Self::state_after`], by its arguments.
     successors: DirectMappedCache<(u32, NodeId, u32), u32>,
-    /// The greatest lead that a node may have.
+    /// How many steps a node may be ahead of the slowest running node.
     drift: Option<u32>,
     /// Says which nodes and channels can fail.
     limits: FaultLimits,
@@ -309,8 +309,8 @@ impl Adversary {
     fn spend_input(&self, words: &mut Vec<u32>, node: NodeId, input: InjectedInput) {
         let applications_left = &mut words[self.input_limits_start + input.rule as usize];
         if *applications_left == UNLIMITED {
-            // There is nothing to log either. If inputs are logged, then only `must` rules have no
-            // limit, and their steps are part of the protocol.
+            // Such an input is not logged either. In a program that logs inputs, a rule without a
+            // limit is a `must` rule, whose steps are part of the protocol.
             return;
         }
         *applications_left -= 1;

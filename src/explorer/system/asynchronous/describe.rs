@@ -15,7 +15,8 @@ use search::system::{TransitionChoice, TransitionError};
 
 impl AsynchronousSystem<'_> {
     /// Returns what `choice` delivers in `state`: each fact, its sender if it is ordered, and the
-    /// number of copies. That number is 1 if the buffer has ω copies.
+    /// number of copies. That number is 1 if the buffer has ω copies, meaning more than are
+    /// counted.
     pub fn delivered_copies(
         &self,
         state: &[u32],

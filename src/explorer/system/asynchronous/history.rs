@@ -2,8 +2,8 @@
 //!
 //! The *history* is a global set of facts that only grows, and that the protocol cannot read. After
 //! each step, the history rules are applied once. They see the earlier history, the crashes so far,
-//! and the facts of this step. Of the latter, we keep only those that they read, and pass them
-//! around as `recorded` ([`crate::system::local::LocalTransition::recorded`]).
+//! and the facts of this step. Of the step's facts, we keep only those that history rules read, and
+//! pass them around as `recorded` ([`crate::system::local::LocalTransition::recorded`]).
 
 use super::AsynchronousSystem;
 use super::layout::adversary_state;
@@ -21,7 +21,7 @@ pub(super) const EMPTY_HISTORY: u32 = 0;
 #[derive(Debug, Clone)]
 pub(super) struct HistoryTable {
     /// Each fact is a 64-bit header with its arity and relation, followed by its
-    /// [encoded](Value::encode) values. All of these are stored in halves.
+    /// [encoded](Value::encode) values. All of these are stored as pairs of 32-bit halves.
     pub encoded: SliceInterner,
 }
 

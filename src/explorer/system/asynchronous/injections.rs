@@ -164,8 +164,9 @@ impl AsynchronousSystem<'_> {
                 None => self.list_faulty_variants(key)?,
             };
 
-            // If no property sees a crashed node, then all its bare crashes lead to the same state,
-            // whatever it has received. So the one in its first choice is enough.
+            // If no property sees a crashed node, then all its bare crashes (those with no input
+            // and no surviving message) lead to the same state, whatever it has received. So the
+            // one in its first choice is enough.
             let skips_bare_crash = index > first_choice && !self.tests_every_snapshot;
             for variant in 0..self.caches.injections.variant_lists.get(list).len() {
                 let injections = self.caches.injections.variant_lists.get(list)[variant];

@@ -6,8 +6,9 @@ use search::words::number;
 
 const UNNUMBERED: u32 = u32::MAX;
 
-/// Numbers pairs of a place and a fact in order of first appearance. The place `P` is a link for a
-/// message and a node for an output fact. Both are small numbers, so no hashing is needed.
+/// Numbers pairs of a place and a fact in order of first appearance. The place `P` is a link (the
+/// addressee, with the channel if it is ordered) for a message and a node for an output fact. Both
+/// are small numbers, so no hashing is needed.
 #[derive(Debug, Clone, Default)]
 pub(super) struct PairNumbering<P> {
     pairs: Vec<(P, FactId)>,

@@ -49,7 +49,8 @@ impl AsynchronousSystem<'_> {
         node: NodeId,
         local: LocalId,
     ) -> Result<OutputSet, TransitionError> {
-        self.steps.outputs(node, local, &[])
+        let nothing_delivered = &[];
+        self.steps.outputs(node, local, nothing_delivered)
     }
 }
 

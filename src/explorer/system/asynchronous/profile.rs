@@ -21,11 +21,11 @@ const MAX_FACTS: usize = 1 << 19;
 /// A growing column has at least this many values, unless there are very few samples.
 const MANY_VALUES: usize = 12;
 
-/// A column has stopped growing if the search went on to this many times as many states without
-/// finding a new extreme.
+/// A column has stopped growing if the number of states has grown by this factor since the column
+/// last reached a new minimum or maximum.
 const GROWTH_ENDS_AFTER: usize = 4;
 
-/// Likewise, a column has settled after this many times as many states.
+/// The same factor for the stricter test whether a column has settled.
 const SETTLED_AFTER: usize = 32;
 
 /// What varies most in a sample of states. Each list starts with the greatest count, and has no
@@ -179,7 +179,8 @@ impl<'a> Profiler<'a> {
             return;
         }
 
-        let derived = self.steps.derived(node, local, &[]).unwrap_or_default();
+        let nothing_delivered = &[];
+        let derived = self.steps.derived(node, local, nothing_delivered).unwrap_or_default();
         self.facts_left = self.facts_left.saturating_sub(derived.len());
         let facts: Vec<SampledFact> =
             derived.into_iter().map(|fact| SampledFact { route: 0, fact, amount: 1 }).collect();

@@ -17,7 +17,8 @@ use std::collections::BTreeSet;
 pub struct CopyCounting {
     /// The messages that are counted only up to `cap`, each with its sender if it is ordered.
     pub pumped: BTreeSet<(Option<NodeId>, LocatedFact)>,
-    /// The greatest exact count of a pumped message. Greater counts become ω.
+    /// The greatest exact count of a pumped message. Greater counts become ω, which stands for all
+    /// of them.
     pub cap: CopyCount,
 }
 

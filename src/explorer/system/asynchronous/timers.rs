@@ -1,9 +1,9 @@
 //! Timers (semantics §2).
 //!
-//! A timer that is set is a single copy in the buffer of its node, so it fires as a message
-//! arrives. The evaluator knows nothing of this. To set a timer, a step sends it to its own node,
-//! and to cancel timers, it sends itself a *cancellation*, which is a fact of a helper relation.
-//! This file interprets both before anything is added to the buffer.
+//! A timer that is set is a single copy in the buffer of its node, so it fires in the same way as a
+//! message arrives. The evaluator knows nothing of this. To set a timer, a step sends it to its own
+//! node, and to cancel timers, it sends itself a *cancellation*, which is a fact of a helper
+//! relation. This file interprets both before anything is added to the buffer.
 
 use super::{AsynchronousSystem, buffer, local};
 use crate::eval::store::FactId;

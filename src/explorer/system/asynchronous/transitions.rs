@@ -40,8 +40,8 @@ struct EnqueueKey {
 }
 
 impl AsynchronousSystem<'_> {
-    /// Appends the choices of one node. Returns `false` if they are unknown, because its buffer has
-    /// overflowed.
+    /// Appends the choices of one node. Returns `false` if they are unknown, because an ordered
+    /// channel to it has overflowed (grown beyond what the search represents).
     #[inline(always)]
     pub(crate) fn add_choices(
         &mut self,

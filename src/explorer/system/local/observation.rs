@@ -7,9 +7,10 @@
 //! - *before*: those that this step would have had if it had been idle,
 //! - *after*: those that the next step will have if it is idle.
 //!
-//! The snapshot shows *after*, except that *during* decides about event relations, and about the
-//! facts on which it disagrees with *before*. So if `put(1)` arrives and is stored by
-//! `stored(X)@next :- put(X);`, the snapshot shows both `put(1)` and `stored(1)`.
+//! The snapshot shows *after*, except for the facts of event relations, and the facts on which
+//! *during* and *before* disagree. These are shown exactly if *during* has them. So if `put(1)`
+//! arrives and is stored by `stored(X)@next :- put(X);`, the snapshot shows both `put(1)` and
+//! `stored(1)`.
 //!
 //! A global state stores a node's part as a *snapshot word*, which is [`UNDEFINED_SNAPSHOT`], or
 //! the number of the set of facts plus 1. If properties read only tables and their views, the word
@@ -134,7 +135,8 @@ impl LocalSteps {
             return Ok(word);
         }
 
-        let word = match self.evaluate(node, local, &[], EvaluatedStep::default()) {
+        let nothing_delivered = &[];
+        let word = match self.evaluate(node, local, nothing_delivered, EvaluatedStep::default()) {
             Ok(idle_step) => {
                 let mut shown = idle_step.observed.clone();
                 shown.retain(|&fact| self.visibility(fact).is_some());

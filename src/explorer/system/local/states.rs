@@ -9,8 +9,8 @@
 //!
 //! In the first step after a restart, the node also gets its *boot facts*: `restarted()`, and the
 //! `@1` facts of derived relations that are not durable. To mark this step, a restart adds the
-//! final value to the clock, so in the example, 5 stands for step 2 right after a restart. If a
-//! node has neither events nor boot facts, its clock is always 0.
+//! value at which the clock stops. In the example that is 3, so 5 stands for step 2 right after a
+//! restart. If a node has neither events nor boot facts, its clock is always 0.
 
 use super::{LocalId, LocalSteps};
 use crate::eval::store::{FactId, FactTable};
@@ -177,7 +177,8 @@ impl LocalSteps {
     pub fn initial(&mut self, node: NodeId) -> LocalId {
         let table = &mut self.states[node];
         let clock = if table.has_clock() { 1 } else { 0 };
-        table.intern(clock, &[])
+        let nothing_carried = &[];
+        table.intern(clock, nothing_carried)
     }
 
     /// Returns what a restart makes of a local state (semantics §5): the node keeps only durable

@@ -13,8 +13,8 @@
 //! # Counter abstraction
 //!
 //! This is our adaptation to queues of the counter abstraction in [`super::unordered`], which names
-//! the sources. If all facts in its set are pumped, a segment is counted only up to a cap K, and ω
-//! stands for more.
+//! the sources. If all facts in its set are pumped (some loop piles up their copies), a segment is
+//! counted only up to a cap K, and ω stands for more.
 //!
 //! For example, let `a` send `ping` to `b` in every step, until it stops with a single `bye`. With
 //! K = 1, all channels with at least two pings before the `bye` become `{ping}×ω {bye}×1`. From
@@ -123,7 +123,8 @@ impl FifoBuffers {
         is_serial: &[bool],
         budget: &Budget,
     ) -> Self {
-        let mut buffers = SliceInterner::starting_with(&encode(&[]));
+        let no_channels = &[];
+        let mut buffers = SliceInterner::starting_with(&encode(no_channels));
         let overflow = BufferId(buffers.intern(&[]));
         debug_assert_eq!(overflow, OVERFLOW);
 

@@ -43,7 +43,9 @@ pub struct TakenCopies {
 }
 
 impl Traffic {
-    /// Returns the link of a message. `lane_of` is called only if the network has lanes.
+    /// Returns the *link* of a message: a number for its addressee and, if it is ordered, for its
+    /// *lane*, which is one of the channels to that node. `lane_of` is called only if the network
+    /// has lanes.
     pub fn link(&self, addressee: NodeId, lane_of: impl FnOnce(&Lanes) -> Lane) -> Link {
         match self {
             Traffic::Unordered(_) => unordered_link(addressee),

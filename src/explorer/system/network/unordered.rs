@@ -3,10 +3,10 @@
 //!
 //! # Counter abstraction
 //!
-//! Copies are counted exactly, except that for pumped messages, all counts above a cap K become ω.
-//! This is the counter abstraction of Pnueli, Xu and Zuck (*Liveness with (0, 1, ∞)-counter
-//! abstraction*, CAV 2002), applied only to the counters that the test of Karp and Miller shows to
-//! be unbounded (*Parallel program schemata*, 1969,
+//! Copies are counted exactly, except that for pumped messages, whose copies pile up in a loop, all
+//! counts above a cap K become ω. This is the counter abstraction of Pnueli, Xu and Zuck (*Liveness
+//! with (0, 1, ∞)-counter abstraction*, CAV 2002), applied only to the counters that the test of
+//! Karp and Miller shows to be unbounded (*Parallel program schemata*, 1969,
 //! <https://doi.org/10.1016/S0022-0000(69)80011-5>).
 //!
 //! For example, let node `a` send a message to `b` in every step:
@@ -57,8 +57,8 @@ pub struct UnorderedBuffers {
     pub(super) deliveries: DeliveryTable,
     cap: CopyCount,
     /// Whether a delivery takes at most one copy of each message, and leaves ω as it is. That
-    /// suffices for coverability, because any other delivery of the same facts leaves fewer
-    /// messages in flight.
+    /// suffices for the safety search: any other delivery of the same facts leaves fewer messages
+    /// in flight, and so can lead to no further violation.
     pub takes_single_copies: bool,
 }
 

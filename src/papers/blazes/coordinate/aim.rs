@@ -1,4 +1,7 @@
 //! Computes the outcomes to which coordination may lead.
+//!
+//! The *stratified model* is the result of evaluating the program as plain Datalog, in which each
+//! relation is complete before a rule negates or aggregates it.
 
 use crate::coordinate::rewrite::with_permanent_inputs;
 use dedalus::program::{DeliveryOrder, FaultLimits, LocatedFact, Program, Rule, resolve};
@@ -89,6 +92,7 @@ pub fn stratified(program: &Program, trees: &[Ast], budget: &Budget) -> Option<P
         return Some(print_model(program, &model.ok()?));
     }
 
+    // Such a rule keeps only some facts, as in `p(X)@next :- p(X), notin gone(X)`.
     let updates_in_place =
         |rule: &Rule| rule.repeated_atom().is_some() && !rule.is_exact_persistence();
     if program.rules.iter().any(updates_in_place) {
@@ -119,7 +123,7 @@ pub fn ultimate_models(
         return KnownModels::new(program, &before.known);
     }
 
-    // The plans need most of the time, and work without all models.
+    // Leave time for checking the plans, which is possible even if some models are unknown.
     let mut budget = budget.with_half_the_time();
     budget.max_states = budget.max_states.min(MAX_STATES);
 

@@ -32,8 +32,8 @@ pub struct CoordinateCase<'a> {
     pub prices: Prices,
     /// The result of the search for a plan.
     pub answered: &'a CoordinateAnswer,
-    /// The published rewrite P(S), with its price and the result of its check. `None` if it was not
-    /// tried, or if the program has no stratified model.
+    /// The rewrite P(S) of Marczak et al., which seals everything, with its price and the result of
+    /// its check. `None` if it was not tried, or if the program has no stratified model.
     pub full: Option<&'a Coordinated>,
     /// What the chosen plan does for other networks, and with a lost message.
     pub robustness: PlanRobustness,
@@ -93,6 +93,7 @@ impl CoordinateCase<'_> {
     pub fn meets_aim(&self) -> Option<bool> {
         let model = self.chosen()?.trial.model.as_ref()?;
         if self.class <= Class::DedalusS && matches!(self.answered.aim, Some(Aim::Stratified(_))) {
+            // The chosen plan has passed its check, which compared its outcome with this aim.
             return Some(true);
         }
         let known = match self.answered.original_models.clone() {

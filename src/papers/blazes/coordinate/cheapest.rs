@@ -5,12 +5,12 @@ use good_lp::{
     Expression, ProblemVariables, Solution, SolverModel, Variable, constraint, microlp, variable,
 };
 
-/// A constraint that at cheapest_selection one of several options is selected.
+/// A constraint that at least one of several options is selected.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SelectionConstraint {
     /// If set, the constraint applies only if this option is selected.
     pub if_selected: Option<usize>,
-    /// The options. At cheapest_selection one of them must be selected.
+    /// The options. At least one of them must be selected.
     pub any_of: Vec<usize>,
 }
 

@@ -28,8 +28,8 @@ pub struct PlanRobustness {
 pub struct LossRegression {
     /// The violated property. `None` if the outcome changes.
     pub property: Option<String>,
-    /// Whether the program without the plan is known to survive it. Otherwise a limit ended that
-    /// search.
+    /// Whether the program without the plan is known to meet the goal despite a lost message.
+    /// Otherwise a limit or a runtime error left this open.
     pub survived: bool,
 }
 
@@ -63,7 +63,7 @@ pub fn check_robustness(
 }
 
 /// Returns a goal that a lost message breaks in `coordinated`, but is not known to break in
-/// `original`. Prefers one that is known to hold there.
+/// `original`. Prefers a goal that is known to survive the loss in `original`.
 fn find_regression(
     original: &Program,
     coordinated: &Program,
@@ -106,7 +106,8 @@ fn check_with_one_omission(
     budget: &Budget,
     options: instance::ExhaustiveOptions,
 ) -> Option<ProblemAnswer> {
-    // With its outputs as choices, a program is confluent if a fault leads to no new outcome.
+    // Declaring the outputs as `choice` relations allows races to decide them. The program then
+    // counts as confluent as long as a fault leads to no new outcome.
     let program = Program {
         faults: FaultLimits { omissions: 1, ..FaultLimits::default() },
         choices: program.outputs.clone(),

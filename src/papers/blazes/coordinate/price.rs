@@ -1,6 +1,9 @@
 //! Estimates the price of a plan before it is written as a program, and measures the cost of a run
 //! afterwards. Both use a *run in rounds*, in which the nodes take turns
 //! ([`SchedulingPolicy::Fifo`]).
+//!
+//! A *channel* is an async rule that sends messages, and *sealing* it lets each node find out when
+//! it has received all of them.
 
 use crate::coordinate::rewrite::{
     ChannelGraph, CoordinationPlan, QueueSite, RuleChannel, SealMethod, Sealing,
@@ -107,6 +110,7 @@ impl CostModel {
     /// acknowledgements, two rounds of questions and answers, and the announcement of the result.
     pub fn vote(&self, channels: &[usize]) -> Price {
         let messages: u64 = channels.iter().map(|&channel| self.messages[channel]).sum();
+        // Each node accounts for two questions, two answers and the result.
         Price { messages: messages + 5 * self.nodes, rounds: 7, waits: 0 }
     }
 
@@ -192,6 +196,7 @@ fn carries(rewritten: &str, original: &str) -> bool {
     if rewritten == original {
         return true;
     }
+    // Generated names have `_` for these characters, as in `RewriteContext::new`.
     let plain = original.replace(['.', '@', '?'], "_");
     let original = plain.trim_end_matches('_');
 

@@ -1,5 +1,8 @@
 //! States the choice of seals as an integer program, which gets a further constraint for each plan
 //! that fails. [`crate::coordinate`] explains why the first plan that works is the cheapest.
+//!
+//! A *point* is a rule that may have to wait until a relation is complete. A *channel* is an async
+//! rule, and a *group* consists of channels that feed each other, whose end is detected by a vote.
 
 use crate::coordinate::cheapest::{SelectionConstraint, cheapest_selection};
 use crate::coordinate::price::{CostModel, Prices};
@@ -68,6 +71,7 @@ impl SealSelection {
                 Choice::Seal(channel, method) => {
                     channels.insert(channel, method);
                 }
+                // A plan does not list votes, because a group can be sealed in no other way.
                 Choice::Vote(_) => {}
             }
         }

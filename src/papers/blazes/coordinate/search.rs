@@ -1,5 +1,8 @@
 //! Searches for the cheapest plan that works. The documentation of [`crate::coordinate`] explains
 //! the method.
+//!
+//! A *channel* is an async rule, and a *point* is a rule that may have to wait until a relation is
+//! complete.
 
 use crate::coordinate::aim::{
     Aim, KnownModels, PrintedModel, has_all, print_model, stratified, ultimate_models,
@@ -32,7 +35,8 @@ pub struct PlanAttempt {
     pub failure: Option<PlanFailure>,
 }
 
-/// A plan that works.
+/// A plan with its check. The search returns only plans that work, whereas a result of
+/// `check_full_rewrite` may have a `trial.failure`.
 #[derive(Debug, Clone)]
 pub struct Coordinated {
     /// The plan.
@@ -117,11 +121,12 @@ pub fn coordinate(
         Some(cheapest) => PlanResult::Found(Box::new(cheapest)),
         None => PlanResult::NotFound(first_bound),
     };
-    let own = original_models.map(|known| (known.models, known.is_complete));
-    Ok(CoordinateAnswer { attempts, original_models: own, aim: Some(aim), outcome, ..baseline })
+    let original_models = original_models.map(|known| (known.models, known.is_complete));
+    Ok(CoordinateAnswer { attempts, original_models, aim: Some(aim), outcome, ..baseline })
 }
 
-/// Checks the program without a plan.
+/// Checks the program without a plan. The `outcome` of the answer is always `Unneeded`, even if the
+/// check fails, and `coordinate` replaces it after searching for a plan.
 ///
 /// # Errors
 /// Returns an error if a rule of the program fails in some step.

@@ -146,8 +146,8 @@ pub fn check_plan(
 
     trial.failure = match &trial.model {
         Some(model) => {
-            // If not all outcomes of the original program are known, any outcome may be one of
-            // them.
+            // If not all outcomes of the original program are known, this model may be among the
+            // unknown ones, so it is accepted.
             let may_meet_aim = aim.is_met_by(model) != Some(false);
             if may_meet_aim && has_all(model, subject.wanted) {
                 None
@@ -177,6 +177,7 @@ fn failure_without_model(program: &Program, answer: &ProblemAnswer) -> Option<Pl
             Basis::Bound(bound) => Some(PlanFailure::Undecided(bound)),
             _ => Some(PlanFailure::Undecided(Bound::Models)),
         },
+        // The check passed, but listed no model that could be compared with the aim.
         Verdict::Confluent | Verdict::Holds => Some(PlanFailure::Undecided(Bound::Models)),
     }
 }

@@ -46,7 +46,8 @@ pub fn headline(case: &CoordinateCase<'_>) -> Headline {
 pub fn program(case: &CoordinateCase<'_>) -> String {
     let style = Style { color: false, width: 120 - "// ".len() };
     let mut text = String::new();
-    for line in terminal::print(&document(case, None), style, false).lines() {
+    let verbose = false;
+    for line in terminal::print(&document(case, None), style, verbose).lines() {
         let _ = writeln!(text, "{}", format!("// {line}").trim_end());
     }
     if let Some(program) = case.text() {

@@ -89,8 +89,8 @@ pub struct ContentsDifference {
 }
 
 impl ContentsComparison {
-    /// Returns whether the fact is ever carried in this run, or becomes permanently true in it,
-    /// respectively.
+    /// For `Carried`, returns whether the stream ever carries the fact in this run. For `Ultimate`,
+    /// returns whether the fact becomes permanently true.
     fn holds(self, program: &Program, run: &LassoRun, fact: &LocatedFact) -> bool {
         match self {
             ContentsComparison::Ultimate => run.holds(fact),
@@ -266,6 +266,7 @@ fn with_history_output(program: &Program, relation: RelationId) -> Program {
 
     instrumented.rules.push(copy_rule(source, RuleKind::Deductive, relation, history));
     instrumented.rules.push(copy_rule(source, RuleKind::Inductive, history, history));
+    // These tables are indexed by relation, so each needs an entry for the history.
     instrumented.strata.push(program.strata[relation]);
     instrumented.observer_strata.push(0);
     instrumented.integers.push(program.integers[relation].clone());

@@ -8,7 +8,8 @@
 //! 2. `columns` names the columns of these streams.
 //! 3. `races` finds the literals that make a rule order-sensitive.
 //! 4. `paths` follows each input through the rules, and `lineage` does so for single columns.
-//! 5. `annotate` turns their results into paths with annotations and gates.
+//! 5. `annotate` turns their results into paths with annotations and gates. A *gate* names the
+//!    columns on which facts must agree for their order to matter.
 //! 6. `replication` finds the components that are replicated.
 //!
 //! Only the user can say which streams are sealed.
@@ -142,8 +143,8 @@ fn size_error(graph: &FlowGraph, description: &ProgramDescription) -> Option<Dia
 }
 
 /// Checks the labels against the type system of temporal polarity. Without any seal, a stream may
-/// have the label `Async` only if its relation occurs. This means that its contents are the same in
-/// every run.
+/// have the label `Async` only if the type system shows that its relation *occurs*, which means
+/// that the stream's contents are the same in every run.
 ///
 /// # Panics
 /// If the two disagree. An internal error is better than a wrong label.
@@ -213,6 +214,7 @@ impl GraphBuilder<'_> {
     fn is_mutable_state(&self, relation: RelationId) -> bool {
         let index = relation.index();
         let is_state = self.races.is_state[index] || self.owners.is_persisted[index];
+        // A guarded relation has the rule `r(X)@next :- r(X)`, so it never loses a fact.
         is_state && !self.owners.is_message[index] && !self.owners.is_guarded[index]
     }
 

@@ -6,7 +6,8 @@
 //! height, so raising labels until none changes gives the least fixpoint.
 //!
 //! All streams on a cycle get the most severe label of the cycle, as in the paper. None of them is
-//! sealed, because the last punctuation of a partition would have to wait for itself.
+//! sealed, because the last punctuation of a partition (the message that declares it complete)
+//! would have to wait for itself.
 //!
 //! # Example
 //!
@@ -231,7 +232,9 @@ impl<'a> Inference<'a> {
         steps
     }
 
-    /// Returns whether all racing inputs of a path have a compatible seal (corrections 1 and 2).
+    /// Returns whether all racing inputs of a path have a compatible seal (corrections 1 and 2). An
+    /// input races if it can affect what the path sees, and a seal is compatible if the columns of
+    /// the path's gate determine its key.
     fn is_protected(
         &self,
         path: &ComponentPath,

@@ -1,6 +1,7 @@
 //! Decides whether a seal completes the partitions that a gate needs (Blazes, §V-A1, `compatible`).
 //!
-//! A path with gate g may process a partition of g when no more data can arrive for it. A seal with
+//! The *gate* of a path names the columns on which facts must agree for their order to matter. A
+//! path with gate g may process a partition of g when no more data can arrive for it. A seal with
 //! key k signals that no more data arrives for one value of k. So each partition of g must lie in
 //! one partition of k. In other words, the columns of g must determine the columns of k.
 //!

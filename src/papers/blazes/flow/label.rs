@@ -9,7 +9,8 @@ use std::fmt;
 /// ranks seals with different keys, neither of which implies the other.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub enum StreamLabel {
-    /// Like `Async`, and each partition by this key ends with a punctuation.
+    /// Like `Async`, and each partition by this key ends with a punctuation, a message that
+    /// declares it complete.
     Seal(ColumnSet),
     /// The contents are the same in every run, although their order may differ.
     Async,

@@ -2,7 +2,8 @@
 //!
 //! A *race* is a path that turns a harmless label into an anomaly. Three *measures* can counter it:
 //!
-//! - Seal the inputs that are written, by a key that the gate determines.
+//! - Seal the inputs that are written, by a key that the path's *gate* determines. The gate names
+//!   the columns on which facts must agree for their order to matter.
 //! - Fix the order of all messages to the component in advance.
 //! - Let the replicas of the component agree on an order. Then only different runs can differ.
 //!

@@ -76,7 +76,8 @@ pub fn document<'a>(
 
     let evidence = contents::evidence_view(described, sources, examined, verbose);
     parts.extend(evidence.parts);
-    parts.push(view::next(evidence.replay_commands, &[]));
+    let no_next_steps = &[];
+    parts.push(view::next(evidence.replay_commands, no_next_steps));
     Document { headline: headline(graph, examined), parts, ..Document::default() }
 }
 

@@ -1,10 +1,14 @@
 //! Decides whether an atom is guarded, copied, outdone or sent, as the [parent module](super)
-//! defines these terms. Each test returns the logs for whose later entries this is the case.
+//! defines these terms. Each test returns the logs whose later entries make it safe to drop the
+//! atom's earlier facts.
 //!
 //! The *shape* of an atom is the text of its rule with a hole for the atom, up to the names of
 //! variables. It exists only if any later fact with the same key would fit the atom as well. Atoms
 //! with the same shape are *twins*, such as `put(K, _, _)` and `delete(K, _)` in the rules
 //! `used(K) :- put(K, _, _)` and `used(K) :- delete(K, _)`.
+//!
+//! The *stamp* of an atom is its key and version, such as `K, T` in `write(K, V, T)`. A *memory* is
+//! a relation with the rule `r(X)@next :- r(X)`.
 
 use super::layout::{Layout, Stamp, VersionComparison};
 use super::{Logs, VersionedLogs};
@@ -294,6 +298,7 @@ impl<'a> VersionedLogs<'a> {
 
         // The hole has the key and the lower bounds of the version, which a later version meets
         // too.
+        // The hole is written as an atom without a relation name.
         let mut hole = TextAtom::new("", stamp.key.clone()).with_location(atom.location.clone());
         let mut shape =
             TextClause::new(self.shape_head(rule, &stamp, kind)?, rule.kind, Vec::new());

@@ -1,7 +1,7 @@
 //! Guesses which columns of a relation are a key and a version.
 //!
-//! A guess need not be right, because entries are dropped only if all their readers are harmless
-//! for the guessed layout.
+//! A guess need not be right, because entries are dropped only after checking that, with the
+//! guessed key and version, no rule needs the earlier versions.
 
 use crate::clause::{Column, TextAtom, TextClause, TextLiteral};
 use itertools::Itertools;
@@ -120,7 +120,8 @@ impl Layout {
 
 /// Returns a relation in the body of a rule, with the layout that the rule suggests for it.
 ///
-/// The version is a variable that the head aggregates, or that it has and the body compares.
+/// The version is a variable that the head aggregates, or a variable of the head that the body
+/// compares.
 pub(super) fn suggest_layout(rule: &TextClause, later: Later) -> Option<(&str, Layout)> {
     let head = &rule.head.columns;
     let aggregated = head.iter().filter_map(|column| later.aggregated_version(column));

@@ -84,10 +84,12 @@ impl ClaimObject {
             RunPoint::End => None,
         };
 
+        // The index of the run only affects links, which plain text does not have.
+        let run_index = 0;
         ClaimObject {
             claim,
             how,
-            text: sentence(program, sources, 0, reason).plain(usize::MAX),
+            text: sentence(program, sources, run_index, reason).plain(usize::MAX),
             round,
             place: place.or(rule).map(|span| SpanObject::new(sources, span)),
             parts: reason.premises.clone(),

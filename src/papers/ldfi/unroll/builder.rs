@@ -79,8 +79,8 @@ impl CircuitBuilder {
     /// Returns the gate of a switch, or `None` if the specification never allows the fault.
     pub fn switch(&mut self, switch: Switch) -> Option<GateId> {
         let Specification { eot, eff, crashes, .. } = self.specification;
-        // Equivalent switches share a gate. No node crashes after round EOT − 1, and from EFF on,
-        // messages are lost only if the sender has crashed.
+        // Equivalent switches share a gate. No node crashes in the last round (EOT), and from round
+        // EFF on, messages are lost only if the sender has crashed.
         let crashed = |node, time: u64| Switch::Crashed(Crash { time: time.min(eot - 1), node });
         let switch = match switch {
             Switch::Lost(Omission { time, from, .. }) if time >= eff => crashed(from, time),

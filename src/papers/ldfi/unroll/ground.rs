@@ -1,5 +1,8 @@
 //! Grounds the rules of one round: each binding of a rule to facts that may hold becomes a
 //! conjunction of literals.
+//!
+//! Each fact has a *gate* in the circuit, which is the disjunction of these conjunctions. Once it
+//! has all of them, the gate is *settled*: it is simplified, and may turn out to be constant.
 
 use super::join::{BodyMatch, GateJoinPlan, PartialBinding};
 use super::rows::{GatedMembers, possible_rows};
@@ -332,6 +335,7 @@ fn negated_matches(
     }
 
     let columns = ColumnSet::new(wanted.iter().map(|&(column, _)| column));
+    // An index covers only the first 64 columns, so `retain` below compares all of them again.
     let key: Vec<Value> = wanted[..columns.count()].iter().map(|&(_, value)| value).collect();
     let mut entries = table.matching(atom.relation, columns, &key);
     entries.retain(|&id| {

@@ -1,8 +1,9 @@
 //! Finds all bindings of the positive atoms of a rule to facts that may hold.
 //!
-//! Atoms are joined in an order in which many of their columns are known in advance. If the search
-//! starts from a given fact, each binding is found exactly once. It is found for the latest of its
-//! facts, at the first atom that matches this fact. This is semi-naive evaluation, fact by fact.
+//! Atoms are joined in an order in which many of their columns are known in advance. The caller can
+//! start a search from each fact and each atom that reads it. Each binding is then found exactly
+//! once: from the latest of its facts, at the first atom that matches this fact. This is semi-naive
+//! evaluation, fact by fact.
 
 use super::table::{ColumnSet, EntryId, PossibleFacts};
 use dedalus::program::{Rule, Term, Value};
@@ -35,7 +36,8 @@ struct Level {
     atom: usize,
     /// The facts that are still to be tried for the atom.
     candidates: std::vec::IntoIter<EntryId>,
-    /// The length of the trail before the atom was matched.
+    /// The length of the trail before the atom was matched. The trail lists the variables in the
+    /// order in which they were bound, so that backtracking can unbind them.
     trail_length: usize,
 }
 

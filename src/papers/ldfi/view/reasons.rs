@@ -22,8 +22,8 @@ pub fn explanation_tree(
     why.reasons.iter().map(line).collect()
 }
 
-/// Returns the claims on which a claim rests. Those about generated relations are replaced by what
-/// they rest on in turn.
+/// Returns the claims on which a claim rests. A premise about a generated relation is replaced by
+/// its own premises.
 fn without_helpers(
     program: &Program,
     why: &RoundsExplanation,
@@ -31,6 +31,7 @@ fn without_helpers(
 ) -> Vec<usize> {
     let mut parts = Vec::new();
     let mut seen = std::collections::BTreeSet::new();
+    // The worklist is a stack, so pushing premises in reverse visits them in order.
     let mut worklist = Vec::from_iter(reason.premises.iter().rev());
     while let Some(&index) = worklist.pop() {
         if !seen.insert(index) {

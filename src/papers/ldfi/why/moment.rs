@@ -1,6 +1,8 @@
 //! The facts of each round, and of the snapshot that observer rules see after the last one. They
 //! include the auxiliary relations of [`RoundProgram`] and the facts that atoms such as
 //! `log(N, X)@2` read.
+//!
+//! A *moment* is one such set of facts, together with the rules that apply to it.
 
 use dedalus::program::{Fact, NodeId, Program};
 use semantics::rounds::global::RoundProgram;
@@ -89,8 +91,9 @@ impl<'g> MomentBuilder<'_, 'g> {
 
         let mut initial = given_facts(program, time);
         if let Some(previous) = previous {
+            let deductive = false;
             let inductive_rules = previous
-                .deriving(false)
+                .deriving(deductive)
                 .filter(|rule| global.arriving(rule.head.relation).is_none());
             for rule in inductive_rules {
                 let carried = firings(rule, None, &previous.facts, &previous.facts);

@@ -87,6 +87,7 @@ enum WrittenKind {
     Verdict,
     Erratum,
     Differs,
+    /// Our value is shown beside the published one, but is not comparable with it.
     Beside,
     Own,
     NotYet,
@@ -245,14 +246,16 @@ impl Validator<'_> {
 
         check("here", row.here.is_some(), &[Erratum, Differs, Beside, Own]);
         check("erratum", row.erratum.is_some(), &[Erratum]);
+        // Other kinds of rows may have a note too, so it is never forbidden.
         if row.kind == Differs {
             check("note", !row.note.is_empty(), &[Differs]);
         }
         check("reason", row.reason.is_some(), &[NotYet]);
         check("command", !row.command.is_empty(), &[Verdict, Erratum, Differs, Beside, Own]);
         if row.kind == NotYet {
-            check("value", row.value.is_some(), &[]);
-            check("exit", row.exit.is_some(), &[]);
+            let no_kinds: &[WrittenKind] = &[];
+            check("value", row.value.is_some(), no_kinds);
+            check("exit", row.exit.is_some(), no_kinds);
         } else {
             check("published", !row.published.is_empty(), &[Verdict, Erratum, Differs, Beside]);
         }

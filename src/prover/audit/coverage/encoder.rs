@@ -46,10 +46,10 @@ impl<'e> SubjectEncoder<'e> {
         let ClauseEvaluator { program, rules } = self.evaluator;
         let mut subjects = Vec::new();
         for (relation, items) in items_by_head(program) {
-            let role = rules.predicates[rules.head_predicate(relation.index())].kind;
+            let kind = rules.predicates[rules.head_predicate(relation.index())].kind;
             // An arbitrary relation has no clauses, and `between` has the axioms about rings
             // instead.
-            if role == PredicateKind::Arbitrary || program.premises.between == Some(relation) {
+            if kind == PredicateKind::Arbitrary || program.premises.between == Some(relation) {
                 continue;
             }
 
@@ -88,7 +88,8 @@ impl<'e> SubjectEncoder<'e> {
         }
 
         let relation = rule.head.relation;
-        let has_match = self.encoding.union(relation.index(), &[], [body.to_vec()]);
+        let no_columns = &[];
+        let has_match = self.encoding.union(relation.index(), no_columns, [body.to_vec()]);
         Subject {
             relation,
             items: vec![Item { rule, usage: Usage::Observer }],
@@ -143,8 +144,10 @@ impl<'e> SubjectEncoder<'e> {
     fn encode_step(&mut self, relation: RelationId, items: &[Item]) -> EffectCopies {
         let ClauseEvaluator { program, rules } = self.evaluator;
         let written = rules.head_predicate(relation.index());
+        // For an offer (an input of a `may` or `must` rule), this helper has the body of its rule.
         let input_guard = rules.predicates[written].enabled;
 
+        // The cone is the set of predicates whose clauses the step evaluates.
         let mut cone = BTreeSet::from([relation.index(), written]);
         cone.extend(input_guard);
         cone.extend(self.helpers_read_by(&cone));

@@ -1,5 +1,8 @@
 //! The trusted side of the [comparison](super), which applies a few items of a program to a test
 //! state with the reference evaluator.
+//!
+//! An *item* is a rule, a fact, a lemma or an `assume never`, and the *actor* is the node that
+//! takes a step in the test state.
 
 use super::{Effect, Effects, Item, Usage};
 use crate::audit::states::{TestState, without_location};
@@ -126,7 +129,8 @@ impl ReferenceRunner<'_> {
             history: facts,
         };
         let mut naive = Naive::within(&self.scratch, self.budget.clone());
-        snapshot.facts(&mut naive, false).ok()?
+        let running_only = false;
+        snapshot.facts(&mut naive, running_only).ok()?
     }
 
     /// Returns the history after these history rules have seen the step of the actor.

@@ -30,7 +30,8 @@ const MAX_SCALARS: usize = 64;
 /// A rule gets at most this many states at the boundaries of its comparisons.
 const MAX_BOUNDARIES: usize = 36;
 
-/// As the type of a part of a lattice value, `max` admits any scalar.
+/// The type for a part of a lattice value that may be any scalar, such as an element of a set.
+/// Nothing is maximized: `max` is just a type for which an unconstrained scalar is created.
 const ANY_SCALAR: &Lattice = &Lattice::Max;
 
 /// A value whose shape is fixed, and whose integers and symbols the solver chooses.
@@ -251,7 +252,8 @@ impl<'c> BodyConstraints<'c> {
         for (relation, variable) in last_columns {
             let has_lattice = self.evaluator.program.relation(relation).lattice.is_some();
             if has_lattice && self.variables[variable].is_none() {
-                self.variables[variable] = Some(self.fresh_in_column(relation, 0));
+                let from_end = 0;
+                self.variables[variable] = Some(self.fresh_in_column(relation, from_end));
             }
         }
     }
@@ -457,7 +459,8 @@ impl<'c> BodyConstraints<'c> {
             return self.fresh_scalar();
         };
         match &program.relation(relation).lattice {
-            // The class knows more about these, for example that the elements of a set are pairs.
+            // For these lattices, the class of the column says more than the type does, for example
+            // that the elements of a set are pairs.
             Some(Lattice::Max | Lattice::Min | Lattice::Set) => self.fresh_in_class(class, 0),
             Some(lattice) if from_end == 0 => self.fresh_in_lattice(lattice),
             _ => self.fresh_in_class(class, 0),

@@ -11,6 +11,10 @@
 //! | It only grows, and is finite. | `Ever` if and only if `Late` |
 //! | `Late` and `Stays` | `Ever` |
 //! | It is an aggregate with `Complete`, and its members have `Stays`. | `Stays` |
+//!
+//! `Ever` says that two fair runs have the same facts at some time, and `Late` that they agree from
+//! some step on. Within one run, `Stays` says that a fact which ever holds does so from some step
+//! on, and `Complete` that a group with one member already has all its eventual members.
 
 use super::ClaimKind;
 use crate::claims::{ClaimEvidence, ClaimIndex, ProofClaim, Prover};
@@ -50,7 +54,8 @@ impl Prover<'_> {
 
     fn argue_from_choices(&mut self) {
         for choice in self.task.program.choices.iter().copied().map(predicate_of) {
-            // Compared runs have the same ultimate facts of it, and if it grows, it has no others.
+            // Runs are compared only if they end up with the same facts of a `choice` relation. If
+            // that relation only grows, these are all the facts that it ever has.
             if self.structure.grows[choice] {
                 let reason = "only runs with the same choices are compared";
                 self.argue(ProofClaim::Ever, choice, reason, &[]);

@@ -1,4 +1,5 @@
-//! Matches cubes against the facts of a simulated state or run, or of a model of the solver.
+//! Matches *cubes*, which are conjunctions of literals like the body of a rule, against the facts
+//! of a simulated state or run, or of a model of the solver.
 //!
 //! A model has only integers, so simulated values are mapped to integers too. That mapping may
 //! confuse two values, which is harmless because matches only guide guesses and explanations.
@@ -31,7 +32,8 @@ pub struct NumericFacts {
 }
 
 impl NumericFacts {
-    /// Returns the facts that a model of the solver has in the copies of some tables.
+    /// Returns the facts that a model of the solver has in some tables. `copies` maps each table to
+    /// the predicate that stands for it in the query.
     pub fn in_model(
         rules: &ClausalProgram,
         copies: &BTreeMap<RelationAspect, usize>,

@@ -7,7 +7,8 @@ use dedalus::program::{Expr, HeadTerm, Program, RelationId, Rule, Spelling, Term
 use itertools::Itertools as _;
 use std::collections::BTreeMap;
 
-/// The keywords before the two columns of a message's stamp, and the names of variables in them.
+/// The keywords before the two columns of a message's *stamp*, which say who sent it and when, and
+/// the names of variables in these columns.
 const STAMP_KEYWORDS: [&str; 2] = ["from", "at"];
 const STAMP_VARIABLES: [&str; 2] = ["From", "At"];
 

@@ -1,5 +1,7 @@
 //! Encodes one step of a node (semantics §2): first its deductive rules, stratum by stratum, and
-//! then its `@next` and `@async` rules. [`super`] defines copies, guards and parameters.
+//! then its `@next` and `@async` rules. A *copy* is a new predicate for the facts of a predicate in
+//! one step. A *guard* is an atom that says who takes the step, and its further columns, the
+//! *parameters*, give a separate step for each of their values ([`super`]).
 
 use super::{
     CopyClause, EncodedFacts, StepEncoding, equal, guarded, insert_copy, simplified_clauses,
@@ -150,8 +152,8 @@ impl StepEncoder<'_> {
 
     fn define_recursive(&mut self, predicate: usize) {
         let copy = self.facts[&predicate];
-        let role = self.encoding.program.predicates[predicate].kind;
-        if let PredicateKind::Aggregate(summary, members) = role {
+        let kind = self.encoding.program.predicates[predicate].kind;
+        if let PredicateKind::Aggregate(summary, members) = kind {
             // Without members, the copy stays as it was declared, which is empty.
             if let Some(&members_copy) = self.facts.get(&members) {
                 self.encoding.rules.predicates[copy].kind =

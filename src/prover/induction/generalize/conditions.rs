@@ -104,8 +104,9 @@ impl<'b> Builder<'b> {
         }
     }
 
-    /// Returns the cost of `X < Y` in a class. For numbers, it is as cheap as an equation, which
-    /// usually stands for an inequality. The order of other values is rarely of interest.
+    /// Returns the cost of `X < Y` in a class. For numbers, it is as cheap as `X == Y`, because
+    /// equal numbers in a counterexample are usually just one case of an inequality. The order of
+    /// other values is rarely of interest.
     fn order_cost(&self, class: usize) -> usize {
         if self.rules.numbers.contains(&class) || self.rules.compounds.contains_key(&class) {
             EQUALITY_COST
@@ -162,7 +163,7 @@ impl<'b> Builder<'b> {
     }
 
     /// Returns the ways to fill each column of a table with a bound variable, a symbol or a
-    /// wildcard. The stamp of a message gets only wildcards.
+    /// wildcard. The stamp of a message, which is its sender and time, gets only wildcards.
     fn negated_rows(&mut self, table: RelationAspect) -> Vec<Vec<Operand>> {
         let (_, predicate) = table;
         let width = self.rules.predicates[predicate].sorts.len();
@@ -179,6 +180,7 @@ impl<'b> Builder<'b> {
 
             let combinations = rows.iter().cartesian_product(&options);
             rows = combinations.map(|(row, &option)| [&row[..], &[option]].concat()).collect();
+            // Keep the last rows, which include the one that has only wildcards.
             let excess = rows.len().saturating_sub(MAX_NEGATIONS);
             rows.drain(..excess);
         }

@@ -20,6 +20,7 @@ impl SymbolicSystem {
                 Statement::Key(input, columns) if !self.encoding.is_static(*input) => {
                     vec![self.violates_key(*input, columns)]
                 }
+                // Without a list of nodes, `serial` applies whichever node takes the step.
                 Statement::Serial(None) => self.serial_violations(&[truth(true)]),
                 Statement::Serial(Some((roles, nodes))) => {
                     self.serial_violations(&self.actor_is_among(roles, nodes))
@@ -45,6 +46,7 @@ impl SymbolicSystem {
     }
 
     /// Returns the body in which a node's next step has an event that has already happened.
+    /// For an event, the aspect `Kept` has the facts of that next step.
     fn happens_again(&self, event: usize, version: Version) -> Vec<ClauseLiteral> {
         let row = self.encoding.row(event);
         vec![
@@ -75,8 +77,9 @@ impl SymbolicSystem {
         has_role.chain(nodes.iter().map(|node| equal(node, &self.actor))).collect()
     }
 
-    /// Returns the messages and timers of which each delivery is one row. A message that merges can
-    /// have several, so it is not constrained.
+    /// Returns the messages and timers of which each delivery is one row. A message with a lattice
+    /// column can have several rows, such as one for each element of a set, so it is not
+    /// constrained.
     fn single_row_deliveries(&self) -> Vec<usize> {
         let predicates = &self.encoding.program.predicates;
         self.delivered.keys().copied().filter(|&predicate| !predicates[predicate].is_part).collect()

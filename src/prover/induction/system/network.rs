@@ -47,6 +47,8 @@ impl SymbolicSystem {
     fn add_past_facts(&mut self, predicate: usize, kind: RuleKind) {
         let rules = self.encoding.program.clone();
         let mut causes = Vec::new();
+        // `past_cause` looks up events in `self.past`, so the recursion first adds the derived
+        // events that a clause reads.
         for clause in rules.clauses_of(predicate).filter(|clause| clause.kind == kind) {
             for read in
                 clause.body.iter().filter_map(ClauseLiteral::atom).map(|atom| atom.predicate)
@@ -161,8 +163,8 @@ impl SymbolicSystem {
         self.encoding.has(self.delivered.get(&predicate), stamped)
     }
 
-    /// Returns a test that only one row of one predicate can pass, because it compares both with
-    /// constants.
+    /// Returns a test that only one row of one predicate can pass, because it compares the row and
+    /// the number of the predicate with constants that the solver chooses.
     pub(super) fn is_only_arrival(&mut self, predicate: usize, row: &[SmtTerm]) -> ClauseLiteral {
         let only_predicate = SmtTerm::apply("only-arrival", Vec::new(), Sort::Int);
         let only_row = self.encoding.fresh_constants(row);

@@ -69,6 +69,7 @@ impl SymbolicSystem {
             read.extend(self.encoding.structure.reads(observer));
         }
 
+        // Any set of nodes may have just started. The predicate `node` only supplies the column.
         let just_started = self.arbitrary_versions(self.encoding.program.node);
         let mut snapshots = Versions::<EncodedFacts>::default();
         for predicate in &read & &self.local {

@@ -1,5 +1,6 @@
-//! Collects reachable states from random runs, with the same tables as the
-//! [transition system](crate::induction::system). A cube that one of them matches is no invariant.
+//! Collects reachable states from random runs, with the same tables as the [transition
+//! system](crate::induction::system). A guessed invariant that one of these states violates is
+//! discarded.
 
 use super::{MAX_WORK, encode_fact};
 use crate::induction::cubes::{NumericFacts, NumericRow};
@@ -124,7 +125,8 @@ fn add_states_of_run(
 struct Recorder<'r> {
     program: &'r Program,
     rules: &'r ClausalProgram,
-    /// The tables that are built up step by step: events, history, and messages with their stamps.
+    /// The tables that are built up step by step: events, history, and messages with their
+    /// *stamps*, which say who sent them and when.
     past: NumericFacts,
     /// The number of steps so far.
     position: i64,

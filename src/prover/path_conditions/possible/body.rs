@@ -188,7 +188,8 @@ impl SymbolicEvaluator<'_, '_> {
             return Ok(false);
         }
 
-        // The loop goes on after a match, because a run may have only the later rows.
+        // The loop goes on after a match, because a step of a run may lack the matching row. Its
+        // result then depends on the later rows, so the oracle must be asked about those too.
         let mut has_match = false;
         for row in &self.tables.get(site, atom.relation).rows {
             if self.oracle.all_equal(&required_equalities(columns, row))? {

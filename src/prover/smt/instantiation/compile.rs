@@ -45,6 +45,7 @@ pub struct CompiledAxiom {
     pub conclusion: TermRef,
     /// `premise → conclusion`
     pub formula: TermRef,
+    /// Alternative lists of patterns. An instance is tried if all patterns of one list match.
     pub multi_patterns: Vec<Rc<[FlatPattern]>>,
     /// The slots of [`Axiom::symmetric`].
     pub symmetric: Option<[usize; 2]>,
@@ -104,7 +105,7 @@ impl CompiledAxiom {
 
     /// Matches a multi-pattern against one application of its function, and returns the term for
     /// each variable. This succeeds only for a single pattern such as `r(x, t)`, whose arguments
-    /// are exactly the variables, because it matches whatever the model is.
+    /// are exactly the variables, because such a pattern compares no values and so needs no model.
     pub fn match_without_model(
         &self,
         multi_pattern: usize,

@@ -59,7 +59,8 @@ impl Refutation {
         let used: BTreeSet<usize> = self.instances.iter().map(|instance| instance.axiom).collect();
         let used_axioms = used.into_iter().map(|axiom| &self.axioms[axiom]);
         let preamble = axiom_definitions(used_axioms, |declare| {
-            // These terms can contain functions that occur in none of the used axioms.
+            // The terms of the instances can contain functions that occur in none of the used
+            // axioms. Passing each function to `declare` adds its declaration to the preamble.
             for &term in self.instances.iter().flat_map(|instance| &instance.terms) {
                 self.arena.visit_functions(term, declare);
             }
@@ -128,8 +129,9 @@ impl Abbreviations {
 }
 
 /// Returns SMT-LIB commands that declare the sorts and functions of some axioms, and define each
-/// axiom as a function of its variables. `declare_more` gets a callback with which it can have
-/// further functions declared.
+/// axiom as a function of its variables. To have further functions declared, the caller lists them
+/// in `declare_more`, which is called once: `|declare| declare(&f)` adds the function `f`, and
+/// `|_| ()` adds none.
 pub fn axiom_definitions<'a>(
     axioms: impl Iterator<Item = &'a Axiom>,
     declare_more: impl FnOnce(&mut dyn FnMut(&FunctionSymbol)),

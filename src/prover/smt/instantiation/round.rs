@@ -9,10 +9,10 @@
 //! - If the solver already has the instance, the facts that make it true are noted in turn.
 //! - Otherwise it is evaluated on the noted facts ([`evaluation`]), and is selected for the solver
 //!   unless they make it true.
-//! - An instance of a lazy axiom is an exception: its conclusion is noted as a *tentative* fact,
-//!   which need not be in the model. The instance is selected only if this fact conflicts with the
-//!   model, or triggers an instance that is selected. So the solver sees few of the facts that
-//!   rules derive.
+//! - An instance of a *lazy* axiom, such as "this body implies its head", is an exception: its
+//!   conclusion is noted as a *tentative* fact, which need not be in the model. The instance is
+//!   selected only if this fact conflicts with the model, or triggers an instance that is selected.
+//!   So the solver sees few of the facts that rules derive.
 
 mod evaluation;
 mod matching;
@@ -222,6 +222,8 @@ impl InstantiationRound<'_> {
         let instance = triggered.instance;
         let AxiomInstance { axiom, formula, is_selected, .. } = self.table.instances[instance];
         let CompiledAxiom { premise, is_lazy, .. } = self.table.axioms[axiom];
+        // `ask_for_causes` records this fact as the effect of each cause that the instance asks
+        // about, which links the facts into the tree that a counterexample shows.
         self.explaining =
             triggered.matched.iter().copied().find(|&fact| self.facts[fact].is_explained);
         self.table.work += 2;

@@ -134,8 +134,9 @@ impl InstanceTable {
         }
     }
 
-    /// Selects the instances that explain the atoms that a formula asks about, and so on up to a
-    /// total of `max_cost`. This saves the rounds that would probably add them one by one.
+    /// For each atom whose causes a formula asks for, selects the instances that give these causes.
+    /// It goes on with the causes of the causes, up to a total of `max_cost`. This saves the rounds
+    /// that would probably add them one by one.
     pub fn look_ahead(&mut self, formula: TermRef, max_cost: u32) {
         let parts = self.arena.parts(formula).to_vec();
         match self.arena.head(formula) {

@@ -169,7 +169,8 @@ impl ClauseBuilder<'_, '_> {
         *self.binding(variable) = TypedTerm { term: value.clone(), class };
         self.translator.classes.unify(previous.class, class);
 
-        // Earlier atoms already use the location of the rule, so it needs an equation.
+        // If the variable is the location of the rule, earlier atoms already contain its old term,
+        // so an equation must link that term to the value.
         if self.location.as_ref() == Some(&previous.term) {
             self.literals.push(ClauseLiteral::Test(previous.term.equals(value)));
         }

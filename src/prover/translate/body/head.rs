@@ -69,7 +69,8 @@ impl ClauseBuilder<'_, '_> {
         Ok(())
     }
 
-    /// Returns the kind of the head's relation, which is an aggregate if it merges parts.
+    /// Returns the kind of the head's relation, which for a lattice relation is usually an
+    /// aggregate of its *parts*: the values or set elements that are merged into it.
     fn head_kind(&self) -> PredicateKind {
         self.translator.rules.predicates[predicate_of(self.rule.head.relation)].kind
     }

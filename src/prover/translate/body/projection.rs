@@ -50,8 +50,10 @@ impl ClauseBuilder<'_, '_> {
             Viewpoint::Node => true,
             Viewpoint::Observer => is_in_step && matches!(arguments[0], Argument::Given(_)),
         };
-        // Any other one is evaluated like the body. But in a history rule, whose body is local, it
-        // reads history or a static relation, and so needs no step.
+        // A projection that belongs to a node has the time domain of its relation, and any other
+        // has that of the body. History rules are the exception: their body is local, but a
+        // projection without a node reads history or a static relation there, and keeps that time
+        // domain.
         let time =
             if is_located || self.time == TimeDomain::Local { original.time } else { self.time };
 

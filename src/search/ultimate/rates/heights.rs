@@ -2,6 +2,10 @@
 //! cycle with a positive gain. It searches for longest walks by label correction (Bellman, Ford,
 //! Moore).
 //!
+//! The *gain* of a transition is the price of the messages that it sends, minus the price of those
+//! that it delivers. (1) asks for a *height* h of each state, with gain ≤ h(to) − h(from) for every
+//! transition.
+//!
 //! Every height starts at 0. If a transition violates (1), the height of its target is raised to
 //! h(from) + gain, and the transition becomes the *parent* of the target.
 //!

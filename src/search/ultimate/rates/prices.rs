@@ -1,6 +1,11 @@
-//! Finds prices at which all transitions together lose as much as possible, while no known cycle
-//! has a positive gain. This is the revised simplex method with column generation, in integers. The
-//! [parent module](super) defines gains and prices.
+//! Helps to decide whether a run can repeat all transitions of a component forever without running
+//! out of messages.
+//!
+//! The *gain* of a walk counts, for each message, the copies sent minus those delivered. Suppose
+//! that we can give each message a *price* at which no cycle gains value, but a closed walk through
+//! all transitions loses some. Then nothing can make up for the loss, so the answer is no ([parent
+//! module](super)). This module proposes such prices for the cycles known so far, by the revised
+//! simplex method with column generation, in integers.
 //!
 //! Let w be the gain of a circulation that uses all transitions. Let c_1, c_2, … be the gains of
 //! the cycles known so far. Gains are vectors with one number per message. The goal is to find

@@ -1,5 +1,7 @@
 //! Reduces a component to a small quotient that has the same certificates. The [parent
-//! module](super) defines gains, prices, heights and inequality (1).
+//! module](super) defines gains, prices, heights and inequality (1). In short, a *certificate*
+//! shows that some transitions cannot repeat forever, because they use up messages whose count is ω
+//! ("many").
 //!
 //! 1. Copies of a message can be missing only if some transition draws the message from ω without
 //!    sending it. Only these messages are considered.

@@ -43,7 +43,8 @@ impl Judge<'_> {
         }
     }
 
-    /// Sets the certain, contested and undecided facts.
+    /// Sets the facts that are *certain* (in every outcome), *contested* (real runs differ in them)
+    /// and *undecided* (only runs with approximated counts differ in them).
     fn classify_facts(&self, evidence: &mut Evidence, fair_runs: &FairRuns) {
         if evidence.stop_reason.is_none() {
             evidence.certain = Some(self.sorted_facts(&fair_runs.widest().certain));
@@ -55,14 +56,16 @@ impl Judge<'_> {
         }
     }
 
-    /// Sets the models and the endings. The facts must have been classified.
+    /// Sets the models and the *endings*, which pair a model with the crashed nodes and the inputs
+    /// of its runs. The facts must have been classified.
     fn list_models(&mut self, evidence: &mut Evidence, fair_runs: &FairRuns) {
         let program = self.task.program;
         let max_models = self.task.options.max_models;
         let are_facts_decided = evidence.undecided.is_empty();
 
         // If the whole graph has a single model, all real runs have it. We take it from there,
-        // because the exact part has no model at all if every loop exceeds the cap.
+        // because the exact part has no model at all if every loop has more copies of a message
+        // than are counted exactly.
         let widest = &fair_runs.widest().models;
         let has_single_model = are_facts_decided && widest.complete && widest.len() == 1;
         let listed = if has_single_model { widest } else { &fair_runs.real.models };

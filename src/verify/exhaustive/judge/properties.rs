@@ -1,7 +1,8 @@
 //! Decides `never` and `finally` on the graph of a reference search.
 //!
 //! A property fails if the [exact part](super) of the graph violates it, and holds if the search is
-//! complete and not even the whole graph does. Otherwise it stays open.
+//! complete and not even the whole graph does. Otherwise it stays open. The exact part has the
+//! states that are reachable without approximating the number of copies of a message.
 
 use super::{FairRuns, Judge};
 use crate::knowledge::{Evidence, KnownStatus};

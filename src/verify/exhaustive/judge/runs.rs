@@ -34,6 +34,7 @@ impl Judge<'_> {
             return Ok(None);
         };
 
+        // There is no fact to show, and `Holds` accepts any fair loop.
         let cycle = lasso::cycle(&mut region, component, target, LoopClaim::Holds);
         let is_target = |state| state == target;
         let Some((stem, _)) = lasso::stem(region.graph, region.system, exact, is_target) else {

@@ -113,6 +113,7 @@ impl Differences {
         ending: &RunEnding,
         fault_free: &[RunEnding],
     ) {
+        // If a run without faults has the same model, the faults have changed nothing.
         if fault_free.binary_search_by(|candidate| candidate.model.cmp(&ending.model)).is_ok() {
             return;
         }

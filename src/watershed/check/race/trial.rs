@@ -27,7 +27,8 @@ pub struct BaseRun<'r> {
     pub reader: ReadingFinder<'r>,
 }
 
-/// A variation of a run, and what must be different in it.
+/// A variation of a run, and what must be different in it. A variation has the same steps, except
+/// that some deliveries come earlier or later.
 pub struct RaceTrial {
     /// The steps of the variation.
     pub variation: Variation,
@@ -52,8 +53,9 @@ pub enum Flip {
     /// of the variation, the same facts are true and the rule fires. What the literal negates is
     /// true at the node in other steps.
     Fires { holding: Vec<Fact>, pattern: FactPattern },
-    /// In the corresponding step of the variation, the same facts are true. But there are other
-    /// facts of their group, so the rule derives another fact.
+    /// In the corresponding step of the variation, the same facts are true. But the rule no longer
+    /// derives `head`, because the group of its aggregate has other members, or because a lattice
+    /// cell that it reads with `exact` has another value.
     Group { holding: BTreeSet<Fact>, head: Fact },
     /// Each of the facts is true at the node in some step, but they are never all true in the same
     /// step.
@@ -97,6 +99,7 @@ impl Flip {
                 if !holding.is_subset(derived) {
                     return false;
                 }
+                // Both the positive and the negated atoms read all facts of the step.
                 firings(rule, location, derived, derived).iter().all(|firing| firing.head != *head)
             }
             Flip::Apart { facts } => {
@@ -158,8 +161,9 @@ impl BaseRun<'_> {
             let blocking = derived.iter().filter(|fact| pattern.matches(fact));
             let moved = self.deliveries_behind(step, blocking);
             let mut variations = deliver_later(records, step, &moved, DelayUntil::After);
-            // These are needed if the negated fact becomes true one step after messages that the
-            // rule also reads.
+            // Also try delaying the messages only until this step. With `banned()@next :- ban();`,
+            // for example, a `ban()` that arrives in this very step no longer blocks the rule. If
+            // the rule needs that message too, any later delivery would keep it from firing.
             variations.extend(deliver_later(records, step, &moved, DelayUntil::Step));
 
             let holding = body.positive.iter().cloned().collect();
@@ -199,6 +203,7 @@ impl BaseRun<'_> {
                 && !cells.contains(fact)
                 && cells.iter().any(|cell| cell_key(cell) == cell_key(fact))
         };
+        // As with an aggregate, the remaining facts must hold again without giving the same head.
         let flip = Flip::Group { holding: rest.clone(), head: head.clone() };
         self.move_into_step(step, &rest, &flip, |record| singletons(record, is_other_value))
     }
@@ -208,6 +213,7 @@ impl BaseRun<'_> {
         let Application { rule, step, head, holding } = application;
         let location = self.location(step);
         let new_members = |record: &StepRecord| {
+            // Both the positive and the negated atoms read all facts of that step.
             let members: BTreeSet<Fact> = firings(rule, location, &record.derived, &record.derived)
                 .into_iter()
                 .filter(|firing| is_same_group(rule, &firing.head, head))

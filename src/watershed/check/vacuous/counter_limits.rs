@@ -45,7 +45,8 @@ pub fn limit_in_run(case: &CheckCase<'_>, run: &ReplayedViolation) -> Option<Spa
     reached.into_iter().max().map(|(_, limit)| limit)
 }
 
-/// Returns each limit, with a copy of its rule in which it is negated.
+/// Returns each limit, with a copy of its rule in which it is negated. The body of this copy, the
+/// *probe*, is true exactly in the steps that reach the limit.
 fn limit_probes(program: &Program, analysis: &Analysis) -> Vec<(Span, Rule)> {
     let mut probes = Vec::new();
     for (rule, index) in infinite::limits(program, &analysis.dependencies) {

@@ -1,7 +1,8 @@
 //! Finds the rules that fire in no step of any run, and the literal to blame in each.
 //!
 //! For `won() :- votes(N), quorum(Q), N >= Q`, we probe each of the two atoms, then their join, and
-//! then the whole body. The first of these that is never true is the explanation.
+//! then the whole body. The first of these that is never true is the explanation. To *probe* a body
+//! is to ask whether it is true in some reachable step.
 
 use super::DeadRule;
 use super::rules::{contributing_rules, isolate_atom, written_rules};
@@ -44,7 +45,8 @@ pub fn find<'p>(
             *fires = BodyTruth::Never;
             dead.push(hypotheses[first].explanation);
         } else if truths.last() != Some(&BodyTruth::Unknown) {
-            // The last probe is the whole body.
+            // The last probe is the whole body. The count is 0 because the first random runs missed
+            // the rule.
             *fires = BodyTruth::Sometimes(0);
         }
     }
@@ -63,15 +65,16 @@ pub fn not_seen_firing<'p>(variant: &Prober<'_>, dead: &[DeadRule<'p>]) -> Vec<D
 
 /// Returns the dead rule that best explains why `goal` has no facts.
 ///
-/// From `goal`, this goes back to the nearest dead rule. If that has an atom that is never true, it
-/// goes on from the relation of the atom, and so on.
+/// From `goal`, this goes back to the nearest dead rule. If that rule has an atom that is never
+/// true, the walk goes on from the relation of the atom, and so on.
 pub fn root_cause<'p>(
     program: &'p Program,
     prober: &Prober<'_>,
     goal: RelationId,
 ) -> Option<DeadRule<'p>> {
     let rules = written_rules(contributing_rules(program, goal));
-    let (_, mut dead) = find(prober, &rules, false);
+    let counts_firings = false;
+    let (_, mut dead) = find(prober, &rules, counts_firings);
 
     let mut cause = None;
     let mut lacking = Some(goal);
@@ -98,6 +101,8 @@ fn hypotheses<'p>(program: &Program, rule: &'p Rule) -> Vec<Hypothesis<'p>> {
     // First, each positive atom by itself.
     for atom in &rule.positive {
         let relation = program.original(atom.relation);
+        // A hidden copy is a generated relation for the benefit of observer rules. We probe the
+        // user's relation instead.
         let reads_hidden_copy = relation != atom.relation;
         let probe = if reads_hidden_copy {
             isolate_atom(program, rule, atom)

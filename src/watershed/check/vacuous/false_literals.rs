@@ -16,8 +16,9 @@ const MAX_COMBINATIONS: usize = 1 << 12;
 /// Returns the first atom of a rule that matches no fact of any run. If there is none, returns the
 /// first comparison that is false for all values that its columns take in any runs.
 ///
-/// A literal is not reported if it is true in one of the `variants`. Neither is an atom that
-/// depends on `dead_heads`, the relations with dead rules, which are the better explanation.
+/// A literal is not reported if it is true in one of the `variants` of the instance, such as one
+/// that allows a restart. Neither is an atom that depends on `dead_heads`, the relations with dead
+/// rules, which are the better explanation.
 pub fn find<'p>(
     property: &'p Property,
     rule: &'p Rule,

@@ -1,4 +1,5 @@
-//! Selects the rules that vacuity detection examines, and isolates their atoms for probing.
+//! Selects the rules that vacuity detection examines, and isolates their atoms for *probing*, which
+//! asks whether a body is true in some reachable step.
 //!
 //! A relation is *forbidden* if it is meant to be empty. `never bad` and `finally never bad` forbid
 //! `bad`, and a rule such as `bad() :- conflict(_, _)` then forbids `conflict` too.
@@ -159,8 +160,8 @@ pub fn isolate_atom(program: &Program, rule: &Rule, atom: &Atom) -> Rule {
     };
 
     // Observer rules need snapshots, which make a search larger, so we turn them into rules of a
-    // node where we can. With a merged column we cannot: before the first step of a node, observers
-    // may see a value that no step has.
+    // node where we can. With a merged (lattice) column we cannot: before the first step of a node,
+    // observers may see a value that no step has.
     if program.relation(rule.head.relation).observer {
         if relation.observer || is_merged {
             // A history rule is located at the node of its step, but no node evaluates this body.

@@ -44,7 +44,8 @@ fn ranking<Id: Copy>(
 
 /// Says why nodes with the same facts are not interchangeable.
 pub(super) fn symmetry_obstacles(case: &CheckCase<'_>) -> Vec<LabeledRow> {
-    // Only the searches on tables could have used the symmetry.
+    // Only the safety and liveness searches, which keep tables of local steps, could have used the
+    // symmetry.
     if case.answer.known.statistics.tables.is_none() {
         return Vec::new();
     }

@@ -75,7 +75,8 @@ fn steps_toward_proof(proof: &ProveCase<'_>) -> Vec<String> {
     steps
 }
 
-/// Returns what to do about a failed proof.
+/// Returns what to do about a failed proof. `story` is the solver's counterexample, which need not
+/// be a real run.
 fn advice_on_story(story: &CandidateCounterexample) -> String {
     let text = if story.is_reached == Some(true) {
         "change the rules so that both results agree, which the proof needs even if later \

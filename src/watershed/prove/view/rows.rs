@@ -141,8 +141,8 @@ fn goal_rows(proof: &ProveCase<'_>) -> Vec<LabeledRow> {
     rows
 }
 
-/// `default_goals` are those that `prove` has without `--property`. It assumes the others, which
-/// are keys of inputs.
+/// Returns the status of a goal in words. `default_goals` are the goals that `prove` has without
+/// `--property`. Any other goal is the key of an input, which `prove` assumes.
 fn describe_status(proof: &ProveCase<'_>, goal: Goal, default_goals: &Goals) -> &'static str {
     let has_valuation = proof.valuation.is_some();
     match proof.goal_status(goal) {

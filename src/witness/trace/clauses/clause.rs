@@ -35,8 +35,8 @@ pub(crate) struct Clause {
     head: Vec<Option<Expr>>,
     /// The node that evaluates it, unless it reads a snapshot.
     node: Option<Term>,
-    /// The trigger comes first, and then the guards in the order of the text, as far as their
-    /// variables allow.
+    /// The trigger, which is the atom of the event to which the rule reacts, comes first. The other
+    /// literals, its guards, follow in the order of the text, as far as their variables allow.
     pub body: Vec<Literal>,
     /// The names of the variables, by [`VariableId`].
     pub variables: Vec<String>,
@@ -121,7 +121,8 @@ impl Clause {
         Clause { action: Action::Delete, target: timer, head, ..self }
     }
 
-    /// If it derives the helper of a table or of `once`, gives it the head that the user wrote.
+    /// A write to a table and a `once` rule are both expanded to derive a generated relation, the
+    /// helper. This gives such a clause the head that the user wrote.
     pub(super) fn restore_head(&mut self, program: &Program) {
         let helper = self.target;
         if let Some(&(table, change)) = program.table_writes.get(&helper) {
@@ -208,7 +209,9 @@ impl Clause {
             let mut columns = self.head.iter().zip(&fact.values);
             columns.any(|(expr, value)| expr.is_none() && value == aggregate)
         };
-        row_of_group(rule, &[], &members).is_ok_and(|aggregates| aggregates.iter().all(is_in_fact))
+        let no_key_columns = &[];
+        row_of_group(rule, no_key_columns, &members)
+            .is_ok_and(|aggregates| aggregates.iter().all(is_in_fact))
     }
 
     /// Replaces the aggregated columns of a fact by wildcards. Returns `None` if the head has no

@@ -1,5 +1,9 @@
 //! Why a node lacks a fact, or waits for a message in vain: it was removed, lost or cancelled, and
 //! no rule makes up for that.
+//!
+//! To *note* something is to record a finding, which may become a reason in the trace.
+//! `path.plus(…)` marks a question or finding as less likely to be the cause. A `moment` is the
+//! index of a step, or `self.end` for the final state.
 
 use super::findings::FindingKind;
 use super::{LIKELY, Path, Question, Search, UNLIKELY, Window};
@@ -54,7 +58,7 @@ impl<'a> Search<'a> {
         self.is_convergence && path.parent.is_none()
     }
 
-    /// Asks about the row that occupies the slot of a wanted one.
+    /// Asks about the row that occupies the slot (the node and key) of a wanted one.
     fn ask_about_rival(&mut self, path: Path, wanted: &FactPattern, moment: usize) {
         let Search { clauses, run, .. } = *self;
         let table = clauses.wildcard(wanted.relation, wanted.location());
@@ -63,7 +67,8 @@ impl<'a> Search<'a> {
             return;
         };
 
-        // A row that another replica has had too is probably just out of date, unless it has come
+        // If another replica has had the rival row too, the row is probably just out of date, and
+        // its writer is not to blame. That does not apply if this node removed the row and got it
         // back.
         let has_come_back = run.steps[..moment]
             .iter()
@@ -129,6 +134,7 @@ impl<'a> Search<'a> {
         let is_consumed = is_must && self.enables_input(step, fact);
         let path = if is_consumed { path.plus(FindingKind::Link.penalty()) } else { path };
 
+        // If the rules of the step kept the fact, only a restart can have removed it.
         if step.written.contains(fact) {
             self.note_restart(path, step);
         } else if let Some(support) = self.support(step, fact, &[Action::Delete]) {
@@ -163,6 +169,7 @@ impl<'a> Search<'a> {
         window: Window,
     ) {
         let Search { clauses, run, .. } = *self;
+        // Walk backward and collect what arrives, since a loss is harmless if another copy follows.
         let mut arrive_later = Vec::new();
         for step in run.steps[..window.end].iter().rev() {
             let is_missed = |fact: &&Fact| wanted.matches(fact) && !arrive_later.contains(fact);

@@ -1,5 +1,9 @@
 //! Records findings, and picks those to show. The choice is greedy: faults come first, and then the
 //! finding with the lowest penalty. Each choice changes the penalties of the rest.
+//!
+//! A *finding* is a true statement about the run, and the chosen ones are the *reasons* of the
+//! trace. A finding's penalty grows with its *distance*, which estimates how unlikely the questions
+//! that led to it are to reach the cause.
 
 use super::{Path, Search, UNLIKELY};
 use crate::trace::clauses::Clause;
@@ -57,8 +61,8 @@ impl Finding<'_> {
         self.path.distance + self.kind.penalty()
     }
 
-    /// Returns what it costs in addition once another finding is chosen, or `None` if it would say
-    /// the same.
+    /// Returns the extra penalty of this finding once `chosen` is shown, or `None` if both would
+    /// say the same.
     fn repetition_penalty(&self, chosen: &Finding<'_>) -> Option<usize> {
         let rule = self.citation.rule();
         let same_rule = rule.is_some() && rule == chosen.citation.rule();
@@ -122,8 +126,9 @@ impl<'a> Search<'a> {
         self.note_fault(path, step, self.clauses.describe_loss(step, message), rules)
     }
 
-    /// Puts the helpers that test something right after the rule with the effect, and leaves out
-    /// `may` rules.
+    /// Orders a `chain`, which has the rule with the effect and then the deductive rules that feed
+    /// it, its helpers. Helpers that test something move up to follow the first rule, and the chain
+    /// is cut off before a `may` rule.
     pub(super) fn rules_to_cite(&self, mut chain: Vec<&'a Clause>) -> Vec<&'a Clause> {
         if let Some(may) = chain.iter().position(|clause| self.clauses.is_optional(clause.target)) {
             chain.truncate(may);

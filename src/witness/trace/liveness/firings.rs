@@ -1,4 +1,8 @@
 //! Rules that fire in vain: too early, without a retry, or with another value or addressee.
+//!
+//! To *note* something is to record a finding, which may become a reason in the trace.
+//! `path.plus(…)` marks a finding as less likely to be the cause, and `path.promoted()` as more
+//! likely. The *support* of a firing is the messages, inputs and state on which it rests.
 
 use super::findings::FindingKind;
 use super::{LIKELY, POSSIBLE, Path, Question, Search, UNLIKELY, Window};
@@ -156,8 +160,8 @@ impl<'a> Search<'a> {
             return path.plus(POSSIBLE);
         }
 
-        // After a loss or a refusal, this is where a retry is missing, unless another rule sets the
-        // timer again.
+        // If we got here from a lost message or a failed guard, this send should have been retried.
+        // A timer with several rules is an exception, because another of them can set it again.
         let has_retry =
             clauses.is_tick(clause.target) && clauses.with_head(clause.target).count() > 1;
         let needs_retry = self.follows_obstacle(path) && !has_retry;
@@ -195,8 +199,8 @@ impl<'a> Search<'a> {
             for head in clauses.heads(run.scope(step.index), clause) {
                 let miss =
                     NearMiss { wanted, columns: differing_columns(&head, wanted), is_derivable };
-                // If the run has had the right values, only a recent wrong destination is
-                // suspicious.
+                // If the wanted fact occurs somewhere in the run, other values are no sign of a
+                // slip. Then only a wrong destination within the window is suspicious.
                 let is_suspicious =
                     !has_occurred || (miss.is_only_in_location() && step.index >= window.begin);
                 if miss.columns.is_empty()

@@ -1,5 +1,10 @@
 //! Which guard of a rule fails, and why. Most guards that fail only do their job, so this also
 //! judges how suspicious one is.
+//!
+//! A *guard* is a literal of a rule other than its *trigger*, the event to which it reacts, and a
+//! *refusal* describes a guard that fails. The more normal a failure is, the greater its
+//! *distance*, and the less likely the trace is to show it. A `moment` is the index of a step, or
+//! `self.end` for the final state.
 
 use super::findings::FindingKind;
 use super::{LIKELY, MAX_DISTANCE, POSSIBLE, Path, Question, Search, UNLIKELY};
@@ -256,7 +261,8 @@ impl<'a> Search<'a> {
         }
     }
 
-    /// A guard that reads no state usually just selects a role, or takes a message apart.
+    /// Returns the distance for a guard that reads no state. It is large, because such a guard
+    /// usually just selects a role, or takes a message apart.
     fn distance_to_stateless_refusal(&self, refusal: &Refusal<'_>, node: Value) -> Option<usize> {
         if self.is_to_itself(refusal, node) {
             return None;
@@ -294,8 +300,8 @@ impl<'a> Search<'a> {
         signs
     }
 
-    /// Whether a rule sends a message, or is a helper in a step whose trigger has had a reply that
-    /// was lost.
+    /// Whether a rule should fire even for a repeated message. A sending rule should, and so should
+    /// a deductive rule if an earlier step had the same triggers and lost a message that it sent.
     fn owes_reply(&self, clause: &Clause, step: &Step<'_>) -> bool {
         let has_lost_reply = |earlier: &Step<'_>| {
             earlier.triggers == step.triggers && earlier.lost().next().is_some()

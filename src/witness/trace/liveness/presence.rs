@@ -1,4 +1,9 @@
 //! Why a node has a fact or gets a message: what brought it about, and why nothing has removed it.
+//!
+//! A *stored* fact is carried from step to step, an *event* holds only in a step that handles a
+//! message, timer or input, and a *view* follows from stored facts. `path.plus(…)` marks a question
+//! as less likely to lead to the cause. A `moment` is the index of a step, or `self.end` for the
+//! final state.
 
 use super::findings::FindingKind;
 use super::{LIKELY, POSSIBLE, Path, Question, Search, UNLIKELY, Window};
@@ -16,6 +21,8 @@ impl<'a> Search<'a> {
         let Search { clauses, run, .. } = *self;
         if clauses.is_stored(fact.relation) {
             self.explain_write(path, fact, moment);
+            // Skip a row whose final value is already being explained, which would lead in a
+            // circle.
             if moment < self.end || !self.is_stuck(&FactPattern::from_fact(fact)) {
                 self.explain_persistence(path, fact, moment);
             }

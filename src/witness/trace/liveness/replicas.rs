@@ -1,5 +1,9 @@
 //! Compares two replicas that disagree. A difference in a view, such as a sum, comes down to stored
 //! rows, and the history of a row usually tells which replica has missed an update.
+//!
+//! A *slot* is the key of a row, under which a write would replace it. A *topic* is a condition
+//! under which the trace lists reasons. The greater the *distance* of a question, the less likely
+//! its answer is to be shown.
 
 use super::findings::FindingKind;
 use super::{LIKELY, POSSIBLE, Path, Question, Search, UNLIKELY};
@@ -63,6 +67,8 @@ impl<'a> Search<'a> {
                 (self.is_ahead(slot, node, peer), self.credibility(slot, node, peer))
             });
 
+            // Each side starts one topic below, so we know the index of the other side's in
+            // advance.
             let first_topic = explanation.topics.len();
             let peer_topics = [first_topic + 1, first_topic];
             for ((node, peer), peer_topic) in sides.into_iter().zip(peer_topics) {
@@ -200,8 +206,9 @@ impl<'a> Search<'a> {
             .is_some_and(|step| step.received.is_empty() && !step.restarts())
     }
 
-    /// Returns the distance at which to doubt the row of a node. If neither is ahead, the majority
-    /// is probably right, or else the origin.
+    /// Returns the distance at which to doubt the row of a node. If neither replica is ahead, the
+    /// row that more nodes have is probably right. Failing that, we trust the node that changed its
+    /// row without a message.
     fn credibility(&self, slot: &FactPattern, node: Value, peer: Value) -> usize {
         let nodes = &self.clauses.program.nodes;
         let copies =

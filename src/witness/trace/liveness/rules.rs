@@ -1,6 +1,11 @@
 //! Why a rule does not have some effect. For a rule with a trigger, this looks at the *attempts*,
 //! which are the steps that have the trigger, or asks why there are none. For any other rule, it
 //! looks at the state.
+//!
+//! A *trigger* is the message, timer or input to which a rule reacts, and a *refusal* describes
+//! another literal of the rule that fails. The greater the *distance* of a question, the less
+//! likely it is to lead to the cause. A `moment` is the index of a step, or `self.end` for the
+//! final state.
 
 use super::findings::FindingKind;
 use super::{LIKELY, POSSIBLE, Path, Question, Search, UNLIKELY, Window};
@@ -137,6 +142,7 @@ impl<'a> Search<'a> {
             let path = self.note_waiting(path, clause, &event, window);
             self.ask(path, Question::Misses { event, window });
         } else if event.values.contains(&None) {
+            // The trigger has a wildcard, so an event with other values might still succeed.
             self.ask(path.plus(LIKELY), Question::Misses { event, window });
         }
     }
@@ -194,8 +200,9 @@ impl<'a> Search<'a> {
         }
     }
 
-    /// Estimates whether a missing trigger is to blame. It is not if the state would stop the rule
-    /// anyway, and in the middle of a run, a message may simply be late.
+    /// Returns a distance that is small if a missing trigger is probably to blame. The distance is
+    /// large if the state would stop the rule anyway. It is also large in the middle of a run,
+    /// where a message may simply be late.
     fn distance_to_trigger(
         &self,
         clause: &Clause,

@@ -1,4 +1,6 @@
 //! Compares what a replica writes with what it tells the others, and with what they make of that.
+//!
+//! To *note* something is to record a finding, which may become a reason in the trace.
 
 use super::findings::FindingKind;
 use super::replicas::DifferingRow;

@@ -1,4 +1,8 @@
 //! Why a fact is missing: it was lost, removed or refused, or what it needs is missing in turn.
+//!
+//! A rule *refuses* a fact if it has its *trigger* (a message, timer or input), but another
+//! literal, a *guard*, fails. The facts that make the guard fail are its *blockers*. The *slot* of
+//! a stored fact is its node and key.
 
 use super::{Explanation, Question, SearchRange};
 use crate::provenance::FactPattern;
@@ -107,6 +111,7 @@ impl<'a> Explanation<'a> {
     fn cite_removal(&mut self, step: &Step<'_>, fact: &Fact) {
         let clauses = self.clauses;
         let slot = clauses.slot(fact);
+        // If the rules of the step kept the fact, only a restart can have removed it.
         if step.written.contains(fact) {
             self.cite_erasing_restarts(&slot, step.index + 1);
         } else if let Some(support) = self.support(step, fact, &[Action::Delete]) {
@@ -172,7 +177,8 @@ impl<'a> Explanation<'a> {
             .filter(|step| !step.record.sent.iter().any(is_wanted))
             .collect();
 
-        // A single run is stuck in its loop, whereas two runs have parted before theirs.
+        // A single run is stuck in its loop, so those steps come first. Two runs have parted before
+        // their loops, so there the earlier steps come first.
         let prefers_loop = self.runs.len() != 2;
         steps.sort_by_key(|step| step.in_loop != prefers_loop);
         steps
@@ -181,7 +187,8 @@ impl<'a> Explanation<'a> {
     fn cite_refusal(&mut self, step: &Step<'_>, refusal: Refusal<'a>, range: SearchRange) {
         let clauses = self.clauses;
         let range = SearchRange { begin: 0, ..range };
-        // If a count is too low, what it counts says more.
+        // If the guard tests an aggregate, such as a count of votes, the missing votes explain more
+        // than the guard does.
         if range.is_deep
             && let Some(&aggregate) = refusal.aggregates.first()
         {

@@ -1,4 +1,7 @@
 //! Why a fact holds: which step wrote, derived or sent it, and why nothing has replaced it since.
+//!
+//! To *cite* a step is to list it as a reason in the trace. A *stored* relation is carried from
+//! step to step, and a *view* is derived from stored facts.
 
 use super::{Explanation, Question, SearchRange};
 use crate::trace::clauses::Action;
@@ -90,7 +93,8 @@ impl<'a> Explanation<'a> {
         let dependencies = clauses.dependencies(fact.relation);
         let changes_view = |step: &&Step<'_>| {
             let is_observed = step.node == fact.location() || clauses.is_observer(fact.relation);
-            // The claim may be about a step, whose own writes it does not see.
+            // `run.last` may be the state during a step, which lacks the writes of that step. So a
+            // change counts only if `run.last` reflects it.
             let is_visible = |change| step.written.contains(change) == run.last.contains(change);
             is_observed
                 && step
@@ -113,7 +117,8 @@ impl<'a> Explanation<'a> {
         }
     }
 
-    /// Cites the step that removes a blocker after it has stopped the step `blocked`.
+    /// Cites the step that removes the fact `blocker` too late, after that fact has kept a rule
+    /// from firing in the step `blocked`.
     pub(super) fn cite_late_correction(&mut self, blocked: &Step<'_>, blocker: &Fact) {
         let clauses = self.clauses;
         let mut later = self.run().steps[blocked.index + 1..].iter();

@@ -1,5 +1,8 @@
 //! Describes what the step of a row does: its writes, messages, timers, refusal and faults, in that
 //! order.
+//!
+//! A *refusal* is a failed literal that keeps a rule from reacting to the *trigger* of the step,
+//! which is its message, timer or input.
 
 use super::{TraceWriter, grouped};
 use crate::provenance::FactPattern;
@@ -75,6 +78,8 @@ impl TraceWriter<'_> {
     /// `sends ask, ping to a, b (lost)`.
     fn describe_messages(&self, step: &Step<'_>) -> Vec<(StepEffectKind, String)> {
         let clauses = self.clauses;
+        // First collect the destinations of each message, and then the messages with equal
+        // destinations. The number of copies is part of both keys.
         let mut by_message = Vec::new();
         for Sent { message, copies } in &step.sent {
             by_message

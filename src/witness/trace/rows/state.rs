@@ -1,5 +1,8 @@
 //! Shows the state of the nodes: as a table with a column for each node and relation beside the
 //! steps, and as a list at the end.
+//!
+//! The *claim* is what the trace shows, and consists of *conditions* such as "a has leader". It
+//! *watches* the relations of these conditions, and the stored relations behind them.
 
 use super::{TraceWriter, grouped};
 use crate::provenance::FactPattern;

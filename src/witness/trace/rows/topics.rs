@@ -56,15 +56,16 @@ impl TraceWriter<'_> {
         citation: &Citation<'_>,
         quoted_rules: &mut BTreeSet<Span>,
     ) {
-        // The decision to fire may lie with the helper that follows the main rule.
+        // The decision to fire may lie with the second clause, a deductive rule that feeds the main
+        // one.
         let deciding_helper = citation
             .clauses
             .get(1)
             .filter(|helper| helper.has_test() && !self.clauses.is_offer(helper));
 
         for span in distinct(citation.clauses.iter().map(|clause| clause.span)) {
-            // If the main rule is quoted above, the next one takes its place, unless it only passes
-            // a fact on.
+            // If an earlier reason has quoted the main rule, we quote the next rule that has
+            // several literals instead. A rule with a single literal only passes a fact on.
             let has_conditions =
                 citation.clauses.iter().any(|clause| clause.span == span && clause.body.len() > 1);
             let is_main =

@@ -215,7 +215,8 @@ impl Domains {
 fn may_hold(left: &Expr, comparator: Comparator, right: &Expr, value: Value) -> bool {
     let Ok(left) = evaluate(left, &|_| value) else { return true };
     let Ok(right) = evaluate(right, &|_| value) else { return true };
-    compare(comparator, left, right, false).unwrap_or(true)
+    let checks_types = false;
+    compare(comparator, left, right, checks_types).unwrap_or(true)
 }
 
 /// Adds values to a domain, and returns whether it grew.

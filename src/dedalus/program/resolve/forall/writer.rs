@@ -1,15 +1,16 @@
 //! Generates the *helpers* for `forall`: relations such as `done_missing` and `done_match` in the
 //! example of the parent module.
 //!
-//! If all atoms of a rule are at one node, its helpers are views of that node, so they are
-//! evaluated in the same step as the rule. Otherwise the helpers are observer relations without a
-//! location. Each generated body must then read a snapshot as the whole body would (semantics §3),
-//! which two kinds of literal ensure without changing its matches:
+//! If all atoms of a rule are at one node, that node derives its helpers by deductive rules, so
+//! they are evaluated in the same step as the rule. Otherwise the helpers are observer relations
+//! without a location. Each generated body must then read a snapshot as the whole body would
+//! (semantics §3), which two kinds of literal ensure without changing its matches:
 //!
 //! - `running(#_)` gives the body several locations, so that it is not evaluated in the steps of
 //!   one node.
 //! - A *marker* `notin m_none(#N)`, for an event relation without facts, stands in for an event
-//!   `m(#N)` that is now in another rule.
+//!   `m(#N)` that is now in another rule. This matters because a body with an event at `N` reads
+//!   its other atoms at `N` as they were during that step, instead of after it.
 
 use super::{
     bound_variables, is_binding, is_deductive, is_forall, literal, location, name_supply,
@@ -126,8 +127,9 @@ impl<'p> ForallWriter<'p> {
         Ok(())
     }
 
-    /// Removes the literals that helpers must not repeat from the context. A helper that read what
-    /// depends on the head would not be stratified, and a node cannot read history.
+    /// Removes from `scope.context` the literals that helpers must not repeat. The rule negates its
+    /// helpers, so a helper that depended on the rule's head would not be stratified. Also, a
+    /// helper that a node evaluates cannot read history.
     fn restrict_context(&self, rule: &Rule, scope: &mut Scope) {
         let recursive = self.depending_on_head(rule);
         let is_forbidden =
@@ -209,6 +211,7 @@ impl<'p> ForallWriter<'p> {
             }
         }
 
+        // If the outline reads the atoms without `#` at an arbitrary node, they get no location.
         let is_read_anywhere =
             |atom: &Atom| environment.anywhere.iter().any(|&(_, span)| span == atom.span);
         let node = match &locations[..] {
@@ -412,8 +415,9 @@ impl<'p> ForallWriter<'p> {
             }
         }
 
-        // Pad the body to two locations if one node could evaluate it, or if its atoms without `#`
-        // would be read at its only location.
+        // Add `running(#_)` until the body has two locations. With fewer, a body without global
+        // atoms would be evaluated by one node, and atoms without `#` would be read at the only
+        // location.
         let is_unlocated_helper = |atom: &Atom| {
             self.location(atom).is_none() && self.relations.added.contains(&atom.name.text)
         };

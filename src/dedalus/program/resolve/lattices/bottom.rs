@@ -2,8 +2,8 @@
 //!
 //! In the types `max` and `min`, `{}` is ⊥, but comparisons and the functions `min` and `max` put
 //! it between tuples and other sets. So `S >= 100` would be true of a record's field that is still
-//! ⊥, and become false when the field gets the value 1. A cell that is ⊥ matches no atom, and
-//! likewise a rule does not apply if it would order ⊥ together with a value that grows.
+//! ⊥, and become false when the field gets the value 1. A fact whose lattice column is ⊥ counts as
+//! absent, and likewise a rule does not apply if it would order ⊥ together with a value that grows.
 
 use super::Checker;
 use crate::function::Function;
@@ -74,8 +74,8 @@ impl Checker<'_> {
     /// Returns the parts of an operand that need a guard.
     ///
     /// Integers sort below `{}`. So `max(X, 1 / N)` is `{}` only if `X` is, and `min(X, 1 / N)`
-    /// never is. The arithmetic must stay out of the guard, which would evaluate it before a
-    /// negated atom of the rule has excluded a runtime error.
+    /// never is. The arithmetic must stay out of the guard, because conditions are evaluated before
+    /// negated atoms: the guard could divide by an `N` of 0 that a `notin` would have excluded.
     fn parts_to_guard<'e>(&self, expr: &'e Expr) -> Vec<&'e Expr> {
         let Expr::Apply(function @ (Function::Min | Function::Max), parts) = expr else {
             return vec![expr];

@@ -15,7 +15,8 @@ impl Checker<'_> {
                 Condition::Bind { variable, value, span } => {
                     self.resolve_joins(value, *span);
                     self.require_final(value, *span, "an equation");
-                    // If the value grows, that has just been reported, so the variable need not.
+                    // A growing value has just been reported. Treating the variable as final avoids
+                    // another error at each of its uses.
                     let lattice = self.infer(value).unwrap_or_default().lattice;
                     self.types[variable.index()] = ValueType { lattice, grows: false };
                 }
@@ -149,7 +150,8 @@ impl Checker<'_> {
             }
         }
 
-        // A value of type `min` grows by getting smaller, which favors the opposite side.
+        // Growth favors the left side if it keeps `left >= right` true. That is so if the left side
+        // grows, except for `min`, whose values grow by getting smaller.
         let favors_left = if *lattice == Lattice::Min { right_type.grows } else { left_type.grows };
         let stays_true = match comparator {
             Comparator::Ge | Comparator::Gt => favors_left,

@@ -155,7 +155,8 @@ impl Checker<'_> {
             self.check_merged(field, lattice, span);
         }
 
-        // A record is empty only if all its fields are. Otherwise these warnings are withdrawn.
+        // A record is empty only if all its fields are. If some field is not, withdraw the warnings
+        // about the empty ones.
         let mut of_fields = self.diagnostics.split_off(earlier_diagnostics);
         let empty_fields =
             of_fields.iter().filter(|warning| warning.code == codes::MERGES_NOTHING).count();
@@ -170,7 +171,8 @@ impl Checker<'_> {
 fn fits_column(expr: &Expr, inferred: &ValueType, column: &Lattice) -> bool {
     let Some(actual) = &inferred.lattice else { return shape_fits_column(expr, column) };
     match (expr, column) {
-        // A map with a single entry, `{Version: V}`, is also a `dom` with one version.
+        // A map with a single entry, `{Version: V}`, is also a `dom` with one version. (A `dom`
+        // maps versions to values, and drops the versions that others dominate.)
         (Expr::Apply(Function::Map, keys_and_values), Lattice::Dom(types))
             if keys_and_values.len() == 2 =>
         {

@@ -43,7 +43,8 @@ pub fn check_unknown_symbols(program: &Program, diagnostics: &mut Vec<Diagnostic
             }
         }
     }
-    // Rules that wait for each other in a cycle have no root cause.
+    // Report the consequences only if there is no root cause, as when rules wait for each other in
+    // a cycle.
     diagnostics.extend(if causes.is_empty() { consequences } else { causes });
 }
 

@@ -112,8 +112,8 @@ fn has_only_running_nodes(
     }
 }
 
-/// Returns whether a rule can apply although `node` has crashed, and does not ask about that. A
-/// node that comes from another observer rule or from an equation gets the benefit of the doubt.
+/// Returns whether a rule can apply although `node` has crashed, and has no atom `crashed(#node)`.
+/// A node that comes from another observer rule or from an equation gets the benefit of the doubt.
 fn may_have_crashed(program: &Program, rule: &Rule, node: Term) -> bool {
     let can_crash = match node {
         Term::Anonymous => false,
@@ -135,8 +135,8 @@ fn may_have_crashed(program: &Program, rule: &Rule, node: Term) -> bool {
 
 /// Returns whether the rule, as the user wrote it, has an atom `crashed(#node)`.
 ///
-/// A `forall` splits a rule into parts, which do not repeat its negations. They share its position
-/// and the names of its variables, but not their numbers.
+/// A `forall` splits a rule into parts, which do not repeat its negations. So we search all rules
+/// with the same span, and compare variables by name, because each part numbers them anew.
 fn tests_crashed(program: &Program, rule: &Rule, node: Term) -> bool {
     for part in program.observers.iter().filter(|part| part.span == rule.span) {
         for atom in located_atoms(part) {

@@ -1,7 +1,7 @@
 //! Warns about outputs and properties that no chain of rules can derive from the facts.
 //!
 //! The usual cause is a recursion without a base case. Another is a `count` or `sum` that is
-//! expected to supply one, although an empty group has no row:
+//! expected to supply the base case, although an empty group has no row:
 //!
 //! ```text
 //! size(count<X>) :- log(X);

@@ -51,8 +51,9 @@ pub fn misspelled_address(
     if written.len() < MIN_NAME_BYTES {
         return None;
     }
+    let excluded = &[];
     let candidates =
-        names(nodes, &[], symbols).into_iter().filter(|node| may_be_typo(written, node));
+        names(nodes, excluded, symbols).into_iter().filter(|node| may_be_typo(written, node));
     let near = nearest(written, candidates)?;
 
     let message = format!(
@@ -82,7 +83,8 @@ pub fn similar_node<'s>(
     nodes: &[Value],
     symbols: &'s Symbols,
 ) -> Option<&'s str> {
-    nearest(symbols.name(address.value.symbol()?), names(nodes, &[], symbols).into_iter())
+    let excluded = &[];
+    nearest(symbols.name(address.value.symbol()?), names(nodes, excluded, symbols).into_iter())
 }
 
 /// The warning about messages to an address outside a declared network.
@@ -104,8 +106,8 @@ pub fn lost_messages(address: &OutsideAddress, nodes: &[Value], symbols: &Symbol
 
 /// Warns about the first fact whose first column is probably not meant as a location.
 ///
-/// If the program lists its nodes in `node(n)` facts, that is any other value. Otherwise it is an
-/// integer among symbols, as in `peer(a, b); quorum(2);`.
+/// If the program lists its nodes in `node(n)` facts, every unlisted location is suspect. Otherwise
+/// we look for an integer among symbols, as in `peer(a, b); quorum(2);`.
 pub fn unintended_node(
     drafts: &Drafts<'_>,
     nodes: &[Value],

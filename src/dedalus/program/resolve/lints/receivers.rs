@@ -6,7 +6,8 @@ use crate::program::{Destination, Expr, Feature, HeadTerm, Program, RelationId, 
 use itertools::Itertools;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Warns if no message leaves its sender, or else about each one that its receivers cannot read.
+/// Warns once if all messages go to their own senders. Otherwise, warns about each message that its
+/// receivers cannot read.
 pub fn check_destinations(program: &Program, diagnostics: &mut Vec<Diagnostic>) {
     if program.nodes.len() < 2 || async_rules(program).next().is_none() {
         return;
@@ -44,6 +45,7 @@ fn nothing_leaves(program: &Program) -> Option<Diagnostic> {
 
 /// Reports each `@async` rule whose messages have readers, but none at a node that gets them.
 fn check_readers(program: &Program, diagnostics: &mut Vec<Diagnostic>) {
+    // `Placement` follows only operational rules, so it would miss what synchronous rules derive.
     if !program.synchronous.is_empty() {
         return;
     }
@@ -71,6 +73,8 @@ fn check_readers(program: &Program, diagnostics: &mut Vec<Diagnostic>) {
     }
 }
 
+/// Returns the relations whose facts matter at any node, because an observer rule or a declaration
+/// reads them.
 fn read_at_every_node(program: &Program) -> BTreeSet<RelationId> {
     let mut relations: BTreeSet<_> = program.observers.iter().flat_map(Rule::reads).collect();
     relations.extend(program.properties.iter().map(|property| property.relation));

@@ -1,6 +1,7 @@
 //! Warns about `<`, `<=`, `>` and `>=` on plain sets and maps, where they do not test inclusion.
 //!
-//! They do for lattice values, but those comparisons have been rewritten as function calls by now.
+//! On lattice values, these operators do test inclusion, but those comparisons have been rewritten
+//! as function calls by now.
 
 use crate::diagnostic::{Diagnostic, codes};
 use crate::function::Function;

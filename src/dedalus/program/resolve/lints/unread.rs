@@ -75,7 +75,7 @@ impl Uses {
         }
         roots.extend(&program.choices);
         roots.extend(program.environment.cancellations.iter().map(|rule| rule.helper));
-        // `faults` reads these without a declaration.
+        // The command `watershed faults` reads these without a declaration.
         roots.extend(["pre", "post"].into_iter().filter_map(|name| program.relation_named(name)));
 
         let generated =

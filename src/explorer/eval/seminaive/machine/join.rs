@@ -94,6 +94,7 @@ impl StepMachine {
                         .evaluate(value)
                         .and_then(|value| scalar::candidates(value, *each_element));
                     self.candidates[pc] = self.ok_or_defer(rule, candidates).unwrap_or_default();
+                    // Candidates are popped from the end, so this keeps their order.
                     self.candidates[pc].reverse();
                 }
                 self.count_lookup()?;
@@ -117,7 +118,8 @@ impl StepMachine {
         }
     }
 
-    /// Returns the positions in its relation's extent that a positive atom has to read.
+    /// Returns the positions that a positive atom has to read in its relation's *extent*, the list
+    /// of that relation's facts in this step.
     #[inline]
     fn positions(&self, atom: usize, range: ScanRange) -> Range<u32> {
         let delta = self.deltas[atom];

@@ -1,8 +1,8 @@
 //! Lists the combinations of faults that can hit one step (semantics §5).
 //!
 //! For each addressee, an omission can lose any nonempty subset of its messages, and a duplication
-//! can double any nonempty subset of the others. All of this can be combined with a restart. A
-//! crash loses any subset of all messages, and excludes other faults.
+//! can double any nonempty subset of those that are not lost. All of this can be combined with a
+//! restart. A crash loses any subset of all messages, and excludes other faults.
 
 use super::{Adversary, Injections, by_addressee};
 use crate::system::network::{AddressedFact, MAX_DELIVERIES};

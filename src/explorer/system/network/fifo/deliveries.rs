@@ -1,8 +1,10 @@
 //! Lists the deliveries in which no message overtakes another on its channel.
 //!
 //! Channels are independent, so a delivery picks one *cut* of each, which divides it into a
-//! delivered prefix and the rest. For example, `{p, q}×1 {r}×1` has five cuts, which deliver `{}`,
-//! `{p}`, `{q}`, `{p, q}` and `{p, q, r}`. The [parent module](super) explains the cases with ω.
+//! delivered prefix and the rest. A channel is a queue of *segments*, each a set of facts from one
+//! step with the number of times that it was sent in a row. For example, `{p, q}×1 {r}×1` has five
+//! cuts, which deliver `{}`, `{p}`, `{q}`, `{p, q}` and `{p, q, r}`. The [parent module](super)
+//! explains the cases with ω.
 
 use super::{Channel, EMPTY_SET, FifoBuffers, OVERFLOW, Segment, SetId};
 use crate::eval::store::FactId;
@@ -111,7 +113,8 @@ impl FifoBuffers {
 
     /// An upper bound on the length of [`Self::cuts`].
     fn max_cuts(&self, channel: &Channel) -> u64 {
-        // With ω, the three cases in `cuts` can leave 2, K + 2 and K + 2 different counts.
+        // With ω copies and the cap K, the three cases in `cuts` can leave 2, K + 2 and K + 2
+        // different counts.
         let counts_after_omega = 2 * u64::from(self.cap) + 6;
 
         let mut total: u64 = 1;

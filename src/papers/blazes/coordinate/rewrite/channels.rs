@@ -162,6 +162,7 @@ impl WaitPoint {
 pub fn given_as_events(program: &Program) -> Vec<bool> {
     let mut given: Vec<bool> =
         program.relations.iter().map(|relation| relation.kind == RelationKind::Event).collect();
+    // Normalization has turned the `@1` facts of a `normalised` relation into static facts.
     let is_event = |fact: &&InitialFact| {
         matches!(fact.when, When::Step(_)) && !program.relation(fact.fact.relation).normalised
     };

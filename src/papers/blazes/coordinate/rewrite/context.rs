@@ -1,8 +1,8 @@
 //! Names the generated relations, and writes the rules that several rewrites share.
 //!
-//! Each relation that is generated for a channel has a *role*, which ends its name. For messages
-//! `vote(X1)`, the outbox `vote_to(N, X1)` has the role `to`. In all generated rules, `L` is the
-//! sender, `N` the addressee, and `F` the smallest node.
+//! Each relation that is generated for a channel (an async rule) has a *role*, which ends its name.
+//! For messages `vote(X1)`, the outbox `vote_to(N, X1)` has the role `to`. In all generated rules,
+//! `L` is the sender, `N` the addressee, and `F` the smallest node.
 
 use crate::coordinate::rewrite::channels::{Awaits, ChannelGraph};
 use crate::coordinate::rewrite::writer::{CoordinationWriter, NodeOrder, column_variables};

@@ -68,13 +68,15 @@ impl<'p> RuleEditor<'p> {
         let here = self.name_location(rule);
 
         let mut addressee = self.addressee(id, &rule.head, &here);
+        // Bind a computed addressee to a variable, which the head and `everyone` then share.
         if !matches!(addressee.kind, ExprKind::Term(_)) {
             let variable = term_expr(self.fresh_variable("There"));
             let binding = LiteralKind::Comparison(variable.clone(), Comparator::Eq, addressee);
             rule.body.push(literal(binding));
             addressee = variable;
         }
-        // A sender is a node of the network, so a message to itself needs no check.
+        // `everyone` keeps messages out of the outbox if their addressee is not a node. A message
+        // to the sender itself needs no such check.
         if addressee.kind != ExprKind::Term(here.clone()) {
             rule.body.push(self.everyone_literal(&here, addressee.clone()));
         }
@@ -150,6 +152,7 @@ impl<'p> RuleEditor<'p> {
                 return here;
             }
         }
+        // The body has no positive atom, so add one that holds at every node.
         rule.body.insert(0, self.everyone_literal(&here, term_expr(TermKind::Anonymous)));
         here
     }

@@ -6,10 +6,11 @@
 //! value that arrives last. With a queue at `a`, the messages get the numbers 1 and 2. If the
 //! second overtakes the first, `b` holds it back, so the register always ends with 2.
 //!
-//! **The queue.** Messages of the chosen channels go through a queue. In each step, the queue sends
-//! on the smallest message that it has not sent yet. Messages are compared by the step in which the
-//! program sent them, then by sender, channel, addressee and columns. The queue numbers the
-//! messages for each addressee. An addressee takes message n + 1 in a later step than message n.
+//! **The queue.** Messages of the chosen channels (async rules) go through a queue. In each step,
+//! the queue sends on the smallest message that it has not sent yet. Messages are compared by the
+//! step in which the program sent them, then by sender, channel, addressee and columns. The queue
+//! numbers the messages for each addressee. An addressee takes message n + 1 in a later step than
+//! message n.
 //!
 //! A message that the program sends again and again enters the queue only once, or once for each
 //! step until the events are over ([`QueuedCopies`]).
@@ -60,6 +61,7 @@ pub fn supports_sequencer(program: &Program, channels: &ChannelGraph, channel: u
 }
 
 /// Changes the async rules of the chosen channels, so that they fill an outbox instead of sending.
+/// An outbox is a local relation from which generated rules send the messages.
 pub(super) fn redirect_to_outboxes(
     context: &RewriteContext<'_>,
     editor: &RuleEditor<'_>,
@@ -104,6 +106,8 @@ pub(super) fn write_queues(
     copies: QueuedCopies,
     writer: &mut CoordinationWriter<'_>,
 ) {
+    // The clock counts the steps until a sender's events are over, so it is only of use for
+    // channels that depend on events.
     let has_clock = copies != QueuedCopies::Retries
         && chosen.iter().any(|&channel| context.channels.awaits_events(channel));
     let rules = QueueRules { context, chosen, queue, copies, has_clock };
@@ -315,6 +319,7 @@ impl QueueRules<'_, '_> {
             writer.rule(&format!("{beaten}(#Q, {entry}) :- {tied_so_far}, {column}b < {column}"));
             tied_so_far = format!("{tied_so_far}, {column}b == {column}");
         }
+        // If step and sender are equal, the channel with the lower index goes first.
         if rival < channel {
             writer.rule(&format!("{beaten}(#Q, {entry}) :- {tied_so_far}"));
         }

@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum SealMethod {
     /// Addressees acknowledge each message, and a sender tells all nodes when all its messages are
-    /// acknowledged. The published rewrite P(S) does this.
+    /// acknowledged. P(S), the rewrite that Marczak et al. published, does this.
     Acknowledgements,
     /// Senders announce how many messages they have sent, and addressees count.
     Counts,
@@ -25,13 +25,13 @@ pub struct Sealing {
     /// The points among them that wait only for the sender that the rule names, instead of all
     /// senders. A point without such a sender ([`super::seal::named_sender`]) waits for all.
     pub by_sender: BTreeSet<usize>,
-    /// How each needed channel is sealed, by index. Channels of a group are not included, because
-    /// they vote.
+    /// How each needed channel is sealed, by index. Channels that feed each other are not included,
+    /// because a vote among the nodes detects their end.
     pub channels: BTreeMap<usize, SealMethod>,
-    /// Whether inductive rules keep their `@next`. P(S) reads them as deductive rules, which
-    /// silences some programs: a fact that means "already sent" then holds from the first step on.
-    /// If they keep `@next`, the proof for seals does not apply. Then only the check of the
-    /// instance shows that the plan works.
+    /// Whether inductive rules keep their `@next`. P(S) reads them as deductive rules, which stops
+    /// some programs from sending: a fact that means "already sent" then holds from the first step
+    /// on. If the rules keep `@next`, the proof for seals does not apply. Then only the check of
+    /// the instance shows that the plan works.
     pub keeps_next: bool,
 }
 

@@ -8,16 +8,17 @@
 //! needs both announcements and the veto, so `ok(1)` never holds.
 //!
 //! If a rule of the plan negates or aggregates `p`, the atom `p_done()` is added to its body. This
-//! atom holds at a node when the channels that flow into `p` there are complete, and the events of
-//! the node are over. The messages of these channels are sent only once, and name their sender.
-//! There are three ways to find out that a channel is complete:
+//! atom holds at a node when the channels (async rules) that flow into `p` there are complete, and
+//! the events of the node are over. The messages of these channels are sent only once, and name
+//! their sender. There are three ways to find out that a channel is complete:
 //!
 //! - *Acknowledgements*, the published way. Addressees acknowledge each message. A sender tells all
-//!   nodes when its body is complete and no acknowledgement is missing. A node has all messages
-//!   when all nodes have told it so. To check this, it walks through all nodes in the order `<`.
-//! - *Counts*. When its body is complete, a sender tells each node how many messages it has for it.
-//!   A node has all messages when it has received this number from each sender. This needs no
-//!   acknowledgements, and one round instead of three.
+//!   nodes when the relations that the async rule reads are complete at the sender, and no
+//!   acknowledgement is missing. A node has all messages when all nodes have told it so. To check
+//!   this, it walks through all nodes in the order `<`.
+//! - *Counts*. When those relations are complete, a sender tells each node how many messages it has
+//!   for it. A node has all messages when it has received this number from each sender. This needs
+//!   no acknowledgements, and one round instead of three.
 //! - *Votes*, for channels that feed each other (see `vote.rs`).
 //!
 //! **Why seals are correct** if all such rules wait:
@@ -128,6 +129,7 @@ impl Guards {
             if plan.by_sender.contains(&index)
                 && let Some(sender) = named_sender(program, channels, index)
             {
+                // The guard `whole(Sender)` holds once all messages of that sender have arrived.
                 let channel =
                     *point.awaits().channels.first().expect("a named sender has a channel");
                 guards.push(SealGuard {
@@ -320,12 +322,13 @@ fn count_aggregate(arity: usize) -> String {
     }
 }
 
-/// Returns the sender that the rule of a point names, if the rule has to wait for this sender only.
-/// The result is a variable or a constant of the rule, such as `B` in `notin ballot(B, _)`.
+/// Returns the sender that a point (a rule that may have to wait) names, if waiting for this sender
+/// is enough. The result is a variable or a constant of the rule, such as `B` in
+/// `notin ballot(B, _)`.
 ///
-/// This requires that all facts of the relation are messages of one channel, which is in no group
-/// and sends its sender in a column. All atoms of the rule on this relation must have the same
-/// sender there. If the rule aggregates them, it must group by the sender.
+/// This requires that all facts of the relation are messages of one channel, which is on no cycle
+/// of channels and puts its sender in a column. All atoms of the rule on this relation must have
+/// the same sender there. If the rule aggregates them, it must group by the sender.
 pub fn named_sender(program: &Program, channels: &ChannelGraph, point: usize) -> Option<ast::Expr> {
     let point = &channels.points[point];
     let [(relation, awaits)] = point.reads.as_slice() else { return None };

@@ -1,7 +1,7 @@
-//! Detects the termination of channels that feed each other, by a vote in rounds that the smallest
-//! node leads. This is a variant of the vote in Marczak et al., *Confluence analysis for
-//! distributed programs* (2012), §4.2. Like Mattern's four-counter method, it waits for two rounds
-//! in a row that count the same number of messages.
+//! Detects the termination of a *group* of channels (async rules) that feed each other, by a vote
+//! in rounds that the smallest node leads. This is a variant of the vote in Marczak et al.,
+//! *Confluence analysis for distributed programs* (2012), §4.2. Like Mattern's four-counter method,
+//! it waits for two rounds in a row that count the same number of messages.
 //!
 //! For example, `a` sends a message to `b`, which reacts with a message to `a`. If `b` answers the
 //! first question before that happens and `a` afterwards, the sum is 0 + 1. The next round has the

@@ -6,6 +6,9 @@
 //!
 //! A part of a rule that may be empty starts with its own comma. For example, `{xs}` in
 //! `to(#L, N{xs})` stands for the columns of a message: `, X1, X2`, or nothing.
+//!
+//! `UsedNames::fresh` only avoids the names of the user's program, and reserves nothing. So every
+//! call with the same argument names the same generated relation.
 
 use dedalus::program::{NodeId, Program, Spelling};
 use dedalus::source::{FileId, Span};
@@ -110,6 +113,8 @@ impl<'p> CoordinationWriter<'p> {
 
     /// Writes the exact persistence rule of a relation. `columns` is empty or starts with a comma.
     pub fn persist(&mut self, relation: &str, columns: &str) {
+        // The location variable is `L_`, because `columns` may contain `L`: with `, L, X1`, the
+        // atom is `msg(#L_, L, X1)`.
         self.rule(&format!("{relation}(#L_{columns})@next :- {relation}(#L_{columns})"));
     }
 
@@ -158,6 +163,7 @@ impl<'p> CoordinationWriter<'p> {
     /// Returns the text. If it or the `changed` program uses `everyone` or the order of the nodes,
     /// the text starts with their definitions.
     pub fn finish(mut self, changed: &Ast) -> GeneratedText {
+        // This is the same name that `Self::everyone` returns.
         let everyone = self.names.fresh("everyone");
         parts(&changed.items, |part| {
             if matches!(part, Part::Relation(name) if *name == everyone) {
@@ -228,7 +234,9 @@ fn omit_redundant_location(rule: &str) -> String {
     let shortened =
         rule.replace(&format!("(#{location}, "), "(").replace(&format!("(#{location})"), "()");
 
-    // In `p(X`, the part up to the parenthesis is a relation, even if it looks like a variable.
+    // Look for the variable among the remaining names. First split the rule at spaces, into words
+    // such as `p(count<X1;`. Then drop the relation before `(`, which may look like a variable.
+    // Finally split at punctuation, which leaves `count` and `X1`.
     let is_location_used = shortened
         .split(' ')
         .map(|word| word.split_once('(').map_or(word, |(_, argument)| argument))

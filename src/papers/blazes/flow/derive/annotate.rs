@@ -2,6 +2,10 @@
 //!
 //! Between one input and one output, there is at most one confluent path (`CR` or `CW`), followed
 //! by an order-sensitive path (`OR` or `OW`) for each kind of race.
+//!
+//! A *route* is a chain of rules along which data flows from an input, and a *race* is a literal on
+//! it whose result depends on message order. The *gate* of a race names the columns on which facts
+//! must agree for their order to matter.
 
 use super::GraphBuilder;
 use super::columns::StreamColumns;
@@ -129,7 +133,8 @@ impl Annotator<'_> {
     }
 
     /// The racing inputs are those that reach the racing literal. The columns that the literal
-    /// fixes are traced back to each of them, and the gate has the names on which all agree.
+    /// fixes are traced back to each racing input, and the gate has the column names that are found
+    /// in every such input.
     fn summarize(&self, mark: RaceMark) -> RaceSummary {
         let point = &self.routes.points[mark.point];
         let writes = mark.is_stored;

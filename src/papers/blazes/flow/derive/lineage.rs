@@ -1,5 +1,6 @@
 //! Column lineage: traces columns back to the inputs of a component, through equal variables in its
-//! rules. This tells us which input columns form a gate, and which seals survive a path.
+//! rules. This tells us which input columns form a gate (the columns on which facts must agree for
+//! their order to matter), and which seals survive a path.
 //!
 //! A column j of a relation *stems from* column c of an input if the following is true. Each
 //! derivation that uses a fact of the input has the same value in j as this fact has in c. So a

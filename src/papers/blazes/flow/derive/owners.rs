@@ -188,6 +188,7 @@ impl Ownership {
         streams: &[StreamRelation],
         diagnostics: &mut Vec<Diagnostic>,
     ) {
+        // A rule *occurs* if it derives the same facts in every fair run.
         let racing_rules: Vec<_> = self
             .outside_rules()
             .filter(|&id| !analysis.polarity.derived(id).occurs)

@@ -32,8 +32,8 @@
 //! **Rules that hide a race.** A rule that occurs derives the same facts in every run. So a route
 //! through it forgets a race of the same step. An example is a count that is compared with `>=`.
 //! The route does not forget a race whose result reached a stream, or a relation that is kept
-//! forever. The rule occurs only under the assumption that these are the same in every run, so it
-//! cannot justify the assumption.
+//! forever. The rule occurs only under the assumption that such streams and relations are the same
+//! in every run, so the rule cannot justify the assumption.
 //!
 //! # No race is missed
 //!
@@ -131,6 +131,8 @@ impl InputRoutes {
             }
         }
 
+        // Marking a rule adds races to the routes through it, which may explain later rules. So
+        // mark one rule at a time.
         loop {
             finder.saturate(rules);
             match rules.iter().find(|&&rule| finder.is_unexplained(rule)) {

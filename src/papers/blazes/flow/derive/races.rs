@@ -12,8 +12,9 @@
 //!   aggregate. A state can be read in every later step. All other relations that change are
 //!   **momentary**.
 //! - If all literals that change are states, the negated ones race. If the head aggregates, all of
-//!   them race. The gate has the columns that the rule fixes. For a negated literal, these are the
-//!   columns that are not existential. For an aggregate, they are the columns that the group fixes.
+//!   them race. The *gate*, which names the columns on which facts must agree for their order to
+//!   matter, has the columns that the rule fixes. For a negated literal, these are the columns that
+//!   are not existential. For an aggregate, they are the columns that the group fixes.
 //! - If a literal is momentary, the step in which its fact arrives decides what it meets. No seal
 //!   helps, because the fact cannot wait. So all literals that change race, with an unknown gate.
 //!   The exception is a rule with only one literal that changes. If this literal is positive and
@@ -100,6 +101,8 @@ impl RaceAnalysis {
         owners: &Ownership,
         streams: &[StreamRelation],
     ) -> RaceAnalysis {
+        // `granted` holds the flags that the type system may assume. A guarded relation is kept
+        // forever, so it is granted `up`: it never loses a fact.
         let mut granted = Granted::nothing(program);
         let mut is_assumed = owners.is_guarded.clone();
         for (flags, &is_guarded) in granted.relations.iter_mut().zip(&owners.is_guarded) {

@@ -177,6 +177,7 @@ impl<'a> NodePlacement<'a> {
                 Destination::Everywhere => receivers.len() > 1,
                 Destination::At(Expr::Constant(_)) => {
                     constant_receivers.extend(&receivers);
+                    // A copy that only sends to itself shares nothing with the others.
                     let is_sole_sender = |node| senders.len() == 1 && senders.contains(node);
                     is_sent_by_copy && !receivers.iter().all(is_sole_sender)
                 }
@@ -200,6 +201,7 @@ impl<'a> NodePlacement<'a> {
             .iter()
             .any(|term| matches!(term, HeadTerm::Expr(Expr::Variable(id)) if *id == addressee));
         let is_sender = rule.location == Some(Term::Variable(addressee));
+        // Either each addressee gets a different fact, or the sender is the only addressee.
         if is_in_payload || is_sender {
             return false;
         }

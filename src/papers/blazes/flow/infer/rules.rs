@@ -73,7 +73,8 @@ impl InferenceRule {
 /// A path, with all that the rules need to know about its surroundings.
 pub(super) struct PathContext<'a> {
     pub path: &'a ComponentPath,
-    /// Whether every racing input has a seal that is compatible with the path's gate.
+    /// Whether every input that can affect what the path sees has a seal that completes the
+    /// partitions within which order matters to the path (its *gate*).
     pub is_protected: bool,
     /// Whether several replicas produce the path's output.
     pub is_replicated: bool,
@@ -88,6 +89,7 @@ impl PathContext<'_> {
         match input {
             StreamLabel::Inst if annotation.writes => (InferenceRule::TaintedState, self.anomaly()),
             StreamLabel::Inst | StreamLabel::Diverge => (InferenceRule::Unchanged, input.clone()),
+            // Only order-sensitive paths have a gate.
             _ if annotation.gate.is_some() => self.apply_order_sensitive_rules(input),
             StreamLabel::Seal(key) => match self.output_key(key) {
                 Some(key) => (InferenceRule::KeptSeal, StreamLabel::Seal(key)),

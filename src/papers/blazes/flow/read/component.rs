@@ -81,7 +81,8 @@ fn read_path<'n>(
     let annotation = read_annotation(&fields, reader)?;
     let keeps = fields.get("keeps").map(|node| read_kept_columns(node, reader)).unwrap_or_default();
 
-    // Give up on an invalid end only now, so that mistakes in the other fields are reported too.
+    // Give up on an invalid `from` or `to` only now, so that mistakes in the other fields are
+    // reported too.
     let from = from?;
     let to = to?;
     Some(ComponentPath {

@@ -1,5 +1,8 @@
 //! Evaluates terms in two ways: in the solver's model, where each ground term has a value, and on
 //! the [noted facts](super) alone, where a value can be unknown as in Kleene's three-valued logic.
+//!
+//! The *noted* facts are the part of the model that the round has found relevant so far, together
+//! with what it has tentatively derived from that part.
 
 use super::{Binding, CachedValue, InstantiationRound};
 use crate::smt::instantiation::arena::{FunctionId, InternedHead, TermRef};

@@ -1,4 +1,5 @@
-//! Matches [noted facts](super) against the triggers of axioms.
+//! Matches [noted facts](super) against the triggers of axioms. A fact is *noted* once the round
+//! has found it relevant, and a *multi-pattern* is a list of triggers that must all match.
 //!
 //! As in semi-naive evaluation of Datalog, each new fact is matched against one pattern of a
 //! multi-pattern, and joined with the facts so far for the other patterns. Two terms count as equal
@@ -139,6 +140,7 @@ impl InstantiationRound<'_> {
             binding[..variable_count].iter().flatten().map(|bound| bound.term).collect();
         self.table.work += 1;
 
+        // Swapping these two variables gives an equivalent instance, so one order is enough.
         if symmetric.is_some_and(|[first, second]| terms[first] >= terms[second]) {
             return;
         }
