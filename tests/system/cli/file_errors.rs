@@ -28,9 +28,11 @@ const COMMANDS: [&str; 15] = [
     LONG,
 ];
 
-/// The commands that `make test` leaves out because they take seconds. Each makes one call that no
-/// other command makes.
+/// The commands that `make test` leaves out because they take seconds.
 const SLOW: [&str; 2] = [UNPACKING, LONG];
+
+/// The number of calls that only those commands make: two to unpack, and one to copy a search.
+const CALLS_OF_SLOW_COMMANDS: usize = 3;
 
 /// A command that unpacks the embedded artifacts, which are hundreds of files.
 const UNPACKING: &str = "reproduce --list borders-2013";
@@ -193,7 +195,7 @@ fn every_call_fails_once_and_the_files_of_the_user_stay() {
     let missing: Vec<String> =
         call_sites().into_iter().filter(|site| !made.contains(site)).collect();
     assert!(
-        missing.len() <= seeds::size(SLOW.len(), 0),
+        missing.len() <= seeds::size(CALLS_OF_SLOW_COMMANDS, 0),
         "no command makes these calls: {missing:#?}"
     );
     println!("calls failed at {} places in the sources", made.len());
