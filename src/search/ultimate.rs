@@ -40,8 +40,7 @@ mod rates;
 pub mod timely;
 
 use crate::system::{
-    BufferId, Explorable, NO_OUTPUTS, NodeId, OutputNumber, OutputSet, TransitionChoice,
-    TransitionError,
+    Explorable, NO_OUTPUTS, NodeId, OutputNumber, OutputSet, TransitionChoice, TransitionError,
 };
 use crate::words::SliceInterner;
 use fairness::{GraphComponent, GraphRegion};
@@ -376,17 +375,14 @@ pub fn fair_parts_keeping(
 #[derive(PartialEq, Eq, Hash)]
 struct EdgeKey {
     source: u32,
-    node: NodeId,
-    inbox: u32,
-    rest: BufferId,
+    choice: TransitionChoice,
 }
 
 /// Identifies a part, which restrictions in different orders can reach more than once.
 fn edge_keys(part: &GraphComponent) -> Vec<EdgeKey> {
     let mut keys = Vec::with_capacity(part.edges.len());
     for edge in &part.edges {
-        let TransitionChoice { node, inbox, rest, .. } = edge.choice;
-        keys.push(EdgeKey { source: part.source(edge), node, inbox, rest });
+        keys.push(EdgeKey { source: part.source(edge), choice: edge.choice });
     }
     keys
 }
