@@ -158,13 +158,8 @@ fn read_open(
     read.diagnostics.retain(|diagnostic| !is_about_stand_in(diagnostic, &read.sources));
 
     let Some((program, analysis)) = read.program.take() else { return read };
-    // Once the unknown inputs have values, the program is resolved again, with this network as a
-    // list of names. A node that is a tuple has no name.
-    if let Some(&node) = program.nodes.iter().find(|node| node.compound().is_some()) {
-        let node = program.show_value(node);
-        let message = format!("the program has unknown inputs, so `{node}` cannot be a node");
-        let error = Diagnostic::new(codes::ENDLESS_NETWORK, message);
-        read.diagnostics.push(error.help("use symbols or integers as addresses"));
+    if let Some(error) = compound_node_error(&program, "the program has unknown inputs") {
+        read.diagnostics.push(error);
         return read;
     }
 
@@ -173,6 +168,16 @@ fn read_open(
     read.open =
         Some(Box::new(OpenProgram { loaded, options, unknowns, stand_ins, program, analysis }));
     read
+}
+
+/// Returns an error if the inferred network has a tuple, a set or a map as a node. No declaration
+/// can name such a node, so the network cannot be passed on to another program. `reason` says why
+/// that is needed.
+pub fn compound_node_error(program: &Program, reason: &str) -> Option<Diagnostic> {
+    let &node = program.nodes.iter().find(|node| node.compound().is_some())?;
+    let message = format!("{reason}, so `{}` cannot be a node", program.show_value(node));
+    let error = Diagnostic::new(codes::ENDLESS_NETWORK, message);
+    Some(error.help("use symbols or integers as addresses"))
 }
 
 /// Returns whether a diagnostic objects to a symbol that only stands in for an unknown integer.

@@ -16,7 +16,7 @@ use edelweiss::view::ReclaimCase;
 use report::document::{Document, Headline};
 use serde::Serialize;
 use std::path::PathBuf;
-use verify::read::{Model, read_trees};
+use verify::read::{Model, compound_node_error, read_trees};
 use watershed::Error;
 use watershed::json::{DiagnosticObject, Statistics};
 use watershed::load::LoadedProgram;
@@ -68,6 +68,9 @@ pub fn run(arguments: &ReclaimArguments, session: &mut Session) -> Result<Exit, 
         read_trees(&arguments.program.inputs(), &session.resolve_options(&arguments.program));
     let Model { sources, program, analysis } =
         session.accept(LoadedProgram::closed(read)?)?.into_runnable_model()?;
+    if let Some(error) = compound_node_error(&program, "the new program declares its network") {
+        return Err(error.into());
+    }
 
     let options = ReclaimOptions { faults, instance: limits.search_options(), mutation: None };
     let answer = reclaim(&program, &analysis, &trees, options, &budget, &mut session.progress());

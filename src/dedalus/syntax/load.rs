@@ -229,15 +229,16 @@ const LOWEST_RANK: ConstPrecedence = (0, Reverse(usize::MAX));
 impl<'a> Loader<'a> {
     /// Records how an input affects the others, which may come before it.
     fn configure(&mut self, input: &'a SourceInput) {
+        let existing_file = |path: &Path| files::canonicalize(path).ok();
         match input {
             SourceInput::Text { name, .. } => {
                 // If the name is that of a file, the text replaces it, so the file counts as read.
-                if let Ok(path) = files::canonicalize(Path::new(name)) {
+                if let Some(path) = existing_file(Path::new(name)) {
                     self.seen.insert(path);
                 }
             }
             SourceInput::Edited { path, text } => {
-                if let Ok(path) = files::canonicalize(path) {
+                if let Some(path) = existing_file(path) {
                     self.edited.insert(path, text);
                 }
             }
