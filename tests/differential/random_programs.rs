@@ -214,7 +214,8 @@ fn compare_exactly(
     tally.count_if(!least.contested().is_empty(), "definition: exact and diffluent");
     // The library takes only one of several crashes that lead to the same state.
     let crashes = program.faults.crashes > 0;
-    let sizes = (under.states(), if crashes { search.transitions } else { under.transitions() });
+    let transitions = if crashes { search.transitions } else { under.transitions() };
+    let sizes = (under.distinguishable_states(program), transitions);
     if search.cap != 0 || (search.states, search.transitions) != sizes {
         return Err(format!("{sizes:?} states and transitions, the library has {search:?}"));
     }

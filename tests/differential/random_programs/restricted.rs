@@ -104,3 +104,12 @@ campaigns! {
     doubled_messages Duplication 30
     several_restrictions_and_faults Several 40
 }
+
+/// This program has states that differ only in the latest facts of a crashed node. The explorer
+/// merges them, because `finally never` cannot tell them apart.
+#[test]
+fn a_crashed_node_forgets_its_latest_facts() {
+    let mut tally = Tally::default();
+    check(Extra::Crash, &random(14403148), &mut tally).expect("the same states and answers");
+    assert_eq!(tally.of("definition: exact"), 1);
+}

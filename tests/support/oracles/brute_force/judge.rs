@@ -12,6 +12,24 @@ impl Explored {
         self.states.len()
     }
 
+    /// The number of states if a crashed node forgets its latest facts whenever no property can
+    /// read them. Only a `never` property across nodes can.
+    pub fn distinguishable_states(&self, program: &Program) -> usize {
+        let reads_crashed_nodes =
+            |property: &Property| program.is_global(property) && !property.kind.is_eventual();
+        if program.properties.iter().any(reads_crashed_nodes) {
+            return self.states();
+        }
+
+        let mut states = self.states.clone();
+        for node in states.iter_mut().flat_map(|state| &mut state.nodes) {
+            if node.crashed {
+                node.latest = None;
+            }
+        }
+        BTreeSet::from_iter(states).len()
+    }
+
     /// The number of transitions.
     pub fn transitions(&self) -> usize {
         self.transitions.len()
