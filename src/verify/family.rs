@@ -1,14 +1,14 @@
 //! Decides a problem for a *family* of instances of its program, one *case* after another. The
-//! cases are either [small instances](crate::instances), or [valuations](crate::valuations) of
-//! unknown inputs.
+//! cases are either [small instances](crate::small_instances), or [valuations](crate::valuations)
+//! of unknown inputs.
 //!
 //! A goal holds for the family only if it holds in every case, and it fails if it fails in one. An
 //! answer can show the runs of one case only. This is the first case with a violation, or else the
 //! first one with a divergence.
 
 use crate::answer::{Basis, GoalStatus, ProblemAnswer, RuntimeFailure, Verdict};
-pub use crate::elsewhere::RefutingCase;
 use crate::knowledge::{ErrorFree, Evidence, Knowledge, KnownStatus, StopReason};
+pub use crate::other_instances::RefutingCase;
 use crate::plan::{Plan, StopCondition};
 use crate::problem::{Goal, Problem};
 use crate::read::ReadResult;

@@ -10,8 +10,8 @@
 //! | turn files into a checked program | [`read`] |
 //! | decide its goals | [`decide`] |
 //! | decide them for all values of unknown inputs | [`valuations`] |
-//! | look for a counterexample among small instances | [`instances`] |
-//! | list ultimate models, without a verdict | [`instance`], [`datalog_model`] |
+//! | look for a counterexample among small instances | [`small_instances`] |
+//! | list ultimate models, without a verdict | [`ultimate_models`], [`datalog_model`] |
 //! | find out whether a rule ever applies | [`probe`] |
 //!
 //! ```
@@ -32,13 +32,11 @@ mod agenda;
 pub mod answer;
 mod confirm;
 pub mod datalog_model;
-pub mod elsewhere;
 mod exhaustive;
 pub mod family;
-pub mod instance;
-pub mod instances;
 pub mod jobs;
 pub mod knowledge;
+pub mod other_instances;
 pub mod plan;
 pub mod probe;
 pub mod problem;
@@ -46,8 +44,10 @@ pub mod read;
 pub mod restriction;
 pub mod scheduler;
 pub mod simplify;
+pub mod small_instances;
 pub mod statistics;
 mod task;
+pub mod ultimate_models;
 pub mod valuations;
 
 pub use answer::{Basis, GoalStatus, ProblemAnswer, RuntimeFailure, Scope, Verdict};

@@ -9,8 +9,8 @@
 use crate::agenda::Agenda;
 use crate::answer::{JobSummary, ProblemAnswer, RuntimeFailure};
 use crate::confirm::{Replays, audit_proofs};
-use crate::elsewhere::OtherInstances;
 use crate::knowledge::{Evidence, Knowledge, KnownStatus, StopReason};
+use crate::other_instances::OtherInstances;
 use crate::plan::job::{Job, JobReport, JobRequest, JobResult, LeadStatus, Resources};
 use crate::plan::{JobKind, JobMethod, Plan, WorkClock, WorkShare};
 use crate::problem::{Goal, Problem};

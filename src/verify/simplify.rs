@@ -6,7 +6,7 @@
 //!
 //! | Simplification | What it does |
 //! |---|---|
-//! | [`relevant`] | drops the rules outside the cone of influence of the `never` properties |
+//! | [`slice`] | drops the rules outside the cone of influence of the `never` properties |
 //! | [`needed_faults`] | drops message loss and crashes, which `never` cannot tell from delays |
 //! | [`invariants`] | gives safety and liveness separate searches |
 //! | [`relaxation`] | over-approximates the runs, for example by ignoring the order of channels |
@@ -16,7 +16,7 @@ pub(crate) mod choice;
 pub(crate) mod invariants;
 mod needed_faults;
 pub(crate) mod relaxation;
-pub mod relevant;
+pub mod slice;
 
 use crate::task::{Algorithm, ProgramArena, Task};
 use dedalus::program::feature::SupportsFeature;
@@ -26,7 +26,7 @@ use dedalus::program::feature::SupportsFeature;
 pub const SUPPORT: [(&str, SupportsFeature); 5] = [
     (invariants::NAME, invariants::supports),
     (needed_faults::NAME, needed_faults::supports),
-    (relevant::NAME, relevant::supports),
+    (slice::NAME, slice::supports),
     (choice::NAME, choice::supports),
     ("relaxation", relaxation::supports),
 ];
@@ -39,9 +39,9 @@ pub(crate) fn simplified<'d>(mut task: Task<'d>, programs: &'d ProgramArena) -> 
         task.simplifications.push(needed_faults::NAME);
     }
 
-    if let Some(smaller) = relevant::slice_for_invariants(task.program) {
+    if let Some(smaller) = slice::slice_for_invariants(task.program) {
         if smaller.rules.len() < task.program.rules.len() {
-            task.simplifications.push(relevant::NAME);
+            task.simplifications.push(slice::NAME);
         }
         task.program = programs.alloc(smaller);
     }

@@ -20,7 +20,7 @@ use analysis::Analysis;
 use dedalus::program::{Program, Property};
 use dedalus::source::SourceMap;
 use verify::answer::ReplayedViolation;
-use verify::instances::SearchedInstances;
+use verify::small_instances::SearchedInstances;
 use verify::valuations::SearchedCases as Cases;
 use verify::{Goal, GoalStatus, ProblemAnswer, Verdict};
 

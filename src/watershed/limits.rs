@@ -7,7 +7,7 @@ use semantics::budget::Budget;
 use semantics::threads::Threads;
 use std::num::NonZeroUsize;
 use std::time::{Duration, Instant};
-use verify::instance;
+use verify::ultimate_models::ExhaustiveOptions;
 
 /// The maximum number of faults of one kind. No search gets that far.
 pub const MAX_FAULTS: u32 = 1 << 16;
@@ -56,10 +56,10 @@ impl CheckerLimits {
     }
 
     /// Returns the options for the search of an instance.
-    pub fn search_options(&self) -> instance::ExhaustiveOptions {
-        let default = instance::ExhaustiveOptions::default();
+    pub fn search_options(&self) -> ExhaustiveOptions {
+        let default = ExhaustiveOptions::default();
         let max_models = self.max_models.unwrap_or(default.max_models);
-        instance::ExhaustiveOptions { max_models, reductions: self.reductions, ..default }
+        ExhaustiveOptions { max_models, reductions: self.reductions, ..default }
     }
 }
 

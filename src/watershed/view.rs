@@ -25,7 +25,7 @@ use report::terminal::NEXT;
 use report::words::{counted, listed, show_bytes};
 use verify::Goal;
 use verify::answer::JobSummary;
-use verify::instances::SearchedInstances;
+use verify::small_instances::SearchedInstances;
 use verify::statistics::SearchStatistics;
 
 /// The maximum length of a schedule that is printed as part of a command. A longer schedule needs a

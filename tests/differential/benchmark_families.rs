@@ -9,7 +9,8 @@ use families::{Family, Receiver, Votes};
 use semantics::budget::Budget;
 use support::load::{Resolved, Source};
 use support::repository::root;
-use verify::{Plan, Problem, ProblemAnswer, decide, instance};
+use verify::ultimate_models::ExhaustiveOptions;
+use verify::{Plan, Problem, ProblemAnswer, decide};
 
 fn resolved(text: &str) -> Program {
     let Resolved { sources, program, diagnostics } = Source::text(text).unexpanded().resolve();
@@ -21,8 +22,7 @@ fn resolved(text: &str) -> Program {
 fn figures(text: &str, reductions: Reductions) -> (&'static str, &'static str, usize, usize) {
     let program = resolved(text);
     let analysis = analyze(&program);
-    let instance =
-        instance::ExhaustiveOptions { reductions, ..instance::ExhaustiveOptions::default() };
+    let instance = ExhaustiveOptions { reductions, ..ExhaustiveOptions::default() };
     let options = Plan::CHECK
         .without_theorems()
         .until(verify::plan::StopCondition::AllContested)

@@ -20,7 +20,7 @@ use std::path::PathBuf;
 use support::load::Source;
 use support::repository::root;
 use support::seeds;
-use verify::instance::ExhaustiveOptions;
+use verify::ultimate_models::ExhaustiveOptions;
 use verify::{Problem, Verdict, decide};
 
 struct Subject {

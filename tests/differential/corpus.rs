@@ -13,8 +13,8 @@ use semantics::budget::Budget;
 use std::path::Path;
 use support::repository::root;
 use support::seeds;
-use verify::instance::ExhaustiveOptions;
 use verify::statistics::SearchStatistics;
+use verify::ultimate_models::ExhaustiveOptions;
 
 /// The programs that take longest without theorems and reductions. The sample checks only their
 /// answer with both.

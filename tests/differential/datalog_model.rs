@@ -5,8 +5,8 @@ use analysis::Class;
 use semantics::budget::Budget;
 use support::load::Source;
 use support::repository::corpus_files;
-use verify::instance::explore_instance;
-use verify::{datalog_model, instance};
+use verify::datalog_model;
+use verify::ultimate_models::{ExhaustiveOptions, explore_instance};
 
 #[test]
 fn the_explored_model_is_the_datalog_model() {
@@ -19,12 +19,8 @@ fn the_explored_model_is_the_datalog_model() {
             continue;
         }
         let budget = Budget { max_states: 200_000, ..Budget::default() };
-        let findings = explore_instance(
-            &program,
-            &budget,
-            instance::ExhaustiveOptions::default(),
-            &mut |_| {},
-        );
+        let findings =
+            explore_instance(&program, &budget, ExhaustiveOptions::default(), &mut |_| {});
         assert_eq!(
             findings.stop_reason,
             None::<verify::knowledge::StopReason>,

@@ -15,8 +15,8 @@ use support::load::Source;
 use support::oracles::unreduced::{Verified, compare};
 use support::repository::{files_below, root};
 use support::seeds;
-use verify::instance::{ExhaustiveOptions, OutcomeDetail, explore_instance};
 use verify::plan::StopCondition;
+use verify::ultimate_models::{ExhaustiveOptions, OutcomeDetail, explore_instance};
 use verify::{Plan, Problem, ProblemAnswer};
 
 /// Returns the answer of a search, or `None` if it finds a runtime error.

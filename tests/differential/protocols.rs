@@ -19,9 +19,9 @@ use std::collections::BTreeSet;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use support::generators::protocols::{Protocol, protocol};
 use support::seeds;
-use verify::instance::ExhaustiveOptions;
 use verify::plan::StopCondition;
 use verify::problem::Goals;
+use verify::ultimate_models::ExhaustiveOptions;
 use verify::{Plan, Problem, ProblemAnswer, decide};
 
 /// The maximum number of transitions of the search without reductions.

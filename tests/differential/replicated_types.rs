@@ -21,8 +21,8 @@ use std::path::PathBuf;
 use support::load::Source;
 use support::repository::root;
 use support::seeds;
-use verify::instance::{self, explore_instance};
 use verify::knowledge::StopReason;
+use verify::ultimate_models::{ExhaustiveOptions, explore_instance};
 use watershed::prove::question::{ProveResult, prove};
 
 /// The name of each data type, its file, and whether it is proved.
@@ -138,13 +138,8 @@ fn load(file: &str) -> (Program, Analysis) {
 
 fn outcome(program: &Program, analysis: &Analysis) -> ProveResult {
     let problem = verify::problem::Problem::new(program, analysis).for_any_inputs();
-    let found = prove(
-        &problem,
-        &Budget::default(),
-        instance::ExhaustiveOptions::default(),
-        &mut |_| (),
-        &mut |_| (),
-    );
+    let found =
+        prove(&problem, &Budget::default(), ExhaustiveOptions::default(), &mut |_| (), &mut |_| ());
     found.unwrap_or_else(|failure| panic!("a rule fails: {:?}", failure.error))
 }
 
@@ -266,12 +261,8 @@ fn no_random_instance_of_what_is_proved_is_diffluent() {
             let by_form =
                 analyze(&program).theorem.is_none() || analyze(&instance).theorem.is_some();
             assert!(by_form, "{name}: instance {number} is not proved");
-            let found = explore_instance(
-                &instance,
-                &budget,
-                instance::ExhaustiveOptions::default(),
-                &mut |_| (),
-            );
+            let found =
+                explore_instance(&instance, &budget, ExhaustiveOptions::default(), &mut |_| ());
             assert_eq!(found.contested, [], "{name}: instance {number}");
             ended += u64::from(found.stop_reason.is_none());
             assert!(

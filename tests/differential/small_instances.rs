@@ -6,10 +6,10 @@ use dedalus::program::Program;
 use semantics::budget::Budget;
 use std::collections::BTreeSet;
 use support::load::Source;
-use verify::instances::{
+use verify::read::bare::BareProgram;
+use verify::small_instances::{
     InstanceBounds, SmallInstancesAnswer, SmallInstancesError, search_small_instances,
 };
-use verify::read::bare::BareProgram;
 use verify::{Plan, Problem, Verdict, decide};
 
 /// The EDB relations of a program. Each has a name, a number of columns, and whether its facts are

@@ -26,9 +26,9 @@ use itertools::Itertools;
 use search::explore::SearchProgress;
 use semantics::budget::{Bound, Budget};
 use verify::answer::ReplayedViolation;
-use verify::instance;
 use verify::plan::StopCondition;
 use verify::read::{Model, ReadResult, read_trees};
+use verify::ultimate_models::ExhaustiveOptions;
 use verify::{Basis, Problem, RuntimeFailure, decide};
 use watershed::equiv::question::{
     DistinguishingRun, EquivRequirement, OutcomeComparison, compare_by,
@@ -44,7 +44,7 @@ pub struct ReclaimOptions {
     /// The numbers of omissions and duplications with which the programs are also compared.
     pub faults: [u32; 2],
     /// Options for the searches.
-    pub instance: instance::ExhaustiveOptions,
+    pub instance: ExhaustiveOptions,
     /// A condition that is switched off, for tests.
     pub mutation: Option<ReclaimMutation>,
 }

@@ -4,14 +4,14 @@
 //! An instance that refutes a goal is read again from its text, and decided like any other, so a
 //! bug in the generator cannot cause a wrong verdict.
 
-use crate::elsewhere::{InstanceBounds, OtherInstances, RandomCounterexample};
 use crate::family::{Family, SIMULATION_WORK};
-use crate::instances::search_small_instances;
+use crate::other_instances::{InstanceBounds, OtherInstances, RandomCounterexample};
 use crate::plan::job::{Job, JobReport, JobRequest, JobResult, Resources};
 use crate::plan::{JobKind, JobMethod, Plan};
 use crate::problem::{InputDomain, Problem};
 use crate::read::bare::BareProgram;
 use crate::scheduler::decide;
+use crate::small_instances::search_small_instances;
 use analysis::analyze;
 use prover::instances::{GeneratedInstance, InstanceGenerator};
 use semantics::assumptions::is_excluded;
@@ -55,7 +55,7 @@ pub const TINY_INSTANCES: JobKind = JobKind {
     ..RANDOM_INSTANCES
 };
 
-/// Enumerates the instances within [`SMALL_BOUNDS`] ([`crate::instances`]).
+/// Enumerates the instances within [`SMALL_BOUNDS`] ([`crate::small_instances`]).
 pub const SMALL_INSTANCES: JobKind =
     JobKind { name: "small instances", create: |_| Box::new(SmallInstances), ..RANDOM_INSTANCES };
 

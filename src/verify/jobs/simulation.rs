@@ -11,7 +11,7 @@ use crate::plan::job::{Job, JobReport, JobRequest, JobResult, Resources};
 use crate::plan::{JobKind, JobMethod, StopCondition};
 use crate::problem::{Goal, Goals, InputDomain};
 use crate::simplify::choice::with_choices_as_outputs;
-use crate::simplify::relevant::slice_for_invariants;
+use crate::simplify::slice::slice_for_invariants;
 use crate::task::{LARGE_SEARCH, ProgramArena};
 use dedalus::program::{LocatedFact, Program};
 use dedalus::schedule::Schedule;

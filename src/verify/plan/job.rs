@@ -2,8 +2,8 @@
 //! and returns a [`JobReport`].
 
 use super::{JobMethod, Plan, WorkClock};
-use crate::elsewhere::OtherInstances;
 use crate::knowledge::{Evidence, Knowledge, KnownStatus};
+use crate::other_instances::OtherInstances;
 use crate::problem::{Goal, Goals, InputDomain, Problem};
 use crate::task::{Algorithm, ProgramArena, Task};
 use dedalus::program::feature::SupportsFeature;

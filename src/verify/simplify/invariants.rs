@@ -23,7 +23,7 @@
 //! it is complete, no such rule fails in a run. So the second search needs only the snapshots that
 //! recur. If the rules alone rule out errors, and no `never` is across nodes, one search is enough.
 
-use super::relevant::slice_for;
+use super::slice::slice_for;
 use crate::knowledge::evaluated_observers;
 use crate::problem::Goals;
 use dedalus::program::{Feature, Program, Property, PropertyKind, Relation, Rule};

@@ -20,12 +20,12 @@
 //! is removed.
 //!
 //! **Why rules can be dropped.** Take the slice of a program that its outputs and properties depend
-//! on ([`super::relevant`]). A fair run of the program, without the other messages, is a fair run
+//! on ([`super::slice`]). A fair run of the program, without the other messages, is a fair run
 //! of the slice with no more faults, the same outcome and the same snapshots. So what holds in the
 //! slice holds in the program. A run of the slice is not a counterexample, though, because it does
 //! not deliver the other messages.
 
-use super::relevant::slice_for;
+use super::slice::slice_for;
 use dedalus::program::{Delivery, DeliveryOrder, Feature, Program, RuleKind};
 use explorer::liveness::monotonicity::treatments;
 use explorer::reduction::Reductions;

@@ -7,8 +7,8 @@ use support::generators::flags::random_program;
 use support::load::Source;
 use support::seeds;
 use verify::answer::{Basis, ProblemAnswer, Verdict};
-use verify::instance::ExhaustiveOptions;
 use verify::plan::StopCondition;
+use verify::ultimate_models::ExhaustiveOptions;
 use verify::{Goal, Plan, Problem};
 
 /// With these options, all attempts take place before the first state is expanded, or as soon as a

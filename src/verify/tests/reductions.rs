@@ -6,7 +6,7 @@ use semantics::budget::Budget;
 use support::load::{Source, program};
 use support::oracles::unreduced::{Verified, compare};
 use verify::Evidence;
-use verify::instance::{ExhaustiveOptions, explore_instance};
+use verify::ultimate_models::{ExhaustiveOptions, explore_instance};
 
 /// Searches with reductions, and compares the answer with a search without them.
 fn explored(text: &str) -> Evidence {

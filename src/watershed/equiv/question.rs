@@ -16,12 +16,12 @@ use search::explore::SearchProgress;
 use semantics::budget::{Bound, Budget};
 use semantics::replay::{LassoRun, check_lasso};
 use std::collections::BTreeSet;
-use verify::instance::run_with_model;
 use verify::knowledge::Knowledge;
 use verify::plan::StopCondition;
 use verify::read::Model;
 use verify::statistics::SearchStatistics;
-use verify::{Basis, Plan, Problem, RuntimeFailure, decide, instance};
+use verify::ultimate_models::{ExhaustiveOptions, OutcomeDetail, run_with_model};
+use verify::{Basis, Plan, Problem, RuntimeFailure, decide};
 
 /// A fact that is spelled out, because two programs number their relations and values differently.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
@@ -157,7 +157,7 @@ pub enum EquivRequirement {
 pub fn compare(
     sides: &[Model; 2],
     budget: &Budget,
-    options: instance::ExhaustiveOptions,
+    options: ExhaustiveOptions,
     watch: &mut dyn FnMut(SearchProgress),
 ) -> Result<EquivResult, (usize, Box<RuntimeFailure>)> {
     compare_by(sides, EquivRequirement::Same, budget, options, watch)
@@ -176,11 +176,10 @@ pub fn compare_by(
     sides: &[Model; 2],
     demand: EquivRequirement,
     budget: &Budget,
-    options: instance::ExhaustiveOptions,
+    options: ExhaustiveOptions,
     watch: &mut dyn FnMut(SearchProgress),
 ) -> Result<EquivResult, (usize, Box<RuntimeFailure>)> {
-    let options =
-        instance::ExhaustiveOptions { detail: instance::OutcomeDetail::Models, ..options };
+    let options = ExhaustiveOptions { detail: OutcomeDetail::Models, ..options };
     let first = Exploration::new(sides, 0, budget, options, watch)?;
     let second = Exploration::new(sides, 1, budget, options, watch)?;
 
@@ -229,7 +228,7 @@ impl<'p> Exploration<'p> {
         sides: &'p [Model; 2],
         side: usize,
         budget: &Budget,
-        options: instance::ExhaustiveOptions,
+        options: ExhaustiveOptions,
         watch: &mut dyn FnMut(SearchProgress),
     ) -> Result<Self, (usize, Box<RuntimeFailure>)> {
         let Model { program, analysis, .. } = &sides[side];
@@ -280,7 +279,7 @@ impl<'p> Exploration<'p> {
         &self,
         other: &Self,
         budget: &Budget,
-        options: instance::ExhaustiveOptions,
+        options: ExhaustiveOptions,
         watch: &mut dyn FnMut(SearchProgress),
     ) -> Option<DistinguishingRun> {
         for (model, named) in self.known.models.iter().zip(&self.models) {

@@ -2,7 +2,7 @@
 
 use schemars::JsonSchema;
 use serde::Serialize;
-use verify::instances::SearchedInstances;
+use verify::small_instances::SearchedInstances;
 
 /// The small instances that were searched.
 #[derive(Debug, Clone, Serialize, JsonSchema)]

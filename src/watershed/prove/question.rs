@@ -8,16 +8,15 @@ use prover::CandidateCounterexample;
 use search::explore::SearchProgress;
 use semantics::assumptions::is_excluded;
 use semantics::budget::{Bound, Budget};
-use verify::elsewhere::OtherInstances;
 use verify::knowledge::{HoldsBy, KnownStatus};
+use verify::other_instances::OtherInstances;
 use verify::problem::Goals;
 use verify::read::ReadResult;
 use verify::read::open::OpenProgram;
 use verify::scheduler::{SUDDEN_LIMITS, SchedulerContext, decide_in};
+use verify::ultimate_models::ExhaustiveOptions;
 use verify::valuations::{self, ValuationsAnswer, ValuationsError};
-use verify::{
-    Goal, GoalStatus, Plan, Problem, ProblemAnswer, RuntimeFailure, Verdict, family, instance,
-};
+use verify::{Goal, GoalStatus, Plan, Problem, ProblemAnswer, RuntimeFailure, Verdict, family};
 
 /// The maximum number of states that are explored for a counterexample, unless the caller sets a
 /// lower one.
@@ -78,7 +77,7 @@ impl ProveResult {
 pub fn prove(
     problem: &Problem<'_>,
     budget: &Budget,
-    options: instance::ExhaustiveOptions,
+    options: ExhaustiveOptions,
     watch: &mut dyn FnMut(SearchProgress),
     on_interim: &mut dyn FnMut(&ProveResult),
 ) -> Result<ProveResult, Box<RuntimeFailure>> {

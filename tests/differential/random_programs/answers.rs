@@ -8,9 +8,9 @@ use semantics::budget::Budget;
 use std::collections::{BTreeMap, BTreeSet};
 use support::generators::model::Constant;
 use support::load::Source;
-use verify::instance::explore_instance;
+use verify::Evidence;
 use verify::knowledge::KnownStatus;
-use verify::{Evidence, instance};
+use verify::ultimate_models::{ExhaustiveOptions, OutcomeDetail, explore_instance};
 
 /// A fact with the names of its relation, node and values.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -76,11 +76,11 @@ pub fn budget() -> Budget {
 }
 
 /// Options for a search without reductions.
-pub const WHOLE: instance::ExhaustiveOptions = instance::ExhaustiveOptions {
+pub const WHOLE: ExhaustiveOptions = ExhaustiveOptions {
     max_models: 64,
     reductions: Reductions::NONE,
-    detail: instance::OutcomeDetail::Models,
-    ..instance::ExhaustiveOptions::DEFAULT
+    detail: OutcomeDetail::Models,
+    ..ExhaustiveOptions::DEFAULT
 };
 
 /// Searches without reductions.

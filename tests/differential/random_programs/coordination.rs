@@ -13,7 +13,7 @@ use support::generators::model::Model;
 use support::load::{Source, try_program};
 use support::oracles::datalog;
 use support::seeds;
-use verify::instance::ExhaustiveOptions;
+use verify::ultimate_models::ExhaustiveOptions;
 
 fn budget(states: usize) -> Budget {
     Budget {

@@ -8,15 +8,14 @@ use explorer::reduction::Reductions;
 use support::generators::terms::program;
 use support::load::try_program;
 use support::seeds;
-use verify::instance::explore_instance;
 use verify::knowledge::KnownStatus;
-use verify::{Plan, Problem, decide, instance};
+use verify::ultimate_models::{ExhaustiveOptions, explore_instance};
+use verify::{Plan, Problem, decide};
 
 /// Returns whether a run violates `never bad`, as a search with these reductions finds. `None` if a
 /// limit cut it.
 fn is_violated(program: &Program, reductions: Reductions) -> Option<bool> {
-    let options =
-        instance::ExhaustiveOptions { reductions, ..instance::ExhaustiveOptions::default() };
+    let options = ExhaustiveOptions { reductions, ..ExhaustiveOptions::default() };
     let findings = explore_instance(program, &answers::budget(), options, &mut |_| ());
     match findings.properties[..] {
         [KnownStatus::EXPLORED] => Some(false),

@@ -13,7 +13,7 @@ use support::generators::model::Model;
 use support::load::try_program;
 use support::oracles::brute_force::{self, Excess, Limits};
 use support::seeds;
-use verify::instance::ExhaustiveOptions;
+use verify::ultimate_models::ExhaustiveOptions;
 use watershed::equiv::question::{OutcomeComparison, align_outputs, compare};
 
 /// Returns a model without one of its rules, or without one literal of a rule. The same model gives

@@ -10,8 +10,8 @@ use support::load::try_program;
 use support::oracles::brute_force::{self, Excess, Explored, Limits, Refused};
 use support::seeds;
 use verify::Evidence;
-use verify::instance::explore_instance;
 use verify::knowledge::KnownStatus;
+use verify::ultimate_models::explore_instance;
 
 /// Returns the program of a model, with ordered channels.
 fn ordered(model: &Model) -> Option<Program> {
@@ -158,7 +158,8 @@ fn on_ordered_channels_the_explorer_agrees_with_the_definition() {
 fn order_only_takes_runs_away(model: &Model, tally: &mut Tally) -> Result<(), String> {
     let Some(program) = ordered(model) else { return Ok(()) };
     let unordered = Program { order: DeliveryOrder::Any, ..program.clone() };
-    let options = verify::instance::ExhaustiveOptions { max_models: 64, ..Default::default() };
+    let options =
+        verify::ultimate_models::ExhaustiveOptions { max_models: 64, ..Default::default() };
     let [fifo, any] = [&program, &unordered]
         .map(|program| explore_instance(program, &answers::budget(), options, &mut |_| ()));
     // The text of a schedule must contain everything that a replay needs.

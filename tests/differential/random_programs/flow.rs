@@ -14,7 +14,8 @@ use support::campaign::{Tally, campaign};
 use support::generators::model::Model;
 use support::load::try_program;
 use support::seeds;
-use verify::{Plan, instance};
+use verify::Plan;
+use verify::ultimate_models::ExhaustiveOptions;
 
 /// The maximum number of transitions in one search.
 const TRANSITIONS: usize = 2_000;
@@ -50,10 +51,8 @@ fn harmless(derived: &DerivedGraph) -> Vec<RelationId> {
 }
 
 fn differs(program: &Program, relation: RelationId) -> Option<bool> {
-    let instance = instance::ExhaustiveOptions {
-        reductions: Reductions::NONE,
-        ..instance::ExhaustiveOptions::default()
-    };
+    let instance =
+        ExhaustiveOptions { reductions: Reductions::NONE, ..ExhaustiveOptions::default() };
     let options = Plan::CHECK.without_theorems().with_search_options(instance);
     let budget = Budget { max_transitions: TRANSITIONS, ..Budget::default() };
     let contents = contents(

@@ -11,7 +11,7 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use support::campaign::Tally;
 use support::generators::model::Model;
 use support::load::{Source, try_program};
-use verify::instances::{InstanceBounds, search_small_instances};
+use verify::small_instances::{InstanceBounds, search_small_instances};
 use verify::{Plan, Problem, Verdict, decide};
 
 const BOUNDS: InstanceBounds = InstanceBounds { nodes: 2, values: 2, facts: 2, steps: 1 };

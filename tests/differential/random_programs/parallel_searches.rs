@@ -21,9 +21,9 @@ use support::generators::{independent, relays, symmetric};
 use support::load::{Source, try_program};
 use support::repository::root;
 use support::seeds;
-use verify::instance::{ExhaustiveOptions, OutcomeDetail, explore_instance_in};
 use verify::knowledge::KnownStatus;
 use verify::scheduler::{SchedulerContext, Storage};
+use verify::ultimate_models::{ExhaustiveOptions, OutcomeDetail, explore_instance_in};
 
 /// Returns an error that shows the first difference of two texts.
 fn same(expected: &str, found: &str, setting: &str) -> Result<(), String> {

@@ -9,22 +9,22 @@ use support::campaign::Tally;
 use support::generators::model::Model;
 use support::load::try_program;
 use support::oracles::unreduced::{Verified, compare};
-use verify::instance::explore_instance;
+use verify::Evidence;
 use verify::knowledge::KnownStatus;
-use verify::{Evidence, instance};
+use verify::ultimate_models::{ExhaustiveOptions, OutcomeDetail, explore_instance};
 
 /// Searches a program with these reductions.
 pub fn explore(program: &Program, reductions: Reductions) -> Evidence {
     explore_instance(program, &answers::budget(), options(reductions), &mut |_| ())
 }
 
-fn options(reductions: Reductions) -> instance::ExhaustiveOptions {
-    instance::ExhaustiveOptions {
+fn options(reductions: Reductions) -> ExhaustiveOptions {
+    ExhaustiveOptions {
         max_models: 64,
         reductions,
-        detail: instance::OutcomeDetail::Models,
+        detail: OutcomeDetail::Models,
         is_large: reductions.symmetry,
-        ..instance::ExhaustiveOptions::DEFAULT
+        ..ExhaustiveOptions::DEFAULT
     }
 }
 

@@ -11,8 +11,9 @@ use dedalus::syntax::load::SourceInput;
 use semantics::budget::{Bound, Budget};
 use std::collections::BTreeMap;
 use std::path::Path;
+use verify::Verdict;
 use verify::statistics::SearchStatistics;
-use verify::{Verdict, instance};
+use verify::ultimate_models::ExhaustiveOptions;
 use watershed::Checker;
 use watershed::limits::CheckerLimits;
 
@@ -74,7 +75,7 @@ pub fn test_program(
     path: &Path,
     includes: &[SourceInput],
     budget: &Budget,
-    options: instance::ExhaustiveOptions,
+    options: ExhaustiveOptions,
     theorems: bool,
 ) -> TestReport {
     let loader = ProgramLoader {

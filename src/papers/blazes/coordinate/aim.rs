@@ -11,9 +11,9 @@ use search::explore::SearchProgress;
 use semantics::budget::Budget;
 use std::collections::BTreeSet;
 use verify::datalog_model::stratified_model;
-use verify::instance::explore_instance;
 use verify::read::read;
-use verify::{Evidence, ProblemAnswer, instance};
+use verify::ultimate_models::{ExhaustiveOptions, OutcomeDetail, explore_instance};
+use verify::{Evidence, ProblemAnswer};
 
 /// The maximum number of states of the search for the outcomes of the program itself.
 const MAX_STATES: usize = 1 << 20;
@@ -116,7 +116,7 @@ pub fn ultimate_models(
     program: &Program,
     before: &ProblemAnswer,
     budget: &Budget,
-    options: instance::ExhaustiveOptions,
+    options: ExhaustiveOptions,
     watch: &mut dyn FnMut(SearchProgress),
 ) -> KnownModels {
     if before.known.models_complete && !program.faults.allow_any() {
@@ -129,7 +129,6 @@ pub fn ultimate_models(
 
     let fault_free =
         Program { faults: FaultLimits::default(), properties: Vec::new(), ..program.clone() };
-    let options =
-        instance::ExhaustiveOptions { detail: instance::OutcomeDetail::Models, ..options };
+    let options = ExhaustiveOptions { detail: OutcomeDetail::Models, ..options };
     KnownModels::new(program, &explore_instance(&fault_free, &budget, options, watch))
 }

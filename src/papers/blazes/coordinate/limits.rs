@@ -6,7 +6,8 @@ use dedalus::program::{FaultLimits, Program, PropertyKind};
 use semantics::budget::Budget;
 use verify::plan::{StopCondition, WorkClock};
 use verify::scheduler::decide_by_rules;
-use verify::{Goal, GoalStatus, Plan, Problem, ProblemAnswer, decide, instance};
+use verify::ultimate_models::ExhaustiveOptions;
+use verify::{Goal, GoalStatus, Plan, Problem, ProblemAnswer, decide};
 
 /// A search with a lost message may have this many states, plus [`STATE_GROWTH`] for each state in
 /// the check of the plan.
@@ -39,7 +40,7 @@ pub fn check_robustness(
     original: &Program,
     trial: &PlanCheck,
     budget: &Budget,
-    options: instance::ExhaustiveOptions,
+    options: ExhaustiveOptions,
 ) -> PlanRobustness {
     let Some((program, analysis)) = read_like(&trial.text, original).program else {
         return PlanRobustness::default();
@@ -68,7 +69,7 @@ fn find_regression(
     original: &Program,
     coordinated: &Program,
     budget: &Budget,
-    options: instance::ExhaustiveOptions,
+    options: ExhaustiveOptions,
 ) -> Option<LossRegression> {
     let after = check_with_one_omission(coordinated, budget, options)?;
     let broken: Vec<Goal> =
@@ -104,7 +105,7 @@ fn find_regression(
 fn check_with_one_omission(
     program: &Program,
     budget: &Budget,
-    options: instance::ExhaustiveOptions,
+    options: ExhaustiveOptions,
 ) -> Option<ProblemAnswer> {
     // Declaring the outputs as `choice` relations allows races to decide them. The program then
     // counts as confluent as long as a fault leads to no new outcome.

@@ -22,7 +22,8 @@ use dedalus::syntax::ast::Ast;
 use search::explore::SearchProgress;
 use semantics::budget::{Bound, Budget};
 use std::collections::BTreeSet;
-use verify::{Problem, ProblemAnswer, RuntimeFailure, Verdict, decide, instance};
+use verify::ultimate_models::ExhaustiveOptions;
+use verify::{Problem, ProblemAnswer, RuntimeFailure, Verdict, decide};
 
 /// A plan that was checked.
 #[derive(Debug, Clone)]
@@ -94,7 +95,7 @@ pub fn coordinate(
     trees: &[Ast],
     (prices, wanted): (Prices, &[String]),
     budget: &Budget,
-    options: instance::ExhaustiveOptions,
+    options: ExhaustiveOptions,
     watch: &mut dyn FnMut(SearchProgress),
 ) -> Result<CoordinateAnswer, Box<RuntimeFailure>> {
     let baseline = check_without_plan(program, analysis, budget, options, watch)?;
@@ -134,7 +135,7 @@ pub fn check_without_plan(
     program: &Program,
     analysis: &Analysis,
     budget: &Budget,
-    options: instance::ExhaustiveOptions,
+    options: ExhaustiveOptions,
     watch: &mut dyn FnMut(SearchProgress),
 ) -> Result<CoordinateAnswer, Box<RuntimeFailure>> {
     let channels = ChannelGraph::new(program, &analysis.dependencies);
@@ -159,7 +160,7 @@ pub fn check_full_rewrite(
     analysis: &Analysis,
     trees: &[Ast],
     budget: &Budget,
-    options: instance::ExhaustiveOptions,
+    options: ExhaustiveOptions,
     watch: &mut dyn FnMut(SearchProgress),
 ) -> Option<Coordinated> {
     let aim = Aim::Stratified(stratified(program, trees, budget)?);
@@ -189,7 +190,7 @@ struct PlanSearch<'a, 'w> {
     costs: CostModel,
     prices: Prices,
     budget: &'a Budget,
-    options: instance::ExhaustiveOptions,
+    options: ExhaustiveOptions,
     watch: &'w mut dyn FnMut(SearchProgress),
     attempts: Vec<PlanAttempt>,
     /// See [`CoordinateAnswer::original_models`].

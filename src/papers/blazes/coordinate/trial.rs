@@ -11,7 +11,8 @@ use search::explore::SearchProgress;
 use semantics::budget::{Bound, Budget};
 use verify::read::{ReadResult, read};
 use verify::statistics::SearchStatistics;
-use verify::{Basis, Problem, ProblemAnswer, Scope, Verdict, decide, instance};
+use verify::ultimate_models::ExhaustiveOptions;
+use verify::{Basis, Problem, ProblemAnswer, Scope, Verdict, decide};
 
 /// Why a plan was rejected.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -101,7 +102,7 @@ pub fn check_plan(
     plan: &CoordinationPlan,
     aim: &Aim,
     budget: &Budget,
-    options: instance::ExhaustiveOptions,
+    options: ExhaustiveOptions,
     watch: &mut dyn FnMut(SearchProgress),
 ) -> PlanCheck {
     let Rewritten { text, rules_added } =

@@ -12,7 +12,7 @@ use dedalus::source::Span;
 use std::collections::BTreeSet;
 use verify::answer::ReplayedViolation;
 use verify::probe::{BodyTruth, Prober, last_step_with};
-use verify::simplify::relevant::slice_for;
+use verify::simplify::slice::slice_for;
 
 /// Returns the limits that some run is known to reach, in the order of the source.
 pub fn reached_limits(analysis: &Analysis, prober: &Prober<'_>) -> Vec<Span> {

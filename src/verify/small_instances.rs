@@ -11,8 +11,8 @@ mod enumerate;
 mod universe;
 
 use crate::answer::Scope;
-pub use crate::elsewhere::{InstanceBounds, SearchedInstances, SmallInstancesAnswer};
 use crate::family::{CaseWatcher, FailedCase, Family, expect_program};
+pub use crate::other_instances::{InstanceBounds, SearchedInstances, SmallInstancesAnswer};
 use crate::plan::Plan;
 use crate::problem::{InputDomain, Problem};
 use crate::read::bare::BareProgram;

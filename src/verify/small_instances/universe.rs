@@ -5,9 +5,9 @@
 //! that rules name there, and as many other values as the bounds allow. These are new symbols, or
 //! 1, 2, … if rules compute with them.
 
-use crate::instances::columns::{ColumnSorts, Sort, SortId};
-use crate::instances::enumerate::Symmetry;
-use crate::instances::{InstanceBounds, SmallInstancesError};
+use crate::small_instances::columns::{ColumnSorts, Sort, SortId};
+use crate::small_instances::enumerate::Symmetry;
+use crate::small_instances::{InstanceBounds, SmallInstancesError};
 use dedalus::lattice::Lattice;
 use dedalus::program::{Constant, Premise, Program, RelationId, RelationKind, Spelling};
 use itertools::Itertools;

@@ -1,7 +1,7 @@
 //! The results for instances other than the program's own.
 //!
 //! `prove` asks about all instances, so any of them can refute a goal. It tries random ones, and
-//! enumerates the [small ones](crate::instances).
+//! enumerates the [small ones](crate::small_instances).
 
 use crate::answer::ProblemAnswer;
 use crate::read::ReadResult;
