@@ -35,7 +35,7 @@ pub struct Answer {
     /// usually the lack of a proof.
     pub basis: Basis,
     /// The result for each property, including the implicit keys of tables.
-    pub properties: Vec<Property>,
+    pub properties: Vec<PropertyResult>,
     /// Two fair runs with different outcomes, if they were found.
     pub divergence: Option<Divergence>,
     /// The distinct outcomes that were found. Each is a sorted list of the output facts that become
@@ -67,7 +67,7 @@ pub struct Answer {
 /// The result for one property.
 #[derive(Debug, Clone)]
 #[non_exhaustive]
-pub struct Property {
+pub struct PropertyResult {
     /// The declaration, such as `never two_leaders`.
     pub name: String,
     /// `Holds` or `Violated`. It is `Inconclusive` if the property was not selected, or if a limit
@@ -158,7 +158,7 @@ impl Answer {
     /// # Panics
     /// Panics if the program has no such property, so that a misspelled name cannot pass a test.
     #[track_caller]
-    pub fn property(&self, name: &str) -> &Property {
+    pub fn property(&self, name: &str) -> &PropertyResult {
         let results = self.properties.iter().zip(&self.program.properties);
         let with_name = results
             .filter(|(_, declared)| self.program.is_named(declared, name))
@@ -216,7 +216,7 @@ impl Answer {
     ) -> Self {
         let CheckCase { program, answer, sources, .. } = *case;
         let properties = (0..program.properties.len())
-            .map(|index| Property::new(case, index, holds(Goal::Property(index))))
+            .map(|index| PropertyResult::new(case, index, holds(Goal::Property(index))))
             .collect();
         Answer {
             verdict: answer.verdict,
@@ -277,7 +277,7 @@ impl fmt::Debug for Answer {
     }
 }
 
-impl Property {
+impl PropertyResult {
     /// Creates the result for the property with this index. `holds` is `None` if it is undecided.
     fn new(case: &CheckCase<'_>, index: usize, holds: Option<bool>) -> Self {
         let program = case.program;
@@ -290,7 +290,7 @@ impl Property {
         let run = case.run_for(declared).map(|run| {
             Run::new(program, &run.schedule, &run.violation.records, run.violation.stem)
         });
-        Property { name: program.show_property(declared), verdict, run }
+        PropertyResult { name: program.show_property(declared), verdict, run }
     }
 }
 

@@ -88,7 +88,7 @@ pub mod sarif;
 pub mod view;
 
 pub use crate::json::Statistics;
-pub use answer::{Answer, Divergence, Property, Replay, Run, Warning};
+pub use answer::{Answer, Divergence, PropertyResult, Replay, Run, Warning};
 pub use checker::Checker;
 pub use dedalus::program::DeliveryOrder;
 pub use error::Error;

@@ -38,7 +38,7 @@ pub use derive::{DerivedGraph, derive};
 pub use graph::{
     Annotation, ColumnSet, ComponentPath, FlowComponent, FlowGraph, PathGate, PathId, Port, Stream,
 };
-pub use infer::{Coordination, DeliveryOrder, Labelling, infer};
+pub use infer::{Coordination, InputOrder, Labelling, infer};
 pub use label::StreamLabel;
 pub use read::{ParsedDescription, read};
 pub use strategy::{FlowPlan, plan};

@@ -32,7 +32,7 @@ pub struct ReclaimObject {
     /// The new program. `null` if there is none.
     pub text: Option<String>,
     /// The numbers of rules.
-    pub rules: RulesObject,
+    pub rules: RuleCountsObject,
     /// The logs that lose entries.
     pub freed: Vec<FreedObject>,
     /// The relations that keep their facts.
@@ -52,7 +52,8 @@ pub struct ReclaimObject {
 
 /// The numbers of rules.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
-pub struct RulesObject {
+#[schemars(rename = "RulesObject")]
+pub struct RuleCountsObject {
     /// In the program before.
     pub before: usize,
     /// In the new program.
@@ -158,7 +159,7 @@ impl ReclaimObject {
             diagnostics,
             statistics,
             text: answer.text(),
-            rules: RulesObject { before: written.rules_before, after: written.rules_after },
+            rules: RuleCountsObject { before: written.rules_before, after: written.rules_after },
             freed: freed_objects(written),
             kept: case.kept().into_iter().map(|kept| kept_object(case, kept)).collect(),
             channels: channel_objects(written),

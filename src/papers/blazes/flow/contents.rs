@@ -31,7 +31,7 @@
 
 mod replicas;
 
-pub use replicas::{ReplicaDifference, compare_replicas};
+pub use replicas::{ReplicaMismatch, compare_replicas};
 
 use analysis::analyze;
 use dedalus::program::{

@@ -53,7 +53,7 @@ use topology::Topology;
 
 /// How messages to a component are ordered.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum DeliveryOrder {
+pub enum InputOrder {
     /// Messages arrive in any order.
     Free,
     /// All replicas agree on one order, which may differ from run to run.
@@ -68,7 +68,7 @@ pub struct Coordination {
     /// For each stream, the key by which it is sealed.
     pub seals: Vec<Option<ColumnSet>>,
     /// For each component, the order of its messages.
-    pub orders: Vec<DeliveryOrder>,
+    pub orders: Vec<InputOrder>,
 }
 
 impl Coordination {
@@ -76,7 +76,7 @@ impl Coordination {
     pub fn declared(graph: &FlowGraph) -> Self {
         Coordination {
             seals: graph.streams.iter().map(|stream| stream.seal.clone()).collect(),
-            orders: vec![DeliveryOrder::Free; graph.components.len()],
+            orders: vec![InputOrder::Free; graph.components.len()],
         }
     }
 }

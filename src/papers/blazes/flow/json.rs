@@ -2,7 +2,7 @@
 
 pub mod contents;
 
-use crate::flow::infer::{DeliveryOrder, InferenceStep};
+use crate::flow::infer::{InferenceStep, InputOrder};
 use crate::flow::json::contents::{ContentsObject, contents_by_stream};
 use crate::flow::question::{DescribedGraph, FlowAnswer};
 use crate::flow::strategy::{RaceMeasure, RaceStrategy};
@@ -40,7 +40,7 @@ pub struct FlowObject {
     #[schemars(with = "BTreeMap<String, LabelName>")]
     pub labels_after: BTreeMap<String, &'static str>,
     /// The steps in which the labels were derived.
-    pub derivation: Vec<StepObject>,
+    pub derivation: Vec<InferenceStepObject>,
     /// The streams of each cycle. They share their most severe label.
     pub cycles: Vec<Vec<String>>,
     /// The files of the program that the graph is derived from. Empty if the graph is described by
@@ -82,7 +82,8 @@ pub struct PathObject {
 
 /// One step of a derivation.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
-pub struct StepObject {
+#[schemars(rename = "StepObject")]
+pub struct InferenceStepObject {
     /// The path that the step is about.
     pub path: PathObject,
     /// The label of the input stream.
@@ -131,7 +132,8 @@ impl FlowObject {
         let FlowAnalysis { labelling, plan } = &examined.analysis;
         let strategies =
             plan.strategies.iter().map(|strategy| StrategyObject::new(graph, sources, strategy));
-        let steps = labelling.steps.iter().map(|step| StepObject::new(graph, sources, step));
+        let steps =
+            labelling.steps.iter().map(|step| InferenceStepObject::new(graph, sources, step));
         let sinks = graph.streams.iter().filter(|stream| stream.is_sink());
         let replicated = graph.components.iter().filter(|component| component.replicated);
 
@@ -192,9 +194,9 @@ impl PathObject {
     }
 }
 
-impl StepObject {
+impl InferenceStepObject {
     fn new(graph: &FlowGraph, sources: &SourceMap, step: &InferenceStep) -> Self {
-        StepObject {
+        InferenceStepObject {
             path: PathObject::new(graph, sources, step.path),
             input: step.input.to_string(),
             rule: step.rule.number(),
@@ -232,7 +234,7 @@ impl MeasureObject {
                 leaves,
             },
             RaceMeasure::Order(order) => {
-                let kind = if *order == DeliveryOrder::Fixed {
+                let kind = if *order == InputOrder::Fixed {
                     MeasureKind::Sequence
                 } else {
                     MeasureKind::Order

@@ -14,8 +14,7 @@ mod load;
 pub use load::{DescribedGraph, LoadedFlow, WhiteBox, read};
 
 use crate::flow::contents::{
-    ContentsQuery, ExploredContents, ReplicaDifference, StreamDeterminism, compare_replicas,
-    contents,
+    ContentsQuery, ExploredContents, ReplicaMismatch, StreamDeterminism, compare_replicas, contents,
 };
 use crate::flow::{FlowAnalysis, FlowGraph, Stream, analyze};
 use dedalus::diagnostic::{Diagnostic, codes};
@@ -31,7 +30,7 @@ pub struct StreamEvidence {
     pub contents: ExploredContents,
     /// How the replicas of the component that derives the stream differ in the two runs. Empty if
     /// they do not differ, or if there are no replicas.
-    pub replica_differences: Vec<ReplicaDifference>,
+    pub replica_differences: Vec<ReplicaMismatch>,
     /// Whether a replicated component derives the stream.
     pub is_replicated: bool,
 }

@@ -14,7 +14,7 @@
 //! continues with the next race until none is left.
 
 use crate::flow::graph::{ColumnSet, FlowGraph, PathGate, PathId, Port};
-use crate::flow::infer::{Coordination, DeliveryOrder, Labelling, infer};
+use crate::flow::infer::{Coordination, InputOrder, Labelling, infer};
 use crate::flow::label::StreamLabel;
 use itertools::Itertools;
 use std::collections::BTreeSet;
@@ -35,7 +35,7 @@ pub enum RaceMeasure {
         key: ColumnSet,
     },
     /// Messages to the component are ordered.
-    Order(DeliveryOrder),
+    Order(InputOrder),
 }
 
 /// A race and the measures that remove it.
@@ -99,10 +99,10 @@ impl RaceMeasure {
 /// Returns the orderings that counter a race, with the resulting labels. The first is a fixed
 /// order, which always works.
 fn orderings(graph: &FlowGraph, race: PathId) -> Vec<(RaceMeasure, StreamLabel)> {
-    let mut measures = vec![(RaceMeasure::Order(DeliveryOrder::Fixed), StreamLabel::Async)];
+    let mut measures = vec![(RaceMeasure::Order(InputOrder::Fixed), StreamLabel::Async)];
     let output = Port { component: race.component, interface: graph.path(race).to };
     if graph.is_replicated(output) {
-        measures.push((RaceMeasure::Order(DeliveryOrder::Agreed), StreamLabel::Run));
+        measures.push((RaceMeasure::Order(InputOrder::Agreed), StreamLabel::Run));
     }
     measures
 }

@@ -4,7 +4,7 @@
 mod contents;
 
 use crate::flow::graph::show_columns;
-use crate::flow::infer::{DeliveryOrder, InferenceStep, Labelling};
+use crate::flow::infer::{InferenceStep, InputOrder, Labelling};
 use crate::flow::question::{AnomalyVerdict, DescribedGraph, FlowAnswer};
 use crate::flow::strategy::{FlowPlan, RaceMeasure, RaceStrategy};
 use crate::flow::{FlowAnalysis, FlowGraph, StreamLabel};
@@ -161,7 +161,7 @@ fn describe_measure(graph: &FlowGraph, component: usize, measure: &RaceMeasure) 
             let names = graph.stream_names(streams);
             format!("seal {} by {}", names.join(" and "), show_columns(key))
         }
-        RaceMeasure::Order(DeliveryOrder::Agreed) => {
+        RaceMeasure::Order(InputOrder::Agreed) => {
             format!("let the replicas of {component} agree on the order of messages")
         }
         RaceMeasure::Order(_) => {

@@ -11,7 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// How two replicas of a component differ in one run.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct ReplicaDifference {
+pub struct ReplicaMismatch {
     /// The index of the run: 0 or 1.
     pub run: usize,
     /// The replica that has an extra fact.
@@ -35,7 +35,7 @@ pub fn compare_replicas(
     difference: &ContentsDifference,
     nodes: &[NodeId],
     persisted: &[RelationId],
-) -> Vec<ReplicaDifference> {
+) -> Vec<ReplicaMismatch> {
     let relation = difference.fact.fact.relation;
     let mut differences = Vec::new();
     for (index, run) in difference.runs.iter().enumerate() {
@@ -47,7 +47,7 @@ pub fn compare_replicas(
                 state: ultimate_state(run, node, persisted),
             })
             .collect();
-        let pairs: Vec<ReplicaDifference> = iproduct!(&replicas, &replicas)
+        let pairs: Vec<ReplicaMismatch> = iproduct!(&replicas, &replicas)
             .filter_map(|(replica, peer)| replica.compare(peer, index))
             .collect();
 
@@ -70,13 +70,13 @@ struct Replica<'a> {
 
 impl Replica<'_> {
     /// Returns what this replica has and `peer` lacks, if anything.
-    fn compare(&self, peer: &Self, run: usize) -> Option<ReplicaDifference> {
+    fn compare(&self, peer: &Self, run: usize) -> Option<ReplicaMismatch> {
         let extra_output = self.output.iter().find(|&(fact, _)| !peer.output.contains_key(fact));
         let extra_state = self.state.difference(&peer.state).next();
         if extra_output.is_none() && extra_state.is_none() {
             return None;
         }
-        Some(ReplicaDifference {
+        Some(ReplicaMismatch {
             run,
             replica: self.node,
             peer: peer.node,

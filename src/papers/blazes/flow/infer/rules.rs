@@ -1,7 +1,7 @@
 //! The inference rules for a single path (Blazes, figs. 9 and 10). The [parent module](super) has
 //! an example, and the list of corrections to which the comments refer.
 
-use super::DeliveryOrder;
+use super::InputOrder;
 use crate::flow::graph::{ColumnSet, ComponentPath};
 use crate::flow::label::StreamLabel;
 
@@ -78,7 +78,7 @@ pub(super) struct PathContext<'a> {
     pub is_protected: bool,
     /// Whether several replicas produce the path's output.
     pub is_replicated: bool,
-    pub order: DeliveryOrder,
+    pub order: InputOrder,
 }
 
 impl PathContext<'_> {
@@ -104,14 +104,14 @@ impl PathContext<'_> {
         // `Seal` becomes `Async`, and `Run` stays `Run` (corrections 3 to 5).
         let unsealed_input = input.clone().max(StreamLabel::Async);
 
-        if self.order == DeliveryOrder::Fixed {
+        if self.order == InputOrder::Fixed {
             (InferenceRule::Ordered, unsealed_input)
         } else if self.is_protected && writes {
             // The path's own input is one of those that must be sealed, so it is not `Run`.
             (InferenceRule::SealedWrite, StreamLabel::Async)
         } else if self.is_protected {
             (InferenceRule::ProtectedRead, unsealed_input)
-        } else if self.order == DeliveryOrder::Agreed {
+        } else if self.order == InputOrder::Agreed {
             // The replicas cannot differ from each other, but runs still can.
             (InferenceRule::Ordered, StreamLabel::Run)
         } else if writes {

@@ -2,7 +2,7 @@
 //! the schema of `flow`.
 
 use crate::flow::contents::{
-    ContentsComparison, ContentsDifference, ReplicaDifference, StreamDeterminism,
+    ContentsComparison, ContentsDifference, ReplicaMismatch, StreamDeterminism,
 };
 use crate::flow::question::{DescribedGraph, FlowAnswer, StreamEvidence};
 use crate::keywords::{ContentsClaim, ContentsVerdict};
@@ -139,7 +139,7 @@ fn carried_object(program: &Program, difference: &ContentsDifference) -> Carried
     }
 }
 
-fn apart_object(program: &Program, pair: &ReplicaDifference) -> ApartObject {
+fn apart_object(program: &Program, pair: &ReplicaMismatch) -> ApartObject {
     ApartObject {
         run: pair.run,
         one: program.show_node(pair.replica),

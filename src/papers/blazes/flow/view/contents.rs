@@ -2,7 +2,7 @@
 
 use crate::flow::StreamLabel;
 use crate::flow::contents::{
-    ContentsComparison, ContentsDifference, ReplicaDifference, StreamDeterminism,
+    ContentsComparison, ContentsDifference, ReplicaMismatch, StreamDeterminism,
 };
 use crate::flow::question::{DescribedGraph, FlowAnswer, StreamEvidence};
 use dedalus::escape;
@@ -196,7 +196,7 @@ fn describe_replicas(
     lines
 }
 
-fn describe_pair(program: &Program, pair: &ReplicaDifference) -> String {
+fn describe_pair(program: &Program, pair: &ReplicaMismatch) -> String {
     let replica = program.show_node(pair.replica);
     let peer = program.show_node(pair.peer);
 
