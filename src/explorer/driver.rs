@@ -148,14 +148,22 @@ impl<S: ResumableSearch> Driver<S> {
         Driver { search, progress, shards, slot, is_damaged }
     }
 
-    /// Works until the search can pause, and returns why it has ended, if it has. With `dismiss`,
-    /// it ends at once. The storage must be the one that was passed to [`Self::new`].
-    pub fn step(&mut self, storage: &mut Storage<'_>, dismiss: bool) -> Option<SearchEnd> {
+    /// Works until the search can pause, and returns why it has ended, if it has. The storage must
+    /// be the one that was passed to [`Self::new`].
+    pub fn step(&mut self, storage: &mut Storage<'_>) -> Option<SearchEnd> {
         if self.is_damaged {
             return Some(SearchEnd::Bound(Bound::Interrupt));
         }
-        let end = if dismiss { SearchEnd::Dismissed } else { self.advance_to_pause(storage)? };
+        let end = self.advance_to_pause(storage)?;
         Some(self.finish(storage, end))
+    }
+
+    /// Ends the search at once. The storage must be the one that was passed to [`Self::new`].
+    pub fn dismiss(&mut self, storage: &mut Storage<'_>) -> SearchEnd {
+        if self.is_damaged {
+            return SearchEnd::Bound(Bound::Interrupt);
+        }
+        self.finish(storage, SearchEnd::Dismissed)
     }
 
     /// Returns `None` at the next pause, unless the search ends before it.

@@ -45,7 +45,7 @@
 //! let search = SafetySearch::new(&program, &budget, Reductions::ALL);
 //! let mut storage = Storage::Memory;
 //! let mut driver = Driver::new(search, &"ping", &mut storage);
-//! while driver.step(&mut storage, false).is_none() {}
+//! while driver.step(&mut storage).is_none() {}
 //!
 //! let run = driver.search.counterexample(Some(0), &budget).expect("no limit is reached");
 //! assert_eq!(run.map(|run| run.stem.len()), Some(2));

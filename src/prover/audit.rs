@@ -95,17 +95,25 @@ pub struct Audit {
     pub unexamined: BTreeSet<Span>,
 }
 
-/// Audits the proof of the goals in `task`. `uses_axioms` says whether the proof comes from this
-/// crate, and so rests on the translation of the rules, or from a theorem of the analysis alone.
+/// Where a proof comes from, which determines how much there is to audit.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum ProofOrigin {
+    /// A theorem of the analysis alone.
+    Analysis,
+    /// This crate, so the proof also rests on the translation of the rules.
+    Prover,
+}
+
+/// Audits the proof of the goals in `task`.
 ///
 /// # Errors
 /// Returns a sentence about the first contradiction, which includes the instance or the state.
 pub fn audit_proof(
     task: ProofTask<'_>,
-    uses_axioms: bool,
+    origin: ProofOrigin,
     budget: &Budget,
 ) -> Result<Audit, String> {
-    if !uses_axioms {
+    if origin == ProofOrigin::Analysis {
         return examine(task, None, budget);
     }
     with_fresh_context(|| {

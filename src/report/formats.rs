@@ -5,7 +5,7 @@
 use crate::rounds::RecordedRounds;
 use crate::{itf, trace};
 use dedalus::program::Program;
-use witness::trace::TraceSubject;
+use witness::trace::{ShownSteps, TraceSubject};
 
 /// The runs of an answer.
 #[derive(Debug)]
@@ -29,7 +29,7 @@ impl DrawableRuns<'_> {
 fn as_svg(runs: &DrawableRuns<'_>, all_steps: bool) -> String {
     let traces: Vec<_> = match runs {
         DrawableRuns::Runs(subjects) => {
-            subjects.iter().map(|subject| subject.trace(all_steps)).collect()
+            subjects.iter().map(|subject| subject.trace(ShownSteps::all_if(all_steps))).collect()
         }
         DrawableRuns::Rounds(program, runs) => {
             runs.iter().map(|run| run.trace(program, None)).collect()

@@ -16,7 +16,7 @@ use dedalus::escape;
 use dedalus::program::Program;
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 use sha2::{Digest as _, Sha256};
-use witness::trace::TraceSubject;
+use witness::trace::{ShownSteps, TraceSubject};
 
 /// The style of all pages.
 pub const STYLE: &str = concat!(
@@ -195,7 +195,7 @@ impl Writer {
     }
 
     fn trace(&mut self, subject: &TraceSubject<'_>) -> Markup {
-        let trace = subject.trace(self.verbose);
+        let trace = subject.trace(ShownSteps::all_if(self.verbose));
         let markup = html! {
             (self.markers_if_first())
             (trace::with_explanation(&trace, subject.sources, self.traces_written))

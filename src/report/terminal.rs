@@ -6,7 +6,7 @@ use crate::reasons::{ExplanationGraph, tree};
 use crate::style::{Style, Tone};
 use crate::wrap::{pad, width_of, wrap_preserving_spaces};
 use itertools::Itertools;
-use witness::trace::TraceSubject;
+use witness::trace::{ShownSteps, TraceSubject};
 
 /// The name of the last part, with the commands to run next. The statistics follow it without an
 /// empty line.
@@ -142,7 +142,10 @@ impl Writer {
     /// Returns the claim of a trace and the rest of it.
     fn render_trace(&self, subject: &TraceSubject<'_>) -> [String; 2] {
         let width = self.style.width.clamp(MIN_WIDTH, MAX_WIDTH);
-        crate::trace::text(&subject.trace(self.verbose), Style { width, ..self.style })
+        crate::trace::text(
+            &subject.trace(ShownSteps::all_if(self.verbose)),
+            Style { width, ..self.style },
+        )
     }
 
     fn write_paragraphs(&mut self, prefix: &str, paragraphs: &[Text]) {

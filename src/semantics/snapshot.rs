@@ -8,6 +8,22 @@ use crate::eval::naive::Naive;
 use dedalus::program::{Fact, NodeId, Program, Property, PropertyKind};
 use std::collections::BTreeSet;
 
+/// The nodes whose facts a snapshot includes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum VisibleNodes {
+    /// Every node, even if it has crashed.
+    All,
+    /// Only the nodes that have not crashed.
+    Running,
+}
+
+impl VisibleNodes {
+    /// Returns the nodes that a property of this kind sees. Eventual ones ignore crashed nodes.
+    pub fn for_property(kind: PropertyKind) -> Self {
+        if kind.is_eventual() { Self::Running } else { Self::All }
+    }
+}
+
 /// The state of a run after a step, as far as properties and history rules read it.
 #[derive(Debug, Clone)]
 pub struct Snapshot<'s> {
@@ -62,8 +78,7 @@ pub fn contradicts(facts: &BTreeSet<Fact>, property: &Property) -> bool {
 }
 
 impl Snapshot<'_> {
-    /// Returns the facts of the snapshot, with those that observer rules derive. With
-    /// `running_only`, the steps of crashed nodes are left out, as for `finally`.
+    /// Returns the facts of the snapshot, with those that observer rules derive.
     ///
     /// Returns `None` if properties see nothing, because the facts of a node are undefined or no
     /// node is left.
@@ -74,9 +89,10 @@ impl Snapshot<'_> {
     pub fn facts(
         &self,
         evaluator: &mut Naive<'_>,
-        running_only: bool,
+        nodes: VisibleNodes,
     ) -> Result<Option<BTreeSet<Fact>>, EvalError> {
         let program = evaluator.program();
+        let running_only = nodes == VisibleNodes::Running;
         if running_only && !self.crashed.contains(&false) {
             return Ok(None);
         }

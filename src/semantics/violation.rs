@@ -3,6 +3,7 @@
 use crate::budget::Budget;
 use crate::replay::{ClaimError, ImpossibleStep, LassoRun, check_lasso_in, take_step, take_steps};
 use crate::simulate::{Simulation, StepError, StepRecord};
+use crate::snapshot::VisibleNodes;
 use dedalus::program::{Program, Property, PropertyKind, ReplicaDifference};
 use dedalus::schedule::Schedule;
 
@@ -195,8 +196,8 @@ fn eventual_violation(
             _ => !facts.is_empty(),
         };
         if is_contradicted && contradiction.is_none() {
-            let running_only = true;
-            let snapshot = simulation.snapshot(property.relation, running_only).ok().flatten();
+            let snapshot =
+                simulation.snapshot(property.relation, VisibleNodes::Running).ok().flatten();
             let difference =
                 snapshot.and_then(|facts| simulation.program().replica_difference(&facts));
             contradiction = Some((offset, facts, difference));
@@ -226,8 +227,9 @@ fn observed(
 ) -> Result<Option<Vec<String>>, ImpossibleStep> {
     let program = simulation.program();
     let (node, step) = last.map(|last| (last.node, last.step)).unwrap_or_default();
-    let snapshot =
-        simulation.snapshot(property.relation, property.kind.is_eventual()).map_err(|error| {
+    let snapshot = simulation
+        .snapshot(property.relation, VisibleNodes::for_property(property.kind))
+        .map_err(|error| {
             let why = StepError::Observe(error);
             ImpossibleStep { index: steps.saturating_sub(1), node, step, why }
         })?;

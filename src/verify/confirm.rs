@@ -8,7 +8,7 @@ use crate::answer::{ReplayedViolation, replay_violation};
 use crate::knowledge::{Evidence, KnownStatus, StopReason};
 use crate::problem::{Goals, Problem};
 use dedalus::program::{Program, PropertyKind};
-use prover::audit::audit_proof;
+use prover::audit::{ProofOrigin, audit_proof};
 use semantics::budget::Budget;
 use tracing::{debug, info};
 
@@ -112,8 +112,9 @@ pub(crate) fn audit_proofs(evidence: Evidence, problem: &Problem<'_>, budget: &B
 
     // Only the prover can prove a property, since the other theorems are about confluence.
     let uses_prover = !proved.properties.is_empty() || outcome_theorem == Some(prover::THEOREM);
+    let origin = if uses_prover { ProofOrigin::Prover } else { ProofOrigin::Analysis };
     let budget = budget.with_grace_period();
-    let audit = audit_proof(problem.proof_task(&proved), uses_prover, &budget);
+    let audit = audit_proof(problem.proof_task(&proved), origin, &budget);
     match (audit, budget.check()) {
         (Ok(audit), Ok(())) => {
             debug!(goals = ?proved, "the proofs have passed the audit");

@@ -174,7 +174,8 @@ impl<'d> ExhaustiveSearch<'d> {
         storage: &mut Storage<'_>,
         dismiss: bool,
     ) -> Stage<'d> {
-        let Some(end) = driver.step(storage, dismiss) else { return Stage::Safety(driver) };
+        let end = if dismiss { Some(driver.dismiss(storage)) } else { driver.step(storage) };
+        let Some(end) = end else { return Stage::Safety(driver) };
         self.record_progress(driver.progress);
 
         // The safety search lets each node run far ahead through steps that no other node notices,
@@ -207,7 +208,8 @@ impl<'d> ExhaustiveSearch<'d> {
         storage: &mut Storage<'_>,
         dismiss: bool,
     ) -> Stage<'d> {
-        let Some(end) = driver.step(storage, dismiss) else { return Stage::Liveness(driver) };
+        let end = if dismiss { Some(driver.dismiss(storage)) } else { driver.step(storage) };
+        let Some(end) = end else { return Stage::Liveness(driver) };
         self.record_progress(driver.progress);
 
         let evidence = liveness::evidence(self.task.program, driver.search, end);

@@ -29,6 +29,7 @@ use itertools::Itertools;
 use semantics::budget::Budget;
 use semantics::replay::replay;
 use semantics::simulate::Simulation;
+use semantics::snapshot::VisibleNodes;
 use semantics::violation::check_violation_in;
 use std::collections::{BTreeMap, BTreeSet};
 use tracing::debug;
@@ -72,6 +73,15 @@ pub enum BodyTruth {
     Unknown,
 }
 
+/// What [`Prober::sample`] should find out, which determines when its random runs end.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum SamplingGoal {
+    /// Whether each body can be true. The runs end as soon as each one has been.
+    FirstHits,
+    /// How often each body is true. The runs use their whole budget.
+    Counts,
+}
+
 /// The result of [`Prober::sample`].
 #[derive(Debug, Clone, Default)]
 pub struct SampledProbes {
@@ -98,8 +108,7 @@ impl Prober<'_> {
     /// Finds out whether the bodies of `rules` are ever true. Their heads are ignored, except to
     /// tell which of them are observer rules.
     pub fn probe(&self, rules: &[Rule]) -> Vec<BodyTruth> {
-        let wants_counts = false;
-        let mut truths = self.sample(rules, wants_counts).truths;
+        let mut truths = self.sample(rules, SamplingGoal::FirstHits).truths;
         let unknown: Vec<usize> =
             truths.iter().positions(|truth| *truth == BodyTruth::Unknown).collect();
         if unknown.is_empty() {
@@ -121,9 +130,8 @@ impl Prober<'_> {
         truths
     }
 
-    /// Like [`Self::probe`], but with random runs only. They end as soon as each body has been
-    /// true, unless the caller `wants_counts` that say how often.
-    pub fn sample(&self, rules: &[Rule], wants_counts: bool) -> SampledProbes {
+    /// Like [`Self::probe`], but with random runs only.
+    pub fn sample(&self, rules: &[Rule], goal: SamplingGoal) -> SampledProbes {
         if rules.is_empty() {
             return SampledProbes::default();
         }
@@ -132,7 +140,7 @@ impl Prober<'_> {
         let program = with_probes(self.program, rules, no_columns);
         let mut sampler = self.sampler(&program);
         while sampler.can_go_on() && sampler.error.is_none() {
-            if !wants_counts && sampler.hits().iter().all(Option::is_some) {
+            if goal == SamplingGoal::FirstHits && sampler.hits().iter().all(Option::is_some) {
                 break;
             }
             sampler.take_run();
@@ -264,8 +272,7 @@ fn probed_values(
 
     // The probe of an ordinary rule has its facts in the steps, and that of an observer rule in the
     // last snapshot.
-    let running_only = false;
-    let snapshot = simulation.snapshot(probe.relation, running_only).ok()?;
+    let snapshot = simulation.snapshot(probe.relation, VisibleNodes::All).ok()?;
     let facts = steps.iter().flat_map(|step| &step.derived).chain(snapshot.iter().flatten());
     let probe_facts = facts.filter(|fact| fact.relation == probe.relation);
     Some(probe_facts.filter_map(|fact| fact.values.last().copied()).collect())

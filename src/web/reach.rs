@@ -32,7 +32,7 @@ use semantics::budget::{Bound, Budget};
 use semantics::channels::ChannelContents;
 use semantics::eval::EvalError;
 use semantics::simulate::{Buffer, SavedState};
-use semantics::snapshot::located;
+use semantics::snapshot::{VisibleNodes, located};
 use semantics::{Simulation, StepError};
 use std::collections::{HashMap, HashSet, VecDeque};
 use std::hash::Hash;
@@ -123,8 +123,7 @@ pub(crate) fn current_facts(
 ) -> Result<Vec<Fact>, EvalError> {
     let program = simulation.program();
     if program.relation(relation).observer {
-        let running_only = false;
-        return Ok(simulation.snapshot(relation, running_only)?.unwrap_or_default());
+        return Ok(simulation.snapshot(relation, VisibleNodes::All)?.unwrap_or_default());
     }
     let mut facts = Vec::new();
     for node in program.node_ids() {

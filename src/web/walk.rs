@@ -18,7 +18,7 @@ use semantics::replay::ImpossibleStep;
 use semantics::{Simulation, StepRecord, check_lasso};
 use serde::{Deserialize, Serialize};
 use witness::run::{ScriptedChooser, SimulationEnd, run_with_chooser};
-use witness::trace::{RecordedRun, TraceSubject};
+use witness::trace::{RecordedRun, ShownSteps, TraceSubject};
 
 /// The maximum number of errors that the page shows.
 const MAX_ERRORS: usize = 8;
@@ -112,9 +112,8 @@ pub fn walk(
     let steps = walker.records.len();
     // After an error, no loop is drawn: all steps count as the stem, the part before the loop.
     let stem = if run_error.is_some() { steps } else { schedule.stem.len() };
-    let all_steps = true;
     let trace = TraceSubject::new(program, sources, [RecordedRun::new(&walker.records, stem)])
-        .trace(all_steps);
+        .trace(ShownSteps::All);
     let picture =
         html! { svg .markers { (page::markers()) } (page::steps(&trace, 0)) }.into_string();
 

@@ -98,7 +98,7 @@ impl<'a> RecordedRun<'a> {
 /// use dedalus::schedule::ScheduledStep;
 /// use dedalus::syntax::load::{SourceInput, load};
 /// use semantics::Simulation;
-/// use witness::trace::{RecordedRun, TraceSubject};
+/// use witness::trace::{RecordedRun, ShownSteps, TraceSubject};
 ///
 /// let text = "nodes a, b; go(#a)@1; ping(#b)@async :- go(#a);";
 /// let loaded = load(&[SourceInput::Text { name: "ping.ded".into(), text: text.into() }]);
@@ -109,7 +109,7 @@ impl<'a> RecordedRun<'a> {
 /// let records = [simulation.deliver(&ScheduledStep::new(NodeId(0), [])).expect("a can start")];
 /// let run = RecordedRun::new(&records, records.len());
 ///
-/// let trace = TraceSubject::new(&program, &loaded.sources, [run]).trace(false);
+/// let trace = TraceSubject::new(&program, &loaded.sources, [run]).trace(ShownSteps::Relevant);
 /// let (_, effect) = &trace.sections[0].rows[0].effects[0];
 /// assert_eq!(effect, "sends ping to b");
 /// ```
@@ -126,6 +126,22 @@ pub struct TraceSubject<'a> {
     pub in_depth: bool,
 }
 
+/// The steps that get a row in a trace.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum ShownSteps {
+    /// The steps that matter to the claim of the trace.
+    Relevant,
+    /// Every step, even an idle one.
+    All,
+}
+
+impl ShownSteps {
+    /// Returns `All` for verbose output, and otherwise `Relevant`.
+    pub fn all_if(verbose: bool) -> Self {
+        if verbose { Self::All } else { Self::Relevant }
+    }
+}
+
 impl<'a> TraceSubject<'a> {
     /// Creates a subject with the short explanation.
     pub fn new(
@@ -136,8 +152,8 @@ impl<'a> TraceSubject<'a> {
         TraceSubject { program, sources, runs: runs.into(), in_depth: false }
     }
 
-    /// Returns the trace. With `all_steps`, every step gets a row, even an idle one.
-    pub fn trace(&self, all_steps: bool) -> Trace {
+    /// Explains the runs, and returns their trace.
+    pub fn trace(&self, steps: ShownSteps) -> Trace {
         let clauses = clauses::Clauses::new(self.program, self.sources);
         let runs: Vec<steps::Run<'_>> =
             self.runs.iter().map(|run| steps::Run::new(&clauses, run)).collect();
@@ -150,6 +166,7 @@ impl<'a> TraceSubject<'a> {
             explanation.answer_questions();
         }
 
+        let all_steps = steps == ShownSteps::All;
         let selection = selection::Selection::new(&mut explanation, &claim, all_steps);
         if clauses.is_over_work_limit() {
             tracing::info!("the trace has fewer reasons, because explaining it is too much work");

@@ -177,7 +177,7 @@ fn compare(
             outcome: proved.outcome,
             ..task(sample, theory)
         };
-        let examined = audit::audit_proof(task, true, &Budget::default());
+        let examined = audit::audit_proof(task, audit::ProofOrigin::Prover, &Budget::default());
         let audit =
             examined.map_err(|contradiction| format!("{contradiction}\n{}", sample.text))?;
         kinds.extend((audit.instances < 20).then_some("examined on fewer than 20 instances"));

@@ -371,7 +371,7 @@ fn small_programs_detect_further_deliberate_bugs() {
 /// Runs a search on tables to its end.
 fn finish(driver: &mut Driver<SafetySearch<'_>>, storage: &mut Storage<'_>) -> SearchEnd {
     loop {
-        if let Some(end) = driver.step(storage, false) {
+        if let Some(end) = driver.step(storage) {
             return end;
         }
     }

@@ -13,7 +13,7 @@ use itertools::Itertools;
 use semantics::budget::Budget;
 use semantics::eval::{StepResult, naive};
 use semantics::log::{LogGuarantees, LoggedStep};
-use semantics::snapshot::located;
+use semantics::snapshot::{VisibleNodes, located};
 use semantics::violation::failing_step;
 use semantics::{Simulation, StepError, StepRecord};
 use std::collections::BTreeSet;
@@ -295,9 +295,8 @@ fn violated_invariant(
     let program = simulation.program();
     let mut facts = BTreeSet::new();
     if has_global_invariants(program) {
-        let running_only = false;
         facts = simulation
-            .whole_snapshot(running_only)
+            .whole_snapshot(VisibleNodes::All)
             .map_err(StepError::Observe)?
             .unwrap_or_default();
         facts.retain(|fact| program.relation(fact.relation).observer);

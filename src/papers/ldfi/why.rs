@@ -267,9 +267,8 @@ impl Explainer<'_> {
         // `r(addressee, …)` was derived as `sent_r(sender, addressee, …)`.
         let previous = RunPoint::Round(round - 1);
         let moment = self.moment(previous);
-        let deductive = false;
         let relation = moment
-            .deriving(deductive)
+            .temporal_rules()
             .map(|rule| rule.head.relation)
             .find(|&head| self.global.arriving(head) == Some(fact.relation))?;
         let sender = self.program.node_value(sent.from);
@@ -370,8 +369,7 @@ impl Explainer<'_> {
         }
 
         let mut premises = Vec::new();
-        let deductive = true;
-        for rule in self.moment(when).deriving(deductive) {
+        for rule in self.moment(when).deductive_rules() {
             if rule.head.relation == pattern.relation {
                 premises.push(LineageClaim::Fails(rule.span, pattern.clone(), when));
             }
@@ -405,8 +403,7 @@ impl Explainer<'_> {
         }
 
         let when = RunPoint::Round(round);
-        let deductive = false;
-        for rule in self.moment(when).deriving(deductive) {
+        for rule in self.moment(when).temporal_rules() {
             let head = rule.head.relation;
             if head == pattern.relation {
                 claims.push(LineageClaim::Fails(rule.span, pattern.clone(), when));
@@ -432,8 +429,7 @@ impl Explainer<'_> {
     }
 
     fn explain_failure(&self, span: Span, pattern: &FactPattern, when: RunPoint) -> Justification {
-        let deductive = true;
-        let is_deductive = self.moment(when).deriving(deductive).any(|rule| rule.span == span);
+        let is_deductive = self.moment(when).deductive_rules().any(|rule| rule.span == span);
         let rule_failures = self.failures(span, pattern, when).into_iter();
         let premises = rule_failures.map(|failure| match failure {
             RuleFailure::Missing(pattern) => self.claim_absent(&pattern, when),

@@ -1,7 +1,7 @@
 //! Plants mistakes in the translation of rules that no run of a small instance fires, and checks
 //! that the audit finds them.
 
-use super::{Audit, audit_proof, examine, network};
+use super::{Audit, ProofOrigin, audit_proof, examine, network};
 use crate::claims::Prover;
 use crate::smt::terms::Theory;
 use crate::theory::RUNS;
@@ -152,8 +152,8 @@ fn a_run_with_the_numbers_of_the_solver_refutes_a_false_conclusion() {
         theory: RUNS,
     };
 
-    let contradiction =
-        audit_proof(task, true, &Budget::default()).expect_err("a weight of 51 violates it");
+    let contradiction = audit_proof(task, ProofOrigin::Prover, &Budget::default())
+        .expect_err("a weight of 51 violates it");
     assert!(contradiction.contains("it concluded `never late`"), "{contradiction}");
 }
 

@@ -18,6 +18,7 @@ use dedalus::program::cube::Aspect;
 use dedalus::program::{Fact, NodeId, Program, PropertyKind};
 use semantics::Simulation;
 use semantics::budget::Budget;
+use semantics::snapshot::VisibleNodes;
 use std::collections::BTreeSet;
 
 const INSTANCES: u64 = 64;
@@ -95,9 +96,9 @@ impl SampledRuns {
             }
         }
 
-        let running_only = false;
         // Observers are evaluated only at the end of the run.
-        let snapshot = simulation.whole_snapshot(running_only).ok().flatten().unwrap_or_default();
+        let snapshot =
+            simulation.whole_snapshot(VisibleNodes::All).ok().flatten().unwrap_or_default();
         for (index, property) in program.properties.iter().enumerate() {
             let is_derived = !facts.rows_of((Aspect::Plain, property.relation.index())).is_empty();
             let is_observed = snapshot.iter().any(|fact| fact.relation == property.relation);

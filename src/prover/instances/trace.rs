@@ -11,6 +11,7 @@ use itertools::Itertools as _;
 use rand::RngExt as _;
 use rand::rngs::ChaCha8Rng;
 use semantics::budget::Budget;
+use semantics::snapshot::VisibleNodes;
 use semantics::{Simulation, StepRecord};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -180,9 +181,10 @@ impl RandomRun {
         if simulation.program().properties.is_empty() {
             self.snapshots.push(None);
         } else {
-            let running_only = false;
             // A snapshot is undefined only if a rule fails.
-            let Ok(Some(snapshot)) = simulation.whole_snapshot(running_only) else { return None };
+            let Ok(Some(snapshot)) = simulation.whole_snapshot(VisibleNodes::All) else {
+                return None;
+            };
             self.snapshots.push(Some(snapshot));
         }
         Some(())

@@ -2,7 +2,7 @@
 
 use super::{Simulation, StepError};
 use crate::eval::{EvalError, RuntimeError, StepResult};
-use crate::snapshot::{self, Snapshot};
+use crate::snapshot::{self, Snapshot, VisibleNodes};
 use dedalus::program::{Fact, Feature, LocatedFact, NodeId, Program, RelationId};
 use dedalus::schedule::ScheduledStep;
 use std::collections::BTreeSet;
@@ -226,15 +226,14 @@ impl Simulation<'_> {
         Ok(self.nodes[node].shown.insert(Arc::new(shown)).clone())
     }
 
-    /// Returns all facts of the current global snapshot. With `running_only`, crashed nodes are
-    /// left out. See [`Snapshot::facts`].
+    /// Returns all facts of the current global snapshot. See [`Snapshot::facts`].
     ///
     /// # Errors
     /// Fails if an observer rule fails. The rule in the error is an index into
     /// [`Program::observers`].
     pub fn whole_snapshot(
         &mut self,
-        running_only: bool,
+        nodes: VisibleNodes,
     ) -> Result<Option<BTreeSet<Fact>>, EvalError> {
         let mut shown = Vec::new();
         for node in self.program.node_ids() {
@@ -242,8 +241,7 @@ impl Simulation<'_> {
         }
         let latest = shown.iter().map(Option::as_deref).collect();
         let crashed = self.nodes.iter().map(|state| state.crashed).collect();
-        Snapshot { latest, crashed, history: &self.past.history }
-            .facts(&mut self.evaluator, running_only)
+        Snapshot { latest, crashed, history: &self.past.history }.facts(&mut self.evaluator, nodes)
     }
 
     /// Like [`Self::whole_snapshot`], but returns only the facts of one relation.
@@ -253,9 +251,9 @@ impl Simulation<'_> {
     pub fn snapshot(
         &mut self,
         relation: RelationId,
-        running_only: bool,
+        nodes: VisibleNodes,
     ) -> Result<Option<Vec<Fact>>, EvalError> {
-        let facts = self.whole_snapshot(running_only)?;
+        let facts = self.whole_snapshot(nodes)?;
         Ok(facts.map(|facts| facts.into_iter().filter(|fact| fact.relation == relation).collect()))
     }
 }

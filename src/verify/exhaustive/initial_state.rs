@@ -9,7 +9,7 @@ use crate::task::Task;
 use dedalus::program::PropertyKind;
 use dedalus::schedule::Schedule;
 use semantics::simulate::Simulation;
-use semantics::snapshot::contradicts;
+use semantics::snapshot::{VisibleNodes, contradicts};
 
 /// Evaluates the initial snapshot with the reference evaluator. Returns evidence if that makes a
 /// search unnecessary, because it violates a property, or hits a limit or a runtime error.
@@ -24,8 +24,7 @@ pub fn check(task: &Task<'_>) -> Option<Evidence> {
     evidence.statistics.states = 1;
     evidence.statistics.searches = 1;
 
-    let running_only = false;
-    let snapshot = match Simulation::new(program, &task.budget).whole_snapshot(running_only) {
+    let snapshot = match Simulation::new(program, &task.budget).whole_snapshot(VisibleNodes::All) {
         Ok(Some(snapshot)) => snapshot,
         // There is no snapshot if the first idle step of a node fails, which the search will find.
         Ok(None) => return None,

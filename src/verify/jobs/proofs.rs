@@ -12,7 +12,7 @@ use crate::plan::{JobKind, JobMethod};
 use crate::problem::{Goal, Goals, InputDomain, Problem};
 use crate::task::LARGE_SEARCH;
 use analysis::faultless::is_faultless;
-use prover::audit::{Audit, audit_proof};
+use prover::audit::{Audit, ProofOrigin, audit_proof};
 use prover::{ProofLimits, THEOREM};
 use semantics::assumptions::is_excluded;
 use tracing::info;
@@ -159,8 +159,7 @@ fn audit_in_advance(request: &JobRequest<'_, '_>, goals: &Goals) -> Option<Audit
         return None;
     }
     let task = request.problem.proof_task(goals);
-    let uses_prover = true;
-    let audit = audit_proof(task, uses_prover, request.budget).ok()?;
+    let audit = audit_proof(task, ProofOrigin::Prover, request.budget).ok()?;
     let is_complete = request.budget.check().is_ok();
     if is_complete { Some(audit) } else { None }
 }

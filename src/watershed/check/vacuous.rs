@@ -29,7 +29,7 @@ use explorer::reduction::Reductions;
 use prover::instances::InstanceGenerator;
 use semantics::budget::Budget;
 use std::collections::BTreeSet;
-use verify::probe::{BodyTruth, Prober, SMALL_SEARCH, VariableValues};
+use verify::probe::{BodyTruth, Prober, SMALL_SEARCH, SamplingGoal, VariableValues};
 use verify::{GoalStatus, ProblemAnswer, Verdict};
 
 /// The number of random instances in which a warning about a proof must be true as well.
@@ -81,18 +81,9 @@ pub struct Vacuity<'p> {
     pub obstacles: Vec<(Property, DeadRule<'p>)>,
 }
 
-/// Returns the properties that hold on this instance if `holds` is true, and otherwise those that
-/// fail on it.
-pub fn decided_properties<'p>(
-    program: &'p Program,
-    answer: &ProblemAnswer,
-    holds: bool,
-) -> Vec<&'p Property> {
-    properties_with_status(program, answer, |status| match status {
-        GoalStatus::Holds(_) => holds,
-        GoalStatus::Fails => !holds,
-        GoalStatus::NotAsked | GoalStatus::Open | GoalStatus::FailsFor(_) => false,
-    })
+/// Returns the properties that fail on this instance.
+pub fn failed_properties<'p>(program: &'p Program, answer: &ProblemAnswer) -> Vec<&'p Property> {
+    properties_with_status(program, answer, |status| status == GoalStatus::Fails)
 }
 
 /// Returns the `reachable` properties that are violated.
@@ -147,7 +138,8 @@ pub fn examine<'p>(
         rules.retain(|rule| !may_be_dead(case, rule));
     }
     tracing::debug!(rules = rules.len(), "looking for rules that never fire");
-    let (probed, dead) = dead_rules::find(&prober, &rules, counts_firings);
+    let sampling = if counts_firings { SamplingGoal::Counts } else { SamplingGoal::FirstHits };
+    let (probed, dead) = dead_rules::find(&prober, &rules, sampling);
     if counts_firings {
         vacuity.steps = probed.steps;
         vacuity.counts = rules.into_iter().zip(probed.truths).collect();

@@ -12,7 +12,7 @@ use dedalus::program::{
 };
 use dedalus::source::Span;
 use std::collections::BTreeSet;
-use verify::probe::{BodyTruth, Prober};
+use verify::probe::{BodyTruth, Prober, SamplingGoal};
 
 /// An atom with which a property reads a relation at a named node.
 #[derive(Debug, Clone, Copy)]
@@ -125,8 +125,7 @@ pub fn find<'p>(
     let program = prober.program;
     let bodies: Vec<Rule> =
         reads.iter().map(|read| any_fact_probe(program, read, read.node)).collect();
-    let wants_counts = false;
-    let sampled = prober.sample(&bodies, wants_counts).truths;
+    let sampled = prober.sample(&bodies, SamplingGoal::FirstHits).truths;
 
     let mut wrong_nodes = Vec::new();
     for ((&read, body), truth) in reads.iter().zip(bodies).zip(sampled) {
@@ -142,8 +141,9 @@ pub fn find<'p>(
         let probe = [body];
         let never_has_fact =
             !possible.contains(&read.node) || prober.probe(&probe) == [BodyTruth::Never];
-        let has_fact_in =
-            |variant: &Prober<'_>| is_seen(variant.sample(&probe, wants_counts).truths[0]);
+        let has_fact_in = |variant: &Prober<'_>| {
+            is_seen(variant.sample(&probe, SamplingGoal::FirstHits).truths[0])
+        };
         if never_has_fact && !variants.iter().any(has_fact_in) {
             wrong_nodes.push(WrongNode { read, holders });
         }
@@ -155,8 +155,7 @@ pub fn find<'p>(
 fn find_holders(read: &LocatedRead<'_>, possible: &[NodeId], prober: &Prober<'_>) -> Vec<NodeId> {
     let probes: Vec<Rule> =
         possible.iter().map(|&node| any_fact_probe(prober.program, read, node)).collect();
-    let wants_counts = false;
-    let mut truths = prober.sample(&probes, wants_counts).truths;
+    let mut truths = prober.sample(&probes, SamplingGoal::FirstHits).truths;
 
     // A relation that `never` forbids is empty everywhere, so an exhaustive search for a holder
     // pays only if the rules alone show that the node is wrong.

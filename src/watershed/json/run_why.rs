@@ -5,7 +5,7 @@ use crate::keywords::ExplainedRun;
 use dedalus::source::SourceMap;
 use schemars::JsonSchema;
 use serde::Serialize;
-use witness::trace::{TraceReason, TraceSubject};
+use witness::trace::{ShownSteps, TraceReason, TraceSubject};
 
 /// Why one condition of a property or a divergence is true in a run.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
@@ -43,8 +43,7 @@ impl RunWhyObject {
             subject.runs[0].property.map(|(property, _)| subject.program.show_property(&property));
 
         let mut objects = Vec::new();
-        let all_steps = false;
-        for topic in subject.trace(all_steps).topics {
+        for topic in subject.trace(ShownSteps::Relevant).topics {
             // Without a property, these are the runs of a divergence, and the first has the fact.
             let run = match property {
                 Some(_) => ExplainedRun::Violation,

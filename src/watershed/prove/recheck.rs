@@ -91,8 +91,8 @@ pub fn recheck(
     if contents.outcome || !properties.is_empty() {
         let contradicted =
             |why| refuse(CertificateFlaw { line: None, message: format!("internal error: {why}") });
-        let uses_axioms = true;
-        audit = audit::audit_proof(task, uses_axioms, budget).map_err(contradicted)?;
+        audit =
+            audit::audit_proof(task, audit::ProofOrigin::Prover, budget).map_err(contradicted)?;
     }
     budget.check().map_err(CertificateObjection::Inconclusive)?;
 

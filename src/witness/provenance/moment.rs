@@ -47,10 +47,14 @@ impl<'g> RankedMoment<'g> {
         self.ranks.get(fact).copied()
     }
 
-    /// If `deductive` is true, iterates over the deductive rules, which derive facts of this
-    /// moment. Otherwise, iterates over all other rules, whose facts hold later.
-    pub fn deriving(&self, deductive: bool) -> impl Iterator<Item = &'g Rule> + use<'g> {
-        self.rules.iter().filter(move |rule| (rule.kind == RuleKind::Deductive) == deductive)
+    /// Iterates over the deductive rules, which derive facts of this moment.
+    pub fn deductive_rules(&self) -> impl Iterator<Item = &'g Rule> + use<'g> {
+        self.rules.iter().filter(|rule| rule.kind == RuleKind::Deductive)
+    }
+
+    /// Iterates over the rules that are not deductive, whose facts hold later.
+    pub fn temporal_rules(&self) -> impl Iterator<Item = &'g Rule> + use<'g> {
+        self.rules.iter().filter(|rule| rule.kind != RuleKind::Deductive)
     }
 
     /// Returns the first deductive rule that derives a fact from facts of lower rank, with its

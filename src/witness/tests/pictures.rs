@@ -5,7 +5,7 @@ use dedalus::source::SourceMap;
 use report::style::Style;
 use semantics::check_lasso;
 use support::load::program;
-use witness::trace::{RecordedRun, TraceSubject};
+use witness::trace::{RecordedRun, ShownSteps, TraceSubject};
 
 /// Prints one or two lassos.
 fn draw(source: &str, schedules: &[&str], contested: Option<&str>, width: usize) -> String {
@@ -21,7 +21,8 @@ fn draw(source: &str, schedules: &[&str], contested: Option<&str>, width: usize)
         fact: contested.as_ref(),
         ..RecordedRun::new(&run.records, run.stem)
     });
-    let trace = TraceSubject::new(&p, &sources, Vec::from_iter(recorded)).trace(false);
+    let trace =
+        TraceSubject::new(&p, &sources, Vec::from_iter(recorded)).trace(ShownSteps::Relevant);
     report::trace::text(&trace, Style { width, color: false }).concat()
 }
 

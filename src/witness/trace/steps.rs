@@ -11,7 +11,7 @@ use super::support::Scope;
 use crate::provenance::rules::firings;
 use crate::reorder::senders;
 use dedalus::program::{Fact, Fault, NodeId, Program, RelationKind, RuleKind, Value, When};
-use semantics::snapshot::located;
+use semantics::snapshot::{VisibleNodes, located};
 use semantics::{Simulation, StepRecord};
 use std::cell::OnceCell;
 
@@ -430,8 +430,11 @@ fn last_facts(program: &Program, recorded: &RecordedRun<'_>) -> Facts {
         // These steps have been replayed before, so an error is not ours to report.
         let _ = simulation.deliver(&record.scheduled());
     }
-    let running_only = property.is_none_or(|(property, _)| property.kind.is_eventual());
-    let mut facts = simulation.whole_snapshot(running_only).ok().flatten().unwrap_or_default();
+    let nodes = match property {
+        Some((property, _)) => VisibleNodes::for_property(property.kind),
+        None => VisibleNodes::Running,
+    };
+    let mut facts = simulation.whole_snapshot(nodes).ok().flatten().unwrap_or_default();
 
     let is_local = property.is_some_and(|(property, _)| !program.is_global(&property));
     let violating_step = if is_local { taken.last() } else { None };

@@ -15,6 +15,7 @@ use rand::{RngExt, SeedableRng};
 use rayon::prelude::*;
 use semantics::budget::Budget;
 use semantics::log::{LogGuarantees, LoggedFault, LoggedStep};
+use semantics::snapshot::VisibleNodes;
 use semantics::{Simulation, StepRecord};
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet, BinaryHeap};
@@ -80,7 +81,7 @@ fn random_run(program: &Program, random: &mut ChaCha8Rng) -> Vec<StepRecord> {
 
 fn violates(simulation: &mut Simulation<'_>, record: &StepRecord) -> bool {
     let program = simulation.program();
-    let snapshot = simulation.whole_snapshot(false).ok().flatten().unwrap_or_default();
+    let snapshot = simulation.whole_snapshot(VisibleNodes::All).ok().flatten().unwrap_or_default();
     let observed = snapshot.iter().filter(|fact| program.relation(fact.relation).observer);
     observed
         .chain(&record.derived)

@@ -115,7 +115,8 @@ fn the_solver_allows_each_result_of_the_evaluator() {
                 sample.text
             );
             let unproved = prover::ProofTask { properties: &[], ..task(&sample, RUNS) };
-            let examined = audit::audit_proof(unproved, true, &Budget::default());
+            let examined =
+                audit::audit_proof(unproved, audit::ProofOrigin::Prover, &Budget::default());
             assert!(examined.is_ok(), "{examined:?}\n{}", sample.text);
             compared += results.len();
         }

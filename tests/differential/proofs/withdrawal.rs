@@ -3,7 +3,7 @@
 use super::task;
 use analysis::{Analysis, analyze};
 use dedalus::program::Program;
-use prover::audit::audit_proof;
+use prover::audit::{ProofOrigin, audit_proof};
 use prover::theory::RUNS;
 use semantics::budget::Budget;
 use support::generators::proof_samples::Sample;
@@ -75,7 +75,10 @@ fn a_run_that_violates_a_goal_contradicts_its_proof() {
         last(X)@next :- last(X), notin m(_);";
     for goal in ["output last;", "never last;", "finally never last;", "finally m;"] {
         let sample = read(&format!("{start} {goal}"));
-        assert!(audit_proof(task(&sample, RUNS), true, &Budget::default()).is_err(), "{goal}");
+        assert!(
+            audit_proof(task(&sample, RUNS), ProofOrigin::Prover, &Budget::default()).is_err(),
+            "{goal}"
+        );
     }
 }
 
@@ -94,7 +97,8 @@ fn counters_with_a_bound_pass_on_twenty_instances() {
         let sample = read(&format!("nodes a; up(#a); output all; keep all; {rules}"));
         assert!(sample.analysis.counters.is_empty() && sample.analysis.theorem.is_some());
         assert_eq!(
-            audit_proof(task(&sample, RUNS), true, &Budget::default()).map(|audit| audit.instances),
+            audit_proof(task(&sample, RUNS), ProofOrigin::Prover, &Budget::default())
+                .map(|audit| audit.instances),
             Ok(20),
             "{rules}"
         );

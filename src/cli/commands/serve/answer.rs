@@ -20,7 +20,7 @@ use watershed::Error;
 use watershed::check::{CheckCase, view};
 use watershed::json::Statistics;
 use web::walk::{WalkRequest, walk};
-use witness::trace::Trace;
+use witness::trace::{ShownSteps, Trace};
 
 /// The options of `check` that a request can have. None of them names a file or raises a limit.
 const ALLOWED_OPTIONS: [&str; 7] =
@@ -118,9 +118,9 @@ pub fn verdict_response(
     report: &str,
     session: &Session,
 ) -> String {
-    let all_steps = false;
-    let trace =
-        watershed::view::runs::case_traces(case).first().map(|subject| subject.trace(all_steps));
+    let trace = watershed::view::runs::case_traces(case)
+        .first()
+        .map(|subject| subject.trace(ShownSteps::Relevant));
     let runs = loadable_runs(case, trace.as_ref());
     let document = view::document(case, statistics);
     let headline = format!("{}: {}", document.headline.verdict, document.headline.meaning);

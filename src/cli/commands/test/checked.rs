@@ -14,7 +14,7 @@ use semantics::budget::{Bound, Budget};
 use verify::plan::StopCondition;
 use verify::statistics::SearchStatistics;
 use verify::{Basis, Goal, GoalStatus, Plan, ProblemAnswer, Verdict};
-use watershed::check::vacuous::decided_properties;
+use watershed::check::vacuous::failed_properties;
 use watershed::check::warnings::warnings;
 use watershed::check::{CheckCase, vacuous};
 use watershed::decide::{DecidedInstance, SilentHost};
@@ -200,8 +200,7 @@ impl<'b> CheckedProgram<'b> {
         let Some(missing) = list_missing(names, is_violated) else { return Ok(()) };
 
         let (program, answer) = self.program_and_answer();
-        let holds = false;
-        let violated: Vec<String> = decided_properties(program, answer, holds)
+        let violated: Vec<String> = failed_properties(program, answer)
             .into_iter()
             .map(|property| program.show_property(property))
             .collect();

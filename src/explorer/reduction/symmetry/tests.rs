@@ -7,7 +7,7 @@ use dedalus::syntax::load::{SourceInput, load};
 use itertools::Itertools;
 use semantics::eval::naive::Naive;
 use semantics::eval::{LocalStep, StepResult};
-use semantics::snapshot::Snapshot;
+use semantics::snapshot::{Snapshot, VisibleNodes};
 use std::collections::BTreeSet;
 
 /// Two workers send their names and two values to a hub.
@@ -86,7 +86,10 @@ fn observe(
         history,
     };
     Observation {
-        facts: snapshot.facts(evaluator, false).expect("observers").expect("a snapshot"),
+        facts: snapshot
+            .facts(evaluator, VisibleNodes::All)
+            .expect("observers")
+            .expect("a snapshot"),
         history: snapshot.history_after(evaluator, node).expect("history"),
     }
 }

@@ -17,7 +17,7 @@ use search::sorting::InsertAll;
 use search::system::{SystemOutcomes as _, TransitionError};
 use search::words::equal;
 use semantics::eval::naive::Naive;
-use semantics::snapshot::{Snapshot, contradicts};
+use semantics::snapshot::{Snapshot, VisibleNodes, contradicts};
 use std::collections::BTreeSet;
 
 /// The properties that each snapshot contradicts, by [`AsynchronousSystem::snapshot_key`].
@@ -165,10 +165,14 @@ impl AsynchronousSystem<'_> {
             }
 
             let running_only = property.kind.is_eventual() && snapshot.crashed.contains(&true);
-            let view = if running_only { &mut view_of_running } else { &mut view_of_all };
+            let (view, nodes) = if running_only {
+                (&mut view_of_running, VisibleNodes::Running)
+            } else {
+                (&mut view_of_all, VisibleNodes::All)
+            };
             let facts = match view {
                 Some(facts) => facts,
-                None => view.insert(snapshot.facts(&mut evaluator, running_only)?),
+                None => view.insert(snapshot.facts(&mut evaluator, nodes)?),
             };
             if facts.as_ref().is_some_and(|facts| contradicts(facts, property)) {
                 contradicted.push(index);

@@ -91,9 +91,8 @@ impl<'g> MomentBuilder<'_, 'g> {
 
         let mut initial = given_facts(program, time);
         if let Some(previous) = previous {
-            let deductive = false;
             let inductive_rules = previous
-                .deriving(deductive)
+                .temporal_rules()
                 .filter(|rule| global.arriving(rule.head.relation).is_none());
             for rule in inductive_rules {
                 let carried = firings(rule, None, &previous.facts, &previous.facts);

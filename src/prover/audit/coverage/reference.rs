@@ -10,7 +10,7 @@ use dedalus::program::{Fact, Feature, Program, RelationId, Rule};
 use semantics::budget::Budget;
 use semantics::eval::LocalStep as _;
 use semantics::eval::naive::{Naive, of_relation};
-use semantics::snapshot::{Snapshot, located};
+use semantics::snapshot::{Snapshot, VisibleNodes, located};
 use std::collections::BTreeSet;
 
 /// Runs the reference evaluator. Each method returns `None` after a runtime error or at a limit.
@@ -129,8 +129,7 @@ impl ReferenceRunner<'_> {
             history: facts,
         };
         let mut naive = Naive::within(&self.scratch, self.budget.clone());
-        let running_only = false;
-        snapshot.facts(&mut naive, running_only).ok()?
+        snapshot.facts(&mut naive, VisibleNodes::All).ok()?
     }
 
     /// Returns the history after these history rules have seen the step of the actor.

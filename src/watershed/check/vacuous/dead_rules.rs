@@ -8,7 +8,7 @@ use super::DeadRule;
 use super::rules::{contributing_rules, isolate_atom, written_rules};
 use dedalus::program::{Condition, Program, RelationId, Rule};
 use dedalus::source::Span;
-use verify::probe::{BodyTruth, Prober, SampledProbes};
+use verify::probe::{BodyTruth, Prober, SampledProbes, SamplingGoal};
 
 /// A possible explanation for a dead rule, which is right if the body of `probe` is never true.
 struct Hypothesis<'p> {
@@ -16,15 +16,14 @@ struct Hypothesis<'p> {
     probe: Rule,
 }
 
-/// Finds out whether each rule fires, and explains those that never do. With `counts_firings`, the
-/// random runs go on after all rules have fired.
+/// Finds out whether each rule fires, and explains those that never do.
 pub fn find<'p>(
     prober: &Prober<'_>,
     rules: &[&'p Rule],
-    counts_firings: bool,
+    sampling: SamplingGoal,
 ) -> (SampledProbes, Vec<DeadRule<'p>>) {
     let bodies: Vec<Rule> = rules.iter().map(|&rule| rule.clone()).collect();
-    let mut probed = prober.sample(&bodies, counts_firings);
+    let mut probed = prober.sample(&bodies, sampling);
 
     // One search tests the hypotheses for all rules that the random runs have missed.
     let mut missed = Vec::new();
@@ -73,8 +72,7 @@ pub fn root_cause<'p>(
     goal: RelationId,
 ) -> Option<DeadRule<'p>> {
     let rules = written_rules(contributing_rules(program, goal));
-    let counts_firings = false;
-    let (_, mut dead) = find(prober, &rules, counts_firings);
+    let (_, mut dead) = find(prober, &rules, SamplingGoal::FirstHits);
 
     let mut cause = None;
     let mut lacking = Some(goal);
