@@ -97,7 +97,7 @@ mod witness;
 
 pub use comparison::ComparedOutcomes;
 pub use judge::FairFindings;
-pub use outcomes::RunEnding;
+pub use outcomes::{RunEnding, WantedRun};
 pub use steps::FAILURE;
 
 use crate::driver::{ResumableSearch, SearchEnd};
@@ -192,9 +192,8 @@ pub struct FairSearchOptions {
     /// The `choice` relations. With `Some`, two outcomes are compared only if they have the same
     /// inputs and the same facts of these relations. The list must be empty if faults are allowed.
     pub choices: Option<Vec<RelationId>>,
-    /// Asks for a run with this ending, instead of a comparison of outcomes. If the flag is set,
-    /// the crashes and inputs of the run must match too, and otherwise only its ultimate model.
-    pub wanted: Option<(RunEnding, bool)>,
+    /// A run to look for instead of comparing outcomes.
+    pub wanted: Option<WantedRun>,
     /// Whether to use the warm-up, symmetry and orbits from the start. They only pay off in large
     /// searches, so tests set this to exercise them on small programs.
     pub is_large: bool,

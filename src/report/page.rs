@@ -6,7 +6,7 @@
 mod listing;
 
 use crate::document::{Block, Document, DocumentPart, LinkTarget, PartVisibility, Text, TextPiece};
-use crate::reasons::{ExplanationGraph, TreeLine, tree};
+use crate::reasons::{ExplanationGraph, ReasonTree, TreeLine, tree};
 use crate::rounds::RecordedRounds;
 use crate::style::Tone;
 use crate::trace::page as trace;
@@ -247,7 +247,7 @@ fn table(header: &[String], rows: &[(Tone, Vec<String>)]) -> Markup {
 
 fn explanation(reasons: &ExplanationGraph) -> Markup {
     let in_full = false;
-    let (lines, is_truncated) = tree(reasons, in_full);
+    let ReasonTree { lines, is_truncated } = tree(reasons, in_full);
     html! {
         div .tree tabindex="0" { (nested_lists(&lines)) }
         @if is_truncated {

@@ -35,9 +35,17 @@ pub struct TreeLine {
     pub text: Text,
 }
 
-/// Returns the lines of the tree below the first claim in preorder, and whether it was truncated.
-/// With `in_full`, it never is.
-pub fn tree(reasons: &ExplanationGraph, in_full: bool) -> (Vec<TreeLine>, bool) {
+/// An explanation, laid out as a tree.
+#[derive(Debug)]
+pub struct ReasonTree {
+    /// The lines in preorder.
+    pub lines: Vec<TreeLine>,
+    /// Whether lines were left out because the tree is too deep or too long.
+    pub is_truncated: bool,
+}
+
+/// Returns the tree below the first claim. With `in_full`, it is never truncated.
+pub fn tree(reasons: &ExplanationGraph, in_full: bool) -> ReasonTree {
     let mut occurrences = vec![0usize; reasons.len()];
     occurrences[ROOT] = 1;
     for &premise in reasons.iter().flat_map(|(_, premises)| premises) {
@@ -70,7 +78,7 @@ pub fn tree(reasons: &ExplanationGraph, in_full: bool) -> (Vec<TreeLine>, bool) 
         // In reverse, so that the first premise is popped first.
         stack.extend(premises.iter().rev().map(|&premise| (premise, depth + 1)));
     }
-    (lines, is_truncated)
+    ReasonTree { lines, is_truncated }
 }
 
 /// Explains the absence of a fact for which there is no failing rule to blame. The result starts

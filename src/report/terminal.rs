@@ -2,8 +2,9 @@
 
 use crate::document::{Block, Document, DocumentPart, Headline, LabeledRow, PartVisibility, Text};
 use crate::picture;
-use crate::reasons::{ExplanationGraph, tree};
+use crate::reasons::{ExplanationGraph, ReasonTree, tree};
 use crate::style::{Style, Tone};
+use crate::trace::TraceText;
 use crate::wrap::{pad, width_of, wrap_preserving_spaces};
 use itertools::Itertools;
 use witness::trace::{ShownSteps, TraceSubject};
@@ -38,10 +39,10 @@ pub fn print(document: &Document<'_>, style: Style, verbose: bool) -> String {
     if let Some(subject) = leading_trace(document) {
         // The claim of this trace (what it shows, such as the violated property) spells out the
         // headline, so it comes before the summary.
-        let [claim, steps] = writer.render_trace(subject);
+        let TraceText { claim, body } = writer.render_trace(subject);
         writer.output.push_str(&claim);
         writer.write_paragraphs("  ", &document.summary);
-        writer.output.push_str(&steps);
+        writer.output.push_str(&body);
         parts = &parts[1..];
     } else {
         writer.write_paragraphs("  ", &document.summary);
@@ -139,8 +140,7 @@ impl Writer {
         }
     }
 
-    /// Returns the claim of a trace and the rest of it.
-    fn render_trace(&self, subject: &TraceSubject<'_>) -> [String; 2] {
+    fn render_trace(&self, subject: &TraceSubject<'_>) -> TraceText {
         let width = self.style.width.clamp(MIN_WIDTH, MAX_WIDTH);
         crate::trace::text(
             &subject.trace(ShownSteps::all_if(self.verbose)),
@@ -174,7 +174,7 @@ impl Writer {
     }
 
     fn write_tree(&mut self, reasons: &ExplanationGraph) {
-        let (lines, is_truncated) = tree(reasons, self.verbose);
+        let ReasonTree { lines, is_truncated } = tree(reasons, self.verbose);
         for line in lines {
             let indent = "  ".repeat(line.depth.min(MAX_INDENTED_DEPTH));
             self.write_line(&format!("{indent}{}", line.text.plain(usize::MAX)));

@@ -22,9 +22,24 @@ pub const MAX_STEPS: usize = 800;
 /// The number of rows on which each candidate layout is tried.
 const SAMPLE_ROWS: usize = 100;
 
-/// Renders a trace for a terminal. Returns the claim and the rest separately, so that the caller
-/// can put a summary between them.
-pub fn text(trace: &Trace, style: Style) -> [String; 2] {
+/// A trace as text, in two parts so that a summary can go between them.
+#[derive(Debug)]
+pub struct TraceText {
+    /// What the trace shows, such as the violated property.
+    pub claim: String,
+    /// The steps, the final state and the reasons.
+    pub body: String,
+}
+
+impl TraceText {
+    /// Returns the claim, followed by the body.
+    pub fn concat(self) -> String {
+        self.claim + &self.body
+    }
+}
+
+/// Renders a trace for a terminal.
+pub fn text(trace: &Trace, style: Style) -> TraceText {
     let layout = Layout::most_compact(trace, style.width);
     let mut steps = step_lines(trace, layout, style);
     steps.extend(final_state_lines(trace, style));
@@ -37,7 +52,7 @@ pub fn text(trace: &Trace, style: Style) -> [String; 2] {
             body.push_str(&join_lines(paragraph));
         }
     }
-    [join_lines(claim_lines(trace, style.width)), body]
+    TraceText { claim: join_lines(claim_lines(trace, style.width)), body }
 }
 
 fn join_lines(lines: Vec<String>) -> String {

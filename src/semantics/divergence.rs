@@ -33,7 +33,7 @@ pub fn check_faults(program: &Program, schedule: &Schedule) -> Result<(), ClaimE
 }
 
 /// Checks that two runs show that `program` is diffluent, which means that its fair runs can have
-/// different outcomes. `fact` becomes permanently true in the first run only.
+/// different outcomes. `fact` becomes permanently true in `holding` only.
 ///
 /// Each node must get the same inputs from `may` rules in both runs.
 ///
@@ -46,9 +46,9 @@ pub fn check_faults(program: &Program, schedule: &Schedule) -> Result<(), ClaimE
 pub fn check_divergence(
     program: &Program,
     fact: &LocatedFact,
-    runs: [&LassoRun; 2],
+    holding: &LassoRun,
+    lacking: &LassoRun,
 ) -> Result<(), ClaimError> {
-    let [holding, lacking] = runs;
     if !holding.holds(fact) {
         return Err(ClaimError::WrongOutcome { fact: fact.clone(), claimed: true });
     }
@@ -75,7 +75,7 @@ pub fn check_divergence(
     if program.choices.is_empty() || only_one_has_faults {
         return Ok(());
     }
-    if let Some(node) = runs.iter().find_map(|run| run.crashed().pop_first()) {
+    if let Some(node) = [holding, lacking].iter().find_map(|run| run.crashed().pop_first()) {
         return Err(ClaimError::Crashed(node));
     }
     let holding_choices = holding.ultimate_of(&program.choices);

@@ -43,7 +43,12 @@ pub struct Snapshot<'s> {
 /// except that `during` decides about events and about the facts that an arrival made true or
 /// false. For example, it shows a table after the update that a message caused, and the message
 /// too.
-pub fn shown(program: &Program, [before, during, after]: [&BTreeSet<Fact>; 3]) -> BTreeSet<Fact> {
+pub fn shown(
+    program: &Program,
+    before: &BTreeSet<Fact>,
+    during: &BTreeSet<Fact>,
+    after: &BTreeSet<Fact>,
+) -> BTreeSet<Fact> {
     let is_shown = |fact: &&Fact| {
         let has_happened =
             program.is_event(fact.relation) || before.contains(fact) != during.contains(fact);

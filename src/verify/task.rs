@@ -6,7 +6,7 @@
 
 use dedalus::program::{Program, RelationId};
 pub use explorer::liveness::OutcomeDetail;
-use explorer::liveness::RunEnding;
+use explorer::liveness::WantedRun;
 use explorer::reduction::Reductions;
 use semantics::budget::Budget;
 
@@ -86,20 +86,6 @@ pub(crate) enum TaskEnd {
     Finished,
     /// It was ended early, so another search may still decide the goals that it left open.
     Dismissed,
-}
-
-/// Describes a fair run that a search should return in [`crate::Evidence::run`].
-#[derive(Debug, Clone)]
-pub(crate) struct WantedRun {
-    pub ending: RunEnding,
-    /// Whether the crashed nodes and the inputs of `ending` must match too, besides its model.
-    pub is_exact: bool,
-}
-
-impl WantedRun {
-    pub fn accepts(&self, ending: &RunEnding) -> bool {
-        if self.is_exact { *ending == self.ending } else { ending.model == self.ending.model }
-    }
 }
 
 /// A program to search. Its goals are its properties and, if it has outputs, its outcome.

@@ -5,10 +5,11 @@ use crate::knowledge::{Evidence, RunEnding, UltimateModel};
 use crate::plan::Plan;
 use crate::problem::Problem;
 use crate::scheduler::{SchedulerContext, search_without_replay};
+use crate::task::Task;
 pub use crate::task::{ExhaustiveOptions, OutcomeDetail};
-use crate::task::{Task, WantedRun};
 use dedalus::program::Program;
 use dedalus::schedule::Schedule;
+use explorer::liveness::WantedRun;
 use search::explore::SearchProgress;
 use semantics::budget::Budget;
 

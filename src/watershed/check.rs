@@ -24,11 +24,36 @@ use verify::small_instances::SearchedInstances;
 use verify::valuations::SearchedCases as Cases;
 use verify::{Goal, GoalStatus, ProblemAnswer, Verdict};
 
+/// The command that asked for a [`CheckCase`], on which some rows and advice depend.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum CheckCommand {
+    /// `watershed check`
+    Check,
+    /// `watershed explore`
+    Explore,
+    /// `watershed prove`
+    Prove,
+    /// `watershed test`
+    Test,
+}
+
+impl CheckCommand {
+    /// Returns the name that a user types.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Check => "check",
+            Self::Explore => "explore",
+            Self::Prove => "prove",
+            Self::Test => "test",
+        }
+    }
+}
+
 /// A program and the answer of `check` or `explore`, with everything that the output shows.
 #[derive(Debug, Clone, Copy)]
 pub struct CheckCase<'a> {
-    /// The name of the command, such as `check`.
-    pub command: &'a str,
+    /// The command that asked for the answer.
+    pub command: CheckCommand,
     /// The files, as the user wrote them.
     pub files: &'a [String],
     /// The arguments that pass the program to another command, quoted for a shell.
@@ -66,10 +91,12 @@ pub struct CheckCase<'a> {
 impl<'a> CheckCase<'a> {
     /// Creates the case of an answer about a single instance, without explanations.
     pub fn new(
-        command: &'a str,
-        [files, shell_words]: [&'a [String]; 2],
+        command: CheckCommand,
+        files: &'a [String],
+        shell_words: &'a [String],
         sources: &'a SourceMap,
-        (program, analysis): (&'a Program, &'a Analysis),
+        program: &'a Program,
+        analysis: &'a Analysis,
         answer: &'a ProblemAnswer,
     ) -> Self {
         CheckCase {

@@ -4,8 +4,8 @@
 //! methods do: [`load`](crate::load) and [`decide`](crate::decide). It adds only what needs a
 //! process of its own, such as signals, checkpoints and other machines.
 
-use crate::check::vacuous;
 use crate::check::warnings::warnings;
+use crate::check::{CheckCommand, vacuous};
 use crate::decide::SilentHost;
 use crate::limits::{CheckerLimits, MAX_FAULTS};
 use crate::load::LoadedProgram;
@@ -256,7 +256,7 @@ impl Checker {
     /// Returns an error if the program or a setting is invalid, if there are no nodes to run, if a
     /// rule fails in a reachable step, or if a declared type breaks its laws.
     pub fn check(&self) -> Result<Answer, Error> {
-        self.answer_for_instance("check", Plan::CHECK)
+        self.answer_for_instance(CheckCommand::Check, Plan::CHECK)
     }
 
     /// Finds all outcomes by exhaustive search, like `watershed explore`.
@@ -264,7 +264,7 @@ impl Checker {
     /// # Errors
     /// Returns the same errors as [`Self::check`].
     pub fn explore(&self) -> Result<Answer, Error> {
-        self.answer_for_instance("explore", Plan::EXPLORE)
+        self.answer_for_instance(CheckCommand::Explore, Plan::EXPLORE)
     }
 
     /// Looks for a proof for every network and every input, and for a counterexample, like
@@ -332,13 +332,12 @@ impl Checker {
     }
 
     /// Answers `check` or `explore`, which differ only in their plan.
-    fn answer_for_instance(&self, command: &str, plan: Plan) -> Result<Answer, Error> {
+    fn answer_for_instance(&self, command: CheckCommand, plan: Plan) -> Result<Answer, Error> {
         let start = Instant::now();
         let budget = self.limits.budget_from(start);
         let subject = self.load()?;
         let decided = self.decide(&subject, plan, &budget, &mut SilentHost)?;
-        let no_file_names = Default::default();
-        let mut case = decided.case(command, &no_file_names);
+        let mut case = decided.case(command, &[], &[]);
 
         // With unknown inputs, the model has only one of many valuations. Its runs can explain why
         // a `reachable` property fails. Otherwise we do not look for vacuity, because a rule that

@@ -3,7 +3,7 @@
 //! The public methods and the commands all come through here, so they agree on verdicts and on
 //! which programs they reject.
 
-use crate::check::CheckCase;
+use crate::check::{CheckCase, CheckCommand};
 use crate::error::{no_nodes, no_solver, runtime_error_diagnostic};
 use crate::load::LoadedProgram;
 use crate::prove::question::{ProveResult, prove};
@@ -84,19 +84,14 @@ impl<'m> DecidedInstance<'m> {
     /// [`CheckCase::shell_words`].
     pub fn case<'a>(
         &'a self,
-        command: &'a str,
-        [files, shell_words]: &'a [Vec<String>; 2],
+        command: CheckCommand,
+        files: &'a [String],
+        shell_words: &'a [String],
     ) -> CheckCase<'a> {
         let Model { sources, program, analysis } = &*self.model;
         CheckCase {
             valuations: self.valuations.as_ref(),
-            ..CheckCase::new(
-                command,
-                [files, shell_words],
-                sources,
-                (program, analysis),
-                &self.answer,
-            )
+            ..CheckCase::new(command, files, shell_words, sources, program, analysis, &self.answer)
         }
     }
 }

@@ -8,7 +8,7 @@ use analysis::{Analysis, Class};
 use blazes::coordinate::answer::plan_name;
 use blazes::coordinate::rewrite::{ChannelGraph, CoordinationPlan, SealMethod, rewrite};
 use blazes::coordinate::{
-    Aim, CoordinateAnswer, Coordinated, MeasuredRun, PlanFailure, PlanResult, Prices,
+    Aim, CoordinateAnswer, Coordinated, MeasuredRun, PlanCriteria, PlanFailure, PlanResult, Prices,
     check_full_rewrite, coordinate, seal_everything,
 };
 use dedalus::program::Program;
@@ -114,7 +114,7 @@ fn least(subject: &Subject) -> Option<CoordinateAnswer> {
         program,
         analysis,
         trees,
-        (Prices::default(), &[]),
+        PlanCriteria::default(),
         &budget(),
         ExhaustiveOptions::default(),
         &mut |_| (),

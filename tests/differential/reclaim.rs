@@ -8,7 +8,7 @@
 mod facts;
 mod replaced;
 
-use edelweiss::question::{ReclaimAnswer, ReclaimOptions, reclaim_without_panic};
+use edelweiss::question::{MessageFaults, ReclaimAnswer, ReclaimOptions, reclaim_without_panic};
 use edelweiss::relations::RelationTable;
 use edelweiss::storage::{StorageUse, measure_storage};
 use edelweiss::uses::ReclaimMutation;
@@ -22,14 +22,18 @@ const FOLDER: &str = "benchmarks/programs/reclamation";
 
 const MAX_STATES: usize = 10_000;
 
-fn reclaimed(text: &str, faults: [u32; 2], mutation: Option<ReclaimMutation>) -> ReclaimAnswer {
+fn reclaimed(
+    text: &str,
+    faults: MessageFaults,
+    mutation: Option<ReclaimMutation>,
+) -> ReclaimAnswer {
     reclaimed_within(MAX_STATES, text, faults, mutation)
 }
 
 fn reclaimed_within(
     max_states: usize,
     text: &str,
-    faults: [u32; 2],
+    faults: MessageFaults,
     mutation: Option<ReclaimMutation>,
 ) -> ReclaimAnswer {
     let (read, trees) = Source::text(text).read_trees();
@@ -64,7 +68,12 @@ fn the_expected_logs_lose_entries() {
         let name = file.display();
         // Comparing the outputs of this program takes more states than the others need.
         let max_states = if file.ends_with("broadcast.ded") { 10 * MAX_STATES } else { MAX_STATES };
-        let answer = reclaimed_within(max_states, &text, [1, 1], None);
+        let answer = reclaimed_within(
+            max_states,
+            &text,
+            MessageFaults { omissions: 1, duplications: 1 },
+            None,
+        );
         let expected =
             line(&text, "reclaim").unwrap_or_else(|| panic!("{name} has no line `// reclaim:`"));
         let mut parts = expected.split("; ");
@@ -105,7 +114,7 @@ fn the_expected_logs_lose_entries() {
         if is_open {
             open.push(file.file_stem().expect("a name").display().to_string());
         }
-        let [Some(before), Some(after)] = &answer.storage else {
+        let (Some(before), Some(after)) = (&answer.storage_before, &answer.storage_after) else {
             panic!("{name}: the storage is not measured")
         };
         for log in answer.written.plan.freed.keys() {
@@ -168,8 +177,9 @@ fn the_checks_notice_each_missing_condition() {
         (ReclaimMutation::Returns, "once.ded"),
     ] {
         let text = program(name);
-        assert!(reclaimed(&text, [0, 1], None).difference().is_none(), "{name}");
-        let wrong = reclaimed(&text, [0, 1], Some(mutation));
+        let one_duplication = MessageFaults { omissions: 0, duplications: 1 };
+        assert!(reclaimed(&text, one_duplication, None).difference().is_none(), "{name}");
+        let wrong = reclaimed(&text, one_duplication, Some(mutation));
         assert!(
             wrong.difference().is_some(),
             "{mutation:?} is not noticed in {name}:\n{}",
@@ -182,8 +192,8 @@ fn the_checks_notice_each_missing_condition() {
 #[test]
 fn the_measured_storage_shows_missing_conditions() {
     let end = |text: &str, mutation| {
-        let answer = reclaimed(text, [0, 0], mutation);
-        let [_, after] = answer.storage;
+        let answer = reclaimed(text, MessageFaults::NONE, mutation);
+        let after = answer.storage_after;
         after.expect("a run that repeats itself").end
     };
     let [relay, forward] = ["relay.ded", "forward.ded"].map(program);
@@ -203,8 +213,8 @@ fn the_measured_storage_shows_missing_conditions() {
         );
     }
     let ordered = |mutation| {
-        let answer = reclaimed(orders, [0, 0], mutation);
-        let [_, after] = answer.storage;
+        let answer = reclaimed(orders, MessageFaults::NONE, mutation);
+        let after = answer.storage_after;
         after.expect("a run that repeats itself").relations.get("ordered").copied().unwrap_or(0)
     };
     assert!(ordered(Some(ReclaimMutation::IgnoreNegationInUses)) > ordered(None));

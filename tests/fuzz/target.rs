@@ -17,7 +17,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 use verify::{Basis, Plan, Problem, ProblemAnswer, decide};
-use watershed::check::{CheckCase, view};
+use watershed::check::{CheckCase, CheckCommand, view};
 use watershed::json::Statistics;
 use witness::file;
 
@@ -222,7 +222,7 @@ fn checked(text: &str, limits: &Limits, trail: &mut Trail) {
 fn paged((sources, program, analysis): (&SourceMap, &Program, &Analysis), answer: &ProblemAnswer) {
     let files = ["fuzz.ded".to_string()];
     let case = CheckCase {
-        command: "check",
+        command: CheckCommand::Check,
         files: &files,
         shell_words: &files,
         sources,
@@ -238,8 +238,12 @@ fn paged((sources, program, analysis): (&SourceMap, &Program, &Analysis), answer
         instance: None,
         valuations: None,
     };
-    let page =
-        page::write(&view::document(&case, &Statistics::default()), case.command, &files, true);
+    let page = page::write(
+        &view::document(&case, &Statistics::default()),
+        case.command.name(),
+        &files,
+        true,
+    );
     assert!(page.ends_with("</html>\n"));
     for (element, times) in
         [("<script", 0), ("<style", 1), ("<img", 0), ("<iframe", 0), ("<link", 0)]

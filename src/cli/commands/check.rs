@@ -27,8 +27,8 @@ use verify::family::{CaseWatcher, expect_program};
 use verify::read::{Model, ReadResult};
 use verify::scheduler::{SchedulerContext, decide_in};
 use verify::{Plan, Problem, ProblemAnswer};
-use watershed::check::CheckCase;
 use watershed::check::sizes::SizeSweep;
+use watershed::check::{CheckCase, CheckCommand};
 use watershed::decide::Host;
 use watershed::error::both;
 use watershed::{Checker, Error};
@@ -94,8 +94,13 @@ pub struct QuestionOptions {
 
 /// Runs `watershed check`.
 pub fn run(arguments: &CheckArguments, session: &mut Session) -> Result<Exit, Error> {
-    let mut request =
-        CheckRequest::new("check", &arguments.program, &arguments.question, Plan::CHECK, session)?;
+    let mut request = CheckRequest::new(
+        CheckCommand::Check,
+        &arguments.program,
+        &arguments.question,
+        Plan::CHECK,
+        session,
+    )?;
     for name in &arguments.property {
         request.checker = request.checker.property(name);
     }
@@ -107,7 +112,7 @@ pub fn run(arguments: &CheckArguments, session: &mut Session) -> Result<Exit, Er
 
 /// A command line of `check` or `explore` with valid options.
 pub(super) struct CheckRequest<'a> {
-    pub command: &'a str,
+    pub command: CheckCommand,
     /// The program, with the limits on faults.
     pub program: ProgramOptions,
     pub question: &'a QuestionOptions,
@@ -124,7 +129,7 @@ pub(super) struct CheckRequest<'a> {
 impl<'a> CheckRequest<'a> {
     /// Reads the options. Returns an error if one is invalid.
     pub fn new(
-        command: &'a str,
+        command: CheckCommand,
         program: &ProgramOptions,
         question: &'a QuestionOptions,
         plan: Plan,
@@ -194,7 +199,7 @@ impl<'a> CheckRequest<'a> {
     fn start_backend(&self, model: &Model, session: &mut Session) -> Result<ProcessRole, Error> {
         // A key has the settings that must match in order to resume or share a search. The only
         // limit among them is `max_facts`, because it changes what a local step derives.
-        let command = self.command;
+        let command = self.command.name();
         let max_facts = self.budget.max_facts;
         let plan = self.checker.plan(self.plan);
         let goals = self.checker.problem(model)?.goals;
@@ -251,9 +256,11 @@ impl CaseWatcher for CommandHost<'_> {
         let shell_words = options.shell_words();
         let case = CheckCase::new(
             self.request.command,
-            [&files, &shell_words],
+            &files,
+            &shell_words,
             &read.sources,
-            (program, analysis),
+            program,
+            analysis,
             answer,
         );
         set_fallback(self.request, &case, self.session);
@@ -274,12 +281,13 @@ impl Host for CommandHost<'_> {
         let files = request.program.names();
         let shell_words = request.program.shell_words();
         let on_interim = &mut |answer: &ProblemAnswer| {
-            let program = (&model.program, &model.analysis);
             let case = CheckCase::new(
                 request.command,
-                [&files, &shell_words],
+                &files,
+                &shell_words,
                 &model.sources,
-                program,
+                &model.program,
+                &model.analysis,
                 answer,
             );
             // One size that holds says nothing about the rest of a range.

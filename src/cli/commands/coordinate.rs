@@ -86,8 +86,8 @@ pub fn run(arguments: &CoordinateArguments, session: &mut Session) -> Result<Exi
     let answered = if arguments.full {
         coordinate::check_without_plan(program, analysis, &budget, options, &mut progress)
     } else {
-        let goal = (prices, aims.as_slice());
-        coordinate::coordinate(program, analysis, &trees, goal, &budget, options, &mut progress)
+        let criteria = coordinate::PlanCriteria { prices, wanted: &aims };
+        coordinate::coordinate(program, analysis, &trees, criteria, &budget, options, &mut progress)
     };
     let answered = answered.map_err(|error| Error::failing_rule(sources, program, &error))?;
 

@@ -6,6 +6,7 @@ use crate::session::Session;
 use crate::session::options::ProgramOptions;
 use verify::Plan;
 use watershed::Error;
+use watershed::check::CheckCommand;
 
 /// The arguments of `watershed explore`.
 #[derive(Debug, clap::Args)]
@@ -19,5 +20,6 @@ pub struct ExploreArguments {
 /// Runs `watershed explore`.
 pub fn run(arguments: &ExploreArguments, session: &mut Session) -> Result<Exit, Error> {
     let ExploreArguments { program, question } = arguments;
-    CheckRequest::new("explore", program, question, Plan::EXPLORE, session)?.run(session)
+    CheckRequest::new(CheckCommand::Explore, program, question, Plan::EXPLORE, session)?
+        .run(session)
 }

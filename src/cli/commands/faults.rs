@@ -19,8 +19,8 @@ use dedalus::source::SourceMap;
 use ldfi::json::FaultsObject;
 use ldfi::json::why::WhyObject;
 use ldfi::keywords::RoundsRun;
-use ldfi::view::FaultsCase;
-use ldfi::why::{RoundsExplanation, why};
+use ldfi::view::{FactExplanation, FaultsCase};
+use ldfi::why::why;
 use ldfi::{
     CrashMode, FaultSet, FaultsAnswer, FaultsQuestion, LdfiVerdict, MAX_LINEAGE_RUNS,
     Specification, Sweep, VerdictRule, investigate, sweep, view,
@@ -233,14 +233,6 @@ struct FaultsReport {
     why: Option<FactExplanation>,
 }
 
-/// The explanation for `--why`.
-struct FactExplanation {
-    fact: String,
-    /// The name of the run in the report: `failure-free` or `counterexample`.
-    run: RoundsRun,
-    why: RoundsExplanation,
-}
-
 /// Explains a fact in a counterexample that loses it, or else in the failure-free run. Returns
 /// `None` if there is no run or no time.
 fn explain(
@@ -278,7 +270,7 @@ fn explain(
         }
         None => (RoundsRun::FailureFree, failure_free, &no_faults),
     };
-    let why = why(program, &question.specification, (execution, faults), &fact, budget).ok()?;
+    let why = why(program, &question.specification, execution, faults, &fact, budget).ok()?;
     Some(FactExplanation { fact: program.show_global_fact(&fact), run, why })
 }
 
@@ -300,16 +292,13 @@ impl CommandAnswer for FaultsReport {
 
     fn document(&self, _: &Statistics) -> Document<'_> {
         let FaultsReport { sources, program, question, answer, sweep, why, .. } = self;
-        let why = why.as_ref().map(|FactExplanation { fact, run, why }| {
-            (fact.as_str(), *run == RoundsRun::Counterexample, why)
-        });
         view::document(&FaultsCase {
             sources,
             program,
             question,
             answer,
             sweep: sweep.as_ref(),
-            why,
+            why: why.as_ref(),
         })
     }
 

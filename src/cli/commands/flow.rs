@@ -96,7 +96,8 @@ impl CommandAnswer for FlowReport {
 
     fn object(&self, diagnostics: Vec<DiagnosticObject>, statistics: Statistics) -> impl Serialize {
         FlowObject::new(
-            (&self.described, &self.examined),
+            &self.described,
+            &self.examined,
             &self.sources,
             self.files.clone(),
             diagnostics,

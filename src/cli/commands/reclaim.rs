@@ -10,7 +10,7 @@ use crate::session::options::{ProgramOptions, parse_count};
 use dedalus::program::unsupported;
 use edelweiss::json::ReclaimObject;
 use edelweiss::keywords::ReclaimVerdict;
-use edelweiss::question::{ReclaimOptions, reclaim};
+use edelweiss::question::{MessageFaults, ReclaimOptions, reclaim};
 use edelweiss::view;
 use edelweiss::view::ReclaimCase;
 use report::document::{Document, Headline};
@@ -55,10 +55,10 @@ pub fn run(arguments: &ReclaimArguments, session: &mut Session) -> Result<Exit, 
         let number = parse_count(option, text, &mut errors).unwrap_or(1);
         u32::try_from(number).unwrap_or(u32::MAX)
     };
-    let faults = [
-        limit("--omissions", &arguments.omissions),
-        limit("--duplications", &arguments.duplications),
-    ];
+    let faults = MessageFaults {
+        omissions: limit("--omissions", &arguments.omissions),
+        duplications: limit("--duplications", &arguments.duplications),
+    };
     arguments.program.reading.reject_replaced_facts("reclaim", &mut errors);
     Error::if_any(errors)?;
     let budget = session.budget(&limits);

@@ -99,13 +99,9 @@ impl OutcomeReplayer<'_, '_> {
         options: &FairSearchOptions,
         coverage: StemCoverage,
     ) -> Result<ComparedOutcomes, Bound> {
-        let Some((wanted, compares_crashes_and_inputs)) = &options.wanted else {
-            return self.compare(options, coverage);
-        };
-        if *compares_crashes_and_inputs {
-            self.find_ending(&|ending| ending == wanted)
-        } else {
-            self.find_ending(&|ending| ending.model == wanted.model)
+        match &options.wanted {
+            Some(wanted) => self.find_ending(&|ending| wanted.accepts(ending)),
+            None => self.compare(options, coverage),
         }
     }
 

@@ -55,7 +55,7 @@ pub use aim::{Aim, KnownModels, PrintedModel};
 pub use limits::{LossRegression, PlanRobustness, check_robustness};
 pub use price::{MeasuredRun, Price, Prices};
 pub use search::{
-    CoordinateAnswer, Coordinated, PlanAttempt, PlanResult, check_full_rewrite, check_without_plan,
-    coordinate, seal_everything,
+    CoordinateAnswer, Coordinated, PlanAttempt, PlanCriteria, PlanResult, check_full_rewrite,
+    check_without_plan, coordinate, seal_everything,
 };
 pub use trial::{PlanCheck, PlanFailure};

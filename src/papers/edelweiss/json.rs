@@ -216,8 +216,10 @@ fn storage_object(case: &ReclaimCase<'_>) -> Option<StorageObject> {
         peak_exact: stored.is_exact,
         relations: stored.relations.clone(),
     };
-    let [before, after] = &case.answer.storage;
-    Some(StorageObject { before: before.as_ref().map(object), after: after.as_ref().map(object) })
+    Some(StorageObject {
+        before: case.answer.storage_before.as_ref().map(object),
+        after: case.answer.storage_after.as_ref().map(object),
+    })
 }
 
 fn check_object(checks: &ReclaimChecks) -> ReclaimCheckObject {

@@ -35,14 +35,25 @@ use watershed::equiv::question::{
 };
 use watershed::rewrite::names::UsedNames;
 
-/// No omissions and no duplications.
-const NO_FAULTS: [u32; 2] = [0, 0];
+/// How many message faults a run may have.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub struct MessageFaults {
+    /// The maximum number of omissions.
+    pub omissions: u32,
+    /// The maximum number of duplications.
+    pub duplications: u32,
+}
+
+impl MessageFaults {
+    /// No omissions and no duplications.
+    pub const NONE: Self = MessageFaults { omissions: 0, duplications: 0 };
+}
 
 /// Options for `reclaim`.
 #[derive(Debug, Clone, Copy)]
 pub struct ReclaimOptions {
     /// The numbers of omissions and duplications with which the programs are also compared.
-    pub faults: [u32; 2],
+    pub faults: MessageFaults,
     /// Options for the searches.
     pub instance: ExhaustiveOptions,
     /// A condition that is switched off, for tests.
@@ -85,8 +96,10 @@ pub struct ReclaimAnswer {
     pub written: ReclaimedProgram,
     /// The declared keys and seals that do not hold.
     pub broken: Vec<ReplayedViolation>,
-    /// The storage before and after, if there is a new program and it could be measured.
-    pub storage: [Option<StorageUse>; 2],
+    /// The storage of the original program, if there is a new one and it could be measured.
+    pub storage_before: Option<StorageUse>,
+    /// The storage of the new program, if there is one and it could be measured.
+    pub storage_after: Option<StorageUse>,
     /// The checks of the new program. `None` if there is none, or if an earlier check was stopped.
     pub checks: Option<ReclaimChecks>,
     /// The limit that stopped a check.
@@ -217,7 +230,7 @@ impl ReclaimedProgram {
             // The program may now have a cycle through negation. Then the memory stays as it is.
             let names = UsedNames::of(&program, &trees);
             let compressed = print_items(ranges::compress(&relations, items, memory, &names));
-            let (read, _) = read_like(&compressed, original, NO_FAULTS);
+            let (read, _) = read_like(&compressed, original, MessageFaults::NONE);
             if read.program.is_some() {
                 self.text = compressed;
                 self.ranges.push(memory.clone());
@@ -228,7 +241,7 @@ impl ReclaimedProgram {
     }
 
     fn reread(&self, original: &Program) -> (Program, Vec<Ast>) {
-        let (read, trees) = read_like(&self.text, original, NO_FAULTS);
+        let (read, trees) = read_like(&self.text, original, MessageFaults::NONE);
         let Some((program, _)) = read.program else {
             let error = read.diagnostics.iter().find(|diagnostic| diagnostic.is_error());
             let message = error.map_or("", |error| &error.message);
@@ -257,7 +270,7 @@ fn print_items(items: Vec<Item>) -> String {
 fn read_like(
     text: &str,
     program: &Program,
-    [omissions, duplications]: [u32; 2],
+    MessageFaults { omissions, duplications }: MessageFaults,
 ) -> (ReadResult, Vec<Ast>) {
     let input = SourceInput::Text { name: "<reclaimed>".to_string(), text: text.to_string() };
     let faults =
@@ -291,7 +304,7 @@ impl<'p> Side<'p> {
         Side { text: print_items(items), program }
     }
 
-    fn read(&self, faults: [u32; 2]) -> (Model, RelationTable) {
+    fn read(&self, faults: MessageFaults) -> (Model, RelationTable) {
         let (read, trees) = read_like(&self.text, self.program, faults);
         let Some((program, analysis)) = read.program else {
             unreachable!("internal error: a program without its promises has errors");
@@ -303,7 +316,7 @@ impl<'p> Side<'p> {
 
 /// Returns the program before, and the one with this text.
 fn both_sides<'p>(program: &'p Program, trees: &[Ast], text: &str) -> [Side<'p>; 2] {
-    let (_, new_trees) = read_like(text, program, NO_FAULTS);
+    let (_, new_trees) = read_like(text, program, MessageFaults::NONE);
     let old_items = watershed::rewrite::merged_items(program, trees);
     let new_items = new_trees.into_iter().flat_map(|tree| tree.items).collect();
     [Side::new(old_items, program), Side::new(new_items, program)]
@@ -317,7 +330,7 @@ pub struct ReclaimChecks {
     /// Whether each outcome with faults is one that the program before can have, with the numbers
     /// of omissions and duplications. If a limit stopped this, there are more comparisons with
     /// fewer faults.
-    pub faults: Vec<([u32; 2], OutputCheck)>,
+    pub faults: Vec<(MessageFaults, OutputCheck)>,
 }
 
 impl ReclaimChecks {
@@ -348,7 +361,7 @@ pub fn recheck(
     watch: &mut dyn FnMut(SearchProgress),
 ) -> Result<ReclaimChecks, Box<RuntimeFailure>> {
     let sides = both_sides(program, trees, text);
-    let mut compare = |faults: [u32; 2], demand| -> Result<OutputCheck, Box<RuntimeFailure>> {
+    let mut compare = |faults: MessageFaults, demand| -> Result<OutputCheck, Box<RuntimeFailure>> {
         let programs = sides.each_ref().map(|side| side.read(faults).0);
         let result = compare_by(&programs, demand, budget, options.instance, watch)
             .map_err(|(_, error)| error)?;
@@ -356,23 +369,31 @@ pub fn recheck(
         Ok(OutputCheck { comparison: result.comparison, models: new_models })
     };
 
-    let mut checks =
-        ReclaimChecks { outputs: compare(NO_FAULTS, EquivRequirement::Same)?, faults: Vec::new() };
+    let mut checks = ReclaimChecks {
+        outputs: compare(MessageFaults::NONE, EquivRequirement::Same)?,
+        faults: Vec::new(),
+    };
     if !matches!(checks.outputs.comparison, OutcomeComparison::Same) {
         return Ok(checks);
     }
 
     // If both kinds of faults together are too much for the budget, fall back on one kind.
-    let [omissions, duplications] = options.faults;
-    let attempts = [options.faults, [omissions, 0], [0, duplications]];
-    for faults in attempts.into_iter().unique().filter(|&faults| faults != NO_FAULTS) {
+    let attempts = [
+        options.faults,
+        MessageFaults { duplications: 0, ..options.faults },
+        MessageFaults { omissions: 0, ..options.faults },
+    ];
+    for faults in attempts.into_iter().unique().filter(|&faults| faults != MessageFaults::NONE) {
         let compared = compare(faults, EquivRequirement::Included)?;
         let is_decided = !matches!(compared.comparison, OutcomeComparison::Open(_));
         checks.faults.push((faults, compared));
         if is_decided {
             break;
         }
-        tracing::info!(?faults, "a limit stopped the comparison with omissions and duplications");
+        tracing::info!(
+            faults = ?[faults.omissions, faults.duplications],
+            "a limit stopped the comparison with omissions and duplications"
+        );
     }
     Ok(checks)
 }
@@ -413,16 +434,22 @@ pub fn reclaim_without_panic(
     watch: &mut dyn FnMut(SearchProgress),
 ) -> Result<ReclaimAnswer, Box<RuntimeFailure>> {
     let written = write(program, trees, options.mutation);
-    let storage = if written.plan.freed.is_empty() {
+    let [storage_before, storage_after] = if written.plan.freed.is_empty() {
         [None, None]
     } else {
         both_sides(program, trees, &written.text).map(|side| {
-            let (model, relations) = side.read(NO_FAULTS);
+            let (model, relations) = side.read(MessageFaults::NONE);
             measure_storage(&model.program, &relations, budget)
         })
     };
-    let mut answer =
-        ReclaimAnswer { written, broken: Vec::new(), storage, checks: None, bound: None };
+    let mut answer = ReclaimAnswer {
+        written,
+        broken: Vec::new(),
+        storage_before,
+        storage_after,
+        checks: None,
+        bound: None,
+    };
 
     if program.properties.iter().any(|property| property.promise.is_some()) {
         let promises = Problem::new(program, analysis)

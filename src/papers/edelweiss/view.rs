@@ -233,7 +233,7 @@ fn describe_freed_logs(case: &ReclaimCase<'_>) -> String {
 pub fn document<'a>(case: &'a ReclaimCase<'a>) -> Document<'a> {
     let answer = case.answer;
     let mut rows = Vec::new();
-    if let [Some(before), Some(after)] = &answer.storage {
+    if let (Some(before), Some(after)) = (&answer.storage_before, &answer.storage_after) {
         rows.push(LabeledRow::new("storage", describe_storage(before, after)));
     }
     if let Some(checks) = &answer.checks {
@@ -266,9 +266,9 @@ fn check_rows(checks: &ReclaimChecks) -> Vec<LabeledRow> {
     let outputs =
         describe_comparison(&checks.outputs, "the same outputs", "under every message order");
     let mut rows = vec![LabeledRow::new("checked", outputs)];
-    for ([omissions, duplications], compared) in &checks.faults {
-        let omissions = counted(u64::from(*omissions), "omission");
-        let duplications = counted(u64::from(*duplications), "duplication");
+    for (faults, compared) in &checks.faults {
+        let omissions = counted(u64::from(faults.omissions), "omission");
+        let duplications = counted(u64::from(faults.duplications), "duplication");
         let scope = format!("with {omissions} and {duplications}");
         rows.push(LabeledRow::new(
             "faults",

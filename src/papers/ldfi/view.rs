@@ -3,6 +3,7 @@
 pub mod reasons;
 
 use crate::json::show_tuples;
+use crate::keywords::RoundsRun;
 use crate::sweep::SweepStage;
 use crate::why::RoundsExplanation;
 use crate::{
@@ -38,8 +39,19 @@ pub struct FaultsCase<'a> {
     pub answer: &'a FaultsAnswer,
     /// The specifications that were tried, if there were several.
     pub sweep: Option<&'a Sweep>,
-    /// An explanation: the fact, whether it is about the counterexample, and the reasons.
-    pub why: Option<(&'a str, bool, &'a RoundsExplanation)>,
+    /// The explanation of a fact, if one was asked for.
+    pub why: Option<&'a FactExplanation>,
+}
+
+/// Why a fact is in the outcome of a run, or why it is not.
+#[derive(Debug)]
+pub struct FactExplanation {
+    /// The fact, as the program would spell it.
+    pub fact: String,
+    /// The run that is explained.
+    pub run: RoundsRun,
+    /// The reasons.
+    pub why: RoundsExplanation,
 }
 
 /// Returns the first line of the answer.
@@ -197,7 +209,8 @@ fn counterexample_list<'a>(program: &Program, answer: &FaultsAnswer) -> Document
 
 /// Returns the tree of reasons, if the case has an explanation.
 fn explanation<'a>(case: &FaultsCase<'a>) -> Option<DocumentPart<'a>> {
-    let (fact, in_counterexample, why) = case.why?;
+    let FactExplanation { fact, run, why } = case.why?;
+    let in_counterexample = *run == RoundsRun::Counterexample;
     // The reasons link to the picture of their run. A run with faults is drawn first.
     let has_faulty_run =
         case.answer.counterexamples.first().is_some_and(|first| !first.faults.is_empty());

@@ -115,7 +115,8 @@ impl RoundsExplanation {
 pub fn why(
     program: &Program,
     specification: &Specification,
-    (explained, faults): (&SynchronousRun, &FaultSet),
+    explained: &SynchronousRun,
+    faults: &FaultSet,
     fact: &Fact,
     budget: &Budget,
 ) -> Result<RoundsExplanation, RoundError> {

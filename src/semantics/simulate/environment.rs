@@ -220,7 +220,7 @@ impl Simulation<'_> {
                 let before =
                     self.evaluate_step(node, self.idle_input_from(node, &previous))?.derived;
                 let during = self.latest(node).unwrap_or(&before);
-                snapshot::shown(self.program, [&before, during, &after])
+                snapshot::shown(self.program, &before, during, &after)
             }
         };
         Ok(self.nodes[node].shown.insert(Arc::new(shown)).clone())

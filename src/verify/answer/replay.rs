@@ -78,7 +78,7 @@ pub(super) fn replay_divergence(
     let replayer = DivergenceReplayer { program, fact, budget };
     let (holds, holding_run) = replayer.shorten(&holds, Side::Holds)?;
     let (lacks, lacking_run) = replayer.shorten(&lacks, Side::Lacks)?;
-    check_divergence(program, fact, [&holding_run, &lacking_run])
+    check_divergence(program, fact, &holding_run, &lacking_run)
         .map_err(|error| explain_failed_replay(program, &holds, &error))?;
 
     let witness = ReplayedDivergence {
@@ -165,7 +165,7 @@ impl DivergenceReplayer<'_> {
         let [holds, lacks] = &witness.schedules;
         let has_faults = |schedule: &Schedule| schedule.steps().any(|step| !step.faults.is_empty());
         match (has_faults(holds), has_faults(lacks)) {
-            (false, false) => are_close(self.program, [holds, lacks]),
+            (false, false) => are_close(self.program, holds, lacks),
             // The faults are the difference to show.
             (true, false) | (false, true) => true,
             (true, true) => false,
@@ -195,7 +195,8 @@ impl DivergenceReplayer<'_> {
         let mut closer = witness.clone();
         closer.schedules[side.index()] = shortened;
         closer.runs[side.index()] = run;
-        check_divergence(program, fact, closer.runs.each_ref()).ok()?;
+        let [holding, lacking] = &closer.runs;
+        check_divergence(program, fact, holding, lacking).ok()?;
         Some(closer)
     }
 }

@@ -23,7 +23,7 @@ pub fn start<'d>(task: &Task<'d>, storage: &mut Storage<'_>) -> Option<Driver<Fa
         detail: task.options.detail,
         max_models: task.options.max_models,
         choices: task.choices.map(<[RelationId]>::to_vec),
-        wanted: task.wanted_run.clone().map(|run| (run.ending, run.is_exact)),
+        wanted: task.wanted_run.clone(),
         is_large: task.options.is_large,
     };
     let search = FairSearch::new(program, &task.budget.search_share(), options.clone())?;

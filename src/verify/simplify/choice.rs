@@ -30,10 +30,11 @@
 mod endings;
 
 use crate::knowledge::{DivergentRuns, Evidence, KnownStatus, StopReason};
-use crate::task::{OutcomeDetail, ProgramArena, Task, TaskEnd, WantedRun};
+use crate::task::{OutcomeDetail, ProgramArena, Task, TaskEnd};
 use dedalus::program::{FaultLimits, Feature, LocatedFact, Program};
 use dedalus::schedule::Schedule;
 use endings::{Conflict, Differences, EndingsByInputs, RunSpec, endings_by_inputs};
+use explorer::liveness::WantedRun;
 use semantics::budget::Bound;
 use std::ops::ControlFlow::{self, Break, Continue};
 use tracing::info;

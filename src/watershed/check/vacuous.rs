@@ -21,7 +21,7 @@ mod rules;
 pub use counter_limits::limit_in_run;
 
 use super::wrong_node::{self, WrongNode};
-use super::{CheckCase, properties_with_status};
+use super::{CheckCase, CheckCommand, properties_with_status};
 use dedalus::diagnostic::codes;
 use dedalus::program::{Program, Property, PropertyKind, RelationId, Rule};
 use dedalus::source::Span;
@@ -223,7 +223,7 @@ fn variant_programs(case: &CheckCase<'_>) -> Vec<Program> {
         with_restart.faults.restarts = 1;
         variants.push(with_restart);
     }
-    if case.command == "prove" {
+    if case.command == CheckCommand::Prove {
         let generator = InstanceGenerator::new(program);
         let instances = (1..=INSTANCES).filter_map(|seed| generator.instance(seed));
         variants.extend(instances.map(|instance| instance.program));

@@ -9,7 +9,7 @@ mod valuations;
 
 pub use headline::{headline, violated_properties};
 
-use crate::check::{CheckCase, properties_with_status, sizes};
+use crate::check::{CheckCase, CheckCommand, properties_with_status, sizes};
 use crate::json::Statistics;
 use crate::view;
 use crate::view::{advice, classification, runs, scope};
@@ -36,8 +36,11 @@ pub fn document<'a>(case: &CheckCase<'a>, statistics: &Statistics) -> Document<'
     parts.push(view::rows("answer", rows(case)));
 
     // Listing outcomes is the purpose of `explore`, but only a detail for `check`.
-    let visibility =
-        if case.command == "explore" { PartVisibility::Always } else { PartVisibility::Verbose };
+    let visibility = if case.command == CheckCommand::Explore {
+        PartVisibility::Always
+    } else {
+        PartVisibility::Verbose
+    };
     let mut background = background_rows(case);
     if is_about_outcome {
         background.push(classification::row(sources, analysis));
@@ -210,7 +213,7 @@ pub fn rows(case: &CheckCase<'_>) -> Vec<LabeledRow> {
     rows.extend(view::environment(case.program));
     if let Some(searched) = case.valuations {
         rows.extend(valuations::summary_rows(searched));
-        if case.command == "explore" {
+        if case.command == CheckCommand::Explore {
             rows.extend(valuations::case_rows(searched));
         }
     }

@@ -1,8 +1,8 @@
 //! Interprets the result of `prove` for the text, the JSON object and the library.
 
-use crate::check::CheckCase;
 use crate::check::vacuous::examine;
 use crate::check::warnings::warnings;
+use crate::check::{CheckCase, CheckCommand};
 use crate::prove::question::ProveResult;
 use crate::view;
 use analysis::Analysis;
@@ -46,19 +46,33 @@ impl<'a> ProveCase<'a> {
     /// Returns the instance that the answer is about: a small one if it refutes a goal, and
     /// otherwise the program's own instance.
     pub fn case(&self) -> CheckCase<'a> {
-        let names = [self.files, self.shell_words];
+        let ProveCase { files, shell_words, .. } = *self;
         let answer = self.found.answer();
         let case = match self.refuting_instance() {
             Some(family::RefutingCase { text, read, .. }) => {
                 let (program, analysis) = expect_program(read, text);
                 CheckCase {
                     instance: Some(text),
-                    ..CheckCase::new("prove", names, &read.sources, (program, analysis), answer)
+                    ..CheckCase::new(
+                        CheckCommand::Prove,
+                        files,
+                        shell_words,
+                        &read.sources,
+                        program,
+                        analysis,
+                        answer,
+                    )
                 }
             }
-            None => {
-                CheckCase::new("prove", names, self.sources, (self.program, self.analysis), answer)
-            }
+            None => CheckCase::new(
+                CheckCommand::Prove,
+                files,
+                shell_words,
+                self.sources,
+                self.program,
+                self.analysis,
+                answer,
+            ),
         };
         CheckCase {
             instances: self.found.other_instances.small.as_ref().and_then(|small| small.searched),

@@ -45,7 +45,7 @@ impl ClaimedWitness {
     pub fn check_together(&self, program: &Program, runs: &[&LassoRun]) -> Result<(), ClaimError> {
         for &with_fact in runs.iter().filter(|run| run.holds(&self.fact)) {
             for &without_fact in runs.iter().filter(|run| !run.holds(&self.fact)) {
-                check_divergence(program, &self.fact, [with_fact, without_fact])?;
+                check_divergence(program, &self.fact, with_fact, without_fact)?;
             }
         }
         Ok(())

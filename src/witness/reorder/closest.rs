@@ -24,7 +24,7 @@ fn is_busy(step: &ScheduledStep) -> bool {
 
 /// Returns whether the stems of two schedules give each node the same busy steps, apart from at
 /// most two steps in total, as after one swap.
-pub fn are_close(program: &Program, [first, second]: [&Schedule; 2]) -> bool {
+pub fn are_close(program: &Program, first: &Schedule, second: &Schedule) -> bool {
     let mut differences = 0;
     for node in program.node_ids() {
         let first = busy_steps(first, node);

@@ -4,7 +4,9 @@
 
 use super::answers;
 use analysis::{Class, analyze};
-use blazes::coordinate::{PlanFailure, PlanResult, Prices, check_full_rewrite, coordinate};
+use blazes::coordinate::{
+    PlanCriteria, PlanFailure, PlanResult, Prices, check_full_rewrite, coordinate,
+};
 use semantics::budget::Budget;
 use std::collections::BTreeSet;
 use support::campaign::{Tally, campaign};
@@ -114,7 +116,7 @@ fn least(model: &Model, tally: &mut Tally) -> Result<(), String> {
         &program,
         &analysis,
         &trees,
-        (prices, &[]),
+        PlanCriteria { prices, wanted: &[] },
         &budget,
         ExhaustiveOptions::default(),
         &mut |_| (),

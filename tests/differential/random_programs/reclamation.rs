@@ -5,7 +5,9 @@
 //! it. Most of them keep their declared keys, because the second column of a fact depends on the
 //! first one.
 
-use edelweiss::question::{ReclaimAnswer, ReclaimOptions, recheck, reclaim_without_panic};
+use edelweiss::question::{
+    MessageFaults, ReclaimAnswer, ReclaimOptions, recheck, reclaim_without_panic,
+};
 use edelweiss::uses::EntryUse;
 use rand::SeedableRng;
 use rand::rngs::ChaCha8Rng;
@@ -19,7 +21,11 @@ use support::seeds;
 use watershed::equiv::question::OutcomeComparison;
 
 fn options() -> ReclaimOptions {
-    ReclaimOptions { faults: [1, 1], instance: Default::default(), mutation: None }
+    ReclaimOptions {
+        faults: MessageFaults { omissions: 1, duplications: 1 },
+        instance: Default::default(),
+        mutation: None,
+    }
 }
 
 fn budget() -> Budget {

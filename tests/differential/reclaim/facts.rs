@@ -3,7 +3,7 @@
 
 use super::reclaimed;
 use dedalus::program::Program;
-use edelweiss::question::{ReclaimOptions, recheck};
+use edelweiss::question::{MessageFaults, ReclaimOptions, recheck};
 use semantics::budget::Budget;
 use support::load::Source;
 use watershed::equiv::question::OutcomeComparison;
@@ -176,7 +176,7 @@ fn program(text: &str) -> Program {
 #[test]
 fn the_rules_are_right_for_other_facts() {
     for (what, rules, own, other) in PROGRAMS {
-        let answer = reclaimed(&format!("{rules}\n{own}"), [0, 0], None);
+        let answer = reclaimed(&format!("{rules}\n{own}"), MessageFaults::NONE, None);
         assert!(answer.difference().is_none(), "{what}: {}", answer.written.text);
         let events: Vec<&str> =
             own.split(';').map(str::trim).filter(|event| !event.is_empty()).collect();
@@ -186,8 +186,11 @@ fn the_rules_are_right_for_other_facts() {
         let after = format!("{}\n{other}", after.join("\n"));
         let before = format!("{rules}\n{other}");
         let (_, trees) = Source::text(&before).read_trees();
-        let options =
-            ReclaimOptions { faults: [0, 0], instance: Default::default(), mutation: None };
+        let options = ReclaimOptions {
+            faults: MessageFaults::NONE,
+            instance: Default::default(),
+            mutation: None,
+        };
         let checks =
             recheck(&program(&before), &trees, &after, options, &Budget::default(), &mut |_| ());
         let checks = checks

@@ -2,6 +2,7 @@
 //! rules need old entries.
 
 use super::reclaimed;
+use edelweiss::question::MessageFaults;
 use edelweiss::relations::RelationTable;
 use edelweiss::storage::measure_storage;
 use edelweiss::uses::ReclaimMutation;
@@ -34,7 +35,11 @@ fn random_stores_keep_their_outcomes_and_lose_their_old_entries() {
     let check = |seed| {
         let mut random = ChaCha8Rng::seed_from_u64(seed);
         let ((rules, is_plain), events) = (rules(&mut random), events(&mut random));
-        let answer = reclaimed(&format!("{rules}\n{events}"), [1, 1], None);
+        let answer = reclaimed(
+            &format!("{rules}\n{events}"),
+            MessageFaults { omissions: 1, duplications: 1 },
+            None,
+        );
         let text = &answer.written.text;
         assert!(
             answer.difference().is_none(),
@@ -70,8 +75,12 @@ fn a_reader_of_old_entries_is_noticed() {
         put(#a, k, 1, x)@1; put(#a, k, 2, y)@2;",
         TRANSPORTS[1], READERS[0], EXTRAS[0]
     );
-    assert!(!reclaimed(&text, [0, 0], None).written.plan.freed.contains_key("w"));
-    assert!(reclaimed(&text, [0, 0], Some(ReclaimMutation::OneReader)).difference().is_some());
+    assert!(!reclaimed(&text, MessageFaults::NONE, None).written.plan.freed.contains_key("w"));
+    assert!(
+        reclaimed(&text, MessageFaults::NONE, Some(ReclaimMutation::OneReader))
+            .difference()
+            .is_some()
+    );
 }
 
 #[test]

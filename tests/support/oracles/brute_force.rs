@@ -122,7 +122,7 @@ impl NodeState {
             let during = seen_by_observers(program, &step.derived);
             let after = self.idle_facts(program, node);
             let show =
-                |(before, after)| semantics::snapshot::shown(program, [&before, &during, &after]);
+                |(before, after)| semantics::snapshot::shown(program, &before, &during, &after);
             self.latest = if restarts { after } else { before.zip(after).map(show) };
         }
     }

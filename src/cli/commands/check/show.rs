@@ -45,9 +45,9 @@ pub fn show(
     session: &mut Session,
 ) -> Result<Exit, Error> {
     let CheckRequest { command, question, ref budget, .. } = *request;
-    let names =
-        [request.program.names(), instance_options(&decided, &request.program).shell_words()];
-    let case = decided.case(command, &names);
+    let files = request.program.names();
+    let shell_words = instance_options(&decided, &request.program).shell_words();
+    let case = decided.case(command, &files, &shell_words);
     let CheckCase { program, analysis, answer, .. } = case;
     let sizes = request.sizes.as_ref();
     if matches!(answer.verdict, Verdict::Diffluent | Verdict::Violated) {
@@ -218,7 +218,12 @@ pub fn witness_file(case: &CheckCase<'_>) -> Option<WitnessFile> {
             .valuations
             .and_then(valuations::SearchedCases::valuation)
             .map(str::to_string),
-        ..WitnessFile::new(case.program, case.command, json::witness(case), json::invariants(case))
+        ..WitnessFile::new(
+            case.program,
+            case.command.name(),
+            json::witness(case),
+            json::invariants(case),
+        )
     })
 }
 

@@ -93,8 +93,7 @@ pub fn run(
         let mut decided = decided.map_err(|error| mention_size(error, &sizes, session))?;
 
         // This case is never printed, so it needs neither file names nor arguments for commands.
-        let no_names = Default::default();
-        let case = decided.case(request.command, &no_names);
+        let case = decided.case(request.command, &[], &[]);
         if !case.is_verified() {
             return show(&request, decided, session);
         }

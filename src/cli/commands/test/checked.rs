@@ -16,7 +16,7 @@ use verify::statistics::SearchStatistics;
 use verify::{Basis, Goal, GoalStatus, Plan, ProblemAnswer, Verdict};
 use watershed::check::vacuous::failed_properties;
 use watershed::check::warnings::warnings;
-use watershed::check::{CheckCase, vacuous};
+use watershed::check::{CheckCase, CheckCommand, vacuous};
 use watershed::decide::{DecidedInstance, SilentHost};
 use watershed::error::no_nodes;
 use watershed::load::LoadedProgram;
@@ -87,8 +87,7 @@ impl<'b> CheckedProgram<'b> {
         } else {
             // We only want the warnings, so the case needs neither file names nor arguments for
             // commands.
-            let no_names = Default::default();
-            let case = decided.case("test", &no_names);
+            let case = decided.case(CheckCommand::Test, &[], &[]);
             let is_verbose = false;
             let vacuity =
                 vacuous::examine(&case, self.checker.limits.reductions, is_verbose, self.budget);

@@ -84,8 +84,16 @@ pub struct CoordinateAnswer {
 /// which inductive rules keep `@next` are counted separately.
 const MAX_ATTEMPTS: usize = 64;
 
-/// Finds the cheapest coordination that makes the program confluent on its instance. The
-/// outcome must have the facts `wanted`.
+/// What [`coordinate`] looks for in a plan, besides confluence.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct PlanCriteria<'a> {
+    /// The prices by which plans are compared.
+    pub prices: Prices,
+    /// The facts that the outcome must have.
+    pub wanted: &'a [String],
+}
+
+/// Finds the cheapest coordination that makes the program confluent on its instance.
 ///
 /// # Errors
 /// Returns an error if a rule of the program fails in some step.
@@ -93,7 +101,7 @@ pub fn coordinate(
     program: &Program,
     analysis: &Analysis,
     trees: &[Ast],
-    (prices, wanted): (Prices, &[String]),
+    PlanCriteria { prices, wanted }: PlanCriteria<'_>,
     budget: &Budget,
     options: ExhaustiveOptions,
     watch: &mut dyn FnMut(SearchProgress),

@@ -122,7 +122,8 @@ pub struct MeasureObject {
 impl FlowObject {
     /// Creates the object for the answer of `flow`.
     pub fn new(
-        (described, examined): (&DescribedGraph, &FlowAnswer),
+        described: &DescribedGraph,
+        examined: &FlowAnswer,
         sources: &SourceMap,
         files: Vec<String>,
         diagnostics: Vec<DiagnosticObject>,

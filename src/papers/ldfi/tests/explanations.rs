@@ -47,8 +47,8 @@ fn shown(
         values: values.into(),
     };
     let found =
-        why(&program, spec, (&run, faults), &fact, &Budget::default()).expect("within bounds");
-    let (branches, _) = tree(&explanation_tree(&program, &sources, 0, &found), true);
+        why(&program, spec, &run, faults, &fact, &Budget::default()).expect("within bounds");
+    let branches = tree(&explanation_tree(&program, &sources, 0, &found), true).lines;
     branches
         .iter()
         .map(|line| format!("{}{}\n", "  ".repeat(line.depth), line.text.plain(usize::MAX)))
@@ -187,7 +187,7 @@ fn explained(
 ) -> Result<(), TestCaseError> {
     let budget = Budget { max_facts: 150, ..Budget::default() };
     let (run, faults) = of;
-    let found = why(program, spec, of, fact, &budget).expect("within bounds");
+    let found = why(program, spec, run, faults, fact, &budget).expect("within bounds");
     prop_assert!(found.holds());
     if found.reasons.iter().any(|reason| reason.how == LineageCause::Cut) {
         return Ok(());
@@ -245,7 +245,7 @@ proptest! {
         // Explain another fact, which probably does not hold: one column has another value.
         let mut other = fact.clone();
         other.values[0] = program.nodes[picked as usize % program.nodes.len()];
-        let found = why(&program, &spec, (&run, &faults), &other, &budget).expect("within bounds");
+        let found = why(&program, &spec, &run, &faults, &other, &budget).expect("within bounds");
         prop_assert_eq!(found.holds(), run.outcome.contains(&other));
         if found.reasons.iter().all(|reason| reason.how != LineageCause::Cut) {
             for reason in &found.reasons {

@@ -5,10 +5,10 @@
 
 use super::{FairRuns, Judge};
 use crate::knowledge::{DivergentRuns, Evidence, KnownStatus, RunEnding, UltimateModel};
-use crate::task::WantedRun;
 use bitvec::vec::BitVec;
 use dedalus::program::LocatedFact;
 use dedalus::schedule::Schedule;
+use explorer::liveness::WantedRun;
 use search::system::{OutputNumber, SystemOutcomes as _, TransitionError};
 use search::ultimate::{FairRunAnalysis, UltimateModels};
 

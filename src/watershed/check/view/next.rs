@@ -1,7 +1,7 @@
 //! The end of the answer of `check` and `explore`: replay commands, and what to try next.
 
 use super::divergence_has_faults;
-use crate::check::CheckCase;
+use crate::check::{CheckCase, CheckCommand};
 use crate::view::{self, advice};
 use dedalus::program::{Program, Promise, unsupported};
 use itertools::Itertools;
@@ -37,7 +37,7 @@ fn replay_commands(case: &CheckCase<'_>) -> Vec<(String, String)> {
         return Vec::new();
     };
 
-    let finder = format!("{}{}", case.command, view::fault_options(program));
+    let finder = format!("{}{}", case.command.name(), view::fault_options(program));
     let mut commands = view::replay_commands(case.shell_words, Some(&finder), &schedules);
     // The name of its property identifies a run better than "run A" does.
     for ((label, _), run) in commands.iter_mut().zip(property_runs) {
@@ -124,7 +124,11 @@ fn useful_options(case: &CheckCase<'_>) -> Vec<String> {
     let has_open_goal =
         answer.goals.iter().any(|goal| answer.goal_status(goal) == GoalStatus::Open);
     let is_refuted = matches!(answer.verdict, Verdict::Violated | Verdict::Diffluent);
-    if is_refuted && case.command == "check" && has_open_goal && answer.known.bound().is_none() {
+    if is_refuted
+        && case.command == CheckCommand::Check
+        && has_open_goal
+        && answer.known.bound().is_none()
+    {
         steps.push("`--all` checks the remaining questions".to_string());
     }
     steps
