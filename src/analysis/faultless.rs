@@ -93,7 +93,7 @@ pub fn is_faultless(program: &Program) -> bool {
     // Setting a timer at another node is a runtime error that involves no expression.
     let misplaces_timer =
         program.environment.timers.iter().any(|&timer| program.misplacing_rule(timer).is_some());
-    !misplaces_timer && are_faultless(program, program.rules.iter().chain(&program.observers))
+    !misplaces_timer && are_faultless(program, program.rules_and_observers())
 }
 
 /// Like [`is_faultless`], but only for the expressions in some rules of the program.
@@ -158,7 +158,7 @@ impl<'p> Columns<'p> {
     fn apply_rules(&mut self) -> bool {
         let program = self.program;
         let mut has_changed = false;
-        for rule in program.rules.iter().chain(&program.observers) {
+        for rule in program.rules_and_observers() {
             let head = rule.head.relation;
             // In an observer rule, the location comes before the columns.
             let first_column = rule.head.terms.len() - program.relation(head).arity;

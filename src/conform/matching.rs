@@ -179,8 +179,3 @@ impl<'a> LogSearch<'a> {
         self.guide.system.reconstruct(&steps, end)
     }
 }
-
-/// Returns whether a `never` property is about global snapshots, rather than the steps of one node.
-pub fn has_global_invariants(program: &Program) -> bool {
-    program.never_relations().any(|relation| program.relation(relation).observer)
-}

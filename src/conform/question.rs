@@ -15,9 +15,7 @@ pub use answer::{
     ConformAnswer, ConformFailure, Conformance, ExplainingRun, LogViolation, NearMiss,
 };
 
-use crate::matching::{
-    DeliveryStrategy, LogSearch, MatchSettings, MatchedRun, has_global_invariants,
-};
+use crate::matching::{DeliveryStrategy, LogSearch, MatchSettings, MatchedRun};
 use dedalus::program::{Program, Property};
 use replay::LogProblem;
 use search::explore::SearchProgress;
@@ -141,7 +139,7 @@ pub fn violation_in_order(
     const TRANSITIONS_PER_STATE: usize = 8;
 
     let is_in_order = options.ordered || accepted.logged.iter().flatten().is_sorted();
-    if is_in_order || !has_global_invariants(program) {
+    if is_in_order || !program.has_global_invariants() {
         return None;
     }
 

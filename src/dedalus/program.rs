@@ -192,6 +192,16 @@ impl Program {
         Some(Diagnostic::at(codes::FACTS_DEPEND_ON_INSTANCE, span, message, label).help(help))
     }
 
+    /// Iterates over [`Self::rules`], and then over [`Self::observers`].
+    pub fn rules_and_observers(&self) -> impl Iterator<Item = &Rule> + Clone {
+        self.rules.iter().chain(&self.observers)
+    }
+
+    /// Iterates over [`Self::rules_and_observers`], and then over [`Premises::initial`].
+    pub fn rules_with_initial(&self) -> impl Iterator<Item = &Rule> {
+        self.rules_and_observers().chain(&self.premises.initial)
+    }
+
     /// Returns whether a column of some relation merges.
     pub fn has_lattice_columns(&self) -> bool {
         self.relations.iter().any(|relation| relation.lattice.is_some())
@@ -208,7 +218,7 @@ impl Program {
                 return Some(given.span);
             }
         }
-        let mut rules = self.rules.iter().chain(&self.observers).chain(&self.synchronous);
+        let mut rules = self.rules_and_observers().chain(&self.synchronous);
         rules.find(|rule| rule.uses_compounds()).map(|rule| rule.span)
     }
 

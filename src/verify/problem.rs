@@ -30,7 +30,7 @@ impl Goal {
 
     /// Returns whether this is a `reachable` property. It asks for one run, whereas all other goals
     /// are about every run.
-    pub(crate) fn is_reachability(self, program: &Program) -> bool {
+    pub fn is_reachability(self, program: &Program) -> bool {
         match self {
             Goal::Outcome => false,
             Goal::Property(index) => program.properties[index].kind == PropertyKind::Reachable,

@@ -5,7 +5,7 @@
 
 use crate::knowledge::Evidence;
 use crate::problem::{Goal, Goals};
-use dedalus::program::{Expr, Feature, Program, RelationId, Rule};
+use dedalus::program::{Expr, Feature, Program, RelationId};
 use itertools::Itertools;
 use prover::ProofAssumption;
 use std::collections::BTreeSet;
@@ -131,7 +131,7 @@ pub fn of_proof(
     }
 
     // A proof takes for granted that all expressions are well defined.
-    if all_rules(program).any(|rule| rule.can_err) {
+    if program.rules_with_initial().any(|rule| rule.can_err) {
         restrictions.insert(Restriction::NoRuntimeError);
     }
     let integer_inputs = inputs_with_integers(program);
@@ -155,10 +155,6 @@ fn inputs_with_integers(program: &Program) -> Vec<RelationId> {
     inputs
 }
 
-fn all_rules(program: &Program) -> impl Iterator<Item = &Rule> {
-    program.rules.iter().chain(&program.observers).chain(&program.premises.initial)
-}
-
 /// Returns whether a law of a declared lattice or function, such as associativity, has no proof.
 fn has_unproved_law(program: &Program) -> bool {
     let mut lattices = program.relations.iter().filter_map(|relation| relation.lattice.as_ref());
@@ -166,6 +162,7 @@ fn has_unproved_law(program: &Program) -> bool {
         return true;
     }
 
-    let mut exprs = all_rules(program).flat_map(|rule| rule.exprs()).flat_map(Expr::subexpressions);
+    let mut exprs =
+        program.rules_with_initial().flat_map(|rule| rule.exprs()).flat_map(Expr::subexpressions);
     exprs.any(|expr| matches!(expr, Expr::Apply(function, _) if function.has_unproved_law()))
 }

@@ -16,7 +16,7 @@ use analysis::Theorem;
 use analysis::theorem::TheoremGround;
 use dedalus::escape;
 use dedalus::program::{
-    DeliveryOrder, FaultKind, FaultLimits, Program, Promise, Property, PropertyKind, RelationId,
+    DeliveryOrder, FaultKind, FaultLimits, Program, Promise, Property, RelationId,
 };
 use explorer::reduction::Savings;
 use itertools::Itertools;
@@ -341,14 +341,6 @@ pub(crate) fn quoted_goal(program: &Program, goal: Goal) -> String {
     if goal == Goal::Outcome { name } else { format!("`{name}`") }
 }
 
-/// Returns whether a goal is a `reachable` property, which a single run can prove.
-pub(crate) fn is_reachability(program: &Program, goal: Goal) -> bool {
-    match goal {
-        Goal::Outcome => false,
-        Goal::Property(index) => program.properties[index].kind == PropertyKind::Reachable,
-    }
-}
-
 /// Returns the rows about a search of small instances. `instance` is the one that was found.
 pub fn instances(searched: SearchedInstances, instance: Option<&str>) -> Vec<LabeledRow> {
     let count = counted(searched.instances as u64, "instance");
@@ -410,7 +402,7 @@ pub fn wrong_lemma(case: &CheckCase<'_>) -> Option<String> {
     let mut advice =
         format!("correct or remove {name} at {place}, which is only a hint for the prover");
 
-    let mut rules = case.program.rules.iter().chain(&case.program.observers);
+    let mut rules = case.program.rules_and_observers();
     let has_several_atoms =
         rules.any(|rule| rule.head.relation == lemma.relation && rule.reads().count() > 1);
     if has_several_atoms {

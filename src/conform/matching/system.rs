@@ -9,7 +9,6 @@ mod reconstruct;
 
 pub(super) use reconstruct::RunEnd;
 
-use super::has_global_invariants;
 use super::lines::{LineIndex, Lines, Message};
 use super::network::{Delivery, FaultsLeft, Inbox, MessageFault, Network, Packet, UNBOUNDED};
 use crate::incremental::{
@@ -204,7 +203,7 @@ impl<'a> LogSystem<'a> {
         let lines = Lines::new(program, log, &mut store.facts);
         let given = GivenFacts::of_each_node(program, &mut store);
 
-        let has_global_invariants = has_global_invariants(program);
+        let has_global_invariants = program.has_global_invariants();
         let no_relations = vec![false; program.relations.len()];
         let observed_relations = match ObservedRelations::for_program(program) {
             Some(observation) if has_global_invariants => observation.relations(),

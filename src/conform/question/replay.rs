@@ -5,7 +5,7 @@
 //! replay therefore uses a copy of the program with the events of its run.
 
 use super::{ConformFailure, Conformance, ExplainingRun, LogViolation, NearMiss};
-use crate::matching::{MatchedRun, MatchedStep, has_global_invariants};
+use crate::matching::{MatchedRun, MatchedStep};
 use dedalus::program::{Fact, InitialFact, Program, Property, PropertyKind, RelationKind, When};
 use dedalus::schedule::{Delivered, Schedule};
 use dedalus::source::{FileId, Span};
@@ -294,7 +294,7 @@ fn violated_invariant(
 ) -> Result<Option<(Property, Vec<String>)>, StepError> {
     let program = simulation.program();
     let mut facts = BTreeSet::new();
-    if has_global_invariants(program) {
+    if program.has_global_invariants() {
         facts = simulation
             .whole_snapshot(VisibleNodes::All)
             .map_err(StepError::Observe)?

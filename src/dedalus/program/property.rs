@@ -87,7 +87,7 @@ impl Program {
                     worklist.push(cancellation.helper);
                 }
             }
-            for rule in self.rules.iter().chain(&self.observers) {
+            for rule in self.rules_and_observers() {
                 if rule.head.relation == relation {
                     worklist.extend(rule.reads());
                 }
@@ -181,6 +181,12 @@ impl Program {
             }
         }
         false
+    }
+
+    /// Returns whether a `never` property is about global snapshots, rather than the steps of one
+    /// node.
+    pub fn has_global_invariants(&self) -> bool {
+        self.never_relations().any(|relation| self.relation(relation).observer)
     }
 
     /// Iterates over the relations that are declared with `never`.

@@ -411,7 +411,7 @@ fn check_whole_program(
 
 /// Iterates over the operational, observer and synchronous rules, in this order.
 fn all_rules(program: &Program) -> impl Iterator<Item = &Rule> {
-    program.rules.iter().chain(&program.observers).chain(&program.synchronous)
+    program.rules_and_observers().chain(&program.synchronous)
 }
 
 /// Returns whether the source text of `inner` starts inside that of `outer`.

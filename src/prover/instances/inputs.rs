@@ -64,7 +64,7 @@ pub(super) fn classes_from_end(
 }
 
 fn is_read(program: &Program, relation: RelationId) -> bool {
-    let mut rules = program.rules.iter().chain(&program.observers).chain(&program.premises.initial);
+    let mut rules = program.rules_with_initial();
     rules.any(|rule| {
         rule.positive.iter().any(|atom| atom.relation == relation)
             || rule.negative.iter().any(|atom| atom.relation == relation)

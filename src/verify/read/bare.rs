@@ -271,8 +271,7 @@ fn not_an_instance(span: Span, message: &str) -> Diagnostic {
 fn empty_role_warnings(program: &Program) -> Vec<Diagnostic> {
     let mut warnings = Vec::new();
     for &role in &program.premises.roles {
-        let mut rules =
-            program.rules.iter().chain(&program.observers).chain(&program.premises.initial);
+        let mut rules = program.rules_with_initial();
         let is_read = rules.any(|rule| rule.reads().any(|read| read == role));
         let is_empty = program.facts.iter().all(|given| given.fact.relation != role);
         if is_read && is_empty {

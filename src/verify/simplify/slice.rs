@@ -65,7 +65,7 @@ pub fn slice_for_invariants(program: &Program) -> Option<Program> {
 pub fn slice_for(program: &Program, wanted: impl Iterator<Item = RelationId>) -> Program {
     let mut roots: Vec<RelationId> = wanted.collect();
     if !is_faultless(program) {
-        let rules = program.rules.iter().chain(&program.observers);
+        let rules = program.rules_and_observers();
         roots.extend(rules.filter(|rule| rule.can_err).map(|rule| rule.head.relation));
     }
     let cone = program.cone_of_influence(roots.into_iter());

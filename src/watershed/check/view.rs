@@ -372,7 +372,7 @@ fn models<'a>(case: &CheckCase<'_>) -> Option<DocumentPart<'a>> {
 fn basis(case: &CheckCase<'_>) -> String {
     let CheckCase { program, answer, .. } = *case;
     let is_shown_by_examples = answer.verdict == Verdict::Holds
-        && answer.goals.iter().all(|goal| view::is_reachability(program, goal));
+        && answer.goals.iter().all(|goal| goal.is_reachability(program));
 
     match answer.basis {
         Basis::Theorem(theorem) => view::theorem(&theorem),

@@ -67,7 +67,7 @@ pub fn located_reads<'p>(
             if !visited.insert(head) {
                 continue;
             }
-            let rules = program.rules.iter().chain(&program.observers);
+            let rules = program.rules_and_observers();
             for rule in rules.filter(|rule| rule.head.relation == head) {
                 stack.extend(rule.reads().filter(|read| !is_protocol[*read]));
                 reads.extend(reads_of_rule(program, property, rule));

@@ -6,7 +6,7 @@
 
 use crate::prove::proof::ProveCase;
 use crate::view::scope;
-use dedalus::program::{Program, Rule};
+use dedalus::program::Program;
 use dedalus::source::{FileId, SourceMap, Span};
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
@@ -77,14 +77,11 @@ fn resolve_places(sources: &SourceMap, line: &str) -> Option<String> {
     Some(format!("; {}", places.join(", ")))
 }
 
-fn all_rules(program: &Program) -> impl Iterator<Item = &Rule> {
-    program.rules.iter().chain(&program.observers).chain(&program.premises.initial)
-}
-
 /// Returns the rules of a program and the facts of its derived relations as they are written, each
 /// on one line.
 pub fn rule_texts(program: &Program, sources: &SourceMap) -> Vec<String> {
     let facts = program.premises.facts.iter().map(|given| given.span);
-    let spans: BTreeSet<Span> = all_rules(program).map(|rule| rule.span).chain(facts).collect();
+    let spans: BTreeSet<Span> =
+        program.rules_with_initial().map(|rule| rule.span).chain(facts).collect();
     spans.into_iter().map(|span| scope::on_one_line(sources, span)).collect()
 }

@@ -86,7 +86,7 @@ impl<'a> ProveCase<'a> {
         let status = self.found.own_answer.goal_status(goal);
         match status {
             GoalStatus::NotAsked | GoalStatus::Holds(HoldsBy::Theorem(_)) => status,
-            GoalStatus::Holds(_) if view::is_reachability(self.program, goal) => status,
+            GoalStatus::Holds(_) if goal.is_reachability(self.program) => status,
             _ if self.found.answer().goal_status(goal) == GoalStatus::Fails => GoalStatus::Fails,
             _ => GoalStatus::Open,
         }

@@ -62,7 +62,7 @@ impl<'a> Clauses<'a> {
     pub fn new(program: &'a Program, sources: &'a SourceMap) -> Self {
         let generated = generated_relations(program, sources);
         let heads_of_kind = |kind| -> Relations {
-            let rules = program.rules.iter().chain(&program.observers);
+            let rules = program.rules_and_observers();
             let heads = rules.filter(|rule| rule.kind == kind).map(|rule| rule.head.relation);
             heads.filter(|head| !generated.contains(head)).collect()
         };
@@ -94,7 +94,7 @@ impl<'a> Clauses<'a> {
 
     fn convert_rules(&mut self) {
         let program = self.program;
-        for (index, rule) in program.rules.iter().chain(&program.observers).enumerate() {
+        for (index, rule) in program.rules_and_observers().enumerate() {
             let head = rule.head.relation;
             if let Some(input) = program.input_rule(head) {
                 let mut offer = Clause::local(program, rule);

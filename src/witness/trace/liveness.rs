@@ -236,7 +236,7 @@ impl<'a> Search<'a> {
         let clauses = self.clauses;
         let first_topic = self.findings.first().map_or(0, |finding| finding.path.topic);
         let path = Path::root(first_topic).plus(UNLIKELY);
-        let rules = clauses.program.rules.iter().chain(&clauses.program.observers);
+        let rules = clauses.program.rules_and_observers();
         let mut read_or_noted: Relations = rules.flat_map(|rule| rule.reads()).collect();
         read_or_noted.extend(clauses.program.properties.iter().map(|property| property.relation));
 

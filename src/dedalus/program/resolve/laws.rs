@@ -232,7 +232,7 @@ impl Program {
     fn broken_function(&self) -> Option<Diagnostic> {
         let show = |value| self.show_value(value);
         let mut tested = BTreeSet::new();
-        for rule in self.rules.iter().chain(&self.observers) {
+        for rule in self.rules_and_observers() {
             for part in rule.exprs().flat_map(Expr::subexpressions) {
                 let Expr::Apply(Function::UserDefined(function), _) = part else { continue };
                 let is_first_call = tested.insert(&function.name);

@@ -44,7 +44,7 @@ impl StepPolarities {
         let mut polarities = StepPolarities { kept, growing, shrinking };
         loop {
             let size_before = polarities.growing.len() + polarities.shrinking.len();
-            for rule in program.rules.iter().chain(&program.observers) {
+            for rule in program.rules_and_observers() {
                 polarities.restrict_head(rule);
             }
             if polarities.growing.len() + polarities.shrinking.len() == size_before {

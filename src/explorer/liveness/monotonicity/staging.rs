@@ -97,7 +97,7 @@ pub fn staging_targets(
 
 /// Returns for each relation the number of atoms, properties and outputs that read it.
 fn count_readers(program: &Program) -> Vec<usize> {
-    let read_by_rules = program.rules.iter().chain(&program.observers).flat_map(Rule::reads);
+    let read_by_rules = program.rules_and_observers().flat_map(Rule::reads);
     let read_by_properties = program.properties.iter().map(|property| property.relation);
     let outputs = program.outputs.iter().copied();
 

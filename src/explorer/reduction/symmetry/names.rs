@@ -25,7 +25,7 @@ struct SymbolCollector<'p> {
 /// Returns the named symbols, each with a place that names it.
 pub fn named_symbols(program: &Program) -> FxHashMap<Value, Span> {
     let mut collector = SymbolCollector::default();
-    for rule in program.rules.iter().chain(&program.observers) {
+    for rule in program.rules_and_observers() {
         collector.visit_rule(rule);
     }
     for relation in &program.relations {

@@ -129,7 +129,7 @@ fn column_name<'p>(
         return "N";
     }
 
-    for rule in program.rules.iter().chain(&program.observers) {
+    for rule in program.rules_and_observers() {
         for variable in variables_in_column(rule, relation, from_end) {
             let stem = rule.variables[variable].trim_end_matches(char::is_numeric);
             let is_descriptive = !stem.starts_with('_') && stem != "X";

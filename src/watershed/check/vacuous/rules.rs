@@ -33,7 +33,7 @@ pub fn violating_joins<'p>(
         let deductive = program.observers.iter().filter(|rule| rule.kind == RuleKind::Deductive);
         exempt.extend(deductive.map(|rule| rule.head.relation));
     }
-    let joins = written_rules(all_rules(program).filter(|rule| {
+    let joins = written_rules(program.rules_and_observers().filter(|rule| {
         rule.positive.len() > 1
             && is_in_user_file(program, rule)
             && !needs_any(program, rule, &exempt)
@@ -98,7 +98,8 @@ fn forbidden_relations<'p>(
     let mut forbidden = BTreeSet::new();
     while let Some(relation) = stack.pop() {
         if forbidden.insert(relation) {
-            let deriving = all_rules(program).filter(|rule| rule.head.relation == relation);
+            let deriving =
+                program.rules_and_observers().filter(|rule| rule.head.relation == relation);
             stack.extend(deriving.filter_map(|rule| sole_trigger(program, rule)));
         }
     }
@@ -130,7 +131,7 @@ pub fn contributing_rules(program: &Program, goal: RelationId) -> Vec<&Rule> {
     let mut visited = BTreeSet::from([goal]);
     let mut rules = Vec::new();
     while let Some(relation) = queue.pop_front() {
-        for rule in all_rules(program).filter(|rule| rule.head.relation == relation) {
+        for rule in program.rules_and_observers().filter(|rule| rule.head.relation == relation) {
             rules.push(rule);
             for atom in &rule.positive {
                 if visited.insert(atom.relation) {
@@ -140,10 +141,6 @@ pub fn contributing_rules(program: &Program, goal: RelationId) -> Vec<&Rule> {
         }
     }
     rules
-}
-
-fn all_rules(program: &Program) -> impl Iterator<Item = &Rule> {
-    program.rules.iter().chain(&program.observers)
 }
 
 /// Returns a rule to probe whose body is just one atom of `rule`.

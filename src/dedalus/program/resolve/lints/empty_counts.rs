@@ -16,7 +16,7 @@ use rustc_hash::{FxHashMap, FxHashSet};
 
 pub fn check(program: &Program, diagnostics: &mut Vec<Diagnostic>) {
     let mut heads = sole_heads(program);
-    for rule in program.rules.iter().chain(&program.observers) {
+    for rule in program.rules_and_observers() {
         for atom in &rule.positive {
             let Some(head) = heads.get(&atom.relation) else { continue };
             // Columns are paired from the end, because observer rules start with the location.
@@ -38,7 +38,7 @@ pub fn check(program: &Program, diagnostics: &mut Vec<Diagnostic>) {
 fn sole_heads(program: &Program) -> FxHashMap<RelationId, &Head> {
     let mut defined: FxHashSet<_> = program.facts.iter().map(|given| given.fact.relation).collect();
     let mut heads = FxHashMap::default();
-    for Rule { head, .. } in program.rules.iter().chain(&program.observers) {
+    for Rule { head, .. } in program.rules_and_observers() {
         if defined.insert(head.relation) {
             heads.insert(head.relation, head);
         } else {
