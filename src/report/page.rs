@@ -6,7 +6,7 @@
 mod listing;
 
 use crate::document::{Block, Document, DocumentPart, LinkTarget, PartVisibility, Text, TextPiece};
-use crate::reasons::{ExplanationGraph, TreeLine, tree};
+use crate::reasons::{ExplanationGraph, ReasonTree, TreeLine, tree};
 use crate::rounds::RecordedRounds;
 use crate::style::Tone;
 use crate::trace::page as trace;
@@ -16,7 +16,7 @@ use dedalus::escape;
 use dedalus::program::Program;
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 use sha2::{Digest as _, Sha256};
-use witness::trace::TraceSubject;
+use witness::trace::{ShownSteps, TraceSubject};
 
 /// The style of all pages.
 pub const STYLE: &str = concat!(
@@ -195,7 +195,7 @@ impl Writer {
     }
 
     fn trace(&mut self, subject: &TraceSubject<'_>) -> Markup {
-        let trace = subject.trace(self.verbose);
+        let trace = subject.trace(ShownSteps::all_if(self.verbose));
         let markup = html! {
             (self.markers_if_first())
             (trace::with_explanation(&trace, subject.sources, self.traces_written))
@@ -247,7 +247,7 @@ fn table(header: &[String], rows: &[(Tone, Vec<String>)]) -> Markup {
 
 fn explanation(reasons: &ExplanationGraph) -> Markup {
     let in_full = false;
-    let (lines, is_truncated) = tree(reasons, in_full);
+    let ReasonTree { lines, is_truncated } = tree(reasons, in_full);
     html! {
         div .tree tabindex="0" { (nested_lists(&lines)) }
         @if is_truncated {

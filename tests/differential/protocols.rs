@@ -19,9 +19,9 @@ use std::collections::BTreeSet;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use support::generators::protocols::{Protocol, protocol};
 use support::seeds;
-use verify::instance::ExhaustiveOptions;
 use verify::plan::StopCondition;
 use verify::problem::Goals;
+use verify::ultimate_models::ExhaustiveOptions;
 use verify::{Plan, Problem, ProblemAnswer, decide};
 
 /// The maximum number of transitions of the search without reductions.
@@ -371,7 +371,7 @@ fn small_programs_detect_further_deliberate_bugs() {
 /// Runs a search on tables to its end.
 fn finish(driver: &mut Driver<SafetySearch<'_>>, storage: &mut Storage<'_>) -> SearchEnd {
     loop {
-        if let Some(end) = driver.step(storage, false) {
+        if let Some(end) = driver.step(storage) {
             return end;
         }
     }

@@ -5,7 +5,7 @@
 //! replay therefore uses a copy of the program with the events of its run.
 
 use super::{ConformFailure, Conformance, ExplainingRun, LogViolation, NearMiss};
-use crate::matching::{MatchedRun, MatchedStep, has_global_invariants};
+use crate::matching::{MatchedRun, MatchedStep};
 use dedalus::program::{Fact, InitialFact, Program, Property, PropertyKind, RelationKind, When};
 use dedalus::schedule::{Delivered, Schedule};
 use dedalus::source::{FileId, Span};
@@ -13,7 +13,7 @@ use itertools::Itertools;
 use semantics::budget::Budget;
 use semantics::eval::{StepResult, naive};
 use semantics::log::{LogGuarantees, LoggedStep};
-use semantics::snapshot::located;
+use semantics::snapshot::{VisibleNodes, located};
 use semantics::violation::failing_step;
 use semantics::{Simulation, StepError, StepRecord};
 use std::collections::BTreeSet;
@@ -294,10 +294,9 @@ fn violated_invariant(
 ) -> Result<Option<(Property, Vec<String>)>, StepError> {
     let program = simulation.program();
     let mut facts = BTreeSet::new();
-    if has_global_invariants(program) {
-        let running_only = false;
+    if program.has_global_invariants() {
         facts = simulation
-            .whole_snapshot(running_only)
+            .whole_snapshot(VisibleNodes::All)
             .map_err(StepError::Observe)?
             .unwrap_or_default();
         facts.retain(|fact| program.relation(fact.relation).observer);

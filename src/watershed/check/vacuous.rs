@@ -21,7 +21,7 @@ mod rules;
 pub use counter_limits::limit_in_run;
 
 use super::wrong_node::{self, WrongNode};
-use super::{CheckCase, properties_with_status};
+use super::{CheckCase, CheckCommand, properties_with_status};
 use dedalus::diagnostic::codes;
 use dedalus::program::{Program, Property, PropertyKind, RelationId, Rule};
 use dedalus::source::Span;
@@ -29,7 +29,7 @@ use explorer::reduction::Reductions;
 use prover::instances::InstanceGenerator;
 use semantics::budget::Budget;
 use std::collections::BTreeSet;
-use verify::probe::{BodyTruth, Prober, SMALL_SEARCH, VariableValues};
+use verify::probe::{BodyTruth, Prober, SMALL_SEARCH, SamplingGoal, VariableValues};
 use verify::{GoalStatus, ProblemAnswer, Verdict};
 
 /// The number of random instances in which a warning about a proof must be true as well.
@@ -81,18 +81,9 @@ pub struct Vacuity<'p> {
     pub obstacles: Vec<(Property, DeadRule<'p>)>,
 }
 
-/// Returns the properties that hold on this instance if `holds` is true, and otherwise those that
-/// fail on it.
-pub fn decided_properties<'p>(
-    program: &'p Program,
-    answer: &ProblemAnswer,
-    holds: bool,
-) -> Vec<&'p Property> {
-    properties_with_status(program, answer, |status| match status {
-        GoalStatus::Holds(_) => holds,
-        GoalStatus::Fails => !holds,
-        GoalStatus::NotAsked | GoalStatus::Open | GoalStatus::FailsFor(_) => false,
-    })
+/// Returns the properties that fail on this instance.
+pub fn failed_properties<'p>(program: &'p Program, answer: &ProblemAnswer) -> Vec<&'p Property> {
+    properties_with_status(program, answer, |status| status == GoalStatus::Fails)
 }
 
 /// Returns the `reachable` properties that are violated.
@@ -147,7 +138,8 @@ pub fn examine<'p>(
         rules.retain(|rule| !may_be_dead(case, rule));
     }
     tracing::debug!(rules = rules.len(), "looking for rules that never fire");
-    let (probed, dead) = dead_rules::find(&prober, &rules, counts_firings);
+    let sampling = if counts_firings { SamplingGoal::Counts } else { SamplingGoal::FirstHits };
+    let (probed, dead) = dead_rules::find(&prober, &rules, sampling);
     if counts_firings {
         vacuity.steps = probed.steps;
         vacuity.counts = rules.into_iter().zip(probed.truths).collect();
@@ -231,7 +223,7 @@ fn variant_programs(case: &CheckCase<'_>) -> Vec<Program> {
         with_restart.faults.restarts = 1;
         variants.push(with_restart);
     }
-    if case.command == "prove" {
+    if case.command == CheckCommand::Prove {
         let generator = InstanceGenerator::new(program);
         let instances = (1..=INSTANCES).filter_map(|seed| generator.instance(seed));
         variants.extend(instances.map(|instance| instance.program));

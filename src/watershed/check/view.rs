@@ -9,7 +9,7 @@ mod valuations;
 
 pub use headline::{headline, violated_properties};
 
-use crate::check::{CheckCase, properties_with_status, sizes};
+use crate::check::{CheckCase, CheckCommand, properties_with_status, sizes};
 use crate::json::Statistics;
 use crate::view;
 use crate::view::{advice, classification, runs, scope};
@@ -36,8 +36,11 @@ pub fn document<'a>(case: &CheckCase<'a>, statistics: &Statistics) -> Document<'
     parts.push(view::rows("answer", rows(case)));
 
     // Listing outcomes is the purpose of `explore`, but only a detail for `check`.
-    let visibility =
-        if case.command == "explore" { PartVisibility::Always } else { PartVisibility::Verbose };
+    let visibility = if case.command == CheckCommand::Explore {
+        PartVisibility::Always
+    } else {
+        PartVisibility::Verbose
+    };
     let mut background = background_rows(case);
     if is_about_outcome {
         background.push(classification::row(sources, analysis));
@@ -210,7 +213,7 @@ pub fn rows(case: &CheckCase<'_>) -> Vec<LabeledRow> {
     rows.extend(view::environment(case.program));
     if let Some(searched) = case.valuations {
         rows.extend(valuations::summary_rows(searched));
-        if case.command == "explore" {
+        if case.command == CheckCommand::Explore {
             rows.extend(valuations::case_rows(searched));
         }
     }
@@ -369,7 +372,7 @@ fn models<'a>(case: &CheckCase<'_>) -> Option<DocumentPart<'a>> {
 fn basis(case: &CheckCase<'_>) -> String {
     let CheckCase { program, answer, .. } = *case;
     let is_shown_by_examples = answer.verdict == Verdict::Holds
-        && answer.goals.iter().all(|goal| view::is_reachability(program, goal));
+        && answer.goals.iter().all(|goal| goal.is_reachability(program));
 
     match answer.basis {
         Basis::Theorem(theorem) => view::theorem(&theorem),

@@ -14,9 +14,9 @@ use semantics::budget::{Bound, Budget};
 use verify::plan::StopCondition;
 use verify::statistics::SearchStatistics;
 use verify::{Basis, Goal, GoalStatus, Plan, ProblemAnswer, Verdict};
-use watershed::check::vacuous::decided_properties;
+use watershed::check::vacuous::failed_properties;
 use watershed::check::warnings::warnings;
-use watershed::check::{CheckCase, vacuous};
+use watershed::check::{CheckCase, CheckCommand, vacuous};
 use watershed::decide::{DecidedInstance, SilentHost};
 use watershed::error::no_nodes;
 use watershed::load::LoadedProgram;
@@ -87,8 +87,7 @@ impl<'b> CheckedProgram<'b> {
         } else {
             // We only want the warnings, so the case needs neither file names nor arguments for
             // commands.
-            let no_names = Default::default();
-            let case = decided.case("test", &no_names);
+            let case = decided.case(CheckCommand::Test, &[], &[]);
             let is_verbose = false;
             let vacuity =
                 vacuous::examine(&case, self.checker.limits.reductions, is_verbose, self.budget);
@@ -200,8 +199,7 @@ impl<'b> CheckedProgram<'b> {
         let Some(missing) = list_missing(names, is_violated) else { return Ok(()) };
 
         let (program, answer) = self.program_and_answer();
-        let holds = false;
-        let violated: Vec<String> = decided_properties(program, answer, holds)
+        let violated: Vec<String> = failed_properties(program, answer)
             .into_iter()
             .map(|property| program.show_property(property))
             .collect();

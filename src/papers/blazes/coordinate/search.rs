@@ -22,7 +22,8 @@ use dedalus::syntax::ast::Ast;
 use search::explore::SearchProgress;
 use semantics::budget::{Bound, Budget};
 use std::collections::BTreeSet;
-use verify::{Problem, ProblemAnswer, RuntimeFailure, Verdict, decide, instance};
+use verify::ultimate_models::ExhaustiveOptions;
+use verify::{Problem, ProblemAnswer, RuntimeFailure, Verdict, decide};
 
 /// A plan that was checked.
 #[derive(Debug, Clone)]
@@ -83,8 +84,16 @@ pub struct CoordinateAnswer {
 /// which inductive rules keep `@next` are counted separately.
 const MAX_ATTEMPTS: usize = 64;
 
-/// Finds the cheapest coordination that makes the program confluent on its instance. The
-/// outcome must have the facts `wanted`.
+/// What [`coordinate`] looks for in a plan, besides confluence.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct PlanCriteria<'a> {
+    /// The prices by which plans are compared.
+    pub prices: Prices,
+    /// The facts that the outcome must have.
+    pub wanted: &'a [String],
+}
+
+/// Finds the cheapest coordination that makes the program confluent on its instance.
 ///
 /// # Errors
 /// Returns an error if a rule of the program fails in some step.
@@ -92,9 +101,9 @@ pub fn coordinate(
     program: &Program,
     analysis: &Analysis,
     trees: &[Ast],
-    (prices, wanted): (Prices, &[String]),
+    PlanCriteria { prices, wanted }: PlanCriteria<'_>,
     budget: &Budget,
-    options: instance::ExhaustiveOptions,
+    options: ExhaustiveOptions,
     watch: &mut dyn FnMut(SearchProgress),
 ) -> Result<CoordinateAnswer, Box<RuntimeFailure>> {
     let baseline = check_without_plan(program, analysis, budget, options, watch)?;
@@ -134,7 +143,7 @@ pub fn check_without_plan(
     program: &Program,
     analysis: &Analysis,
     budget: &Budget,
-    options: instance::ExhaustiveOptions,
+    options: ExhaustiveOptions,
     watch: &mut dyn FnMut(SearchProgress),
 ) -> Result<CoordinateAnswer, Box<RuntimeFailure>> {
     let channels = ChannelGraph::new(program, &analysis.dependencies);
@@ -159,7 +168,7 @@ pub fn check_full_rewrite(
     analysis: &Analysis,
     trees: &[Ast],
     budget: &Budget,
-    options: instance::ExhaustiveOptions,
+    options: ExhaustiveOptions,
     watch: &mut dyn FnMut(SearchProgress),
 ) -> Option<Coordinated> {
     let aim = Aim::Stratified(stratified(program, trees, budget)?);
@@ -189,7 +198,7 @@ struct PlanSearch<'a, 'w> {
     costs: CostModel,
     prices: Prices,
     budget: &'a Budget,
-    options: instance::ExhaustiveOptions,
+    options: ExhaustiveOptions,
     watch: &'w mut dyn FnMut(SearchProgress),
     attempts: Vec<PlanAttempt>,
     /// See [`CoordinateAnswer::original_models`].
