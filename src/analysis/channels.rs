@@ -74,18 +74,18 @@ pub(crate) fn join_with_and(names: &[String]) -> String {
 /// arrive. Indexed by [`RelationId`].
 ///
 /// The search goes back along deductive and inductive rules, up to the first async rule on each
-/// path. Paths through a relation for which `carries` returns false are ignored, and such a
+/// path. Paths through a relation for which `passes_on` returns false are ignored, and such a
 /// relation has no rules in the result. The time is linear in the size of the program.
 pub fn channels(
     program: &Program,
     dependencies: &Dependencies,
-    carries: impl Fn(RelationId) -> bool,
+    passes_on: impl Fn(RelationId) -> bool,
 ) -> Vec<FeedingRules> {
-    let is_followed = |head: RelationId, kind: RuleKind| kind != RuleKind::Async && carries(head);
+    let is_followed = |head: RelationId, kind: RuleKind| kind != RuleKind::Async && passes_on(head);
 
     let mut by_relation = vec![FeedingRules::default(); program.relations.len()];
     for (id, rule) in RuleId::enumerate(&program.rules) {
-        if rule.kind == RuleKind::Async && carries(rule.head.relation) {
+        if rule.kind == RuleKind::Async && passes_on(rule.head.relation) {
             by_relation[rule.head.relation].add(id);
         }
     }

@@ -16,7 +16,7 @@ pub fn warnings(program: &Program, dependencies: &Dependencies) -> Vec<Diagnosti
     // Find what can go on holding if async rules, which also implement timers and inputs, take
     // effect only finitely often.
     let while_idle =
-        Recurrence::assuming(program, dependencies, |rule| rule.kind == RuleKind::Async);
+        Recurrence::with_ending_rules(program, dependencies, |rule| rule.kind == RuleKind::Async);
 
     let mut warnings = Vec::new();
     for property in &program.properties {

@@ -206,6 +206,8 @@ impl<'a> CycleFinder<'a> {
             return None;
         }
 
+        let component = self.dependencies.component(from);
+
         // The rest of the cycle is a shortest path back from `to` to `from`.
         self.search += 1;
         self.visits[to] = Visit { search: self.search, parent: None };
@@ -217,7 +219,7 @@ impl<'a> CycleFinder<'a> {
             for next in self.dependencies.graph.neighbors(node(current)).map(relation) {
                 self.edges_left = self.edges_left.checked_sub(1)?;
                 let is_new = self.visits[next].search != self.search;
-                if is_new && self.dependencies.on_cycle(next, from) {
+                if is_new && self.dependencies.component(next) == component {
                     self.visits[next] = Visit { search: self.search, parent: Some(current) };
                     queue.push_back(next);
                 }

@@ -41,7 +41,7 @@ use Content::{Anything, Collections, Integers, Nothing};
 
 impl Content {
     /// Returns the least upper bound.
-    fn or(self, other: Content) -> Content {
+    fn join(self, other: Content) -> Content {
         match (self, other) {
             (Nothing, content) | (content, Nothing) => content,
             (Integers { natural: a }, Integers { natural: b }) => Integers { natural: a && b },
@@ -61,7 +61,7 @@ impl Content {
     }
 
     /// The elements of a set, or the values in a map.
-    fn inside(self) -> Content {
+    fn elements(self) -> Content {
         if let Collections { natural } = self { Integers { natural } } else { Anything }
     }
 
@@ -78,9 +78,9 @@ impl Content {
         if let Some(integer) = value.integer() {
             Integers { natural: integer >= 0 }
         } else if let Some(elements) = value.elements() {
-            elements.iter().copied().map(Self::of).fold(Nothing, Content::or).collected()
+            elements.iter().copied().map(Self::of).fold(Nothing, Content::join).collected()
         } else if let Some(entries) = value.entries() {
-            entries.map(|(_, value)| Self::of(value)).fold(Nothing, Content::or).collected()
+            entries.map(|(_, value)| Self::of(value)).fold(Nothing, Content::join).collected()
         } else {
             Anything
         }
@@ -148,7 +148,7 @@ impl<'p> Columns<'p> {
         for initial in &program.facts {
             for (column, &value) in initial.fact.values.iter().enumerate() {
                 let content = &mut contents[initial.fact.relation][column];
-                *content = content.or(Content::of(value));
+                *content = content.join(Content::of(value));
             }
         }
         Columns { program, contents }
@@ -164,7 +164,7 @@ impl<'p> Columns<'p> {
             let first_column = rule.head.terms.len() - program.relation(head).arity;
             for (column, term) in rule.head.terms[first_column..].iter().enumerate() {
                 let old = self.contents[head][column];
-                let new = old.or(self.of_term(rule, term));
+                let new = old.join(self.of_term(rule, term));
                 if new != old {
                     self.contents[head][column] = new;
                     has_changed = true;
@@ -189,8 +189,8 @@ impl<'p> Columns<'p> {
 
     /// Returns what an expression can be whenever its evaluation succeeds.
     fn of_expr(&self, rule: &Rule, expr: &Expr) -> Content {
-        let any_of = |parts: &[Expr]| {
-            parts.iter().map(|part| self.of_expr(rule, part)).fold(Nothing, Content::or)
+        let join_of = |parts: &[Expr]| {
+            parts.iter().map(|part| self.of_expr(rule, part)).fold(Nothing, Content::join)
         };
         match expr {
             Expr::Constant(value) => Content::of(*value),
@@ -206,14 +206,14 @@ impl<'p> Columns<'p> {
                 Function::Size | Function::Sum | Function::Above(_) => Integers { natural: true },
                 Function::Join(lattice) if creates_values(lattice) => Anything,
                 Function::Min | Function::Max | Function::Join(_) | Function::Merge => {
-                    any_of(parts)
+                    join_of(parts)
                 }
-                Function::Set => any_of(parts).collected(),
+                Function::Set => join_of(parts).collected(),
                 Function::Map => {
                     // Keys and values alternate.
                     let values =
                         parts.iter().skip(1).step_by(2).map(|value| self.of_expr(rule, value));
-                    values.fold(Nothing, Content::or).collected()
+                    values.fold(Nothing, Content::join).collected()
                 }
                 Function::Tuple
                 | Function::Entries
@@ -246,15 +246,15 @@ impl<'p> Columns<'p> {
                     if *bound == variable =>
                 {
                     // The keys of a map can be anything.
-                    let is_set = self.lattice(rule, value) == Some(&Lattice::Set);
-                    return if is_set { self.of_expr(rule, value).inside() } else { Anything };
+                    let is_set = self.declared_lattice(rule, value) == Some(&Lattice::Set);
+                    return if is_set { self.of_expr(rule, value).elements() } else { Anything };
                 }
                 Condition::Member {
                     pattern: Pattern::Tuple(parts),
                     value: Expr::Apply(Function::Entries, map),
                     ..
                 } if matches!(parts.last(), Some(Pattern::Bind(bound)) if *bound == variable) => {
-                    return self.of_expr(rule, &map[0]).inside();
+                    return self.of_expr(rule, &map[0]).elements();
                 }
                 _ => {}
             }
@@ -263,7 +263,7 @@ impl<'p> Columns<'p> {
     }
 
     /// Returns the declared type of a variable that an atom binds in a column that merges.
-    fn lattice(&self, rule: &Rule, expr: &Expr) -> Option<&Lattice> {
+    fn declared_lattice(&self, rule: &Rule, expr: &Expr) -> Option<&Lattice> {
         let Expr::Variable(variable) = expr else { return None };
         rule.positive
             .iter()
@@ -294,7 +294,7 @@ impl<'p> Columns<'p> {
             (Expr::Apply(Function::Join(joined), parts), _) => {
                 joined == lattice && parts.iter().all(|part| self.fits(rule, part, lattice))
             }
-            _ => self.lattice(rule, expr) == Some(lattice),
+            _ => self.declared_lattice(rule, expr) == Some(lattice),
         }
     }
 
@@ -320,7 +320,10 @@ impl<'p> Columns<'p> {
             Condition::Member { pattern, value, each, .. } => {
                 let is_collection = match value {
                     Expr::Apply(Function::Entries | Function::Values, _) => true,
-                    _ => matches!(self.lattice(rule, value), Some(Lattice::Set | Lattice::Map(_))),
+                    _ => matches!(
+                        self.declared_lattice(rule, value),
+                        Some(Lattice::Set | Lattice::Map(_))
+                    ),
                 };
                 // With `each`, the condition iterates over the value, as in `X in S`. Otherwise, it
                 // matches the whole value against the pattern, which needs no collection.
@@ -379,7 +382,7 @@ impl<'p> Columns<'p> {
 
     /// Whether a function accepts all values that its arguments can have.
     fn is_defined_for(&self, rule: &Rule, function: &Function, arguments: &[Expr]) -> bool {
-        let lattice = arguments.first().and_then(|first| self.lattice(rule, first));
+        let lattice = arguments.first().and_then(|first| self.declared_lattice(rule, first));
         let is_collection =
             matches!(lattice, Some(Lattice::Set | Lattice::Map(_) | Lattice::Dom(_)));
 

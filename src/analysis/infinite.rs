@@ -95,7 +95,7 @@ pub fn unlimited(
     let is_limited = |rule: &Rule| {
         program.may_rules().any(|input| input.offer == rule.head.relation && input.limit.is_some())
     };
-    let recurrence = Recurrence::assuming(program, dependencies, is_limited);
+    let recurrence = Recurrence::with_ending_rules(program, dependencies, is_limited);
     let mut unlimited = counters_among(program, dependencies, &recurrence, |rule| {
         recurrence.is_recurrent_rule(rule)
     });
@@ -133,7 +133,7 @@ fn counters_among(
     let grows_in_step = growing_edges(program, &deductive_cycles, |flow| flow.in_step);
     let grows_over_time = growing_edges(program, &all_cycles, |flow| flow.over_time);
     let is_temporal = all_cycles.are_temporal();
-    let first_columns = all_cycles.first_columns();
+    let least_columns = all_cycles.least_columns();
     let stored_columns = all_cycles.stored_columns();
 
     let mut counters = Vec::new();
@@ -148,7 +148,7 @@ fn counters_among(
             continue;
         };
         // If the edge ends at a variable instead of a column, name a column of its component.
-        if let Some(column) = flows.graph[edge.target()].or(first_columns[component]) {
+        if let Some(column) = flows.graph[edge.target()].column().or(least_columns[component]) {
             counters.push(Counter { rule, extent, column, stored: stored_columns[component] });
         }
     }
@@ -280,7 +280,7 @@ impl CountingRule {
             };
             // A counter never reaches a placeholder such as `none`.
             let is_symbol = matches!(limit, Expr::Constant(value) if value.integer().is_none());
-            is_counted && is_approached && !is_symbol && ranges.is_fixed(limit)
+            is_counted && is_approached && !is_symbol && ranges.is_finite_expr(limit)
         };
         stops(left, *comparator, right) || stops(right, mirrored(*comparator), left)
     }

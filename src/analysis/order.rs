@@ -234,7 +234,7 @@ impl<'a> MeetingFinder<'a> {
             channels,
             remembered,
             message,
-            guard: self.guard(transient, growing),
+            guard: self.remedy(transient, growing),
         }
     }
 
@@ -264,7 +264,7 @@ impl<'a> MeetingFinder<'a> {
     }
 
     /// Returns the changes after which all joined relations only grow.
-    fn guard(&self, transient: &[Literal], growing: &[Literal]) -> String {
+    fn remedy(&self, transient: &[Literal], growing: &[Literal]) -> String {
         let program = self.program;
         let unkept: Vec<String> = distinct(transient)
             .filter(|&relation| !program.is_table(relation))

@@ -332,7 +332,7 @@ impl PolarityBug {
 
 /// Whether a value that merges may grow forever, so that it has no ultimate value, or whether the
 /// program declares a join or a function whose laws are not proved.
-fn is_unsupported(program: &Program, counters: &[Counter]) -> bool {
+fn has_unsupported_merging(program: &Program, counters: &[Counter]) -> bool {
     let is_unproved_function = |part: &Expr| match part {
         Expr::Apply(Function::UserDefined(declared), _) => {
             declared.definition.monotonicity.is_some() && declared.definition.proved.get().is_none()
@@ -354,11 +354,9 @@ fn is_unsupported(program: &Program, counters: &[Counter]) -> bool {
 pub struct Polarity {
     flags: Vec<PolarityFlags>,
     derived: Vec<PolarityFlags>,
-    standing: Vec<Settling>,
+    settling: Vec<Settling>,
     has_infinite_step: bool,
-    /// Whether the program has columns that merge for which the theorem is not known
-    /// ([`is_unsupported`]).
-    unsupported: bool,
+    has_unsupported_merging: bool,
 }
 
 impl Polarity {
@@ -411,16 +409,16 @@ impl Polarity {
         mutation: Option<PolarityBug>,
     ) -> Self {
         let inferred = fixpoint::infer_flags(program, dependencies, granted, mutation);
-        let standing =
-            settled::standings(program, dependencies, recurrence, counters, &inferred, mutation);
+        let settling =
+            settled::settling(program, dependencies, recurrence, counters, &inferred, mutation);
         let has_infinite_step =
             counters.iter().any(|counter| counter.extent == CounterExtent::OneStep);
         Polarity {
             flags: inferred.relations,
             derived: inferred.derived,
-            standing,
+            settling,
             has_infinite_step,
-            unsupported: is_unsupported(program, counters),
+            has_unsupported_merging: has_unsupported_merging(program, counters),
         }
     }
 
@@ -436,7 +434,7 @@ impl Polarity {
 
     /// Returns whether a relation settles, and the reason if it does not.
     pub fn standing(&self, relation: RelationId) -> &Settling {
-        &self.standing[relation]
+        &self.settling[relation]
     }
 
     /// Returns whether the flags are correct: each local step is finite, and the lemma covers the
@@ -450,7 +448,7 @@ impl Polarity {
                 && rule.negative.iter().all(|atom| atom.time.is_none())
         });
         !self.has_infinite_step
-            && !self.unsupported
+            && !self.has_unsupported_merging
             && program.synchronous.is_empty()
             && names_no_round
     }

@@ -58,12 +58,12 @@ impl Ranges {
         }
 
         if let Some(Term::Variable(location)) = rule.location {
-            ranges.fix(location);
+            ranges.mark_finite(location);
         }
         for atom in rule.positive.iter().filter(|atom| program.relation(atom.relation).is_edb()) {
             for term in &atom.terms {
                 if let Term::Variable(variable) = term {
-                    ranges.fix(*variable);
+                    ranges.mark_finite(*variable);
                 }
             }
         }
@@ -74,8 +74,8 @@ impl Ranges {
         }
         for condition in &rule.conditions {
             if let Condition::Compare { comparator, left, right, checked, .. } = condition {
-                ranges.compare(left, *comparator, right, *checked);
-                ranges.compare(right, mirrored(*comparator), left, *checked);
+                ranges.record_bound(left, *comparator, right, *checked);
+                ranges.record_bound(right, mirrored(*comparator), left, *checked);
             }
         }
         ranges
@@ -132,7 +132,7 @@ impl Ranges {
     }
 
     /// Returns whether the expression has finitely many values because each of its variables has.
-    pub fn is_fixed(&self, expr: &Expr) -> bool {
+    pub fn is_finite_expr(&self, expr: &Expr) -> bool {
         unbounded_variables(expr).into_iter().all(|variable| self.is_finite(variable))
     }
 
@@ -153,9 +153,9 @@ impl Ranges {
     /// Passes what is known about a value on to the variables that a condition binds to it.
     fn bind(&mut self, condition: &Condition) {
         match condition {
-            Condition::Member { pattern, value, .. } if self.is_fixed(value) => {
+            Condition::Member { pattern, value, .. } if self.is_finite_expr(value) => {
                 for variable in pattern.binds() {
-                    self.fix(variable);
+                    self.mark_finite(variable);
                 }
             }
             Condition::Bind { variable, value, .. } => {
@@ -164,8 +164,8 @@ impl Ranges {
                 }
                 if let Some(linear) = self.linear(value) {
                     self.linear[*variable] = linear;
-                } else if self.is_fixed(value) {
-                    self.fix(*variable);
+                } else if self.is_finite_expr(value) {
+                    self.mark_finite(*variable);
                 }
             }
             Condition::Member { .. } | Condition::Compare { .. } => {}
@@ -173,7 +173,7 @@ impl Ranges {
     }
 
     /// Records that a variable has finitely many values.
-    fn fix(&mut self, variable: VariableId) {
+    fn mark_finite(&mut self, variable: VariableId) {
         let root = self.linear[variable].root;
         self.upper[root] = true;
         self.lower[root] = true;
@@ -182,9 +182,15 @@ impl Ranges {
     /// Records the bound from a condition such as `N < 10`, where `bounded` is `N` and `limit` is
     /// `10`. A `checked` comparison is a runtime error unless both sides are integers or neither
     /// is.
-    fn compare(&mut self, bounded: &Expr, comparator: Comparator, limit: &Expr, checked: bool) {
+    fn record_bound(
+        &mut self,
+        bounded: &Expr,
+        comparator: Comparator,
+        limit: &Expr,
+        checked: bool,
+    ) {
         let Some(Linear { root, .. }) = self.linear(bounded) else { return };
-        if !self.is_fixed(limit) {
+        if !self.is_finite_expr(limit) {
             return;
         }
 

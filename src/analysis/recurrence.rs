@@ -37,12 +37,12 @@ impl Recurrence {
 
     /// Computes the recurrent relations and rules of a program.
     pub fn of(program: &Program, dependencies: &Dependencies) -> Self {
-        Self::assuming(program, dependencies, |_| false)
+        Self::with_ending_rules(program, dependencies, |_| false)
     }
 
     /// Like [`Self::of`], for runs in which the rules that `ends` selects take effect only finitely
     /// often.
-    pub(crate) fn assuming(
+    pub(crate) fn with_ending_rules(
         program: &Program,
         dependencies: &Dependencies,
         ends: impl Fn(&Rule) -> bool,
@@ -139,7 +139,8 @@ impl<'a> RecurrenceSearch<'a> {
 
     /// Makes a relation recurrent as soon as all positive atoms of one of its rules are.
     fn least_fixpoint(&mut self, members: &[RelationId]) {
-        let mut recurrent_rules = self.count_missing_atoms(members);
+        let mut recurrent_rules = self.rules_deriving(members);
+        self.count_missing_atoms(&recurrent_rules);
         recurrent_rules.retain(|&rule| self.missing_atoms[rule] == 0);
 
         while let Some(rule) = recurrent_rules.pop() {
@@ -162,7 +163,8 @@ impl<'a> RecurrenceSearch<'a> {
         for &member in members {
             self.is_recurrent[member] = self.is_given[member] || self.rules_left[member] > 0;
         }
-        let mut ending_rules = self.count_missing_atoms(members);
+        let mut ending_rules = self.rules_deriving(members);
+        self.count_missing_atoms(&ending_rules);
         ending_rules.retain(|&rule| self.missing_atoms[rule] > 0);
 
         while let Some(rule) = ending_rules.pop() {
@@ -182,15 +184,15 @@ impl<'a> RecurrenceSearch<'a> {
         }
     }
 
-    /// Sets `missing_atoms` for the rules of a component, and returns these rules.
-    fn count_missing_atoms(&mut self, members: &[RelationId]) -> Vec<RuleId> {
-        let rules: Vec<RuleId> =
-            members.iter().flat_map(|&member| &self.rules_of[member]).copied().collect();
-        for &rule in &rules {
+    fn rules_deriving(&self, relations: &[RelationId]) -> Vec<RuleId> {
+        relations.iter().flat_map(|&relation| &self.rules_of[relation]).copied().collect()
+    }
+
+    fn count_missing_atoms(&mut self, rules: &[RuleId]) {
+        for &rule in rules {
             let atoms = self.program.rules[rule].positive.iter();
             self.missing_atoms[rule] =
                 atoms.filter(|atom| !self.is_recurrent[atom.relation]).count();
         }
-        rules
     }
 }

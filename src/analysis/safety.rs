@@ -226,13 +226,13 @@ pub fn unintended(program: &Program, analysis: &Analysis) -> Vec<Instability> {
     let over_time = counters.iter().filter(|counter| counter.extent == CounterExtent::OverTime);
     let counting: BTreeSet<usize> =
         over_time.map(|counter| dependencies.component(head(counter.rule))).collect();
+    let is_timer_or_input = |relation| !program.is_message(relation);
     // What goes on forever even if no more timers fire and no more inputs come.
-    let unprompted =
-        Recurrence::assuming(program, dependencies, |rule| !program.is_message(rule.head.relation));
-
-    // `is_message` is false only for timers, their cancellations and inputs.
+    let unprompted = Recurrence::with_ending_rules(program, dependencies, |rule| {
+        is_timer_or_input(rule.head.relation)
+    });
     let is_explained = |&rule: &RuleId| {
-        !program.is_message(head(rule)) || counting.contains(&dependencies.component(head(rule)))
+        is_timer_or_input(head(rule)) || counting.contains(&dependencies.component(head(rule)))
     };
 
     let mut unintended = Vec::new();

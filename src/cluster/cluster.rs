@@ -63,7 +63,7 @@ pub struct Cluster {
     /// The number of workers in all processes.
     workers: usize,
     /// When this process first noticed an interrupt.
-    interrupted: Option<Instant>,
+    interrupted_at: Option<Instant>,
     /// Why the workers take no further commands.
     failed: Option<Bound>,
     /// The processes whose connections broke.
@@ -88,8 +88,11 @@ pub enum EarlyExit {
     Interrupted,
 }
 
+/// The worker that forwards commands and collects replies.
+const COORDINATOR: usize = 0;
+
 /// The maximum time to wait for the workers to end.
-const LAST_WAIT: Duration = Duration::from_secs(2);
+const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The maximum time that a process waits for the end of process 0 after it has lost another
 /// process.
@@ -104,7 +107,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(20);
 /// Whether a panic with this message, in a thread with this name, is timely's report of a lost
 /// connection.
 pub fn is_lost_connection(thread: Option<&str>, message: &str) -> bool {
-    let of_timely = thread.is_some_and(|name| name.starts_with("timely:") || name == ENDING);
+    let of_timely = thread.is_some_and(|name| name.starts_with("timely:") || name == JOINER_THREAD);
     let signs = [
         "timely communication error",
         "MergeQueue poisoned",
@@ -115,7 +118,7 @@ pub fn is_lost_connection(thread: Option<&str>, message: &str) -> bool {
 }
 
 /// The name of the thread that waits for the workers to end.
-const ENDING: &str = "timely:ending";
+const JOINER_THREAD: &str = "timely:ending";
 
 impl Cluster {
     /// Starts the workers of this process. `budget` contains the limits of this process.
@@ -144,9 +147,10 @@ impl Cluster {
         };
         let guards =
             execute_from(builders, network_guard, WorkerConfig::default(), move |worker| {
-                let coordinator = if worker.index() == 0 { lock(&channels).take() } else { None };
+                let coordinator =
+                    if worker.index() == COORDINATOR { lock(&channels).take() } else { None };
                 let exit_code =
-                    Service { mailbox: Mailbox::new(worker), coordinator }.run(&worker_budget);
+                    WorkerThread { mailbox: Mailbox::new(worker), coordinator }.run(&worker_budget);
                 let _ = finish.send(exit_code);
             })?;
 
@@ -159,7 +163,7 @@ impl Cluster {
             budget: budget.clone(),
             local_workers: workers,
             workers: all_workers,
-            interrupted: None,
+            interrupted_at: None,
             failed: None,
             lost: Vec::new(),
         })
@@ -171,7 +175,7 @@ impl Cluster {
     }
 
     /// The number of workers in this process.
-    pub(crate) fn own_workers(&self) -> usize {
+    pub(crate) fn local_workers(&self) -> usize {
         self.local_workers
     }
 
@@ -201,7 +205,7 @@ impl Cluster {
             match self.budget.check() {
                 Err(Bound::Time) => return Err(Bound::Time),
                 Err(Bound::Interrupt) => {
-                    let noticed = self.interrupted.get_or_insert_with(Instant::now);
+                    let noticed = self.interrupted_at.get_or_insert_with(Instant::now);
                     if noticed.elapsed() > REPLY_TIMEOUT {
                         return Err(Bound::Interrupt);
                     }
@@ -213,7 +217,7 @@ impl Cluster {
                 Ok(replies) => return Ok(replies),
                 Err(RecvTimeoutError::Timeout) => {}
                 Err(RecvTimeoutError::Disconnected) => {
-                    self.lost = self.closed();
+                    self.lost = self.closed_processes();
                     return Err(Bound::Process);
                 }
             }
@@ -221,7 +225,7 @@ impl Cluster {
     }
 
     /// Returns the processes that have closed their connection. This discards all unread messages.
-    fn closed(&self) -> Vec<usize> {
+    fn closed_processes(&self) -> Vec<usize> {
         // Draining an open connection ends with `WouldBlock`, and a closed one with the end of the
         // stream or another error.
         let is_open = |mut stream: &TcpStream| {
@@ -240,9 +244,13 @@ impl Cluster {
     /// process does.
     pub fn finish(self, code: u8) {
         let _ = self.commands.send(Letter::new(&Command::Finish(code)));
-        let wait = if self.failed.is_some() { REPLY_TIMEOUT } else { LAST_WAIT };
-        let ended = (0..self.local_workers).all(|_| self.finished.recv_timeout(wait).is_ok());
-        join_workers(self.guards, ended);
+        let wait = if self.failed.is_some() { REPLY_TIMEOUT } else { SHUTDOWN_TIMEOUT };
+        let have_ended = (0..self.local_workers).all(|_| self.finished.recv_timeout(wait).is_ok());
+        if have_ended {
+            join_workers(self.guards);
+        } else {
+            abandon_workers(self.guards);
+        }
     }
 
     /// Works for process 0 until process 0 finishes. Returns the exit code that process 0 sends.
@@ -251,7 +259,10 @@ impl Cluster {
     /// Returns an error if a connection is lost or if this process is interrupted.
     pub fn work(self, budget: &Budget) -> Result<u8, EarlyExit> {
         let exit_code = self.wait_for_exit_code(budget);
-        join_workers(self.guards, exit_code.is_ok());
+        match exit_code {
+            Ok(_) => join_workers(self.guards),
+            Err(_) => abandon_workers(self.guards),
+        }
         exit_code
     }
 
@@ -283,7 +294,7 @@ impl Cluster {
     /// cause of the failure.
     fn outlive_process_zero(&self) {
         let noticed = Instant::now();
-        while noticed.elapsed() < LINGER && !self.closed().contains(&0) {
+        while noticed.elapsed() < LINGER && !self.closed_processes().contains(&0) {
             std::thread::sleep(POLL_INTERVAL);
         }
     }
@@ -317,17 +328,17 @@ fn communication(
     Ok((builders.into_iter().map(AllocatorBuilder::Tcp).collect(), Box::new(guard)))
 }
 
-/// Waits for the threads of the workers if `ended` is true. Otherwise some of them wait for a lost
-/// process; they end with this process.
-fn join_workers(guards: WorkerGuards<()>, ended: bool) {
-    if !ended {
-        std::mem::forget(guards);
-        return;
-    }
+/// Leaves the threads of the workers to end with this process, because they may be waiting for a
+/// lost one.
+fn abandon_workers(guards: WorkerGuards<()>) {
+    std::mem::forget(guards);
+}
 
+/// Waits for the threads of workers that have finished.
+fn join_workers(guards: WorkerGuards<()>) {
     // Dropping the guards joins the threads. Another thread does it, so that the wait has a limit.
     let (done_sender, done) = channel();
-    let joiner = std::thread::Builder::new().name(ENDING.to_string()).spawn(move || {
+    let joiner = std::thread::Builder::new().name(JOINER_THREAD.to_string()).spawn(move || {
         // If another process ends while its last messages are read, timely panics here. Nothing is
         // needed from that process any more.
         let joining = std::panic::AssertUnwindSafe(|| drop(guards));
@@ -335,18 +346,18 @@ fn join_workers(guards: WorkerGuards<()>, ended: bool) {
         let _ = done_sender.send(());
     });
     if joiner.is_ok() {
-        let _ = done.recv_timeout(LAST_WAIT);
+        let _ = done.recv_timeout(SHUTDOWN_TIMEOUT);
     }
 }
 
 /// The thread of a worker.
-struct Service<'w> {
+struct WorkerThread<'w> {
     mailbox: Mailbox<'w>,
     /// The channels for commands and replies. Only worker 0 has them.
     coordinator: Option<(Receiver<Letter>, Sender<Vec<Letter>>)>,
 }
 
-impl Service<'_> {
+impl WorkerThread<'_> {
     /// Works on one search after another, until a command to finish arrives. Returns the exit code.
     fn run(mut self, budget: &Budget) -> u8 {
         let mut store = WorkerStore::default();
@@ -355,8 +366,7 @@ impl Service<'_> {
                 Command::Store(request) => store.handle(request, &self.mailbox, budget),
                 Command::Finish(code) => return code,
             };
-            // A single letter goes to worker 0, which collects the replies of all workers.
-            self.mailbox.send([reply]);
+            self.mailbox.send([(COORDINATOR, reply)]);
             if let Some((_, replies)) = &self.coordinator {
                 let _ = replies.send(self.mailbox.receive_all());
             }
@@ -369,8 +379,9 @@ impl Service<'_> {
             // If the channel is closed, no command can come any more, so all workers must end.
             let command =
                 commands.recv().unwrap_or_else(|_| Letter::new(&Command::Finish(u8::MAX)));
-            self.mailbox.send(vec![command; self.mailbox.workers()]);
+            let copies = vec![command; self.mailbox.workers()];
+            self.mailbox.send(copies.into_iter().enumerate());
         }
-        self.mailbox.receive(0).value()
+        self.mailbox.receive(COORDINATOR).value()
     }
 }

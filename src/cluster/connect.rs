@@ -23,6 +23,7 @@ use semantics::budget::{Bound, Budget};
 use sha2::Sha256;
 use std::io::{self, ErrorKind, Read as _, Write as _};
 use std::net::{TcpListener, TcpStream, ToSocketAddrs as _};
+use std::task::Poll;
 use std::time::{Duration, Instant};
 
 /// What each process sends to the others first.
@@ -196,10 +197,10 @@ impl Greeting {
 
 /// Computes a value that proves knowledge of the secret. `role` differs between the connecting and
 /// the listening process, so neither can repeat the other's proof.
-fn proof(secret: &[u8], role: &[u8], connects: &Hello, listens: &Hello) -> Hmac<Sha256> {
+fn proof(secret: &[u8], role: &[u8], guest_hello: &Hello, host_hello: &Hello) -> Hmac<Sha256> {
     let keyed = Hmac::<Sha256>::new_from_slice(secret)
         .expect("internal error: HMAC takes keys of any length");
-    keyed.chain_update(role).chain_update(connects).chain_update(listens)
+    keyed.chain_update(role).chain_update(guest_hello).chain_update(host_hello)
 }
 
 /// Connects this process, number `me.process`, with all others. `addresses` contains the addresses
@@ -228,14 +229,13 @@ pub fn connect(
     let Some(listener) = listener else { return Ok(connections) };
 
     let mut guests: Vec<Guest> = Vec::new();
-    // Why a connection was last turned away.
-    let mut ignored = None;
+    let mut last_refusal = None;
     while let Some(missing) =
         (own + 1..addresses.len()).find(|&process| connections[process].is_none())
     {
         if let Err(bound) = budget.check() {
             // A wrong greeting explains more than the fact that a process is missing.
-            return Err(match ignored {
+            return Err(match last_refusal {
                 Some(why) if bound == Bound::Time => why,
                 _ => ConnectError::Bound(bound),
             });
@@ -263,14 +263,18 @@ pub fn connect(
 
         for mut guest in std::mem::take(&mut guests) {
             match guest.poll_greeting(secret) {
-                Ok(None) if guest.deadline > Instant::now() => guests.push(guest),
-                Ok(None) | Err(GreetingError::Stranger) => {}
-                Ok(Some(theirs)) => {
+                Ok(Poll::Pending) if guest.deadline > Instant::now() => guests.push(guest),
+                Ok(Poll::Pending) | Err(GreetingError::Stranger) => {}
+                Ok(Poll::Ready(theirs)) => {
                     if let Err(why) = guest.admit(me, theirs, &mut connections) {
-                        ignored = Some(waiter.ignore(why));
+                        waiter.report_refusal(&why);
+                        last_refusal = Some(why);
                     }
                 }
-                Err(GreetingError::Wrong(why)) => ignored = Some(waiter.ignore(why)),
+                Err(GreetingError::Wrong(why)) => {
+                    waiter.report_refusal(&why);
+                    last_refusal = Some(why);
+                }
             }
         }
     }
@@ -293,9 +297,8 @@ impl Waiter<'_> {
         std::thread::sleep(PAUSE);
     }
 
-    fn ignore(&mut self, why: ConnectError) -> ConnectError {
+    fn report_refusal(&mut self, why: &ConnectError) {
         (self.tell)(&format!("ignored a connection: {why}"));
-        why
     }
 }
 
@@ -313,7 +316,7 @@ struct Guest {
     deadline: Instant,
     received: Vec<u8>,
     ours: Hello,
-    greeted: bool,
+    has_sent_ours: bool,
 }
 
 /// Why a greeting failed.
@@ -338,7 +341,7 @@ impl Guest {
             deadline: Instant::now() + GREETING_TIMEOUT,
             received: Vec::new(),
             ours: me.hello()?,
-            greeted: false,
+            has_sent_ours: false,
         };
         match guest.stream.set_nonblocking(true) {
             Ok(()) => Ok(Some(guest)),
@@ -346,45 +349,44 @@ impl Guest {
         }
     }
 
-    /// Reads the available part of the first `wanted` bytes. Returns whether all of them have
-    /// arrived.
-    fn read(&mut self, wanted: usize) -> io::Result<bool> {
+    /// Reads the available part of the first `wanted` bytes. It is ready once all have arrived.
+    fn poll_read(&mut self, wanted: usize) -> io::Result<Poll<()>> {
         let mut bytes = [0; HELLO_LEN + PROOF_LEN];
         while self.received.len() < wanted {
             match self.stream.read(&mut bytes[..wanted - self.received.len()]) {
                 Ok(0) => return Err(ErrorKind::UnexpectedEof.into()),
                 Ok(read) => self.received.extend_from_slice(&bytes[..read]),
-                Err(error) if error.kind() == ErrorKind::WouldBlock => return Ok(false),
+                Err(error) if error.kind() == ErrorKind::WouldBlock => return Ok(Poll::Pending),
                 Err(error) if error.kind() == ErrorKind::Interrupted => {}
                 Err(error) => return Err(error),
             }
         }
-        Ok(true)
+        Ok(Poll::Ready(()))
     }
 
     /// Continues the greeting without waiting. Returns the greeting of the other process once that
     /// process has proved that it knows the secret.
-    fn poll_greeting(&mut self, secret: &[u8]) -> Result<Option<Greeting>, GreetingError> {
-        if !self.read(HELLO_LEN)? {
-            return Ok(None);
+    fn poll_greeting(&mut self, secret: &[u8]) -> Result<Poll<Greeting>, GreetingError> {
+        if self.poll_read(HELLO_LEN)?.is_pending() {
+            return Ok(Poll::Pending);
         }
-        let connects: Hello =
+        let guest_hello: Hello =
             self.received[..HELLO_LEN].try_into().map_err(|_| GreetingError::Stranger)?;
-        let theirs = Greeting::read(&connects).ok_or(GreetingError::Stranger)?;
+        let theirs = Greeting::read(&guest_hello).ok_or(GreetingError::Stranger)?;
 
-        if !self.greeted {
-            let proof = proof(secret, b"listens", &connects, &self.ours).finalize().into_bytes();
+        if !self.has_sent_ours {
+            let proof = proof(secret, b"listens", &guest_hello, &self.ours).finalize().into_bytes();
             self.stream.write_all(&[&self.ours[..], &proof].concat())?;
-            self.greeted = true;
+            self.has_sent_ours = true;
         }
 
-        if !self.read(HELLO_LEN + PROOF_LEN)? {
-            return Ok(None);
+        if self.poll_read(HELLO_LEN + PROOF_LEN)?.is_pending() {
+            return Ok(Poll::Pending);
         }
-        match proof(secret, b"connects", &connects, &self.ours)
+        match proof(secret, b"connects", &guest_hello, &self.ours)
             .verify_slice(&self.received[HELLO_LEN..])
         {
-            Ok(()) => Ok(Some(theirs)),
+            Ok(()) => Ok(Poll::Ready(theirs)),
             Err(_) => Err(GreetingError::Wrong(ConnectError::Secret { process: theirs.process })),
         }
     }
@@ -474,9 +476,11 @@ impl Host<'_> {
         // Step 2: the listening process says who it is, and proves that it knows the secret.
         let mut answer = [0; HELLO_LEN + PROOF_LEN];
         self.read(&mut answer, waiter)?;
-        let listens: Hello = answer[..HELLO_LEN].try_into().map_err(|_| GreetingError::Stranger)?;
-        let theirs = Greeting::read(&listens).ok_or(GreetingError::Stranger)?;
-        if proof(secret, b"listens", ours, &listens).verify_slice(&answer[HELLO_LEN..]).is_err() {
+        let host_hello: Hello =
+            answer[..HELLO_LEN].try_into().map_err(|_| GreetingError::Stranger)?;
+        let theirs = Greeting::read(&host_hello).ok_or(GreetingError::Stranger)?;
+        if proof(secret, b"listens", ours, &host_hello).verify_slice(&answer[HELLO_LEN..]).is_err()
+        {
             // Send an invalid proof, so that the other process also reports that the secrets
             // differ.
             let _ = self.stream.write_all(&[0; PROOF_LEN]);
@@ -492,11 +496,11 @@ impl Host<'_> {
 
         // Steps 3 and 4: prove the same, and wait to be accepted.
         self.stream
-            .write_all(&proof(secret, b"connects", ours, &listens).finalize().into_bytes())?;
+            .write_all(&proof(secret, b"connects", ours, &host_hello).finalize().into_bytes())?;
         me.agree(&theirs).map_err(GreetingError::Wrong)?;
-        let mut last = [0];
-        self.read(&mut last, waiter)?;
-        if last != [WELCOME] {
+        let mut admission = [0];
+        self.read(&mut admission, waiter)?;
+        if admission != [WELCOME] {
             return Err(GreetingError::Wrong(ConnectError::Twice { process: me.process }));
         }
 

@@ -77,10 +77,10 @@ impl<'w> Mailbox<'w> {
         self.worker.peers()
     }
 
-    /// Sends the first letter to worker 0, the second to worker 1, and so on.
-    pub fn send(&mut self, letters: impl IntoIterator<Item = Letter>) {
+    /// Sends each letter to the worker whose number it is paired with.
+    pub fn send(&mut self, letters: impl IntoIterator<Item = (usize, Letter)>) {
         let me = self.me();
-        for (to, letter) in letters.into_iter().enumerate() {
+        for (to, letter) in letters {
             if to == me {
                 self.unread.borrow_mut()[me].push_back(letter);
             } else {

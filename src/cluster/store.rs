@@ -63,6 +63,7 @@ impl WorkerStore {
             (StoreRequest::Fetch(addresses), Some((shards, order))) => {
                 Letter::new(&shards.fetch(order, &addresses))
             }
+            // Nobody reads the reply of a worker that stores nothing.
             (_, None) => Letter::default(),
         }
     }
@@ -76,8 +77,10 @@ pub struct Workers {
     pub cluster: Cluster,
     /// Whether this process made a search alone, because the reference search is not distributed.
     pub searched_alone: bool,
-    /// The length of the definitions that the workers have. `None` before the first offer.
-    definitions_sent: Option<usize>,
+    /// Whether the workers have opened their stores for this search, which the first offer does.
+    are_stores_open: bool,
+    /// The length of the covering order's definitions that the open stores have.
+    definitions_sent: usize,
     /// The first worker that stores states.
     first_storing: usize,
 }
@@ -85,7 +88,7 @@ pub struct Workers {
 impl SharedStore for Workers {
     fn open(&mut self, has_wide_states: bool) {
         self.clear();
-        let local_workers = self.cluster.own_workers();
+        let local_workers = self.cluster.local_workers();
         let processes = self.cluster.workers() / local_workers;
         let stores_locally = processes == 1 || (processes == 2 && has_wide_states);
         self.first_storing = if stores_locally { 0 } else { local_workers };
@@ -105,7 +108,8 @@ impl Workers {
         Ok(Workers {
             cluster: Cluster::start(layout, budget)?,
             searched_alone: false,
-            definitions_sent: None,
+            are_stores_open: false,
+            definitions_sent: 0,
             first_storing: 0,
         })
     }
@@ -123,15 +127,17 @@ impl StateStore for Workers {
         offer: &OfferedBatch<'_>,
         _: &Budget,
     ) -> Result<Vec<AcceptedState>, Bound> {
-        if self.definitions_sent.is_none() {
+        if !self.are_stores_open {
             self.ask::<()>(StoreRequest::Open {
                 kinds: order.word_orders().to_vec(),
                 first_storing: self.first_storing,
             })?;
+            self.are_stores_open = true;
+            self.definitions_sent = 0;
         }
 
-        let definitions = order.definitions()[self.definitions_sent.unwrap_or(0)..].to_vec();
-        self.definitions_sent = Some(order.definitions().len());
+        let definitions = order.definitions()[self.definitions_sent..].to_vec();
+        self.definitions_sent = order.definitions().len();
 
         let offer = OfferedBatch {
             words: offer.words.to_vec().into(),
@@ -167,7 +173,8 @@ impl StateStore for Workers {
     }
 
     fn clear(&mut self) {
-        if self.definitions_sent.take().is_some() {
+        if self.are_stores_open {
+            self.are_stores_open = false;
             // Opening an empty store frees the old one. If a process is lost, the next request
             // reports it.
             let _ = self.ask::<()>(StoreRequest::Open {

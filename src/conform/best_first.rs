@@ -21,6 +21,13 @@ pub type StateNumber = u32;
 
 pub const INITIAL_STATE: StateNumber = 0;
 
+/// Whether a state has further stages.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Expanded {
+    Partly,
+    Fully,
+}
+
 /// Generates the successors of states, and assigns their costs.
 pub trait Guide: Sized {
     /// A state. Equal states are expanded once.
@@ -33,8 +40,7 @@ pub trait Guide: Sized {
     /// Returns whether the search ends in this state.
     fn is_goal(&self, state: &Self::State) -> bool;
 
-    /// Adds the successors that belong to one stage of a state, counting stages from 0. Returns
-    /// whether the state has further stages.
+    /// Adds the successors that belong to one stage of a state, counting stages from 0.
     ///
     /// # Errors
     /// Returns an error if a limit is reached.
@@ -43,7 +49,7 @@ pub trait Guide: Sized {
         frontier: &mut Frontier<Self>,
         state: StateNumber,
         stage: u32,
-    ) -> Result<bool, Bound>;
+    ) -> Result<Expanded, Bound>;
 }
 
 /// All states found so far, with a queue of those that are not fully expanded.
@@ -144,8 +150,7 @@ impl<G: Guide> Frontier<G> {
                 report_progress(SearchProgress { states, expanded, ..SearchProgress::default() });
             }
 
-            let has_more_stages = guide.expand(self, state, stage)?;
-            if has_more_stages {
+            if guide.expand(self, state, stage)? == Expanded::Partly {
                 let cost = Reverse(cost.saturating_add(G::STAGE_COST));
                 self.queue.push(Queued { cost, state, stage: stage + 1 });
             }

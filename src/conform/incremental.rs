@@ -280,7 +280,8 @@ impl<'p> IncrementalEvaluator<'p> {
         store: &mut FactSetStore,
         given: &[MapId],
     ) -> Result<DerivedSets, EvalError> {
-        if self.state.given.is_empty() {
+        let is_first_evaluation = self.state.given.is_empty();
+        if is_first_evaluation {
             self.state.given = vec![MapId::default(); given.len()];
             self.apply_rules_without_positive_atoms(store);
         }
@@ -291,8 +292,7 @@ impl<'p> IncrementalEvaluator<'p> {
             *old = new;
         }
         for entry in changed {
-            // A set maps its members to 1, and all other keys to 0.
-            let change = if entry.new == 0 { Change::Remove } else { Change::Add };
+            let change = if entry.is_removal() { Change::Remove } else { Change::Add };
             self.count_support(store, FactId(entry.key), change);
         }
 
@@ -314,7 +314,7 @@ impl<'p> IncrementalEvaluator<'p> {
 
     /// Returns whether a relation has a fact in the last evaluation.
     pub fn has_facts(&self, relation: RelationId) -> bool {
-        self.state.facts.size(relation) > 0
+        self.state.facts.count_of(relation) > 0
     }
 
     /// Returns what the async rules derive in the last evaluation, with the addressees.

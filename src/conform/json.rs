@@ -134,7 +134,7 @@ impl ConformObject {
             },
             violation: match result {
                 Conformance::Violated { logged, violation } => Some(LoggedViolationObject {
-                    line: case.line(*logged),
+                    line: case.line_number(*logged),
                     property: case.program.show_property(&violation.property),
                     facts: violation.facts.clone(),
                     run: ExplainingRunObject::new(case, &violation.run),
@@ -153,9 +153,9 @@ impl ConformObject {
 }
 
 impl RefusedObject {
-    fn new(case: &ConformCase<'_>, logged: usize, attempts: &[NearMiss]) -> Self {
-        let step = &case.steps[logged];
-        let last_line = case.lines(logged).last().map_or("", |(_, text)| text);
+    fn new(case: &ConformCase<'_>, step_index: usize, attempts: &[NearMiss]) -> Self {
+        let step = &case.steps[step_index];
+        let last_line = case.lines(step_index).last().map_or("", |(_, text)| text);
         RefusedObject {
             line: step.last_line(),
             text: last_line.to_string(),
@@ -163,7 +163,12 @@ impl RefusedObject {
                 .iter()
                 .map(|attempt| AttemptObject::new(case, step, attempt))
                 .collect(),
-            suspects: case.answer.suspects().iter().map(|&suspect| case.line(suspect)).collect(),
+            suspects: case
+                .answer
+                .suspects()
+                .iter()
+                .map(|&suspect| case.line_number(suspect))
+                .collect(),
             limit: case.answer.limit().map(|bound| format!("bound:{bound}")),
         }
     }
@@ -174,7 +179,11 @@ impl ExplainingRunObject {
         ExplainingRunObject {
             schedule: run.schedule.show(case.program),
             instance: run.instance.clone(),
-            lines: run.logged.iter().map(|logged| logged.map(|index| case.line(index))).collect(),
+            lines: run
+                .logged
+                .iter()
+                .map(|logged| logged.map(|index| case.line_number(index)))
+                .collect(),
             evaluated: run.evaluated,
         }
     }

@@ -29,6 +29,12 @@ pub struct ChangedEntry {
     pub new: u32,
 }
 
+impl ChangedEntry {
+    pub(crate) fn is_removal(self) -> bool {
+        self.new == 0
+    }
+}
+
 /// A table of immutable maps. A key without an entry has the value 0, and a *set* is a map in which
 /// each member has the value 1.
 ///

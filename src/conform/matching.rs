@@ -50,7 +50,7 @@ pub struct MatchedStep {
     /// The step, with the faults that the run needs.
     pub step: ScheduledStep,
     /// The index of the logged step that this step explains.
-    pub logged: Option<usize>,
+    pub log_index: Option<usize>,
     /// What the async rules derive in the step.
     pub sent: BTreeSet<LocatedFact>,
 }
@@ -66,8 +66,8 @@ pub struct MatchedRun {
     pub rejected: Option<MatchedStep>,
     /// The facts that the node carries into the rejected step.
     pub carried: BTreeSet<Fact>,
-    /// Whether one of `steps` violates a `never` property, or a rule for one fails. This is only
-    /// computed if there is no rejected step.
+    /// Whether one of `steps` violates a `never` property, or makes the rules of such a property
+    /// fail. This is only computed if there is no rejected step.
     pub violates: bool,
 }
 
@@ -76,6 +76,17 @@ impl MatchedRun {
     pub fn all_steps(&self) -> impl Iterator<Item = &MatchedStep> {
         self.steps.iter().chain(&self.rejected)
     }
+}
+
+/// How a search ended.
+#[derive(Debug)]
+pub enum SearchEnd {
+    /// This run explains the log.
+    Found(MatchedRun),
+    /// All states were expanded, and none explains the log.
+    Exhausted,
+    /// This limit was reached.
+    Stopped(Bound),
 }
 
 /// One search. Call [`LogSearch::run`] once. If it finds nothing, the other methods say how far it
@@ -94,11 +105,11 @@ impl<'a> LogSearch<'a> {
         program: &'a Program,
         log: &[LoggedStep],
         initial_events: &[InitialFact],
-        options: LogGuarantees,
+        guarantees: LogGuarantees,
         settings: MatchSettings,
         budget: &'a Budget,
     ) -> Self {
-        let mut system = LogSystem::new(program, log, options, settings.cap, budget);
+        let mut system = LogSystem::new(program, log, guarantees, settings.cap, budget);
         if system.has_global_invariants {
             system.observe_initial_state(initial_events);
         }
@@ -107,16 +118,17 @@ impl<'a> LogSearch<'a> {
         LogSearch { guide, frontier, budget }
     }
 
-    /// Searches for a run that explains the log. Returns `None` if there is none.
-    ///
-    /// # Errors
-    /// Returns the limit that was reached.
-    pub fn run(
-        &mut self,
-        report_progress: &mut dyn FnMut(SearchProgress),
-    ) -> Result<Option<MatchedRun>, Bound> {
-        let goal = self.frontier.search(&mut self.guide, self.budget, report_progress)?;
-        goal.map(|goal| self.run_to(goal, RunEnd::Goal)).transpose()
+    /// Searches for a run that explains the log.
+    pub fn run(&mut self, report_progress: &mut dyn FnMut(SearchProgress)) -> SearchEnd {
+        let goal = match self.frontier.search(&mut self.guide, self.budget, report_progress) {
+            Ok(Some(goal)) => goal,
+            Ok(None) => return SearchEnd::Exhausted,
+            Err(bound) => return SearchEnd::Stopped(bound),
+        };
+        match self.run_to(goal, RunEnd::Goal) {
+            Ok(run) => SearchEnd::Found(run),
+            Err(bound) => SearchEnd::Stopped(bound),
+        }
     }
 
     pub fn add_costs_to(&self, statistics: &mut SearchStatistics) {
@@ -150,7 +162,7 @@ impl<'a> LogSearch<'a> {
     ///
     /// # Errors
     /// Returns the limit that a step reached.
-    pub fn attempts(&mut self, max_states: usize) -> Result<Vec<MatchedRun>, Bound> {
+    pub fn near_miss_runs(&mut self, max_states: usize) -> Result<Vec<MatchedRun>, Bound> {
         let attempts = self.guide.best_attempts(&self.frontier, max_states)?;
         attempts
             .into_iter()

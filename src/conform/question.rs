@@ -16,7 +16,7 @@ pub use answer::{
 };
 
 use crate::matching::{
-    DeliveryStrategy, LogSearch, MatchSettings, MatchedRun, has_global_invariants,
+    DeliveryStrategy, LogSearch, MatchSettings, MatchedRun, SearchEnd, has_global_invariants,
 };
 use dedalus::program::{Program, Property};
 use replay::LogProblem;
@@ -96,31 +96,21 @@ impl StateLimit {
 pub fn conform(
     program: &Program,
     log: &[LoggedStep],
-    options: LogGuarantees,
+    guarantees: LogGuarantees,
     budget: &Budget,
     report_progress: &mut dyn FnMut(SearchProgress),
 ) -> Result<ConformAnswer, Box<ConformFailure>> {
-    let problem = LogProblem::new(program, log, options, budget);
+    let problem = LogProblem::new(program, log, guarantees, budget);
     let mut searches = Searches {
         problem: &problem,
         report_progress,
         statistics: SearchStatistics::default(),
         has_violating_run: false,
     };
-    let mut result = searches.search_with_rising_caps()?;
-
-    // A search checks the properties after each step, which leaves out the initial state. Replaying
-    // an empty run checks that state, and blames a violation on logged step 0.
-    let empty_run = MatchedRun::default();
-    let is_accepted = matches!(result, Conformance::Accepted(_));
-    if is_accepted && let Some(replayed) = problem.replay_violation(0, &empty_run).transpose() {
-        if let SearchOutcome::Answered(answer) = searches.judge_replay(&empty_run, replayed)? {
-            result = answer;
-        }
-    } else if searches.has_violating_run {
-        tracing::info!("the run that explains the log violates an invariant: looking for another");
-        result = searches.search_with_rising_caps()?;
-    }
+    let result = match searches.search_with_rising_caps()? {
+        Finding::Run { run, violates } => searches.check_invariants(run, violates)?,
+        Finding::Answer(answer) => answer,
+    };
     Ok(ConformAnswer { result, search: searches.statistics })
 }
 
@@ -133,14 +123,14 @@ pub fn conform(
 pub fn violation_in_order(
     program: &Program,
     log: &[LoggedStep],
-    options: LogGuarantees,
+    guarantees: LogGuarantees,
     accepted: &ExplainingRun,
     budget: &Budget,
 ) -> Option<(usize, Property)> {
     const STATE_LIMIT: StateLimit = StateLimit { base: 20_000, per_logged_step: 16 };
     const TRANSITIONS_PER_STATE: usize = 8;
 
-    let is_in_order = options.ordered || accepted.logged.iter().flatten().is_sorted();
+    let is_in_order = guarantees.ordered || accepted.logged.iter().flatten().is_sorted();
     if is_in_order || !has_global_invariants(program) {
         return None;
     }
@@ -149,8 +139,8 @@ pub fn violation_in_order(
     let max_states = budget.max_states.min(STATE_LIMIT.for_log(log));
     let max_transitions = budget.max_transitions.min(TRANSITIONS_PER_STATE * max_states);
     let budget = Budget { max_states, max_transitions, ..budget.with_half_the_time() };
-    let options = LogGuarantees { ordered: true, ..options };
-    let answer = conform(program, log, options, &budget, &mut |_| ()).ok()?;
+    let guarantees = LogGuarantees { ordered: true, ..guarantees };
+    let answer = conform(program, log, guarantees, &budget, &mut |_| ()).ok()?;
     match answer.result {
         Conformance::Violated { logged, violation } => Some((logged, violation.property)),
         _ => None,
@@ -167,45 +157,96 @@ struct Searches<'a> {
     has_violating_run: bool,
 }
 
+/// The result of a series of searches.
+enum Finding {
+    /// A replayed run that explains the log, and whether one of its steps violates a property.
+    Run { run: ExplainingRun, violates: bool },
+    /// Any answer but [`Conformance::Accepted`].
+    Answer(Conformance),
+}
+
+/// The result of searching with one cap.
 enum SearchOutcome {
-    Answered(Conformance),
+    /// No higher cap is tried.
+    Final(Finding),
     /// The run that was found needs more copies of a message than were sent.
     Spurious,
+    /// The log is refused, but no run up to the refused line replays. The search may have got that
+    /// far only with copies that were never sent, so a higher cap may refuse an earlier line.
+    ImpreciseRefusal(Conformance),
+}
+
+impl From<Conformance> for SearchOutcome {
+    fn from(answer: Conformance) -> Self {
+        SearchOutcome::Final(Finding::Answer(answer))
+    }
 }
 
 impl Searches<'_> {
-    fn search_with_rising_caps(&mut self) -> Result<Conformance, Box<ConformFailure>> {
-        // This stays the answer if even the highest cap gives a spurious run.
-        let mut result = self.inconclusive(Bound::Copies);
-        for cap in CAPS {
-            let SearchOutcome::Answered(answer) = self.search_with_cap(cap)? else {
-                tracing::info!(cap, "the cap is too low: the run needs copies that were not sent");
-                continue;
-            };
+    /// Given a run that explains the log, decides whether some run does so without a violation.
+    fn check_invariants(
+        &mut self,
+        run: ExplainingRun,
+        violates: bool,
+    ) -> Result<Conformance, Box<ConformFailure>> {
+        self.has_violating_run = violates;
 
-            // A refusal is right with any cap, so it stands if a later search reaches a limit.
-            if let Conformance::Open { bound, .. } = answer
-                && let Conformance::Refused { limit, .. } = &mut result
-            {
-                *limit = Some(bound);
-                break;
-            }
-
-            // If no run up to a refused line can be replayed, a higher cap may refuse an earlier
-            // one.
-            result = answer;
-            let may_refuse_earlier = matches!(result, Conformance::Refused { limit: Some(_), .. });
-            if !may_refuse_earlier {
-                break;
-            }
-            tracing::info!(cap, "the cap may be too low: no run up to the refused line replays");
+        // A search checks the properties after each step, which leaves out the initial state.
+        // Replaying an empty run checks that state, and blames a violation on logged step 0.
+        let empty_run = MatchedRun::default();
+        match self.problem.replay_violation(0, &empty_run) {
+            Ok(None) => {}
+            Ok(Some(violated)) => return Ok(violated),
+            Err(why) => return self.limit_or_failure(&empty_run, &why),
         }
-        Ok(result)
+        if !violates {
+            return Ok(Conformance::Accepted(run));
+        }
+
+        tracing::info!("the run that explains the log violates an invariant: looking for another");
+        Ok(match self.search_with_rising_caps()? {
+            // With `has_violating_run`, the searches find only runs without a violation.
+            Finding::Run { run, .. } => Conformance::Accepted(run),
+            Finding::Answer(answer) => answer,
+        })
+    }
+
+    fn search_with_rising_caps(&mut self) -> Result<Finding, Box<ConformFailure>> {
+        let mut best_so_far = self.inconclusive(Bound::Copies);
+        for cap in CAPS {
+            match self.search_with_cap(cap)? {
+                SearchOutcome::Spurious => {
+                    tracing::info!(
+                        cap,
+                        "the cap is too low: the run needs copies that were not sent"
+                    );
+                }
+                SearchOutcome::ImpreciseRefusal(refusal) => {
+                    tracing::info!(
+                        cap,
+                        "the cap may be too low: no run up to the refused line replays"
+                    );
+                    best_so_far = refusal;
+                }
+                SearchOutcome::Final(finding) => {
+                    // A refusal is right with any cap, so it stands if a later search reaches a
+                    // limit.
+                    if let Finding::Answer(Conformance::Open { bound, .. }) = finding
+                        && let Conformance::Refused { limit, .. } = &mut best_so_far
+                    {
+                        *limit = Some(bound);
+                        break;
+                    }
+                    return Ok(finding);
+                }
+            }
+        }
+        Ok(Finding::Answer(best_so_far))
     }
 
     fn search_with_cap(&mut self, cap: u32) -> Result<SearchOutcome, Box<ConformFailure>> {
         // Strategies are about messages that arrive without a line, which a complete log rules out.
-        if !self.problem.options.complete {
+        if !self.problem.guarantees.complete {
             for ShortSearch { strategy, limit } in SHORT_SEARCHES {
                 let max_states = limit.for_log(self.problem.log);
                 if let Some(outcome) = self.search(cap, strategy, max_states)? {
@@ -225,7 +266,7 @@ impl Searches<'_> {
         strategy: DeliveryStrategy,
         max_states: usize,
     ) -> Result<Option<SearchOutcome>, Box<ConformFailure>> {
-        let LogProblem { program, initial_events, log, options, budget } = self.problem;
+        let LogProblem { program, initial_events, log, guarantees, budget } = self.problem;
         let spent = self.statistics;
         let remaining = budget.search_share().after(spent.states, spent.transitions);
         let gives_up_early = max_states < remaining.max_states;
@@ -233,28 +274,31 @@ impl Searches<'_> {
 
         let settings = MatchSettings { cap, strategy, avoids_violations: self.has_violating_run };
         tracing::debug!(?settings, logged_steps = log.len(), "searching for a run");
-        let mut search = LogSearch::new(program, log, initial_events, *options, settings, &budget);
-        let result = search.run(&mut |progress| {
+        let mut search =
+            LogSearch::new(program, log, initial_events, *guarantees, settings, &budget);
+        let end = search.run(&mut |progress| {
             (self.report_progress)(progress.after(spent.states, spent.transitions));
         });
         search.add_costs_to(&mut self.statistics);
 
-        let answer = match result {
-            Ok(Some(run)) => {
+        let answer = match end {
+            SearchEnd::Found(run) => {
                 // The replay may need the memory.
                 drop(search);
                 return self.confirm_acceptance(&run).map(Some);
             }
-            Ok(None) if self.has_violating_run => match search.violating_run() {
+            SearchEnd::Exhausted if self.has_violating_run => match search.violating_run() {
                 Ok(Some(run)) => {
                     return self.confirm_violation(search.first_unexplained(), &run).map(Some);
                 }
+                // No step violated a property, so a property's rule must have failed. That error is
+                // reported below if its run replays. Otherwise, we blame the cap.
                 Ok(None) => self.inconclusive(Bound::Copies),
                 Err(bound) => self.inconclusive(bound),
             },
-            Ok(None) => self.refusal(&mut search),
-            Err(Bound::States) if gives_up_early => return Ok(None),
-            Err(bound) => self.inconclusive_with_near_misses(&mut search, bound),
+            SearchEnd::Exhausted => self.refusal(&mut search),
+            SearchEnd::Stopped(Bound::States) if gives_up_early => return Ok(None),
+            SearchEnd::Stopped(bound) => self.inconclusive_with_near_misses(&mut search, bound),
         };
 
         // A runtime error may be the reason why no run was found, so it takes precedence.
@@ -265,43 +309,46 @@ impl Searches<'_> {
         {
             return Err(failure);
         }
-        Ok(Some(SearchOutcome::Answered(answer)))
+        Ok(Some(match &answer {
+            Conformance::Refused { attempts, .. } if attempts.is_empty() => {
+                SearchOutcome::ImpreciseRefusal(answer)
+            }
+            _ => answer.into(),
+        }))
     }
 
     fn confirm_acceptance(
-        &mut self,
-        run: &MatchedRun,
+        &self,
+        matched: &MatchedRun,
     ) -> Result<SearchOutcome, Box<ConformFailure>> {
-        let replayed = self.problem.replay(run);
-        if run.violates && replayed.is_ok() {
-            self.has_violating_run = true;
+        match self.problem.replay(matched) {
+            Ok(run) => Ok(SearchOutcome::Final(Finding::Run { run, violates: matched.violates })),
+            Err(StepError::NotInFlight { .. }) => Ok(SearchOutcome::Spurious),
+            Err(why) => Ok(self.limit_or_failure(matched, &why)?.into()),
         }
-        self.judge_replay(run, replayed.map(Conformance::Accepted))
     }
 
     fn confirm_violation(
         &self,
-        logged: usize,
+        blamed_step: usize,
         run: &MatchedRun,
     ) -> Result<SearchOutcome, Box<ConformFailure>> {
-        let replayed = self.problem.replay_violation(logged, run).transpose();
-        self.judge_replay(run, replayed.expect("internal error: no violation replays"))
+        match self.problem.replay_violation(blamed_step, run) {
+            Ok(violated) => Ok(violated.expect("internal error: no violation replays").into()),
+            Err(StepError::NotInFlight { .. }) => Ok(SearchOutcome::Spurious),
+            Err(why) => Ok(self.limit_or_failure(run, &why)?.into()),
+        }
     }
 
-    /// Passes on the answer of a successful replay, or decides what it means that the replay
-    /// failed.
-    fn judge_replay(
+    /// Explains why a run did not replay although its messages were in flight: a limit gives an
+    /// inconclusive answer, and a runtime error gives a failure.
+    fn limit_or_failure(
         &self,
         run: &MatchedRun,
-        replayed: Result<Conformance, StepError>,
-    ) -> Result<SearchOutcome, Box<ConformFailure>> {
-        let why = match replayed {
-            Ok(answer) => return Ok(SearchOutcome::Answered(answer)),
-            Err(StepError::NotInFlight { .. }) => return Ok(SearchOutcome::Spurious),
-            Err(why) => why,
-        };
+        why: &StepError,
+    ) -> Result<Conformance, Box<ConformFailure>> {
         if let Some(bound) = why.bound() {
-            return Ok(SearchOutcome::Answered(self.inconclusive(bound)));
+            return Ok(self.inconclusive(bound));
         }
 
         // A search that ignores the properties does not evaluate history rules, so their runtime
@@ -314,25 +361,24 @@ impl Searches<'_> {
 
     /// Returns the answer of a search that has exhausted its states without explaining the log.
     fn refusal(&self, search: &mut LogSearch<'_>) -> Conformance {
-        let logged = search.first_unexplained();
-        let attempts = match search.attempts(usize::MAX) {
+        let refused_step = search.first_unexplained();
+        let near_misses = match search.near_miss_runs(usize::MAX) {
             Ok(runs) => self.problem.replay_near_misses(&runs),
             Err(bound) => return self.inconclusive(bound),
         };
 
-        let lacks_message = attempts.first().is_some_and(|attempt| !attempt.absent.is_empty());
-        let suspects = if lacks_message { self.suspects(search, logged) } else { Vec::new() };
-        // If no run up to the refused step replays, the search may have got there only with copies
-        // that were never sent. The limit tells the caller to try a higher cap.
-        let limit = if attempts.is_empty() { Some(Bound::Copies) } else { None };
-        Conformance::Refused { logged, attempts, suspects, limit }
+        let lacks_message = near_misses.first().is_some_and(|nearest| !nearest.absent.is_empty());
+        let suspects = if lacks_message { self.suspects(search, refused_step) } else { Vec::new() };
+        // If no run up to the refused step replays, the cap may hide that an earlier step is wrong.
+        let limit = if near_misses.is_empty() { Some(Bound::Copies) } else { None };
+        Conformance::Refused { logged: refused_step, attempts: near_misses, suspects, limit }
     }
 
     /// Returns the logged steps at which other nodes are stuck, which may be why the `refused` step
     /// does not get its message.
     fn suspects(&self, search: &LogSearch<'_>, refused: usize) -> Vec<usize> {
-        let LogProblem { log, options, .. } = self.problem;
-        if !options.has_inputs && !options.complete {
+        let LogProblem { log, guarantees, .. } = self.problem;
+        if !guarantees.has_inputs && !guarantees.complete {
             // In such a log, a node that is stuck could still send the message in an unlogged step.
             return Vec::new();
         }
@@ -340,7 +386,7 @@ impl Searches<'_> {
         let mut suspects = search.first_unexplained_of_each_node();
         suspects.retain(|&suspect| {
             let can_precede =
-                !options.ordered || log[suspect].first_line() < log[refused].last_line();
+                !guarantees.ordered || log[suspect].first_line() < log[refused].last_line();
             log[suspect].node != log[refused].node && can_precede
         });
         suspects
@@ -364,7 +410,7 @@ impl Searches<'_> {
         let runs = if self.has_violating_run {
             Vec::new()
         } else {
-            search.attempts(NEAR_MISS_STATES_AFTER_LIMIT).unwrap_or_default()
+            search.near_miss_runs(NEAR_MISS_STATES_AFTER_LIMIT).unwrap_or_default()
         };
         let unexplained = search.first_unexplained();
         Conformance::Open {

@@ -45,18 +45,18 @@ pub struct ConformCase<'a> {
 
 impl ConformCase<'_> {
     /// Returns the lines of a logged step with their numbers, without surrounding space.
-    pub fn lines(&self, logged: usize) -> impl Iterator<Item = (usize, &str)> {
-        let lines = self.steps.get(logged).into_iter().flat_map(|step| &step.lines);
+    pub fn lines(&self, step_index: usize) -> impl Iterator<Item = (usize, &str)> {
+        let lines = self.steps.get(step_index).into_iter().flat_map(|step| &step.lines);
         lines.map(|&(number, span)| (number, self.sources.text(span).trim()))
     }
 
     /// Returns the number of the last line of a logged step, or 0 if the log is empty.
-    pub fn line(&self, logged: usize) -> usize {
-        self.steps.get(logged).map_or(0, |step| step.last_line())
+    pub fn line_number(&self, step_index: usize) -> usize {
+        self.steps.get(step_index).map_or(0, |step| step.last_line())
     }
 
-    fn quote_lines(&self, logged: usize) -> impl Iterator<Item = LabeledRow> {
-        self.lines(logged).map(|(number, text)| LabeledRow::new(format!("line {number}"), text))
+    fn quote_lines(&self, step_index: usize) -> impl Iterator<Item = LabeledRow> {
+        self.lines(step_index).map(|(number, text)| LabeledRow::new(format!("line {number}"), text))
     }
 }
 
@@ -73,7 +73,7 @@ pub fn headline(case: &ConformCase<'_>) -> Headline {
             let extent = if case.steps.is_empty() {
                 String::new()
             } else {
-                format!(" up to line {}", case.line(*logged))
+                format!(" up to line {}", case.line_number(*logged))
             };
             // With several invariants, different runs may violate different ones.
             let invariant = match case.program.never_relations().count() {

@@ -45,7 +45,7 @@ impl<'g> FlowCycles<'g> {
     }
 
     /// Returns the least column of each component.
-    pub fn first_columns(&self) -> Vec<Option<Column>> {
+    pub fn least_columns(&self) -> Vec<Option<Column>> {
         self.components.iter().map(|members| self.columns(members).min()).collect()
     }
 
@@ -56,7 +56,7 @@ impl<'g> FlowCycles<'g> {
         for kind in [RuleKind::Inductive, RuleKind::Async] {
             for (component, edge) in self.edges() {
                 if edge.weight().kind == kind && stored[component].is_none() {
-                    stored[component] = self.flows.graph[edge.target()];
+                    stored[component] = self.flows.graph[edge.target()].column();
                 }
             }
         }
@@ -117,6 +117,6 @@ impl<'g> FlowCycles<'g> {
     }
 
     fn columns(&self, nodes: &[NodeIndex]) -> impl Iterator<Item = Column> {
-        nodes.iter().filter_map(|&node| self.flows.graph[node])
+        nodes.iter().filter_map(|&node| self.flows.graph[node].column())
     }
 }

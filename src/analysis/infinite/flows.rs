@@ -45,9 +45,24 @@ impl Flow {
     }
 }
 
+#[derive(Clone, Copy)]
+pub enum FlowNode {
+    Column(Column),
+    /// A variable of a rule.
+    Variable,
+}
+
+impl FlowNode {
+    pub fn column(self) -> Option<Column> {
+        match self {
+            FlowNode::Column(column) => Some(column),
+            FlowNode::Variable => None,
+        }
+    }
+}
+
 pub struct ValueFlowGraph {
-    /// Each node is a column, or `None` for a variable of a rule.
-    pub graph: DiGraph<Option<Column>, Flow>,
+    pub graph: DiGraph<FlowNode, Flow>,
     /// For each relation, the index of the node of its first column. Its other columns follow.
     first_column: Vec<usize>,
     /// For each relation, whether it has the rule `p(X̄)@next :- p(X̄)`, which keeps all its facts.
@@ -62,7 +77,7 @@ impl ValueFlowGraph {
         for (id, relation) in RelationId::enumerate(&program.relations) {
             first_column.push(graph.node_count());
             for column in 0..relation.arity {
-                graph.add_node(Some((id, column)));
+                graph.add_node(FlowNode::Column((id, column)));
             }
         }
 
@@ -81,7 +96,7 @@ impl ValueFlowGraph {
     fn add_rule(&mut self, program: &Program, id: RuleId, rule: &Rule) {
         let ranges = Ranges::of(program, rule);
         let variables: Vec<NodeIndex> =
-            rule.variables.iter().map(|_| self.graph.add_node(None)).collect();
+            rule.variables.iter().map(|_| self.graph.add_node(FlowNode::Variable)).collect();
         let copy = Flow {
             rule: id,
             kind: rule.kind,
@@ -193,6 +208,13 @@ struct Source {
     nesting: i64,
 }
 
+impl Source {
+    /// A source that adds neither nesting nor infinitely many integers.
+    fn harmless(variable: VariableId) -> Source {
+        Source { variable, grows: false, nesting: 0 }
+    }
+}
+
 /// Returns the variables that a pattern binds, with the number of tuples around each.
 fn depths(pattern: &Pattern) -> Vec<(VariableId, i64)> {
     match pattern {
@@ -234,7 +256,7 @@ fn sources_of_term(ranges: &Ranges, term: &HeadTerm) -> Vec<Source> {
 
     // `min` and `max` select a value, whereas `count` and `sum` compute a new one.
     if let AggregateBehavior::Best(_) = aggregate.function.behavior() {
-        return vec![Source { variable: aggregate.variable, grows: false, nesting: 0 }];
+        return vec![Source::harmless(aggregate.variable)];
     }
     let inputs = std::iter::once(&aggregate.variable).chain(&aggregate.keys);
     inputs
@@ -246,14 +268,14 @@ fn sources_of_term(ranges: &Ranges, term: &HeadTerm) -> Vec<Source> {
 fn sources(ranges: &Ranges, expr: &Expr) -> Vec<Source> {
     match expr {
         Expr::Variable(variable) => {
-            return vec![Source { variable: *variable, grows: false, nesting: 0 }];
+            return vec![Source::harmless(*variable)];
         }
         Expr::Binary(BinaryOperator::Divide, dividend, divisor) => {
             // Division by a constant never moves a value away from zero.
             if let (Expr::Variable(variable), Expr::Constant(Value::Int(_))) =
                 (&**dividend, &**divisor)
             {
-                return vec![Source { variable: *variable, grows: false, nesting: 0 }];
+                return vec![Source::harmless(*variable)];
             }
         }
         Expr::Apply(function, parts) => return sources_of_function(ranges, function, parts),
@@ -273,19 +295,30 @@ fn sources(ranges: &Ranges, expr: &Expr) -> Vec<Source> {
         .collect()
 }
 
+/// What a function does with the values of its arguments.
+enum Effect {
+    /// It selects or merges them, which gives finitely many results for finitely many values.
+    Recombines,
+    Nests,
+    CreatesIntegers,
+    Unknown,
+}
+
 fn sources_of_function(ranges: &Ranges, function: &Function, arguments: &[Expr]) -> Vec<Source> {
-    let (creates_integers, added_nesting) = match function {
+    let effect = match function {
         // Its result is always 0 or 1.
         Function::Above(_) => return Vec::new(),
-        Function::Tuple | Function::Set | Function::Map | Function::Entries => (false, 1),
-        Function::Size | Function::Sum => (true, 0),
+        Function::Tuple | Function::Set | Function::Map | Function::Entries => Effect::Nests,
+        Function::Size | Function::Sum => Effect::CreatesIntegers,
         // Only the proof of its laws shows that a declared join creates no new values.
-        Function::Join(lattice) if !lattice.is_proved() => (true, 1),
-        Function::Versions(Some(lattice)) if !lattice.is_proved() => (true, 1),
-        Function::Versions(_) | Function::Values => (false, 0),
-        Function::Min | Function::Max | Function::Join(_) | Function::Merge => (false, 0),
-        Function::UserDefined(_) => (true, 1),
+        Function::Join(lattice) if !lattice.is_proved() => Effect::Unknown,
+        Function::Versions(Some(lattice)) if !lattice.is_proved() => Effect::Unknown,
+        Function::Versions(_) | Function::Values => Effect::Recombines,
+        Function::Min | Function::Max | Function::Join(_) | Function::Merge => Effect::Recombines,
+        Function::UserDefined(_) => Effect::Unknown,
     };
+    let creates_integers = matches!(effect, Effect::CreatesIntegers | Effect::Unknown);
+    let added_nesting = if matches!(effect, Effect::Nests | Effect::Unknown) { 1 } else { 0 };
     let is_clamped = match arguments {
         [left, right] => {
             clamps(ranges, function, left, right) || clamps(ranges, function, right, left)
@@ -309,8 +342,10 @@ fn sources_of_function(ranges: &Ranges, function: &Function, arguments: &[Expr])
 fn clamps(ranges: &Ranges, function: &Function, value: &Expr, limit: &Expr) -> bool {
     let Some(value) = ranges.linear(value) else { return false };
     match function {
-        Function::Min => value.offset >= 0 && ranges.is_fixed(limit) && ranges.is_integer(limit),
-        Function::Max => value.offset <= 0 && ranges.is_fixed(limit),
+        Function::Min => {
+            value.offset >= 0 && ranges.is_finite_expr(limit) && ranges.is_integer(limit)
+        }
+        Function::Max => value.offset <= 0 && ranges.is_finite_expr(limit),
         _ => false,
     }
 }

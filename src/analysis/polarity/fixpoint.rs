@@ -20,7 +20,7 @@ pub struct InferredFlags {
     /// The literals of each rule.
     pub literals: Vec<Vec<PolarLiteral>>,
     /// Whether each rule is an exact persistence.
-    pub persists: Vec<bool>,
+    pub is_persistence_rule: Vec<bool>,
     /// Whether each relation is *guarded*: it has the exact persistence rule `p(X̄)@next :- p(X̄)`.
     pub guarded: Vec<bool>,
     /// For each relation with a value column (one that holds the result of an aggregate), the flags
@@ -30,16 +30,16 @@ pub struct InferredFlags {
 
 /// Properties of the rules and facts of a relation that do not depend on flags.
 #[derive(Debug, Clone, Copy)]
-struct Shape {
+struct RelationShape {
     guarded: bool,
     has_async: bool,
     all_deductive: bool,
     /// Whether all its rules only copy some of its facts, as `p(X)@next :- p(X), notin q(X)` does.
     all_narrowing: bool,
     /// Whether it has facts `@k`.
-    events: bool,
+    has_events: bool,
     /// Whether it has such facts with k > 1.
-    late_events: bool,
+    has_events_after_start: bool,
     kind: RelationKind,
 }
 
@@ -55,8 +55,9 @@ pub fn infer_flags(
     let mut common_to_all_rules = vec![PolarityFlags::ALL; program.relations.len()];
 
     // Exact persistence rules have no flags of their own: they make their relation guarded.
-    let rules: Vec<RuleId> =
-        RuleId::range(program.rules.len()).filter(|&rule| !flags.persists[rule]).collect();
+    let rules: Vec<RuleId> = RuleId::range(program.rules.len())
+        .filter(|&rule| !flags.is_persistence_rule[rule])
+        .collect();
     let mut readers: Vec<Vec<RuleId>> = vec![Vec::new(); program.relations.len()];
     for &rule in &rules {
         for literal in &flags.literals[rule] {
@@ -74,15 +75,16 @@ pub fn infer_flags(
         flags.derived[rule] = flags.of_head(program, rule, body, granted, mutation);
         common_to_all_rules[head] = common_to_all_rules[head].and(flags.derived[rule]);
 
-        let relation =
-            shapes[head].allows(common_to_all_rules[head], mutation).or(granted.relations[head]);
-        let group = flags.groups[head].and(body);
-        if relation == flags.relations[head] && group == flags.groups[head] {
+        let relation_flags = shapes[head]
+            .relation_flags(common_to_all_rules[head], mutation)
+            .or(granted.relations[head]);
+        let group_flags = flags.groups[head].and(body);
+        if relation_flags == flags.relations[head] && group_flags == flags.groups[head] {
             continue;
         }
 
-        flags.relations[head] = relation;
-        flags.groups[head] = group;
+        flags.relations[head] = relation_flags;
+        flags.groups[head] = group_flags;
         for &reader in &readers[head] {
             if !is_queued[reader] {
                 is_queued[reader] = true;
@@ -93,9 +95,9 @@ pub fn infer_flags(
     flags
 }
 
-impl Shape {
+impl RelationShape {
     /// Returns the flags of the relation if all its rules have the flags `common`.
-    fn allows(self, common: PolarityFlags, mutation: Option<PolarityBug>) -> PolarityFlags {
+    fn relation_flags(self, common: PolarityFlags, mutation: Option<PolarityBug>) -> PolarityFlags {
         match self.kind {
             RelationKind::Static => PolarityFlags::ALL,
             RelationKind::Event => {
@@ -121,19 +123,19 @@ impl Shape {
     }
 
     fn is_up(self, common: PolarityFlags, mutation: Option<PolarityBug>) -> bool {
-        let Shape { guarded, events, has_async, .. } = self;
+        let RelationShape { guarded, has_events, has_async, .. } = self;
         if guarded {
             plant_bug!(mutation, PolarityBug::Latches, return true);
             return common.occurs;
         }
 
-        plant_bug!(mutation, PolarityBug::Events, events = false);
+        plant_bug!(mutation, PolarityBug::Events, has_events = false);
         plant_bug!(mutation, PolarityBug::Unkept, has_async = false);
-        common.up && !events && !has_async
+        common.up && !has_events && !has_async
     }
 
     fn is_down(self, common: PolarityFlags, mutation: Option<PolarityBug>) -> bool {
-        if !common.down || self.late_events || self.has_async {
+        if !common.down || self.has_events_after_start || self.has_async {
             return false;
         }
 
@@ -143,17 +145,17 @@ impl Shape {
     }
 }
 
-fn shapes(program: &Program) -> Vec<Shape> {
-    let mut shapes: Vec<Shape> = program
+fn shapes(program: &Program) -> Vec<RelationShape> {
+    let mut shapes: Vec<RelationShape> = program
         .relations
         .iter()
-        .map(|relation| Shape {
+        .map(|relation| RelationShape {
             guarded: false,
             has_async: false,
             all_deductive: true,
             all_narrowing: true,
-            events: false,
-            late_events: false,
+            has_events: false,
+            has_events_after_start: false,
             kind: relation.kind,
         })
         .collect();
@@ -172,8 +174,8 @@ fn shapes(program: &Program) -> Vec<Shape> {
     for (relation, when) in program.given_in_any_instance() {
         let shape = &mut shapes[relation];
         if let When::Step(step) = when {
-            shape.events = true;
-            shape.late_events |= step > 1;
+            shape.has_events = true;
+            shape.has_events_after_start |= step > 1;
         }
     }
     shapes
@@ -184,7 +186,7 @@ impl InferredFlags {
     fn optimistic(
         program: &Program,
         dependencies: &Dependencies,
-        shapes: &[Shape],
+        shapes: &[RelationShape],
         granted: &Granted,
         mutation: Option<PolarityBug>,
     ) -> Self {
@@ -195,10 +197,9 @@ impl InferredFlags {
             .iter()
             .zip(late)
             .map(|(rule, late)| literals(program, &columns, rule, &late, mutation));
-        let relations = shapes
-            .iter()
-            .zip(&granted.relations)
-            .map(|(shape, &granted)| shape.allows(PolarityFlags::ALL, mutation).or(granted));
+        let relations = shapes.iter().zip(&granted.relations).map(|(shape, &granted)| {
+            shape.relation_flags(PolarityFlags::ALL, mutation).or(granted)
+        });
         let groups = columns.iter().map(|column| {
             if column.is_some() { PolarityFlags::ALL } else { PolarityFlags::default() }
         });
@@ -207,7 +208,11 @@ impl InferredFlags {
             relations: relations.collect(),
             derived: vec![PolarityFlags::ALL; program.rules.len()],
             literals: literals.collect(),
-            persists: program.rules.iter().map(|rule| rule.is_exact_persistence()).collect(),
+            is_persistence_rule: program
+                .rules
+                .iter()
+                .map(|rule| rule.is_exact_persistence())
+                .collect(),
             guarded: shapes.iter().map(|shape| shape.guarded).collect(),
             groups: groups.collect(),
         }

@@ -111,11 +111,13 @@ impl<'p> GuardSearch<'p> {
     /// Returns for each negated atom of a rule whether it is late.
     fn late_guards(&self, rule: &Rule) -> Vec<bool> {
         let merges = self.program.relation(rule.head.relation).lattice.is_some();
-        match head(rule) {
+        match symbolic_head(rule) {
             Some(head) if !merges => rule
                 .negative
                 .iter()
-                .map(|atom| atom.time.is_none() && self.is_caused_by(guard(rule, atom), &head))
+                .map(|atom| {
+                    atom.time.is_none() && self.is_caused_by(symbolic_guard(rule, atom), &head)
+                })
                 .collect(),
             _ => vec![false; rule.negative.len()],
         }
@@ -170,7 +172,7 @@ impl<'p> GuardSearch<'p> {
                 bodies.push(Vec::new());
             }
             for rule in &self.rules_of[atom.relation] {
-                if let Some(body) = body(rule, &atom)
+                if let Some(body) = symbolic_body(rule, &atom)
                     && !body.contains(message)
                 {
                     let body: Vec<SymbolicAtom> = body.into_iter().map(renumbered).collect();
@@ -185,7 +187,7 @@ impl<'p> GuardSearch<'p> {
 }
 
 /// Returns the facts that a negated atom of a rule looks for.
-fn guard(rule: &Rule, atom: &NegatedAtom) -> SymbolicAtom {
+fn symbolic_guard(rule: &Rule, atom: &NegatedAtom) -> SymbolicAtom {
     let mut values = vec![evaluating_node(rule)];
     for (column, term) in (0..).zip(&atom.terms) {
         values.push(match term {
@@ -197,7 +199,7 @@ fn guard(rule: &Rule, atom: &NegatedAtom) -> SymbolicAtom {
 }
 
 /// Returns the fact that a rule derives, or `None` if a value of it is computed.
-fn head(rule: &Rule) -> Option<SymbolicAtom> {
+fn symbolic_head(rule: &Rule) -> Option<SymbolicAtom> {
     let node = match &rule.head.destination {
         Destination::Here => evaluating_node(rule),
         Destination::At(expr) => symbol_of(expr)?,
@@ -230,7 +232,7 @@ fn symbol_of(expr: &Expr) -> Option<Symbol> {
 }
 
 /// Returns the positive atoms of a rule that derives `atom`. Returns `None` if it cannot derive it.
-fn body(rule: &Rule, atom: &SymbolicAtom) -> Option<Vec<SymbolicAtom>> {
+fn symbolic_body(rule: &Rule, atom: &SymbolicAtom) -> Option<Vec<SymbolicAtom>> {
     let mut bindings = match_head(rule, atom)?;
 
     // Whatever the head does not determine is unknown.
@@ -249,10 +251,10 @@ fn body(rule: &Rule, atom: &SymbolicAtom) -> Option<Vec<SymbolicAtom>> {
     };
 
     let mut body = Vec::new();
-    for atom in rule.positive.iter().filter(|atom| atom.time.is_none()) {
+    for premise in rule.positive.iter().filter(|premise| premise.time.is_none()) {
         let mut values = vec![node];
-        values.extend(atom.terms.iter().map(|&term| value_of(term)));
-        body.push(SymbolicAtom { relation: atom.relation, values });
+        values.extend(premise.terms.iter().map(|&term| value_of(term)));
+        body.push(SymbolicAtom { relation: premise.relation, values });
     }
     Some(body)
 }
@@ -297,10 +299,13 @@ fn renumbered(mut atom: SymbolicAtom) -> SymbolicAtom {
     let mut numbers: Vec<u32> = Vec::new();
     for value in &mut atom.values {
         if let Symbol::Unknown(number) = value {
-            let position = numbers.iter().position(|seen| seen == number).unwrap_or(numbers.len());
-            if position == numbers.len() {
-                numbers.push(*number);
-            }
+            let position = match numbers.iter().position(|seen| seen == number) {
+                Some(position) => position,
+                None => {
+                    numbers.push(*number);
+                    numbers.len() - 1
+                }
+            };
             *number = position as u32;
         }
     }

@@ -77,7 +77,7 @@ impl ObstacleCause {
 }
 
 /// Determines whether each relation settles, in linear time.
-pub fn standings(
+pub fn settling(
     program: &Program,
     dependencies: &Dependencies,
     recurrence: &Recurrence,
@@ -85,10 +85,10 @@ pub fn standings(
     flags: &InferredFlags,
     mutation: Option<PolarityBug>,
 ) -> Vec<Settling> {
-    let mut standing = Vec::new();
+    let mut settling = Vec::new();
     for (id, relation) in RelationId::enumerate(&program.relations) {
         let flags = flags.relations[id];
-        standing.push(if relation.observer {
+        settling.push(if relation.observer {
             Settling::Observed
         } else if flags.up || flags.down || flags.timed {
             Settling::Flagged
@@ -100,13 +100,13 @@ pub fn standings(
     }
 
     let worklist = VecDeque::new();
-    let mut search = SettlingSearch { program, recurrence, flags, mutation, standing, worklist };
+    let mut search = SettlingSearch { program, recurrence, flags, mutation, settling, worklist };
     search.reject_latches();
     search.reject_endless_messages();
     search.reject_inductive_cycles(dependencies);
     search.reject_counters(dependencies, counters);
     search.reject_readers();
-    search.standing
+    search.settling
 }
 
 /// A relation that is not up, down or timed and does not end is a *candidate*: it is taken to
@@ -116,20 +116,20 @@ struct SettlingSearch<'a> {
     recurrence: &'a Recurrence,
     flags: &'a InferredFlags,
     mutation: Option<PolarityBug>,
-    standing: Vec<Settling>,
+    settling: Vec<Settling>,
     /// Rejected relations whose readers are not rejected yet.
     worklist: VecDeque<(RelationId, SettlingObstacle)>,
 }
 
 impl SettlingSearch<'_> {
     fn is_candidate(&self, relation: RelationId) -> bool {
-        self.standing[relation] == Settling::Settles
+        self.settling[relation] == Settling::Settles
     }
 
     /// Records the first obstacle of a candidate. Other relations stay as they are.
     fn reject(&mut self, relation: RelationId, obstacle: SettlingObstacle) {
         if self.is_candidate(relation) {
-            self.standing[relation] = Settling::Open(obstacle.clone());
+            self.settling[relation] = Settling::Open(obstacle.clone());
             self.worklist.push_back((relation, obstacle));
         }
     }
@@ -158,7 +158,8 @@ impl SettlingSearch<'_> {
     fn reject_latches(&mut self) {
         for rule in RuleId::range(self.program.rules.len()) {
             let is_kept = self.flags.guarded[self.head(rule)];
-            if is_kept && !self.flags.derived[rule].occurs && !self.flags.persists[rule] {
+            if is_kept && !self.flags.derived[rule].occurs && !self.flags.is_persistence_rule[rule]
+            {
                 let obstacle =
                     self.obstacle(ObstacleCause::Latch, rule, self.racing_literals(rule));
                 self.reject(self.head(rule), obstacle);

@@ -236,7 +236,7 @@ struct FaultsReport {
 /// The explanation for `--why`.
 struct FactExplanation {
     fact: String,
-    /// The name of the run in the report: `failure-free` or `counterexample`.
+    /// The run in which the fact is explained.
     run: RoundsRun,
     why: RoundsExplanation,
 }

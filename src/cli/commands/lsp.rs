@@ -45,6 +45,7 @@ pub fn run(arguments: &LspArguments, session: &mut Session) -> Result<Exit, Erro
     let LspArguments { max_memory, timeout, analyze, .. } = arguments.clone();
     let resources =
         ResourceOptions { max_memory: Some(max_memory.clone()), timeout: Some(timeout.clone()) };
+    // Without `--analyze`, no watchdog runs, so this only validates the limits.
     resources.enforce(session)?;
 
     if analyze {

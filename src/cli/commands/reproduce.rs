@@ -80,11 +80,10 @@ pub fn run(arguments: &ReproduceArguments, session: &mut Session) -> Result<Exit
     let threads = options::parse_count("--threads", &arguments.threads, &mut errors);
     Error::if_any(errors)?;
 
-    let uses_directory = arguments.artifacts.is_some()
-        || arguments.write
-        || Path::new(DIRECTORY).exists()
-        || EMBEDDED.is_empty();
-    let unpacked = if uses_directory { None } else { Some(unpack().map_err(cannot_unpack)?) };
+    let needs_real_directory = arguments.artifacts.is_some() || arguments.write;
+    let uses_embedded =
+        !needs_real_directory && !Path::new(DIRECTORY).exists() && !EMBEDDED.is_empty();
+    let unpacked = if uses_embedded { Some(unpack().map_err(cannot_unpack)?) } else { None };
     let directory = match &unpacked {
         Some(temporary) => temporary.path().join(DIRECTORY),
         None => arguments.artifacts.clone().unwrap_or(DIRECTORY.into()),
@@ -140,7 +139,8 @@ fn reproduce_all(
             let part = view::artifact(&reproduced, session.verbosity == Verbosity::Verbose);
             let shows_verbose_parts = false;
             let text = terminal::parts(&[part], session.style(), shows_verbose_parts);
-            if session.print(&text, Exit::Yes) != Exit::Yes {
+            let is_printed = session.print(&text, Exit::Yes) == Exit::Yes;
+            if !is_printed {
                 return Exit::Invalid;
             }
         }
@@ -234,13 +234,13 @@ fn commands_with_option<'a>(tool: &'a clap::Command, long_name: &str) -> Vec<&'a
 
 /// Returns the names of the requested artifacts, sorted and without duplicates.
 fn select_artifacts(
-    artifacts: &Path,
+    actual_directory: &Path,
     arguments: &ReproduceArguments,
 ) -> Result<Vec<String>, Error> {
     // Messages never name the temporary directory of the embedded artifacts.
     let directory = arguments.artifacts.as_deref().unwrap_or(Path::new(DIRECTORY)).display();
     let file = artifact_file_name(arguments.programs.as_deref());
-    let known = find_artifacts(artifacts, file).map_err(|error| {
+    let known = find_artifacts(actual_directory, file).map_err(|error| {
         no_artifacts(format!("cannot read the artifact directory `{directory}`: {error}"))
     })?;
     if known.is_empty() {

@@ -112,7 +112,8 @@ pub fn run(arguments: &RunArguments, session: &mut Session) -> Result<Exit, Erro
     let policy = seed.map_or(SchedulingPolicy::Fifo, |seed| SchedulingPolicy::Seeded(seed as u64));
     let run = simulate(&model, policy, &budget)?;
     let run_bound = if let SimulationEnd::Stopped(bound) = run.end { Some(bound) } else { None };
-    let PropertyCheck { violations, bound } = check_properties(&model, &run, &budget)?;
+    let PropertyCheck { violations, bound: property_bound } =
+        check_properties(&model, &run, &budget)?;
 
     if run_bound.is_some() && violations.is_empty() {
         // A warning of the analysis may explain why the run does not end.
@@ -120,7 +121,7 @@ pub fn run(arguments: &RunArguments, session: &mut Session) -> Result<Exit, Erro
         let cause = warnings.into_iter().find(|warning| !model.sources.silences(warning));
         session.report(&model.sources, cause.as_slice());
     }
-    let bound = bound.or(run_bound);
+    let bound = property_bound.or(run_bound);
     let answer =
         RunAnswer { arguments, model, run, violations, bound, max_facts: budget.max_facts };
     Ok(session.print_answer(&answer))
@@ -169,9 +170,9 @@ fn check_properties(
     for &property in properties {
         match find_violation(program, run, property, &budget.with_grace_period()) {
             Ok(violation) => violations.extend(violation),
-            Err(step) => {
-                let Some(bound) = step.why.bound() else {
-                    return Err(Error::new(&model.sources, [step.diagnostic(program)]));
+            Err(impossible) => {
+                let Some(bound) = impossible.why.bound() else {
+                    return Err(Error::new(&model.sources, [impossible.diagnostic(program)]));
                 };
                 return Ok(PropertyCheck { violations, bound: Some(bound) });
             }
@@ -324,7 +325,8 @@ impl RunAnswer<'_> {
         let stem = counted(self.stem_length() as u64, "step");
         if let Some(bound) = self.bound {
             let why = advice::meaning(bound);
-            if self.run.schedule.cycle.is_empty() {
+            let is_run_unfinished = self.run.schedule.cycle.is_empty();
+            if is_run_unfinished {
                 format!("the run did not end after {stem}, because {why}")
             } else {
                 format!("could not finish checking the properties, because {why}")

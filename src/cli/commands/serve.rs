@@ -66,13 +66,13 @@ pub fn run(arguments: &ServeArguments, session: &mut Session) -> Result<Exit, Er
     let resources =
         ResourceOptions { max_memory: Some(max_memory.clone()), timeout: Some(timeout.clone()) };
     let budget = resources.budget(session)?;
-    let limits = [format!("--max-memory={max_memory}"), format!("--timeout={timeout}")];
+    let limit_options = [format!("--max-memory={max_memory}"), format!("--timeout={timeout}")];
     if arguments.answer {
-        return Ok(answer::run(&limits, &budget, session));
+        return Ok(answer::run(&limit_options, &budget, session));
     }
 
     let files = read_files(arguments)?;
-    serve(arguments, &files, &limits, session).map_err(|error| {
+    serve(arguments, &files, &limit_options, session).map_err(|error| {
         let message = format!("cannot serve on 127.0.0.1:{port}: {error}");
         let help = "use another port, or `--port 0` for any free port";
         Diagnostic::new(codes::CANNOT_SERVE, message).help(help).into()
@@ -103,11 +103,12 @@ fn read_files(arguments: &ServeArguments) -> Result<Vec<(String, String)>, Error
 fn serve(
     arguments: &ServeArguments,
     files: &[(String, String)],
-    limits: &[String],
+    limit_options: &[String],
     session: &mut Session,
 ) -> io::Result<Exit> {
-    let worker_arguments =
-        ["serve", "--answer", "--color=never"].into_iter().chain(limits.iter().map(String::as_str));
+    let worker_arguments = ["serve", "--answer", "--color=never"]
+        .into_iter()
+        .chain(limit_options.iter().map(String::as_str));
     let server = WebServer {
         start: serde_json::json!({ "files": files }).to_string(),
         executable: std::env::current_exe()?,

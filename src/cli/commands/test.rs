@@ -64,21 +64,21 @@ pub fn run(arguments: &TestArguments, session: &mut Session) -> Result<Exit, Err
         answer.add(&report);
 
         if report.bound == Some(Bound::Interrupt) {
-            answer.failed_to_test = Some(Exit::Interrupted);
+            answer.overriding_exit = Some(Exit::Interrupted);
             break;
         }
         if !report.malformed.is_empty() {
-            answer.failed_to_test = Some(Exit::Invalid);
+            answer.overriding_exit = Some(Exit::Invalid);
         }
     }
 
     let expects_nothing = answer.programs.iter().all(|program| program.expectations == 0);
-    if answer.failed_to_test.is_none() && expects_nothing {
+    if answer.overriding_exit.is_none() && expects_nothing {
         // If a program has errors, the table lists them, and that is explanation enough.
         if answer.programs.iter().all(|program| program.failures.is_empty()) {
             session.report_without_span(&[nothing_expected()]);
         }
-        answer.failed_to_test = Some(Exit::Invalid);
+        answer.overriding_exit = Some(Exit::Invalid);
     }
     Ok(session.print_answer(&answer))
 }

@@ -78,6 +78,7 @@ impl Session {
         let text = match self.render(answer) {
             Ok(text) => text,
             Err(diagnostic) => {
+                // Having nothing to draw is only a warning, which leaves the exit code alone.
                 let exit = if diagnostic.is_error() { Exit::Invalid } else { exit };
                 self.report_without_span(&[*diagnostic]);
                 self.print_note(&self.render_headline(answer));
@@ -122,7 +123,7 @@ impl Session {
         let mut output = self.output();
         output.verdict = Some(KnownVerdict { headline, exit: answer.exit() });
         output.fallback = fallback;
-        output.partial.clear();
+        output.partial_fallbacks.clear();
     }
 
     /// Hands the goals that are decided so far to the watchdog, which prints them if it has to end
@@ -143,7 +144,7 @@ impl Session {
         };
 
         let partial = PartialAnswer { text: escape::terminal(&text).to_string(), object };
-        self.output().partial.insert(bound, partial);
+        self.output().partial_fallbacks.insert(bound, partial);
     }
 
     /// Returns the first line of an answer, for a terminal.

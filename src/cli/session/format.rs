@@ -39,7 +39,7 @@ impl Format {
             PossibleValuesParser::new(formats.iter().map(|format| format.possible_value()));
         name_parser.map(move |name| {
             let has_name = |format: &Format| format.possible_value().get_name() == name;
-            formats.iter().copied().find(has_name).unwrap_or_default()
+            formats.iter().copied().find(has_name).expect("clap accepts only these names")
         })
     }
 
@@ -119,7 +119,7 @@ pub struct OutputRequest {
     /// The value of `--run`.
     pub run: Option<String>,
     /// Whether another process of a distributed search prints the answer.
-    pub is_silent: bool,
+    pub is_follower: bool,
     /// The values of `--deny`: `warnings`, or codes of warnings.
     pub denied: Vec<String>,
 }
@@ -130,6 +130,7 @@ fn title(arguments: &[OsString]) -> String {
     const OMITTED: [&str; 4] = ["--format", "-o", "--output-file", "--threads"];
 
     let mut kept = Vec::new();
+    // The name of the program is only ever `previous`, so it is left out.
     for (previous, word) in arguments.iter().map(|word| word.to_string_lossy()).tuple_windows() {
         // A value can be attached to its option, as in `--format=html` and `-opage.html`.
         let option = word.split('=').next().unwrap_or_default();
@@ -173,7 +174,7 @@ impl OutputRequest {
             format,
             output_file,
             run: raw_values(matches, "run").pop(),
-            is_silent: raw_values(matches, "rank").iter().any(|rank| rank.parse() != Ok(0u64)),
+            is_follower: raw_values(matches, "rank").iter().any(|rank| rank.parse() != Ok(0u64)),
             denied: raw_values(matches, "deny"),
         }
     }

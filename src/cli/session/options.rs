@@ -169,7 +169,7 @@ impl FaultArguments {
 
 fn order_parser() -> impl TypedValueParser<Value = DeliveryOrder> {
     PossibleValuesParser::new(DeliveryOrder::ALL.map(DeliveryOrder::name))
-        .map(|name| DeliveryOrder::named(&name).unwrap_or_default())
+        .map(|name| DeliveryOrder::named(&name).expect("clap accepts only these names"))
 }
 
 impl ProgramOptions {

@@ -67,7 +67,7 @@ pub struct OutputState {
     pub fallback: Option<String>,
     /// The goals that are decided so far, while there is no verdict. An answer names the limit that
     /// ended the command, so one is prepared for each limit.
-    pub partial: BTreeMap<Bound, PartialAnswer>,
+    pub partial_fallbacks: BTreeMap<Bound, PartialAnswer>,
     /// The size that is being checked, if `--const` has a range.
     pub sizes: Option<SizeSweep>,
     /// The exit code of the answer, once the answer is printed.
@@ -212,14 +212,14 @@ impl Watchdog {
         }
 
         // If standard output is reserved for a picture or a program, the verdict must not go there.
-        let OutputRequest { command, format, output_file, is_silent, .. } = &self.request;
+        let OutputRequest { command, format, output_file, is_follower, .. } = &self.request;
         let is_stdout_reserved =
             command == "fmt" || !matches!(format, Format::Text | Format::Json | Format::Sarif);
         let format =
             if is_stdout_reserved || output_file.is_some() { Format::Text } else { *format };
         let text = self.render(format, bound, output);
 
-        if *is_silent {
+        if *is_follower {
             let why = advice::meaning(bound);
             console::write_stderr(&format!(
                 "watershed: this process leaves the search, because {why}\n"
@@ -259,7 +259,7 @@ impl Watchdog {
     }
 
     fn render_json(&self, bound: Bound, output: &OutputState, statistics: Statistics) -> String {
-        if let Some(partial) = output.partial.get(&bound)
+        if let Some(partial) = output.partial_fallbacks.get(&bound)
             && let Some(mut object) = partial.object.clone()
         {
             object["statistics"] = serde_json::json!(statistics);
@@ -278,7 +278,7 @@ impl Watchdog {
             .verdict
             .as_ref()
             .is_none_or(|verdict| matches!(verdict.exit, Exit::Inconclusive | Exit::Interrupted));
-        if is_undecided && let Some(partial) = output.partial.get(&bound) {
+        if is_undecided && let Some(partial) = output.partial_fallbacks.get(&bound) {
             return partial.text.clone();
         }
 

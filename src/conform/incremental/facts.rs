@@ -57,7 +57,7 @@ impl IndexedFacts {
         self.len
     }
 
-    pub fn size(&self, relation: RelationId) -> usize {
+    pub fn count_of(&self, relation: RelationId) -> usize {
         self.relations.get(&relation).map_or(0, |facts| facts.all.len())
     }
 
@@ -110,7 +110,7 @@ impl IndexedFacts {
         budget: &Budget,
     ) -> Result<Vec<BodyMatch>, EvalError> {
         let mut matches = Vec::new();
-        if rule.positive.iter().any(|atom| self.size(atom.relation) == 0) {
+        if rule.positive.iter().any(|atom| self.count_of(atom.relation) == 0) {
             return Ok(matches);
         }
 
@@ -169,7 +169,7 @@ impl IndexedFacts {
         let bound_columns = pattern_of(atom, binding).iter().flatten().count();
         // A longer shift could overflow.
         let shift = (SELECTIVITY_BITS * bound_columns).min(31);
-        self.size(atom.relation) >> shift
+        self.count_of(atom.relation) >> shift
     }
 
     /// Joins partial matches with the positive atom at `position`.
@@ -214,6 +214,7 @@ impl IndexedFacts {
             let pattern = negated_pattern_of(atom, binding)?;
             let mut candidates = self.candidates(table, atom.relation, &pattern);
             let blocks = |id| Some(id) != hidden && matches_negated(atom, &pattern, table.get(id));
+            // An atom with `@k` reads a synchronous round, so it matches nothing here.
             if atom.time.is_none() && candidates.any(blocks) {
                 return Ok(true);
             }

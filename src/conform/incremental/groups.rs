@@ -74,13 +74,11 @@ impl AggregateGroup {
 impl Tuples {
     fn count(&mut self, function: AggregateFunction, tuple: Vec<Value>, change: Change) {
         let value = tuple[0];
+        // The totals cover distinct tuples, so only a tuple's first and last binding change them.
         let distinct_before = self.counts.len();
         change.apply(&mut self.counts, tuple);
-
-        // The totals cover distinct tuples, so only a tuple's first and last binding change them.
-        if self.counts.len() != distinct_before
-            && let Value::Int(value) = value
-        {
+        let has_appeared_or_vanished = self.counts.len() != distinct_before;
+        if has_appeared_or_vanished && let Value::Int(value) = value {
             self.totals = match change {
                 Change::Add => function.add(self.totals, value),
                 Change::Remove => function.remove(self.totals, value),

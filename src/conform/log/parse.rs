@@ -8,7 +8,7 @@ use semantics::log::LoggedFault;
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 use serde_json::value::RawValue;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// From this depth of nesting on, values of `step` are compared as written, which bounds recursion.
 const MAX_DEPTH: usize = 16;
@@ -27,7 +27,7 @@ pub(super) struct ParsedLine {
     pub span: Span,
     pub node: LoggedString,
     /// The value of `step`, in its [`canonical`] spelling.
-    pub step: Option<String>,
+    pub step_label: Option<String>,
     pub input: Option<Vec<LoggedString>>,
     pub received: Option<Vec<LoggedString>>,
     pub sent: Option<Vec<LoggedString>>,
@@ -116,7 +116,7 @@ impl SourceLine<'_> {
             holds: self.parse_facts(raw.holds)?,
             node: self.parse_node(raw.node)?,
             ending: self.parse_ending(&raw)?,
-            step: raw.step.map(|step| canonical(step, 0)),
+            step_label: raw.step.map(|step| canonical(step, 0)),
         })
     }
 
@@ -217,9 +217,9 @@ fn canonical(value: &RawValue, depth: usize) -> String {
 /// Warns about unknown fields that look like known ones, once for each name.
 #[derive(Default)]
 pub(super) struct SpellChecker {
-    /// For each unknown name, the field that it resembles. `None` if there is none, or once the
-    /// warning has been given.
+    /// For each unknown name, the field that it resembles, if any.
     suggestions: BTreeMap<String, Option<&'static str>>,
+    reported: BTreeSet<String>,
 }
 
 impl SpellChecker {
@@ -236,9 +236,10 @@ impl SpellChecker {
             // If the line has the known field too, the unknown one is probably deliberate.
             if let Some(intended) = *suggestion
                 && !fields.contains_key(intended)
+                && !self.reported.contains(name)
             {
                 warnings.push(misspelling_warning(line, name, intended));
-                *suggestion = None;
+                self.reported.insert(name.clone());
             }
         }
         warnings

@@ -31,7 +31,7 @@ pub(super) fn steps(
         }
         let Some(step) = resolver.resolve_line(line) else { continue };
 
-        let label = line.step.as_deref();
+        let label = line.step_label.as_deref();
         // A restart or crash ends a step, so the next line starts a new one even with the same
         // label.
         if label.is_some()

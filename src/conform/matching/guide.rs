@@ -47,7 +47,7 @@ use super::MatchSettings;
 use super::lines::LineIndex;
 use super::network::Delivery;
 use super::system::{LogSystem, State, Step};
-use crate::best_first::{Frontier, Guide, INITIAL_STATE, StateNumber};
+use crate::best_first::{Expanded, Frontier, Guide, INITIAL_STATE, StateNumber};
 use dedalus::program::{NodeId, Value};
 use itertools::Itertools;
 use rustc_hash::FxHashMap;
@@ -72,6 +72,7 @@ const DETOUR_PENALTY: u32 = 24;
 /// The stages before this one only try the most promising steps.
 const FIRST_EXHAUSTIVE_STAGE: u32 = 2;
 
+/// How many of the states that get furthest in the log are kept, to look for near misses.
 const MAX_FURTHEST_STATES: usize = 4096;
 
 /// Time and memory are checked once in this many transitions.
@@ -119,6 +120,18 @@ struct LogProgress {
     explained_prefix: usize,
     lines_left: Reverse<u32>,
     is_logged: bool,
+}
+
+/// Makes a rejected step the `furthest` one if it is further in the log.
+fn keep_furthest(
+    furthest: &mut Option<RejectedStep>,
+    state: StateNumber,
+    step: &Step,
+    progress: LogProgress,
+) {
+    if furthest.as_ref().is_none_or(|furthest| progress > furthest.progress) {
+        *furthest = Some(RejectedStep { state, step: step.clone(), progress });
+    }
 }
 
 /// A state that is being expanded.
@@ -174,38 +187,37 @@ impl Guide for LogGuide<'_> {
         frontier: &mut Frontier<Self>,
         number: StateNumber,
         stage: u32,
-    ) -> Result<bool, Bound> {
+    ) -> Result<Expanded, Bound> {
         let state = frontier.state(number).clone();
         let enabled_lines = self.enabled_lines(&state);
         let from = &mut Expansion { frontier, number, state, enabled_lines };
 
         let delivers_early =
-            self.settings.strategy == DeliveryStrategy::Early && !self.system.options.complete;
+            self.settings.strategy == DeliveryStrategy::Early && !self.system.guarantees.complete;
         if stage == 0 && delivers_early {
             let has_delivered = self.deliver_unawaited(from)?;
             if has_delivered {
-                return Ok(true);
+                return Ok(Expanded::Partly);
             }
         }
         if stage < FIRST_EXHAUSTIVE_STAGE {
             self.follow_log(from)?;
-            return Ok(true);
+            return Ok(Expanded::Partly);
         }
 
         let extra_deliveries = (stage - FIRST_EXHAUSTIVE_STAGE) as usize;
         let chosen_node = self.chosen_nodes.get(&number).copied();
-        let mut has_more_stages = false;
+        let mut expanded = Expanded::Fully;
         for node in self.system.program.node_ids() {
             let is_pruned = chosen_node.is_some_and(|chosen| chosen != node);
             if is_pruned || from.state.nodes[node].has_crashed {
                 continue;
             }
-            let can_receive_more = self.try_all_steps(from, node, extra_deliveries)?;
-            if can_receive_more {
-                has_more_stages = true;
+            if self.try_all_steps(from, node, extra_deliveries)? == Expanded::Partly {
+                expanded = Expanded::Partly;
             }
         }
-        Ok(has_more_stages)
+        Ok(expanded)
     }
 }
 
@@ -241,7 +253,7 @@ impl<'a> LogGuide<'a> {
     fn enabled_lines(&self, state: &State) -> Vec<LineIndex> {
         let lines = &self.system.lines;
         let mut enabled: Vec<LineIndex> = self.next_lines(state).collect();
-        if self.system.options.ordered {
+        if self.system.guarantees.ordered {
             let prefix = self.explained_prefix(state);
             enabled.retain(|&line| lines[line].required_prefix <= prefix);
         }
@@ -343,7 +355,7 @@ impl<'a> LogGuide<'a> {
         let checks_snapshots = self.settings.avoids_violations && self.system.has_global_invariants;
         // Only ordered messages and duplicates have a slot in a packet.
         let receives_from_packet = step.deliveries.iter().any(|delivery| delivery.slot.is_some());
-        self.system.options.complete && !has_drift && !checks_snapshots && !receives_from_packet
+        self.system.guarantees.complete && !has_drift && !checks_snapshots && !receives_from_packet
     }
 
     /// Returns the unlogged timers that may fire in a step, starting with those whose values all
@@ -382,13 +394,13 @@ impl<'a> LogGuide<'a> {
     }
 
     /// Tries all steps of a node with exactly `extra` deliveries that the log does not mention.
-    /// Returns whether a step could have more.
+    /// The node is fully expanded if no step can have more.
     fn try_all_steps(
         &mut self,
         from: &mut Expansion<'_, 'a>,
         node: NodeId,
         extra: usize,
-    ) -> Result<bool, Bound> {
+    ) -> Result<Expanded, Bound> {
         let timers = self.system.unlogged_timers(&from.state, node);
         // Looking one message further into each channel reveals whether another stage is needed.
         let mut deliverable = self.system.unlogged_messages(&from.state, node, extra + 1);
@@ -421,7 +433,7 @@ impl<'a> LogGuide<'a> {
 
         let is_serial = self.system.program.is_serial(node);
         let max_extra = if is_serial { deliverable.len().min(1) } else { deliverable.len() };
-        Ok(extra < max_extra)
+        Ok(if extra < max_extra { Expanded::Partly } else { Expanded::Fully })
     }
 
     /// Returns the variants of `bases` that take an offer which the log does not mention. A log
@@ -432,10 +444,11 @@ impl<'a> LogGuide<'a> {
         bases: &[BaseStep<'d>],
     ) -> Vec<BaseStep<'d>> {
         let program = self.system.program;
-        let has_inputs = self.system.options.has_inputs;
-        let can_be_unlogged =
-            program.environment.inputs.iter().any(|rule| rule.is_fair || !has_inputs);
-        if !can_be_unlogged {
+        let has_inputs = self.system.guarantees.has_inputs;
+        let input_rules = &program.environment.inputs;
+        let has_must_rule = input_rules.iter().any(|rule| rule.is_fair);
+        let are_all_offers_logged = has_inputs && !has_must_rule;
+        if input_rules.is_empty() || are_all_offers_logged {
             return Vec::new();
         }
 
@@ -560,9 +573,8 @@ impl<'a> LogGuide<'a> {
         if let Some(bound) = error.bound() {
             return Err(bound);
         }
-        if let Some(further) = self.record_if_further(from, step, self.failure.as_ref()) {
-            self.failure = Some(further);
-        }
+        let progress = self.progress(&from.state, step);
+        keep_furthest(&mut self.failure, from.number, step, progress);
         Ok(None)
     }
 
@@ -576,31 +588,21 @@ impl<'a> LogGuide<'a> {
         if self.settings.avoids_violations {
             let violates = self.system.observe(&from.state, step, &mut successor)?;
             if violates {
-                if let Some(further) = self.record_if_further(from, step, self.violation.as_ref()) {
-                    self.violation = Some(further);
-                }
+                let progress = self.progress(&from.state, step);
+                keep_furthest(&mut self.violation, from.number, step, progress);
                 return Ok(None);
             }
         }
         Ok(Some(successor.state))
     }
 
-    /// Returns a record of a rejected step if it is further in the log than the `best` so far.
-    fn record_if_further(
-        &self,
-        from: &Expansion<'_, 'a>,
-        step: &Step,
-        best: Option<&RejectedStep>,
-    ) -> Option<RejectedStep> {
-        let progress = LogProgress {
-            explained_prefix: self.explained_prefix(&from.state),
-            lines_left: Reverse(self.lines_left(&from.state)),
+    /// Returns how far in the log a step from `state` is.
+    fn progress(&self, state: &State, step: &Step) -> LogProgress {
+        LogProgress {
+            explained_prefix: self.explained_prefix(state),
+            lines_left: Reverse(self.lines_left(state)),
             is_logged: step.line.is_some(),
-        };
-        if best.is_some_and(|best| best.progress >= progress) {
-            return None;
         }
-        Some(RejectedStep { state: from.number, step: step.clone(), progress })
     }
 
     /// Returns whether `after` equals `before`, except that `node` may have fewer timers and

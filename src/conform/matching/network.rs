@@ -117,6 +117,9 @@ pub(super) struct MessageFault {
     pub fate: Fate,
 }
 
+/// A step needs a message that is not in flight, or a fault that the run cannot have.
+pub(super) struct Impossible;
+
 /// The operations on the inbox of one node, with the context that they need.
 pub(super) struct Network<'a> {
     pub program: &'a Program,
@@ -236,13 +239,13 @@ impl Network<'_> {
     }
 
     /// Takes a batch of deliveries out of an inbox, and returns the faults that this implies. If
-    /// the batch cannot arrive, returns `None` and leaves `inbox` and `left` half updated.
+    /// the batch cannot arrive, `inbox` and `left` stay half updated.
     pub fn receive(
         &mut self,
         inbox: &mut Inbox,
         left: &mut FaultsLeft,
         batch: &[Delivery],
-    ) -> Option<Vec<MessageFault>> {
+    ) -> Result<Vec<MessageFault>, Impossible> {
         let mut faults = Vec::new();
         for delivery in batch {
             if let Some(slot) = delivery.slot {
@@ -259,10 +262,10 @@ impl Network<'_> {
                 self.take_direct_copy(inbox, delivery.fact)?;
             }
         }
-        Some(faults)
+        Ok(faults)
     }
 
-    /// Returns `None` if the copy needs a duplication, and none is left.
+    /// Removes a copy from its packet. The first duplicate of a packet uses up a duplication.
     fn take_from_packet(
         &mut self,
         inbox: &mut Inbox,
@@ -270,15 +273,15 @@ impl Network<'_> {
         fact: FactId,
         slot: PacketSlot,
         faults: &mut Vec<MessageFault>,
-    ) -> Option<()> {
+    ) -> Result<(), Impossible> {
         let packet = &mut inbox.packets[slot.packet];
         if !slot.is_duplicate {
             packet.originals.retain(|&original| original != fact);
-            return Some(());
+            return Ok(());
         }
 
         if !packet.is_duplicated {
-            left.duplications = left.duplications.checked_sub(1)?;
+            left.duplications = left.duplications.checked_sub(1).ok_or(Impossible)?;
             packet.is_duplicated = true;
             // All unordered duplicates are put in flight at once, because they need not arrive.
             for duplicate in self.extract_unordered(&mut packet.duplicates) {
@@ -292,11 +295,10 @@ impl Network<'_> {
             faults.push(self.fault(packet, fact, Fate::Duplicated));
         }
         packet.duplicates.retain(|&duplicate| duplicate != fact);
-        Some(())
+        Ok(())
     }
 
-    /// If a delivery is ordered, loses everything ahead of it on its channel. Returns `None` if
-    /// that is impossible.
+    /// If a delivery is ordered, loses everything ahead of it on its channel.
     fn lose_overtaken(
         &self,
         inbox: &mut Inbox,
@@ -304,9 +306,9 @@ impl Network<'_> {
         delivery: Delivery,
         batch: &[Delivery],
         faults: &mut Vec<MessageFault>,
-    ) -> Option<()> {
-        let Some(slot) = delivery.slot else { return Some(()) };
-        let Some(connection) = self.connection(delivery.fact) else { return Some(()) };
+    ) -> Result<(), Impossible> {
+        let Some(slot) = delivery.slot else { return Ok(()) };
+        let Some(connection) = self.connection(delivery.fact) else { return Ok(()) };
         let is_on_connection = |fact: FactId| self.connection(fact) == Some(connection);
         let sender = inbox.packets[slot.packet].from;
 
@@ -322,7 +324,7 @@ impl Network<'_> {
 
             // A lost message has no duplicate.
             if lost.iter().any(|&fact| batch.contains(&Delivery::duplicate(fact, index))) {
-                return None;
+                return Err(Impossible);
             }
             packet.duplicates.retain(|&fact| {
                 let is_overtaken = index != slot.packet && is_on_connection(fact);
@@ -331,28 +333,28 @@ impl Network<'_> {
 
             if !lost.is_empty() && !packet.is_lossy {
                 if !self.program.faults.can_lose(sender, self.node) {
-                    return None;
+                    return Err(Impossible);
                 }
-                left.omissions = left.omissions.checked_sub(1)?;
+                left.omissions = left.omissions.checked_sub(1).ok_or(Impossible)?;
                 packet.is_lossy = true;
             }
             faults.extend(lost.into_iter().map(|fact| self.fault(packet, fact, Fate::Lost)));
         }
-        Some(())
+        Ok(())
     }
 
-    /// Removes a timer or one copy of an unordered message. Returns `None` if there is none.
-    fn take_direct_copy(&mut self, inbox: &mut Inbox, fact: FactId) -> Option<()> {
+    /// Removes a timer or one copy of an unordered message.
+    fn take_direct_copy(&mut self, inbox: &mut Inbox, fact: FactId) -> Result<(), Impossible> {
         let counts = if self.is_timer(fact) { &mut inbox.timers } else { &mut inbox.unordered };
         let remaining = match self.maps.get(*counts, fact.0) {
-            0 => return None,
+            0 => return Err(Impossible),
             // The log receives no further copy, so the rest can be dropped.
             UNBOUNDED if (self.max_receipts)(fact) == 0 => 0,
             UNBOUNDED => UNBOUNDED,
             copies => copies - 1,
         };
         *counts = self.maps.with(*counts, fact.0, remaining);
-        Some(())
+        Ok(())
     }
 
     /// Adds a packet whose `originals` still include the unordered messages. These move to

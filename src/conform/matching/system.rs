@@ -11,7 +11,9 @@ pub(super) use reconstruct::RunEnd;
 
 use super::has_global_invariants;
 use super::lines::{LineIndex, Lines, Message};
-use super::network::{Delivery, FaultsLeft, Inbox, MessageFault, Network, Packet, UNBOUNDED};
+use super::network::{
+    Delivery, FaultsLeft, Impossible, Inbox, MessageFault, Network, Packet, UNBOUNDED,
+};
 use crate::incremental::{
     DerivedSets, EvaluatedRules, FactSetStore, IncrementalEvaluator, StoredFacts,
 };
@@ -177,7 +179,7 @@ struct NodeEvaluators<'a> {
 #[derive(Debug)]
 pub(super) struct LogSystem<'a> {
     pub program: &'a Program,
-    pub options: LogGuarantees,
+    pub guarantees: LogGuarantees,
     pub lines: Lines,
     pub store: FactSetStore,
     /// Whether a `never` property is about global snapshots.
@@ -188,15 +190,13 @@ pub(super) struct LogSystem<'a> {
     evaluators: Vec<NodeEvaluators<'a>>,
     observers: IncrementalEvaluator<'a>,
     cache: FxHashMap<LocalInput, Result<Rc<LocalResult>, EvalError>>,
-    /// The [`Packet::sending_step`] of new packets, which only [`Self::reconstruct`] sets.
-    step_index: u32,
 }
 
 impl<'a> LogSystem<'a> {
     pub fn new(
         program: &'a Program,
         log: &[LoggedStep],
-        options: LogGuarantees,
+        guarantees: LogGuarantees,
         cap: u32,
         budget: &Budget,
     ) -> Self {
@@ -220,7 +220,7 @@ impl<'a> LogSystem<'a> {
 
         LogSystem {
             program,
-            options,
+            guarantees,
             lines,
             store,
             has_global_invariants,
@@ -229,7 +229,6 @@ impl<'a> LogSystem<'a> {
             evaluators: evaluators.collect(),
             observers: evaluator(EvaluatedRules::Observers, &no_relations),
             cache: FxHashMap::default(),
-            step_index: 0,
         }
     }
 
@@ -260,7 +259,7 @@ impl<'a> LogSystem<'a> {
         work: impl FnOnce(&mut Network<'_>) -> T,
     ) -> T {
         let max_receipts = &|fact| {
-            if self.options.complete {
+            if self.guarantees.complete {
                 self.lines.awaited_copies(node, explained, fact)
             } else {
                 UNBOUNDED
@@ -272,7 +271,7 @@ impl<'a> LogSystem<'a> {
 
     /// Returns the timers that may fire although no line says so.
     pub fn unlogged_timers(&self, state: &State, node: NodeId) -> Vec<Delivery> {
-        if self.options.has_timers {
+        if self.guarantees.has_timers {
             return Vec::new();
         }
         let timers = self.store.maps.keys(state.nodes[node].inbox.timers);
@@ -287,7 +286,7 @@ impl<'a> LogSystem<'a> {
         node: NodeId,
         batch_size: usize,
     ) -> Vec<Delivery> {
-        if self.options.complete {
+        if self.guarantees.complete {
             return Vec::new();
         }
         let NodeState { inbox, explained, .. } = &state.nodes[node];
@@ -436,7 +435,7 @@ impl<'a> LogSystem<'a> {
             }
         }
 
-        let lists_all_messages = self.options.has_sends && !line.is_only_ending;
+        let lists_all_messages = self.guarantees.has_sends && !line.is_only_ending;
         if lists_all_messages {
             for &(to, fact) in &local.sent {
                 if self.is_message(fact) && !line.sent.contains(&(to, fact)) {
@@ -454,6 +453,18 @@ impl<'a> LogSystem<'a> {
     /// Takes a step, or returns `None` if it is impossible or contradicts its line. Snapshots and
     /// history are left to [`Self::observe`].
     pub fn take(&mut self, from: &State, step: &Step) -> Result<Option<Successor>, EvalError> {
+        // All packets of a search have the same sending step, so that it does not distinguish
+        // states.
+        self.take_numbered(from, step, 0)
+    }
+
+    /// Like [`Self::take`], with `step_index` as the [`Packet::sending_step`] of new packets.
+    fn take_numbered(
+        &mut self,
+        from: &State,
+        step: &Step,
+        step_index: u32,
+    ) -> Result<Option<Successor>, EvalError> {
         let program = self.program;
         let node = &from.nodes[step.node];
         let is_too_far_ahead = program.delivery.drift.is_some_and(|drift| node.lead >= drift);
@@ -464,10 +475,10 @@ impl<'a> LogSystem<'a> {
 
         // Consume the lines, faults, messages and input that the step needs.
         let mut state = from.clone();
-        if self.advance_in_log(&mut state, step).is_none() {
+        if self.advance_in_log(&mut state, step).is_err() {
             return Ok(None);
         }
-        let Some(message_faults) = self.receive(&mut state, step) else { return Ok(None) };
+        let Ok(message_faults) = self.receive(&mut state, step) else { return Ok(None) };
         if let Some(offer) = step.offer {
             if !step.deliveries.is_empty() || !self.available_offers(from, step)?.contains(&offer) {
                 return Ok(None);
@@ -485,44 +496,44 @@ impl<'a> LogSystem<'a> {
         }
 
         self.update_timers(&mut state.nodes[step.node].inbox.timers, step, &local);
-        self.send_messages(&mut state, step, &local);
+        self.send_messages(&mut state, step, step_index, &local);
         self.update_node(&mut state.nodes[step.node], step, &local);
         state.normalize_leads();
         Ok(Some(Successor { state, local, message_faults }))
     }
 
     /// Counts the lines that a step explains. A restart or crash that is not in the log uses up a
-    /// fault, and the result is `None` if the node cannot have one.
-    fn advance_in_log(&self, state: &mut State, step: &Step) -> Option<()> {
+    /// fault, and is impossible if the node cannot have one.
+    fn advance_in_log(&self, state: &mut State, step: &Step) -> Result<(), Impossible> {
         let explained = &mut state.nodes[step.node].explained;
         if step.line.is_some() {
             *explained += 1;
         }
 
-        let Some(ending) = step.ending else { return Some(()) };
+        let Some(ending) = step.ending else { return Ok(()) };
         let is_in_own_line = step.line.is_some_and(|line| self.lines[line].ending.is_some());
         if is_in_own_line {
-            return Some(());
+            return Ok(());
         }
         let is_next_line = self.lines.bare_ending(step.node, *explained) == Some(ending);
         if is_next_line {
             *explained += 1;
-            return Some(());
+            return Ok(());
         }
 
         if !self.program.faults.allow_at(step.node) {
-            return None;
+            return Err(Impossible);
         }
         let left = match ending {
             LoggedFault::Restart => &mut state.faults_left.restarts,
             LoggedFault::Crash => &mut state.faults_left.crashes,
         };
-        *left = left.checked_sub(1)?;
-        Some(())
+        *left = left.checked_sub(1).ok_or(Impossible)?;
+        Ok(())
     }
 
     /// See [`Network::receive`].
-    fn receive(&mut self, state: &mut State, step: &Step) -> Option<Vec<MessageFault>> {
+    fn receive(&mut self, state: &mut State, step: &Step) -> Result<Vec<MessageFault>, Impossible> {
         let NodeState { inbox, explained, .. } = &mut state.nodes[step.node];
         self.with_network(step.node, *explained, |network| {
             network.receive(inbox, &mut state.faults_left, &step.deliveries)
@@ -558,7 +569,13 @@ impl<'a> LogSystem<'a> {
         }
     }
 
-    fn send_messages(&mut self, state: &mut State, step: &Step, local: &LocalResult) {
+    fn send_messages(
+        &mut self,
+        state: &mut State,
+        step: &Step,
+        step_index: u32,
+        local: &LocalResult,
+    ) {
         let from = step.node;
         let crashes = step.ending == Some(LoggedFault::Crash);
         let can_duplicate =
@@ -580,7 +597,7 @@ impl<'a> LogSystem<'a> {
                 if can_duplicate && to != from { originals.clone() } else { Vec::new() };
             let packet = Packet {
                 from,
-                sending_step: self.step_index,
+                sending_step: step_index,
                 is_lossy: crashes,
                 is_duplicated: false,
                 originals,

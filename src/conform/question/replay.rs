@@ -26,7 +26,7 @@ use verify::read::LOCATION_MARKER;
 /// large step.
 const MAX_REPLAYED_FACTS: usize = 100_000;
 
-/// A step that derives more facts is large.
+/// A step is large if it derives more facts than this.
 const SMALL_STEP_FACTS: usize = 64;
 
 /// A program and the log that it should explain.
@@ -36,7 +36,7 @@ pub(super) struct LogProblem<'a> {
     /// The logged events that are part of the initial state (see [`remove_events`]).
     pub initial_events: Vec<InitialFact>,
     pub log: &'a [LoggedStep],
-    pub options: LogGuarantees,
+    pub guarantees: LogGuarantees,
     pub budget: &'a Budget,
 }
 
@@ -44,18 +44,18 @@ impl<'a> LogProblem<'a> {
     pub fn new(
         program: &Program,
         log: &'a [LoggedStep],
-        options: LogGuarantees,
+        guarantees: LogGuarantees,
         budget: &'a Budget,
     ) -> Self {
         let mut program = program.clone();
         let mut initial_events = Vec::new();
-        if options.has_inputs {
+        if guarantees.has_inputs {
             initial_events = remove_events(&mut program, log);
             for rule in &mut program.environment.inputs {
                 rule.limit = None;
             }
         }
-        LogProblem { program, initial_events, log, options, budget }
+        LogProblem { program, initial_events, log, guarantees, budget }
     }
 
     /// Replays a run that explains the whole log.
@@ -64,12 +64,12 @@ impl<'a> LogProblem<'a> {
         self.replay_steps(run, &mut self.simulation(&program))
     }
 
-    /// Replays a run, and returns [`Conformance::Violated`] at the step `logged` if a property is
+    /// Replays a run, and returns [`Conformance::Violated`] at `blamed_step` if a property is
     /// violated right before or after the run's *rejected step*: the final step, which the search
     /// tried but did not take.
     pub fn replay_violation(
         &self,
-        logged: usize,
+        blamed_step: usize,
         run: &MatchedRun,
     ) -> Result<Option<Conformance>, StepError> {
         let program = self.program_with_events(run);
@@ -79,18 +79,21 @@ impl<'a> LogProblem<'a> {
         }
 
         let mut length = run.steps.len();
-        let mut violated = violated_invariant(&mut simulation, &StepRecord::default())?;
+        let mut violated = violated_invariant(&mut simulation, None)?;
         if violated.is_none()
             && let Some(step) = &run.rejected
         {
             let record = self.replay_step(step, &mut simulation)?;
-            violated = violated_invariant(&mut simulation, &record)?;
+            violated = violated_invariant(&mut simulation, Some(&record))?;
             length += 1;
         }
 
         let Some((property, facts)) = violated else { return Ok(None) };
         let run = self.explanation(&program, run.all_steps().take(length), length);
-        Ok(Some(Conformance::Violated { logged, violation: LogViolation { property, facts, run } }))
+        Ok(Some(Conformance::Violated {
+            logged: blamed_step,
+            violation: LogViolation { property, facts, run },
+        }))
     }
 
     /// Returns the runtime error of a run, if the reference evaluator confirms it.
@@ -130,7 +133,7 @@ impl<'a> LogProblem<'a> {
 
     fn replay_near_miss(&self, run: &MatchedRun) -> Option<NearMiss> {
         let rejected = run.rejected.as_ref()?;
-        let logged = &self.log[rejected.logged?];
+        let logged = &self.log[rejected.log_index?];
         let program = self.program_with_events(run);
         let mut simulation = self.simulation(&program);
         let before = self.replay_steps(run, &mut simulation).ok()?;
@@ -144,7 +147,7 @@ impl<'a> LogProblem<'a> {
         let mut unlogged = BTreeSet::new();
         if let Ok(record) = &step {
             unsent = logged.unsent(record);
-            unlogged = logged.unlogged(record, &self.program, self.options);
+            unlogged = logged.unlogged(record, &self.program, self.guarantees);
         }
 
         let carried = run.carried.clone();
@@ -196,8 +199,9 @@ impl<'a> LogProblem<'a> {
         simulation: &mut Simulation<'_>,
     ) -> Result<StepRecord, StepError> {
         let record = simulation.deliver(&matched.step)?;
-        if let Some(logged) = matched.logged {
-            let agrees = self.log[logged].is_shown_by(&record, simulation.program(), self.options);
+        if let Some(index) = matched.log_index {
+            let agrees =
+                self.log[index].is_shown_by(&record, simulation.program(), self.guarantees);
             assert!(agrees, "internal error: a step is not as the log says: {record:?}");
         }
         Ok(record)
@@ -207,10 +211,10 @@ impl<'a> LogProblem<'a> {
     fn program_with_events(&self, run: &MatchedRun) -> Program {
         let mut program = self.program.clone();
         let mut steps_taken = vec![0; program.nodes.len()];
-        for MatchedStep { step, logged, .. } in run.all_steps() {
+        for MatchedStep { step, log_index, .. } in run.all_steps() {
             steps_taken[step.node] += 1;
-            let Some(logged) = *logged else { continue };
-            for fact in logged_events(&self.program, &self.log[logged]) {
+            let Some(index) = *log_index else { continue };
+            for fact in logged_events(&self.program, &self.log[index]) {
                 program.facts.push(InitialFact {
                     node: step.node,
                     when: When::Step(steps_taken[step.node]),
@@ -233,8 +237,8 @@ impl<'a> LogProblem<'a> {
         steps: impl Iterator<Item = &'s MatchedStep>,
         evaluated: usize,
     ) -> ExplainingRun {
-        let (stem, logged) = steps.map(|matched| (matched.step.clone(), matched.logged)).unzip();
-        let instance = if self.options.has_inputs { Some(instance_text(program)) } else { None };
+        let (stem, logged) = steps.map(|matched| (matched.step.clone(), matched.log_index)).unzip();
+        let instance = if self.guarantees.has_inputs { Some(instance_text(program)) } else { None };
         ExplainingRun {
             schedule: Schedule { stem, cycle: Vec::new() },
             instance,
@@ -290,7 +294,7 @@ fn absent_messages(wanted: &[Delivered], available: &[Delivered]) -> BTreeSet<Fa
 /// offending facts as text.
 fn violated_invariant(
     simulation: &mut Simulation<'_>,
-    last_step: &StepRecord,
+    last_step: Option<&StepRecord>,
 ) -> Result<Option<(Property, Vec<String>)>, StepError> {
     let program = simulation.program();
     let mut facts = BTreeSet::new();
@@ -302,7 +306,9 @@ fn violated_invariant(
             .unwrap_or_default();
         facts.retain(|fact| program.relation(fact.relation).observer);
     }
-    facts.extend(last_step.derived.iter().map(|fact| located(program, last_step.node, fact)));
+    if let Some(step) = last_step {
+        facts.extend(step.derived.iter().map(|fact| located(program, step.node, fact)));
+    }
 
     for &property in &program.properties {
         if property.kind != PropertyKind::Never {

@@ -77,25 +77,25 @@ struct ClippedLabel<'a> {
     /// The byte range in the file.
     bytes: Range<usize>,
     text: &'a str,
-    is_primary: bool,
+    kind: AnnotationKind,
 }
 
 /// Groups the labels of a diagnostic into windows. The window of the primary label comes first,
 /// then the others by position.
 fn windows<'a>(sources: &SourceMap, diagnostic: &'a Diagnostic) -> Vec<Window<'a>> {
-    let primary = diagnostic.primary.iter().map(|label| (label, true));
-    let secondary = diagnostic.secondary.iter().map(|label| (label, false));
-    let mut labels: Vec<(&SpanLabel, bool)> = primary.chain(secondary).collect();
+    let primary = diagnostic.primary.iter().map(|label| (label, AnnotationKind::Primary));
+    let secondary = diagnostic.secondary.iter().map(|label| (label, AnnotationKind::Context));
+    let mut labels: Vec<(&SpanLabel, AnnotationKind)> = primary.chain(secondary).collect();
     labels.sort_by_key(|(label, _)| label.span);
 
     let mut windows: Vec<Window<'a>> = Vec::new();
-    for (label, is_primary) in labels {
+    for (label, kind) in labels {
         let file = sources.file(label.span.file);
         let bytes = clip(&file.text, label.span);
         let first_line = file.line(file.line_of(bytes.start));
         let last_line = file.line(file.line_of(bytes.end));
         let lines = first_line.start..last_line.end;
-        let clipped = ClippedLabel { bytes, text: &label.text, is_primary };
+        let clipped = ClippedLabel { bytes, text: &label.text, kind };
 
         match windows.last_mut() {
             Some(last) if last.file == label.span.file && are_near(file, &last.lines, &lines) => {
@@ -106,8 +106,10 @@ fn windows<'a>(sources: &SourceMap, diagnostic: &'a Diagnostic) -> Vec<Window<'a
         }
     }
 
-    // `false` sorts first, so this moves the window with the primary label to the front.
-    windows.sort_by_key(|window| window.primary_label().is_none());
+    if let Some(position) = windows.iter().position(|window| window.primary_label().is_some()) {
+        let primary = windows.remove(position);
+        windows.insert(0, primary);
+    }
     windows
 }
 
@@ -141,7 +143,7 @@ fn floor_char_boundary(text: &str, offset: usize) -> usize {
 
 impl<'a> Window<'a> {
     fn primary_label(&self) -> Option<&ClippedLabel<'a>> {
-        self.labels.iter().find(|label| label.is_primary)
+        self.labels.iter().find(|label| label.kind == AnnotationKind::Primary)
     }
 
     /// Returns the annotated lines, or only their position if one of them is too long to print.
@@ -166,10 +168,9 @@ impl<'a> Window<'a> {
     }
 
     fn annotation(&self, label: &ClippedLabel<'_>) -> Annotation<'a> {
-        let kind = if label.is_primary { AnnotationKind::Primary } else { AnnotationKind::Context };
         let start = label.bytes.start - self.lines.start;
         let end = label.bytes.end - self.lines.start;
         let text = if label.text.is_empty() { None } else { Some(escape::line(label.text)) };
-        kind.span(start..end).label(text)
+        label.kind.span(start..end).label(text)
     }
 }

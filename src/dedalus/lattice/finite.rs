@@ -70,7 +70,8 @@ impl FiniteLattice {
         let is_below = |low, high| self.join(low, high) == Some(high);
         let lower_bounds =
             self.elements.iter().copied().filter(|&low| is_below(low, a) && is_below(low, b));
-        lower_bounds.reduce(|greatest, bound| self.join(greatest, bound).unwrap_or(greatest))
+        lower_bounds
+            .reduce(|greatest, bound| self.join(greatest, bound).expect("both are elements"))
     }
 }
 
@@ -95,7 +96,9 @@ impl<'a> TransitiveClosure<'a> {
         for middle in 0..count {
             for low in 0..count {
                 for high in 0..count {
-                    if next[low][high].is_none() && next[middle][high].is_some() {
+                    let has_path_through_middle =
+                        next[low][middle].is_some() && next[middle][high].is_some();
+                    if next[low][high].is_none() && has_path_through_middle {
                         next[low][high] = next[low][middle];
                     }
                 }

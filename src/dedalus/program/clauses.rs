@@ -35,6 +35,7 @@ fn apply(clause: &Rule, arguments: &[Value]) -> Result<Option<Value>, RuntimeErr
         first_error.get_or_insert(error);
     });
 
+    // An error in the guard counts only if no binding satisfies the guard.
     if let Some(binding) = bindings.pop()
         && let Some(HeadTerm::Expr(result)) = clause.head.terms.first()
     {

@@ -57,7 +57,7 @@ impl Program {
         };
 
         // The generated relation for an update of one column has only the table's key and that
-        // column. To find the column's name, we skip the table's `index` columns in between.
+        // column. To find the column's name, we skip the `index` columns between the two.
         let skipped_columns = match self.table_writes.get(&relation) {
             Some(&(_, TableUpdate::Column(index))) if columns.keys == Some(column) => index,
             _ => 0,

@@ -61,9 +61,9 @@ pub fn show(
     // that answer would cost more than the check itself.
     let is_verbose = session.verbosity == Verbosity::Verbose;
     let checks_vacuity = needs_vacuity_check(&case, is_verbose);
-    let may_be_ended =
+    let is_worth_a_fallback =
         budget.deadline.is_some() || answer.known.statistics.transitions > SMALL_SEARCH;
-    if checks_vacuity && may_be_ended {
+    if checks_vacuity && is_worth_a_fallback {
         set_fallback(request, &case, session);
     }
 

@@ -76,7 +76,7 @@ pub fn run(
         session.output().sizes = Some(sizes.clone());
         // The inconclusive answers that were prepared for a sudden limit are about the previous
         // size.
-        session.output().partial.clear();
+        session.output().partial_fallbacks.clear();
 
         let mut subject =
             request.checker.load().map_err(|error| mention_size(error, &sizes, session))?;

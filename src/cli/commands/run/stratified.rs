@@ -66,17 +66,12 @@ pub fn run(
     };
     let outcome = match evaluation {
         Ok(facts) => Ok(show_facts(&model.program, &facts)),
-        Err(error) => {
-            let bound = error.bound();
-            if bound.is_none()
-                && let EvalError::RuntimeError { rule, error } = error
-            {
-                let span = model.program.rules[rule].span;
-                let failure = rule_failure(error, Some(span), "in the stratified model");
-                return Err(Error::new(&model.sources, [failure]));
-            }
-            Err(bound.unwrap_or(Bound::Facts))
+        Err(failure @ EvalError::RuntimeError { rule, error }) if failure.bound().is_none() => {
+            let span = model.program.rules[rule].span;
+            let diagnostic = rule_failure(error, Some(span), "in the stratified model");
+            return Err(Error::new(&model.sources, [diagnostic]));
         }
+        Err(limit) => Err(limit.bound().expect("all other errors are limits")),
     };
 
     if let Some(property) = model.program.properties.first() {

@@ -44,10 +44,10 @@ struct CheckCommandLine {
     arguments: check::CheckArguments,
 }
 
-/// Reads a request from standard input, and prints the answer. `limits` are the options that
-/// `budget` was made from.
-pub fn run(limits: &[String], budget: &Budget, session: &mut Session) -> Exit {
-    match respond(limits, budget, session) {
+/// Reads a request from standard input, and prints the answer. `budget` was made from
+/// `limit_options`.
+pub fn run(limit_options: &[String], budget: &Budget, session: &mut Session) -> Exit {
+    match respond(limit_options, budget, session) {
         Ok(Exit::Invalid) => {}
         Ok(exit) => return exit,
         Err(error) => session.report_error(&error),
@@ -56,13 +56,18 @@ pub fn run(limits: &[String], budget: &Budget, session: &mut Session) -> Exit {
         .print_json(&json!({ "diagnostics": session.diagnostics(), "view": null }), Exit::Invalid)
 }
 
-fn respond(limits: &[String], budget: &Budget, session: &mut Session) -> Result<Exit, Error> {
-    let ParsedRequest { arguments, title, run } = read_request(limits).map_err(|reason| {
-        Diagnostic::new(codes::BAD_REQUEST, format!("invalid request: {reason}"))
-    })?;
+fn respond(
+    limit_options: &[String],
+    budget: &Budget,
+    session: &mut Session,
+) -> Result<Exit, Error> {
+    let ParsedRequest { arguments, title, question } =
+        read_request(limit_options).map_err(|reason| {
+            Diagnostic::new(codes::BAD_REQUEST, format!("invalid request: {reason}"))
+        })?;
     session.request.title = title;
 
-    let Some(run) = run else {
+    let PageQuestion::Walk(run) = question else {
         session.request.files = arguments.program.names();
         session.request.format = format::Format::Html;
         return check::run(&arguments, session);
@@ -80,19 +85,24 @@ struct ParsedRequest {
     arguments: check::CheckArguments,
     /// The command line as a user would type it, for the header of the report.
     title: String,
-    /// The run to show, if the request is not for the verdict.
-    run: Option<WalkRequest>,
+    question: PageQuestion,
+}
+
+enum PageQuestion {
+    Verdict,
+    /// Show this run.
+    Walk(WalkRequest),
 }
 
 /// Reads a request from standard input. The error says why it is invalid.
-fn read_request(limits: &[String]) -> Result<ParsedRequest, String> {
+fn read_request(limit_options: &[String]) -> Result<ParsedRequest, String> {
     let request: PageRequest =
         serde_json::from_reader(std::io::stdin().lock()).map_err(|error| error.to_string())?;
     let mut files = request.files.into_iter();
     let (name, text) = files.next().ok_or("there is no program")?;
 
     let mut words = vec!["check".to_string(), "--format=html".to_string()];
-    words.extend_from_slice(limits);
+    words.extend_from_slice(limit_options);
     let mut title = format!("check {}", escape::shell(&name));
     for (option, value) in &request.options {
         if !ALLOWED_OPTIONS.contains(&option.as_str()) {
@@ -108,7 +118,8 @@ fn read_request(limits: &[String]) -> Result<ParsedRequest, String> {
     arguments.program.reading.served =
         Some(SourceInput::Isolated { name, text, others: files.collect() });
     arguments.question.is_served = true;
-    Ok(ParsedRequest { arguments, title, run: request.walk })
+    let question = request.walk.map_or(PageQuestion::Verdict, PageQuestion::Walk);
+    Ok(ParsedRequest { arguments, title, question })
 }
 
 /// Returns the JSON response to a request for the verdict. `report` is the web page of `check`.

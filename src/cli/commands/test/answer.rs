@@ -30,7 +30,7 @@ pub struct TestAnswer {
     /// The totals of all searches.
     pub search: SearchStatistics,
     /// The exit code, if the command was interrupted, or expectations are malformed or missing.
-    pub failed_to_test: Option<Exit>,
+    pub overriding_exit: Option<Exit>,
 }
 
 impl TestAnswer {
@@ -55,7 +55,7 @@ impl TestAnswer {
 
 impl CommandAnswer for TestAnswer {
     fn exit(&self) -> Exit {
-        match self.failed_to_test {
+        match self.overriding_exit {
             Some(exit) => exit,
             None if self.count(TestResult::NotMet) > 0 => Exit::No,
             None => Exit::Yes,

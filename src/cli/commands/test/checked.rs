@@ -28,6 +28,24 @@ const PLAN: Plan = Plan { generalizes: false, ..Plan::CHECK };
 /// The maximum number of facts, properties or codes that a message lists.
 const MAX_LISTED: usize = 12;
 
+/// What is known about one property.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum PropertyResult {
+    Holds,
+    Violated,
+    Undecided,
+}
+
+impl PropertyResult {
+    fn of(answer: &ProblemAnswer, index: usize) -> Self {
+        match answer.goal_status(Goal::Property(index)).holds() {
+            Some(true) => PropertyResult::Holds,
+            Some(false) => PropertyResult::Violated,
+            None => PropertyResult::Undecided,
+        }
+    }
+}
+
 /// A program with the answer of `check`.
 pub struct CheckedProgram<'b> {
     checker: Checker,
@@ -37,7 +55,7 @@ pub struct CheckedProgram<'b> {
     /// The errors and warnings from reading and checking the program.
     pub diagnostics: Vec<Diagnostic>,
     budget: &'b Budget,
-    /// `None` before [`Self::decide`], and if the program is invalid.
+    /// `None` before [`Self::decided`], and if the program is invalid.
     answer: Option<ProblemAnswer>,
     /// If there are unknown inputs, the program with the values that the runs of the answer use.
     instantiated: Option<Program>,
@@ -66,8 +84,8 @@ impl<'b> CheckedProgram<'b> {
     }
 
     /// Runs `check`, and records its answer and diagnostics.
-    pub fn decide(&mut self) {
-        let Some(subject) = &self.subject else { return };
+    pub fn decided(mut self) -> Self {
+        let Some(subject) = &self.subject else { return self };
         let result = if subject.model.program.nodes.is_empty() {
             Err(Error::from(no_nodes()))
         } else {
@@ -77,7 +95,7 @@ impl<'b> CheckedProgram<'b> {
             Ok(decided) => decided,
             Err(error) => {
                 self.diagnostics.extend(error.diagnostics().cloned());
-                return;
+                return self;
             }
         };
 
@@ -97,6 +115,7 @@ impl<'b> CheckedProgram<'b> {
             self.diagnostics.extend(warnings(&case, already_reported));
         }
         self.answer = Some(decided.answer);
+        self
     }
 
     /// Returns the program, if it is valid and has no unknown inputs.
@@ -196,7 +215,8 @@ impl<'b> CheckedProgram<'b> {
 
     fn check_violated(&self, names: &[String]) -> Result<(), String> {
         self.check_verdict(Verdict::Violated)?;
-        let is_violated = |name: &str| self.property_results(name).contains(&Some(false));
+        let is_violated =
+            |name: &str| self.property_results(name).contains(&PropertyResult::Violated);
         let Some(missing) = list_missing(names, is_violated) else { return Ok(()) };
 
         let (program, answer) = self.program_and_answer();
@@ -216,9 +236,9 @@ impl<'b> CheckedProgram<'b> {
             let results = self.property_results(name);
             let reason = if results.is_empty() {
                 "the program has no such property"
-            } else if results.contains(&Some(false)) {
+            } else if results.contains(&PropertyResult::Violated) {
                 "it does not"
-            } else if results.contains(&None) {
+            } else if results.contains(&PropertyResult::Undecided) {
                 "it is open"
             } else {
                 continue;
@@ -272,28 +292,31 @@ impl<'b> CheckedProgram<'b> {
         (&subject.model.program, answer)
     }
 
-    /// Returns [`Self::property_holds`] for each property with this name.
-    fn property_results(&self, name: &str) -> Vec<Option<bool>> {
+    /// Returns the result of each property with this name.
+    fn property_results(&self, name: &str) -> Vec<PropertyResult> {
         let (program, _) = self.program_and_answer();
         (0..program.properties.len())
             .filter(|&index| program.is_named(&program.properties[index], name))
-            .map(|index| self.property_holds(index))
+            .map(|index| self.property_result(index))
             .collect()
     }
 
-    /// Returns whether a property holds, or `None` if that is undecided.
-    fn property_holds(&self, index: usize) -> Option<bool> {
+    fn property_result(&self, index: usize) -> PropertyResult {
         let (program, answer) = self.program_and_answer();
         let status = answer.goal_status(Goal::Property(index));
         let is_refuted = matches!(answer.verdict, Verdict::Violated | Verdict::Diffluent);
-        if !is_refuted || !matches!(status, GoalStatus::Open) {
-            return status.holds();
+        let was_cut_short = is_refuted && matches!(status, GoalStatus::Open);
+        if !was_cut_short {
+            return PropertyResult::of(answer, index);
         }
 
         // A counterexample to another goal ended the check, so check this property on its own.
         let name = program.show_property(&program.properties[index]);
         let checker = self.checker.clone().property(name).keep_going(true);
-        self.decide_again(&checker, PLAN)?.answer.goal_status(Goal::Property(index)).holds()
+        match self.decide_again(&checker, PLAN) {
+            Some(decided) => PropertyResult::of(&decided.answer, index),
+            None => PropertyResult::Undecided,
+        }
     }
 
     /// Returns the statistics of a complete search without reductions, and caches them.

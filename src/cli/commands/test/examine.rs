@@ -88,24 +88,30 @@ pub fn test_program(
         budget,
     };
     let no_constants = &[];
-    let mut base = loader.load(no_constants, resolve::ResolveOptions::default());
-    let main_file = base.sources.files().next().map(|(id, _)| id);
+    let for_check = loader.load(no_constants, resolve::ResolveOptions::default());
+    let main_file = for_check.sources.files().next().map(|(id, _)| id);
     let (expectations, malformed) =
-        main_file.map(|id| expectation::read(&base.sources, id)).unwrap_or_default();
+        main_file.map(|id| expectation::read(&for_check.sources, id)).unwrap_or_default();
 
-    // Expectations about faults need the program as `watershed faults` reads it. If nothing else is
-    // expected, that reading replaces the usual one, and `check` does not run.
-    let synchronous = loader.load_for_rounds(&expectations);
-    let synchronous_program =
-        synchronous.as_ref().and_then(CheckedProgram::closed_program).cloned();
-    let needs_check = expectations.iter().any(|(expectation, _)| {
-        !matches!(expectation, Expectation::Faults(_) | Expectation::Diagnostic(_))
-    });
-    let rounds_only = !needs_check && synchronous_program.is_some();
-    match synchronous {
-        Some(synchronous) if !needs_check => base = synchronous,
-        _ => base.decide(),
+    let (base, synchronous_program);
+    let needed = NeededCommands::of(&expectations);
+    match needed {
+        NeededCommands::Check => {
+            synchronous_program = None;
+            base = for_check.decided();
+        }
+        NeededCommands::Faults => {
+            drop(for_check);
+            base = loader.load_for_rounds();
+            synchronous_program = base.closed_program().cloned();
+        }
+        NeededCommands::Both => {
+            synchronous_program = loader.load_for_rounds().closed_program().cloned();
+            base = for_check.decided();
+        }
     }
+    // A program that `faults` cannot read is listed with the verdict `error`.
+    let rounds_only = needed == NeededCommands::Faults && synchronous_program.is_some();
 
     let mut variants =
         Variants { loader, base, synchronous_program, with_options: BTreeMap::new() };
@@ -134,6 +140,36 @@ pub fn test_program(
     }
 }
 
+/// The commands whose answers the expectations are about. Each reads the program in its own way.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum NeededCommands {
+    Check,
+    Faults,
+    Both,
+}
+
+impl NeededCommands {
+    fn of(expectations: &[(Expectation, Span)]) -> Self {
+        let mut needs_faults = false;
+        let mut needs_check = false;
+        for (expectation, _) in expectations {
+            match expectation {
+                Expectation::Faults(_) => needs_faults = true,
+                // Either command reports diagnostics.
+                Expectation::Diagnostic(_) => {}
+                _ => needs_check = true,
+            }
+        }
+        if needs_faults && needs_check {
+            NeededCommands::Both
+        } else if needs_faults {
+            NeededCommands::Faults
+        } else {
+            NeededCommands::Check
+        }
+    }
+}
+
 /// Loads the program under test, which happens once for each set of options.
 struct ProgramLoader<'b> {
     inputs: Vec<SourceInput>,
@@ -153,19 +189,11 @@ impl<'b> ProgramLoader<'b> {
         CheckedProgram::load(Checker { limits: self.limits.clone(), ..checker }, self.budget)
     }
 
-    /// Loads the program for synchronous rounds, if an expectation is about them.
-    fn load_for_rounds(&self, expectations: &[(Expectation, Span)]) -> Option<CheckedProgram<'b>> {
-        let is_needed = expectations
-            .iter()
-            .any(|(expectation, _)| matches!(expectation, Expectation::Faults(_)));
-        if !is_needed {
-            return None;
-        }
+    /// Loads the program for synchronous rounds, as `watershed faults` does.
+    fn load_for_rounds(&self) -> CheckedProgram<'b> {
         let no_constants = &[];
-        Some(self.load(
-            no_constants,
-            resolve::ResolveOptions { synchronous: true, ..resolve::ResolveOptions::default() },
-        ))
+        let options = resolve::ResolveOptions { synchronous: true, ..Default::default() };
+        self.load(no_constants, options)
     }
 }
 
@@ -191,9 +219,7 @@ impl<'a> Variants<'a> {
                 let variant = self.with_options.entry(text).or_insert_with(|| {
                     let (options, constants) = expectation::parse_options(text)
                         .expect("internal error: options that were valid are invalid");
-                    let mut variant = self.loader.load(&constants, options);
-                    variant.decide();
-                    variant
+                    self.loader.load(&constants, options).decided()
                 });
                 variant.check(expected).map_err(|message| format!("with `{text}`: {message}"))
             }

@@ -27,12 +27,12 @@ pub fn join(
     budget: &Budget,
     session: &mut Session,
 ) -> Result<ProcessRole, Error> {
-    let Topology { workers, process, ref addresses, ref secret } = *topology;
+    let Topology { workers: worker_count, process, ref addresses, ref secret } = *topology;
     let saturate = |n: usize| u32::try_from(n).unwrap_or(u32::MAX);
     let greeting = Greeting {
         process: saturate(process),
         processes: saturate(addresses.len()),
-        workers: saturate(workers),
+        workers: saturate(worker_count),
         question: fingerprint(model, question),
     };
 
@@ -56,9 +56,14 @@ pub fn join(
         }
         Err(error) => return Err(not_connected(error.to_string(), error.help())),
     };
-    tracing::debug!(process, processes = addresses.len(), workers, "joined the cluster");
+    tracing::debug!(
+        process,
+        processes = addresses.len(),
+        workers = worker_count,
+        "joined the cluster"
+    );
 
-    let layout = Layout { workers, process, connections };
+    let layout = Layout { workers: worker_count, process, connections };
     let workers = Workers::start(budget, layout).map_err(|error| {
         not_connected(format!("cannot start the workers: {error}"), "use fewer `--workers`")
     })?;

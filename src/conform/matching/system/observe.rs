@@ -51,6 +51,7 @@ impl LogSystem<'_> {
         let node = &from.nodes[step.node];
         let line_with_events = step.line.filter(|&line| !self.lines[line].events.is_empty());
         let idle = Step { line: line_with_events, ..Step::idle(step.node) };
+        // This is `None` if the idle step fails, which leaves the snapshot undefined.
         let if_idle = defined(self.observable_facts(node, &idle))?;
 
         // A snapshot already shows the events of a node's next step. When we computed the snapshot
@@ -76,7 +77,7 @@ impl LogSystem<'_> {
             node_after.snapshot = next_idle.map(|facts| self.node_snapshot(last_step, facts));
             // Only the check of logged events above reads this. Without inputs, storing it would
             // needlessly distinguish states.
-            if self.options.has_inputs {
+            if self.guarantees.has_inputs {
                 node_after.last_step = last_step;
             }
         } else {

@@ -32,8 +32,7 @@ impl LogSystem<'_> {
         let mut state = self.initial_state();
         let mut message_faults = Vec::new();
         for (index, &step) in (0..).zip(steps) {
-            self.step_index = index;
-            let taken = self.take(&state, step).map_err(|error| {
+            let taken = self.take_numbered(&state, step, index).map_err(|error| {
                 error.bound().expect("internal error: a step of the search fails later")
             })?;
             let mut successor =
@@ -55,14 +54,13 @@ impl LogSystem<'_> {
             run.steps.push(self.matched_step(&state, step, sent.insert_all()));
             state = successor.state;
         }
-        self.step_index = 0;
 
         if let RunEnd::Rejected(step) = end {
             run.rejected = Some(self.matched_step(&state, step, BTreeSet::new()));
             let stored = state.nodes[step.node].stored;
             run.carried =
                 stored.iter().flat_map(|&set| self.store.members(set)).cloned().insert_all();
-            if let Some(faults) = self.receive(&mut state, step) {
+            if let Ok(faults) = self.receive(&mut state, step) {
                 message_faults.extend(faults);
             }
         }
@@ -90,7 +88,7 @@ impl LogSystem<'_> {
         };
         MatchedStep {
             step: ScheduledStep::new(step.node, delivered).with_input(input).with_faults(faults),
-            logged: step.line.map(|line| line as usize),
+            log_index: step.line.map(|line| line as usize),
             sent,
         }
     }
