@@ -33,10 +33,12 @@ pub struct ScheduledStep {
     pub input: Option<Fact>,
     /// The faults of the step, sorted and without duplicates.
     pub faults: Vec<Fault>,
-    /// Evidence that the timers of this step do not fire early: loops from the state before the
-    /// step, in which the system could wait for them forever. They are not part of the run. The
-    /// declaration `timely` (timeouts are eventually long enough) requires such loops if the step
-    /// repeats forever and the system is not quiescent (semantics §2).
+    /// Loops from the state before the step, which the system could repeat forever if the timers of
+    /// this step did not fire. They are not part of the run, but show that the timers are not
+    /// early.
+    ///
+    /// Under `timely` (timeouts are eventually long enough), a step needs such loops if it repeats
+    /// forever and fires a timer while the system is not quiescent (semantics §2).
     pub waiting_loops: Vec<Vec<ScheduledStep>>,
 }
 

@@ -31,6 +31,11 @@ impl Span {
         Span { file, start: saturating_u32(start), end: saturating_u32(end) }
     }
 
+    /// Returns whether this range starts inside `outer`.
+    pub(crate) fn starts_within(self, outer: Span) -> bool {
+        self.file == outer.file && (outer.start..outer.end).contains(&self.start)
+    }
+
     /// Returns the smallest range that covers both spans, or `self` if they are in different files.
     pub fn to(self, other: Span) -> Span {
         if self.file == other.file {
@@ -154,9 +159,7 @@ impl SourceMap {
 
     /// Returns whether the item in which `span` starts has a comment `// allow:` with this code.
     pub fn allows(&self, code: Code, span: Span) -> bool {
-        let contains =
-            |item: Span| item.file == span.file && (item.start..item.end).contains(&span.start);
-        self.allowed.iter().any(|&(allowed, item)| allowed == code && contains(item))
+        self.allowed.iter().any(|&(allowed, item)| allowed == code && span.starts_within(item))
     }
 
     /// Returns whether an `// allow:` comment applies to one of the labels of a diagnostic. If the

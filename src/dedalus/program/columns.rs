@@ -4,7 +4,7 @@
 use super::{Program, RelationId, RuleId, RuleKind, Spelling};
 use crate::diagnostic::{Diagnostic, codes};
 use crate::source::Span;
-use crate::syntax::ast::{Ast, Declaration, ItemKind, Name};
+use crate::syntax::ast::{Ast, Declaration, DesugaredTable, ItemKind, Name};
 pub use crate::syntax::expand::TableUpdate;
 
 /// The columns of a table or a message.
@@ -86,7 +86,7 @@ pub(super) fn read(program: &mut Program, trees: &[Ast], diagnostics: &mut Vec<D
 }
 
 fn read_tables(program: &mut Program, trees: &[Ast]) {
-    for (table, helpers) in trees.iter().flat_map(|tree| &tree.tables) {
+    for DesugaredTable { table, helpers } in trees.iter().flat_map(|tree| &tree.tables) {
         let Some(id) = program.relation_named(&table.name.text) else { continue };
         let declared = [&table.keys[..], &table.columns].concat();
         let names = names_without_location(program.spelling, &declared);

@@ -33,7 +33,7 @@ pub struct Environment {
     pub inputs: Vec<InputRule>,
     /// The relations declared with `history`.
     pub history: Vec<RelationId>,
-    /// The event relations, of which a snapshot shows the facts in the latest step of each node
+    /// The event relations. A snapshot shows their facts as of the latest step of each node
     /// (semantics §3).
     pub events: BTreeSet<RelationId>,
     /// The [hidden relations](Program::is_hidden), each with its [original](Program::original).

@@ -65,7 +65,7 @@ pub use unlocated::ambiguous_locations;
 use super::{DeliveryOrder, Environment, Premises, Program, Relation, Rule};
 use crate::diagnostic::{Diagnostic, any_error, codes};
 use crate::program::unsupported::{self, Unsupported};
-use crate::source::{SourceMap, Span};
+use crate::source::SourceMap;
 use crate::syntax::ast::{Ast, Declaration, ItemKind, TermKind};
 use crate::syntax::expand::ConstDefinitions;
 use crate::syntax::expand::environment::{EnvironmentHelper, with_helpers};
@@ -145,9 +145,9 @@ pub fn resolve(
     let (mut program, mut diagnostics) = expand_and_build(sources, trees, &is_observer, options);
 
     program.environment.events = program.find_events();
-    // Lemmas are about the steps that a run has taken. The helpers that remember facts for lemmas
-    // count as events, so that a snapshot shows them as of the latest step, not the next one, which
-    // a crash may prevent.
+    // A lemma is about the steps that a run has taken, and a crash may prevent the next one. So the
+    // helpers that remember facts for lemmas count as events, which a snapshot shows as of the
+    // latest step.
     program.environment.events.extend(program.premises.seen.iter().map(|&(helper, _)| helper));
 
     if !any_error(&diagnostics) {
@@ -412,9 +412,4 @@ fn check_whole_program(
 /// Iterates over the operational, observer and synchronous rules, in this order.
 fn all_rules(program: &Program) -> impl Iterator<Item = &Rule> {
     program.rules.iter().chain(&program.observers).chain(&program.synchronous)
-}
-
-/// Returns whether the source text of `inner` starts inside that of `outer`.
-fn starts_within(inner: Span, outer: Span) -> bool {
-    inner.file == outer.file && (outer.start..outer.end).contains(&inner.start)
 }

@@ -14,7 +14,9 @@ use crate::program::{
 use crate::source::{SourceMap, Span};
 use crate::syntax::ast::{self, Argument, Atom, Expr, ExprKind, Term};
 use crate::syntax::parser;
-use crate::syntax::schedule_tree::{DeliverySyntax, FaultSyntax, StepSyntax};
+use crate::syntax::schedule_tree::{
+    AffectedSyntax, DeliverySyntax, FaultSyntax, InputSyntax, StepSyntax,
+};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Parses a schedule for `program`. `name` is the name of the text in diagnostics.
@@ -176,7 +178,7 @@ impl Resolver<'_> {
         let deliveries: Vec<Delivered> =
             step.deliver.iter().filter_map(|copy| self.delivery(copy, node)).collect();
         let input = match &step.input {
-            Some((atom, rule_number)) => Some(self.input(atom, rule_number.as_ref(), node)?),
+            Some(input) => Some(self.input(input, node)?),
             None => None,
         };
 
@@ -190,10 +192,10 @@ impl Resolver<'_> {
     }
 
     /// Resolves an input to an *offer*: a fact of the helper relation of a `may` or `must` rule.
-    /// `number` is the term after `by`, which selects among the rules of the relation.
-    fn input(&mut self, atom: &Atom, number: Option<&Term>, expected_node: NodeId) -> Option<Fact> {
+    fn input(&mut self, input: &InputSyntax, expected_node: NodeId) -> Option<Fact> {
+        let atom = &input.fact;
         let LocatedFact { fact, .. } = self.fact(atom, Some(expected_node))?;
-        let index = match number {
+        let index = match &input.rule_number {
             Some(number) => rule_index(number),
             None => Some(0),
         };
@@ -209,26 +211,31 @@ impl Resolver<'_> {
         }
     }
 
-    fn fault(&mut self, FaultSyntax { word, to, only }: &FaultSyntax) -> Option<Fault> {
-        let to = match to {
-            Some(term) => Some(self.node(term)?),
-            None => None,
-        };
-        let affected = match only {
-            None => AffectedMessages::All,
-            Some(atoms) => {
-                let messages: BTreeSet<LocatedFact> =
-                    atoms.iter().map(|atom| self.fact(atom, to)).collect::<Option<_>>()?;
-                AffectedMessages::Only(messages.into_iter().collect())
+    fn fault(&mut self, fault: &FaultSyntax) -> Option<Fault> {
+        Some(match fault {
+            FaultSyntax::Omission(to, lost) => {
+                let to = self.node(to)?;
+                Fault::Omission(to, self.affected(lost, Some(to))?)
             }
-        };
-        Some(match (word.text.as_str(), to) {
-            ("omission", Some(to)) => Fault::Omission(to, affected),
-            ("duplication", Some(to)) => Fault::Duplication(to, affected),
-            ("restart", _) => Fault::Restart,
-            // The parser allows no other word.
-            _ => Fault::Crash(affected),
+            FaultSyntax::Duplication(to, duplicated) => {
+                let to = self.node(to)?;
+                Fault::Duplication(to, self.affected(duplicated, Some(to))?)
+            }
+            FaultSyntax::Restart => Fault::Restart,
+            FaultSyntax::Crash(lost) => Fault::Crash(self.affected(lost, None)?),
         })
+    }
+
+    /// Resolves the messages of a fault. If `to` is given, they must be addressed to that node.
+    fn affected(
+        &mut self,
+        affected: &AffectedSyntax,
+        to: Option<NodeId>,
+    ) -> Option<AffectedMessages> {
+        let AffectedSyntax::Only(atoms) = affected else { return Some(AffectedMessages::All) };
+        let messages: BTreeSet<LocatedFact> =
+            atoms.iter().map(|atom| self.fact(atom, to)).collect::<Option<_>>()?;
+        Some(AffectedMessages::Only(messages.into_iter().collect()))
     }
 
     /// Resolves one copy of a message. If the message is not on an ordered channel, the sender does

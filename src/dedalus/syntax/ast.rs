@@ -64,9 +64,17 @@ pub struct Ast {
     /// The `converge` declarations of the program, after they were desugared. Only its first tree
     /// has them.
     pub convergences: Vec<Convergence>,
-    /// The desugared tables of this file, each with the names of its helper relations and the kind
-    /// of update that each helper holds.
-    pub tables: Vec<(Table, Vec<(String, TableUpdate)>)>,
+    /// The `table` declarations of this file, after they were desugared.
+    pub tables: Vec<DesugaredTable>,
+}
+
+/// A `table` declaration that rules have replaced.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct DesugaredTable {
+    /// The declaration.
+    pub table: Table,
+    /// The name of each helper relation, with the kind of update that it holds.
+    pub helpers: Vec<(String, TableUpdate)>,
 }
 
 impl Ast {

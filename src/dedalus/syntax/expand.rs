@@ -20,8 +20,8 @@ mod roles;
 mod table;
 
 use super::ast::{
-    Argument, Ast, Atom, Declaration, Expr, ExprKind, Item, ItemKind, LiteralKind, Name, Rule,
-    Shorthand, TermKind, Time, all_items,
+    Argument, Ast, Atom, Declaration, DesugaredTable, Expr, ExprKind, Item, ItemKind, LiteralKind,
+    Name, Rule, Shorthand, TermKind, Time, all_items,
 };
 use super::parser;
 use crate::diagnostic::{Diagnostic, codes};
@@ -43,16 +43,21 @@ pub type ConstPrecedence = (usize, Reverse<usize>);
 
 /// Desugars the trees of a program in place, and returns the errors in its shorthands.
 ///
-/// `ranks` has the `ConstPrecedence` of each tree, and `overrides` the arguments of `--const`, such
+/// `precedences` has an entry for each tree, and `overrides` the arguments of `--const`, such
 /// as `n=5`.
-pub fn expand(trees: &mut [Ast], ranks: &[ConstPrecedence], overrides: &[&str]) -> Vec<Diagnostic> {
+pub fn expand(
+    trees: &mut [Ast],
+    precedences: &[ConstPrecedence],
+    overrides: &[&str],
+) -> Vec<Diagnostic> {
     let mut diagnostics = Vec::new();
     if overrides.is_empty() && !all_items(trees).any(is_shorthand) {
         return diagnostics;
     }
 
     // Constants come first, because the size of a role can be one.
-    let mut definitions = ConstDefinitions::collect(trees, ranks, overrides, &mut diagnostics);
+    let mut definitions =
+        ConstDefinitions::collect(trees, precedences, overrides, &mut diagnostics);
     for tree in trees.iter_mut() {
         definitions.apply(tree);
     }
@@ -78,7 +83,8 @@ pub fn expand(trees: &mut [Ast], ranks: &[ConstPrecedence], overrides: &[&str]) 
     for tree in trees.iter_mut() {
         rewrite_items(&mut tree.items, |item| {
             let ItemKind::Declaration(Declaration::Table(table)) = &item.kind else { return None };
-            tree.tables.push((table.clone(), tables.helpers(&table.name.text)));
+            let helpers = tables.helpers(&table.name.text);
+            tree.tables.push(DesugaredTable { table: table.clone(), helpers });
             Some(parse_generated(&tables.declaration_text(&table.name.text), item.span))
         });
     }

@@ -60,11 +60,11 @@ pub fn unescape(token: &str) -> String {
         value.push_str(&rest[..backslash]);
         rest = &rest[backslash..];
         match decode_escape(rest) {
-            (Some(c), length) => {
+            Escape { character: Some(c), length } => {
                 value.push(c);
                 rest = &rest[length..];
             }
-            (None, _) => {
+            Escape { character: None, .. } => {
                 value.push('\\');
                 rest = &rest[1..];
             }
@@ -74,31 +74,40 @@ pub fn unescape(token: &str) -> String {
     value
 }
 
-/// Reads the escape at the start of `text`. Returns its character, or `None` if it is invalid, and
-/// its length in bytes.
-fn decode_escape(text: &str) -> (Option<char>, usize) {
-    match text.chars().nth(1) {
-        Some('"') => (Some('"'), 2),
-        Some('\\') => (Some('\\'), 2),
-        Some('n') => (Some('\n'), 2),
-        Some('t') => (Some('\t'), 2),
-        Some('u') => decode_unicode_escape(text),
-        Some(c) => (None, 1 + c.len_utf8()),
-        None => (None, 1),
-    }
+/// An escape in a string, such as `\n`.
+struct Escape {
+    /// `None` if the escape is invalid.
+    character: Option<char>,
+    /// Its length in bytes.
+    length: usize,
+}
+
+/// Reads the escape at the start of `text`.
+fn decode_escape(text: &str) -> Escape {
+    let Some(letter) = text.chars().nth(1) else { return Escape { character: None, length: 1 } };
+    let character = match letter {
+        '"' | '\\' => Some(letter),
+        'n' => Some('\n'),
+        't' => Some('\t'),
+        'u' => return decode_unicode_escape(text),
+        _ => None,
+    };
+    Escape { character, length: 1 + letter.len_utf8() }
 }
 
 /// Reads `\u{…}`, which has one to six hexadecimal digits.
-fn decode_unicode_escape(text: &str) -> (Option<char>, usize) {
+fn decode_unicode_escape(text: &str) -> Escape {
     const OPENING: &str = "\\u{";
     const MAX_DIGITS: usize = 6;
-    let Some(rest) = text.strip_prefix(OPENING) else { return (None, "\\u".len()) };
+    let Some(rest) = text.strip_prefix(OPENING) else {
+        return Escape { character: None, length: "\\u".len() };
+    };
     let digits = rest.bytes().take(MAX_DIGITS + 1).take_while(u8::is_ascii_hexdigit).count();
     if !rest[digits..].starts_with('}') || digits == 0 || digits > MAX_DIGITS {
-        return (None, OPENING.len() + digits);
+        return Escape { character: None, length: OPENING.len() + digits };
     }
-    let value = u32::from_str_radix(&rest[..digits], 16).ok().and_then(char::from_u32);
-    (value, OPENING.len() + digits + "}".len())
+    let character = u32::from_str_radix(&rest[..digits], 16).ok().and_then(char::from_u32);
+    Escape { character, length: OPENING.len() + digits + "}".len() }
 }
 
 struct Lexer<'a> {
@@ -259,12 +268,12 @@ impl Lexer<'_> {
                     return;
                 }
                 Some(b'\\') => {
-                    let (value, escape_length) = decode_escape(&self.text[self.offset + length..]);
-                    if value.is_none() {
-                        self.report_bad_escape(length, escape_length);
+                    let escape = decode_escape(&self.text[self.offset + length..]);
+                    if escape.character.is_none() {
+                        self.report_bad_escape(length, escape.length);
                         length += 1;
                     } else {
-                        length += escape_length;
+                        length += escape.length;
                     }
                 }
                 Some(b'\n') | None => break,

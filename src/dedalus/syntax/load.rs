@@ -20,7 +20,7 @@ use crate::diagnostic::{Diagnostic, any_error, codes};
 use crate::files;
 use crate::source::{FileId, SourceMap};
 pub use access::{MAX_FILE_BYTES, ReadableDirectories};
-use access::{ReadError, check_size, read_all, read_path};
+use access::{ReadError, copy_text, read_all, read_path};
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsString;
@@ -145,8 +145,8 @@ pub fn load(inputs: &[SourceInput]) -> LoadedSources {
     loader.loaded.diagnostics.extend(singletons::warnings(&loader.loaded.trees));
     let private_relations = loader.add_ready_made();
 
-    let Loader { mut loaded, ranks, overrides, .. } = loader;
-    let shorthand_errors = expand::expand(&mut loaded.trees, &ranks, &overrides);
+    let Loader { mut loaded, precedences, overrides, .. } = loader;
+    let shorthand_errors = expand::expand(&mut loaded.trees, &precedences, &overrides);
     if let Some(first) = loaded.trees.first_mut() {
         first.helpers.extend(private_relations);
     }
@@ -162,7 +162,7 @@ pub fn load_alone(input: &SourceInput) -> LoadedSources {
     let mut loader = Loader::default();
     match read_text(input) {
         Ok((name, text)) => {
-            loader.add_file(name, Path::new(""), text, top_level_rank(0));
+            loader.add_file(name, Path::new(""), text, top_level_precedence(0));
         }
         Err(error) => loader.loaded.diagnostics.push(*error),
     }
@@ -177,10 +177,10 @@ pub fn read_text(input: &SourceInput) -> Result<(String, String), Box<Diagnostic
     let (name, text) = match input {
         SourceInput::Stdin => ("<stdin>".to_string(), read_all(io::stdin().lock())),
         SourceInput::Text { name, text } | SourceInput::Isolated { name, text, .. } => {
-            (name.clone(), check_size(text))
+            (name.clone(), copy_text(text))
         }
-        SourceInput::Constant(text) => ("<const>".to_string(), check_size(text)),
-        SourceInput::Edited { path, text } => (path.display().to_string(), check_size(text)),
+        SourceInput::Constant(text) => ("<const>".to_string(), copy_text(text)),
+        SourceInput::Edited { path, text } => (path.display().to_string(), copy_text(text)),
         SourceInput::Path(path) | SourceInput::Includes(path) => {
             (path.display().to_string(), read_path(path))
         }
@@ -194,8 +194,8 @@ pub fn read_text(input: &SourceInput) -> Result<(String, String), Box<Diagnostic
 #[derive(Default)]
 struct Loader<'a> {
     loaded: LoadedSources,
-    /// The *rank* of each tree: the precedence of its `const` declarations.
-    ranks: Vec<ConstPrecedence>,
+    /// For each tree, the precedence of its `const` declarations.
+    precedences: Vec<ConstPrecedence>,
     /// Canonical paths of the files that were read or replaced by [`SourceInput::Text`].
     seen: BTreeSet<PathBuf>,
     /// The texts of [`SourceInput::Edited`], by canonical path.
@@ -215,16 +215,16 @@ struct PendingInclude {
     include: StringLiteral,
     /// The directory of the file that contains the include.
     directory: PathBuf,
-    rank: ConstPrecedence,
+    precedence: ConstPrecedence,
 }
 
-/// The rank of the input with this index, as opposed to the files that it includes.
-fn top_level_rank(index: usize) -> ConstPrecedence {
+/// The precedence of the input with this index, as opposed to the files that it includes.
+fn top_level_precedence(index: usize) -> ConstPrecedence {
     (index, Reverse(0))
 }
 
-/// The rank of ready-made files, whose constants any other file can override.
-const LOWEST_RANK: ConstPrecedence = (0, Reverse(usize::MAX));
+/// The precedence of ready-made files, whose constants any other file can override.
+const LOWEST_PRECEDENCE: ConstPrecedence = (0, Reverse(usize::MAX));
 
 impl<'a> Loader<'a> {
     /// Records how an input affects the others, which may come before it.
@@ -250,13 +250,13 @@ impl<'a> Loader<'a> {
 
     /// Reads and parses the input with this index, and the files that it includes.
     fn add_input(&mut self, input: &SourceInput, index: usize) {
-        let rank = top_level_rank(index);
+        let precedence = top_level_precedence(index);
         let (name, directory, text) = match input {
             SourceInput::Includes(_) | SourceInput::Edited { .. } | SourceInput::Constant(_) => {
                 return;
             }
             SourceInput::Isolated { name, text, others } => {
-                self.add_isolated(name, text, others, rank);
+                self.add_isolated(name, text, others, precedence);
                 return;
             }
             SourceInput::Stdin if self.has_read_stdin => return,
@@ -265,7 +265,7 @@ impl<'a> Loader<'a> {
                 ("<stdin>".to_string(), PathBuf::new(), read_all(io::stdin().lock()))
             }
             SourceInput::Text { name, text } => {
-                (name.clone(), parent(Path::new(name)), check_size(text))
+                (name.clone(), parent(Path::new(name)), copy_text(text))
             }
             SourceInput::Path(path) => {
                 let Some(text) = self.read_once(path) else { return };
@@ -278,7 +278,7 @@ impl<'a> Loader<'a> {
             self.readable.allow(&directory);
         }
         match text {
-            Ok(text) => self.add_with_includes(name, &directory, text, rank),
+            Ok(text) => self.add_with_includes(name, &directory, text, precedence),
             Err(error) => self.loaded.diagnostics.push(error.diagnostic(&name, None)),
         }
     }
@@ -293,7 +293,7 @@ impl<'a> Loader<'a> {
             return None;
         }
         let text = match self.edited.get(&canonical) {
-            Some(text) => check_size(text),
+            Some(text) => copy_text(text),
             None => read_path(path),
         };
         self.seen.insert(canonical);
@@ -307,12 +307,12 @@ impl<'a> Loader<'a> {
         name: String,
         directory: &Path,
         text: String,
-        rank: ConstPrecedence,
+        precedence: ConstPrecedence,
     ) {
-        let mut stack = self.add_file(name, directory, text, rank);
+        let mut stack = self.add_file(name, directory, text, precedence);
         // Includes are pushed in reverse, so that they are popped in source order.
         stack.reverse();
-        while let Some(PendingInclude { include, directory, rank }) = stack.pop() {
+        while let Some(PendingInclude { include, directory, precedence }) = stack.pop() {
             let Some(path) = self.find_include(&include.value, &directory) else {
                 self.loaded.diagnostics.push(not_found(&include));
                 continue;
@@ -326,7 +326,7 @@ impl<'a> Loader<'a> {
             let name = path.display().to_string();
             match text {
                 Ok(text) => {
-                    let includes = self.add_file(name, &parent(&path), text, rank);
+                    let includes = self.add_file(name, &parent(&path), text, precedence);
                     stack.extend(includes.into_iter().rev());
                 }
                 Err(error) => {
@@ -343,7 +343,7 @@ impl<'a> Loader<'a> {
         name: &str,
         text: &str,
         others: &[(String, String)],
-        rank: ConstPrecedence,
+        precedence: ConstPrecedence,
     ) {
         let mut available = BTreeMap::new();
         for (name, text) in others {
@@ -352,9 +352,10 @@ impl<'a> Loader<'a> {
         let mut seen = BTreeSet::from([without_dots(Path::new(name))]);
         let first_directory = parent(Path::new(name));
 
-        let mut stack = self.add_file(name.to_string(), &first_directory, text.to_string(), rank);
+        let mut stack =
+            self.add_file(name.to_string(), &first_directory, text.to_string(), precedence);
         stack.reverse();
-        while let Some(PendingInclude { include, directory, rank }) = stack.pop() {
+        while let Some(PendingInclude { include, directory, precedence }) = stack.pop() {
             let path = [&directory, &first_directory]
                 .into_iter()
                 .map(|directory| without_dots(&directory.join(&include.value)))
@@ -372,7 +373,7 @@ impl<'a> Loader<'a> {
             let (name, text) = available[&path];
             seen.insert(path);
             let includes =
-                self.add_file(name.clone(), &parent(Path::new(name)), text.clone(), rank);
+                self.add_file(name.clone(), &parent(Path::new(name)), text.clone(), precedence);
             stack.extend(includes.into_iter().rev());
         }
     }
@@ -395,7 +396,7 @@ impl<'a> Loader<'a> {
         let mut next = 0;
         while let Some((include, text)) = self.ready_made.get(next) {
             let name = ready_made::source_name(&include.value);
-            self.add_file(name, Path::new(""), text.to_string(), LOWEST_RANK);
+            self.add_file(name, Path::new(""), text.to_string(), LOWEST_PRECEDENCE);
             next += 1;
         }
 
@@ -410,14 +411,14 @@ impl<'a> Loader<'a> {
         name: String,
         directory: &Path,
         text: String,
-        rank: ConstPrecedence,
+        precedence: ConstPrecedence,
     ) -> Vec<PendingInclude> {
         let file = self.loaded.sources.add(name, text);
         let (tree, diagnostics) = parser::parse(&self.loaded.sources, file);
         self.loaded.diagnostics.extend(diagnostics);
         self.loaded.diagnostics.extend(allow::record(&tree, &mut self.loaded.sources));
 
-        let (input, Reverse(depth)) = rank;
+        let (input, Reverse(depth)) = precedence;
         let mut pending = Vec::new();
         for item in &tree.items {
             let ItemKind::Include(include) = &item.kind else { continue };
@@ -429,12 +430,12 @@ impl<'a> Loader<'a> {
                 pending.push(PendingInclude {
                     include: include.clone(),
                     directory: directory.into(),
-                    rank: (input, Reverse(depth + 1)),
+                    precedence: (input, Reverse(depth + 1)),
                 });
             }
         }
 
-        self.ranks.push(rank);
+        self.precedences.push(precedence);
         self.loaded.trees.push(tree);
         pending
     }

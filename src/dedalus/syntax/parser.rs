@@ -387,6 +387,14 @@ impl<'a> Parser<'a> {
         comments
     }
 
+    /// Runs `parse`, and makes the comments that it took pending again.
+    fn leaving_comments<T>(&mut self, parse: impl FnOnce(&mut Self) -> Parsed<T>) -> Parsed<T> {
+        let first_comment = self.next_comment;
+        let parsed = parse(self)?;
+        self.next_comment = first_comment;
+        Ok(parsed)
+    }
+
     /// Takes the comments after an end mark on the same line, unless another token follows on that
     /// line.
     fn take_trailing_comments(&mut self) -> Vec<Comment> {
@@ -456,7 +464,12 @@ impl<'a> Parser<'a> {
         }
         leading.append(&mut inner);
 
-        let has_end_mark = self.end_mark(&kind)?;
+        let has_end_mark = self.at_end_mark();
+        if has_end_mark {
+            self.advance();
+        } else {
+            self.report_missing_end_mark(&kind)?;
+        }
         let span = start.to(self.previous_span());
         let trailing = if has_end_mark { self.take_trailing_comments() } else { Vec::new() };
         Ok(Item { kind, span, leading, trailing, follows_empty_line })

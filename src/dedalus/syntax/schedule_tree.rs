@@ -1,6 +1,6 @@
 //! The syntax tree of a schedule. Nodes and relations are not resolved yet.
 
-use super::ast::{Atom, Name, Term};
+use super::ast::{Atom, Term};
 use crate::source::Span;
 
 /// A schedule, such as `n1 ; s{m(#s, a)} ; s loop: n1 ; s`.
@@ -20,8 +20,8 @@ pub struct StepSyntax {
     /// The delivered messages. Several copies of a message are listed several times. All arguments
     /// are constants, and there is no `@`.
     pub deliver: Vec<DeliverySyntax>,
-    /// The fact after `may` or `must`, and the number after `by`.
-    pub input: Option<(Atom, Option<Term>)>,
+    /// The input that the node takes instead of messages.
+    pub input: Option<InputSyntax>,
     /// The steps in each `waiting (…)`. They have no waiting loops themselves.
     pub waiting_loops: Vec<Vec<StepSyntax>>,
     /// The faults after the step.
@@ -30,15 +30,35 @@ pub struct StepSyntax {
     pub span: Span,
 }
 
+/// An input, such as `may put(#n1, x) by 2`.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct InputSyntax {
+    /// The fact after `may` or `must`.
+    pub fact: Atom,
+    /// The term after `by`, which selects one of the relation's `may` and `must` rules.
+    pub rule_number: Option<Term>,
+}
+
 /// A fault, such as `restart` or `omission s{m(#s, a)}`.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct FaultSyntax {
-    /// The kind of fault.
-    pub word: Name,
-    /// The recipient of the lost or duplicated messages. A crash or restart has none.
-    pub to: Option<Term>,
-    /// The affected messages, if they are listed.
-    pub only: Option<Vec<Atom>>,
+pub enum FaultSyntax {
+    /// `omission s`, with the recipient.
+    Omission(Term, AffectedSyntax),
+    /// `duplication s`, with the recipient.
+    Duplication(Term, AffectedSyntax),
+    /// `restart`
+    Restart,
+    /// `crash`
+    Crash(AffectedSyntax),
+}
+
+/// The messages that a fault loses or duplicates.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum AffectedSyntax {
+    /// All that it can affect, because no list follows.
+    All,
+    /// Those that are listed in braces.
+    Only(Vec<Atom>),
 }
 
 /// A delivered message, such as `m(#s, a)` or `m(#s, a) from n1`.

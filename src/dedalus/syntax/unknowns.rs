@@ -90,11 +90,11 @@ impl Unknowns {
     /// `self`, in which facts with the same text are all present or all absent.
     #[must_use]
     pub fn valuation_from_distinct(&self, distinct: &Unknowns, valuation: &Valuation) -> Valuation {
-        let given =
+        let is_present =
             |fact: &Atom| distinct.fact_index(fact).is_none_or(|index| valuation.is_present[index]);
         Valuation {
             constants: valuation.constants.clone(),
-            is_present: self.facts.iter().map(given).collect(),
+            is_present: self.facts.iter().map(is_present).collect(),
         }
     }
 
@@ -154,14 +154,14 @@ impl Unknowns {
                 return Err(format!("no value for `?{name}`"));
             }
         }
-        let mut given = Vec::new();
+        let mut decided = Vec::new();
         for (fact, is_present) in self.facts.iter().zip(presence) {
             let Some(is_present) = is_present else {
                 return Err(format!("it does not say whether `{fact}` is given"));
             };
-            given.push(is_present);
+            decided.push(is_present);
         }
-        Ok(Valuation { constants, is_present: given })
+        Ok(Valuation { constants, is_present: decided })
     }
 
     /// Records the equation `left == right` of a valuation in `constants`.

@@ -34,7 +34,7 @@ use crate::program::{
 };
 use crate::source::Span;
 use crate::syntax::unknowns::is_stand_in;
-use domains::{CannotFire, Domain, Domains, GivenFact, Values, join};
+use domains::{CannotFire, Domain, Domains, GivenFact, Values};
 use itertools::Itertools;
 use rustc_hash::{FxHashMap, FxHashSet};
 use std::collections::BTreeMap;
@@ -172,7 +172,7 @@ impl AddressSearch<'_> {
                     if self.address_columns.contains_key(&(atom.relation, column)) {
                         continue;
                     }
-                    self.address_columns.insert((atom.relation, column), Some(Values::new()));
+                    self.address_columns.insert((atom.relation, column), Domain::EMPTY);
                     for &deriver in &derivers[&atom.relation] {
                         let (deriving_rule, _) = self.rules[deriver];
                         if let Some(HeadTerm::Expr(expr)) = deriving_rule.head.terms.get(column) {
@@ -218,8 +218,8 @@ impl AddressSearch<'_> {
                     continue;
                 };
                 if unknown_columns.contains(&column) {
-                    *domain = None;
-                } else if let (Some(domain), Some(value)) = (domain, value) {
+                    *domain = Domain::Any;
+                } else if let (Domain::Only(domain), Some(value)) = (domain, value) {
                     domain.entry(*value).or_insert(atom.span);
                 }
             }
@@ -246,7 +246,7 @@ impl AddressSearch<'_> {
                 }
 
                 let Destination::At(address) = &head.destination else { continue };
-                let Some(values) = widened_image(address, &domains, head.span, pass) else {
+                let Domain::Only(values) = widened_image(address, &domains, head.span, pass) else {
                     addresses.unbounded_sender.get_or_insert(head.span);
                     continue;
                 };
@@ -280,19 +280,18 @@ impl AddressSearch<'_> {
             let Some(domain) = self.address_columns.get_mut(&(head.relation, column)) else {
                 continue;
             };
-            if domain.is_none() {
-                // It already has every value.
+            if matches!(domain, Domain::Any) {
                 continue;
             }
             let derived = match term {
                 HeadTerm::Expr(expr) => widened_image(expr, domains, head.span, pass),
                 HeadTerm::Aggregate(aggregate) => match aggregate.function.behavior() {
-                    AggregateBehavior::Best(_) => domains.get(aggregate.variable).cloned(),
+                    AggregateBehavior::Best(_) => domains.get(aggregate.variable).clone(),
                     // A count or a sum need not be among the values that it aggregates.
-                    AggregateBehavior::Count | AggregateBehavior::Arithmetic => None,
+                    AggregateBehavior::Count | AggregateBehavior::Arithmetic => Domain::Any,
                 },
             };
-            if join(domain, derived) {
+            if domain.join(derived) {
                 changed = true;
             }
         }
@@ -302,7 +301,7 @@ impl AddressSearch<'_> {
     /// Computes [`OutsideAddress::is_placeholder`].
     fn is_placeholder(&self, address: &OutsideAddress) -> bool {
         let is_stored_among_nodes = self.address_columns.iter().any(|(&(relation, _), domain)| {
-            let Some(values) = domain else { return false };
+            let Domain::Only(values) = domain else { return false };
             let stores =
                 |rule: &Rule| rule.kind == RuleKind::Inductive && rule.head.relation == relation;
             values.contains_key(&address.value)
@@ -386,7 +385,9 @@ impl AddressSearch<'_> {
             }
         } else if self.derived.contains(&atom.relation) {
             for (column, &term) in terms.iter().enumerate() {
-                if let Some(Some(values)) = self.address_columns.get(&(atom.relation, column)) {
+                if let Some(Domain::Only(values)) =
+                    self.address_columns.get(&(atom.relation, column))
+                {
                     domains.restrict(term, values)?;
                 }
             }
@@ -401,7 +402,7 @@ impl AddressSearch<'_> {
 
 /// Like [`Domains::image`], but gives up on computed values after [`MAX_PASSES`].
 fn widened_image(expr: &Expr, domains: &Domains, span: Span, pass: usize) -> Domain {
-    if expr.computes() && pass > MAX_PASSES { None } else { domains.image(expr, span) }
+    if expr.computes() && pass > MAX_PASSES { Domain::Any } else { domains.image(expr, span) }
 }
 
 /// Returns the rules without a *guard*, which is a condition that [`find_addresses`] may overlook.

@@ -53,7 +53,10 @@ pub fn resolve_rule<'a>(
         is_valid: true,
         diagnostics,
     };
-    let location = resolver.location(draft);
+    if needs_implicit_node(draft, body_location, role) {
+        resolver.implicit_node = Some(resolver.generate_variable());
+    }
+    let location = resolver.location();
     let (positive, negative) = resolver.literals(draft);
     let terms = resolver.head_terms(draft);
 
@@ -84,6 +87,13 @@ pub fn resolve_rule<'a>(
         can_err: false,
         span: draft.span,
     })
+}
+
+/// Returns whether the checked atoms need a location that the rule does not name.
+fn needs_implicit_node(draft: &RuleDraft<'_>, body: &BodyLocation<'_>, role: RuleRole) -> bool {
+    let omits_location = draft.atoms().chain([&draft.head]).any(|atom| !atom.location.is_written());
+    let is_unnamed = matches!(body.term, LocationTerm::Unwritten | LocationTerm::Anonymous);
+    role.has_located_body() && omits_location && is_unnamed
 }
 
 /// The state of resolving one rule. The methods for its head are in [`super::head`].
@@ -150,26 +160,12 @@ impl<'a> RuleResolver<'_, '_, 'a> {
         self.uses.push((variable, span));
     }
 
-    /// Returns [`Rule::location`], and creates the `implicit_node` if the rule needs one. Here,
-    /// `None` is not an error.
-    fn location(&mut self, draft: &RuleDraft<'a>) -> Option<Term> {
-        if self.role.has_located_body() {
-            let omits_location =
-                draft.atoms().chain([&draft.head]).any(|atom| !atom.location.is_written());
-            let is_unnamed = matches!(
-                self.body_location.term,
-                LocationTerm::Unwritten | LocationTerm::Anonymous
-            );
-            if omits_location && is_unnamed {
-                self.implicit_node = Some(self.generate_variable());
-            }
-            // Each atom carries its own location, so the rule as a whole needs none. Only a history
-            // rule has one, because it reads the step of a single node.
-            if self.role != RuleRole::History {
-                return None;
-            }
+    /// Returns [`Rule::location`]. Here, `None` is not an error.
+    fn location(&mut self) -> Option<Term> {
+        // These rules are not tied to the step of one node, and each atom has its own location.
+        if matches!(self.role, RuleRole::Observer | RuleRole::Synchronous) {
+            return None;
         }
-
         match self.body_location.term {
             LocationTerm::Variable(name) => Some(Term::Variable(self.variable(name))),
             LocationTerm::Constant(value) => Some(Term::Constant(value)),
@@ -243,7 +239,7 @@ impl<'a> RuleResolver<'_, '_, 'a> {
         let location =
             if atom.location.is_written() { atom.location } else { self.body_location.term };
         let is_at_body_location =
-            !atom.location.is_written() || self.body_location.literal == Some(index);
+            !atom.location.is_written() || self.body_location.naming_literal == Some(index);
         match (location, self.implicit_node) {
             (LocationTerm::Variable(name), _) => Term::Variable(self.variable(name)),
             (LocationTerm::Constant(value), _) => Term::Constant(value),
@@ -458,7 +454,7 @@ impl<'a> RuleResolver<'_, '_, 'a> {
     ) {
         let has_positive_atom =
             draft.body.iter().any(|literal| matches!(literal, LiteralDraft::Positive(_)));
-        let needs_binding = self.body_location.literal.is_none()
+        let needs_binding = self.body_location.naming_literal.is_none()
             || (self.context.spelling == Spelling::FirstColumn && !has_positive_atom);
         let is_node = |side: &Expr| matches!(side, Expr::Variable(variable) if *variable == node);
         let is_at_every_node = match pending {

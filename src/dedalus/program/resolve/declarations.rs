@@ -43,6 +43,13 @@ pub struct DeclaredGoals {
     pub properties: Vec<Property>,
 }
 
+/// A relation that is named as an output or a choice.
+pub struct NamedRelation {
+    pub id: RelationId,
+    /// The position of the name, or `None` if it comes from `--compare`.
+    pub span: Option<Span>,
+}
+
 /// Reads the outputs, choices and properties. `helpers` are the relations that shorthands have
 /// generated, which cannot be outputs.
 pub fn read_goals(
@@ -70,14 +77,14 @@ pub fn read_goals(
                     // The name is checked even if `--compare` replaces the declaration.
                     let Some(relation) = find(name, "output") else { continue };
                     if options.outputs.is_none() {
-                        outputs.push((relation, Some(name.span)));
+                        outputs.push(NamedRelation { id: relation, span: Some(name.span) });
                     }
                 }
             }
             Declaration::Choice(names) => {
                 for name in names {
                     let Some(relation) = find(name, "choice") else { continue };
-                    choices.push((relation, Some(name.span)));
+                    choices.push(NamedRelation { id: relation, span: Some(name.span) });
                 }
             }
             Declaration::Property(kind, names) => {
@@ -153,8 +160,8 @@ fn default_outputs(
 }
 
 /// Returns each declared relation once, in the order of first declaration.
-fn distinct(declared: &[(RelationId, Option<Span>)]) -> Vec<RelationId> {
-    declared.iter().map(|&(id, _)| id).unique().collect()
+fn distinct(declared: &[NamedRelation]) -> Vec<RelationId> {
+    declared.iter().map(|named| named.id).unique().collect()
 }
 
 /// Reports the events and inputs that rules derive.
@@ -177,15 +184,14 @@ fn check_not_derived(
     }
 }
 
-/// Finds the relations that `--compare` names. Their spans are `None`, because the names come from
-/// the command line.
+/// Finds the relations that `--compare` names.
 fn compared_outputs(
     drafts: &Drafts<'_>,
     names: &[String],
     helpers: &FxHashSet<&str>,
     suggestions: &mut Suggestions,
     diagnostics: &mut Vec<Diagnostic>,
-) -> Vec<(RelationId, Option<Span>)> {
+) -> Vec<NamedRelation> {
     if names.is_empty() {
         let error = Diagnostic::new(codes::UNKNOWN_RELATION, "`--compare` names no relation");
         let help = "name at least one, such as `--compare p,q`; without the option all derived \
@@ -198,7 +204,7 @@ fn compared_outputs(
         if let Some(id) = drafts.named(name.trim())
             && !helpers.contains(name.trim())
         {
-            outputs.push((id, None));
+            outputs.push(NamedRelation { id, span: None });
         } else {
             let message =
                 format!("`--compare` names `{name}`, but the program has no such relation");
@@ -243,13 +249,13 @@ fn derived_input(relation: &Relation, keyword: &str, span: Span, rule: Option<Sp
 /// Reports the observer relations among the outputs or choices, which hold in global snapshots and
 /// not at a node. `role` is `an output` or `a choice`.
 fn reject_observers(
-    declared: &[(RelationId, Option<Span>)],
+    declared: &[NamedRelation],
     relations: &[Relation],
     role: &str,
     diagnostics: &mut Vec<Diagnostic>,
 ) {
     let mut reported = FxHashSet::default();
-    for &(id, span) in declared {
+    for &NamedRelation { id, span } in declared {
         let relation = &relations[id];
         if !relation.observer || !reported.insert(id) {
             continue;

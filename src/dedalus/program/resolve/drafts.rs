@@ -31,6 +31,7 @@ pub struct RelationEntry<'a> {
     pub first_read: Option<Span>,
     /// The head of the first rule that derives it.
     pub first_head: Option<Span>,
+    /// Its first fact. For a derived relation, a fact that another instance could have counts too.
     pub first_fact: Option<Span>,
     /// Whether it has a fact without `@`.
     pub has_static_fact: bool,
@@ -278,9 +279,9 @@ impl<'a> Drafts<'a> {
         arguments: usize,
         diagnostics: &mut Vec<Diagnostic>,
     ) {
-        let arity = arguments.checked_sub(location_arguments(self.spelling));
-        let id = self.intern(name, Namespace::User, arity.unwrap_or(0));
-        self.check_arity(id, name, arity, diagnostics);
+        let arity = arguments.saturating_sub(location_arguments(self.spelling));
+        let id = self.intern(name, Namespace::User, arity);
+        self.check_arity(id, name, arguments, diagnostics);
         self.entry_mut(id).declared_input.get_or_insert(name.span);
     }
 
@@ -294,10 +295,8 @@ impl<'a> Drafts<'a> {
         let name = &declared.name;
         // The keys are followed by the merging column. In the first-column spelling, one of these
         // is the location, which does not count.
-        let arity = match self.spelling {
-            Spelling::Hash => declared.keys.len() + 1,
-            Spelling::FirstColumn => declared.keys.len(),
-        };
+        let arguments = declared.keys.len() + 1;
+        let arity = arguments - location_arguments(self.spelling);
         if arity == 0 {
             let message = format!("the location of `{}` cannot merge", name.text);
             let diagnostic = Diagnostic::at(
@@ -311,7 +310,7 @@ impl<'a> Drafts<'a> {
         }
 
         let id = self.intern(name, Namespace::User, arity);
-        self.check_arity(id, name, Some(arity), diagnostics);
+        self.check_arity(id, name, arguments, diagnostics);
         match (types.lattice(&declared.merge, constants, diagnostics), &self.entry(id).lattice) {
             (Err(_), _) if types.is_reported(&declared.merge) => {}
             (Err(diagnostic), _) => diagnostics.push(*diagnostic),
@@ -441,7 +440,6 @@ impl<'a> Drafts<'a> {
     ) -> (AtomDraft<'a>, bool) {
         let (location, location_span) = self.location_of(atom, constants);
         let columns = atom.arguments.get(location_arguments(self.spelling)..).unwrap_or_default();
-        let arity = atom.arguments.len().checked_sub(location_arguments(self.spelling));
 
         let is_built_in = self.spelling == Spelling::Hash
             && atom.location.is_none()
@@ -450,7 +448,8 @@ impl<'a> Drafts<'a> {
         let namespace = if is_built_in { Namespace::BuiltIn } else { Namespace::User };
         let relation = self.intern(&atom.name, namespace, columns.len());
 
-        let has_right_arity = self.check_arity(relation, &atom.name, arity, diagnostics);
+        let has_right_arity =
+            self.check_arity(relation, &atom.name, atom.arguments.len(), diagnostics);
         // One column too many suggests a forgotten `#`, so extend the error from `check_arity`.
         let may_lack_hash =
             !location.is_written() && columns.len() == self.entry(relation).arity + 1;
@@ -524,18 +523,18 @@ impl<'a> Drafts<'a> {
     }
 
     /// Returns whether an occurrence of a relation has the arity of the first one, and reports it
-    /// if not. `arity` is `None` if even the location column is missing.
+    /// if not. `arguments` includes a location in the first column.
     fn check_arity(
         &mut self,
         id: RelationId,
         name: &ast::Name,
-        arity: Option<usize>,
+        arguments: usize,
         diagnostics: &mut Vec<Diagnostic>,
     ) -> bool {
         if self.entry(id).lacks_location_column {
             return false;
         }
-        let Some(arity) = arity else {
+        let Some(arity) = arguments.checked_sub(location_arguments(self.spelling)) else {
             self.entry_mut(id).lacks_location_column = true;
             diagnostics.push(no_location_column(name));
             return false;
@@ -545,7 +544,7 @@ impl<'a> Drafts<'a> {
             return true;
         }
 
-        let actual = show_columns(arity + location_arguments(self.spelling));
+        let actual = show_columns(arguments);
         let expected = show_columns(entry.arity + location_arguments(self.spelling));
         let message = format!("`{}` has {actual} here and {expected} before", name.text);
         let mut error = Diagnostic::at(codes::NUMBER_OF_COLUMNS, name.span, message, actual)

@@ -142,7 +142,7 @@ fn add_helper(
     let Some(helper_id) = drafts.named(&helper.name) else { return };
     let Some(relation) = drafts.named(&name.text) else { return };
     match &helper.kind {
-        EnvironmentHelperKind::Offer(limit, is_fair) => {
+        EnvironmentHelperKind::Offer { limit, is_must } => {
             if environment.history.contains(&relation) {
                 let message = format!("the history relation `{name}` cannot be an input");
                 let error = Diagnostic::at(
@@ -160,16 +160,16 @@ fn add_helper(
                 offer: helper_id,
                 relation,
                 limit,
-                is_fair: *is_fair,
+                is_fair: *is_must,
                 span: helper.span,
             });
-            let word = if *is_fair { EnvironmentKeyword::Must } else { EnvironmentKeyword::May };
+            let word = if *is_must { EnvironmentKeyword::Must } else { EnvironmentKeyword::May };
             environment.words.push((word, helper.span));
         }
-        // `is_named` is false for the arguments that are `_`, as in `delete retry(K, _)`.
-        EnvironmentHelperKind::Cancellation(is_named) => {
-            let is_named = is_named.get(location_arguments(drafts.spelling)..).unwrap_or_default();
-            if is_named.len() != drafts.entry(relation).arity {
+        EnvironmentHelperKind::Cancellation { is_in_helper } => {
+            let is_in_helper =
+                is_in_helper.get(location_arguments(drafts.spelling)..).unwrap_or_default();
+            if is_in_helper.len() != drafts.entry(relation).arity {
                 let message =
                     format!("this head has the wrong number of columns for the timer `{name}`");
                 let error = Diagnostic::at(
@@ -183,7 +183,7 @@ fn add_helper(
                 );
             }
 
-            let columns = is_named.iter().positions(|&named| named).collect();
+            let columns = is_in_helper.iter().positions(|&is_included| is_included).collect();
             environment.cancellations.push(Cancellation {
                 helper: helper_id,
                 timer: relation,

@@ -33,7 +33,6 @@ impl FactReader<'_> {
         let mut facts = Vec::with_capacity(self.drafts.facts.len());
         let mut written_facts = Vec::new();
         for draft in &self.drafts.facts {
-            let earlier_diagnostics = diagnostics.len();
             let Some(written) = self.evaluate(draft, diagnostics) else { continue };
             let relation = self.relation(draft);
             // Facts of the built-in `node` only declare the network, which has already been read.
@@ -51,10 +50,9 @@ impl FactReader<'_> {
                 facts.extend((0..self.nodes.len()).map(|index| fact_at(index, fact.clone())));
                 continue;
             };
-            let has_diagnostic = diagnostics.len() > earlier_diagnostics;
             if let Ok(index) = self.nodes.binary_search(&node) {
                 facts.push(fact_at(index, fact));
-            } else if !has_diagnostic {
+            } else if !self.has_symbol_warning(draft) {
                 diagnostics.push(self.outside_network(draft, node));
             }
         }
@@ -174,17 +172,33 @@ impl FactReader<'_> {
                 has_error = true;
                 continue;
             };
-            if value.integer().is_none()
-                && let Some(reason) = self.integers.reason(draft.atom.relation, column)
-                && let Argument::Expr(expr) = argument
-            {
-                let symbol = self.constants.symbols.show(value);
-                let relation = &self.relation(draft).name;
-                diagnostics.push(symbol_in_fact(&symbol, relation, expr.span, reason));
-            }
+            diagnostics.extend(self.symbol_warning(draft, column, value));
             values.push(value);
         }
         if has_error { None } else { Some(values.into_boxed_slice()) }
+    }
+
+    /// Returns a warning if the `value` of a column is not an integer, although rules need one.
+    fn symbol_warning(
+        &self,
+        draft: &FactDraft<'_>,
+        column: usize,
+        value: Value,
+    ) -> Option<Diagnostic> {
+        if value.integer().is_some() {
+            return None;
+        }
+        let reason = self.integers.reason(draft.atom.relation, column)?;
+        let Argument::Expr(expr) = &draft.atom.columns[column] else { return None };
+        let symbol = self.constants.symbols.show(value);
+        Some(symbol_in_fact(&symbol, &self.relation(draft).name, expr.span, reason))
+    }
+
+    fn has_symbol_warning(&self, draft: &FactDraft<'_>) -> bool {
+        draft.atom.columns.iter().enumerate().any(|(column, argument)| {
+            let Some(value) = self.constants.argument_value(argument) else { return false };
+            self.symbol_warning(draft, column, value).is_some()
+        })
     }
 
     fn value(&self, argument: &Argument, diagnostics: &mut Vec<Diagnostic>) -> Option<Value> {
@@ -216,7 +230,7 @@ impl FactReader<'_> {
 }
 
 /// Returns the position of the first fact with a body, such as `term(#R, 0)@1 :- replica(R);`,
-/// whose relation rules derive as well.
+/// that belongs to a derived relation.
 pub fn first_computed(trees: &[Ast], drafts: &Drafts<'_>, relations: &[Relation]) -> Option<Span> {
     let is_derived = |name: &str| drafts.named(name).is_some_and(|id| !relations[id].is_edb());
     trees

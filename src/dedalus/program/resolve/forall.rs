@@ -96,13 +96,6 @@ fn is_deductive(rule: &Rule) -> bool {
     rule.head.time.is_none() && rule.shorthand.is_none()
 }
 
-/// Returns a source of variable names that a rule does not use.
-fn name_supply(rule: &Rule) -> VariableNames {
-    let mut names = VariableNames::default();
-    Visitor(|part| names.record(&part)).rule(rule);
-    names
-}
-
 /// Renames location variables that are local to a `forall`, so that no two `forall`s share one.
 /// Otherwise the outline of `forall (p(#N) => q(#N)), forall (r(#N) => s(#N))` would seem to be at
 /// a single node.
@@ -113,7 +106,7 @@ fn rename_local_locations(rule: &mut Rule, spelling: Spelling) {
     kept.extend(variables([&head]));
     kept.extend(location_variables(outside_foralls(&rule.body), spelling));
 
-    let mut names = name_supply(rule);
+    let mut names = VariableNames::of_rule(rule);
     rename_apart(&mut rule.body, &kept, BTreeSet::new(), &mut names);
 }
 

@@ -3,6 +3,7 @@
 use super::body::RuleResolver;
 use super::drafts::{LocationTerm, RuleDraft};
 use super::location::unclear_head_location;
+use super::observers::RuleRole;
 use super::safety::ConditionOrder;
 use crate::diagnostic::{Diagnostic, codes};
 use crate::program::{Aggregate, Destination, Expr, HeadTerm, RuleKind, Spelling, VariableId};
@@ -83,7 +84,7 @@ impl<'a> RuleResolver<'_, '_, 'a> {
         order: &ConditionOrder,
     ) -> Option<Destination> {
         let location = draft.head.location;
-        let is_operational = !self.role.has_located_body();
+        let is_operational = self.role == RuleRole::Operational;
         let stays_at_node = draft.kind != RuleKind::Async
             || !location.is_written()
             || location.is_same_node(self.body_location.term);

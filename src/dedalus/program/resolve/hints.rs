@@ -61,13 +61,13 @@ impl<'r> HintReader<'r> {
         let mut cube = Cube::default();
         for (aspect, literal, stamp) in body {
             let LiteralKind::Positive(atom) = &literal.kind else { continue };
-            let (table, row) = self.atom(*aspect, atom, stamp)?;
+            let (read, row) = self.atom(*aspect, atom, stamp)?;
             if *aspect == Aspect::Earlier && !starts_with_plain_atom_at(&cube, row.first()) {
                 let help = "start the lemma with a plain atom of the same node, to whose step \
                             `earlier` refers";
                 return reject(literal.span, help);
             }
-            cube.present.push((table, row));
+            cube.present.push((read, row));
         }
 
         let bound_count = self.variables.len();
@@ -179,7 +179,8 @@ impl<'r> HintReader<'r> {
         let arity = self.program.relation(id).arity;
         let is_located = !self.program.environment.unlocated.contains(&id);
         let needs_hash = is_located && self.program.spelling == Spelling::Hash;
-        let arguments = if is_located && !needs_hash { arity + 1 } else { arity };
+        let has_location_column = is_located && self.program.spelling == Spelling::FirstColumn;
+        let arguments = if has_location_column { arity + 1 } else { arity };
         if atom.arguments.len() == arguments && atom.location.is_some() == needs_hash {
             return Ok(());
         }

@@ -51,13 +51,12 @@ pub fn check_rule(
         let pair = lemma_helpers.iter().find(|&&(helper, _)| helper == relation);
         pair.map_or(relation, |&(_, original)| original)
     };
-    let needs_check = rule
-        .reads()
-        .chain([rule.head.relation])
-        .any(|id| lattice_of(original(id)).is_some())
-        || rule.positive.iter().any(|atom| atom.exact)
-        || rule.exprs().flat_map(Expr::subexpressions).any(|expr| matches!(expr, Expr::Apply(..)));
-    if !needs_check {
+    let has_lattice =
+        rule.reads().chain([rule.head.relation]).any(|id| lattice_of(original(id)).is_some());
+    let has_exact = rule.positive.iter().any(|atom| atom.exact);
+    let has_call =
+        rule.exprs().flat_map(Expr::subexpressions).any(|expr| matches!(expr, Expr::Apply(..)));
+    if !has_lattice && !has_exact && !has_call {
         return;
     }
 

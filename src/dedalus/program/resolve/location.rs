@@ -22,16 +22,21 @@ pub struct BodyLocation<'a> {
     /// head, unless the rule is `@async`.
     pub term: LocationTerm<'a>,
     pub span: Span,
-    /// The index of the body literal that names it.
-    pub literal: Option<usize>,
+    /// The index of the body literal that names the location, if any does.
+    pub naming_literal: Option<usize>,
     /// If the rule is across nodes, an atom that shows this.
-    pub across: Option<RemoteAtom<'a>>,
+    pub remote_atom: Option<RemoteAtom<'a>>,
 }
 
 impl<'a> BodyLocation<'a> {
     /// The location of a body that names none. Diagnostics about it point to `span`.
     pub fn unwritten(span: Span) -> Self {
-        BodyLocation { term: LocationTerm::Unwritten, span, literal: None, across: None }
+        BodyLocation {
+            term: LocationTerm::Unwritten,
+            span,
+            naming_literal: None,
+            remote_atom: None,
+        }
     }
 
     /// The location of an atom that has this index in its body.
@@ -39,14 +44,14 @@ impl<'a> BodyLocation<'a> {
         BodyLocation {
             term: atom.location,
             span: atom.location_span,
-            literal: Some(index),
-            across: None,
+            naming_literal: Some(index),
+            remote_atom: None,
         }
     }
 
     /// Returns the index of the literal that names the location, if it is a negated atom.
     pub fn negated_literal(&self, draft: &RuleDraft<'_>) -> Option<usize> {
-        self.literal.filter(|&index| matches!(draft.body[index], LiteralDraft::Negative(_)))
+        self.naming_literal.filter(|&index| matches!(draft.body[index], LiteralDraft::Negative(_)))
     }
 }
 
@@ -79,11 +84,11 @@ pub fn locate_bodies<'a>(
             draft.is_valid = false;
             diagnostics.push(error);
             // A body must not inherit a malformed location, which would cause further errors.
-            if location.literal.is_none() {
+            if location.naming_literal.is_none() {
                 location.term = LocationTerm::Unwritten;
             }
         } else {
-            location.across = find_remote_atom(draft, location.term);
+            location.remote_atom = find_remote_atom(draft, location.term);
         }
         locations.push(location);
     }

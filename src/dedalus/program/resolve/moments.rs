@@ -150,19 +150,25 @@ fn atom(relation: RelationId, terms: impl Iterator<Item = Term>, span: Span) -> 
     Atom { relation, terms: terms.collect(), time: None, exact: false, span }
 }
 
+/// The two kinds of hidden relation.
+#[derive(Clone, Copy)]
+enum Hidden {
+    View,
+    CopyOf(RelationId),
+}
+
 struct Aligner<'p> {
     program: &'p mut Program,
     visibility: Vec<Visibility>,
     is_static: Vec<bool>,
-    /// The results of `copy`, by original relation and guard: the event in whose steps the copy has
-    /// facts.
+    /// The results of [`Self::copy`], by its arguments `original` and `guard`.
     copies: BTreeMap<(RelationId, Option<RelationId>), RelationId>,
 }
 
 impl Aligner<'_> {
     /// Returns whether this is a relation of the nodes, other than a hidden one, whose facts can
     /// differ between steps.
-    fn changes(&self, relation: RelationId) -> bool {
+    fn can_change(&self, relation: RelationId) -> bool {
         !self.program.relation(relation).observer
             && !self.program.is_hidden(relation)
             && !self.is_static[relation]
@@ -196,7 +202,8 @@ impl Aligner<'_> {
 
         // The body and its view agree if a snapshot shows the view and all its atoms as of the same
         // moment.
-        let changing: Vec<RelationId> = rule.reads().filter(|&read| self.changes(read)).collect();
+        let changing: Vec<RelationId> =
+            rule.reads().filter(|&read| self.can_change(read)).collect();
         let all_shown = |moment| changing.iter().all(|read| self.visibility[*read] == moment);
         if all_shown(Visibility::After) || (all_shown(Visibility::During) && self.has_event(rule)) {
             return false;
@@ -223,7 +230,7 @@ impl Aligner<'_> {
 
     fn move_body_to_view(&mut self, rule: &mut Rule, node: Term) {
         let columns = view_columns(&rule.head, node);
-        let relation = self.add_relation(columns.len(), None, rule.head.span);
+        let relation = self.add_relation(columns.len(), Hidden::View, rule.head.span);
         let merges = |relation| self.program.relation(relation).lattice.is_some();
 
         // The view is an operational rule, so the location moves out of its atoms.
@@ -294,7 +301,7 @@ impl Aligner<'_> {
                 continue;
             };
             if atom.location != Term::Anonymous
-                && self.changes(*relation)
+                && self.can_change(*relation)
                 && !self.program.is_event(*relation)
             {
                 // A marker is always empty, so it cannot guard the copy.
@@ -313,7 +320,7 @@ impl Aligner<'_> {
         }
         let columns: Vec<VariableId> =
             (0..self.program.relation(original).arity as u32).map(VariableId).collect();
-        let relation = self.add_relation(columns.len(), Some(original), span);
+        let relation = self.add_relation(columns.len(), Hidden::CopyOf(original), span);
         let mut positive = Vec::new();
         if let Some(guard) = guard {
             let wildcards =
@@ -339,19 +346,20 @@ impl Aligner<'_> {
         relation
     }
 
-    /// Adds a hidden relation: a copy of `original`, or else a view.
-    fn add_relation(
-        &mut self,
-        arity: usize,
-        original: Option<RelationId>,
-        span: Span,
-    ) -> RelationId {
+    fn add_relation(&mut self, arity: usize, kind: Hidden, span: Span) -> RelationId {
         let program = &mut *self.program;
         let name = format!("view {}", program.environment.hidden.len() + 1);
-        let lattice = original.and_then(|original| program.relation(original).lattice.clone());
+        let lattice = match kind {
+            Hidden::View => None,
+            Hidden::CopyOf(original) => program.relation(original).lattice.clone(),
+        };
         let id = program.add_relation(Relation { lattice, ..Relation::derived(name, arity, span) });
         program.helpers.push(id);
-        program.environment.hidden.insert(id, original.unwrap_or(id));
+        let original = match kind {
+            Hidden::View => id,
+            Hidden::CopyOf(original) => original,
+        };
+        program.environment.hidden.insert(id, original);
         id
     }
 }

@@ -122,16 +122,14 @@ impl NetworkReader<'_> {
             return Network { nodes, is_inferred };
         }
 
-        let mode = if is_inferred {
-            NetworkMode::Growing { any_events: options.replaces_events }
-        } else {
-            NetworkMode::Fixed
-        };
-        let addresses = self.addresses(&self.rules.operational, &nodes, mode);
+        let rules = &self.rules.operational;
         if is_inferred {
+            let mode = NetworkMode::Growing { any_events: options.replaces_events };
+            let addresses = self.addresses(rules, &nodes, mode);
             self.add_addresses(&mut nodes, &addresses, diagnostics);
         } else if !option_has_typo {
             // After a typo in `--nodes`, lost messages would only repeat that warning.
+            let addresses = self.addresses(rules, &nodes, NetworkMode::Fixed);
             self.report_lost_messages(&nodes, &addresses, diagnostics);
         }
         node_lints::check_rule_locations(self.rules, history, &nodes, symbols, diagnostics);
@@ -244,11 +242,12 @@ impl NetworkReader<'_> {
 
     /// Returns the nodes of all `nodes` declarations, or `None` if there is no such declaration.
     fn nodes_in_declarations(&self, diagnostics: &mut Vec<Diagnostic>) -> Option<Vec<Value>> {
-        let mut nodes: Option<Vec<Value>> = None;
+        let mut is_declared = false;
+        let mut nodes = Vec::new();
         let mut seen = FxHashSet::default();
         for declaration in &self.drafts.declarations {
             let Declaration::Nodes(terms) = declaration else { continue };
-            let nodes = nodes.get_or_insert_default();
+            is_declared = true;
             for term in terms {
                 // The parser has reported terms that are not constants.
                 let Some(value) = self.constants.value(&term.kind) else { continue };
@@ -265,7 +264,7 @@ impl NetworkReader<'_> {
                 }
             }
         }
-        nodes
+        if is_declared { Some(nodes) } else { None }
     }
 
     /// Returns the facts of the built-in `node/1`, which only the hash spelling has.

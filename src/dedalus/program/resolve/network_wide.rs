@@ -14,7 +14,6 @@ use super::drafts::{Drafts, LocationTerm, RuleDraft};
 use super::location::BodyLocation;
 use super::observers::RuleRole;
 use super::occurrences::Occurrences;
-use super::starts_within;
 use crate::diagnostic::{Diagnostic, codes};
 use crate::program::{Environment, PropertyKind, RelationId, RuleKind, Spelling};
 use crate::source::Span;
@@ -81,11 +80,13 @@ impl<'h, 'a> HelperAnalysis<'h, 'a> {
 
     /// Passes each local use on to all relations on which the used one depends.
     fn propagate_local_uses(&mut self, environment: &Environment) {
-        let mut stack = self.uses_by_declarations(environment);
-        stack.extend(self.uses_by_rules(environment));
-        // The uses of the protocol go on top, so that they take precedence.
-        stack.sort_by_key(|(_, reason)| matches!(reason, LocalUse::Protocol));
+        let mut uses = self.uses_by_declarations(environment);
+        uses.extend(self.uses_by_rules(environment));
+        let (protocol, subtle): (Vec<_>, Vec<_>) =
+            uses.into_iter().partition(|(_, reason)| matches!(reason, LocalUse::Protocol));
 
+        // The uses of the protocol go on top, so that they take precedence.
+        let mut stack = [subtle, protocol].concat();
         while let Some((relation, reason)) = stack.pop() {
             if self.local_use[relation].is_some() {
                 continue;
@@ -146,7 +147,7 @@ impl<'h, 'a> HelperAnalysis<'h, 'a> {
         for draft in &drafts.rules {
             let head = draft.head.relation;
             // The rules that remember facts for a lemma have a position inside of it.
-            let premise = premise_spans.iter().find(|&&span| starts_within(draft.span, span));
+            let premise = premise_spans.iter().find(|&&span| draft.span.starts_within(span));
             if let Some(&span) = premise {
                 uses.push((head, LocalUse::Subtle(span, "this declaration")));
             } else if draft.kind != RuleKind::Deductive {
@@ -176,7 +177,7 @@ impl<'h, 'a> HelperAnalysis<'h, 'a> {
 
     fn has_body_with_hash(&self, relation: RelationId) -> bool {
         self.drafts.spelling == Spelling::Hash
-            && self.rules(relation).any(|(_, location)| location.literal.is_some())
+            && self.rules(relation).any(|(_, location)| location.naming_literal.is_some())
     }
 
     /// Returns whether a relation on which a property depends becomes an observer relation.
@@ -200,22 +201,23 @@ impl<'h, 'a> HelperAnalysis<'h, 'a> {
         let is_eventual = self.properties[relation].iter().any(|kind| kind.is_eventual());
         let spans_nodes =
             |(draft, location)| negates_at_all_nodes(draft, location) || is_aggregated(draft);
+        let mixes_moments = is_eventual && self.rules(relation).count() != 1;
         self.drafts.entry(relation).first_read.is_none()
-            && (!is_eventual || self.rules(relation).count() == 1)
+            && !mixes_moments
             && !self.rules(relation).any(spans_nodes)
     }
 
-    /// Warns once about each relation that keeps its location for a reason that is easy to
-    /// overlook, such as an `output` declaration, although the rule of a property reads it as if it
-    /// had none. `is_observed` says on which relations a property depends.
+    /// Warns if the rule of a property reads a relation as if it were about the whole network, but
+    /// a [`LocalUse::Subtle`] ties that relation to the nodes. `affects_property` marks the
+    /// relations on which properties depend.
     pub fn warn_about_local_helpers(
         &self,
-        is_observed: &[bool],
+        affects_property: &[bool],
         is_observer: &[bool],
         diagnostics: &mut Vec<Diagnostic>,
     ) {
         let serves_property = |&head: &RelationId| match self.local_use[head] {
-            None => is_observed[head],
+            None => affects_property[head],
             Some(_) => self.is_property(head) && !is_observer[head],
         };
         let suspects = self
@@ -224,7 +226,7 @@ impl<'h, 'a> HelperAnalysis<'h, 'a> {
             .filter(serves_property)
             .flat_map(|head| self.rules(head))
             .filter(|(draft, location)| {
-                location.literal.is_none() && !self.is_deliberately_local(draft)
+                location.naming_literal.is_none() && !self.is_deliberately_local(draft)
             })
             .flat_map(|(draft, _)| draft.atoms())
             .unique_by(|atom| atom.relation);

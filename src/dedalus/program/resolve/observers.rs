@@ -83,7 +83,7 @@ pub fn assign_roles<'a>(
 ) -> Roles {
     let graph = RuleGraph::new(drafts);
     let needed_by = graph.needed_relations(drafts);
-    let is_observed = graph.observed_relations(drafts);
+    let affects_property = graph.affecting_properties(drafts);
     // If the name of a property is misspelled, the observer rules on which no property depends were
     // probably written for that property.
     let allows_useless =
@@ -116,7 +116,7 @@ pub fn assign_roles<'a>(
 
         let dependent = needed_by[head];
         let only_observes = draft.kind == RuleKind::Deductive && dependent.is_none();
-        if only_observes && (is_observed[head] || allows_useless) {
+        if only_observes && (affects_property[head] || allows_useless) {
             roles.rules[index] = RuleRole::Observer;
             new_observers.push(head);
             continue;
@@ -137,10 +137,11 @@ pub fn assign_roles<'a>(
 
     // Then the network-wide helpers, and the rules that touch an observer relation.
     let helpers = HelperAnalysis::new(drafts, locations, &graph.derivers, environment);
-    new_observers.extend(drafts.ids().filter(|&id| is_observed[id] && helpers.is_network_wide(id)));
+    new_observers
+        .extend(drafts.ids().filter(|&id| affects_property[id] && helpers.is_network_wide(id)));
     graph.spread_observers(drafts, new_observers, &mut roles);
 
-    helpers.warn_about_local_helpers(&is_observed, &roles.is_observer, diagnostics);
+    helpers.warn_about_local_helpers(&affects_property, &roles.is_observer, diagnostics);
     reject_mixed_relations(drafts, &roles, &graph, diagnostics);
     roles
 }
@@ -183,7 +184,7 @@ impl RuleGraph {
     }
 
     /// Returns for each relation whether a property, a premise, or `pre` or `post` depends on it.
-    fn observed_relations(&self, drafts: &Drafts<'_>) -> Vec<bool> {
+    fn affecting_properties(&self, drafts: &Drafts<'_>) -> Vec<bool> {
         let premise_heads = drafts
             .relations
             .iter()
@@ -192,17 +193,17 @@ impl RuleGraph {
         let roots = property_names(drafts).chain(["pre", "post"]).chain(premise_heads);
         let mut worklist: Vec<RelationId> = roots.filter_map(|name| drafts.named(name)).collect();
 
-        let mut is_observed = vec![false; drafts.relations.len()];
+        let mut affects_property = vec![false; drafts.relations.len()];
         while let Some(relation) = worklist.pop() {
-            if is_observed[relation] {
+            if affects_property[relation] {
                 continue;
             }
-            is_observed[relation] = true;
+            affects_property[relation] = true;
             for &rule in &self.derivers[relation] {
                 worklist.extend(drafts.rules[rule].atoms().map(|atom| atom.relation));
             }
         }
-        is_observed
+        affects_property
     }
 
     /// Makes observer relations of those in `worklist`. Each deductive rule that derives or reads
@@ -280,7 +281,7 @@ fn nonlocal_access<'a>(
 
     // Synchronous rounds allow the remaining kinds, so these are tested last. Otherwise their
     // warning would hide an error for one of the kinds above.
-    if let Some(remote) = location.across {
+    if let Some(remote) = location.remote_atom {
         return Some(NonlocalAccess::OtherNode(remote));
     }
     for atom in draft.atoms() {

@@ -24,8 +24,18 @@ pub struct VariableUsage {
     pub number: Option<VariableId>,
     /// The position of the first negated atom that has it as a column.
     pub first_negation: Option<Span>,
-    /// The index in the body of the negated atom in which it is existential.
-    existential_in: Option<usize>,
+    /// What all its occurrences so far have in common.
+    context: Context,
+}
+
+/// Where a variable occurs.
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
+enum Context {
+    /// Only as a whole argument of the negated atom with this index in the body.
+    Negation(usize),
+    /// Anywhere else, so that the body must bind it.
+    #[default]
+    Ordinary,
 }
 
 impl<'a> Occurrences<'a> {
@@ -36,11 +46,11 @@ impl<'a> Occurrences<'a> {
         if role == RuleRole::Operational
             && let LocationTerm::Variable(name) = body_location.term
         {
-            occurrences.record(name, None);
+            occurrences.record(name, Context::Ordinary);
         }
-        occurrences.record_location(draft.head.location, None);
+        occurrences.record_location(draft.head.location, Context::Ordinary);
         for argument in draft.head.columns {
-            occurrences.record_argument(argument, None);
+            occurrences.record_argument(argument, Context::Ordinary);
         }
         for (index, literal) in draft.body.iter().enumerate() {
             occurrences.record_literal(literal, index, role);
@@ -59,24 +69,22 @@ impl<'a> Occurrences<'a> {
 
     /// Returns whether a variable is existential in the literal with this index in the body.
     pub fn is_existential(&self, name: &str, index: usize) -> bool {
-        self.get(name).is_some_and(|usage| usage.existential_in == Some(index))
+        self.get(name).is_some_and(|usage| usage.context == Context::Negation(index))
     }
 
-    /// Records one occurrence. If it is a whole argument of a negated atom, `negation` is the index
-    /// of that atom in the body.
-    fn record(&mut self, name: &'a str, negation: Option<usize>) {
-        let first_usage = VariableUsage { existential_in: negation, ..VariableUsage::default() };
+    fn record(&mut self, name: &'a str, context: Context) {
+        let first_usage = VariableUsage { context, ..VariableUsage::default() };
         let usage = self.by_name.entry(name).or_insert(first_usage);
         // A variable stays existential only while all its occurrences are in the same negated atom.
-        if usage.existential_in != negation {
-            usage.existential_in = None;
+        if usage.context != context {
+            usage.context = Context::Ordinary;
         }
     }
 
     fn record_literal(&mut self, literal: &LiteralDraft<'a>, index: usize, role: RuleRole) {
-        let (atom, negation) = match literal {
-            LiteralDraft::Positive(atom) => (atom, None),
-            LiteralDraft::Negative(atom) => (atom, Some(index)),
+        let (atom, context) = match literal {
+            LiteralDraft::Positive(atom) => (atom, Context::Ordinary),
+            LiteralDraft::Negative(atom) => (atom, Context::Negation(index)),
             LiteralDraft::Comparison(left, _, right, _) | LiteralDraft::Member(left, right, _) => {
                 self.record_expr(left);
                 self.record_expr(right);
@@ -85,11 +93,11 @@ impl<'a> Occurrences<'a> {
         };
 
         if role.has_located_body() {
-            self.record_location(atom.location, negation);
+            self.record_location(atom.location, context);
         }
         for argument in atom.columns {
-            self.record_argument(argument, negation);
-            if negation.is_some()
+            self.record_argument(argument, context);
+            if matches!(context, Context::Negation(_))
                 && let Some(name) = as_variable(argument)
             {
                 self.entry(name).first_negation.get_or_insert(atom.span);
@@ -97,24 +105,24 @@ impl<'a> Occurrences<'a> {
         }
     }
 
-    fn record_location(&mut self, location: LocationTerm<'a>, negation: Option<usize>) {
+    fn record_location(&mut self, location: LocationTerm<'a>, context: Context) {
         match location {
-            LocationTerm::Variable(name) => self.record(name, negation),
-            LocationTerm::Computed(argument) => self.record_argument(argument, negation),
+            LocationTerm::Variable(name) => self.record(name, context),
+            LocationTerm::Computed(argument) => self.record_argument(argument, context),
             _ => {}
         }
     }
 
-    fn record_argument(&mut self, argument: &'a Argument, negation: Option<usize>) {
+    fn record_argument(&mut self, argument: &'a Argument, context: Context) {
         match argument {
             Argument::Expr(expr) => match as_variable(argument) {
-                Some(name) => self.record(name, negation),
+                Some(name) => self.record(name, context),
                 None => self.record_expr(expr),
             },
             Argument::Aggregate(aggregate) => {
-                self.record(&aggregate.variable.text, None);
+                self.record(&aggregate.variable.text, Context::Ordinary);
                 for key in &aggregate.keys {
-                    self.record(&key.text, None);
+                    self.record(&key.text, Context::Ordinary);
                 }
             }
         }
@@ -122,7 +130,7 @@ impl<'a> Occurrences<'a> {
 
     /// Variables inside an expression need values, so they are not existential even under `notin`.
     fn record_expr(&mut self, expr: &'a Expr) {
-        visit_variables(expr, &mut |name, _| self.record(name, None));
+        visit_variables(expr, &mut |name, _| self.record(name, Context::Ordinary));
     }
 }
 

@@ -19,11 +19,13 @@ use crate::program::Rule;
 /// each relation whether it has become static.
 pub fn normalize(drafts: &Drafts<'_>, rules: &mut Vec<Rule>) -> Vec<bool> {
     let mut is_normalized = vec![false; drafts.relations.len()];
-    let mut has_earlier_rule = vec![false; drafts.relations.len()];
+    let mut rule_counts = vec![0; drafts.relations.len()];
+    for rule in rules.iter() {
+        rule_counts[rule.head.relation] += 1;
+    }
     for rule in rules.iter() {
         let head = rule.head.relation;
-        is_normalized[head] = !has_earlier_rule[head] && rule.is_exact_persistence();
-        has_earlier_rule[head] = true;
+        is_normalized[head] = rule_counts[head] == 1 && rule.is_exact_persistence();
     }
 
     // A relation must not become static just because its other rule has an error.

@@ -14,7 +14,9 @@ use crate::program::{
 use crate::source::Span;
 use crate::syntax::ast::{self, Name};
 use crate::syntax::expand::DeclaredRole;
-use crate::syntax::expand::premises::PremiseRules;
+use crate::syntax::expand::premises::{
+    ExpandedAssumption, ExpandedFact, ExpandedLemma, PremiseRules,
+};
 
 /// Fills in [`Program::premises`], and adds a property for each lemma.
 pub fn read(
@@ -35,11 +37,11 @@ pub fn read(
     move_initial_rules(program, drafts, generated);
     program.premises.between = generated.between.as_ref().and_then(|name| drafts.named(name));
 
-    for (assumption, span, head) in &generated.assumptions {
+    for ExpandedAssumption { premise, span, head } in &generated.assumptions {
         let rule = head.as_ref().and_then(|head| take_observer_rule(program, drafts, head));
         let mut reader = AssumptionReader { program, drafts, diagnostics };
-        for premise in reader.read(assumption, rule) {
-            program.premises.assumptions.push((premise, *span));
+        for resolved in reader.read(premise, rule) {
+            program.premises.assumptions.push((resolved, *span));
         }
     }
     add_lemmas(program, drafts, generated, diagnostics);
@@ -55,7 +57,7 @@ fn take_observer_rule(program: &mut Program, drafts: &Drafts<'_>, head: &str) ->
 /// Makes a premise of each fact with a body, such as `term(#R, 0)@1 :- replica(R);`. A proof about
 /// all instances needs this rule instead of the facts that it yields in the program's own instance.
 fn move_initial_rules(program: &mut Program, drafts: &Drafts<'_>, generated: &PremiseRules) {
-    for (head, relation) in &generated.initial {
+    for ExpandedFact { head, relation } in &generated.initial {
         let Some(mut rule) = take_observer_rule(program, drafts, head) else { continue };
         let Some(relation) = drafts.named(relation) else { continue };
         rule.head.relation = relation;
@@ -76,7 +78,7 @@ fn add_lemmas(
 ) {
     // In a lemma, `notin` means "in no step of the run", which no finite prefix can establish. So
     // one that negates a changing relation is an eventual property.
-    for &(ref head, span, is_eventual) in &generated.lemmas {
+    for &ExpandedLemma { ref head, span, is_eventual } in &generated.lemmas {
         let Some(relation) = drafts.named(head) else { continue };
         // An eventual property sees no facts of a crashed node, so `notin` would wrongly hold
         // there.

@@ -53,10 +53,10 @@ impl Promises {
             let resolved = match &promise.kind {
                 PromiseKind::Key(arguments) => {
                     // The location always belongs to the key, and is not counted as a column.
-                    let offset = location_arguments(drafts.spelling);
+                    let location_count = location_arguments(drafts.spelling);
                     let columns = arguments
                         .iter()
-                        .filter_map(|argument| argument.checked_sub(offset))
+                        .filter_map(|argument| argument.checked_sub(location_count))
                         .collect();
                     // The key of a `table` is generated, which shows in its rules having the same
                     // span as the name of the relation.

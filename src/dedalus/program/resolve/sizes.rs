@@ -60,8 +60,14 @@ impl<'a> Callee<'a> {
     }
 }
 
-/// The joins and functions of a program, each with its position and its clauses.
-pub type Callees<'a> = BTreeMap<Callee<'a>, (Span, &'a [Rule])>;
+/// The joins and functions of a program.
+pub type Callees<'a> = BTreeMap<Callee<'a>, CalleeBody<'a>>;
+
+pub struct CalleeBody<'a> {
+    /// The position of the name in the first clause.
+    pub span: Span,
+    pub clauses: &'a [Rule],
+}
 
 /// What it takes to compute a join or a function.
 #[derive(Clone, Copy, Default)]
@@ -92,14 +98,15 @@ fn cost<'a>(
         return Ok(cached);
     }
     // A callee is missing if its declaration has an error.
-    let Some(&(span, clauses)) = callees.get(&callee) else { return Ok(Cost::default()) };
+    let Some(&CalleeBody { span, clauses }) = callees.get(&callee) else {
+        return Ok(Cost::default());
+    };
     if stack.contains(&callee) {
         return Err(Box::new(recursive(callee, span)));
     }
     if stack.len() == MAX_NESTED_CALLS {
         let outermost = stack[0];
-        let (outermost_span, _) = callees[&outermost];
-        return Err(Box::new(large_function(outermost, outermost_span)));
+        return Err(Box::new(large_function(outermost, callees[&outermost].span)));
     }
 
     stack.push(callee);

@@ -10,7 +10,6 @@ use super::drafts::{AtomDraft, Drafts, LiteralDraft, LocationTerm, RuleDraft};
 use super::location::BodyLocation;
 use super::observers::{Roles, RuleRole};
 use super::occurrences::Occurrences;
-use super::starts_within;
 use crate::diagnostic::{Diagnostic, codes};
 use crate::program::environment::{Environment, NOWHERE};
 use crate::program::{Program, RelationId, RelationKind, Rule, RuleKind, Spelling, Symbols};
@@ -35,16 +34,17 @@ pub fn fill_in_locations<'a>(
     let names = drafts.relations.iter().map(|entry| entry.name).collect();
     let mut locator = Locator { environment, roles, spelling, names, symbols };
     for ((draft, location), &role) in drafts.rules.iter_mut().zip(locations).zip(&roles.rules) {
-        let earlier_diagnostics = diagnostics.len();
+        let mut errors = Vec::new();
         match role {
             RuleRole::Operational | RuleRole::Synchronous => continue,
-            RuleRole::History => locator.locate_history_rule(draft, location, diagnostics),
+            RuleRole::History => locator.locate_history_rule(draft, location, &mut errors),
             RuleRole::Observer => locator.locate_observer_rule(draft, location),
         }
-        locator.set_dummy_locations(draft, diagnostics);
-        if diagnostics.len() > earlier_diagnostics {
+        locator.set_dummy_locations(draft, &mut errors);
+        if !errors.is_empty() {
             draft.is_valid = false;
         }
+        diagnostics.extend(errors);
         if spelling == Spelling::Hash && role == RuleRole::Observer {
             diagnostics.extend(negated_everywhere(draft, location));
         }
@@ -59,7 +59,7 @@ fn negated_everywhere<'a>(
 ) -> Option<Diagnostic> {
     let LocationTerm::Variable(name) = location.term else { return None };
     let index = location.negated_literal(draft)?;
-    let is_misleading = location.across.is_none()
+    let is_misleading = location.remote_atom.is_none()
         && !name.starts_with('_')
         && Occurrences::read(draft, location, RuleRole::Observer).is_existential(name, index);
     if !is_misleading {
@@ -158,7 +158,7 @@ impl Locator<'_> {
             // `notin p(#_)` is about all nodes, so it does not name the location of the body.
             if location.negated_literal(draft).is_some() {
                 location.term = LocationTerm::Unwritten;
-                location.literal = None;
+                location.naming_literal = None;
             }
         } else {
             // In `up(), notin vote(#N, N)`, both atoms are at N, as in a rule of the protocol.
@@ -170,8 +170,8 @@ impl Locator<'_> {
 
     /// Returns whether a body has no obvious node for its atoms without `#`.
     fn lacks_default_node(&self, draft: &RuleDraft<'_>, location: &BodyLocation<'_>) -> bool {
-        let has_several_locations = location.across.is_some_and(|remote| !remote.is_head);
-        let is_about_whole_network = location.literal.is_none()
+        let has_several_locations = location.remote_atom.is_some_and(|remote| !remote.is_head);
+        let is_about_whole_network = location.naming_literal.is_none()
             && draft.atoms().any(|atom| self.is_unlocated(atom) && !self.is_history(atom));
         // `crashed(#N)` and `notin crashed(#n)` name a node to ask about, not one to read facts at.
         let asks_about_crash = draft.body.iter().any(|literal| match literal {
@@ -244,7 +244,7 @@ impl Locator<'_> {
                 continue;
             }
 
-            if location.literal.is_none() {
+            if location.naming_literal.is_none() {
                 *location = BodyLocation::of_atom(atom, index);
             } else if !location.term.is_same_node(atom.location) {
                 let first = location.term.show(self.symbols);
@@ -315,7 +315,7 @@ fn missing_location(program: &Program, relation: RelationId, span: Span) -> Diag
     let network_wide = program
         .observers
         .iter()
-        .filter(|rule| starts_within(span, rule.span))
+        .filter(|rule| span.starts_within(rule.span))
         .flat_map(Rule::reads)
         .filter(|id| program.environment.unlocated.contains(id))
         .find(|id| !program.is_history(*id) && !program.helpers.contains(id));
@@ -335,12 +335,12 @@ pub fn mismatched_pre_and_post(program: &Program) -> Option<Diagnostic> {
     let pre = program.relation_named("pre")?;
     let post = program.relation_named("post")?;
     let is_unlocated = |relation| program.environment.unlocated.contains(&relation);
-    if is_unlocated(pre) == is_unlocated(post) {
-        return None;
-    }
+    let (unlocated, located) = match (is_unlocated(pre), is_unlocated(post)) {
+        (true, false) => (program.relation(pre), program.relation(post)),
+        (false, true) => (program.relation(post), program.relation(pre)),
+        _ => return None,
+    };
 
-    let unlocated = program.relation(if is_unlocated(pre) { pre } else { post });
-    let located = program.relation(if is_unlocated(pre) { post } else { pre });
     let message = format!("`{}` has a location, but `{}` has none", located.name, unlocated.name);
     let help =
         "in an observer rule, a head without `#` has no location; write the node in the head: `#N`";

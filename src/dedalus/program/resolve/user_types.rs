@@ -13,7 +13,7 @@ use super::laws;
 use super::location::BodyLocation;
 use super::names;
 use super::observers::RuleRole;
-use super::sizes::{self, Callee, MAX_TYPE_PARTS};
+use super::sizes::{self, Callee, CalleeBody, MAX_TYPE_PARTS};
 use crate::diagnostic::{Diagnostic, codes};
 use crate::function::{Callable, Declared, Function, Monotonicity, UserFunction};
 use crate::lattice::{FiniteLattice, Lattice, NotALattice, UserLattice};
@@ -23,7 +23,7 @@ use crate::syntax::ast::{
     Ast, Clause, ClauseKind, Declaration, ItemKind, LiteralKind, MergeType, Name, Term,
 };
 use itertools::Itertools;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, OnceLock};
 
 /// The declared types and functions.
@@ -31,10 +31,8 @@ use std::sync::{Arc, Mutex, OnceLock};
 pub struct UserTypes<'a> {
     /// The declarations of types.
     declared: BTreeMap<&'a str, &'a Declaration>,
-    /// The resolved types. One that has an error, or is still being resolved, is `None`.
-    types: BTreeMap<&'a str, Option<Lattice>>,
-    /// The types whose declaration has an error, or uses such a type.
-    failed: BTreeSet<&'a str>,
+    /// The types whose resolution has begun.
+    types: BTreeMap<&'a str, TypeState>,
     /// The number of types whose fields are being read.
     depth: usize,
     /// The functions by name.
@@ -43,6 +41,13 @@ pub struct UserTypes<'a> {
     clauses: BTreeMap<Callee<'a>, Vec<&'a Clause>>,
     /// The resolved clauses, which are shared with the type or function that calls them.
     bodies: BTreeMap<Callee<'a>, Arc<FunctionClauses>>,
+}
+
+enum TypeState {
+    InProgress,
+    Resolved(Lattice),
+    /// Its declaration has an error, or uses such a type.
+    Failed,
 }
 
 impl<'a> UserTypes<'a> {
@@ -131,7 +136,7 @@ impl<'a> UserTypes<'a> {
 
     /// Returns whether a type depends on a declaration with an error, which is already reported.
     pub fn is_reported(&self, written_type: &MergeType) -> bool {
-        self.failed.contains(written_type.name.text.as_str())
+        matches!(self.types.get(written_type.name.text.as_str()), Some(TypeState::Failed))
             || written_type.arguments.iter().any(|argument| self.is_reported(argument))
     }
 
@@ -142,11 +147,13 @@ impl<'a> UserTypes<'a> {
         constants: &Constants<'a>,
         diagnostics: &mut Vec<Diagnostic>,
     ) -> Option<Lattice> {
-        if let Some(resolved) = self.types.get(name) {
-            return resolved.clone();
+        match self.types.get(name) {
+            Some(TypeState::Resolved(lattice)) => return Some(lattice.clone()),
+            // A type that is still in progress contains itself.
+            Some(TypeState::InProgress | TypeState::Failed) => return None,
+            None => {}
         }
-        // A type that contains itself finds this entry, and so gets an error instead of looping.
-        self.types.insert(name, None);
+        self.types.insert(name, TypeState::InProgress);
 
         let declaration = *self.declared.get(name)?;
         self.depth += 1;
@@ -161,14 +168,14 @@ impl<'a> UserTypes<'a> {
 
         match resolved {
             Ok(lattice) => {
-                self.types.insert(name, Some(lattice.clone()));
+                self.types.insert(name, TypeState::Resolved(lattice.clone()));
                 Some(lattice)
             }
             Err(error) => {
                 if !self.has_reported_field(declaration) {
                     diagnostics.push(*error);
                 }
-                self.failed.insert(name);
+                self.types.insert(name, TypeState::Failed);
                 None
             }
         }
@@ -200,13 +207,13 @@ impl<'a> UserTypes<'a> {
         }
 
         let lattice = if let Some(join) = self.bodies.get(&Callee::Join(&name.text)) {
-            let meaning = UserLattice {
+            let definition = UserLattice {
                 fields: field_types,
                 join: join.clone() as Arc<dyn Callable>,
                 proved: OnceLock::new(),
                 samples: Mutex::default(),
             };
-            Lattice::UserDefined(declared(&name.text, meaning))
+            Lattice::UserDefined(declared(&name.text, definition))
         } else if let Some((field, _)) = fields.iter().find(|(_, written)| written.is_none()) {
             return Err(untyped_field(name, field).into());
         } else {
@@ -238,7 +245,7 @@ impl<'a> UserTypes<'a> {
             }
         };
 
-        let meaning = UserFunction {
+        let definition = UserFunction {
             parameters: first.types.iter().map(&mut resolve_type).collect(),
             result: resolve_type(&first.result),
             monotonicity: match first.kind {
@@ -250,23 +257,26 @@ impl<'a> UserTypes<'a> {
             proved: OnceLock::new(),
             samples: Mutex::default(),
         };
-        self.functions.insert(name.to_string(), Function::UserDefined(declared(name, meaning)));
+        self.functions.insert(name.to_string(), Function::UserDefined(declared(name, definition)));
     }
 
     /// Resolves all clauses, and checks the laws of joins and functions.
     pub fn define(&self, context: &RuleContext<'_, 'a>, diagnostics: &mut Vec<Diagnostic>) {
-        let earlier_diagnostics = diagnostics.len();
+        let mut problems = Vec::new();
         let mut callees = sizes::Callees::new();
         for (&callee, clauses) in &self.clauses {
-            if let Some(rules) = self.resolve_clauses(callee, context, diagnostics) {
+            if let Some(rules) = self.resolve_clauses(callee, context, &mut problems) {
                 let rules = self.bodies[&callee].0.get_or_init(|| rules);
-                callees.insert(callee, (clauses[0].name.span, rules));
+                callees.insert(callee, CalleeBody { span: clauses[0].name.span, clauses: rules });
             }
         }
-        diagnostics.extend(sizes::check_calls(&callees));
+        problems.extend(sizes::check_calls(&callees));
 
         // Testing the laws runs the clauses, which is safe only if they are valid and terminate.
-        if diagnostics.len() == earlier_diagnostics && self.failed.is_empty() {
+        let has_failed_type = self.types.values().any(|state| matches!(state, TypeState::Failed));
+        let can_run = problems.is_empty() && !has_failed_type;
+        diagnostics.extend(problems);
+        if can_run {
             self.check_joins(&callees, &context.constants.symbols, diagnostics);
             self.check_functions(&callees, &context.constants.symbols, diagnostics);
         }
@@ -281,7 +291,7 @@ impl<'a> UserTypes<'a> {
     ) -> Option<Vec<Rule>> {
         let (parameters, result) = match callee {
             Callee::Join(name) => {
-                let lattice = self.types.get(name)?.as_ref()?;
+                let TypeState::Resolved(lattice) = self.types.get(name)? else { return None };
                 (vec![Some(lattice.clone()); 2], Some(lattice))
             }
             Callee::Function(name) => {
@@ -323,9 +333,9 @@ impl<'a> UserTypes<'a> {
         symbols: &Symbols,
         diagnostics: &mut Vec<Diagnostic>,
     ) {
-        for (name, lattice) in &self.types {
-            if let Some(Lattice::UserDefined(join)) = lattice {
-                let (span, _) = callees[&Callee::Join(name)];
+        for (name, state) in &self.types {
+            if let TypeState::Resolved(Lattice::UserDefined(join)) = state {
+                let span = callees[&Callee::Join(name)].span;
                 diagnostics.push(laws::test_join(join, symbols, span));
             }
         }
@@ -346,9 +356,9 @@ impl<'a> UserTypes<'a> {
             }
         }
 
-        // A proof needs those of the called functions, so repeat until no further one succeeds.
+        // A function can be proved only after its callees, so repeat until no proof succeeds.
         let is_newly_provable = |function: &Declared<UserFunction>| {
-            let (_, [only_clause]) = callees[&Callee::Function(&function.name)] else {
+            let [only_clause] = callees[&Callee::Function(&function.name)].clauses else {
                 return false;
             };
             function.definition.proved.get().is_none()
@@ -359,7 +369,7 @@ impl<'a> UserTypes<'a> {
         }
 
         for function in functions {
-            let (span, _) = callees[&Callee::Function(&function.name)];
+            let span = callees[&Callee::Function(&function.name)].span;
             let Some(diagnostic) = laws::test_function(function, symbols, span) else { continue };
             // A proved function needs no warning that it was only tested.
             if diagnostic.is_error() || function.definition.proved.get().is_none() {
@@ -388,8 +398,8 @@ fn order_type(
     }
 }
 
-fn declared<T>(name: &str, meaning: T) -> Declared<T> {
-    Declared { name: name.into(), definition: meaning.into() }
+fn declared<T>(name: &str, definition: T) -> Declared<T> {
+    Declared { name: name.into(), definition: definition.into() }
 }
 
 /// Reads a clause as a rule that derives the result from an atom with the parameters.

@@ -26,15 +26,15 @@ pub struct ConstDefinitions {
 }
 
 impl ConstDefinitions {
-    /// Evaluates the `const` declarations of a program. `ranks` has the precedence of each tree,
+    /// Evaluates the `const` declarations of a program. `precedences` has an entry for each tree,
     /// and `overrides` the arguments of `--const`. The caller fills in the roles.
     pub(super) fn collect(
         trees: &[Ast],
-        ranks: &[ConstPrecedence],
+        precedences: &[ConstPrecedence],
         overrides: &[&str],
         diagnostics: &mut Vec<Diagnostic>,
     ) -> Self {
-        let mut bindings = winning_bindings(trees, ranks, diagnostics);
+        let mut bindings = winning_bindings(trees, precedences, diagnostics);
         let declared: Vec<&str> = bindings.keys().copied().collect();
         let overrides = parse_overrides(overrides, &declared, diagnostics);
         for (&name, binding) in &mut bindings {
@@ -106,30 +106,30 @@ impl ConstDefinitions {
 
 /// One `name = value` of a `const` declaration.
 struct Binding<'a> {
-    rank: ConstPrecedence,
+    precedence: ConstPrecedence,
     /// The position of the name.
     span: Span,
     value: &'a TermKind,
 }
 
-/// Returns the binding with the greatest rank for each name.
+/// Returns the binding with the greatest precedence for each name.
 fn winning_bindings<'a>(
     trees: &'a [Ast],
-    ranks: &[ConstPrecedence],
+    precedences: &[ConstPrecedence],
     diagnostics: &mut Vec<Diagnostic>,
 ) -> BTreeMap<&'a str, Binding<'a>> {
     let mut bindings: BTreeMap<&str, Binding<'_>> = BTreeMap::new();
-    for (tree, &rank) in trees.iter().zip(ranks) {
+    for (tree, &precedence) in trees.iter().zip(precedences) {
         for item in &tree.items {
             let ItemKind::Declaration(Declaration::Const(list)) = &item.kind else { continue };
             for (name, value) in list {
                 match bindings.get(name.text.as_str()) {
-                    Some(earlier) if earlier.rank == rank => {
+                    Some(earlier) if earlier.precedence == precedence => {
                         diagnostics.push(declared_twice(name, earlier.span))
                     }
-                    Some(earlier) if earlier.rank > rank => {}
+                    Some(earlier) if earlier.precedence > precedence => {}
                     _ => {
-                        let binding = Binding { rank, span: name.span, value: &value.kind };
+                        let binding = Binding { precedence, span: name.span, value: &value.kind };
                         bindings.insert(&name.text, binding);
                     }
                 }

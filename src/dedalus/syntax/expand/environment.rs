@@ -39,10 +39,18 @@ pub struct EnvironmentHelper {
 
 /// The kind of rule that has a helper relation.
 pub enum EnvironmentHelperKind {
-    /// A `may` or `must` rule, with its limit, and whether it is a `must` rule.
-    Offer(Option<Term>, bool),
-    /// A `delete` rule. For each argument of its head, whether the helper has it.
-    Cancellation(Vec<bool>),
+    /// A `may` or `must` rule.
+    Offer {
+        /// The number after `may`.
+        limit: Option<Term>,
+        is_must: bool,
+    },
+    /// A `delete` rule.
+    Cancellation {
+        /// For each argument of the head, whether the helper has it. It lacks the `_` of
+        /// `delete retry(K, _)`.
+        is_in_helper: Vec<bool>,
+    },
 }
 
 /// Returns a copy of the trees with helper relations, or `None` if they need none.
@@ -64,7 +72,7 @@ pub fn with_helpers(trees: &[Ast]) -> Option<(Vec<Ast>, Vec<EnvironmentHelper>)>
                 && needs_helper(rule)
             {
                 let helper = redirect_to_helper(rule, item.span, first_column, &helpers);
-                if matches!(helper.kind, EnvironmentHelperKind::Offer(..)) {
+                if matches!(helper.kind, EnvironmentHelperKind::Offer { .. }) {
                     copy = copy_rule(&helper, rule);
                 }
                 helpers.push(helper);
@@ -90,21 +98,27 @@ fn redirect_to_helper(
     earlier: &[EnvironmentHelper],
 ) -> EnvironmentHelper {
     let head = &mut rule.head;
-    let is_must = matches!(rule.shorthand, Some(Shorthand::Must));
     let (keyword, kind) = match rule.shorthand.take() {
-        Some(Shorthand::May(limit)) => ("may", EnvironmentHelperKind::Offer(limit, is_must)),
-        Some(Shorthand::Must) => ("must", EnvironmentHelperKind::Offer(None, is_must)),
-        _ => ("delete", EnvironmentHelperKind::Cancellation(remove_wildcards(head, first_column))),
+        Some(Shorthand::May(limit)) => {
+            ("may", EnvironmentHelperKind::Offer { limit, is_must: false })
+        }
+        Some(Shorthand::Must) => {
+            ("must", EnvironmentHelperKind::Offer { limit: None, is_must: true })
+        }
+        _ => {
+            let is_in_helper = remove_wildcards(head, first_column);
+            ("delete", EnvironmentHelperKind::Cancellation { is_in_helper })
+        }
     };
 
-    let about = head.name.clone();
+    let relation = head.name.clone();
     head.name.text =
-        match earlier.iter().filter(|helper| helper.relation.text == about.text).count() {
-            0 => format!("{keyword} {about}"),
-            count => format!("{keyword} {about}#{count}"),
+        match earlier.iter().filter(|helper| helper.relation.text == relation.text).count() {
+            0 => format!("{keyword} {relation}"),
+            count => format!("{keyword} {relation}#{count}"),
         };
     head.time.get_or_insert((Time::Next, head.span));
-    EnvironmentHelper { name: head.name.text.clone(), relation: about, kind, span }
+    EnvironmentHelper { name: head.name.text.clone(), relation, kind, span }
 }
 
 /// Removes the arguments `_` from a head, except for a location in the first column. Returns

@@ -133,7 +133,7 @@ pub(crate) struct VariableNames(BTreeSet<String>);
 
 impl VariableNames {
     /// Collects the variables of a rule.
-    pub(super) fn of_rule(rule: &Rule) -> Self {
+    pub(crate) fn of_rule(rule: &Rule) -> Self {
         let mut variables = VariableNames::default();
         Visitor(|part| variables.record(&part)).rule(rule);
         variables

@@ -37,19 +37,40 @@ pub fn is_generated_head(name: &str) -> bool {
 pub struct PremiseRules {
     /// The rules, and the relations that they add.
     pub tree: Ast,
-    /// Each assumption, with its position and the head of its rule if it has one.
-    pub assumptions: Vec<(Premise, Span, Option<String>)>,
-    /// The head of each lemma, its position, and whether it is tested like `finally never` instead
-    /// of `never`.
-    pub lemmas: Vec<(String, Span, bool)>,
-    /// For each fact with a body whose relation also has rules: the generated head, and the name of
-    /// that relation.
-    pub initial: Vec<(String, String)>,
+    pub assumptions: Vec<ExpandedAssumption>,
+    pub lemmas: Vec<ExpandedLemma>,
+    /// The facts with a body that belong to derived relations.
+    pub initial: Vec<ExpandedFact>,
     /// For each relation that changes and that a lemma reads, the relation that remembers its
     /// facts.
     pub seen: BTreeMap<String, String>,
     /// The relation for `between`, if a lemma reads it.
     pub between: Option<String>,
+}
+
+/// An `assume` declaration about the network or the inputs.
+pub struct ExpandedAssumption {
+    pub premise: Premise,
+    pub span: Span,
+    /// The generated head, such as `assume 1`. Only `assume never` has a rule.
+    pub head: Option<String>,
+}
+
+/// A `lemma` that searches test.
+pub struct ExpandedLemma {
+    /// The generated head, such as `lemma 1`.
+    pub head: String,
+    pub span: Span,
+    /// Whether it is tested like `finally never` instead of `never`.
+    pub is_eventual: bool,
+}
+
+/// A fact with a body, such as `term(#R, 0)@1 :- replica(R);`.
+pub struct ExpandedFact {
+    /// The generated head, such as `initial 1`.
+    pub head: String,
+    /// The relation that the user wrote, such as `term`.
+    pub relation: String,
 }
 
 /// Returns the rules for a desugared program, or `None` if it needs none. `is_observer` says
@@ -187,7 +208,7 @@ impl<'t> Generator<'t> {
             self.add_violation_rule(&name, body.clone(), span);
             head = Some(name);
         }
-        self.output.assumptions.push((premise.clone(), span, head));
+        self.output.assumptions.push(ExpandedAssumption { premise: premise.clone(), span, head });
     }
 
     fn add_lemma(
@@ -213,7 +234,7 @@ impl<'t> Generator<'t> {
 
         let head = format!("lemma {}", self.output.lemmas.len() + 1);
         self.add_violation_rule(&head, body, span);
-        self.output.lemmas.push((head, span, is_eventual));
+        self.output.lemmas.push(ExpandedLemma { head, span, is_eventual });
     }
 
     fn negates_non_static(&self, literal: &Literal) -> bool {
@@ -286,7 +307,7 @@ impl<'t> Generator<'t> {
         }
         let name = format!("initial {}", self.output.initial.len() + 1);
         let relation = std::mem::replace(&mut rule.head.name.text, name.clone());
-        self.output.initial.push((name, relation));
+        self.output.initial.push(ExpandedFact { head: name, relation });
 
         let span = rule.head.span;
         self.add_rule(Atom { time: None, ..rule.head }, rule.body, span);

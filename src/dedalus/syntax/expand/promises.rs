@@ -107,10 +107,7 @@ fn expand_item(
     }
 
     for promise in promises {
-        let span = promise.relation.span;
-        let is_declared_here =
-            span.file == item.span.file && (item.span.start..item.span.end).contains(&span.start);
-        if !is_declared_here {
+        if !promise.relation.span.starts_within(item.span) {
             continue;
         }
         let is_assumed =

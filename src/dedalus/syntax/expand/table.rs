@@ -284,7 +284,7 @@ impl TableExpansion {
         for (index, column) in self.columns.iter().enumerate() {
             if can_change(index) {
                 text.push_str(&self.next_value_rules(index));
-                body.push(self.cell(&column.next_values, &column.variable));
+                body.push(self.key_and_value(&column.next_values, &column.variable));
             }
         }
 
@@ -297,13 +297,13 @@ impl TableExpansion {
     /// and otherwise the old one.
     fn next_value_rules(&self, index: usize) -> String {
         let column = &self.columns[index];
-        let head = self.cell(&column.next_values, &column.variable);
+        let head = self.key_and_value(&column.next_values, &column.variable);
         let read_column = |relation| self.partial_row(relation, |candidate| candidate == index);
 
         let mut text = String::new();
         let mut old_value = vec![read_column(&self.name)];
         if column.new_values.is_used {
-            let mut new_value = vec![self.cell(&column.new_values.name, &column.variable)];
+            let mut new_value = vec![self.key_and_value(&column.new_values.name, &column.variable)];
             if self.new_rows.is_used {
                 // An update of a single column must not create a row. If whole rows are written
                 // too, the join in `rules_by_column` does not require an old row, so this rule
@@ -311,7 +311,7 @@ impl TableExpansion {
                 new_value.push(self.any_row(&self.name));
             }
             text.push_str(&format!("{head} :- {};\n", new_value.join(", ")));
-            old_value.push(format!("notin {}", self.cell(&column.new_values.name, "_")));
+            old_value.push(format!("notin {}", self.key_and_value(&column.new_values.name, "_")));
         }
         if self.new_rows.is_used {
             text.push_str(&format!("{head} :- {};\n", read_column(&self.new_rows.name)));
@@ -350,7 +350,7 @@ impl TableExpansion {
     }
 
     /// Returns an atom with the key and one more argument, such as `relation(Owner, value)`.
-    fn cell(&self, relation: &str, value: &str) -> String {
+    fn key_and_value(&self, relation: &str, value: &str) -> String {
         let arguments = self.key_variables.iter().map(String::as_str).chain([value]).join(", ");
         format!("{relation}({arguments})")
     }

@@ -173,6 +173,6 @@ pub(super) fn read_all(mut reader: impl Read) -> Result<String, ReadError> {
 }
 
 /// Copies a text that is already in memory, unless it is larger than a file may be.
-pub(super) fn check_size(text: &str) -> Result<String, ReadError> {
+pub(super) fn copy_text(text: &str) -> Result<String, ReadError> {
     if text.len() as u64 > MAX_FILE_BYTES { Err(ReadError::TooLarge) } else { Ok(text.to_string()) }
 }

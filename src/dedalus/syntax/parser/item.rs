@@ -180,16 +180,9 @@ impl Parser<'_> {
         Ok(StringLiteral { value: unescape(self.text_of(token)), span: token.span(self.file) })
     }
 
-    /// Reads the end mark of an item.
-    ///
-    /// If the end mark is missing and the next item starts here, this reports the missing end mark
-    /// and returns false. The item stays in the tree.
-    pub(super) fn end_mark(&mut self, kind: &ItemKind) -> Parsed<bool> {
-        if self.at_end_mark() {
-            self.advance();
-            return Ok(true);
-        }
-
+    /// Reports that an item lacks its end mark. Succeeds if the next item starts here or the file
+    /// ends, because the item can then stay in the tree.
+    pub(super) fn report_missing_end_mark(&mut self, kind: &ItemKind) -> Parsed<()> {
         let at_next_item = match self.kind() {
             TokenKind::End => true,
             TokenKind::Identifier => {
@@ -220,6 +213,6 @@ impl Parser<'_> {
             )
             .help(END_HELP),
         );
-        Ok(false)
+        Ok(())
     }
 }

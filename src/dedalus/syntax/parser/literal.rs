@@ -122,7 +122,8 @@ impl Parser<'_> {
         Ok(Literal { kind, span: start.to(self.previous_span()), leading })
     }
 
-    /// Parses a literal and discards its comments. To keep them, the caller rewinds `next_comment`.
+    /// Parses a literal and discards its comments. Inside [`Parser::leaving_comments`], they stay
+    /// pending instead.
     pub(super) fn literal_without_comments(&mut self) -> Parsed<Literal> {
         Ok(Literal { leading: Vec::new(), ..self.literal()? })
     }
@@ -184,16 +185,18 @@ impl Parser<'_> {
     fn forall(&mut self) -> Parsed<LiteralKind> {
         let start = self.advance().span(self.file);
         self.enter_nesting(start)?;
-        let first_comment = self.next_comment;
+        let forall = self.leaving_comments(Self::implication)?;
+        self.nesting -= 1;
+        Ok(forall)
+    }
 
+    /// Parses the `(… => …)` of a `forall`.
+    fn implication(&mut self) -> Parsed<LiteralKind> {
         self.expect(TokenKind::LeftParen, "`(`", FORALL_HELP)?;
         let left = self.list(Self::literal_without_comments)?;
         self.expect(TokenKind::Implies, "`,` or `=>`", FORALL_HELP)?;
         let right = self.list(Self::literal_without_comments)?;
         self.expect(TokenKind::RightParen, "`,` or `)`", FORALL_HELP)?;
-
-        self.next_comment = first_comment;
-        self.nesting -= 1;
         Ok(LiteralKind::Forall(left, right))
     }
 

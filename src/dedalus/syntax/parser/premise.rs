@@ -74,9 +74,7 @@ impl Parser<'_> {
         let is_negated = self.at_negation();
         let aspect = if is_negated { self.aspect_ahead(1) } else { self.aspect_ahead(0) };
         let Some(aspect) = aspect else {
-            let first_comment = self.next_comment;
-            let literal = self.literal_without_comments()?;
-            self.next_comment = first_comment;
+            let literal = self.leaving_comments(Self::literal_without_comments)?;
             return Ok((Aspect::Plain, literal, [None, None]));
         };
 
@@ -108,14 +106,11 @@ impl Parser<'_> {
             let help = "write atoms and comparisons, as in the body of a rule";
             return Err(self.unexpected("a literal after `never`", help));
         }
-        let first_comment = self.next_comment;
-        let (mut body, _) = self.body()?;
-
-        // A declaration is printed on one line, so give its comments back for the item to take.
+        // A declaration is printed on one line, so its comments are left for the item to take.
+        let (mut body, _) = self.leaving_comments(Self::body)?;
         for literal in &mut body {
             literal.leading.clear();
         }
-        self.next_comment = first_comment;
         Ok(body)
     }
 }

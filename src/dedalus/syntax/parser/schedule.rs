@@ -3,8 +3,10 @@
 use super::{Parsed, Parser, Reported};
 use crate::diagnostic::{Diagnostic, codes};
 use crate::source::Span;
-use crate::syntax::ast::{Argument, Atom};
-use crate::syntax::schedule_tree::{DeliverySyntax, FaultSyntax, ScheduleSyntax, StepSyntax};
+use crate::syntax::ast::{Argument, Atom, Term};
+use crate::syntax::schedule_tree::{
+    AffectedSyntax, DeliverySyntax, FaultSyntax, InputSyntax, ScheduleSyntax, StepSyntax,
+};
 use crate::syntax::token::TokenKind;
 
 const STEP_HELP: &str = "a step names a node and the messages that it receives: `n1`, or \
@@ -116,42 +118,48 @@ impl Parser<'_> {
             } else {
                 None
             };
-            input = Some((fact, rule_number));
-        } else {
-            deliver = self.in_braces(Self::delivery)?.unwrap_or_default();
+            input = Some(InputSyntax { fact, rule_number });
+        } else if self.kind() == TokenKind::LeftBrace {
+            deliver = self.in_braces(Self::delivery)?;
         }
         let span = node.span.to(self.previous_span());
         Ok(StepSyntax { node, deliver, input, waiting_loops: Vec::new(), faults: Vec::new(), span })
     }
 
-    /// Parses a list in braces, if there is one.
-    fn in_braces<T>(
-        &mut self,
-        element: impl FnMut(&mut Self) -> Parsed<T>,
-    ) -> Parsed<Option<Vec<T>>> {
-        if !self.accept(TokenKind::LeftBrace) {
-            return Ok(None);
-        }
+    /// Parses a list in braces. The cursor is at the `{`.
+    fn in_braces<T>(&mut self, element: impl FnMut(&mut Self) -> Parsed<T>) -> Parsed<Vec<T>> {
+        self.advance();
         let list =
             if self.kind() == TokenKind::RightBrace { Vec::new() } else { self.list(element)? };
         self.expect(TokenKind::RightBrace, "`,` or `}`", STEP_HELP)?;
-        Ok(Some(list))
+        Ok(list)
     }
 
     fn fault(&mut self) -> Parsed<FaultSyntax> {
         let word = self.name("a fault", STEP_HELP)?;
-        let to = match word.text.as_str() {
-            "restart" => return Ok(FaultSyntax { word, to: None, only: None }),
-            "crash" => None,
-            "omission" | "duplication" => Some(self.constant("the node that it is sent to")?),
+        match word.text.as_str() {
+            "restart" => Ok(FaultSyntax::Restart),
+            "crash" => Ok(FaultSyntax::Crash(self.affected()?)),
+            "omission" => Ok(FaultSyntax::Omission(self.recipient()?, self.affected()?)),
+            "duplication" => Ok(FaultSyntax::Duplication(self.recipient()?, self.affected()?)),
             _ => {
                 let message = format!("expected `;` or a fault, found `{}`", word.text);
                 let error =
                     Diagnostic::at(codes::UNEXPECTED_TOKEN, word.span, message, "not a fault");
-                return Err(self.report(error.help(FAULT_HELP)));
+                Err(self.report(error.help(FAULT_HELP)))
             }
-        };
-        Ok(FaultSyntax { word, to, only: self.in_braces(Self::ground_atom)? })
+        }
+    }
+
+    fn recipient(&mut self) -> Parsed<Term> {
+        self.constant("the node that it is sent to")
+    }
+
+    fn affected(&mut self) -> Parsed<AffectedSyntax> {
+        if self.kind() != TokenKind::LeftBrace {
+            return Ok(AffectedSyntax::All);
+        }
+        self.in_braces(Self::ground_atom).map(AffectedSyntax::Only)
     }
 
     /// Parses a fact, and the sender if `from` follows.

@@ -27,7 +27,7 @@ impl BodyConditions {
         let mut conditions = Self { register_count: rule.variables.len(), ..Self::default() };
         for condition in &rule.conditions {
             let operation = to_operation(condition.clone());
-            if can_fail(condition) {
+            if can_raise_error(condition) {
                 conditions.pinned.push(operation);
             } else {
                 conditions.push_infallible(operation);
@@ -35,7 +35,8 @@ impl BodyConditions {
         }
 
         for atom in &rule.negative {
-            // The arguments are computed even if the atom cannot match, because they may fail.
+            // The arguments are computed even if the atom cannot match, because they may raise an
+            // error.
             let probe = conditions.compile_negated_atom(atom);
             if can_match(program, atom.relation, atom.terms.len(), atom.time) {
                 conditions.push_infallible(JoinOperation::Absent(probe));
@@ -45,7 +46,7 @@ impl BodyConditions {
     }
 
     /// Adds an operation that cannot raise an error. After a pinned one, it is pinned too, because
-    /// testing it earlier could discard a binding on which that one raises an error.
+    /// testing it earlier could discard a binding on which the pinned operation raises an error.
     fn push_infallible(&mut self, operation: JoinOperation) {
         if self.pinned.is_empty() {
             self.movable.push(operation);
@@ -109,7 +110,7 @@ fn to_operation(condition: Condition) -> JoinOperation {
 }
 
 /// Whether evaluating a condition might raise a runtime error.
-fn can_fail(condition: &Condition) -> bool {
+fn can_raise_error(condition: &Condition) -> bool {
     match condition {
         Condition::Compare { comparator, left, right, checked, .. } => {
             let is_ordering = !matches!(comparator, Comparator::Eq | Comparator::Ne);

@@ -68,7 +68,7 @@ impl JoinPlanner<'_> {
     /// Creates a plan, which starts with `first_atom` if that is given.
     fn plan(
         &mut self,
-        mut first_atom: Option<usize>,
+        first_atom: Option<usize>,
         range_of: impl Fn(usize) -> ScanRange,
     ) -> JoinPlan {
         let mut draft = DraftPlan::new(self.conditions);
@@ -78,16 +78,15 @@ impl JoinPlanner<'_> {
         self.push_ready_conditions(&mut draft);
 
         let mut remaining: VecDeque<usize> = (0..self.rule.positive.len()).collect();
-        while !remaining.is_empty() {
-            let position = match first_atom.take() {
-                // Nothing has been removed yet, so each atom is still at its own position.
-                Some(atom) => atom,
-                None => self.best_position(&remaining, &draft),
-            };
-            let atom = remaining.remove(position).expect("internal error: no such atom");
+        let mut next_atom = match first_atom {
+            Some(atom) => Some(remaining.remove(atom).expect("internal error: no such atom")),
+            None => self.take_best(&mut remaining, &draft),
+        };
+        while let Some(atom) = next_atom {
             let scan = self.compile_scan(atom, range_of(atom), &draft);
             self.push(&mut draft, scan);
             self.push_ready_conditions(&mut draft);
+            next_atom = self.take_best(&mut remaining, &draft);
         }
 
         for condition in &self.conditions.pinned {
@@ -115,10 +114,10 @@ impl JoinPlanner<'_> {
         draft.push(operation);
     }
 
-    /// Returns the position in `remaining` of the atom to join next.
-    fn best_position(&self, remaining: &VecDeque<usize>, draft: &DraftPlan) -> usize {
+    /// Removes the atom to join next from `remaining`, unless that is empty.
+    fn take_best(&self, remaining: &mut VecDeque<usize>, draft: &DraftPlan) -> Option<usize> {
         if self.rule.positive.len() > MAX_REORDERED_ATOMS {
-            return 0;
+            return remaining.pop_front();
         }
 
         // An atom whose columns are all known is just a test, so it comes first. Next, the number
@@ -129,7 +128,8 @@ impl JoinPlanner<'_> {
             let is_test = known_columns == terms.len();
             (is_test, known_columns, Reverse(position))
         };
-        (0..remaining.len()).max_by_key(priority).unwrap_or(0)
+        let best = (0..remaining.len()).max_by_key(priority)?;
+        remaining.remove(best)
     }
 
     /// Compiles a positive atom, given the registers that `draft` has bound so far.
@@ -165,7 +165,8 @@ impl JoinPlanner<'_> {
     /// Computes [`JoinPlan::resume_at`] for a complete draft.
     fn loop_to_resume(&self, draft: &DraftPlan) -> Option<usize> {
         // If the rule can raise an error, no binding may be skipped.
-        if !self.conditions.pinned.is_empty() || head_can_fail(self.program, &self.rule.head) {
+        if !self.conditions.pinned.is_empty() || head_can_raise_error(self.program, &self.rule.head)
+        {
             return draft.innermost_loop;
         }
 
@@ -289,7 +290,7 @@ fn head_reads(head: &Head) -> Vec<VariableId> {
 
 /// Whether evaluating a head for one binding might raise a runtime error. Aggregates do not count,
 /// because a sum can fail only after all bindings are known.
-fn head_can_fail(program: &Program, head: &Head) -> bool {
+fn head_can_raise_error(program: &Program, head: &Head) -> bool {
     // A value can have another type than the lattice column into which it is merged.
     let has_lattice = program.relation(head.relation).lattice.is_some();
     let computes_destination =

@@ -14,8 +14,30 @@ const MAX_COMBINATIONS: usize = 4_096;
 /// Values, each with the position that it comes from.
 pub type Values = BTreeMap<Value, Span>;
 
-/// The possible values of a variable or column. `None` means any value.
-pub type Domain = Option<Values>;
+/// The possible values of a variable or column.
+#[derive(Clone)]
+pub enum Domain {
+    Any,
+    Only(Values),
+}
+
+impl Domain {
+    pub const EMPTY: Domain = Domain::Only(Values::new());
+
+    /// Adds values, and returns whether the domain grew.
+    pub fn join(&mut self, added: Domain) -> bool {
+        let Domain::Only(values) = self else { return false };
+        let Domain::Only(added) = added else {
+            *self = Domain::Any;
+            return true;
+        };
+        let old_size = values.len();
+        for (value, origin) in added {
+            values.entry(value).or_insert(origin);
+        }
+        values.len() > old_size
+    }
+}
 
 /// A fact of the program text.
 pub struct GivenFact {
@@ -42,16 +64,15 @@ pub struct Domains {
 
 impl Domains {
     pub fn unrestricted(variables: usize) -> Self {
-        Domains { by_variable: vec![None; variables] }
+        Domains { by_variable: vec![Domain::Any; variables] }
     }
 
-    /// Returns the values of a variable, or `None` if it can have any.
-    pub fn get(&self, variable: VariableId) -> Option<&Values> {
-        self.by_variable[variable].as_ref()
+    pub fn get(&self, variable: VariableId) -> &Domain {
+        &self.by_variable[variable]
     }
 
     pub fn set(&mut self, variable: VariableId, values: Values) {
-        self.by_variable[variable] = Some(values);
+        self.by_variable[variable] = Domain::Only(values);
     }
 
     /// Requires a term to have one of the `allowed` values.
@@ -59,7 +80,7 @@ impl Domains {
         match term {
             Term::Anonymous => Ok(()),
             Term::Constant(value) => require(allowed.contains_key(&value)),
-            Term::Variable(variable) if self.get(variable).is_none() => {
+            Term::Variable(variable) if matches!(self.get(variable), Domain::Any) => {
                 self.set(variable, allowed.clone());
                 require(!allowed.is_empty())
             }
@@ -73,7 +94,7 @@ impl Domains {
         variable: VariableId,
         keep: impl Fn(Value) -> bool,
     ) -> Result<(), CannotFire> {
-        let Some(values) = &mut self.by_variable[variable] else { return Ok(()) };
+        let Domain::Only(values) = &mut self.by_variable[variable] else { return Ok(()) };
         values.retain(|&value, _| keep(value));
         require(!values.is_empty())
     }
@@ -83,9 +104,10 @@ impl Domains {
         let Some(value) = value else { return true };
         match term {
             Term::Constant(constant) => constant == value,
-            Term::Variable(variable) => {
-                self.get(variable).is_none_or(|values| values.contains_key(&value))
-            }
+            Term::Variable(variable) => match self.get(variable) {
+                Domain::Any => true,
+                Domain::Only(values) => values.contains_key(&value),
+            },
             Term::Anonymous => true,
         }
     }
@@ -99,7 +121,7 @@ impl Domains {
         nodes: &Values,
     ) -> Result<(), CannotFire> {
         let location = location.unwrap_or(Term::Anonymous);
-        let mut matched_columns = vec![Some(Values::new()); terms.len()];
+        let mut matched_columns = vec![Domain::EMPTY; terms.len()];
         let mut matched_nodes = Values::new();
         let mut has_match = false;
         for fact in facts {
@@ -116,8 +138,8 @@ impl Domains {
                 matched_columns.iter_mut().zip(&fact.values).enumerate()
             {
                 if fact.unknown_columns.contains(&column) {
-                    *domain = None;
-                } else if let (Some(domain), Some(value)) = (domain, value) {
+                    *domain = Domain::Any;
+                } else if let (Domain::Only(domain), Some(value)) = (domain, value) {
                     domain.insert(*value, fact.span);
                 }
             }
@@ -130,7 +152,7 @@ impl Domains {
 
         require(has_match)?;
         for (&term, domain) in terms.iter().zip(&matched_columns) {
-            if let Some(values) = domain {
+            if let Domain::Only(values) = domain {
                 self.restrict(term, values)?;
             }
         }
@@ -141,8 +163,8 @@ impl Domains {
     pub fn apply_condition(&mut self, condition: &Condition) -> Result<(), CannotFire> {
         match condition {
             Condition::Bind { variable, value, span } => match self.image(value, *span) {
-                Some(image) => self.restrict(Term::Variable(*variable), &image),
-                None => Ok(()),
+                Domain::Only(image) => self.restrict(Term::Variable(*variable), &image),
+                Domain::Any => Ok(()),
             },
             // The elements of sets are not tracked.
             Condition::Member { .. } => Ok(()),
@@ -166,7 +188,7 @@ impl Domains {
             ([only], ..) => self.retain(*only, |value| may_hold(left, comparator, right, value)),
             (_, Expr::Variable(left), Expr::Variable(right)) if comparator == Comparator::Eq => {
                 for (from, to) in [(left, right), (right, left)] {
-                    if let Some(allowed) = self.get(*from).cloned() {
+                    if let Domain::Only(allowed) = self.get(*from).clone() {
                         self.restrict(Term::Variable(*to), &allowed)?;
                     }
                 }
@@ -180,20 +202,21 @@ impl Domains {
     /// Constants and computed values get `span` as their origin.
     pub fn image(&self, expr: &Expr, span: Span) -> Domain {
         match expr {
-            Expr::Constant(value) => return Some([(*value, span)].into()),
-            Expr::Variable(variable) => return self.get(*variable).cloned(),
+            Expr::Constant(value) => return Domain::Only([(*value, span)].into()),
+            Expr::Variable(variable) => return self.get(*variable).clone(),
             _ => {}
         }
 
         let mut choices: Vec<(VariableId, Vec<Value>)> = Vec::new();
         let mut combinations: usize = 1;
         for variable in expr.variables().sorted_unstable().dedup() {
-            let values = self.get(variable)?;
-            combinations = combinations.checked_mul(values.len())?;
+            let Domain::Only(values) = self.get(variable) else { return Domain::Any };
+            let Some(product) = combinations.checked_mul(values.len()) else { return Domain::Any };
+            combinations = product;
             choices.push((variable, values.keys().copied().collect()));
         }
         if combinations > MAX_COMBINATIONS {
-            return None;
+            return Domain::Any;
         }
 
         // Each combination is a mixed-radix number with one digit for each variable.
@@ -206,7 +229,7 @@ impl Domains {
             evaluate(expr, &|variable| binding[&variable]).ok()
         };
         let values = (0..combinations).filter_map(evaluate_combination);
-        Some(values.map(|value| (value, span)).collect())
+        Domain::Only(values.map(|value| (value, span)).collect())
     }
 }
 
@@ -217,18 +240,4 @@ fn may_hold(left: &Expr, comparator: Comparator, right: &Expr, value: Value) -> 
     let Ok(right) = evaluate(right, &|_| value) else { return true };
     let checks_types = false;
     compare(comparator, left, right, checks_types).unwrap_or(true)
-}
-
-/// Adds values to a domain, and returns whether it grew.
-pub fn join(domain: &mut Domain, added: Domain) -> bool {
-    let Some(values) = domain else { return false };
-    let Some(added) = added else {
-        *domain = None;
-        return true;
-    };
-    let old_size = values.len();
-    for (value, origin) in added {
-        values.entry(value).or_insert(origin);
-    }
-    values.len() > old_size
 }

@@ -13,8 +13,8 @@
 //!   its other atoms at `N` as they were during that step, instead of after it.
 
 use super::{
-    bound_variables, is_binding, is_deductive, is_forall, literal, location, name_supply,
-    outside_foralls, parse_literal, quantified_rule, spelling_of, variables,
+    bound_variables, is_binding, is_deductive, is_forall, literal, location, outside_foralls,
+    parse_literal, quantified_rule, spelling_of, variables,
 };
 use crate::diagnostic::{Diagnostic, codes};
 use crate::program::resolve::drafts::location_arguments;
@@ -24,7 +24,9 @@ use crate::syntax::ast::{
     Argument, Ast, Atom, Comparator, ExprKind, Item, ItemKind, Literal, LiteralKind, Rule, Term,
     TermKind, Time,
 };
-use crate::syntax::expand::{RelationCatalog, as_term, generated_item, parse_generated};
+use crate::syntax::expand::{
+    RelationCatalog, VariableNames, as_term, generated_item, parse_generated,
+};
 use itertools::Itertools;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -37,7 +39,7 @@ struct Scope {
     head: String,
     /// Whether that rule is evaluated in the steps of one node.
     is_local: bool,
-    /// The location of its atoms without `#`, if they have one and it has a name.
+    /// The node at which that rule reads its atoms without `#`, if that is one node with a name.
     node: Option<TermKind>,
     /// The variables that have values.
     variables: BTreeSet<String>,
@@ -60,8 +62,10 @@ pub struct ForallWriter<'p> {
 
 impl<'p> ForallWriter<'p> {
     pub fn new(outline: &'p Program, trees: &[Ast]) -> Self {
-        let named = outline.relations.iter().zip(0..).filter(|(relation, _)| !relation.builtin);
-        let ids = named.map(|(relation, id)| (relation.name.as_str(), RelationId(id))).collect();
+        let ids = RelationId::enumerate(&outline.relations)
+            .filter(|(_, relation)| !relation.builtin)
+            .map(|(id, relation)| (relation.name.as_str(), id))
+            .collect();
         ForallWriter {
             outline,
             ids,
@@ -135,7 +139,8 @@ impl<'p> ForallWriter<'p> {
         let is_forbidden =
             |id| recursive.contains(&id) || (scope.is_local && self.outline.relation(id).observer);
         let is_repeatable = |literal: &Literal| {
-            !literal.atoms().into_iter().filter_map(|atom| self.id(atom)).any(is_forbidden)
+            let mut reads = literal.atoms().into_iter().filter_map(|atom| self.id(atom));
+            !reads.any(is_forbidden)
         };
         if scope.context.iter().all(is_repeatable) {
             return;
@@ -172,7 +177,7 @@ impl<'p> ForallWriter<'p> {
         };
 
         // Give the node a name if it has none, so that helpers can refer to it.
-        let fresh = TermKind::Variable(name_supply(rule).fresh("Node"));
+        let fresh_node = TermKind::Variable(VariableNames::of_rule(rule).fresh("Node"));
         let has_unnamed_node =
             locations.is_empty() && atoms.iter().any(|atom| self.omits_location(atom));
         if locations == [TermKind::Anonymous] {
@@ -183,11 +188,11 @@ impl<'p> ForallWriter<'p> {
                 .flat_map(Literal::atoms_mut)
                 .find(|atom| atoms.contains(atom) && self.location(atom).is_some());
             if let Some(atom) = atom_at_wildcard {
-                self.set_location(atom, &fresh);
-                locations = vec![fresh.clone()];
+                self.set_location(atom, &fresh_node);
+                locations = vec![fresh_node.clone()];
             }
         } else if has_unnamed_node && is_observer && reads_global {
-            locations.push(fresh.clone());
+            locations.push(fresh_node.clone());
         }
 
         // A location is *fixed* if it is chosen outside the `forall`s, which do not range over it.
@@ -197,7 +202,7 @@ impl<'p> ForallWriter<'p> {
         let is_fixed = |location: &TermKind| {
             has_value(location, &outer_variables)
                 || Some(location) == head_location
-                || *location == fresh
+                || *location == fresh_node
         };
         let is_at_one_node = locations.len() <= 1 && locations.iter().all(is_fixed);
         if !is_observer && !is_at_one_node {
@@ -207,7 +212,7 @@ impl<'p> ForallWriter<'p> {
         let bound = bound_variables(&rule.body);
         for location in &locations {
             if is_fixed(location) && !has_value(location, &bound) {
-                rule.body.extend(self.running(location, span));
+                rule.body.extend(self.running_literal(location, span));
             }
         }
 
@@ -276,7 +281,7 @@ impl<'p> ForallWriter<'p> {
             if !scope.is_local
                 && let Some(atom) = built_in
             {
-                let running = self.running(node, atom.span);
+                let running = self.running_literal(node, atom.span);
                 body.extend(running);
             }
         }
@@ -373,7 +378,7 @@ impl<'p> ForallWriter<'p> {
         if let Some(node) = node
             && positive_atoms(&body).all(|atom| self.location(atom).is_none())
         {
-            body.extend(self.running(node, span));
+            body.extend(self.running_literal(node, span));
         }
         self.preserve_moments(&scope, &mut body, span);
 
@@ -408,7 +413,7 @@ impl<'p> ForallWriter<'p> {
         for location in &locations {
             let is_there = |atom: &&Atom| self.location(atom) == Some(location);
             let Some(event) = scope.events.iter().find(is_there) else { continue };
-            let depends_on_moment = atoms.iter().filter(is_there).any(|atom| self.changes(atom));
+            let depends_on_moment = atoms.iter().filter(is_there).any(|atom| self.can_change(atom));
             let has_event = positive_atoms(body).filter(is_there).any(|atom| self.is_event(atom));
             if depends_on_moment && !has_event {
                 body.extend(self.add_marker(event, location, span));
@@ -427,7 +432,7 @@ impl<'p> ForallWriter<'p> {
             atoms.iter().any(|atom| self.omits_location(atom) && !is_unlocated_helper(atom));
         if !reads_global || omits_location {
             for _ in locations.len()..2 {
-                body.extend(self.running(&TermKind::Anonymous, span));
+                body.extend(self.running_literal(&TermKind::Anonymous, span));
             }
         }
     }
@@ -445,7 +450,7 @@ impl<'p> ForallWriter<'p> {
 
     /// Returns the literal `running(#node)`, which holds at every node, and defines it if
     /// necessary.
-    fn running(&mut self, node: &TermKind, span: Span) -> Option<Literal> {
+    fn running_literal(&mut self, node: &TermKind, span: Span) -> Option<Literal> {
         let name =
             self.relations.running_relation(Span { end: span.start, ..span }, &mut self.generated);
         parse_literal(&format!("{name}({}{node})", self.relations.location_mark()), span)
@@ -458,7 +463,7 @@ impl<'p> ForallWriter<'p> {
         if is_built_in { None } else { self.ids.get(atom.name.text.as_str()).copied() }
     }
 
-    fn changes(&self, atom: &Atom) -> bool {
+    fn can_change(&self, atom: &Atom) -> bool {
         self.id(atom).is_some_and(|id| self.outline.relation(id).kind != RelationKind::Static)
     }
 

@@ -73,8 +73,9 @@ impl Checker<'_> {
 
         for (position, argument) in arguments.iter().enumerate() {
             let ValueType { lattice, grows } = self.infer(argument)?;
-            let image = lattice.and_then(|lattice| function.monotonicity_in(position, &lattice));
-            let result_lattice = image.map(|(lattice, _)| lattice);
+            let monotonicity =
+                lattice.and_then(|lattice| function.monotonicity_in(position, &lattice));
+            let result_lattice = monotonicity.map(|(lattice, _)| lattice);
             if grows {
                 let disagrees = result.grows && result.lattice != result_lattice;
                 if result_lattice.is_none() || disagrees {
@@ -179,8 +180,11 @@ fn fits_column(expr: &Expr, inferred: &ValueType, column: &Lattice) -> bool {
             let (_, values) = &**types;
             *actual == Lattice::Map(values.clone().into())
         }
-        // A final value may change its type, for example from `max` to `min`.
-        _ => actual == column || (!inferred.grows && column.is_total()),
+        _ => {
+            // A final value may change its type, for example from `max` to `min`.
+            let can_convert = !inferred.grows && column.is_total();
+            actual == column || can_convert
+        }
     }
 }
 
@@ -191,9 +195,9 @@ fn shape_fits_column(expr: &Expr, column: &Lattice) -> bool {
             value.compound().is_none() || value.fields().is_some()
         }
         (Expr::Constant(value), _) => column.normalize(*value).is_ok(),
-        (Expr::Apply(Function::Set, elements), _) => {
-            *column == Lattice::Set || (elements.is_empty() && !column.is_total())
-        }
+        (Expr::Apply(Function::Set, _), Lattice::Set) => true,
+        // `{}` need not mean a set: it is also the empty map.
+        (Expr::Apply(Function::Set, elements), _) => elements.is_empty() && !column.is_total(),
         (Expr::Apply(Function::Map, _), _) => matches!(column, Lattice::Map(_) | Lattice::Dom(_)),
         (Expr::Apply(Function::Tuple, fields), Lattice::UserDefined(declared)) => {
             fields.len() == declared.definition.fields.len()

@@ -65,9 +65,8 @@ pub fn keeps_promise(clause: &Rule, function: &UserFunction) -> bool {
     let Some(HeadTerm::Expr(result)) = clause.head.terms.first_mut() else { return false };
     checker.check_merged(result, result_type, clause.head.span);
 
-    // The result must not compare a value that may be ⊥ (`{}`) either, because unlike a rule, a
-    // clause gets no guard `E != {}`. A rule never passes `{}` for a parameter with a totally
-    // ordered type, but it may for the others, or inside a map.
+    // Unlike a rule, a clause gets no guard `E != {}`, so it must not order a value that may be ⊥.
+    // Rules never pass ⊥ for a totally ordered parameter, but may for other types, or inside a map.
     let is_never_bottom = |variable| {
         growing.iter().any(|&(parameter, lattice)| parameter == variable && lattice.is_total())
     };

@@ -35,7 +35,8 @@ pub fn check_unknown_symbols(program: &Program, diagnostics: &mut Vec<Diagnostic
             let message = format!("no fact of this program can have the symbol `{name}`");
             let warning =
                 Diagnostic::at(codes::UNKNOWN_SYMBOL, span, message, "matches nothing").help(help);
-            // If a rule would introduce the symbol but cannot fire, the mistake is probably there.
+            // If some rule would introduce the symbol, it is missing only because that rule cannot
+            // fire.
             if introduced.contains(&symbol) {
                 consequences.push(warning);
             } else {
@@ -114,7 +115,8 @@ fn negated_symbols(rule: &Rule) -> Vec<(SymbolId, Span)> {
     symbols
 }
 
-/// Returns the symbols that a rule may write into a fact: those of its head and its conditions.
+/// Returns the symbols that are a whole column of the head, or a whole side of a comparison or
+/// an equation. This leaves out those inside tuples, sets and calls.
 fn written_symbols(rule: &Rule) -> Vec<SymbolId> {
     let mut exprs = Vec::new();
     for term in &rule.head.terms {

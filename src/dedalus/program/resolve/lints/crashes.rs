@@ -112,8 +112,8 @@ fn has_only_running_nodes(
     }
 }
 
-/// Returns whether a rule can apply although `node` has crashed, and has no atom `crashed(#node)`.
-/// A node that comes from another observer rule or from an equation gets the benefit of the doubt.
+/// Returns whether a rule can apply although `node` has crashed, without testing `crashed(#node)`.
+/// A node that comes from another observer rule or from an equation counts as running.
 fn may_have_crashed(program: &Program, rule: &Rule, node: Term) -> bool {
     let can_crash = match node {
         Term::Anonymous => false,

@@ -8,9 +8,10 @@
 //! log(N)@next :- append(), size(N);
 //! ```
 
-use super::empty_counts::no_zero;
+use super::empty_counts::empty_group_warning;
 use crate::aggregate::AggregateFunction;
 use crate::diagnostic::{Diagnostic, codes};
+use crate::program::resolve::declarations::NamedRelation;
 use crate::program::resolve::drafts::{Drafts, LiteralDraft, RuleDraft};
 use crate::program::{Property, PropertyKind, RelationId};
 use crate::source::Span;
@@ -21,7 +22,7 @@ const ADD_BASE_CASE: &str = "add a fact as a base case";
 /// Checks the outputs and properties. Outputs from `--compare` have no position, and are skipped.
 pub fn check(
     drafts: &Drafts<'_>,
-    outputs: &[(RelationId, Option<Span>)],
+    outputs: &[NamedRelation],
     properties: &[Property],
     diagnostics: &mut Vec<Diagnostic>,
 ) {
@@ -29,20 +30,21 @@ pub fn check(
     // What would be derivable if an empty group had the result 0, as the author may think.
     let expected = derivable_relations(drafts, |rule| count_or_sum(rule).is_some());
 
-    let mut is_derivable = &actual;
+    let mut has_reported_cause = false;
     for rule in &drafts.rules {
         let Some(function) = count_or_sum(rule) else { continue };
         let can_fire = |derivable: &[bool]| positive_relations(rule).all(|id| derivable[id]);
         if can_fire(&expected) && !can_fire(&actual) {
             let name = drafts.entry(rule.head.relation).name;
             let label = "no row can be derived before this result";
-            diagnostics.push(no_zero(function, name, rule.head.span, label));
-            // This warning names the cause, so the consequences need none.
-            is_derivable = &expected;
+            diagnostics.push(empty_group_warning(function, name, rule.head.span, label));
+            has_reported_cause = true;
         }
     }
 
-    for &(id, span) in outputs {
+    // What is missing only because of an empty group needs no second warning.
+    let is_derivable = if has_reported_cause { &expected } else { &actual };
+    for &NamedRelation { id, span } in outputs {
         if let Some(span) = span
             && !is_derivable[id]
         {

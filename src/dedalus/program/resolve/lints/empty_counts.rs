@@ -24,7 +24,8 @@ pub fn check(program: &Program, diagnostics: &mut Vec<Diagnostic>) {
             let Some((_, &count)) = columns.find(|(column, _)| is_count(column)) else { continue };
             if requires_zero(rule, count) {
                 let name = &program.relation(atom.relation).name;
-                let warning = no_zero(AggregateFunction::Count, name, head.span, "is at least 1");
+                let warning =
+                    empty_group_warning(AggregateFunction::Count, name, head.span, "is at least 1");
                 diagnostics.push(warning.with_label(atom.span, "this rule needs the result 0"));
                 // One warning for each relation is enough.
                 heads.remove(&atom.relation);
@@ -72,7 +73,12 @@ fn requires_zero(rule: &Rule, term: Term) -> bool {
 
 /// Returns the warning for a rule that counts or sums, if another rule needs its result for an
 /// empty group.
-pub fn no_zero(function: AggregateFunction, relation: &str, head: Span, label: &str) -> Diagnostic {
+pub fn empty_group_warning(
+    function: AggregateFunction,
+    relation: &str,
+    head: Span,
+    label: &str,
+) -> Diagnostic {
     let message = format!(
         "a {} over an empty group derives no `{relation}` fact, rather than 0",
         function.name()

@@ -17,9 +17,13 @@ const MAX_COMPARED: usize = 64;
 const MIN_NAME_BYTES: usize = 4;
 
 /// Returns the names of the first [`MAX_COMPARED`] nodes, leaving out integers and the `excluded`.
-fn names<'s>(nodes: &[Value], excluded: &[Value], symbols: &'s Symbols) -> Vec<&'s str> {
+fn names_except<'s>(nodes: &[Value], excluded: &[Value], symbols: &'s Symbols) -> Vec<&'s str> {
     let compared = nodes.iter().take(MAX_COMPARED).filter(|node| !excluded.contains(node));
     compared.filter_map(|node| node.symbol()).map(|symbol| symbols.name(symbol)).collect()
+}
+
+fn node_names<'s>(nodes: &[Value], symbols: &'s Symbols) -> Vec<&'s str> {
+    names_except(nodes, &[], symbols)
 }
 
 /// Warns about each new name in `--nodes` that resembles a node which the option leaves out.
@@ -28,9 +32,9 @@ pub fn misspelled_in_option(
     in_program: &[Value],
     symbols: &Symbols,
 ) -> Vec<Diagnostic> {
-    let left_out = names(in_program, given, symbols);
+    let left_out = names_except(in_program, given, symbols);
     let mut warnings = Vec::new();
-    for name in names(given, in_program, symbols) {
+    for name in names_except(given, in_program, symbols) {
         if let Some(near) = nearest(name, left_out.iter().copied()) {
             let message =
                 format!("`--nodes` names `{name}`, but the program has no node with this name");
@@ -51,9 +55,8 @@ pub fn misspelled_address(
     if written.len() < MIN_NAME_BYTES {
         return None;
     }
-    let excluded = &[];
     let candidates =
-        names(nodes, excluded, symbols).into_iter().filter(|node| may_be_typo(written, node));
+        node_names(nodes, symbols).into_iter().filter(|node| may_be_typo(written, node));
     let near = nearest(written, candidates)?;
 
     let message = format!(
@@ -74,7 +77,8 @@ fn may_be_typo(written: &str, node: &str) -> bool {
     let written_letters = sorted_letters(written);
     let node_letters = sorted_letters(node);
     let is_numbered = node.contains(|c: char| c.is_ascii_digit());
-    written_letters.len() != node_letters.len() || (written_letters == node_letters && !is_numbered)
+    let has_moved_letters = written_letters == node_letters && !is_numbered;
+    written_letters.len() != node_letters.len() || has_moved_letters
 }
 
 /// Returns the name of the node that an address may be a misspelling of.
@@ -83,8 +87,7 @@ pub fn similar_node<'s>(
     nodes: &[Value],
     symbols: &'s Symbols,
 ) -> Option<&'s str> {
-    let excluded = &[];
-    nearest(symbols.name(address.value.symbol()?), names(nodes, excluded, symbols).into_iter())
+    nearest(symbols.name(address.value.symbol()?), node_names(nodes, symbols).into_iter())
 }
 
 /// The warning about messages to an address outside a declared network.

@@ -133,9 +133,7 @@ fn similar_name<'p>(program: &'p Program, uses: &Uses, rule: &Rule) -> Option<&'
             && !uses.generated.contains(&id)
             && uses.is_used(id)
     };
-    (0..)
-        .map(RelationId)
-        .zip(&program.relations)
+    RelationId::enumerate(&program.relations)
         .filter(is_candidate)
         .map(|(_, candidate)| candidate.name.as_str())
         .min()
