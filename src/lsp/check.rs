@@ -12,8 +12,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-/// How long a check may take, in seconds.
-const TIMEOUT: &str = "60";
+/// How long a check may take.
+const TIMEOUT_SECONDS: &str = "60";
 
 /// How often to look whether the check has ended or is canceled.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
@@ -65,7 +65,16 @@ fn run(
     let page = directory.join("answer.html");
     let root = files.first().map(|file| relative_path(files, file)).unwrap_or_default();
     let mut child = Command::new(executable)
-        .args(["check", "--format", "html", "--timeout", TIMEOUT, "-o", "answer.html", "--"])
+        .args([
+            "check",
+            "--format",
+            "html",
+            "--timeout",
+            TIMEOUT_SECONDS,
+            "-o",
+            "answer.html",
+            "--",
+        ])
         .arg(root)
         .current_dir(directory)
         .env("NO_COLOR", "1")

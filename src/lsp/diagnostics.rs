@@ -114,15 +114,15 @@ pub fn actions(
         }
 
         let span = byte_range(label.span);
-        let mut fixes: Vec<_> = diagnostic
+        let fixes = diagnostic
             .help
             .iter()
-            .flat_map(|help| suggested_fixes(document, diagnostic, &span, help))
-            .collect();
+            .flat_map(|help| suggested_fixes(document, diagnostic, &span, help));
         // Editors preselect the first fix. Replacements come before insertions, so that the
         // preselected fix corrects a misspelled name instead of declaring it.
-        fixes.sort_by_key(|fix| fix.bytes.is_empty());
-        for QuickFix { title, bytes, text } in fixes {
+        let (insertions, replacements): (Vec<_>, Vec<_>) =
+            fixes.partition(|fix| fix.bytes.is_empty());
+        for QuickFix { title, bytes, text } in replacements.into_iter().chain(insertions) {
             let action = CodeAction {
                 title,
                 kind: Some(CodeActionKind::QuickFix),
