@@ -105,7 +105,7 @@ use crate::reduction::{Reductions, Savings};
 use crate::system::asynchronous::profile::{self, SampledState, StateProfile};
 use dedalus::program::{Feature, Program, RelationId, RuleKind};
 use expansion::ExpansionNote;
-use ids::{List, StemStateId, relation_index};
+use ids::{List, StemStateId};
 use judge::{JudgingResult, StemCoverage};
 use restart::FIRST_REVIEW_STATES;
 use search::checkpoint::{CheckpointReader, CheckpointWriter};
@@ -142,7 +142,7 @@ pub fn reduces_batches(program: &Program, reductions: Reductions) -> bool {
         .rules
         .iter()
         .filter(|rule| rule.kind == RuleKind::Async)
-        .any(|rule| treatments[relation_index(rule.head.relation)].staged_as.is_some());
+        .any(|rule| treatments[rule.head.relation].staged_as.is_some());
 
     stages_messages
         && !program.has(Feature::Serial)
@@ -165,7 +165,7 @@ const MIN_WORK_BEFORE_PAUSE: usize = 1 << 15;
 const JUDGING_WORK_FACTOR: usize = 8;
 
 /// The number of reduced states that a thread confirms at a time.
-const STATES_PER_SHARE: usize = 1 << 6;
+const STATES_PER_CHUNK: usize = 1 << 6;
 
 /// How much a caller wants to know about outcomes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -325,6 +325,7 @@ impl<'p> FairSearch<'p> {
             .map(|reduced| ExpansionNote::decode(tables.steps.list(reduced.note)))
             .filter(|note| matches!(note, ExpansionNote::Eager(_)))
             .count();
+        // `cover.expanded` leaves out the states that were covered by the time they were dequeued.
         let dequeued_states = self.cover.states() - self.cover.frontier();
 
         Savings {
@@ -480,12 +481,14 @@ impl<'p> FairSearch<'p> {
     /// Confirms the guesses of a search whose queue is empty, and judges its loops if they were
     /// right. Returns `None` if the search has to go on.
     fn conclude(&mut self, store: &mut dyn StateStore) -> Result<Option<SearchEnd>, Bound> {
-        if !self.confirm_guesses()? {
+        let are_guesses_right = self.confirm_guesses()?;
+        if !are_guesses_right {
             return Ok(None);
         }
         self.confirm_reductions(store)?;
         let tables = &mut self.stems.tables;
-        if !self.cover.is_complete() || tables.has_new_steps() {
+        let has_requeued_states = !self.cover.is_complete();
+        if has_requeued_states || tables.has_new_steps() {
             return Ok(None);
         }
 
@@ -542,18 +545,19 @@ fn unjustified_states(
     let uncovered = stems.uncovered(&ids)?;
 
     // In parallel, remove the states that memoized answers justify.
-    let mut shares: Vec<Vec<&UncoveredState>> =
-        uncovered.chunks(STATES_PER_SHARE).map(Vec::from_iter).collect();
-    tables.steps.budget.threads.share(&mut shares, |_, share| {
-        share.retain(|UncoveredState { index, state }| {
+    let mut chunks: Vec<Vec<&UncoveredState>> =
+        uncovered.chunks(STATES_PER_CHUNK).map(Vec::from_iter).collect();
+    tables.steps.budget.threads.share(&mut chunks, |_, chunk| {
+        chunk.retain(|UncoveredState { index, state }| {
             let note = tables.steps.list(reduced_states[*index].note);
+            // An error means that an answer is not memoized.
             TableAccess::Read(tables).is_justified(state, ExpansionNote::decode(note)) != Ok(true)
         });
     });
 
     // The others may need new answers, which only one thread can compute.
     let mut unjustified = Vec::new();
-    for UncoveredState { index, state } in shares.into_iter().flatten() {
+    for UncoveredState { index, state } in chunks.into_iter().flatten() {
         let note = tables.steps.list(reduced_states[*index].note).to_vec();
         if !TableAccess::Write(tables).is_justified(state, ExpansionNote::decode(&note))? {
             unjustified.push(ids[*index]);
@@ -568,6 +572,7 @@ impl ResumableSearch for FairSearch<'_> {
             && self.options.detail == OutcomeDetail::Verdict;
         SearchProgress {
             states: self.cover.states(),
+            // Progress counts all dequeued states, even those that were skipped as covered.
             expanded: self.cover.states() - self.cover.frontier(),
             transitions: self.cover.transitions + self.stems.tables.learned.work,
             violates_invariant: is_refuted || !self.findings.violations.is_empty(),

@@ -10,7 +10,7 @@
 //! | Lipton's reduction | interleavings of unnoticed steps | `safety/moves.rs` | `tables` |
 //! | coverability | states with fewer messages | `safety/coverability.rs` | `tables` |
 //! | Karp–Miller acceleration | repetitions of a loop | `safety/coverability.rs` | `tables` |
-//! | snapshot subsumption† | snapshots that violate less | `reduction/observed.rs` | `tables` |
+//! | snapshot subsumption† | redundant tests of invariants | `reduction/observed.rs` | `tables` |
 //! | dead messages† | messages without any future effect | `reduction/dead.rs` | `eager` |
 //! | symmetry reduction | states that differ only in names | `reduction/renaming.rs` | `symmetry` |
 //!
@@ -21,12 +21,12 @@
 //! | Reduction | Leaves out | File | Switch |
 //! |---|---|---|---|
 //! | persistent sets | other nodes | `liveness/partial_order/persistent.rs` | `persistent` |
-//! | eager steps† | rivals of a commuting step | `liveness/partial_order/eager.rs` | `eager` |
+//! | eager steps† | other orders of a delivery | `liveness/partial_order/eager.rs` | `eager` |
 //! | Lipton's reduction | interleavings of unnoticed steps | `liveness/moves.rs` | `tables` |
 //! | coverability | states that another state subsumes | `liveness/stems.rs` | `tables` |
 //! | lasting messages† | counts of resent messages | `liveness/configurations.rs` | `tables` |
 //! | dead messages† | messages without any future effect | `liveness/dead.rs` | `eager` |
-//! | staging† | batches of kept messages | `liveness/monotonicity/staging.rs` | `batches` |
+//! | staging† | batches of stored messages | `liveness/monotonicity/staging.rs` | `batches` |
 //! | early facts† | harmless delays | `liveness/monotonicity/early.rs` | `batches`, `eager` |
 //! | symmetry reduction | states that differ only in names | `liveness/symmetry.rs` | `symmetry` |
 //!
@@ -70,8 +70,8 @@ pub struct Savings {
     pub eager: usize,
     /// The number of states in which only a persistent set of nodes moved.
     pub persistent: usize,
-    /// The level of precision of a [liveness search](crate::liveness): 1 or 2. Other searches
-    /// have 0.
+    /// 1 if a [liveness search](crate::liveness) was free to merge states that differ only in
+    /// lasting messages, and 2 if it had to keep them apart. Other searches have 0.
     pub level: u8,
 }
 
@@ -91,7 +91,8 @@ pub struct Reductions {
     /// If a set of nodes can receive nothing more until one of them moves, try only the moves of
     /// these nodes.
     pub persistent: bool,
-    /// Stage the messages of kept relations one by one instead of trying all batches.
+    /// Stage the messages that a node stores (add them to its local state one by one) instead of
+    /// trying all batches.
     pub batches: bool,
     /// Explore only one of several states that differ only in the names of values.
     pub symmetry: bool,
@@ -136,7 +137,7 @@ impl Reductions {
         tables: false,
         mutation: None,
     };
-    /// The switches with their names, in the order in which the reductions are applied.
+    /// The switches with their names, in the order in which they are printed.
     const SWITCHES: [(&'static str, Switch); 5] = [
         ("eager", |reductions| &mut reductions.eager),
         ("persistent", |reductions| &mut reductions.persistent),
@@ -145,7 +146,7 @@ impl Reductions {
         ("tables", |reductions| &mut reductions.tables),
     ];
 
-    /// Returns the names of the reductions, in the order in which they are applied.
+    /// Returns the names of the reductions, in the order in which they are printed.
     pub fn names() -> impl Iterator<Item = &'static str> {
         Reductions::SWITCHES.into_iter().map(|(name, _)| name)
     }

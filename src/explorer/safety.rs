@@ -18,10 +18,16 @@
 //! # Why the reductions are sound together
 //!
 //! Each reduction has its own argument. By induction over the moves of a run, they combine to the
-//! following. Let S be the state that the run has reached, without its dead messages. Then silent
-//! steps lead from some expanded state to one that *covers* a symmetric image of S, meaning that it
-//! can do all that this image can. Hence the local steps of the run are images of steps in the
-//! tables, and its snapshots are images of those that the search tests.
+//! following. Let S be the state that the run has reached, without its dead messages. Then there
+//! are states E, C and S′ such that
+//!
+//! - the search has expanded E,
+//! - silent steps lead from E to C,
+//! - S′ is an *image* of S, which differs from S only in names, and
+//! - C *covers* S′, meaning that it can do all that S′ can.
+//!
+//! Hence the local steps of the run are images of steps in the tables, and its snapshots are images
+//! of those that the search tests.
 //!
 //! # Starting over
 //!
@@ -71,6 +77,9 @@ pub fn supports(feature: Feature) -> bool {
 /// Dead messages are first confirmed at this many states, and then whenever the number has doubled.
 const FIRST_CONFIRMATION: usize = 1 << 6;
 
+/// Ends a search that exceeds a built-in limit. The caller then falls back on another algorithm.
+const NEEDS_FALLBACK: TransitionError = TransitionError::Bound(Bound::Copies);
+
 /// The words of some states, by their numbers in the search.
 type FetchedStates = BTreeMap<u32, Vec<u32>>;
 
@@ -104,9 +113,10 @@ pub struct SafetySearch<'p> {
 impl<'p> SafetySearch<'p> {
     /// Prepares a search. The program must have a node, and only features that [`supports`] allows.
     pub fn new(program: &'p Program, budget: &Budget, reductions: Reductions) -> Self {
-        let counting = CopyCounting { cap: 1, ..CopyCounting::default() };
-        let system = AsynchronousSystem::new(program, budget, &counting);
+        // The system counts all copies exactly. Only `coverability` turns a count into ω.
+        let system = AsynchronousSystem::new(program, budget, &CopyCounting::default());
         let mut node_states = NodeStates::new(system, budget, reductions.mutation);
+        // The switch `eager` covers dead messages too.
         if reductions.eager {
             node_states.dead = DeadMessages::new(program, budget, reductions.mutation);
         }
@@ -140,6 +150,7 @@ impl<'p> SafetySearch<'p> {
     /// Returns what the reductions have left out.
     pub fn savings(&self) -> Savings {
         let NodeStates { dead, renaming, .. } = &self.move_system.node_states;
+        // `cover.expanded` leaves out the states that were covered by the time they were dequeued.
         let dequeued_states = self.cover.states() - self.cover.frontier();
         Savings {
             covered: dequeued_states.saturating_sub(self.cover.expanded),
@@ -267,6 +278,7 @@ impl ResumableSearch for SafetySearch<'_> {
         let table_work = self.move_system.node_states.work;
         SearchProgress {
             states: self.cover.states(),
+            // Progress counts all dequeued states, even those that were skipped as covered.
             expanded: self.cover.states() - self.cover.frontier(),
             transitions: self.discarded_work + self.cover.transitions + table_work,
             violates_invariant: !self.cover.violations.is_empty(),

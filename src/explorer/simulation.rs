@@ -36,8 +36,8 @@ use dedalus::schedule::Schedule;
 use log::Event;
 use outcomes::SampledOutcomes;
 use random::SplitMix64;
-use rounds::{FairLoop, RoundDelivery};
-use run::RandomRun;
+use rounds::{FairLoop, NO_FAIR_LOOP, RoundDelivery};
+use run::{RUN_TOO_LARGE, RandomRun};
 use search::system::TransitionError;
 use semantics::budget::{Bound, Budget};
 
@@ -115,8 +115,9 @@ pub struct Sampler<'p> {
     corpus: PrefixCorpus,
     outcomes: SampledOutcomes,
     /// The messages that still get a run of their own, which delivers them as early or as late as
-    /// it can. This is `None` until the first run, from which they are taken, has ended.
-    focuses: Option<Vec<Focus>>,
+    /// it can. They are taken from the first run.
+    focuses: Vec<Focus>,
+    is_first_run: bool,
     run_count: usize,
     /// The number of steps of the latest run, without its rounds.
     last_walk_length: u32,
@@ -140,7 +141,8 @@ impl<'p> Sampler<'p> {
             random: SplitMix64::new(0),
             corpus: PrefixCorpus::default(),
             outcomes: SampledOutcomes::default(),
-            focuses: None,
+            focuses: Vec::new(),
+            is_first_run: true,
             run_count: 0,
             last_walk_length: 0,
             earlier_work: 0,
@@ -220,25 +222,22 @@ impl<'p> Sampler<'p> {
         let purpose = self.next_purpose();
         let fair_loop = match self.simulate(purpose) {
             Ok(fair_loop) => fair_loop,
-            // The run has grown too large, or has found no loop. Its steps so far still count.
-            Err(TransitionError::Bound(Bound::Transitions | Bound::Timely)) => None,
-            Err(stop) => {
-                self.error = Some(stop);
+            // The steps so far still count.
+            Err(RUN_TOO_LARGE | NO_FAIR_LOOP) => None,
+            Err(error) => {
+                self.error = Some(error);
                 None
             }
         };
 
-        if self.is_first_run() {
-            self.focuses = Some(bias::focuses(&self.run.log));
+        if self.is_first_run {
+            self.focuses = bias::focuses(&self.run.log);
+            self.is_first_run = false;
         }
         if purpose == Purpose::Liveness {
             self.liveness_work += self.work() - work_before;
         }
         self.extract_counterexamples(fair_loop.as_ref())
-    }
-
-    fn is_first_run(&self) -> bool {
-        self.focuses.is_none()
     }
 
     /// Frees the tables, and forgets everything that refers to their entries.
@@ -252,7 +251,7 @@ impl<'p> Sampler<'p> {
         self.run = RandomRun::new(self.run.system.program, &self.run.budget);
         self.run.total_steps = total_steps;
 
-        self.focuses = Some(Vec::new());
+        self.focuses.clear();
         self.corpus = PrefixCorpus::default();
         self.outcomes = SampledOutcomes::default();
     }
@@ -283,12 +282,13 @@ impl<'p> Sampler<'p> {
     /// The first run consists only of rounds, whatever its purpose. It shows which messages an
     /// undisturbed execution has, so that later runs can focus on them.
     fn simulate(&mut self, purpose: Purpose) -> Result<Option<FairLoop>, TransitionError> {
-        let bias = if self.is_first_run() { Bias::default() } else { self.draw_bias(purpose) };
+        // With the default bias, the walk takes no step.
+        let bias = if self.is_first_run { Bias::default() } else { self.draw_bias(purpose) };
         let delivery = self.draw_round_delivery();
         self.walk(bias)?;
 
         if purpose == Purpose::Safety {
-            if !self.is_first_run() {
+            if !self.is_first_run {
                 return Ok(None);
             }
             let max_steps = FIRST_RUN_STEPS_PER_NODE * self.run.node_count();
@@ -336,13 +336,13 @@ impl<'p> Sampler<'p> {
         if self.run_count % period != 1 {
             return None;
         }
-        self.focuses.as_mut()?.pop()
+        self.focuses.pop()
     }
 
     fn draw_round_delivery(&mut self) -> RoundDelivery {
         let prefers_single_messages = self.random.one_in(2);
         let is_unordered = self.run.system.program.order == DeliveryOrder::Any;
-        if prefers_single_messages && is_unordered && !self.is_first_run() {
+        if prefers_single_messages && is_unordered && !self.is_first_run {
             RoundDelivery::OneByOne
         } else {
             RoundDelivery::Batched

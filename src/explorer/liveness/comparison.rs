@@ -204,8 +204,9 @@ impl OutcomeReplayer<'_, '_> {
     /// Only the first outcomes may be replayed and listed, so those that say the most go first:
     /// groups with several members, and within a group the outcomes without a crash.
     fn groups(&self, options: &FairSearchOptions) -> Vec<Group> {
-        let mut outcomes: Group = OutcomeId::range(self.outcomes.count()).collect();
-        outcomes.shared_sort_by_key(|&outcome| self.outcomes.outputs(outcome).contains(&CRASHED));
+        let (with_crash, without_crash): (Group, Group) = OutcomeId::range(self.outcomes.count())
+            .partition(|&outcome| self.outcomes.outputs(outcome).contains(&CRASHED));
+        let outcomes = [without_crash, with_crash].concat();
         let Some(choices) = &options.choices else { return vec![outcomes] };
 
         let mut keys = SliceInterner::default();
@@ -217,8 +218,9 @@ impl OutcomeReplayer<'_, '_> {
             }
             groups[index].push(outcome);
         }
-        groups.shared_sort_by_key(|group| group.len() == 1);
-        groups
+        let (singletons, larger): (Vec<Group>, Vec<Group>) =
+            groups.into_iter().partition(|group| group.len() == 1);
+        larger.into_iter().chain(singletons).collect()
     }
 
     /// Returns the inputs of an outcome and its facts of the `choices`, as words.

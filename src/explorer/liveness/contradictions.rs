@@ -8,9 +8,9 @@
 
 use super::ids::{GoalIndex, LoopStateId, SnapshotWord};
 use super::loops::{LoopEdge, LoopGraph};
-use super::observers::EMPTY_SNAPSHOT;
 use super::tables::FairTables;
 use super::walks::{edges_from, extend_walk};
+use crate::system::local::EMPTY_SNAPSHOT;
 use dedalus::program::NodeId;
 use search::words::{SliceInterner, number};
 use semantics::budget::Bound;
@@ -66,8 +66,9 @@ struct SearchTree {
 
 impl SearchTree {
     fn insert_if_new(&mut self, state: &ProductState, parent: Option<Parent>) {
-        self.states.intern(&state.words);
-        if self.states.len() > self.parents.len() {
+        let index = self.states.intern(&state.words) as usize;
+        let is_new = index == self.parents.len();
+        if is_new {
             self.parents.push(parent);
         }
     }

@@ -140,6 +140,7 @@ impl CyclicSteps {
             let component = local_components(steps, &candidates, local_class);
             candidates.retain(|&id| component[steps[id].from] == component[steps[id].effect.to]);
 
+            // Removing a step can break a cycle, so any removal calls for another pass.
             let on_cycles = candidates.len();
             let recurs = remove_unsupplied_steps(steps, &mut candidates, message_class);
             if candidates.len() == on_cycles {
@@ -241,7 +242,8 @@ impl Steps<'_> {
         }
 
         for (local, component) in self.table.locals.iter_mut().zip(component) {
-            if local.height > 0 {
+            let is_reached_by_known_step = local.height > 0;
+            if is_reached_by_known_step {
                 local.height = heights[component as usize];
             }
         }

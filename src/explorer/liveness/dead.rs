@@ -37,7 +37,7 @@
 //! all steps, and the search starts over if a guess was wrong.
 
 use super::counters::CounterSet;
-use super::ids::{List, LocalRef, MessageId, StepId};
+use super::ids::{List, LocalRef, MessageId, NO_SNAPSHOT, StepId};
 use super::steps::{LocalEffect, Steps};
 use super::tables::FairTables;
 use crate::reduction::ReductionBug;
@@ -97,12 +97,12 @@ impl FairTables<'_> {
 
         // The switch `eager` covers dead messages too.
         let may_guess = self.reductions.eager && !self.is_warming_up && !self.learned.uses_orbits;
-        let may_be_dead = (may_guess && self.steps.acts_alone(local, message))
-            || self.steps.message(message).is_absorbed;
+        let is_testable_alone = may_guess && self.steps.acts_alone(local, message);
+        let may_be_dead = is_testable_alone || self.steps.message(message).is_absorbed;
         if !may_be_dead {
             return Ok(false);
         }
-        self.learned.dead.guess(&mut self.steps, MessageAt { local, counters, message })
+        self.learned.dead.try_dropping(&mut self.steps, MessageAt { local, counters, message })
     }
 }
 
@@ -124,7 +124,7 @@ impl Steps<'_> {
         plant_bug!(
             self.mutation,
             ReductionBug::DeadUnseen,
-            return LocalEffect { snapshot: 0, violated: List::EMPTY, ..effect }
+            return LocalEffect { snapshot: NO_SNAPSHOT, violated: List::EMPTY, ..effect }
         );
         effect
     }
@@ -143,7 +143,7 @@ impl DeadGuesses {
     }
 
     /// Returns whether a message seems dead, and if so remembers to confirm it.
-    fn guess(&mut self, steps: &mut Steps<'_>, key: MessageAt) -> Result<bool, Bound> {
+    fn try_dropping(&mut self, steps: &mut Steps<'_>, key: MessageAt) -> Result<bool, Bound> {
         let status = self.status(steps, key)?;
         if status == Status::SeemsDead {
             self.statuses.insert(key, Status::Dropped);

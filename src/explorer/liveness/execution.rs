@@ -18,13 +18,12 @@ pub use lasso::ConfirmRun;
 use super::faults::FaultVariant;
 use super::ids::{List, LocalRef, MessageId, StepId};
 use super::messages::MessageInfo;
-use super::plan::{INFEASIBLE, PlannedStep};
+use super::plan::{PlanError, PlannedStep};
 use super::steps::{StepAction, Steps};
 use super::tables::FairTables;
 use dedalus::program::{AffectedMessages, Fault, LocatedFact, NodeId};
 use dedalus::schedule::{Delivered, Schedule, ScheduledStep};
 use search::sorting::SharedSort;
-use semantics::budget::Bound;
 
 /// Beyond this many steps, clearing a channel checks the limits. A shorter run is finished even
 /// after a timeout, because it may be the answer.
@@ -45,8 +44,8 @@ struct SendTime {
     is_duplicate: bool,
 }
 
-/// A run that is being built. Its methods fail with [`INFEASIBLE`] if a step needs a copy that is
-/// not in flight.
+/// A run that is being built. Its methods fail with [`PlanError::Infeasible`] if a step needs a
+/// copy that is not in flight.
 pub struct PlanExecution<'t, 'p> {
     tables: &'t mut FairTables<'p>,
     /// The real local state of each node, without staged facts.
@@ -69,7 +68,10 @@ struct StagedArrivals {
 
 impl<'t, 'p> PlanExecution<'t, 'p> {
     /// Executes a plan from the initial state.
-    pub fn from_plan(tables: &'t mut FairTables<'p>, plan: &[PlannedStep]) -> Result<Self, Bound> {
+    pub fn from_plan(
+        tables: &'t mut FairTables<'p>,
+        plan: &[PlannedStep],
+    ) -> Result<Self, PlanError> {
         let nodes = NodeId::range(tables.node_count);
         let locals = nodes.map(|node| tables.steps.initial_local(node)).collect();
         let mut execution = PlanExecution {
@@ -92,7 +94,7 @@ impl<'t, 'p> PlanExecution<'t, 'p> {
         Schedule { stem: self.schedule, cycle: Vec::new() }
     }
 
-    fn execute(&mut self, planned: &PlannedStep) -> Result<(), Bound> {
+    fn execute(&mut self, planned: &PlannedStep) -> Result<(), PlanError> {
         let steps = &self.tables.steps;
         let node = steps.node(planned.step);
         let received = steps.list(planned.received).to_vec();
@@ -137,7 +139,7 @@ impl<'t, 'p> PlanExecution<'t, 'p> {
         node: NodeId,
         mut received: Vec<MessageId>,
         variant: FaultVariant,
-    ) -> Result<(), Bound> {
+    ) -> Result<(), PlanError> {
         self.clear_channels(node, &received)?;
 
         let staged = self.take_staged_arrivals(node)?;
@@ -152,7 +154,7 @@ impl<'t, 'p> PlanExecution<'t, 'p> {
     }
 
     /// Delivers, one by one, the copies that hold up `received` on ordered channels.
-    fn clear_channels(&mut self, node: NodeId, received: &[MessageId]) -> Result<(), Bound> {
+    fn clear_channels(&mut self, node: NodeId, received: &[MessageId]) -> Result<(), PlanError> {
         for &message in received {
             for ahead in self.copies_ahead_of(message) {
                 if received.contains(&ahead) {
@@ -169,7 +171,7 @@ impl<'t, 'p> PlanExecution<'t, 'p> {
         Ok(())
     }
 
-    fn take_staged_arrivals(&mut self, node: NodeId) -> Result<StagedArrivals, Bound> {
+    fn take_staged_arrivals(&mut self, node: NodeId) -> Result<StagedArrivals, PlanError> {
         let steps = &mut self.tables.steps;
 
         // Of a message that is not absorbed, one copy arrives for each time that it was staged.
@@ -202,7 +204,7 @@ impl<'t, 'p> PlanExecution<'t, 'p> {
         node: NodeId,
         received: &[MessageId],
         variant: FaultVariant,
-    ) -> Result<(), Bound> {
+    ) -> Result<(), PlanError> {
         let steps = &mut self.tables.steps;
         let inbox = steps.intern_set(received.to_vec());
         let step = steps.step(self.locals[node], StepAction::Evaluate, inbox)?;
@@ -219,7 +221,7 @@ impl<'t, 'p> PlanExecution<'t, 'p> {
                 continue;
             }
             let oldest = self.in_flight.iter().position(|copy| copy.message == id);
-            self.in_flight.remove(oldest.ok_or(INFEASIBLE)?);
+            self.in_flight.remove(oldest.ok_or(PlanError::Infeasible)?);
             let from = message.channel.map(|channel| channel.sender);
             delivered.push(Delivered { fact, from, copies: 1 });
         }
@@ -258,7 +260,7 @@ impl<'t, 'p> PlanExecution<'t, 'p> {
     }
 
     /// Lets a node restart at the end of its latest step, which must exist.
-    fn restart(&mut self, node: NodeId) -> Result<(), Bound> {
+    fn restart(&mut self, node: NodeId) -> Result<(), PlanError> {
         let steps = &mut self.tables.steps;
         let restart = steps.step(self.locals[node], StepAction::Restart, List::EMPTY)?;
         self.locals[node] = steps[restart].effect.to;
@@ -266,7 +268,11 @@ impl<'t, 'p> PlanExecution<'t, 'p> {
             steps.message(copy.message).to != node || !steps.cancels(&steps[restart], copy.message)
         });
 
-        let latest = self.schedule.iter_mut().rfind(|step| step.node == node).ok_or(INFEASIBLE)?;
+        let latest = self
+            .schedule
+            .iter_mut()
+            .rfind(|step| step.node == node)
+            .ok_or(PlanError::Infeasible)?;
         latest.faults.push(Fault::Restart);
         latest.faults.shared_sort();
         latest.faults.dedup();

@@ -81,7 +81,9 @@ impl TableAccess<'_, '_> {
                 let Some(variant) = self.variant(state, step, variant_index)? else { break };
                 // The messages of a free step become lasting, so they can arrive never or twice
                 // even without a fault.
-                if is_free && variant_index != FaultVariant::FAULTLESS && !variant.crashes() {
+                let only_affects_messages =
+                    variant_index != FaultVariant::FAULTLESS_INDEX && !variant.crashes();
+                if is_free && only_affects_messages {
                     continue;
                 }
 
@@ -176,6 +178,7 @@ impl TableAccess<'_, '_> {
         &mut self,
         start: ConfigurationId,
     ) -> Result<Option<TransitionId>, Bound> {
+        // The closure summary has computed the transitions, so only a crashed node has none.
         let Some(idle) = self.idle_transition(start) else { return Ok(None) };
         let Transition { step, kind, .. } = self.transition(idle);
         if kind == TransitionKind::Silent {

@@ -11,26 +11,16 @@ use super::counters::CounterSet;
 use super::ids::{List, MessageId, StepId};
 use super::messages::Mail;
 use super::needs_reference_search;
-use super::states::{GlobalState, stop_to_bound};
+use super::states::{GlobalState, error_to_bound};
 use super::steps::StepAction;
 use super::tables::{FairTables, TableAccess, TableQuery};
-use crate::system::asynchronous::adversary::{InjectedInput, Injections};
+use crate::system::asynchronous::adversary::{
+    FaultCounts, INITIAL_ADVERSARY_STATE, InjectedInput, Injections,
+};
 use crate::system::network::AddressedFact;
 use bytemuck::{Pod, Zeroable};
 use search::sorting::SharedSort;
 use semantics::budget::Bound;
-
-/// The state of the adversary before any fault or input, and in programs that have neither.
-pub const INITIAL_ADVERSARY: u32 = 0;
-
-/// How many faults of each kind can still happen.
-#[derive(Debug, Clone, Copy, Default)]
-pub struct RemainingFaults {
-    pub omissions: u32,
-    pub duplications: u32,
-    pub restarts: u32,
-    pub crashes: u32,
-}
 
 /// The faults that strike a step, and what the step then does to the rest of the system.
 #[derive(Debug, Clone, Copy, Default, Pod, Zeroable)]
@@ -52,7 +42,7 @@ pub struct FaultVariant {
 
 impl FaultVariant {
     /// The index of the variant without a fault, which every step has.
-    pub const FAULTLESS: u32 = 0;
+    pub const FAULTLESS_INDEX: u32 = 0;
 
     /// Whether the node crashes at the end of the step.
     pub fn crashes(&self) -> bool {
@@ -61,12 +51,11 @@ impl FaultVariant {
 }
 
 impl FairTables<'_> {
-    pub fn remaining_faults(&self, adversary_state: u32) -> RemainingFaults {
+    pub fn remaining_faults(&self, adversary_state: u32) -> FaultCounts {
         let Some(adversary) = &self.steps.system.adversary else {
-            return RemainingFaults::default();
+            return FaultCounts::default();
         };
-        let [omissions, duplications, restarts, crashes] = adversary.faults_left(adversary_state);
-        RemainingFaults { omissions, duplications, restarts, crashes }
+        adversary.faults_left(adversary_state)
     }
 
     pub fn counters_left(&self, adversary_state: u32) -> CounterSet {
@@ -117,7 +106,7 @@ impl FairTables<'_> {
                 let injections_id = adversary.intern_injections(injections);
                 adversary.state_after(adversary_state, node, injections_id)
             }
-            None => INITIAL_ADVERSARY,
+            None => INITIAL_ADVERSARY_STATE,
         };
 
         let mut arriving = Vec::new();
@@ -182,7 +171,7 @@ impl FairTables<'_> {
         exposed.shared_sort_by_key(|message| message.to);
         let faulty = adversary
             .with_faults(adversary_state, node, &faultless, &exposed)
-            .map_err(stop_to_bound)?;
+            .map_err(error_to_bound)?;
 
         let mut possible = vec![faultless];
         // In this search, a restart is a step of its own and not a variant.
@@ -214,16 +203,17 @@ impl TableAccess<'_, '_> {
         index: u32,
     ) -> Result<Option<FaultVariant>, Bound> {
         // Most steps do not involve the adversary, and need no query.
-        if index == FaultVariant::FAULTLESS {
-            if self.steps[step].used_counters.is_empty() {
-                return Ok(Some(FaultVariant {
-                    adversary: state.adversary,
-                    counters: self[state.nodes[0]].counters,
-                    mail: self.steps[step].effect.mail,
-                    ..FaultVariant::default()
-                }));
-            }
-        } else {
+        let is_faultless = index == FaultVariant::FAULTLESS_INDEX;
+        if is_faultless && self.steps[step].used_counters.is_empty() {
+            return Ok(Some(FaultVariant {
+                adversary: state.adversary,
+                // All nodes have the same counters.
+                counters: self[state.nodes[0]].counters,
+                mail: self.steps[step].effect.mail,
+                ..FaultVariant::default()
+            }));
+        }
+        if !is_faultless {
             let faults = self.remaining_faults(state.adversary);
             if faults.omissions == 0 && faults.duplications == 0 && faults.crashes == 0 {
                 return Ok(None);

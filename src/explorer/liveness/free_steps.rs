@@ -157,9 +157,13 @@ impl FairTables<'_> {
 
 impl TableAccess<'_, '_> {
     /// Takes free steps until nothing changes.
-    ///
-    /// `saturated` has, for each node, the last configuration whose free steps were taken, so that
-    /// unchanged nodes are skipped. It is updated, and may start out empty.
+    pub fn saturate_all_nodes(&mut self, state: &mut GlobalState) -> Result<(), Bound> {
+        self.saturate(state, &mut Vec::new())
+    }
+
+    /// Like [`Self::saturate_all_nodes`], but skips unchanged nodes. `saturated` has, for each
+    /// node, the last configuration whose free steps were taken. It is updated, and may start out
+    /// empty.
     pub fn saturate(
         &mut self,
         state: &mut GlobalState,

@@ -5,6 +5,7 @@
 
 use bytemuck::{Pod, Zeroable};
 use dedalus::program::{Program, RelationId};
+use search::words::SliceInterner;
 use serde::{Deserialize, Serialize};
 use std::marker::PhantomData;
 
@@ -32,9 +33,11 @@ pub type StemStateId = u32;
 /// An index into [`Program::properties`], or [`super::FAILURE`].
 pub type GoalIndex = u32;
 
-/// The evaluator's number for the facts that a snapshot shows of one node (semantics §3), or 0 if
-/// no snapshot is taken.
+/// The evaluator's number for the facts that a snapshot shows of one node (semantics §3).
 pub type SnapshotWord = u32;
+
+/// Takes the place of a snapshot that is not taken.
+pub const NO_SNAPSHOT: SnapshotWord = 0;
 
 /// Identifies an interned list, whose members [`super::steps::Steps::list`] returns. Sets and
 /// multisets are sorted lists.
@@ -76,9 +79,16 @@ impl<T> List<T> {
     }
 }
 
-/// Returns the index of a relation in [`Program::relations`].
-pub fn relation_index(relation: RelationId) -> usize {
-    relation.index()
+/// A set of lists of words.
+#[derive(Default)]
+pub struct SliceSet(SliceInterner);
+
+impl SliceSet {
+    /// Adds a list, and returns whether it is new.
+    pub fn insert(&mut self, words: &[u32]) -> bool {
+        let number_if_new = self.0.len();
+        self.0.intern(words) as usize == number_if_new
+    }
 }
 
 /// A subset of the relations of one program.
@@ -97,15 +107,15 @@ impl RelationSubset {
     }
 
     pub fn contains(&self, relation: RelationId) -> bool {
-        self.is_member[relation_index(relation)]
+        self.is_member[relation]
     }
 
     pub fn insert(&mut self, relation: RelationId) {
-        self.is_member[relation_index(relation)] = true;
+        self.is_member[relation] = true;
     }
 
     pub fn remove(&mut self, relation: RelationId) {
-        self.is_member[relation_index(relation)] = false;
+        self.is_member[relation] = false;
     }
 
     pub fn len(&self) -> usize {

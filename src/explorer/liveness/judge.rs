@@ -80,8 +80,9 @@ impl FairFindings {
     ) -> Result<JudgingResult, Bound> {
         let program = tables.steps.program;
         let has_outputs = !program.outputs.is_empty();
-        let has_loop_properties = program.has(Feature::Finally)
-            || (program.has(Feature::GlobalNever) && !tables.tests_every_snapshot);
+        let tests_never_in_loops =
+            program.has(Feature::GlobalNever) && !tables.tests_every_snapshot;
+        let has_loop_properties = program.has(Feature::Finally) || tests_never_in_loops;
 
         let graph = if has_outputs || has_loop_properties {
             LoopGraph::build(tables, &mut stems)?
@@ -122,8 +123,9 @@ impl FairFindings {
         }
         if coverage == StemCoverage::Complete {
             for goal in 0..number(program.properties.len()) {
-                if !contradicted.contains_key(&goal) && !stems.cover.violations.contains_key(&goal)
-                {
+                let fails_in_loop = contradicted.contains_key(&goal);
+                let fails_in_stem = stems.cover.violations.contains_key(&goal);
+                if !fails_in_loop && !fails_in_stem {
                     self.proved.push(goal);
                 }
             }
@@ -150,9 +152,9 @@ impl FairFindings {
         contradicted: &mut BTreeMap<GoalIndex, usize>,
     ) -> Result<(), Bound> {
         for LoopContradiction { goal, mut walk } in graph.contradictions(tables, component)? {
-            let components = contradicted.entry(goal).or_default();
-            *components += 1;
-            if *components > MAX_REPLAYED_COMPONENTS || self.violations.contains_key(&goal) {
+            let component_count = contradicted.entry(goal).or_default();
+            *component_count += 1;
+            if *component_count > MAX_REPLAYED_COMPONENTS || self.violations.contains_key(&goal) {
                 continue;
             }
 

@@ -195,7 +195,8 @@ impl LoopGraph {
         }
 
         if !counts_exactly {
-            TableAccess::Write(tables).saturate(&mut next, &mut state.nodes.clone())?;
+            let mut saturated = state.nodes.clone();
+            TableAccess::Write(tables).saturate(&mut next, &mut saturated)?;
         }
         if self.may_lie_on_loop(tables, state, taken, &next)? {
             let id_if_new = LoopStateId::new(self.state_count());
@@ -223,7 +224,8 @@ impl LoopGraph {
             if old == new {
                 continue;
             }
-            let before_mail = if old == taken.from { taken.to } else { old };
+            let is_moving_node = old == taken.from;
+            let before_mail = if is_moving_node { taken.to } else { old };
             let got_early_facts = tables[new].local != tables[before_mail].local;
             if got_early_facts || !self.is_at_rest(tables, new)? {
                 return Ok(false);

@@ -22,13 +22,11 @@ pub use additivity::{additivity_supports, is_additive};
 pub use early::early_facts_support;
 pub use staging::staging_supports;
 
-use super::ids::relation_index;
 use crate::reduction::{ReductionBug, Reductions};
 use dedalus::plant_bug;
 use dedalus::program::{Feature, Program, RelationId, RuleKind};
 use early::timing_sensitive_relations;
 use polarity::StepPolarities;
-use search::words::number;
 use staging::{is_staging_invisible, staging_targets};
 
 /// What the search may do with the facts of one relation.
@@ -56,9 +54,9 @@ pub fn treatments(
     let polarities = StepPolarities::new(program);
     let kept = &polarities.kept;
     let tests_every_snapshot = needs_every_snapshot(program);
-    let may_stage = reductions.batches
-        && program.is_supported_by(staging_supports)
-        && (!tests_every_snapshot || is_staging_invisible(program, kept));
+    let may_change_snapshots = tests_every_snapshot && !is_staging_invisible(program, kept);
+    let may_stage =
+        reductions.batches && program.is_supported_by(staging_supports) && !may_change_snapshots;
     if !may_stage {
         return vec![RelationTreatment::default(); program.relations.len()];
     }
@@ -84,7 +82,7 @@ pub fn treatments(
     // `is_resent` and `is_inevitable` were optimistic: they do not hold if a body can become false
     // again.
     for rule in program.rules.iter().filter(|rule| !polarities.body_grows(rule)) {
-        let head = &mut treatments[relation_index(rule.head.relation)];
+        let head = &mut treatments[rule.head.relation];
         match rule.kind {
             RuleKind::Async => {
                 plant_bug!(reductions.mutation, ReductionBug::EarlyUnsent, continue);
@@ -124,7 +122,7 @@ pub fn needs_every_snapshot(program: &Program) -> bool {
 }
 
 fn relation_ids(program: &Program) -> impl Iterator<Item = RelationId> {
-    (0..number(program.relations.len())).map(RelationId)
+    RelationId::range(program.relations.len())
 }
 
 /// Returns whether the last column of a relation merges its values.

@@ -142,6 +142,7 @@ impl FairTables<'_> {
                     continue;
                 }
                 moves.push(transition);
+                // The visit only serves to rule out later members of the group.
                 let is_last = index + 1 == group.len();
                 if !is_last {
                     self.visit_silent_paths(target)?;

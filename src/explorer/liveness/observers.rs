@@ -4,19 +4,16 @@
 //! `finally never r` if it has a fact of `r`, and `finally r` if it has none. That violates `never`
 //! at once, but the other two only if it happens again and again ([`super::contradictions`]).
 
-use super::ids::{GoalIndex, List, SnapshotWord, StepId};
+use super::ids::{GoalIndex, List, NO_SNAPSHOT, SnapshotWord, StepId};
 use super::moves::ClosureSummary;
 use super::needs_reference_search;
-use super::states::{GlobalState, stop_to_bound};
+use super::states::{GlobalState, error_to_bound};
 use super::steps::FAILURE;
 use super::tables::{FairTables, TableAccess, TableQuery};
 use crate::system::asynchronous::parts::{Parts as _, StatePart};
 use search::system::TransitionError;
 use semantics::budget::Bound;
 use serde::{Deserialize, Serialize};
-
-/// The snapshot of a node that has crashed: the empty set of facts.
-pub const EMPTY_SNAPSHOT: SnapshotWord = 1;
 
 /// If one state has more global snapshots, the program needs the reference search.
 const MAX_GLOBAL_SNAPSHOTS: usize = 1 << 18;
@@ -90,10 +87,10 @@ impl FairTables<'_> {
         adversary: u32,
     ) -> Result<u32, Bound> {
         let Some(facts) = self.steps[step].effect.recorded else { return Ok(history) };
-        let no_snapshots = vec![0; self.node_count];
+        let no_snapshots = vec![NO_SNAPSHOT; self.node_count];
         let state = self.reference_state(&no_snapshots, history, adversary);
         let node = self.steps.node(step);
-        self.steps.system.history_after_step(node, facts, &state).map_err(stop_to_bound)
+        self.steps.system.history_after_step(node, facts, &state).map_err(error_to_bound)
     }
 
     /// Returns the properties that a global snapshot contradicts, given the history and the crashes
@@ -108,7 +105,7 @@ impl FairTables<'_> {
         match self.steps.system.contradictions(&words) {
             Ok(goals) => Ok(goals.to_vec()),
             Err(TransitionError::RuntimeError { .. }) => Ok(vec![FAILURE]),
-            Err(stop) => Err(stop_to_bound(stop)),
+            Err(error) => Err(error_to_bound(error)),
         }
     }
 

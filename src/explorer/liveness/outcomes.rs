@@ -17,12 +17,13 @@ mod replay;
 
 pub use replay::OutcomeReplayer;
 
-use super::ids::{List, OutcomeId};
+use super::ids::{List, OutcomeId, SliceSet};
 use super::judge::StemCoverage;
 use super::loops::{LoopEdge, LoopGraph};
 use super::tables::{FairTables, TableQuery};
 use crate::eval::store::FactId;
 use crate::reduction::ReductionBug;
+use crate::system::local::FactBounds;
 use crate::system::network::AddressedFact;
 use bytemuck::cast_slice;
 use dedalus::plant_bug;
@@ -152,7 +153,7 @@ fn has_exact_paths(tables: &FairTables<'_>, coverage: StemCoverage) -> bool {
     is_dropping_exact || tables.learned.dead.dropped_count() == 0
 }
 
-/// Returns the edges of a component, except for the steps of its node in which a fact is missing.
+/// Returns the edges of a component, except for the steps of `wanted.node` that lack `wanted.fact`.
 fn edges_preserving(
     tables: &FairTables<'_>,
     component: &[LoopEdge],
@@ -189,7 +190,7 @@ fn permanent_facts(
     let node = outputs[0].node;
     let sets: Vec<Vec<FactId>> =
         outputs.iter().map(|of_step| tables.steps.list(of_step.facts).to_vec()).collect();
-    let [intersection, union] = tables.steps.system.steps.common_facts(node, &sets);
+    let FactBounds { intersection, union } = tables.steps.system.steps.common_facts(node, &sets);
     for fact in union {
         if !intersection.contains(&fact) {
             flickering.push(LocatedFactId { node, fact });
@@ -264,7 +265,8 @@ impl OutcomeTable {
         let inputs: List<AddressedFact> =
             tables.ask(TableQuery::InputsTaken { adversary: provenance.adversary })?;
         let id = OutcomeId(self.rows.intern(&[cast_slice(outputs), &[inputs.0]].concat()));
-        if id.index() == self.count() {
+        let is_new = id.index() == self.count();
+        if is_new {
             self.provenance.push(provenance);
         }
         Ok(id)
@@ -284,13 +286,13 @@ impl OutcomeTable {
         }
 
         // Make each flickering fact permanent in turn, and go on with what still flickers then.
-        let mut seen = SeenComponents::default();
+        let mut seen = SliceSet::default();
         let mut stack = vec![(maximal, flickering)];
         while let Some((component, flickering)) = stack.pop() {
             for fact in flickering {
                 let edges = edges_preserving(tables, &component, fact);
                 for smaller in graph.fair_components(tables, &edges)? {
-                    if !seen.insert(&smaller) {
+                    if !seen.insert(&component_key(&smaller)) {
                         continue;
                     }
                     let still_flickering = self.add_outcome_of(tables, graph, &smaller)?;
@@ -380,17 +382,7 @@ impl OutcomeTable {
     }
 }
 
-/// A set of components.
-#[derive(Default)]
-struct SeenComponents(SliceInterner);
-
-impl SeenComponents {
-    /// Adds a component, and returns whether it is new.
-    fn insert(&mut self, component: &[LoopEdge]) -> bool {
-        let words: Vec<u32> =
-            component.iter().flat_map(|edge| [edge.from.0, edge.transition.0]).collect();
-        let count_before = self.0.len();
-        self.0.intern(&words);
-        self.0.len() > count_before
-    }
+/// Returns words that identify a component.
+fn component_key(component: &[LoopEdge]) -> Vec<u32> {
+    component.iter().flat_map(|edge| [edge.from.0, edge.transition.0]).collect()
 }

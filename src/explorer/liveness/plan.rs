@@ -24,15 +24,25 @@ use super::messages::MessageSource;
 use super::states::GlobalState;
 use super::stems::{StemMove, StoredStems};
 use super::steps::Steps;
-use super::symmetry::IDENTITY;
 use super::tables::{FairTables, TableAccess};
 use super::transitions::{Transition, TransitionKind};
+use crate::reduction::renaming::IDENTITY;
 use dedalus::program::NodeId;
 use rustc_hash::FxHashMap;
 use semantics::budget::Bound;
 
-/// The error with which finishing or executing a plan says that it finds no run for it.
-pub const INFEASIBLE: Bound = Bound::Copies;
+/// Why finishing or executing a plan has produced no run.
+pub enum PlanError {
+    /// We find no run that follows the plan.
+    Infeasible,
+    Limit(Bound),
+}
+
+impl From<Bound> for PlanError {
+    fn from(bound: Bound) -> Self {
+        PlanError::Limit(bound)
+    }
+}
 
 /// Each repetition of a free step can need several of an earlier one, so we give up after this
 /// many.
@@ -216,8 +226,9 @@ impl<'t, 'p> RunPlanner<'t, 'p> {
     }
 
     /// Returns the plan, with enough repetitions of free steps for all that it receives, and to
-    /// leave the copies of `stock` in flight. Fails with [`INFEASIBLE`] if that takes too many.
-    pub fn finish(self, stock: &[MessageId]) -> Result<Vec<PlannedStep>, Bound> {
+    /// leave the copies of `stock` in flight. Fails with [`PlanError::Infeasible`] if that takes
+    /// too many.
+    pub fn finish(self, stock: &[MessageId]) -> Result<Vec<PlannedStep>, PlanError> {
         let end = self.plan.len();
         let mut supply = Supply {
             steps: &self.tables.steps,
@@ -232,7 +243,7 @@ impl<'t, 'p> RunPlanner<'t, 'p> {
             }
         }
         for &message in stock {
-            if let Some(sender) = supply.claim_copy(message, end) {
+            if let CopySource::Repetition { sender } = supply.claim_copy(message, end) {
                 supply.add_repetition(sender)?;
             }
         }
@@ -240,7 +251,8 @@ impl<'t, 'p> RunPlanner<'t, 'p> {
     }
 }
 
-/// Calls [`TableAccess::saturate`], and returns the steps that it takes.
+/// Calls [`TableAccess::saturate`], and returns the steps that it takes. With an empty `saturated`,
+/// no node is skipped.
 fn plan_saturation(
     tables: &mut FairTables<'_>,
     state: &mut GlobalState,
@@ -260,6 +272,19 @@ fn plan_saturation(
     Ok(planned.collect())
 }
 
+/// Where a claimed copy comes from.
+enum CopySource {
+    /// It is no message on the network, so we do not count its copies.
+    TimerOrOffer,
+    AlreadySent,
+    /// The caller has to repeat the free step at this position.
+    Repetition {
+        sender: usize,
+    },
+    /// No step of the plan can send it, so executing the plan may fail.
+    Missing,
+}
+
 /// Matches each copy that a plan receives with an earlier step that sends it.
 struct Supply<'s, 'p> {
     steps: &'s Steps<'p>,
@@ -272,7 +297,7 @@ struct Supply<'s, 'p> {
 
 impl Supply<'_, '_> {
     /// Takes the step at a position once more, and likewise the free steps that this needs.
-    fn add_repetition(&mut self, position: usize) -> Result<(), Bound> {
+    fn add_repetition(&mut self, position: usize) -> Result<(), PlanError> {
         let steps = self.steps;
         let mut stack = vec![position];
         while let Some(position) = stack.pop() {
@@ -280,7 +305,7 @@ impl Supply<'_, '_> {
                 steps.budget.check()?;
             }
             if self.repetitions_left == 0 {
-                return Err(INFEASIBLE);
+                return Err(PlanError::Infeasible);
             }
             self.repetitions_left -= 1;
             self.plan[position].repetitions += 1;
@@ -292,7 +317,7 @@ impl Supply<'_, '_> {
             }
 
             for &message in steps.list(received) {
-                if let Some(sender) = self.claim_copy(message, position) {
+                if let CopySource::Repetition { sender } = self.claim_copy(message, position) {
                     stack.push(sender);
                 }
             }
@@ -300,12 +325,11 @@ impl Supply<'_, '_> {
         Ok(())
     }
 
-    /// Claims a copy for the step at the position `receiver`. If none is left but a free step can
-    /// send another, returns the position of that step, which the caller has to repeat.
-    fn claim_copy(&mut self, message: MessageId, receiver: usize) -> Option<usize> {
+    /// Claims a copy for the step at the position `receiver`.
+    fn claim_copy(&mut self, message: MessageId, receiver: usize) -> CopySource {
         let Supply { steps, plan, unclaimed, .. } = self;
         if steps.message(message).source != MessageSource::Network {
-            return None;
+            return CopySource::TimerOrOffer;
         }
 
         let mut senders =
@@ -315,12 +339,14 @@ impl Supply<'_, '_> {
                 && *copies > 0
             {
                 *copies -= 1;
-                return None;
+                return CopySource::AlreadySent;
             }
         }
 
-        let sender = senders.find(|&position| plan[position].is_repeatable)?;
+        let Some(sender) = senders.find(|&position| plan[position].is_repeatable) else {
+            return CopySource::Missing;
+        };
         *unclaimed.entry((message, sender)).or_default() -= 1;
-        Some(sender)
+        CopySource::Repetition { sender }
     }
 }

@@ -114,8 +114,8 @@ impl FairTables<'_> {
     }
 
     /// Looks at the cyclic steps of a component that consume a message, or at all of them if no
-    /// message is given. Returns the messages that each of them sends, or `None` if there is no
-    /// step.
+    /// message is given. Returns the messages that all these steps send, or `None` if there is no
+    /// such step.
     pub fn certainly_sent(
         &mut self,
         component: u32,

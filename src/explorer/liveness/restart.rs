@@ -128,7 +128,7 @@ impl FairSearch<'_> {
 
         let mut initial = tables.initial_state()?;
         let mut words = Vec::new();
-        TableAccess::Write(tables).saturate(&mut initial, &mut Vec::new())?;
+        TableAccess::Write(tables).saturate_all_nodes(&mut initial)?;
         TableAccess::Write(tables).pack(&initial, StemMove::default(), &mut words)?;
         self.cover = CoverSearch::new(&self.stems, words);
 
@@ -169,6 +169,7 @@ impl FairSearch<'_> {
             self.judge_partial_search(store)?;
         }
 
+        // Either restart below runs the warm-up, unless an earlier start has.
         self.control.needs_warm_up = true;
         if !self.control.uses_symmetry && self.symmetry_pays() {
             self.control.uses_symmetry = true;

@@ -1,12 +1,13 @@
 //! Global states, and what a transition of one node does to them.
 
 use super::configurations::{Configuration, SendMode};
-use super::faults::{FaultVariant, INITIAL_ADVERSARY};
+use super::faults::FaultVariant;
 use super::ids::{ConfigurationId, MessageId, TransitionId};
 use super::messages::{Mail, MessagesTo};
 use super::needs_reference_search;
 use super::tables::{FairTables, TableAccess, TableQuery};
 use super::transitions::{Transition, TransitionKind};
+use crate::system::asynchronous::adversary::INITIAL_ADVERSARY_STATE;
 use crate::system::asynchronous::profile::{SampledFact, SampledState};
 use dedalus::program::NodeId;
 use search::system::{OMEGA, TransitionError};
@@ -25,8 +26,8 @@ pub struct GlobalState {
 
 /// Converts an error outside the table of steps, such as that of a history rule, into a limit. We
 /// cannot build a run for such an error, so we leave it to the reference search.
-pub fn stop_to_bound(stop: TransitionError) -> Bound {
-    match stop {
+pub fn error_to_bound(error: TransitionError) -> Bound {
+    match error {
         TransitionError::Bound(bound @ (Bound::Time | Bound::Memory | Bound::Interrupt)) => bound,
         _ => needs_reference_search("computing a snapshot, the history or the faults has failed"),
     }
@@ -36,17 +37,17 @@ impl FairTables<'_> {
     /// Returns the initial state, before any free step (one that can repeat at will, such as a
     /// retry).
     pub fn initial_state(&mut self) -> Result<GlobalState, Bound> {
-        let counters = self.counters_left(INITIAL_ADVERSARY);
+        let counters = self.counters_left(INITIAL_ADVERSARY_STATE);
         let mut nodes = Vec::new();
         for node in NodeId::range(self.node_count) {
             let local = self.steps.initial_local(node);
             let mut configuration = Configuration { local, counters, ..Configuration::default() };
             if self.tests_every_snapshot {
-                configuration.snapshot = self.steps.idle_snapshot(local).map_err(stop_to_bound)?;
+                configuration.snapshot = self.steps.idle_snapshot(local).map_err(error_to_bound)?;
             }
             nodes.push(self.intern_configuration(configuration));
         }
-        Ok(GlobalState { nodes, history: 0, adversary: INITIAL_ADVERSARY })
+        Ok(GlobalState { nodes, history: 0, adversary: INITIAL_ADVERSARY_STATE })
     }
 
     /// Returns whether each node has the same local state in two lists of configurations.
@@ -145,7 +146,8 @@ impl TableAccess<'_, '_> {
         sending: SendMode,
     ) -> Result<(), Bound> {
         let step = self.transition(transition).step;
-        let variant = self.variant(state, step, FaultVariant::FAULTLESS)?.unwrap_or_default();
+        let variant = self.variant(state, step, FaultVariant::FAULTLESS_INDEX)?;
+        let variant = variant.expect("internal error: a step without its faultless variant");
         self.take_transition(state, transition, variant, sending)
     }
 }

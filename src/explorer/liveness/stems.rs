@@ -24,12 +24,12 @@
 //! can receive both even if no real run sends both, which is why counterexamples need a replay.
 
 use super::configurations::{Configuration, Precision};
-use super::faults::INITIAL_ADVERSARY;
 use super::ids::{ConfigurationId, GoalIndex, List, MessageId, StemStateId, TransitionId};
 use super::observers::ObserverView;
 use super::states::GlobalState;
 use super::tables::{FairTables, TableAccess, TableQuery};
 use crate::reduction::ReductionBug;
+use crate::system::asynchronous::adversary::INITIAL_ADVERSARY_STATE;
 use crate::system::network::AddressedFact;
 use bytemuck::{Pod, Zeroable, cast, cast_slice, cast_slice_mut};
 use dedalus::plant_bug;
@@ -115,7 +115,7 @@ impl TableAccess<'_, '_> {
         words: &mut Vec<u32>,
     ) -> Result<(), Bound> {
         let GlobalState { history, adversary, .. } = *state;
-        let inputs = if adversary == INITIAL_ADVERSARY {
+        let inputs = if adversary == INITIAL_ADVERSARY_STATE {
             List::EMPTY
         } else {
             self.ask(TableQuery::InputsTaken { adversary })?

@@ -12,7 +12,7 @@ mod evaluation;
 
 use super::FairSearchOptions;
 use super::counters::CounterSet;
-use super::ids::{GoalIndex, List, LocalRef, MessageId, SnapshotWord, StepId, relation_index};
+use super::ids::{GoalIndex, List, LocalRef, MessageId, SnapshotWord, StepId};
 use super::messages::{IncomingChannel, Mail, MessageInfo, MessageSource};
 use super::monotonicity::{RelationTreatment, is_additive, treatments};
 use crate::eval::store::FactId;
@@ -198,7 +198,7 @@ impl<'p> Steps<'p> {
     }
 
     pub fn treatment(&self, fact: FactId) -> RelationTreatment {
-        self.treatments[relation_index(self.fact(fact).relation)]
+        self.treatments[self.fact(fact).relation]
     }
 }
 
@@ -352,7 +352,8 @@ impl Steps<'_> {
         step.is_known = true;
         known.push(id);
         locals[step.from].known_steps.push(id);
-        if locals[step.effect.to].height == 0 {
+        let has_no_height_yet = locals[step.effect.to].height == 0;
+        if has_no_height_yet {
             locals[step.effect.to].height = locals[step.from].height + 1;
         }
     }

@@ -33,7 +33,7 @@ use super::tables::{FairTables, TableAccess};
 use crate::Inline;
 use crate::eval::store::FactId;
 use crate::reduction::ReductionBug;
-use crate::reduction::renaming::{Renaming, RenamingScratch};
+use crate::reduction::renaming::{IDENTITY, ImageKey, Renaming, RenamingScratch};
 use crate::system::asynchronous::parts::{Parts, StateItem, StatePart};
 use crate::system::local::LocalId;
 use bytemuck::Pod;
@@ -41,9 +41,6 @@ use dedalus::plant_bug;
 use dedalus::program::{Fact, NodeId, Program, Value};
 use search::words::number;
 use semantics::budget::Bound;
-
-/// The number of the permutation that renames nothing.
-pub const IDENTITY: u32 = 0;
 
 /// Applies one permutation to the entries of the tables.
 #[derive(Clone, Copy)]
@@ -249,7 +246,7 @@ impl FairTables<'_> {
     /// Returns the image of the word at a position of a state.
     fn renamed_word(&mut self, permutation: u32, position: usize, word: u32) -> u32 {
         self.with_renaming(|tables, renaming| {
-            renaming.image(tables, [permutation, number(position), word])
+            renaming.image(tables, ImageKey { permutation, position: number(position), word })
         })
     }
 

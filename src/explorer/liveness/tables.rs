@@ -4,6 +4,10 @@
 //! before. So threads first expand states in parallel, as far as the memoized answers go. One
 //! thread then computes the missing answers in the order of the states, which keeps all identifiers
 //! independent of the number of threads. [`TableAccess`] lets both passes share their code.
+//!
+//! A *configuration* is the local state of one node with the messages in flight to it, and *mail*
+//! is a set of messages, grouped by addressee. A local step is *known* once the search has found it
+//! possible.
 
 use super::FairSearchOptions;
 use super::configurations::{Configuration, ConfigurationEntry, Precision, SendMode};
@@ -34,31 +38,49 @@ const WORK_PER_BUDGET_CHECK: usize = 256;
 /// is interned as a list with one member.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub enum TableQuery {
+    /// What a node can do after steps that no other node notices.
     ClosureSummary { configuration: ConfigurationId },
+    /// The steps that the search takes at once, such as retries.
     Saturation { configuration: ConfigurationId },
+    /// A configuration after messages were sent to it.
     WithMessages { configuration: ConfigurationId, messages: List<MessageId>, sending: SendMode },
+    /// A configuration after a limit on restarts or inputs was used up.
     WithCounters { configuration: ConfigurationId, counters: CounterSet },
+    /// A configuration after its node has crashed.
     AfterCrash { configuration: ConfigurationId },
+    /// The ways in which faults can strike a step.
     FaultVariants { adversary: u32, step: StepId },
+    /// The inputs of a run so far.
     InputsTaken { adversary: u32 },
+    /// The facts of the `history` relations after a step.
     HistoryAfter { step: StepId, history: u32, adversary: u32 },
+    /// The messages in a buffer that can arrive while `withheld` does not.
     AvailableMessages { configuration: ConfigurationId, withheld: Option<MessageId> },
+    /// The union of two sets.
     Union(List<MessageId>, List<MessageId>),
 
+    /// Whether a node has to take a step that others notice before it can enter a loop.
     MustMove { configuration: ConfigurationId },
+    /// The configurations in which a node can enter a loop without such a step.
     RestPoints { configuration: ConfigurationId },
+    /// What a node always sends when it consumes a message in a loop.
     CertainlySent { component: u32, consumed: Option<MessageId> },
+    /// Whether a node can stay in a loop while it is sent these messages.
     LoopCanConsume { local: LocalRef, counters: CounterSet, messages: List<MessageId> },
+    /// What a node can send in the future if it may receive these messages.
     PossibleMail { local: LocalRef, counters: CounterSet, available: List<MessageId> },
+    /// What a node can send in the future, whatever it receives.
     AllKnownMail { node: NodeId, clock: u32 },
+    /// Whether it matters to a node that these messages are sent to it.
     IsAffectedBy { configuration: ConfigurationId, messages: List<MessageId> },
+    /// The deliveries that partial-order reduction may try to put before all other steps.
     EagerCandidates { configuration: ConfigurationId },
+    /// What a node's other steps send, provided that such a delivery commutes with them.
     MailIfCommuting(Commutation),
 }
 
 impl TableQuery {
-    /// Returns whether the answer has to be computed again when more steps are known, that is, when
-    /// the search has found more local steps to be possible.
+    /// Returns whether the answer has to be computed again when more steps are known.
     fn is_guess(&self) -> bool {
         match self {
             Self::ClosureSummary { .. }
@@ -107,7 +129,7 @@ pub struct SearchMemory {
     pub precision: Precision,
     /// See [`super::symmetry::orbits`].
     pub uses_orbits: bool,
-    /// The number of known steps that [`FairTables::learn_images`] has dealt with.
+    /// The symmetric images of the first this many known steps are known too.
     pub renamed_steps: usize,
     pub dead: DeadGuesses,
     pub cycles: CycleAnalysis,
@@ -118,7 +140,8 @@ pub struct SearchMemory {
     /// For each node, whether it has got an early fact: a message that is stored as soon as it is
     /// sent.
     pub has_early_facts: Vec<bool>,
-    /// For each node, the number of steps that [`FairTables::mail_if_commuting`] has made known.
+    /// For each node, the number of steps that became known in a test of whether steps commute, and
+    /// not because the search took them.
     pub commuted_steps: Vec<usize>,
     /// The work so far, which counts against `--max-transitions`. A unit is the computation of one
     /// [`Transition`], or something of similar cost.

@@ -70,7 +70,8 @@ impl FairTables<'_> {
                 transition,
                 SendMode::InStem,
             )?;
-            if self.steps.table.known.len() > known_before {
+            let has_discovered_step = self.steps.table.known.len() > known_before;
+            if has_discovered_step {
                 last_discovery = time;
             }
         }

@@ -13,7 +13,7 @@ use super::faults::FaultVariant;
 use super::ids::{GoalIndex, MessageId, StemStateId};
 use super::loops::{LoopEdge, LoopGraph};
 use super::needs_reference_search;
-use super::plan::{INFEASIBLE, RunPlanner};
+use super::plan::{PlanError, RunPlanner};
 use super::stems::StoredStems;
 use super::steps::FAILURE;
 use super::tables::FairTables;
@@ -23,12 +23,12 @@ use dedalus::schedule::Schedule;
 use semantics::budget::{Bound, Budget};
 use semantics::violation::{failing_step, violating_part};
 
-/// Turns the error [`INFEASIBLE`] into `None`.
-fn if_feasible<T>(result: Result<T, Bound>) -> Result<Option<T>, Bound> {
+/// Turns the error [`PlanError::Infeasible`] into `None`.
+fn if_feasible<T>(result: Result<T, PlanError>) -> Result<Option<T>, Bound> {
     match result {
         Ok(value) => Ok(Some(value)),
-        Err(INFEASIBLE) => Ok(None),
-        Err(bound) => Err(bound),
+        Err(PlanError::Infeasible) => Ok(None),
+        Err(PlanError::Limit(bound)) => Err(bound),
     }
 }
 
@@ -55,7 +55,7 @@ pub fn confirm_violation(
 }
 
 /// Returns a finite run for a goal that is violated in a state, or after steps from there that no
-/// other node notices.
+/// other node notices. Returns `None` if one of the three stages fails.
 pub fn finite_run(
     tables: &mut FairTables<'_>,
     stems: &mut StoredStems<'_>,

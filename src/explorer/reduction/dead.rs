@@ -251,8 +251,8 @@ impl DeadMessages {
     /// search for them is depth first, and caches its result for the local states on the way.
     fn is_dead(&mut self, steps: &mut LocalSteps, message: PendingMessage) -> Result<bool, Bound> {
         self.traversal += 1;
-        let visited = Status::Ignored { traversal: self.traversal };
-        let dead = Status::Dead { epoch: self.epoch };
+        let visited_in_this_call = Status::Ignored { traversal: self.traversal };
+        let dead_in_this_epoch = Status::Dead { epoch: self.epoch };
         let message_in = |local| PendingMessage { local, ..message };
 
         let mut stack: Vec<Frame> = Vec::new();
@@ -268,10 +268,10 @@ impl DeadMessages {
                     }
                     return Ok(false);
                 }
-                if status == visited {
+                if status == visited_in_this_call {
                     note_cycle(&mut stack);
-                } else if status != dead {
-                    self.statuses.insert(message_in(local), visited);
+                } else if status != dead_in_this_epoch {
+                    self.statuses.insert(message_in(local), visited_in_this_call);
                     stack.push(Frame { local, next_successor: 0, reaches_cycle: false });
                 }
             }
@@ -285,12 +285,12 @@ impl DeadMessages {
                 undecided.push(frame.local);
                 note_cycle(&mut stack);
             } else {
-                self.statuses.insert(message_in(frame.local), dead);
+                self.statuses.insert(message_in(frame.local), dead_in_this_epoch);
             }
         }
 
         for local in undecided {
-            self.statuses.insert(message_in(local), dead);
+            self.statuses.insert(message_in(local), dead_in_this_epoch);
         }
         Ok(true)
     }
@@ -320,9 +320,8 @@ impl DeadMessages {
 
     /// Whether delivering the message has the same result as the idle step.
     fn is_ignored(&self, steps: &mut LocalSteps, message: PendingMessage) -> bool {
-        const EMPTY_INBOX: u32 = 0;
         let PendingMessage { node, local, fact } = message;
-        let idle = steps.step(node, local, EMPTY_INBOX, &[]);
+        let idle = steps.idle_step(node, local);
         let delivery = steps.step_uncached(node, local, &[fact]);
 
         // Perhaps no run takes these steps, so a runtime error in them must not be reported.

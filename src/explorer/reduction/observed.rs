@@ -59,23 +59,14 @@ impl ObserverPolarities {
 
         let rules = relevant_rules(program);
         let are_signs_unreliable = rules.iter().any(|rule| obscures_polarity(program, rule));
-        let mut note_read = |relation: RelationId, read: Polarity| {
-            let polarity = &mut by_relation[relation];
-            polarity.positive |= read.positive;
-            polarity.negative |= read.negative;
-        };
         for rule in rules {
             for atom in &rule.positive {
-                note_read(
-                    atom.relation,
-                    Polarity { positive: true, negative: are_signs_unreliable },
-                );
+                by_relation[atom.relation].positive = true;
+                by_relation[atom.relation].negative |= are_signs_unreliable;
             }
             for atom in &rule.negative {
-                note_read(
-                    atom.relation,
-                    Polarity { positive: are_signs_unreliable, negative: true },
-                );
+                by_relation[atom.relation].negative = true;
+                by_relation[atom.relation].positive |= are_signs_unreliable;
             }
         }
         Some(ObserverPolarities { by_relation })

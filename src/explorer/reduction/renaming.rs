@@ -25,7 +25,6 @@ use crate::system::asynchronous::parts::{Parts, StatePart};
 use crate::system::local::LocalId;
 use dedalus::program::{Fact, NodeId, Program, Value};
 use rustc_hash::FxHashMap;
-use search::sorting::SharedSort;
 use search::words::{growth_of, map_growth, number};
 use std::ops::Range;
 
@@ -39,9 +38,9 @@ pub const IDENTITY: u32 = 0;
 /// the number of one part of the state, such as a local state or a buffer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub struct ImageKey {
-    permutation: u32,
-    position: u32,
-    word: u32,
+    pub permutation: u32,
+    pub position: u32,
+    pub word: u32,
 }
 
 /// An entry of the tables that [`Renaming::compute`] has to add before a state can be renamed.
@@ -216,16 +215,12 @@ impl Renaming {
     ) -> LocalId {
         // A state begins with a local state and a buffer for each node.
         let position = 2 * node.0;
-        LocalId(self.image(system, [permutation, position, local.0]))
+        LocalId(self.image(system, ImageKey { permutation, position, word: local.0 }))
     }
 
     /// Returns the image under a permutation of the word at a position of a state, and caches it.
-    pub fn image(
-        &mut self,
-        system: &mut dyn Parts,
-        [permutation, position, word]: [u32; 3],
-    ) -> u32 {
-        let key = ImageKey { permutation, position, word };
+    pub fn image(&mut self, system: &mut dyn Parts, key: ImageKey) -> u32 {
+        let ImageKey { permutation, position, word } = key;
         if let Some(&image) = self.images.get(&key) {
             return image;
         }
@@ -317,8 +312,8 @@ impl Renaming {
                 cache[word] = Some(shares);
             }
             RenamingMiss::Permutation(values) => self.add_permutation(system.program(), values),
-            RenamingMiss::Image(ImageKey { permutation, position, word }) => {
-                self.image(system, [permutation, position, word]);
+            RenamingMiss::Image(key) => {
+                self.image(system, key);
             }
         }
     }
@@ -327,8 +322,9 @@ impl Renaming {
 /// Cuts the classes down to [`MAX_VALUES`] in all, which is sound because any part of a class is
 /// symmetric too. Classes of nodes come first, because their symmetry saves the most.
 fn limit_classes(program: &Program, classes: &[Vec<Value>]) -> Vec<Vec<Value>> {
-    let mut classes = classes.to_vec();
-    classes.shared_sort_by_key(|class| program.node_of(class[0]).is_none());
+    let (of_nodes, others): (Vec<_>, Vec<_>) =
+        classes.iter().cloned().partition(|class| program.node_of(class[0]).is_some());
+    let mut classes = [of_nodes, others].concat();
 
     let mut remaining = MAX_VALUES;
     for class in &mut classes {

@@ -221,7 +221,7 @@ fn analyze(program: &Program, mutation: Option<ReductionBug>) -> Symmetries {
     candidates.retain(|class| class.len() > 1);
 
     // If there are too many classes, prefer those of nodes, and then the large ones.
-    candidates.shared_sort_by_key(|class| (!has_nodes(class), Reverse(class.len())));
+    candidates.shared_sort_by_key(|class| Reverse((has_nodes(class), class.len())));
     candidates.truncate(abstract_value::MAX_CLASSES);
 
     // Condition 3 removes whole classes.
@@ -233,6 +233,7 @@ fn analyze(program: &Program, mutation: Option<ReductionBug>) -> Symmetries {
             Some(AsymmetricUse { difference, span }) if has_nodes(&class) => {
                 obstacles.push(SymmetryObstacle { nodes: class, difference, span });
             }
+            // Obstacles are only reported for nodes.
             Some(_) => {}
         }
     }

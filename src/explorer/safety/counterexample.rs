@@ -17,7 +17,7 @@ use crate::eval::store::FactId;
 use crate::reduction::names::ValuePermutation;
 use crate::reduction::renaming::RenamingScratch;
 use crate::system::asynchronous::buffer;
-use dedalus::program::{LocatedFact, NodeId, Value};
+use dedalus::program::{LocatedFact, NodeId};
 use dedalus::schedule::{Delivered, Schedule, ScheduledStep};
 use search::cover::{CoverSearch, MonotoneSystem as _};
 use search::sorting::InsertAll;
@@ -48,7 +48,7 @@ pub fn build(
         move_system,
         cover,
         states,
-        permutation: ValuePermutation { program, images: BTreeMap::new() },
+        to_run_names: ValuePermutation { program, images: BTreeMap::new() },
         reversed_steps: Vec::new(),
         needed_copies: BTreeMap::new(),
         loop_depth: 0,
@@ -66,7 +66,7 @@ struct RunBuilder<'b, 'p> {
     cover: &'b CoverSearch,
     states: &'b FetchedStates,
     /// Maps the names in the state that the builder has reached to the names in the run.
-    permutation: ValuePermutation<'p>,
+    to_run_names: ValuePermutation<'p>,
     /// The end of the run, last step first.
     reversed_steps: Vec<ScheduledStep>,
     /// How many copies of each message must be in flight before these steps.
@@ -157,7 +157,8 @@ impl<'b> RunBuilder<'b, '_> {
     /// Prepends the path from an ancestor to `state`.
     ///
     /// Of the accelerated loops that end in `state` itself, only those that begin in `loop_starts`
-    /// may be repeated. This must be a prefix of [`CoverSearch::loops`].
+    /// may be repeated, so that no loop is unrolled within itself. `loop_starts` must be a prefix
+    /// of [`CoverSearch::loops`].
     fn prepend_path(
         &mut self,
         ancestor: u32,
@@ -209,12 +210,15 @@ impl<'b> RunBuilder<'b, '_> {
         })
     }
 
-    /// Makes the steps that are prepended from now on pass through this permutation first.
+    /// Updates `to_run_names` as the builder goes back past a renaming by the search.
     fn rename_earlier_steps(&mut self, permutation: u32) {
         let Some(renaming) = &self.move_system.node_states.renaming else { return };
-        let with_image =
-            |&value: &Value| (value, self.permutation.value(renaming.value(permutation, value)));
-        self.permutation.images = renaming.values().iter().map(with_image).insert_all();
+        let mut images = BTreeMap::new();
+        for &earlier_name in renaming.values() {
+            let later_name = renaming.value(permutation, earlier_name);
+            images.insert(earlier_name, self.to_run_names.value(later_name));
+        }
+        self.to_run_names.images = images;
     }
 
     /// Repeats the loops from `loop_starts` to `state` until they have sent enough copies for the
@@ -233,23 +237,35 @@ impl<'b> RunBuilder<'b, '_> {
         }
 
         for (index, acceleration) in accelerations.iter().enumerate().rev() {
+            // Each repetition sends copies, which lowers `needed_copies`.
             while self.needs_repetition(acceleration) {
-                if self.loop_depth >= MAX_DEPTH || self.reversed_steps.len() >= MAX_STEPS {
-                    return Err(Bound::Copies.into());
-                }
-                // This loop may in turn need copies from the loops that were accelerated before it.
-                self.loop_depth += 1;
-                self.prepend_path(loop_starts[index], state, &loop_starts[..index])?;
-                self.loop_depth -= 1;
+                self.prepend_repetition(loop_starts[index], state, &loop_starts[..index])?;
             }
         }
+        Ok(())
+    }
+
+    /// Prepends one repetition of the loop from `start` to `end`. It may in turn need copies from
+    /// the loops to `end` that were accelerated before it, which begin in `earlier_starts`.
+    fn prepend_repetition(
+        &mut self,
+        start: u32,
+        end: u32,
+        earlier_starts: &'b [u32],
+    ) -> Result<(), TransitionError> {
+        if self.loop_depth >= MAX_DEPTH || self.reversed_steps.len() >= MAX_STEPS {
+            return Err(Bound::Copies.into());
+        }
+        self.loop_depth += 1;
+        self.prepend_path(start, end, earlier_starts)?;
+        self.loop_depth -= 1;
         Ok(())
     }
 
     /// Whether the rest of the run needs more copies of an accelerated message than there were
     /// before the acceleration.
     fn needs_repetition(&self, acceleration: &Acceleration) -> bool {
-        let steps = self.move_system.node_states.system.local_steps();
+        let steps = &self.move_system.node_states.system.steps;
         let mut lacks_copies = false;
         for node in NodeId::range(self.move_system.node_count) {
             let available = self.copies_in_flight(&acceleration.before, node);
@@ -257,9 +273,9 @@ impl<'b> RunBuilder<'b, '_> {
                 if copies != OMEGA {
                     continue;
                 }
-                let message = self.permutation.located(node, steps.fact(fact));
-                // `None` is less than every count.
-                if self.needed_copies.get(&message) > available.get(&fact) {
+                let message = self.to_run_names.located(node, steps.fact(fact));
+                let needed = self.needed_copies.get(&message).copied().unwrap_or(0);
+                if needed > available[&fact] {
                     lacks_copies = true;
                 }
             }
@@ -324,7 +340,7 @@ impl<'b> RunBuilder<'b, '_> {
         choice: TransitionChoice,
     ) -> Result<(), TransitionError> {
         for (to, fact) in self.move_system.node_states.system.sent_copies(state, choice)? {
-            let message = self.permutation.located(to, &fact);
+            let message = self.to_run_names.located(to, &fact);
             if let Some(needed) = self.needed_copies.get_mut(&message) {
                 *needed = needed.saturating_sub(1);
             }
@@ -345,7 +361,7 @@ impl<'b> RunBuilder<'b, '_> {
         }
         let step =
             ScheduledStep::new(choice.node, deliveries).with_input(input).with_faults(faults);
-        let step = self.permutation.step(step);
+        let step = self.to_run_names.step(step);
 
         for delivered in &step.deliver {
             let message = LocatedFact { node: step.node, fact: delivered.fact.clone() };

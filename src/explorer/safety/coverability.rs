@@ -54,13 +54,9 @@ impl MonotoneSystem for MoveSystem<'_> {
     }
 
     fn try_expand(&self, state: &[u32], expansion: &mut Expansion) -> bool {
-        if self
-            .add_successors(state, &mut expansion.successors, &mut RenamingScratch::default())
-            .is_err()
-        {
-            return false;
-        }
-        self.find_violations(state, &mut expansion.violated).is_ok()
+        let mut scratch = RenamingScratch::default();
+        self.add_successors(state, &mut expansion.successors, &mut scratch).is_ok()
+            && self.find_violations(state, &mut expansion.violated).is_ok()
     }
 
     fn words(&self) -> Vec<WordOrder> {

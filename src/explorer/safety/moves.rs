@@ -66,6 +66,10 @@ const MAX_NODE_STATES: usize = 1 << 10;
 /// combinations.
 const MAX_COMBINATIONS: usize = 1 << 15;
 
+/// The resulting limit on the snapshots of one node stays within these bounds.
+const MIN_SNAPSHOT_LIMIT: usize = 2;
+const MAX_SNAPSHOT_LIMIT: usize = MAX_NODE_STATES / 4;
+
 /// The number of new node states between two checks of the limits.
 const NODE_STATES_BETWEEN_CHECKS: usize = 16;
 
@@ -114,14 +118,17 @@ impl MoveTable {
             let combinations = snapshots_per_node.checked_pow(program.nodes.len() as u32);
             combinations.is_some_and(|combinations| combinations <= MAX_COMBINATIONS)
         };
-        let candidates = 2..=MAX_NODE_STATES / 4;
+        let max_walked_snapshots = (MIN_SNAPSHOT_LIMIT..=MAX_SNAPSHOT_LIMIT)
+            .take_while(has_few_combinations)
+            .last()
+            .unwrap_or(MIN_SNAPSHOT_LIMIT);
         MoveTable {
             last_steps: Vec::new(),
             polarities: ObserverPolarities::new(program),
             maximal_snapshots: FxHashMap::default(),
             last_walk: 0,
             walked_snapshots: Vec::new(),
-            max_walked_snapshots: candidates.take_while(has_few_combinations).last().unwrap_or(2),
+            max_walked_snapshots,
         }
     }
 
@@ -136,7 +143,7 @@ impl MoveTable {
 impl NodeStates<'_> {
     /// Computes the moves of a node state, and stores its [`MoveSummary`].
     pub fn summarize(&mut self, node_state: NodeState) -> Result<(), TransitionError> {
-        self.check_limits(0)?;
+        self.check_limits()?;
         let start = self.intern(node_state);
         let visits = self.walk_silent_paths(start)?;
 
@@ -174,7 +181,7 @@ impl NodeStates<'_> {
         while let Some(&SilentVisit { node_state, .. }) = visits.get(expanded) {
             if self.entries[node_state].steps.is_none() {
                 if node_state.index().is_multiple_of(NODE_STATES_BETWEEN_CHECKS) {
-                    self.check_limits(0)?;
+                    self.check_limits()?;
                 }
                 self.list_steps(node_state)?;
             }
@@ -264,16 +271,16 @@ impl NodeStates<'_> {
             let later_snapshots = self.maximal_walked_snapshots();
             let later_snapshots = self.lists.get(later_snapshots);
 
-            let is_redundant = |rival: &NodeStep| {
-                if !self.was_walked(rival.to) {
+            let is_redundant = |other: &NodeStep| {
+                if !self.was_walked(other.to) {
                     return false;
                 }
                 plant_bug!(self.mutation, ReductionBug::MoveUnseen, return true);
-                self.subsumes(step.snapshot, rival.snapshot)
-                    || self.any_subsumes(later_snapshots, rival.snapshot)
+                self.subsumes(step.snapshot, other.snapshot)
+                    || self.any_subsumes(later_snapshots, other.snapshot)
             };
-            remaining.retain(|rival| !is_redundant(rival));
-            kept.retain(|rival| !is_redundant(rival));
+            remaining.retain(|other| !is_redundant(other));
+            kept.retain(|other| !is_redundant(other));
 
             if self.any_subsumes(later_snapshots, step.snapshot) {
                 step.snapshot = NO_SNAPSHOT;
@@ -327,10 +334,9 @@ impl NodeStates<'_> {
         }
         let Some(polarities) = &self.moves.polarities else { return false };
 
-        // A snapshot is the number of its set of facts plus 1, which leaves 0 for `NO_SNAPSHOT`.
-        let steps = self.system.local_steps();
-        let stronger = steps.observed_set(stronger - 1);
-        let weaker = steps.observed_set(weaker - 1);
+        let steps = &self.system.steps;
+        let stronger = steps.snapshot_facts(stronger);
+        let weaker = steps.snapshot_facts(weaker);
         let subsumes = polarities.subsumes(stronger, weaker, |fact| steps.fact(fact).relation);
         plant_bug!(
             self.mutation,

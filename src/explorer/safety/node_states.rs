@@ -5,10 +5,12 @@
 //! keeps track of faults, inputs and `drift`. Many global states share a node state, so its steps
 //! are listed only once. [`super::moves`] then merges them into the transitions of the search.
 
+use super::NEEDS_FALLBACK;
 use super::moves::{MoveSummary, MoveTable};
 use crate::reduction::ReductionBug;
 use crate::reduction::dead::{DeadMessages, LocalEdge};
 use crate::reduction::renaming::Renaming;
+use crate::system::asynchronous::adversary::NO_INJECTIONS;
 use crate::system::asynchronous::parts::{Parts as _, StatePart};
 use crate::system::asynchronous::{AsynchronousSystem, buffer, local, set_buffer, set_local};
 use crate::system::local::LocalId;
@@ -173,8 +175,7 @@ impl<'p> NodeStates<'p> {
             first_snapshot: index_of(StatePart::Snapshot(NodeId(0))),
         };
 
-        let mut lists = SliceInterner::default();
-        lists.intern(&[]);
+        let lists = SliceInterner::starting_with(&[]);
         NodeStates {
             moves: MoveTable::new(system.program()),
             system,
@@ -211,12 +212,16 @@ impl<'p> NodeStates<'p> {
             + growth_of(&self.moves.last_steps)
     }
 
+    pub fn check_limits(&self) -> Result<(), Bound> {
+        self.check_limits_with(0)
+    }
+
     /// Checks the limits, counting `pending_work` that has not been added to [`Self::work`] yet.
     ///
     /// The limits on states and transitions apply here too, because an unreduced search would have
     /// at least a state for each node state of a node, and about a transition for each unit of
     /// work.
-    pub fn check_limits(&self, pending_work: usize) -> Result<(), Bound> {
+    pub fn check_limits_with(&self, pending_work: usize) -> Result<(), Bound> {
         if self.entries.len() > self.budget.max_states.saturating_mul(self.system.nodes()) {
             return Err(Bound::States);
         }
@@ -337,10 +342,11 @@ impl<'p> NodeStates<'p> {
         let node = self.entries[id].node_state.node;
         let mut choices = Vec::new();
         match self.system.add_choices(&isolated, node, &mut choices) {
+            // No channel can overflow, because this search caps no counts.
             Ok(_) => Ok((isolated, choices)),
-            // There are more than `MAX_BATCHES`, so the program needs another algorithm.
-            Err(TransitionError::Bound(Bound::Transitions)) => Err(Bound::Copies.into()),
-            Err(stop) => Err(stop),
+            // There are more than `MAX_BATCHES`.
+            Err(TransitionError::Bound(Bound::Transitions)) => Err(NEEDS_FALLBACK),
+            Err(error) => Err(error),
         }
     }
 
@@ -375,7 +381,7 @@ impl<'p> NodeStates<'p> {
         let mut sent = Vec::new();
         for (index, &choice) in choices.iter().enumerate() {
             if (index + 1).is_multiple_of(WORK_BETWEEN_CHECKS) {
-                self.check_limits(index)?;
+                self.check_limits_with(index)?;
             }
             // A delivery without effect is covered by the idle step, which leaves more messages in
             // flight and can have the same faults.
@@ -430,7 +436,7 @@ impl<'p> NodeStates<'p> {
         plant_bug!(
             self.mutation,
             ReductionBug::DeadAfterRestart,
-            may_revive = may_revive && choice.injections == 0
+            may_revive = may_revive && choice.injections == NO_INJECTIONS
         );
         if may_revive {
             self.note_step(LocalEdge { node, from: before.local, to: after.local });
@@ -491,7 +497,7 @@ impl<'p> NodeStates<'p> {
         if self.system.is_ordered()
             && self.system.traffic().max_finite_count(buffer) > MAX_ORDERED_COPIES
         {
-            return Err(Bound::Copies.into());
+            return Err(NEEDS_FALLBACK);
         }
         Ok(buffer)
     }

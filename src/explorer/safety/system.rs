@@ -11,6 +11,7 @@
 //! a [`TableMiss`] if an entry is absent. A single thread then fills it in and tries again
 //! ([`MoveSystem::retry`]), which keeps the search deterministic.
 
+use super::NEEDS_FALLBACK;
 use super::moves::MoveSummary;
 use super::node_states::{
     NO_SNAPSHOT, NodeState, NodeStates, NodeStep, OutgoingMessages, RUNTIME_ERROR,
@@ -25,7 +26,6 @@ use search::checkpoint::{CheckpointReader, CheckpointWriter};
 use search::cover::CoverSearch;
 use search::system::{BufferId, System as _, TransitionError};
 use search::words::map_growth;
-use semantics::budget::Bound;
 use std::io;
 use std::ops::Range;
 
@@ -288,7 +288,7 @@ impl<'p> MoveSystem<'p> {
             return Ok(0);
         }
         if combinations > MAX_COMBINATIONS {
-            return Err(Bound::Copies.into());
+            return Err(NEEDS_FALLBACK);
         }
 
         // Observers read neither local states nor buffers, so those words can be blank.
@@ -310,7 +310,7 @@ impl<'p> MoveSystem<'p> {
             }
 
             if tested.is_multiple_of(WORK_BETWEEN_CHECKS) {
-                self.node_states.check_limits(tested)?;
+                self.node_states.check_limits_with(tested)?;
             }
             advance_selection(&mut selection, &candidates);
         }

@@ -13,6 +13,9 @@ use dedalus::program::{NodeId, Program, RelationId};
 /// Makes [`RandomRun::receive`] deliver all copies of a message.
 pub const ALL_COPIES: u32 = u32::MAX;
 
+/// The weight of an envelope until the random walk draws one.
+pub const UNDRAWN_WEIGHT: u64 = 0;
+
 /// What it means that a local step "sends" a fact, which is also how it controls timers and inputs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum SentKind {
@@ -79,7 +82,7 @@ pub(super) struct Envelope {
     pub stamp: Stamp,
     /// Whether an older message is ahead of it on its ordered channel.
     pub is_blocked: bool,
-    /// How likely the [random walk](super::walk) is to deliver it next, or 0 until that is drawn.
+    /// How likely the [random walk](super::walk) is to deliver it next, or [`UNDRAWN_WEIGHT`].
     pub weight: u64,
     /// A local state of the addressee in which the random walk does not deliver it.
     pub deferred_in: Option<LocalId>,
@@ -190,7 +193,7 @@ impl RandomRun<'_> {
                 copies: 1,
                 stamp: Stamp::of_step(self.clock),
                 is_blocked: false,
-                weight: 0,
+                weight: UNDRAWN_WEIGHT,
                 deferred_in: None,
             };
             match faults.iter().find(|fault| to != from && fault.affects(index, to)) {

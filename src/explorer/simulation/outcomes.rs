@@ -116,8 +116,11 @@ impl SampledOutcomes {
         if let Some(&index) = self.indices.get(&key) {
             let known = &mut self.outcomes[index];
             let has_faults = run.log.iter().any(Event::is_fault);
-            let is_simpler =
-                (has_faults, run.log.len()) < (known.has_faults, known.witness.log.len());
+            let is_simpler = if has_faults == known.has_faults {
+                run.log.len() < known.witness.log.len()
+            } else {
+                !has_faults
+            };
             if is_simpler {
                 known.has_faults = has_faults;
                 known.witness = Lasso::new(run, fair_loop);

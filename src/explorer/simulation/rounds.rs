@@ -35,6 +35,9 @@ use semantics::budget::Bound;
 /// We give up on a loop that is still unfair after this many steps for each node.
 const MAX_UNFAIR_STEPS_PER_NODE: u32 = 64;
 
+/// Ends a run in which all nodes have crashed, or a timer never gets to fire.
+pub const NO_FAIR_LOOP: TransitionError = TransitionError::Bound(Bound::Timely);
+
 /// How a round delivers the messages to a node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum RoundDelivery {
@@ -59,8 +62,7 @@ impl RandomRun<'_> {
     /// Takes rounds until they form a fair loop.
     ///
     /// # Errors
-    /// Returns an error if a step fails or the run becomes too long. [`Bound::Timely`] means that
-    /// all nodes have crashed, or that a timer never gets to fire.
+    /// Returns an error if a step fails or the run becomes too long, or [`NO_FAIR_LOOP`].
     pub fn close_loop(&mut self, delivery: RoundDelivery) -> Result<FairLoop, TransitionError> {
         let is_timely = self.system.program.environment.timely;
         let last_contradicted = vec![0; self.violated.len()];
@@ -105,9 +107,10 @@ impl RoundRobin<'_, '_> {
         // The clock at each boundary since a timer last fired. A repetition is a waiting loop.
         let mut seen_while_waiting = FxHashMap::default();
 
-        while self.run.crashed.contains(&false) {
+        while self.run.node_ids().any(|node| !self.run.crashed[node]) {
             let (key, now) = self.boundary();
             let waiting_loop_start = if self.is_timely {
+                // This returns the clock of an earlier visit, if there was one.
                 seen_while_waiting.insert((key.clone(), now.copies.clone()), now.clock)
             } else {
                 None
@@ -140,7 +143,7 @@ impl RoundRobin<'_, '_> {
                 self.take_round(agenda)?;
             }
         }
-        Err(TransitionError::Bound(Bound::Timely))
+        Err(NO_FAIR_LOOP)
     }
 
     /// Describes the current point of the run.
@@ -217,7 +220,8 @@ impl RoundRobin<'_, '_> {
 
     fn plan_round(&mut self) -> Result<Agenda, TransitionError> {
         let obligations = self.obligations()?;
-        let may_fire_timer = self.is_timely && obligations.is_empty() && self.has_only_timers()?;
+        let may_fire_timer =
+            self.is_timely && obligations.is_empty() && self.waits_only_for_timers()?;
         let timely_timer =
             if may_fire_timer { self.run.envelopes.first().map(Envelope::message) } else { None };
         Ok(Agenda { start: Stamp::of_step(self.run.clock), obligations, timely_timer })
@@ -246,12 +250,12 @@ impl RoundRobin<'_, '_> {
     /// Whether nothing but timers is in flight, and no idle step of a running node would send or
     /// change anything. Idle steps preserve this, so it is still true when the owner of a timer has
     /// its turn.
-    fn has_only_timers(&mut self) -> Result<bool, TransitionError> {
+    fn waits_only_for_timers(&mut self) -> Result<bool, TransitionError> {
         if !self.run.envelopes.iter().all(|envelope| self.run.is_timer(envelope)) {
             return Ok(false);
         }
         for node in self.run.node_ids() {
-            if !self.run.crashed[node] && !self.run.is_at_rest(node)? {
+            if !self.run.crashed[node] && !self.run.idles_in_place(node)? {
                 return Ok(false);
             }
         }
@@ -286,9 +290,10 @@ impl RoundRobin<'_, '_> {
     /// Returns the running nodes. Those that `drift` holds back come last, because they can step
     /// once all others have.
     fn turn_order(&self) -> Vec<NodeId> {
-        let mut nodes: Vec<NodeId> =
-            self.run.node_ids().filter(|&node| !self.run.crashed[node]).collect();
-        nodes.shared_sort_by_key(|&node| !self.run.may_step(node));
+        let running = self.run.node_ids().filter(|&node| !self.run.crashed[node]);
+        let (mut nodes, held_back): (Vec<_>, Vec<_>) =
+            running.partition(|&node| self.run.may_step(node));
+        nodes.extend(held_back);
         nodes
     }
 

@@ -14,11 +14,11 @@ use super::envelopes::{Envelope, SentKind};
 use super::log::Event;
 use super::walk::DeliveryEffect;
 use crate::eval::store::FactId;
-use crate::system::asynchronous::adversary::{Adversary, InjectedInput, Injections};
+use crate::system::asynchronous::adversary::{Adversary, InjectedInput, Injections, NO_INJECTIONS};
 use crate::system::asynchronous::{AsynchronousSystem, CopyCounting, local};
 use crate::system::cache::DirectMappedCache;
-use crate::system::local::{LocalId, LocalTransition, StepKey};
-use crate::system::network::{AddressedFact, EMPTY_BUFFER};
+use crate::system::local::{LocalId, LocalTransition, NOTHING_SENT, StepKey};
+use crate::system::network::{AddressedFact, EMPTY_BUFFER, EMPTY_INBOX};
 use dedalus::program::{Fact, NodeId, Program, RelationId};
 use rustc_hash::{FxHashMap, FxHashSet};
 use search::system::{System as _, TransitionChoice, TransitionError};
@@ -31,14 +31,11 @@ pub const MAX_STEPS: u32 = 1 << 12;
 /// The maximum number of envelopes, that is, of entries for messages in flight and timers.
 const MAX_ENVELOPES: usize = 1 << 11;
 
+/// Ends a run that has too many steps or envelopes.
+pub const RUN_TOO_LARGE: TransitionError = TransitionError::Bound(Bound::Transitions);
+
 /// The number of steps between two checks of the budget.
 const STEPS_BETWEEN_CHECKS: usize = 64;
-
-/// The number for the [`Injections`] of a step without an input, a crash or a restart.
-const NO_INJECTIONS: u32 = 0;
-
-/// The number for the empty set of sent facts.
-const NOTHING_SENT: u32 = 0;
 
 /// A set of delivered facts, in a form that fits into [`StepKey::inbox`]. Most steps receive at
 /// most one fact, and so need no table.
@@ -53,14 +50,14 @@ enum InboxKey {
 impl InboxKey {
     fn encode(self) -> u32 {
         match self {
-            InboxKey::Empty => 0,
+            InboxKey::Empty => EMPTY_INBOX,
             InboxKey::Single(fact) => 2 * fact.0 + 1,
             InboxKey::Batch(batch) => 2 * batch,
         }
     }
 
     fn decode(word: u32) -> Self {
-        if word == 0 {
+        if word == EMPTY_INBOX {
             InboxKey::Empty
         } else if word % 2 == 1 {
             InboxKey::Single(FactId(word / 2))
@@ -130,7 +127,7 @@ pub(super) struct RandomRun<'p> {
 impl<'p> RandomRun<'p> {
     /// Creates empty tables. [`Self::reset`] starts the first run.
     pub fn new(program: &'p Program, budget: &Budget) -> Self {
-        let relations = (0..program.relations.len() as u32).map(RelationId);
+        let relations = RelationId::range(program.relations.len());
         RandomRun {
             system: AsynchronousSystem::new(program, budget, &CopyCounting::default()),
             budget: budget.clone(),
@@ -249,10 +246,15 @@ impl<'p> RandomRun<'p> {
         Ok(EvaluatedStep { key, result })
     }
 
+    /// Evaluates the step that a node would take if it received nothing.
+    pub fn preview_idle(&mut self, node: NodeId) -> Result<EvaluatedStep, TransitionError> {
+        self.preview(node, None)
+    }
+
     /// Whether the idle step of a node sends no message, and changes neither its local state nor
     /// its timers.
-    pub fn is_at_rest(&mut self, node: NodeId) -> Result<bool, TransitionError> {
-        let idle = self.preview(node, None)?;
+    pub fn idles_in_place(&mut self, node: NodeId) -> Result<bool, TransitionError> {
+        let idle = self.preview_idle(node)?;
         if idle.result.next != idle.key.local {
             return Ok(false);
         }
@@ -289,7 +291,7 @@ impl<'p> RandomRun<'p> {
 
     /// Returns the inputs that `may` and `must` rules offer to a node for its next step.
     pub fn offers(&mut self, node: NodeId) -> Result<Vec<FactId>, TransitionError> {
-        let idle = self.preview(node, None)?;
+        let idle = self.preview_idle(node)?;
         let Some((adversary, word)) = self.adversary() else { return Ok(Vec::new()) };
 
         let mut offers = Vec::new();
@@ -338,14 +340,14 @@ impl<'p> RandomRun<'p> {
     /// Takes an evaluated step with these faults.
     ///
     /// # Errors
-    /// Returns [`Bound::Transitions`] if the run has too many steps or messages, and another error
+    /// Returns [`RUN_TOO_LARGE`] if the run has too many steps or messages, and another error
     /// if a rule fails or the budget is exhausted.
     pub fn commit(&mut self, step: EvaluatedStep, faults: &[Event]) -> Result<(), TransitionError> {
         let node = step.key.node;
         let sent = step.result.sent;
         let has_too_many_messages = self.envelopes.len() + self.sent(sent).len() > MAX_ENVELOPES;
         if self.clock >= self.max_clock || has_too_many_messages {
-            return Err(TransitionError::Bound(Bound::Transitions));
+            return Err(RUN_TOO_LARGE);
         }
         if self.total_steps.is_multiple_of(STEPS_BETWEEN_CHECKS) {
             self.budget.check()?;
@@ -420,7 +422,7 @@ impl<'p> RandomRun<'p> {
         let observer_work_before = self.system.observer_work;
 
         // The system sees a step that neither receives nor sends, so its buffers stay empty.
-        let choice = TransitionChoice { node, inbox: 0, rest: EMPTY_BUFFER, injections };
+        let choice = TransitionChoice { node, inbox: EMPTY_INBOX, rest: EMPTY_BUFFER, injections };
         let result = LocalTransition { sent: NOTHING_SENT, ..step.result };
         let violates_invariant =
             self.system.write_successor(&self.state, choice, result, &mut self.next_state)?;

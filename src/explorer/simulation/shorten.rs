@@ -93,9 +93,10 @@ impl Shortener<'_, '_> {
     fn remove_chunks(&mut self, chunk_size: usize) {
         let mut end_step = usize::MAX;
         while end_step > 0 && self.has_work_left() {
-            // Each successful removal changes the stem.
+            // Each successful removal changes the stem, so we count its steps again.
             let offsets = self.step_offsets();
-            end_step = end_step.min(offsets.len() - 1);
+            let step_count = offsets.len() - 1;
+            end_step = end_step.min(step_count);
 
             let first_step = end_step.saturating_sub(chunk_size);
             self.try_removing(offsets[first_step]..offsets[end_step]);

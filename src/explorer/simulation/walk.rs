@@ -10,7 +10,7 @@
 //! messages get their turn.
 
 use super::bias::{Bias, DelaySource};
-use super::envelopes::{ALL_COPIES, Envelope};
+use super::envelopes::{ALL_COPIES, Envelope, UNDRAWN_WEIGHT};
 use super::log::{Event, SentMask};
 use super::random::SplitMix64;
 use super::run::{EvaluatedStep, RandomRun};
@@ -176,7 +176,7 @@ impl RandomWalk<'_, '_> {
             return 0;
         }
 
-        if self.run.envelopes[index].weight == 0 {
+        if self.run.envelopes[index].weight == UNDRAWN_WEIGHT {
             self.run.envelopes[index].weight = self.draw_weight(self.run.envelopes[index]);
         }
         self.run.envelopes[index].weight
@@ -204,13 +204,13 @@ impl RandomWalk<'_, '_> {
 
     /// Takes an idle step, or defers it if it would have no effect.
     fn try_idle_step(&mut self, node: NodeId) -> Result<(), TransitionError> {
-        let idle = self.run.preview(node, None)?;
+        let idle = self.run.preview_idle(node)?;
         let is_observable = self.nodes[node].last_observable != Some(Observable::from(idle.result))
             || self.is_new_violation(idle);
         // With `drift`, even a step that changes nothing lets the other nodes advance.
         let has_drift = self.run.system.program.delivery.drift.is_some();
 
-        if !is_observable && !has_drift && self.run.is_at_rest(node)? {
+        if !is_observable && !has_drift && self.run.idles_in_place(node)? {
             self.nodes[node].idle_weight = 0;
             return Ok(());
         }
@@ -241,7 +241,11 @@ impl RandomWalk<'_, '_> {
             return self.take_step(node);
         }
 
-        if let Some(effect) = self.learn_effect(message)?
+        // If the effect is cached, `delivery_weight` has already decided not to defer the message.
+        let key = (node, local(&self.run.state, node), message.fact);
+        let is_cached = self.run.delivery_effects.get(key).is_some();
+        if !is_cached
+            && let Some(effect) = self.learn_effect(message)?
             && self.should_defer(index, effect)
         {
             self.run.envelopes[index].deferred_in = Some(local(&self.run.state, node));
@@ -275,20 +279,15 @@ impl RandomWalk<'_, '_> {
 
     /// Evaluates and caches what it does to deliver a chosen message now.
     ///
-    /// Returns `None` if there is no question of deferring it: either it causes a new violation, or
-    /// its effect was cached, so that [`Self::delivery_weight`] has already decided.
+    /// Returns `None` if that causes a new violation, which must not be deferred.
     fn learn_effect(
         &mut self,
         message: AddressedFact,
     ) -> Result<Option<DeliveryEffect>, TransitionError> {
         let AddressedFact { to, fact } = message;
         let key = (to, local(&self.run.state, to), fact);
-        if self.run.delivery_effects.get(key).is_some() {
-            return Ok(None);
-        }
-
         let delivery = self.run.preview(to, Some(fact))?;
-        let idle = self.run.preview(to, None)?;
+        let idle = self.run.preview_idle(to)?;
         if self.is_new_violation(delivery) {
             return Ok(None);
         }

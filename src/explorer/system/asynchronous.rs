@@ -55,7 +55,7 @@ use search::system::{
 use semantics::budget::Budget;
 use snapshots::ContradictionMemo;
 use std::io;
-use transitions::TransitionCaches;
+use transitions::{NodeChoices, TransitionCaches};
 
 /// The transition system of a program, with the tables that give meaning to the words of its
 /// states.
@@ -184,10 +184,6 @@ impl<'p> AsynchronousSystem<'p> {
         self.program
     }
 
-    pub(crate) fn local_steps(&self) -> &LocalSteps {
-        &self.steps
-    }
-
     pub(crate) fn traffic(&self) -> &Traffic {
         &self.traffic
     }
@@ -242,8 +238,7 @@ impl System for AsynchronousSystem<'_> {
     ) -> Result<(), TransitionError> {
         choices.clear();
         for node in self.program.node_ids() {
-            let is_buffer_known = self.add_choices(state, node, choices)?;
-            if !is_buffer_known {
+            if self.add_choices(state, node, choices)? == NodeChoices::Overflowed {
                 // Nothing is known about what follows an overflow.
                 choices.clear();
                 break;

@@ -15,6 +15,7 @@ mod states;
 
 pub use observation::ObservedRelations;
 pub(crate) use observation::{EMPTY_SNAPSHOT, UNDEFINED_SNAPSHOT};
+pub(crate) use outputs::FactBounds;
 
 use super::cache::DirectMappedCache;
 use super::network::{AddressedFact, EMPTY_INBOX};

@@ -214,6 +214,7 @@ impl StepMachine {
     #[inline]
     fn cheapest_full_plan<'r>(&self, rule: &'r PlannedRule) -> &'r JoinPlan {
         let expected_matches = |&first_atom: &usize| {
+            // A rule without positive atoms has a plan too.
             let size = self.deltas.get(first_atom).map_or(0, |delta| delta.end);
             let shift = LOG2_SELECTIVITY * rule.full_plans[first_atom].first_key_len();
             size >> shift.min(u32::BITS as usize - 1)

@@ -11,11 +11,10 @@ use crate::liveness::faults::FaultVariant;
 use crate::liveness::ids::{ConfigurationId, LocalRef, MessageId};
 use crate::liveness::loops::{LoopEdge, LoopGraph};
 use crate::liveness::messages::{MessageInfo, MessageSource};
-use crate::liveness::plan::INFEASIBLE;
+use crate::liveness::plan::PlanError;
 use crate::liveness::transitions::Transition;
 use dedalus::program::NodeId;
 use dedalus::schedule::Schedule;
-use semantics::budget::Bound;
 
 /// We give up if no lasso has formed after this many rounds.
 const MAX_ROUNDS: usize = 8;
@@ -38,13 +37,13 @@ struct RoundStart {
 
 impl PlanExecution<'_, '_> {
     /// Repeats a closed walk until the last rounds form a loop that `confirm` accepts, and returns
-    /// its result. Fails with [`INFEASIBLE`] if that does not happen.
+    /// its result. Fails with [`PlanError::Infeasible`] if that does not happen.
     pub fn into_lasso(
         mut self,
         graph: &LoopGraph,
         walk: &[LoopEdge],
         confirm: &mut ConfirmRun<'_>,
-    ) -> Result<Schedule, Bound> {
+    ) -> Result<Schedule, PlanError> {
         let mut round_starts = Vec::new();
         for _ in 0..MAX_ROUNDS {
             self.deliver_surplus(graph.nodes(walk[0].from), walk)?;
@@ -71,7 +70,7 @@ impl PlanExecution<'_, '_> {
 
         // If the replays have only failed because of a limit, report that.
         self.tables.steps.budget.check()?;
-        Err(INFEASIBLE)
+        Err(PlanError::Infeasible)
     }
 
     fn sorted_in_flight(&self) -> Vec<MessageId> {
@@ -89,7 +88,7 @@ impl PlanExecution<'_, '_> {
 
     /// Takes the edges of a walk, and returns whether it has taken all. A self-loop whose message
     /// is not in flight is skipped, because a later edge may send it in time for the next round.
-    fn take_round(&mut self, graph: &LoopGraph, walk: &[LoopEdge]) -> Result<bool, Bound> {
+    fn take_round(&mut self, graph: &LoopGraph, walk: &[LoopEdge]) -> Result<bool, PlanError> {
         let mut has_taken_all = true;
         for edge in walk {
             let Transition { step, received, .. } = self.tables.transition(edge.transition);
@@ -124,7 +123,7 @@ impl PlanExecution<'_, '_> {
         &mut self,
         configurations: &[ConfigurationId],
         node: NodeId,
-    ) -> Result<Option<MessageId>, Bound> {
+    ) -> Result<Option<MessageId>, PlanError> {
         for message in self.surplus_messages(configurations) {
             if self.message(message).to == node
                 && !self.tables.is_lasting(configurations, message)
@@ -158,7 +157,7 @@ impl PlanExecution<'_, '_> {
         &mut self,
         configurations: &[ConfigurationId],
         walk: &[LoopEdge],
-    ) -> Result<(), Bound> {
+    ) -> Result<(), PlanError> {
         let mut resent: Vec<MessageId> = Vec::new();
         let mut received: Vec<MessageId> = Vec::new();
         for edge in walk {
@@ -169,7 +168,7 @@ impl PlanExecution<'_, '_> {
 
         let max_length = self.schedule.len() + MAX_SURPLUS_STEPS;
         loop {
-            let length_before = self.schedule.len();
+            let mut has_delivered = false;
             for message in self.surplus_messages(configurations) {
                 let node = self.message(message).to;
                 let step = self.tables.steps.receiving_step(self.locals[node], message)?;
@@ -181,13 +180,14 @@ impl PlanExecution<'_, '_> {
                 if is_harmless && !may_stay && self.count_in_flight(message) > 0 {
                     self.deliver(node, vec![message], FaultVariant::default())?;
                     received.push(message);
+                    has_delivered = true;
                 }
             }
 
             if self.schedule.len() > max_length {
-                return Err(INFEASIBLE);
+                return Err(PlanError::Infeasible);
             }
-            if self.schedule.len() == length_before {
+            if !has_delivered {
                 return Ok(());
             }
         }

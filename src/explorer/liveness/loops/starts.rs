@@ -12,15 +12,16 @@
 
 use super::{LoopGraph, LoopOrigin, state_key};
 use crate::liveness::configurations::Configuration;
-use crate::liveness::ids::{ConfigurationId, List, LocalRef, SnapshotWord, StemStateId};
+use crate::liveness::ids::{ConfigurationId, List, LocalRef, SliceSet, SnapshotWord, StemStateId};
 use crate::liveness::messages::MessagesTo;
-use crate::liveness::observers::{EMPTY_SNAPSHOT, cartesian_product};
+use crate::liveness::observers::cartesian_product;
 use crate::liveness::rest::RestPoint;
 use crate::liveness::states::GlobalState;
 use crate::liveness::stems::{FETCHED_AT_ONCE, StoredStems, UncoveredState};
 use crate::liveness::tables::{FairTables, TableAccess, TableQuery};
+use crate::system::local::EMPTY_SNAPSHOT;
 use rustc_hash::FxHashMap;
-use search::words::{SliceInterner, number};
+use search::words::number;
 use semantics::budget::Bound;
 use std::collections::BTreeMap;
 
@@ -62,7 +63,7 @@ struct StartFinder<'t, 'p> {
     /// Whether only the starts with a bad snapshot are needed.
     needs_bad_snapshot: bool,
     /// The rest points of each stem so far, as a [`state_key`]. Many stems have the same.
-    seen_stems: SliceInterner,
+    seen_rest_points: SliceSet,
     /// Memoizes [`Self::possible_snapshots`].
     snapshots_by_local: FxHashMap<LocalRef, List<SnapshotWord>>,
     /// Memoizes [`Self::may_be_bad`].
@@ -79,7 +80,7 @@ impl<'t, 'p> StartFinder<'t, 'p> {
             tables,
             graph: LoopGraph::default(),
             needs_bad_snapshot,
-            seen_stems: SliceInterner::default(),
+            seen_rest_points: SliceSet::default(),
             snapshots_by_local: FxHashMap::default(),
             may_be_bad: FxHashMap::default(),
         }
@@ -97,9 +98,8 @@ impl<'t, 'p> StartFinder<'t, 'p> {
             rest_points.push(of_node);
         }
 
-        let seen_before = self.seen_stems.len();
-        self.seen_stems.intern(&state_key(&rest_points, &stem.state));
-        if self.seen_stems.len() == seen_before {
+        let is_new = self.seen_rest_points.insert(&state_key(&rest_points, &stem.state));
+        if !is_new {
             return Ok(());
         }
 
@@ -227,7 +227,7 @@ impl<'t, 'p> StartFinder<'t, 'p> {
         let mut start = GlobalState { nodes: nodes.clone(), ..stem.state };
         let counts_exactly = self.tables.learned.cycles.timers_wait_for_quiet;
         if !counts_exactly {
-            TableAccess::Write(self.tables).saturate(&mut start, &mut Vec::new())?;
+            TableAccess::Write(self.tables).saturate_all_nodes(&mut start)?;
         }
         // If early facts are still to come, the run has not yet reached its loop.
         if !self.tables.have_same_locals(&nodes, &start.nodes) {

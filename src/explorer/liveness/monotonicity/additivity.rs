@@ -18,7 +18,7 @@
 //! then uses at most one message, and no other message can prevent it.
 
 use super::polarity::kept_relations;
-use crate::liveness::ids::{RelationSubset, relation_index};
+use crate::liveness::ids::RelationSubset;
 use dedalus::program::{Feature, Program, Rule, RuleKind, Visibility};
 
 /// Returns whether the argument of [`is_additive`] covers programs with a feature.
@@ -92,6 +92,6 @@ fn are_snapshots_additive(program: &Program, dependent: &RelationSubset) -> bool
     read_by_observers
         .chain(read_by_properties)
         .filter(|&relation| dependent.contains(relation))
-        .filter(|&relation| visibility[relation_index(relation)] == Visibility::Mixed)
+        .filter(|&relation| visibility[relation] == Visibility::Mixed)
         .all(|relation| kept.contains(relation))
 }

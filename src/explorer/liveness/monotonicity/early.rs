@@ -143,6 +143,8 @@ impl Sensitivity<'_> {
             return false;
         }
         let reads_lattice = rule.reads().any(|relation| is_lattice(self.program, relation));
-        !self.polarities.body_grows(rule) || (self.can_fail && reads_lattice)
+        let may_prevent_match = !self.polarities.body_grows(rule);
+        let may_replace_value = self.can_fail && reads_lattice;
+        may_prevent_match || may_replace_value
     }
 }

@@ -26,7 +26,7 @@
 //!   loops have no staging steps, we require that it is sent only finitely often.
 
 use super::{is_lattice, relation_ids};
-use crate::liveness::ids::{RelationSubset, relation_index};
+use crate::liveness::ids::RelationSubset;
 use crate::reduction::ReductionBug;
 use dedalus::plant_bug;
 use dedalus::program::{Feature, Program, RelationId, Rule, RuleKind, Visibility, When};
@@ -59,7 +59,7 @@ pub fn staging_targets(
 ) -> Vec<Option<RelationId>> {
     let mut targets = vec![None; program.relations.len()];
     for relation in relation_ids(program).filter(|&relation| kept.contains(relation)) {
-        targets[relation_index(relation)] = Some(relation);
+        targets[relation] = Some(relation);
     }
 
     // A message whose only reader copies it is staged as that copy.
@@ -72,24 +72,24 @@ pub fn staging_targets(
             continue;
         }
         let source = rule.positive[0].relation;
-        let is_only_reader = reader_counts[relation_index(source)] == 1;
+        let is_only_reader = reader_counts[source] == 1;
         plant_bug!(mutation, ReductionBug::StagedCopy, is_only_reader = true);
         let is_staged_finitely_often = kept.contains(target) || transient.contains(source);
         let involves_lattice = is_lattice(program, source) || is_lattice(program, target);
         if is_only_reader && is_staged_finitely_often && !involves_lattice {
-            targets[relation_index(source)] = Some(target);
+            targets[source] = Some(target);
         }
     }
 
     // Only unordered network messages are staged, and only if no restart can undo that.
     for relation in relation_ids(program) {
-        let Some(target) = targets[relation_index(relation)] else { continue };
+        let Some(target) = targets[relation] else { continue };
         let is_unordered_message =
             program.is_message(relation) && program.connection(relation).is_none();
         let survives_restarts = program.faults.restarts == 0 || program.is_durable(target);
         plant_bug!(mutation, ReductionBug::StagedVolatile, survives_restarts = true);
         if !is_unordered_message || !survives_restarts {
-            targets[relation_index(relation)] = None;
+            targets[relation] = None;
         }
     }
     targets
@@ -103,7 +103,7 @@ fn count_readers(program: &Program) -> Vec<usize> {
 
     let mut counts = vec![0; program.relations.len()];
     for relation in read_by_rules.chain(read_by_properties).chain(outputs) {
-        counts[relation_index(relation)] += 1;
+        counts[relation] += 1;
     }
     counts
 }
@@ -175,6 +175,6 @@ pub fn is_staging_invisible(program: &Program, kept: &RelationSubset) -> bool {
     let visibility = program.visibility();
     let observed = program.observers.iter().flat_map(Rule::reads);
     observed
-        .filter(|&relation| visibility[relation_index(relation)] == Visibility::Mixed)
+        .filter(|&relation| visibility[relation] == Visibility::Mixed)
         .all(|relation| kept.contains(relation) && !deduced.contains(relation))
 }

@@ -322,8 +322,11 @@ impl Diamond {
         // can send the decision.
         let each_sends_same =
             eager.sent == eager_after_rival.sent && rival.sent == rival_after_eager.sent;
-        let same_messages =
-            each_sends_same || (!has_message_faults && self.sends_same_total(steps));
+        let same_messages = if has_message_faults {
+            each_sends_same
+        } else {
+            each_sends_same || self.sends_same_total(steps)
+        };
         plant_bug!(steps.mutation, ReductionBug::EagerSends, same_messages = true);
 
         let same_timers = eager.timers == eager_after_rival.timers

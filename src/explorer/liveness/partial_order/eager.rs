@@ -40,13 +40,13 @@
 use super::commutation::Commutation;
 use super::look_ahead::LookAhead;
 use crate::liveness::configurations::Configuration;
-use crate::liveness::faults::RemainingFaults;
 use crate::liveness::ids::{ConfigurationId, List, TransitionId};
 use crate::liveness::messages::Mail;
 use crate::liveness::states::GlobalState;
 use crate::liveness::tables::{FairTables, TableAccess, TableQuery};
 use crate::liveness::transitions::{Transition, TransitionKind};
 use crate::reduction::ReductionBug;
+use crate::system::asynchronous::adversary::FaultCounts;
 use dedalus::plant_bug;
 use dedalus::program::NodeId;
 use semantics::budget::Bound;
@@ -85,11 +85,7 @@ impl TableAccess<'_, '_> {
 
         let node = self.steps.node(step);
         let faults = self.remaining_faults_of_node(state, node);
-        plant_bug!(
-            self.steps.mutation,
-            ReductionBug::EagerFaults,
-            faults = RemainingFaults::default()
-        );
+        plant_bug!(self.steps.mutation, ReductionBug::EagerFaults, faults = FaultCounts::default());
         if faults.restarts > 0 || faults.crashes > 0 || self.may_get_early_facts(node) {
             return Ok(false);
         }
@@ -103,11 +99,11 @@ impl TableAccess<'_, '_> {
         self.commutes_with_future_steps(state, node, question)
     }
 
-    fn remaining_faults_of_node(&self, state: &GlobalState, node: NodeId) -> RemainingFaults {
+    fn remaining_faults_of_node(&self, state: &GlobalState, node: NodeId) -> FaultCounts {
         if self.steps.program.faults.allow_at(node) {
             self.remaining_faults(state.adversary)
         } else {
-            RemainingFaults::default()
+            FaultCounts::default()
         }
     }
 
@@ -120,7 +116,8 @@ impl TableAccess<'_, '_> {
         question: Commutation,
     ) -> Result<bool, Bound> {
         // A conflict with a message in flight saves us the look-ahead.
-        if self.ask_commutation(question)?.is_none() {
+        let has_conflict = self.ask_mail_if_commuting(question)?.is_none();
+        if has_conflict {
             return Ok(false);
         }
 
@@ -129,7 +126,7 @@ impl TableAccess<'_, '_> {
         while let Some(sender) = look_ahead.next_sender() {
             let mail = if sender == node {
                 let available = look_ahead.available[node.index()];
-                match self.ask_commutation(Commutation { available, ..question })? {
+                match self.ask_mail_if_commuting(Commutation { available, ..question })? {
                     Some(mail) => mail,
                     None => return Ok(false),
                 }
@@ -142,7 +139,7 @@ impl TableAccess<'_, '_> {
     }
 
     /// The memoized form of [`FairTables::mail_if_commuting`].
-    fn ask_commutation(&mut self, question: Commutation) -> Result<Option<Mail>, Bound> {
+    fn ask_mail_if_commuting(&mut self, question: Commutation) -> Result<Option<Mail>, Bound> {
         self.ask(TableQuery::MailIfCommuting(question)).map(List::into_option)
     }
 }

@@ -123,7 +123,9 @@ impl FairTables<'_> {
 
             let blocked_channel = self.steps.message(withheld).channel;
             buffer.due.retain(|copy| {
-                copy.is_at_front() || self.steps.message(copy.message).channel != blocked_channel
+                let is_behind_withheld = !copy.is_at_front()
+                    && self.steps.message(copy.message).channel == blocked_channel;
+                !is_behind_withheld
             });
         }
         let due = buffer.due.iter().map(|copy| copy.message);

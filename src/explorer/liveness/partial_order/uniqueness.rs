@@ -18,6 +18,7 @@ use rustc_hash::FxHashSet;
 impl FairTables<'_> {
     /// Returns whether a message is unique, as far as the known steps show.
     pub(super) fn is_unique(&mut self, message: MessageId) -> bool {
+        // `analyze_known_steps` empties the table, because new steps can change it.
         if self.learned.is_unique.is_empty() {
             self.learned.is_unique = self.find_unique_messages();
         }

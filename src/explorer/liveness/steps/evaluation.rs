@@ -4,16 +4,14 @@
 use super::{FAILURE, LocalEffect, LocalStateInfo, StepAction, StepInfo, Steps};
 use crate::eval::store::FactId;
 use crate::liveness::counters::CounterSet;
-use crate::liveness::ids::{List, LocalRef, MessageId, SnapshotWord};
+use crate::liveness::ids::{List, LocalRef, MessageId, NO_SNAPSHOT, SnapshotWord};
 use crate::liveness::messages::MessageSource;
+use crate::system::local::NOTHING_SENT;
 use crate::system::network::AddressedFact;
 use bytemuck::cast_slice;
 use dedalus::program::Fact;
 use search::system::TransitionError;
 use semantics::budget::Bound;
-
-/// The evaluator's number for the empty set of sent facts.
-const NOTHING_SENT: u32 = 0;
 
 impl Steps<'_> {
     /// Computes a step. If it fails, its only effect is to violate [`FAILURE`].
@@ -169,10 +167,14 @@ impl Steps<'_> {
         Ok(())
     }
 
-    /// Returns what a snapshot shows of a node before its first step or after a restart, or 0 if
-    /// there are no observers.
+    /// Returns what a snapshot shows of a node before its first step or after a restart, or
+    /// [`NO_SNAPSHOT`] if there are no observers.
     pub fn idle_snapshot(&mut self, local: LocalRef) -> Result<SnapshotWord, TransitionError> {
         let &LocalStateInfo { node, id, .. } = self.local(local);
-        if self.system.has_snapshots { self.system.steps.idle_snapshot(node, id) } else { Ok(0) }
+        if self.system.has_snapshots {
+            self.system.steps.idle_snapshot(node, id)
+        } else {
+            Ok(NO_SNAPSHOT)
+        }
     }
 }

@@ -125,7 +125,9 @@ impl<'p> Instance<'p> {
         }
 
         for (column, value) in located_values(program, given).enumerate() {
-            // A sum of linear hashes would not tell which column belongs to which fact.
+            // The hash of a symbol is a sum over its occurrences. FxHash is nearly linear, so
+            // without scrambling, `a` could get the same sum from `p(a, _), q(_, a)` as from
+            // `p(_, a), q(a, _)`.
             let linear_hash = FxBuildHasher.hash_one((fact_hash, column));
             let scrambled_hash = linear_hash.wrapping_mul((linear_hash >> 32) | 1);
             for_each_symbol(value, &mut |symbol| {

@@ -97,7 +97,8 @@ impl Dataflow {
         // Relations such as `node` and `crashed` have facts about nodes that no program lists.
         let mut rows = Vec::new();
         for (id, relation) in RelationId::enumerate(&program.relations) {
-            let is_implicit = program.is_built_in(id) || (relation.observer && relation.is_edb());
+            let is_observer_input = relation.observer && relation.is_edb();
+            let is_implicit = program.is_built_in(id) || is_observer_input;
             let initial = if is_implicit { any_node.clone() } else { AbstractValue::default() };
             rows.push(vec![initial; 1 + relation.arity]);
         }

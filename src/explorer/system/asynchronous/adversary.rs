@@ -24,10 +24,10 @@ use search::words::SliceInterner;
 use std::ops::Range;
 
 /// The state in which no fault or input has happened.
-pub(super) const INITIAL_ADVERSARY_STATE: u32 = 0;
+pub(crate) const INITIAL_ADVERSARY_STATE: u32 = 0;
 
 /// The number of the default [`Injections`], which have neither an input nor a fault.
-pub(super) const NO_INJECTIONS: u32 = 0;
+pub(crate) const NO_INJECTIONS: u32 = 0;
 
 /// The number of applications that are left for a rule without a limit.
 const UNLIMITED: u32 = u32::MAX;
@@ -39,13 +39,14 @@ const fn words_in<T>() -> usize {
     size_of::<T>() / size_of::<u32>()
 }
 
-#[derive(Debug, Clone, Copy, Pod, Zeroable)]
+/// A number of faults of each kind.
+#[derive(Debug, Clone, Copy, Default, Pod, Zeroable)]
 #[repr(C)]
-struct FaultCounts {
-    omissions: u32,
-    duplications: u32,
-    restarts: u32,
-    crashes: u32,
+pub struct FaultCounts {
+    pub omissions: u32,
+    pub duplications: u32,
+    pub restarts: u32,
+    pub crashes: u32,
 }
 
 #[derive(Debug, Clone, Copy, Pod, Zeroable)]
@@ -178,17 +179,17 @@ impl Adversary {
         })
     }
 
-    /// The numbers of omissions, duplications, restarts and crashes that are left, in this order.
-    pub fn faults_left(&self, state: u32) -> [u32; FAULT_WORDS] {
+    /// The fields of [`Self::faults_left`].
+    fn fault_words(&self, state: u32) -> [u32; FAULT_WORDS] {
         *self.states.get(state).first_chunk().expect("internal error: not an adversary's state")
     }
 
-    fn fault_budget(&self, state: u32) -> FaultCounts {
-        cast(self.faults_left(state))
+    pub fn faults_left(&self, state: u32) -> FaultCounts {
+        cast(self.fault_words(state))
     }
 
     pub fn has_faults_left(&self, state: u32) -> bool {
-        self.faults_left(state).iter().any(|&count| count > 0)
+        self.fault_words(state).iter().any(|&count| count > 0)
     }
 
     #[inline]
@@ -235,7 +236,7 @@ impl Adversary {
 
     /// Iterates over the number of faults left of each kind, and then of inputs left for each rule.
     pub fn faults_and_inputs_left(&self, state: u32) -> impl Iterator<Item = u32> {
-        self.faults_left(state).into_iter().chain(self.inputs_left(state).iter().copied())
+        self.fault_words(state).into_iter().chain(self.inputs_left(state).iter().copied())
     }
 
     /// The input log of a state, which is empty if inputs are not logged.

@@ -72,7 +72,7 @@ pub(super) struct HistoryKey {
     recorded: u32,
     earlier_history: u32,
     /// The adversary's state if rules read `crashed`, and otherwise 0.
-    crashes: u32,
+    adversary: u32,
 }
 
 impl AsynchronousSystem<'_> {
@@ -89,7 +89,7 @@ impl AsynchronousSystem<'_> {
             node,
             recorded,
             earlier_history: next[self.history_index()],
-            crashes: if reads_crashes { adversary_state(next) } else { 0 },
+            adversary: if reads_crashes { adversary_state(next) } else { 0 },
         };
 
         next[self.history_index()] = match self.caches.histories.get(key) {

@@ -84,6 +84,7 @@ impl AsynchronousSystem<'_> {
     #[inline]
     pub(crate) fn contradictions(&mut self, state: &[u32]) -> Result<&[u32], TransitionError> {
         let key = self.snapshot_key(state);
+        // An empty key must not match the initial `latest_key`, which has no result.
         let is_latest = equal(&self.contradiction_memo.latest_key, key) && !key.is_empty();
         let position = if is_latest {
             self.contradiction_memo.latest_position

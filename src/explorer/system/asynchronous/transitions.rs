@@ -39,26 +39,35 @@ struct EnqueueKey {
     buffer: BufferId,
 }
 
+/// The result of [`AsynchronousSystem::add_choices`].
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum NodeChoices {
+    Added,
+    /// The node has none, because it has crashed or `drift` holds it back.
+    CannotStep,
+    /// They are unknown, because an ordered channel has grown beyond what the search represents.
+    Overflowed,
+}
+
 impl AsynchronousSystem<'_> {
-    /// Appends the choices of one node. Returns `false` if they are unknown, because an ordered
-    /// channel to it has overflowed (grown beyond what the search represents).
+    /// Appends the choices of one node.
     #[inline(always)]
     pub(crate) fn add_choices(
         &mut self,
         state: &[u32],
         node: NodeId,
         choices: &mut Vec<TransitionChoice>,
-    ) -> Result<bool, TransitionError> {
+    ) -> Result<NodeChoices, TransitionError> {
         if let Some(adversary) = &self.adversary
             && !adversary.may_step(adversary_state(state), node)
         {
-            return Ok(true);
+            return Ok(NodeChoices::CannotStep);
         }
 
         let deliveries = self.traffic.deliveries(buffer(state, node), node)?;
-        let has_overflowed = deliveries.is_empty();
-        if has_overflowed {
-            return Ok(false);
+        // Unless a buffer has overflowed, it at least allows delivering nothing.
+        if deliveries.is_empty() {
+            return Ok(NodeChoices::Overflowed);
         }
 
         let first_choice = choices.len();
@@ -72,7 +81,7 @@ impl AsynchronousSystem<'_> {
         if self.adversary.is_some() {
             self.add_injection_choices(state, first_choice, choices)?;
         }
-        Ok(true)
+        Ok(NodeChoices::Added)
     }
 
     /// Takes the local step of a choice. Its faults play no role yet.
@@ -170,6 +179,8 @@ impl AsynchronousSystem<'_> {
             facts = self.messages_and_new_timers(&facts);
         }
 
+        // An unordered network asks whether a message is *pumped*, so that its count is capped. An
+        // ordered one asks for its *lane*, the channel that it joins.
         let is_pumped = |fact| self.pumped.contains(&(unordered_link(addressee), fact));
         let lane_of = |lanes: &Lanes, fact| lanes.lane(sender, self.steps.relation_of(fact), fact);
         let new_buffer = self.traffic.send(buffer, addressee, &facts, is_pumped, lane_of);

@@ -147,7 +147,7 @@ impl LocalSteps {
             Err(TransitionError::Bound(Bound::Facts | Bound::Integer | Bound::Value)) => {
                 UNDEFINED_SNAPSHOT
             }
-            Err(stop) => return Err(stop),
+            Err(error) => return Err(error),
         };
         Ok(self.idle_snapshots.put((node, local), word))
     }

@@ -19,6 +19,12 @@ use std::collections::{BTreeMap, BTreeSet};
 /// A relation, with values for all columns but the last.
 type Cell = (RelationId, Vec<Value>);
 
+/// [`OutputBounds`] as sorted lists of facts.
+pub(crate) struct FactBounds {
+    pub intersection: Vec<FactId>,
+    pub union: Vec<FactId>,
+}
+
 /// Interns sets of output facts.
 #[derive(Debug)]
 pub(super) struct OutputTables {
@@ -183,12 +189,12 @@ impl LocalSteps {
         }
     }
 
-    /// Like [`Self::common_outputs`], but takes and returns sorted lists of facts. The result is
-    /// `[intersection, union]`.
-    pub fn common_facts(&mut self, node: NodeId, sets: &[Vec<FactId>]) -> [Vec<FactId>; 2] {
+    /// Like [`Self::common_outputs`], but takes and returns sorted lists of facts.
+    pub fn common_facts(&mut self, node: NodeId, sets: &[Vec<FactId>]) -> FactBounds {
         let sets: Vec<OutputSet> =
             sets.iter().map(|facts| self.output_tables.intern(node, facts)).collect();
         let OutputBounds { intersection, union } = self.common_outputs(node, &sets);
-        [intersection, union].map(|set| self.output_tables.members(node, set).collect())
+        let members = |set| self.output_tables.members(node, set).collect();
+        FactBounds { intersection: members(intersection), union: members(union) }
     }
 }

@@ -164,6 +164,7 @@ impl FifoBuffers {
     pub fn max_finite_count(&self, buffer: BufferId) -> CopyCount {
         match *self.buffers.get(buffer.0) {
             [max_finite_count, ..] => max_finite_count,
+            // Only `OVERFLOW` has no words.
             [] => 0,
         }
     }
@@ -172,6 +173,7 @@ impl FifoBuffers {
     pub fn is_saturated(&self, buffer: BufferId) -> bool {
         match *self.buffers.get(buffer.0) {
             [_, is_saturated, ..] => is_saturated != 0,
+            // Only `OVERFLOW` has no words.
             _ => true,
         }
     }

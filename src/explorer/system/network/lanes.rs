@@ -29,7 +29,7 @@ pub struct Lanes {
 
 impl Lanes {
     pub fn new(program: &Program) -> Lanes {
-        let relations = (0..program.relations.len() as u32).map(RelationId);
+        let relations = RelationId::range(program.relations.len());
         let connections: Vec<Option<u32>> =
             relations.map(|relation| program.connection(relation)).collect();
         let connection_count = connections.iter().flatten().max().map_or(0, |last| last + 1);

@@ -239,8 +239,8 @@ impl Traffic {
         }
     }
 
-    /// Returns a buffer with only the facts that satisfy `keeps`. All others must be unordered, as
-    /// timers are. To remove ordered messages, use [`Self::without`].
+    /// Returns a buffer with only the facts that satisfy `keeps`. The removed facts must be
+    /// unordered, as timers are. To remove ordered messages, use [`Self::without`].
     pub fn retain(&mut self, buffer: BufferId, keeps: impl Fn(FactId) -> bool) -> BufferId {
         match self {
             Traffic::Unordered(buffers) => {

@@ -31,7 +31,7 @@ impl Adversary {
         if !self.limits.allow_at(node) {
             return Ok(Vec::new());
         }
-        let budget = self.fault_budget(state);
+        let budget = self.faults_left(state);
 
         // Each kind of fault extends all variants so far, starting from the one without faults.
         let mut variants = vec![base.clone()];
@@ -64,6 +64,7 @@ fn add_omissions(
 ) -> Result<(), TransitionError> {
     for index in 0..variants.len() {
         let is_affordable = variants[index].omission_count() < max_omissions;
+        // Without candidates, `add_subsets` only checks the limit on variants.
         let candidates = if is_affordable { messages } else { &[] };
         add_subsets(variants, index, candidates, |variant| &mut variant.lost)?;
     }
