@@ -142,7 +142,7 @@ mod tests {
     fn copies_stay_in_their_directory() {
         let names = ["/a/main.ded", "/a/rules/x.ded", "/b/other.ded", "untitled:Untitled-1"];
         let document =
-            |name: &&str| Arc::new(TextDocument::new(name, String::new(), 1, String::new()));
+            |name: &&str| Arc::new(TextDocument::opened(name, String::new(), 1, String::new()));
         let files: Vec<Arc<TextDocument>> = names.iter().map(document).collect();
         let paths: Vec<PathBuf> = files.iter().map(|file| relative_path(&files, file)).collect();
         assert_eq!(

@@ -19,9 +19,8 @@ pub const MAX_PARSED_BYTES: usize = 4 << 20;
 pub struct TextDocument {
     /// The URI by which the client names the file.
     pub uri: String,
-    /// How many changes the server had seen when it got this text. It is 0 for a file that is not
-    /// open.
-    pub revision: u64,
+    /// How many changes the server had seen when it got this text. `None` if the file is not open.
+    pub revision: Option<u64>,
     sources: SourceMap,
     syntax: OnceLock<SyntaxIndex>,
 }
@@ -40,11 +39,16 @@ pub struct SyntaxIndex {
 }
 
 impl TextDocument {
-    /// Creates a document. `name` is the name of the file in messages.
-    pub fn new(name: &str, uri: String, revision: u64, text: String) -> Self {
+    /// Creates a document for a file that is not open. `name` is the name of the file in messages.
+    pub fn new(name: &str, uri: String, text: String) -> Self {
         let mut sources = SourceMap::new();
         sources.add(name, text);
-        TextDocument { uri, revision, sources, syntax: OnceLock::new() }
+        TextDocument { uri, revision: None, sources, syntax: OnceLock::new() }
+    }
+
+    /// Creates a document for a file that is open in the editor.
+    pub fn opened(name: &str, uri: String, revision: u64, text: String) -> Self {
+        TextDocument { revision: Some(revision), ..TextDocument::new(name, uri, text) }
     }
 
     /// Returns the name of the file and its text.
@@ -61,7 +65,7 @@ impl TextDocument {
         revision: u64,
     ) -> TextDocument {
         let with_text =
-            |text| TextDocument::new(&self.file().name, self.uri.clone(), revision, text);
+            |text| TextDocument::opened(&self.file().name, self.uri.clone(), revision, text);
         let mut document = with_text(self.file().text.clone());
         for change in changes {
             let file = document.file();
@@ -164,8 +168,12 @@ mod tests {
 
     #[test]
     fn changes_apply_one_after_the_other() {
-        let document =
-            TextDocument::new("a.ded", "file:///a.ded".to_string(), 1, "p();\nq();\n".to_string());
+        let document = TextDocument::opened(
+            "a.ded",
+            "file:///a.ded".to_string(),
+            1,
+            "p();\nq();\n".to_string(),
+        );
         let change = |line, from, to, text: &str| {
             let range = Range::new(Position::new(line, from), Position::new(line, to));
             TextDocumentContentChangePartial { range, text: text.to_string(), ..Default::default() }

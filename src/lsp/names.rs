@@ -117,7 +117,7 @@ impl NameCollector<'_> {
     fn visit_rule(&mut self, rule: &Rule) {
         self.visit_atom(&rule.head, NameRole::Derived);
         if let Some(Shorthand::May(Some(limit))) = &rule.shorthand {
-            self.visit_term(limit, NameRole::Used);
+            self.visit_declaration_term(limit, NameRole::Used);
         }
         if let Some(Shorthand::Change(changes)) = &rule.shorthand {
             for (_, argument) in changes {
@@ -155,10 +155,10 @@ impl NameCollector<'_> {
 
     fn visit_member(&mut self, member: &NetworkMember) {
         match member {
-            NetworkMember::Node(node) => self.visit_term(node, NameRole::Declared),
+            NetworkMember::Node(node) => self.visit_declaration_term(node, NameRole::Declared),
             NetworkMember::Role(name, size) => {
                 self.add(NameKind::Relation, NameRole::Declared, name.span);
-                self.visit_term(size, NameRole::Used);
+                self.visit_declaration_term(size, NameRole::Used);
             }
         }
     }
@@ -168,7 +168,7 @@ impl NameCollector<'_> {
         match declaration {
             Declaration::Nodes(nodes) => {
                 for node in nodes {
-                    self.visit_term(node, Declared);
+                    self.visit_declaration_term(node, Declared);
                 }
             }
             Declaration::Roles(members) => {
@@ -178,10 +178,10 @@ impl NameCollector<'_> {
             }
             Declaration::Serial(nodes) | Declaration::Premise(Premise::Nodes(nodes)) => {
                 for node in nodes {
-                    self.visit_term(node, Used);
+                    self.visit_declaration_term(node, Used);
                 }
             }
-            Declaration::Drift(steps) => self.visit_term(steps, Used),
+            Declaration::Drift(steps) => self.visit_declaration_term(steps, Used),
             Declaration::Assume(assumptions) => {
                 for assumption in assumptions {
                     self.visit_expr(&assumption.left, Used);
@@ -197,7 +197,7 @@ impl NameCollector<'_> {
                 for (_, literal, stamp) in body {
                     self.visit_literal(literal);
                     for term in stamp.iter().flatten() {
-                        self.visit_term(term, Used);
+                        self.visit_declaration_term(term, Used);
                     }
                 }
             }
@@ -240,7 +240,7 @@ impl NameCollector<'_> {
             Declaration::Const(constants) => {
                 for (name, value) in constants {
                     self.add(NameKind::Symbol, Declared, name.span);
-                    self.visit_term(value, Used);
+                    self.visit_declaration_term(value, Used);
                 }
             }
             Declaration::Message(name, _) => self.add(NameKind::Relation, Declared, name.span),
@@ -252,7 +252,7 @@ impl NameCollector<'_> {
             Declaration::Order(name, chains) => {
                 self.add(NameKind::Type, Declared, name.span);
                 for element in chains.iter().flatten() {
-                    self.visit_term(element, Used);
+                    self.visit_declaration_term(element, Used);
                 }
             }
             Declaration::Record(name, fields) => {
@@ -301,7 +301,7 @@ impl NameCollector<'_> {
     /// variables.
     fn visit_columns(&mut self, atom: &Atom, role: NameRole) {
         if let Some(location) = &atom.location {
-            self.visit_leaf(&location.kind, role, location.span);
+            self.visit_atom_term(&location.kind, role, location.span);
         }
         for argument in &atom.arguments {
             self.visit_argument(argument, role);
@@ -325,7 +325,7 @@ impl NameCollector<'_> {
     }
 
     /// Adds the symbol of a declaration.
-    fn visit_term(&mut self, term: &Term, role: NameRole) {
+    fn visit_declaration_term(&mut self, term: &Term, role: NameRole) {
         if term.kind.symbol().is_some() {
             self.add(NameKind::Symbol, role, term.span);
         }
@@ -333,7 +333,7 @@ impl NameCollector<'_> {
 
     /// Adds a variable or a symbol of an atom. An atom can bind a variable, but it only uses a
     /// symbol.
-    fn visit_leaf(&mut self, term: &TermKind, role: NameRole, span: Span) {
+    fn visit_atom_term(&mut self, term: &TermKind, role: NameRole, span: Span) {
         match term {
             TermKind::Variable(_) => self.add(NameKind::Variable(self.item), role, span),
             TermKind::Unknown(_) => self.add(NameKind::Unknown, NameRole::Used, span),
@@ -346,7 +346,7 @@ impl NameCollector<'_> {
 
     fn visit_expr(&mut self, expr: &Expr, role: NameRole) {
         match &expr.kind {
-            ExprKind::Term(term) => self.visit_leaf(term, role, expr.span),
+            ExprKind::Term(term) => self.visit_atom_term(term, role, expr.span),
             ExprKind::Negate(inner) => self.visit_expr(inner, NameRole::Used),
             ExprKind::Binary(_, left, right) => {
                 self.visit_expr(left, NameRole::Used);

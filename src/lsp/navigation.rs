@@ -71,9 +71,10 @@ impl<'a> SelectedName<'a> {
         references
     }
 
-    /// Returns the places that define the name: its declarations, or else the rules that derive it,
-    /// or else its first fact. Recursive rules, such as `p(X)@next :- p(X)`, are returned only if
-    /// no other rule derives the relation.
+    /// Returns the places that define the name: its first declaration, or else the rules that
+    /// derive it, or else its first fact or use. For a symbol, all declarations or else all uses
+    /// count. Recursive rules, such as `p(X)@next :- p(X)`, are returned only if no other rule
+    /// derives the relation.
     pub fn definitions(&self) -> Vec<Reference<'a>> {
         let references = self.references();
         let Some(role) = references.iter().map(Reference::role).min() else {
@@ -118,9 +119,10 @@ impl<'a> SelectedName<'a> {
             _ => new.to_string(),
         };
         let references = self.references();
-        let is_declared = references.iter().any(|reference| reference.role() != NameRole::Used);
+        let is_only_used = references.iter().all(|reference| reference.role() == NameRole::Used);
         // A function or type that the program only uses is taken to be built in, as is `node`.
-        if !is_declared && (matches!(kind, NameKind::Function | NameKind::Type) || old == "node") {
+        let may_be_built_in = matches!(kind, NameKind::Function | NameKind::Type) || old == "node";
+        if may_be_built_in && is_only_used {
             return Err(format!("`{old}` is part of the language"));
         }
         let unquoted = replacement.trim_matches('"');
@@ -180,7 +182,7 @@ fn keeps_names(file: &TextDocument, replaced: &[&NameOccurrence], replacement: &
     }
     changed.push_str(&text[end..]);
 
-    let changed = TextDocument::new("", String::new(), 0, changed);
+    let changed = TextDocument::new("", String::new(), changed);
     let kinds = |document: &TextDocument| -> Vec<(NameKind, NameRole)> {
         document
             .syntax()

@@ -54,7 +54,7 @@ impl AnalyzedProgram {
         let files = files.into_iter().map(|(name, text)| match documents.get(&name) {
             Some(open) => open.clone(),
             None => {
-                Arc::new(TextDocument::new(&name, escape::uri(&name), 0, text.unwrap_or_default()))
+                Arc::new(TextDocument::new(&name, escape::uri(&name), text.unwrap_or_default()))
             }
         });
         AnalyzedProgram { files: files.collect(), relations, diagnostics }
@@ -67,7 +67,7 @@ impl AnalyzedProgram {
 
     /// Returns whether all texts are those of the open files.
     fn is_current(&self, documents: &Documents) -> bool {
-        let revision = |name: &String| documents.get(name).map_or(0, |document| document.revision);
+        let revision = |name: &String| documents.get(name).and_then(|document| document.revision);
         self.files.iter().all(|file| file.revision == revision(&file.file().name))
     }
 }
@@ -188,21 +188,21 @@ struct RootFinder<'a> {
 impl RootFinder<'_> {
     fn root(&mut self, name: &str) -> String {
         let mut root = name.to_string();
-        let mut seen = BTreeSet::new();
         // Files can include each other in a cycle.
-        while seen.insert(root.clone()) {
-            let directories: Vec<PathBuf> = self.directories(&root);
-            let includer =
-                directories.into_iter().find_map(|directory| self.includer(&root, directory));
-            match includer {
-                Some(includer) if !seen.contains(&includer) => root = includer,
-                _ => break,
-            }
+        let mut seen = BTreeSet::from([root.clone()]);
+        while let Some(includer) = self.nearest_includer(&root)
+            && seen.insert(includer.clone())
+        {
+            root = includer;
         }
         root
     }
 
-    /// Returns the directories of programs that may include a file.
+    fn nearest_includer(&mut self, name: &str) -> Option<String> {
+        self.directories(name).into_iter().find_map(|directory| self.includer(name, directory))
+    }
+
+    /// Returns the directories of programs that may include a file, innermost first.
     fn directories(&self, name: &str) -> Vec<PathBuf> {
         let mut ancestors = Path::new(name).ancestors().skip(1);
         let mut directories = Vec::new();
@@ -233,13 +233,12 @@ impl RootFinder<'_> {
 /// Returns the files of a directory that include others, the open ones first.
 fn includers_in(directory: &Path, documents: &Documents) -> Vec<Includer> {
     let paths = files::entries(directory).unwrap_or_default();
-    let mut includers: Vec<Includer> = paths
+    let (open, closed): (Vec<_>, Vec<_>) = paths
         .iter()
         .filter(|path| path.extension().is_some_and(|extension| extension == "ded"))
         .filter_map(|path| read_includer(path, documents))
-        .collect();
-    includers.sort_by_key(|file| !documents.contains_key(&file.name));
-    includers
+        .partition(|file| documents.contains_key(&file.name));
+    open.into_iter().chain(closed).collect()
 }
 
 /// Returns `None` if the file includes nothing, is too large, or cannot be read.
@@ -257,7 +256,7 @@ fn read_includer(path: &Path, documents: &Documents) -> Option<Includer> {
         if !text.contains("include") {
             return None;
         }
-        Arc::new(TextDocument::new(&name, String::new(), 0, text))
+        Arc::new(TextDocument::new(&name, String::new(), text))
     };
 
     let includes = &document.syntax().includes;

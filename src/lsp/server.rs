@@ -140,7 +140,7 @@ fn read_messages(mut input: impl BufRead, events: &Sender<Event>) {
     post(events, Event::Closed);
 }
 
-/// Sends an event to the server, unless that has already ended.
+/// Sends an event to the server, unless the server has already ended.
 fn post(events: &Sender<Event>, event: Event) {
     let _ = events.send(event);
 }
@@ -200,9 +200,9 @@ fn capabilities(encoding: PositionEncoding) -> Value {
 fn negotiate_encoding(parameters: &Value) -> PositionEncoding {
     let supported =
         parameters.pointer("/capabilities/general/positionEncodings").and_then(Value::as_array);
-    let has_bytes = supported
+    let supports_utf8 = supported
         .is_some_and(|names| names.iter().any(|name| name == PositionEncoding::Utf8.name()));
-    if has_bytes { PositionEncoding::Utf8 } else { PositionEncoding::Utf16 }
+    if supports_utf8 { PositionEncoding::Utf8 } else { PositionEncoding::Utf16 }
 }
 
 /// Returns the folders that are open in the editor.
@@ -302,7 +302,8 @@ impl<W: Write> Server<W> {
         self.revision += 1;
         let opened = params.text_document;
         let name = file_name(opened.uri.as_ref());
-        let document = TextDocument::new(&name, opened.uri.to_string(), self.revision, opened.text);
+        let document =
+            TextDocument::opened(&name, opened.uri.to_string(), self.revision, opened.text);
         self.documents.insert(name, Arc::new(document));
         self.start_analysis(Changed::OpenFiles);
     }
@@ -412,11 +413,12 @@ impl<W: Write> Server<W> {
             self.analyzed.program(name).map(|program| program.files.as_slice()).unwrap_or_default();
         // The editor can neither open nor change the ready-made files, which are built into the
         // binary. They come last.
-        let files = &files[..files.partition_point(|file| !is_ready_made(&file.file().name))];
+        let editable_count = files.partition_point(|file| !is_ready_made(&file.file().name));
         let current = |file: &Arc<TextDocument>| {
             self.documents.get(&file.file().name).unwrap_or(file).clone()
         };
-        let mut files: Vec<Arc<TextDocument>> = files.iter().map(current).collect();
+        let mut files: Vec<Arc<TextDocument>> =
+            files[..editable_count].iter().map(current).collect();
         if !files.iter().any(|file| file.file().name == name) {
             files.extend(self.documents.get(name).cloned());
         }

@@ -128,7 +128,7 @@ fn summarize(AnalysisRequest { root, texts }: &AnalysisRequest) -> AnalysisSumma
         (name, text)
     });
     // `read.open` is a program with unknown inputs, whose relations can be described too.
-    let checked = read.program.or(read.open.map(|open| (open.program, open.analysis)));
+    let analyzed = read.program.or(read.open.map(|open| (open.program, open.analysis)));
 
     // Only some commands need values for unknown inputs.
     let diagnostics =
@@ -137,7 +137,7 @@ fn summarize(AnalysisRequest { root, texts }: &AnalysisRequest) -> AnalysisSumma
     let (errors, warnings): (Vec<_>, Vec<_>) = diagnostics.partition(Diagnostic::is_error);
     AnalysisSummary {
         files: files.collect(),
-        relations: checked
+        relations: analyzed
             .map(|(program, analysis)| hover::relations(&program, &read.sources, &analysis)),
         diagnostics: errors.into_iter().chain(warnings).take(MAX_DIAGNOSTICS).collect(),
     }

@@ -189,7 +189,8 @@ impl Auditor<'_> {
                 instance.program.order = DeliveryOrder::Any;
                 instance.program.delivery.serial.fill(false);
             }
-            if let Some(traces) = self.check_instance(&instance, seed)? {
+            if let Some(traces) = self.simulate(&instance.program, seed) {
+                self.check_runs(&instance, &traces)?;
                 simulated.push(SimulatedInstance { program: instance.program, traces });
             }
         }
@@ -222,23 +223,23 @@ impl Auditor<'_> {
 
         let directed = self.generator.directed(&coverage.solutions).take(DIRECTED_INSTANCES);
         for (seed, instance) in (0..).zip(directed) {
-            self.check_instance(&instance, seed)?;
+            if let Some(traces) = self.simulate(&instance.program, seed) {
+                self.check_runs(&instance, &traces)?;
+            }
         }
         Ok(coverage.unexamined)
     }
 
-    /// Checks two runs of an instance and returns them, or `None` if it cannot be simulated.
-    fn check_instance(
-        &mut self,
+    fn check_runs(
+        &self,
         instance: &GeneratedInstance,
-        seed: u64,
-    ) -> Result<Option<[RandomRun; 2]>, String> {
-        let Some(traces) = self.simulate(&instance.program, seed) else { return Ok(None) };
-        if let Some(claim) = self.contradicted_claim(&instance.program, &traces) {
+        traces: &[RandomRun; 2],
+    ) -> Result<(), String> {
+        if let Some(claim) = self.contradicted_claim(&instance.program, traces) {
             let text = self.generator.text(instance);
             return Err(format!("{claim}, which is false in a run of `{text}`"));
         }
-        Ok(Some(traces))
+        Ok(())
     }
 
     /// Returns a run in which messages are fast and one in which they are slow, unless a rule

@@ -20,7 +20,7 @@ pub enum Column {
     /// A constant, as text.
     Constant(String),
     /// Another expression or an aggregate, as text, with its variables.
-    Computed(String, Vec<String>),
+    Computed { text: String, variables: Vec<String> },
 }
 
 impl Column {
@@ -44,7 +44,7 @@ impl Column {
         match self {
             Column::Constant(_) => true,
             Column::Variable(name) => bound.contains(name),
-            Column::Any | Column::Computed(..) => false,
+            Column::Any | Column::Computed { .. } => false,
         }
     }
 
@@ -52,7 +52,7 @@ impl Column {
     pub fn text(&self) -> &str {
         match self {
             Column::Any => "_",
-            Column::Variable(text) | Column::Constant(text) | Column::Computed(text, _) => text,
+            Column::Variable(text) | Column::Constant(text) | Column::Computed { text, .. } => text,
         }
     }
 
@@ -60,7 +60,7 @@ impl Column {
     pub fn variables(&self) -> &[String] {
         match self {
             Column::Variable(name) => std::slice::from_ref(name),
-            Column::Computed(_, names) => names,
+            Column::Computed { variables, .. } => variables,
             Column::Any | Column::Constant(_) => &[],
         }
     }
@@ -76,13 +76,15 @@ impl Column {
     fn from_argument(argument: &Argument) -> Self {
         match argument {
             Argument::Expr(Expr { kind: ExprKind::Term(kind), .. }) => Column::from_term(kind),
-            Argument::Expr(expr) => Column::Computed(argument.to_string(), variables(expr)),
+            Argument::Expr(expr) => {
+                Column::Computed { text: argument.to_string(), variables: variables(expr) }
+            }
             Argument::Aggregate(aggregate) => {
                 let names = std::iter::once(&aggregate.variable).chain(&aggregate.keys);
-                Column::Computed(
-                    argument.to_string(),
-                    names.map(|name| name.text.clone()).collect(),
-                )
+                Column::Computed {
+                    text: argument.to_string(),
+                    variables: names.map(|name| name.text.clone()).collect(),
+                }
             }
         }
     }
@@ -138,7 +140,7 @@ impl TextAtom {
         match &self.location {
             None | Some(Column::Any) => true,
             Some(location @ Column::Variable(_)) => !self.columns.contains(location),
-            Some(Column::Constant(_) | Column::Computed(..)) => false,
+            Some(Column::Constant(_) | Column::Computed { .. }) => false,
         }
     }
 
@@ -148,14 +150,14 @@ impl TextAtom {
     }
 
     /// Returns whether the columns are distinct variables.
-    pub fn is_general(&self) -> bool {
+    pub fn has_distinct_variables(&self) -> bool {
         let names: BTreeSet<&Column> = self.columns.iter().collect();
         names.len() == self.columns.len() && self.columns.iter().all(Column::is_variable)
     }
 
     /// Returns whether an expression occurs in the columns.
     pub fn is_computed(&self) -> bool {
-        self.columns.iter().any(|column| matches!(column, Column::Computed(..)))
+        self.columns.iter().any(|column| matches!(column, Column::Computed { .. }))
     }
 
     /// Returns the atom with other names for its variables.
@@ -174,7 +176,7 @@ impl TextAtom {
     pub fn with_named_columns(&self, names: &BTreeSet<String>) -> TextAtom {
         let names: BTreeSet<String> = names.iter().chain(self.all_variables()).cloned().collect();
         let columns = self.columns.iter().enumerate().map(|(index, column)| match column {
-            Column::Any | Column::Computed(..) => {
+            Column::Any | Column::Computed { .. } => {
                 Column::Variable(fresh_variable(&format!("X{}", index + 1), &names))
             }
             _ => column.clone(),
@@ -225,7 +227,7 @@ pub struct TextFilter {
     /// The literal as the program writes it, such as `X < Y`.
     pub text: String,
     /// Its variables, from left to right.
-    pub names: Vec<String>,
+    pub variables: Vec<String>,
     /// Whether it can fail with a runtime error.
     pub can_fail: bool,
 }
@@ -245,7 +247,7 @@ impl TextLiteral {
     fn read(literal: &ast::Literal, spelling: Spelling) -> Self {
         let filter = |left: &Expr, right: &Expr| TextFilter {
             text: literal.to_string(),
-            names: [variables(left), variables(right)].concat(),
+            variables: [variables(left), variables(right)].concat(),
             can_fail: true,
         };
         match &literal.kind {
@@ -254,8 +256,8 @@ impl TextLiteral {
             LiteralKind::Comparison(left, comparator, right) => {
                 let is_term = |expr: &Expr| matches!(expr.kind, ExprKind::Term(_));
                 let tests_equality = matches!(comparator, Comparator::Eq | Comparator::Ne);
-                let is_total = tests_equality && is_term(left) && is_term(right);
-                TextLiteral::Filter(TextFilter { can_fail: !is_total, ..filter(left, right) })
+                let is_infallible = tests_equality && is_term(left) && is_term(right);
+                TextLiteral::Filter(TextFilter { can_fail: !is_infallible, ..filter(left, right) })
             }
             LiteralKind::Member(left, right) => TextLiteral::Filter(filter(left, right)),
             LiteralKind::Forall(..) => {
@@ -283,7 +285,7 @@ impl TextLiteral {
     pub fn variables(&self) -> Vec<&String> {
         match self {
             TextLiteral::Positive(atom) | TextLiteral::Negative(atom) => atom.variables().collect(),
-            TextLiteral::Filter(test) => test.names.iter().collect(),
+            TextLiteral::Filter(test) => test.variables.iter().collect(),
         }
     }
 
@@ -369,15 +371,18 @@ impl TextClause {
         self.positive().any(|atom| atom.relation == relation)
     }
 
-    /// Returns the location of the body, if an atom writes it. It is `_` only if no atom names it.
-    pub fn location(&self) -> Option<&Column> {
-        let written = self.atoms().filter_map(|atom| atom.location.as_ref());
-        written.max_by_key(|location| **location != Column::Any)
+    /// Returns the location of the body, or `None` if all atoms omit it or have `_` for it.
+    pub fn named_location(&self) -> Option<Column> {
+        self.atom_locations().filter(|location| **location != Column::Any).last().cloned()
     }
 
-    /// Like [`Self::location`], but ignores `_`.
-    pub fn named_location(&self) -> Option<Column> {
-        self.location().filter(|location| **location != Column::Any).cloned()
+    /// Like [`Self::named_location`], but falls back on `_` if an atom has that as its location.
+    pub fn location(&self) -> Option<Column> {
+        self.named_location().or_else(|| self.atom_locations().next().cloned())
+    }
+
+    fn atom_locations(&self) -> impl Iterator<Item = &Column> {
+        self.atoms().filter_map(|atom| atom.location.as_ref())
     }
 
     /// Returns whether this is the rule `r(X̄)@next :- r(X̄)`, for all nodes.
@@ -387,7 +392,7 @@ impl TextClause {
         let repeats_head =
             atom.relation == head.relation && atom.columns == head.columns && !atom.exact;
         let matches_all_facts =
-            head.is_general() && head.matches_any_node() && atom.matches_any_node();
+            head.has_distinct_variables() && head.matches_any_node() && atom.matches_any_node();
         self.kind == RuleKind::Inductive && repeats_head && matches_all_facts
     }
 

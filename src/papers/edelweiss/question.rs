@@ -276,7 +276,7 @@ struct Side<'p> {
 
 impl<'p> Side<'p> {
     fn new(items: Vec<Item>, program: &'p Program) -> Self {
-        let is_promise = |item: &Item| {
+        let is_claim = |item: &Item| {
             matches!(
                 item.kind,
                 ItemKind::Declaration(
@@ -287,7 +287,7 @@ impl<'p> Side<'p> {
                 )
             )
         };
-        let items = items.into_iter().filter(|item| !is_promise(item)).collect();
+        let items = items.into_iter().filter(|item| !is_claim(item)).collect();
         Side { text: print_items(items), program }
     }
 

@@ -32,8 +32,8 @@ use watershed::rewrite::names::UsedNames;
 /// Returns whether a relation is a memory of integers that can be stored as ranges.
 pub fn can_compress(relations: &RelationTable, name: &str) -> bool {
     let relation = relations.relation(name);
-    let stores_integers = relation.is_memory && relation.integers.last() == Some(&true);
-    let has_given_facts = relation.is_event || relation.is_static;
+    let stores_integers = relation.is_memory && relation.holds_integers.last() == Some(&true);
+    let has_given_facts = relation.may_have_events || relation.has_static_facts;
     let has_promises = !relation.keys.is_empty() || relations.occurs_in_seal(name);
     if !stores_integers || relation.is_observed || has_given_facts || has_promises {
         return false;
@@ -201,7 +201,8 @@ impl Compressor<'_> {
         let i = Column::variable("I");
         let n = Column::variable("N");
         let one = Column::Constant("1".to_string());
-        let max_n = Column::Computed("max<N>".to_string(), vec!["N".to_string()]);
+        let max_n =
+            Column::Computed { text: "max<N>".to_string(), variables: vec!["N".to_string()] };
 
         let had = TextLiteral::Positive(atom("had", &i));
         let run = TextLiteral::Positive(atom("run", &n));
@@ -234,7 +235,7 @@ impl Compressor<'_> {
 fn comparison(text: &str, variables: &[String]) -> TextLiteral {
     TextLiteral::Filter(TextFilter {
         text: text.to_string(),
-        names: variables.to_vec(),
+        variables: variables.to_vec(),
         can_fail: true,
     })
 }

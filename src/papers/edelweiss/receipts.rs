@@ -22,11 +22,11 @@ use watershed::rewrite::names::UsedNames;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Receipt {
     /// The rule sends no messages, or the relations that it reads are not all grow-only.
-    None,
+    Inapplicable,
     /// The rule can stop sending a message once it has been acknowledged.
     Acknowledged(Acknowledged),
     /// The rule must keep sending, usually because a receiver does not remember the message.
-    Forgotten,
+    SentForever,
 }
 
 /// What a sender stores about an acknowledged message.
@@ -68,19 +68,22 @@ impl ReceiptFinder<'_> {
     fn whole_receipt(&self, clause: &TextClause) -> Receipt {
         if clause.kind != RuleKind::Async || !clause.atoms().all(|atom| self.relations.grows(atom))
         {
-            return Receipt::None;
+            return Receipt::Inapplicable;
         }
         let message = &clause.head;
-        let Some(addressee) = &message.location else { return Receipt::Forgotten };
+        let Some(addressee) = &message.location else { return Receipt::SentForever };
         let columns: Vec<Column> =
             std::iter::once(addressee).chain(&message.columns).cloned().collect();
 
         let mut bound: BTreeSet<String> =
             clause.positive().flat_map(TextAtom::variables).cloned().collect();
-        bound.extend(clause.location().into_iter().flat_map(Column::variables).cloned());
-        let is_plain = columns.iter().all(|column| column.is_bound(&bound));
-        if !is_plain || self.program.is_restricted() || !self.is_remembered(&message.relation) {
-            return Receipt::Forgotten;
+        bound.extend(clause.location().iter().flat_map(Column::variables).cloned());
+        let are_columns_bound = columns.iter().all(|column| column.is_bound(&bound));
+        if !are_columns_bound
+            || self.program.is_restricted()
+            || !self.is_remembered(&message.relation)
+        {
+            return Receipt::SentForever;
         }
 
         let atom = TextAtom::new(Auxiliary::Acked.name(&message.relation, self.names), columns);
@@ -127,17 +130,13 @@ impl ReceiptFinder<'_> {
                 continue;
             }
             for (position, literal) in clause.body.iter().enumerate() {
-                if literal.positive().is_some_and(|atom| atom.relation == log) {
-                    match find_uses(
-                        self.relations,
-                        clause,
-                        position,
-                        &receipts[rule],
-                        self.mutation,
-                    ) {
-                        Ok(uses) if uses.is_empty() => {}
-                        Ok(_) | Err(_) => return true,
-                    }
+                if literal.positive().is_none_or(|atom| atom.relation != log) {
+                    continue;
+                }
+                match find_uses(self.relations, clause, position, &receipts[rule], self.mutation) {
+                    Ok(uses) if uses.is_empty() => {}
+                    // The rule needs entries for a while (`Ok`) or forever (`Err`).
+                    Ok(_) | Err(_) => return true,
                 }
             }
         }

@@ -40,9 +40,9 @@ pub struct RelationInfo {
     /// Whether a fact that holds at a node holds there at all later steps.
     pub is_growing: bool,
     /// Whether facts without `@` are given.
-    pub is_static: bool,
+    pub has_static_facts: bool,
     /// Whether facts `@k` are given, or may be.
-    pub is_event: bool,
+    pub may_have_events: bool,
     /// Whether it is the built-in `node`, whose atoms have no location.
     pub is_builtin: bool,
     /// Whether it is an output.
@@ -52,7 +52,7 @@ pub struct RelationInfo {
     /// The sets of columns that identify a fact, without the set of all columns.
     pub keys: Vec<BTreeSet<usize>>,
     /// Whether each column holds integers only.
-    pub integers: Vec<bool>,
+    pub holds_integers: Vec<bool>,
 }
 
 impl RelationInfo {
@@ -68,7 +68,7 @@ impl RelationInfo {
 
     /// Returns whether the last column of the key holds integers only.
     pub fn has_integer_key(&self) -> bool {
-        self.key().last().is_some_and(|&last| self.integers[last])
+        self.key().last().is_some_and(|&last| self.holds_integers[last])
     }
 
     /// Returns whether the identifiers of its facts take less space than the facts: they have fewer
@@ -135,11 +135,11 @@ impl RelationTable {
             RelationTable { rules: Vec::new(), all: BTreeMap::new(), seals: Vec::new(), spelling };
         for relation in &program.relations {
             // Assume integers until `add_fact` or `find_integers` finds another value.
-            let integers = vec![relation.lattice.is_none(); relation.arity];
+            let holds_integers = vec![relation.lattice.is_none(); relation.arity];
             let known = RelationInfo {
                 arity: relation.arity,
                 is_builtin: relation.builtin,
-                integers,
+                holds_integers,
                 ..RelationInfo::default()
             };
             table.all.insert(relation.name.clone(), known);
@@ -151,7 +151,7 @@ impl RelationTable {
                 ItemKind::Fact(fact) => table.add_fact(fact),
                 ItemKind::Declaration(Declaration::Event(names)) => {
                     for name in names {
-                        table.edit(&name.text, |relation| relation.is_event = true);
+                        table.edit(&name.text, |relation| relation.may_have_events = true);
                     }
                 }
                 ItemKind::Declaration(Declaration::Seal(sealed, condition)) => {
@@ -234,10 +234,10 @@ impl RelationTable {
         let atom = TextAtom::read(&fact.atom, self.spelling);
         let Some(relation) = self.all.get_mut(&atom.relation) else { return };
         match fact.atom.time {
-            Some((Time::At(_), _)) => relation.is_event = true,
-            _ => relation.is_static = true,
+            Some((Time::At(_), _)) => relation.may_have_events = true,
+            _ => relation.has_static_facts = true,
         }
-        for (holds_integers, column) in relation.integers.iter_mut().zip(&atom.columns) {
+        for (holds_integers, column) in relation.holds_integers.iter_mut().zip(&atom.columns) {
             if !is_integer_constant(column) {
                 *holds_integers = false;
             }
@@ -254,9 +254,13 @@ impl RelationTable {
             if !clause.reads_positively(&clause.head.relation) {
                 continue;
             }
-            // A second rule that carries the relation resets this to false.
-            relation.is_memory = relation.carrier.is_none() && clause.is_persistence();
-            relation.carrier.get_or_insert(index);
+            if relation.carrier.is_none() {
+                relation.carrier = Some(index);
+                relation.is_memory = clause.is_persistence();
+            } else {
+                // A memory has no second rule that carries its facts on.
+                relation.is_memory = false;
+            }
         }
     }
 
@@ -290,8 +294,8 @@ impl RelationTable {
         for relation in &program.relations {
             let is_ordinary = relation.lattice.is_none() && !relation.observer;
             self.edit(&relation.name, |known| {
-                known.is_constant = is_ordinary && !known.is_event;
-                known.is_growing = is_ordinary && (known.is_memory || !known.is_event);
+                known.is_constant = is_ordinary && !known.may_have_events;
+                known.is_growing = is_ordinary && (known.is_memory || !known.may_have_events);
                 known.is_memory &= is_ordinary;
             });
         }
@@ -300,7 +304,7 @@ impl RelationTable {
         while has_changed {
             has_changed = false;
             for SpannedClause { clause, .. } in &self.rules {
-                let is_constant = |atom: &TextAtom| self.is_constant_name(&atom.relation);
+                let is_constant = |atom: &TextAtom| self.is_constant_relation(&atom.relation);
                 let is_growing = |atom: &TextAtom| {
                     self.all.get(&atom.relation).is_some_and(|info| info.is_growing)
                 };
@@ -332,7 +336,9 @@ impl RelationTable {
             for SpannedClause { clause, .. } in &self.rules {
                 let derived = self.integer_head_columns(clause);
                 let Some(head) = self.all.get_mut(&clause.head.relation) else { continue };
-                for (holds_integers, derives_integers) in head.integers.iter_mut().zip(derived) {
+                for (holds_integers, derives_integers) in
+                    head.holds_integers.iter_mut().zip(derived)
+                {
                     if *holds_integers && !derives_integers {
                         *holds_integers = false;
                         has_changed = true;
@@ -347,7 +353,7 @@ impl RelationTable {
         let mut integer_variables = BTreeSet::new();
         for atom in clause.positive() {
             let Some(relation) = self.all.get(&atom.relation) else { continue };
-            for (column, &holds_integers) in atom.columns.iter().zip(&relation.integers) {
+            for (column, &holds_integers) in atom.columns.iter().zip(&relation.holds_integers) {
                 if holds_integers && let Column::Variable(name) = column {
                     integer_variables.insert(name);
                 }
@@ -358,10 +364,10 @@ impl RelationTable {
             Column::Any => false,
             Column::Constant(_) => is_integer_constant(column),
             Column::Variable(name) => integer_variables.contains(name),
-            Column::Computed(text, names) => {
+            Column::Computed { text, variables } => {
                 // These characters may start a call, a set or a string.
                 let is_arithmetic = !text.contains(['(', '{', '"']);
-                is_arithmetic && names.iter().all(|name| integer_variables.contains(name))
+                is_arithmetic && variables.iter().all(|name| integer_variables.contains(name))
             }
         };
         clause.head.columns.iter().map(is_integer).collect()
@@ -404,11 +410,11 @@ impl RelationTable {
 
     /// Returns whether an atom has the same value in all steps.
     pub fn is_constant(&self, atom: &TextAtom) -> bool {
-        !atom.exact && self.is_constant_name(&atom.relation)
+        !atom.exact && self.is_constant_relation(&atom.relation)
     }
 
     /// Returns whether a relation has the same facts in all steps.
-    pub fn is_constant_name(&self, name: &str) -> bool {
+    pub fn is_constant_relation(&self, name: &str) -> bool {
         self.all.get(name).is_some_and(|relation| relation.is_constant)
     }
 }

@@ -68,7 +68,7 @@ pub struct VersionedLogs<'a> {
     later: Later,
     layouts: BTreeMap<&'a str, Layout>,
     /// For each relation with a layout, the logs that cover it.
-    covers: BTreeMap<&'a str, Logs<'a>>,
+    covering_logs: BTreeMap<&'a str, Logs<'a>>,
     /// Whether the network restricts the order of deliveries.
     is_ordered: bool,
     mutation: Option<ReclaimMutation>,
@@ -88,7 +88,7 @@ impl<'a> VersionedLogs<'a> {
                     relations,
                     later,
                     layouts: BTreeMap::from([suggestion]),
-                    covers: BTreeMap::new(),
+                    covering_logs: BTreeMap::new(),
                     is_ordered: program.order != DeliveryOrder::Any,
                     mutation,
                 };
@@ -108,9 +108,9 @@ impl<'a> VersionedLogs<'a> {
     pub fn freed_logs(&self) -> Logs<'a> {
         let is_freed = |name: &&str| {
             let relation = self.relations.relation(name);
-            relation.is_memory && !relation.is_static && !self.covers[name].is_empty()
+            relation.is_memory && !relation.has_static_facts && !self.covering_logs[name].is_empty()
         };
-        self.covers.keys().copied().filter(is_freed).collect()
+        self.covering_logs.keys().copied().filter(is_freed).collect()
     }
 
     /// Iterates over the rules, apart from plain persistence.
@@ -179,21 +179,22 @@ impl<'a> VersionedLogs<'a> {
         for &name in self.layouts.keys() {
             let needs_all_facts =
                 self.relations.relation(name).is_observed || self.relations.occurs_in_seal(name);
-            self.covers.insert(name, if needs_all_facts { Logs::new() } else { logs.clone() });
+            self.covering_logs
+                .insert(name, if needs_all_facts { Logs::new() } else { logs.clone() });
         }
 
         loop {
-            let before = self.covers.clone();
+            let before = self.covering_logs.clone();
             self.remove_harmful_covers();
-            if self.covers != before {
+            if self.covering_logs != before {
                 continue;
             }
 
             // Whatever replaces the entries of a covering log must cover the relation too.
-            for (relation, logs) in &mut self.covers {
+            for (relation, logs) in &mut self.covering_logs {
                 logs.retain(|log| before[log].is_subset(&before[relation]));
             }
-            if self.covers == before {
+            if self.covering_logs == before {
                 return;
             }
         }
@@ -205,7 +206,7 @@ impl<'a> VersionedLogs<'a> {
                 let Some(atom) = literal.atom() else { continue };
                 let Some(stamp) = self.stamp(atom) else { continue };
                 let harmless = self.harmless_for(rule, position, atom, &stamp);
-                if let Some(logs) = self.covers.get_mut(atom.relation.as_str()) {
+                if let Some(logs) = self.covering_logs.get_mut(atom.relation.as_str()) {
                     logs.retain(|log| harmless.contains(log));
                 }
             }
@@ -248,17 +249,17 @@ impl<'a> VersionedLogs<'a> {
             vec![TextLiteral::Positive(entry.clone()), TextLiteral::Negative(replaced.clone())];
         let mut rules = vec![TextClause::new(entry, RuleKind::Inductive, is_current)];
 
-        for covering_log in &self.covers[log] {
+        for covering_log in &self.covering_logs[log] {
             let text = format!("Later {} T", self.later.operator());
             let body = vec![
                 TextLiteral::Positive(self.stamped_atom(log, "T", |_| Column::Any)),
                 TextLiteral::Positive(self.stamped_atom(covering_log, "Later", |_| Column::Any)),
-                TextLiteral::Filter(TextFilter { text, names: Vec::new(), can_fail: true }),
+                TextLiteral::Filter(TextFilter { text, variables: Vec::new(), can_fail: true }),
             ];
             rules.push(TextClause::new(replaced.clone(), RuleKind::Deductive, body));
         }
 
-        let covering = self.covers[log].iter().map(|log| format!("`{log}`")).join(" or ");
+        let covering = self.covering_logs[log].iter().map(|log| format!("`{log}`")).join(" or ");
         let comment =
             format!("An entry of `{log}` is dropped when {covering} has a later one for its key.");
         commented(comment, rules)

@@ -122,8 +122,8 @@ struct Selection<'a> {
 impl Selection<'_> {
     fn find_candidates(&mut self) {
         for (name, relation) in &self.relations.all {
-            let can_have_facts = relation.is_event
-                || relation.is_static
+            let can_have_facts = relation.may_have_events
+                || relation.has_static_facts
                 || self.filling_rules(name).next().is_some();
             if relation.carrier.is_none() || !can_have_facts {
                 continue;
@@ -133,7 +133,7 @@ impl Selection<'_> {
                 self.kept.insert(name.clone(), RetentionReason::Output);
             } else if relation.is_observed {
                 self.kept.insert(name.clone(), RetentionReason::Property);
-            } else if relation.is_static {
+            } else if relation.has_static_facts {
                 self.kept.insert(name.clone(), RetentionReason::Static);
             } else if !relation.is_memory {
                 self.kept.insert(name.clone(), RetentionReason::OwnRule);
@@ -169,7 +169,7 @@ impl Selection<'_> {
         }
 
         plant_bug!(self.mutation, ReclaimMutation::IgnoreNegationInUses, return Ok(uses));
-        self.add_uses_by_uses(&mut uses)?;
+        self.add_uses_of_negated_logs(&mut uses)?;
         Ok(uses)
     }
 
@@ -219,7 +219,7 @@ impl Selection<'_> {
 
     /// Uses become rules of the new program, so the facts that they negate are tombstones too. Adds
     /// the uses of these tombstones, or rejects the first log whose tombstones are needed forever.
-    fn add_uses_by_uses(&self, uses: &mut UsesByLog) -> Result<(), Rejections> {
+    fn add_uses_of_negated_logs(&self, uses: &mut UsesByLog) -> Result<(), Rejections> {
         let readers: Vec<EntryUse> = uses.values().flatten().cloned().collect();
         for reader in &readers {
             for tombstone in
@@ -278,7 +278,7 @@ impl Selection<'_> {
     fn hides(&self, tombstone: &TextAtom, entry: &TextAtom) -> bool {
         let log = self.relations.relation(&entry.relation);
         // Given facts pass through no rule that could refuse them.
-        let has_given_facts = log.is_event;
+        let has_given_facts = log.may_have_events;
         plant_bug!(self.mutation, ReclaimMutation::RefuseGivenFacts, has_given_facts = false);
         if !self.candidates.contains(&entry.relation)
             || has_given_facts

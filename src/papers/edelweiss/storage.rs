@@ -13,8 +13,8 @@ use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 use witness::run::{SchedulingPolicy, SimulationEnd, run};
 
-/// The number of simulated runs: one in rounds, and the others at random.
-const RUNS: u64 = 9;
+/// The number of random runs that are simulated after the one in rounds.
+const RANDOM_RUNS: u64 = 8;
 
 const MAX_SEARCH_STATES: usize = 20_000;
 const MAX_SEARCH_TRANSITIONS: usize = 1_000_000;
@@ -91,7 +91,8 @@ fn measure_all_states(
         ..budget.clone()
     };
 
-    // The search starts over whenever it finds messages whose copies pile up without bound.
+    // The search starts over whenever it finds messages whose copies pile up without bound. From
+    // then on, it only tells apart no copy of them, one copy (the cap), and more.
     let mut counting = CopyCounting { cap: 1, ..CopyCounting::default() };
     let (mut system, exploration) = loop {
         let mut system = AsynchronousSystem::new(program, budget, &counting);
@@ -157,9 +158,8 @@ fn measure_simulated_runs(
         ..budget.clone()
     };
     let mut measured: Option<StorageUse> = None;
-    for seed in 0..RUNS {
-        let policy =
-            if seed == 0 { SchedulingPolicy::Fifo } else { SchedulingPolicy::Seeded(seed) };
+    let random_policies = (1..=RANDOM_RUNS).map(SchedulingPolicy::Seeded);
+    for policy in std::iter::once(SchedulingPolicy::Fifo).chain(random_policies) {
         let SimulationEnd::Closed(run) = run(program, policy, &budget).end else { continue };
         let storage = measured.get_or_insert_default();
         let mut latest: BTreeMap<NodeId, Counts> = BTreeMap::new();

@@ -160,7 +160,8 @@ pub(crate) fn find_uses(
     let mut uses = Vec::new();
     let stores_head =
         clause.kind != RuleKind::Async && relations.relation(&clause.head.relation).is_memory;
-    if !stores_head || !body.is_whole {
+    let is_done_after_joins = stores_head && !body.omits_literals;
+    if !is_done_after_joins {
         if let Receipt::Acknowledged(acknowledged) = receipt {
             body.end_with(&acknowledged.atom);
         } else if stores_head && !clause.head.is_computed() {
@@ -168,7 +169,7 @@ pub(crate) fn find_uses(
         }
         if !body.can_end() {
             return Err(match receipt {
-                Receipt::Forgotten => RetentionReason::Channel,
+                Receipt::SentForever => RetentionReason::Channel,
                 _ if body.omits_transient_negation => RetentionReason::Transient,
                 _ => RetentionReason::Join,
             });
@@ -200,6 +201,12 @@ struct Join<'a> {
     completion: Option<TextAtom>,
 }
 
+impl Join<'_> {
+    fn is_constant(&self) -> bool {
+        self.completion.is_none()
+    }
+}
+
 /// The literals of a rule that stay in the uses of an entry. Once the joins are complete, none of
 /// them can change from false to true.
 struct StableBody<'a> {
@@ -213,8 +220,8 @@ struct StableBody<'a> {
     joins: Vec<Join<'a>>,
     /// The comparisons and negated atoms.
     filters: Vec<TextLiteral>,
-    /// Whether no literal of the rule was left out.
-    is_whole: bool,
+    /// Whether some literal of the rule was left out.
+    omits_literals: bool,
     /// Whether a negated atom was left out because its relation can lose facts.
     omits_transient_negation: bool,
 }
@@ -233,7 +240,7 @@ impl<'a> StableBody<'a> {
             entry_variables,
             joins: Vec::new(),
             filters: Vec::new(),
-            is_whole: true,
+            omits_literals: false,
             omits_transient_negation: false,
         }
     }
@@ -246,7 +253,7 @@ impl<'a> StableBody<'a> {
             self.joins.push(join);
         }
         if !remaining.is_empty() {
-            self.is_whole = false;
+            self.omits_literals = true;
         }
     }
 
@@ -285,7 +292,7 @@ impl<'a> StableBody<'a> {
             if stays_false && is_bound && !literal.can_fail() {
                 self.filters.push(literal.clone());
             } else {
-                self.is_whole = false;
+                self.omits_literals = true;
             }
         }
     }
@@ -300,7 +307,7 @@ impl<'a> StableBody<'a> {
     /// Returns whether a filter can change from true to false.
     fn can_end(&self) -> bool {
         let mut negated = self.filters.iter().filter_map(TextLiteral::negative);
-        negated.any(|atom| !self.relations.is_constant_name(&atom.relation))
+        negated.any(|atom| !self.relations.is_constant_relation(&atom.relation))
     }
 
     /// Removes joins that only say that some fact exists. Without them, the use ends later, and
@@ -319,7 +326,7 @@ impl<'a> StableBody<'a> {
                 .atom
                 .variables()
                 .any(|name| !bound_earlier.contains(name) && read_later.contains(name));
-            if join.completion.is_some() && !binds_for_others {
+            if !join.is_constant() && !binds_for_others {
                 self.joins.remove(index);
             }
         }
@@ -337,8 +344,7 @@ impl<'a> StableBody<'a> {
         let mut needed: BTreeSet<&String> = completion.variables().filter(is_unbound).collect();
         let mut condition = Vec::new();
         for join in self.joins[..index].iter().rev() {
-            if join.completion.is_none() || join.atom.variables().any(|name| needed.contains(name))
-            {
+            if join.is_constant() || join.atom.variables().any(|name| needed.contains(name)) {
                 needed.extend(join.atom.variables().filter(is_unbound));
                 condition.insert(0, TextLiteral::Positive(join.atom.clone()));
             }

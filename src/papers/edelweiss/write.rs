@@ -20,6 +20,13 @@ use itertools::Itertools;
 use std::collections::{BTreeMap, BTreeSet};
 use watershed::rewrite::names::UsedNames;
 
+/// What the rewrite does with one of the author's rules.
+enum RuleEdit {
+    Keep,
+    Delete,
+    Replace(Vec<NewRule>),
+}
+
 /// Applies a plan to a program.
 pub struct LogRewriter<'a> {
     relations: &'a RelationTable,
@@ -62,10 +69,12 @@ impl<'a> LogRewriter<'a> {
             item.leading = std::mem::take(&mut orphans);
 
             match &item.kind {
-                ItemKind::Rule(rule) => match self.replacement(TextClause::read(rule, spelling)) {
-                    None => new_items.push(item),
-                    Some(rules) if rules.is_empty() => orphans = item.leading,
-                    Some(rules) => new_items.extend(replace_item(item, rules, spelling)),
+                ItemKind::Rule(rule) => match self.edit_for(TextClause::read(rule, spelling)) {
+                    RuleEdit::Keep => new_items.push(item),
+                    RuleEdit::Delete => orphans = item.leading,
+                    RuleEdit::Replace(rules) => {
+                        new_items.extend(replace_item(item, rules, spelling))
+                    }
                 },
                 ItemKind::Declaration(seal) if self.is_outdated_seal(seal) => {
                     let text = format!("// {seal};");
@@ -91,8 +100,7 @@ impl<'a> LogRewriter<'a> {
         self.plan.refusing.contains(log)
     }
 
-    /// Returns the rules that replace a rule, or `None` if it stays as it is.
-    fn replacement(&self, mut rule: TextClause) -> Option<Vec<NewRule>> {
+    fn edit_for(&self, mut rule: TextClause) -> RuleEdit {
         let index = self.relations.clauses().position(|known| *known == rule);
         let head = rule.head.relation.clone();
 
@@ -104,26 +112,27 @@ impl<'a> LogRewriter<'a> {
             if self.plan.refusing.contains(&head) {
                 rules.extend(self.seen_rules(&head));
             }
-            return Some(rules);
+            return if rules.is_empty() { RuleEdit::Delete } else { RuleEdit::Replace(rules) };
         }
 
         if rule.kind == RuleKind::Async && self.wrapped.contains(head.as_str()) {
-            let mut rules = vec![NewRule::new(self.sending_rule(index, rule))];
+            let acknowledged = index.and_then(|index| self.plan.acknowledged.get(&index));
+            let mut rules = vec![NewRule::new(self.sending_rule(rule, acknowledged))];
             // All senders of a relation share the receiving rules, so write those only once.
             let is_last_sender =
                 self.senders(&head).last().is_some_and(|(last, _)| Some(last) == index);
             if is_last_sender {
                 rules.extend(self.receiving_rules(&head));
             }
-            return Some(rules);
+            return RuleEdit::Replace(rules);
         }
 
         if self.refuses(&head) {
-            let seen = self.seen_atom(&rule.head).with_location(rule.location().cloned());
+            let seen = self.seen_atom(&rule.head).with_location(rule.location());
             rule.body.push(TextLiteral::Negative(seen));
-            return Some(vec![NewRule::new(rule)]);
+            return RuleEdit::Replace(vec![NewRule::new(rule)]);
         }
-        None
+        RuleEdit::Keep
     }
 
     /// Returns the rules that carry the entries of a log on while they are needed.
@@ -135,7 +144,7 @@ impl<'a> LogRewriter<'a> {
         // log(X)@next :- log(X), notin done(X);
         if uses.len() == 1 && can_inline(first_use) {
             let renaming = first_use.entry.variables().zip(&carrier.head.columns).collect();
-            let location = carrier.location().cloned();
+            let location = carrier.location();
             for atom in first_use.negative() {
                 let atom = atom.renamed(&renaming).with_location(location.clone());
                 carrier.body.push(TextLiteral::Negative(atom));
@@ -186,7 +195,7 @@ impl<'a> LogRewriter<'a> {
         for entry_use in uses {
             let varying = entry_use
                 .negative()
-                .filter(|atom| !self.relations.is_constant_name(&atom.relation));
+                .filter(|atom| !self.relations.is_constant_relation(&atom.relation));
             let ending = varying.map(describe).join(" or ");
             if !ending.is_empty() && !endings.contains(&ending) {
                 endings.push(ending);
@@ -231,7 +240,11 @@ impl<'a> LogRewriter<'a> {
 
     /// Returns an async rule whose messages name their sender, and that stops sending when they are
     /// acknowledged.
-    fn sending_rule(&self, index: Option<usize>, mut rule: TextClause) -> TextClause {
+    fn sending_rule(
+        &self,
+        mut rule: TextClause,
+        acknowledged: Option<&Acknowledged>,
+    ) -> TextClause {
         let sender = rule
             .named_location()
             .unwrap_or_else(|| Column::Variable(fresh_variable("S", &rule.all_variables())));
@@ -243,7 +256,7 @@ impl<'a> LogRewriter<'a> {
             }
         }
 
-        if let Some(acked) = index.and_then(|index| self.plan.acknowledged.get(&index)) {
+        if let Some(acked) = acknowledged {
             rule.body.push(TextLiteral::Negative(
                 acked.atom.clone().with_location(Some(sender.clone())),
             ));
@@ -256,7 +269,7 @@ impl<'a> LogRewriter<'a> {
     /// Returns the rules that unwrap the messages of a relation and acknowledge them.
     fn receiving_rules(&self, relation: &str) -> Vec<NewRule> {
         let message = match self.senders(relation).next() {
-            Some((_, first)) if first.head.is_general() => {
+            Some((_, first)) if first.head.has_distinct_variables() => {
                 TextAtom::new(relation, first.head.columns.clone())
             }
             _ => self.numbered_atom(relation),
@@ -264,9 +277,10 @@ impl<'a> LogRewriter<'a> {
 
         // m(X) :- m_from(_, X);
         let from_anyone = self.wrap(Auxiliary::From, &Column::Any, &message);
-        let mut unwrap = TextClause::copying(message.clone(), RuleKind::Deductive, from_anyone);
+        let mut unwrapping_rule =
+            TextClause::copying(message.clone(), RuleKind::Deductive, from_anyone);
         if self.refuses(relation) {
-            unwrap.body.push(TextLiteral::Negative(self.seen_atom(&message)));
+            unwrapping_rule.body.push(TextLiteral::Negative(self.seen_atom(&message)));
         }
 
         let acknowledged: Vec<(&TextClause, &Acknowledged)> = self
@@ -274,7 +288,7 @@ impl<'a> LogRewriter<'a> {
             .filter_map(|(index, rule)| Some((rule, self.plan.acknowledged.get(&index)?)))
             .collect();
         if acknowledged.is_empty() {
-            return vec![NewRule::new(unwrap)];
+            return vec![NewRule::new(unwrapping_rule)];
         }
 
         // m_ack(#S, R, X)@async :- m_from(#R, S, X);
@@ -285,7 +299,7 @@ impl<'a> LogRewriter<'a> {
             self.wrap(Auxiliary::From, &sender, &message).with_location(Some(receiver.clone()));
         let ack = self.wrap(Auxiliary::Ack, &receiver, &message).with_location(Some(sender));
 
-        let mut rules = vec![unwrap, TextClause::copying(ack, RuleKind::Async, from)];
+        let mut rules = vec![unwrapping_rule, TextClause::copying(ack, RuleKind::Async, from)];
         rules.extend(match acknowledged[..] {
             [(rule, acked)] if acked.is_by_key => {
                 self.store_acked_keys(&message, &receiver, rule, acked)
@@ -348,7 +362,8 @@ fn adopt_variable_names(carrier: &mut TextClause, entry: &TextAtom) {
     let is_numbered = |column: &Column| column.is_variable() && column.text().starts_with('X');
     let head = &mut carrier.head;
     let captures_location = head.location.iter().any(|location| entry.columns.contains(location));
-    if entry.is_general() && head.columns.iter().all(is_numbered) && !captures_location {
+    if entry.has_distinct_variables() && head.columns.iter().all(is_numbered) && !captures_location
+    {
         head.columns.clone_from(&entry.columns);
         carrier.body = vec![TextLiteral::Positive(head.clone())];
     }
@@ -360,7 +375,7 @@ fn can_inline(EntryUse { entry, condition, .. }: &EntryUse) -> bool {
     let is_about_entry = |atom: &TextAtom| {
         !atom.is_computed() && atom.variables().all(|name| entry.variables().contains(name))
     };
-    entry.is_general()
+    entry.has_distinct_variables()
         && entry.matches_any_node()
         && condition.iter().all(|literal| literal.negative().is_some_and(is_about_entry))
 }

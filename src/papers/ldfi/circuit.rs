@@ -90,6 +90,11 @@ impl GateLiteral {
         self.0 & 1 == 1
     }
 
+    /// Returns whether the literal is true, given the value of each gate.
+    pub(crate) fn holds(self, values: &[bool]) -> bool {
+        values[self.gate() as usize] != self.is_negative()
+    }
+
     /// Returns the literal of another gate with the same sign.
     fn with_gate(self, gate: GateId) -> Self {
         if self.is_negative() { GateLiteral::negative(gate) } else { GateLiteral::positive(gate) }
@@ -234,10 +239,10 @@ impl Circuit {
         let mut needed = vec![false; self.len()];
         let mut worklist = roots.to_vec();
         while let Some(gate) = worklist.pop() {
-            if std::mem::replace(&mut needed[gate as usize], true) {
-                continue;
+            if !needed[gate as usize] {
+                needed[gate as usize] = true;
+                worklist.extend(self.gate(gate).inputs());
             }
-            worklist.extend(self.gate(gate).inputs());
         }
 
         let mut order: Vec<Vec<GateId>> = Vec::new();

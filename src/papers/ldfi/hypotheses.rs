@@ -7,14 +7,14 @@
 //!
 //! - Some goal is missed.
 //! - If a goal is missed, each known support of it ([`crate::lineage`]) has a switch whose value
-//!   differs from that in the support's run.
+//!   differs from its value in the run that the support comes from.
 //! - A message is lost if and only if it is omitted or its sender has crashed.
 //! - Each node crashes at most once, and no more nodes crash than the specification allows.
 //!
 //! A fault set that satisfies the clauses is a hypothesis. If there is none, each fault set of the
 //! specification agrees with some support of each goal. So it meets all goals and is good.
 
-use crate::circuit::{Circuit, GateId, Switch};
+use crate::circuit::{Circuit, GateId, GateLiteral, Switch};
 use crate::encoding::{Counting, encode, sequential_counter};
 use crate::sat::{SatLiteral, SatSolver};
 use dedalus::program::NodeId;
@@ -32,8 +32,8 @@ pub struct Hypotheses {
     switches: BTreeMap<GateId, SatLiteral>,
     /// For each goal, the literal that says whether it is missed.
     missed: Vec<SatLiteral>,
-    /// `sizes[i]` is true if more than i faults happen.
-    sizes: Vec<SatLiteral>,
+    /// Element i is true if more than i faults happen.
+    more_faults_than: Vec<SatLiteral>,
 }
 
 /// Maximum size of fault sets that are tried in order of size. After that, the size is unlimited.
@@ -68,7 +68,7 @@ impl Hypotheses {
 
         let faults = variables.faults;
         let fault_literals: Vec<SatLiteral> = faults.values().copied().collect();
-        let sizes = sequential_counter(
+        let more_faults_than = sequential_counter(
             &mut sat,
             &fault_literals,
             MAX_ORDERED_SIZE + 1,
@@ -77,7 +77,7 @@ impl Hypotheses {
 
         let missed: Vec<SatLiteral> = (0..goals).map(|_| sat.new_variable()).collect();
         sat.add_clause(missed.iter().copied());
-        Hypotheses { sat, faults, switches, missed, sizes }
+        Hypotheses { sat, faults, switches, missed, more_faults_than }
     }
 
     /// Learns that a run meets a goal because of the switches in `support`. `is_on` returns the
@@ -91,18 +91,18 @@ impl Hypotheses {
         self.sat.add_clause(clause);
     }
 
-    /// Learns the whole circuit ([`crate::encoding`]). For each goal, `goals` has gates with
-    /// values, and the goal is met if one of the gates has its value.
+    /// Learns the whole circuit ([`crate::encoding`]). Each goal is a disjunction of literals.
     pub fn learn_circuit(
         &mut self,
         circuit: &Circuit,
-        goals: impl Iterator<Item = Vec<(GateId, bool)>>,
+        goals: impl Iterator<Item = Vec<GateLiteral>>,
     ) {
         let gates = encode(circuit, &self.switches, &mut self.sat);
         for (&missed, reasons) in self.missed.iter().zip(goals) {
-            for (gate, wanted) in reasons {
-                let holds = gates[gate as usize];
-                self.sat.add_clause([!missed, if wanted { !holds } else { holds }]);
+            for reason in reasons {
+                let gate = gates[reason.gate() as usize];
+                let reason_holds = if reason.is_negative() { !gate } else { gate };
+                self.sat.add_clause([!missed, !reason_holds]);
             }
         }
     }
@@ -113,7 +113,7 @@ impl Hypotheses {
     /// # Errors
     /// Returns the limit that was reached.
     pub fn next(&mut self, max_size: usize) -> Result<NextHypothesis, Bound> {
-        let size_limit = self.sizes.get(max_size).map(|&too_many| !too_many);
+        let size_limit = self.more_faults_than.get(max_size).map(|&too_many| !too_many);
         if self.sat.solve(size_limit.as_slice())? {
             Ok(NextHypothesis::Found(self.model()))
         } else if size_limit.is_some_and(|limit| self.sat.is_in_unsat_core(limit)) {
@@ -172,7 +172,7 @@ impl Hypotheses {
 struct FaultVariables {
     faults: BTreeMap<RoundFault, SatLiteral>,
     /// For a node and a round, whether the node crashes in that round or earlier.
-    crashed: BTreeMap<Crash, SatLiteral>,
+    crashed_by: BTreeMap<Crash, SatLiteral>,
 }
 
 impl FaultVariables {
@@ -200,10 +200,10 @@ impl FaultVariables {
             }
         }
 
-        let mut variables = FaultVariables { faults, crashed: BTreeMap::new() };
+        let mut variables = FaultVariables { faults, crashed_by: BTreeMap::new() };
         let mut ever_crashed = Vec::new();
         for node_crashes in crashes.chunk_by(|a, b| a.node == b.node) {
-            ever_crashed.extend(variables.define_crashed(node_crashes, sat));
+            ever_crashed.extend(variables.define_crashed_by(node_crashes, sat));
         }
         let more_than = sequential_counter(
             sat,
@@ -219,7 +219,7 @@ impl FaultVariables {
 
     /// Allows at most one of the possible crashes of a node, which are in the order of rounds.
     /// Returns the literal that says whether any of them happens.
-    fn define_crashed(&mut self, crashes: &[Crash], sat: &mut SatSolver) -> Option<SatLiteral> {
+    fn define_crashed_by(&mut self, crashes: &[Crash], sat: &mut SatSolver) -> Option<SatLiteral> {
         let mut before: Option<SatLiteral> = None;
         for &crash in crashes {
             // so_far ↔ before ∨ now, and ¬(before ∧ now)
@@ -232,7 +232,7 @@ impl FaultVariables {
             }
             sat.add_clause([!so_far, now].into_iter().chain(before));
 
-            self.crashed.insert(crash, so_far);
+            self.crashed_by.insert(crash, so_far);
             before = Some(so_far);
         }
         before
@@ -241,12 +241,12 @@ impl FaultVariables {
     /// Returns a literal that says whether a switch is on.
     fn encode_switch(&self, switch: Switch, sat: &mut SatSolver) -> SatLiteral {
         match switch {
-            Switch::Crashed(crash) => self.crashed[&crash],
+            Switch::Crashed(crash) => self.crashed_by[&crash],
             Switch::Crashes(crash) => self.faults[&RoundFault::Crash(crash)],
             Switch::Lost(omission) => {
                 let omitted = self.faults[&RoundFault::Omission(omission)];
                 let sender_crash = Crash { time: omission.time, node: omission.from };
-                let Some(&crashed) = self.crashed.get(&sender_crash) else { return omitted };
+                let Some(&crashed) = self.crashed_by.get(&sender_crash) else { return omitted };
                 let lost = sat.new_variable();
                 sat.add_clause([!omitted, lost]);
                 sat.add_clause([!crashed, lost]);

@@ -71,7 +71,9 @@ impl<'c> Lineage<'c> {
                 }
                 CircuitGate::Rules(rules) if values[gate as usize] => {
                     // Outside a cycle, all inputs of a gate already have their supports.
-                    supports.derivation_support(rules, &|_| true).unwrap_or_default()
+                    supports
+                        .derivation_support(rules, &|_| true)
+                        .expect("internal error: a gate holds, but none of its rules does")
                 }
                 CircuitGate::Rules(rules) => {
                     supports.absence_support(gate..gate + 1, rules, supports.empty())
@@ -104,7 +106,7 @@ impl<'c> Lineage<'c> {
     }
 
     fn holds(&self, literal: GateLiteral) -> bool {
-        self.values[literal.gate() as usize] != literal.is_negative()
+        literal.holds(self.values)
     }
 
     /// The size of a set after the support of a gate is added.
@@ -171,7 +173,8 @@ impl<'c> Lineage<'c> {
             self.set(gate, &shared);
         }
 
-        // The others get theirs in the order of derivation, so that no gate justifies itself.
+        // The gates that hold get their supports in the order of derivation, so that no gate
+        // justifies itself.
         let offset = |gate: GateId| (gate - cycle.start) as usize;
         let mut is_done: Vec<bool> =
             cycle.clone().map(|gate| !self.values[gate as usize]).collect();
@@ -192,8 +195,8 @@ impl<'c> Lineage<'c> {
         }
     }
 
-    /// A row that holds depends on all of its aggregates, and any other on one that has the wrong
-    /// value.
+    /// A row that holds depends on all of its aggregates. A row that does not hold depends on one
+    /// aggregate with the wrong value.
     fn row_support(&self, row: &[AggregateCondition], holds: bool) -> SwitchSet {
         if holds {
             let mut bits = self.empty();
@@ -206,7 +209,7 @@ impl<'c> Lineage<'c> {
         supports.min_by_key(|bits| size(bits)).unwrap_or_else(|| self.empty())
     }
 
-    /// Adds the support of an aggregate that has its value.
+    /// Adds the support of an aggregate condition that is true.
     fn add_aggregate_support(&self, bits: &mut SwitchSet, aggregate: &AggregateCondition) {
         if let AggregateBehavior::Best(better) = aggregate.function.behavior()
             && let Some(value) = aggregate.value
@@ -229,7 +232,7 @@ impl<'c> Lineage<'c> {
         }
     }
 
-    /// Returns the support of an aggregate that does not have its value, or `None` if it has it.
+    /// Returns the support of an aggregate condition that is false, or `None` if it is true.
     fn mismatch_support(&self, aggregate: &AggregateCondition) -> Option<SwitchSet> {
         let is_present = |gate: GateId| self.values[gate as usize];
         match (aggregate.function.behavior(), aggregate.value) {

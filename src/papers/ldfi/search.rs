@@ -36,7 +36,7 @@
 //! A counterexample depends on none of them, because the reference evaluator simulates it before it
 //! is reported.
 
-use crate::circuit::{Circuit, GateId, TruthBounds};
+use crate::circuit::{Circuit, GateId, GateLiteral, TruthBounds};
 use crate::enumerate::minimal_bad_sets;
 use crate::hypotheses::{Hypotheses, MAX_ORDERED_SIZE, NextHypothesis};
 use crate::judge::{RunCriteria, Tuple, VerdictRule};
@@ -406,6 +406,13 @@ fn goals(unrolled: &UnrolledProgram, criteria: &RunCriteria) -> Vec<Goal> {
     goals
 }
 
+/// A run is good if it meets all goals.
+#[derive(PartialEq)]
+enum RunVerdict {
+    Good,
+    Bad,
+}
+
 /// Why a search ends prematurely.
 enum Stop {
     Bound(Bound),
@@ -466,13 +473,13 @@ impl<'b> FaultSearch<'b> {
     /// Adds minimal bad fault sets to `bad_sets`, until there are no more or the question asks for
     /// no more.
     fn run(&mut self, question: &FaultsQuestion, bad_sets: &mut Vec<FaultSet>) -> Result<(), Stop> {
-        let is_good = self.run_and_learn(&FaultSet::none())?;
+        let failure_free = self.run_and_learn(&FaultSet::none())?;
         assert!(
-            is_good,
+            failure_free == RunVerdict::Good,
             "internal error: the failure-free run is bad in the circuit and not by definition"
         );
 
-        let mut size = 1;
+        let mut max_size = 1;
         let mut is_encoded = false;
         while bad_sets.len() < question.max_counterexamples {
             if !is_encoded && self.statistics.runs >= question.max_lineage_runs {
@@ -485,17 +492,16 @@ impl<'b> FaultSearch<'b> {
                 is_encoded = true;
             }
 
-            match self.hypotheses.next(size)? {
+            match self.hypotheses.next(max_size)? {
                 NextHypothesis::Found(faults) => {
-                    let is_good = self.run_and_learn(&faults)?;
-                    if !is_good {
+                    if self.run_and_learn(&faults)? == RunVerdict::Bad {
                         let minimal = self.minimize(faults)?;
                         self.hypotheses.exclude_supersets(&minimal);
                         bad_sets.push(minimal);
                     }
                 }
-                NextHypothesis::NoneOfThisSize if size < MAX_ORDERED_SIZE => size += 1,
-                NextHypothesis::NoneOfThisSize => size = usize::MAX,
+                NextHypothesis::NoneOfThisSize if max_size < MAX_ORDERED_SIZE => max_size += 1,
+                NextHypothesis::NoneOfThisSize => max_size = usize::MAX,
                 NextHypothesis::Exhausted => break,
             }
         }
@@ -506,16 +512,15 @@ impl<'b> FaultSearch<'b> {
     /// lineage, so it is tried only once.
     fn minimize(&mut self, mut bad_set: FaultSet) -> Result<FaultSet, Stop> {
         while let Some(subset) = self.hypotheses.proper_subset(&bad_set)? {
-            let is_good = self.run_and_learn(&subset)?;
-            if !is_good {
+            if self.run_and_learn(&subset)? == RunVerdict::Bad {
                 bad_set = subset;
             }
         }
         Ok(bad_set)
     }
 
-    /// Evaluates the run of a fault set, learns from it, and returns whether it is good.
-    fn run_and_learn(&mut self, faults: &FaultSet) -> Result<bool, Stop> {
+    /// Evaluates the run of a fault set, and learns from each goal that it meets.
+    fn run_and_learn(&mut self, faults: &FaultSet) -> Result<RunVerdict, Stop> {
         self.budget.check()?;
         self.statistics.runs += 1;
         let values = self.circuit.evaluate(faults);
@@ -525,26 +530,26 @@ impl<'b> FaultSearch<'b> {
         }
 
         let lineage = Lineage::new(&self.circuit, &values);
-        let mut is_good = true;
+        let mut verdict = RunVerdict::Good;
         for (index, goal) in self.goals.iter().enumerate() {
-            let reasons = goal.reasons().filter(|&(gate, wanted)| holds(gate) == wanted);
-            let reason = reasons
-                .map(|(gate, wanted)| (lineage.support(gate), gate, wanted))
-                .min_by_key(|(support, ..)| support.len());
-            let Some((support, gate, wanted)) = reason else {
-                is_good = false;
+            let true_reasons = goal.reasons().filter(|reason| reason.holds(&values));
+            let simplest = true_reasons
+                .map(|reason| (reason, lineage.support(reason.gate())))
+                .min_by_key(|(_, support)| support.len());
+            let Some((reason, support)) = simplest else {
+                verdict = RunVerdict::Bad;
                 continue;
             };
-            self.check_support(&support, gate, wanted, &values);
+            self.check_support(&support, reason, &values);
             self.hypotheses.learn(index, &support, &holds);
             self.statistics.learned_clauses += 1;
         }
-        Ok(is_good)
+        Ok(verdict)
     }
 
-    /// Checks that the switches in `support` alone force `gate` to be `wanted`, by evaluating the
+    /// Checks that the switches in `support` alone make `reason` true, by evaluating the
     /// circuit with all other switches unknown.
-    fn check_support(&self, support: &[GateId], gate: GateId, wanted: bool, values: &[bool]) {
+    fn check_support(&self, support: &[GateId], reason: GateLiteral, values: &[bool]) {
         let bounds = self.circuit.bounds(&|switch, _| {
             if support.binary_search(&switch).is_ok() {
                 TruthBounds::known(values[switch as usize])
@@ -553,7 +558,7 @@ impl<'b> FaultSearch<'b> {
             }
         });
         assert!(
-            bounds[gate as usize] == TruthBounds::known(wanted),
+            reason.bounds(&bounds) == TruthBounds::known(true),
             "internal error: a reason that is none"
         );
     }
@@ -561,15 +566,17 @@ impl<'b> FaultSearch<'b> {
 
 impl Goal {
     fn gates(self) -> impl Iterator<Item = GateId> {
-        self.reasons().map(|(gate, _)| gate)
+        self.reasons().map(GateLiteral::gate)
     }
 
-    /// Returns gates with values. The goal is met if one of the gates has its value.
-    fn reasons(self) -> impl Iterator<Item = (GateId, bool)> {
-        let (must_fail, or_hold) = match self {
-            Goal::PreImpliesPost { pre, post } => (pre, post),
-            Goal::NoError(gate) => (gate, None),
+    /// Returns the literals of which at least one must be true to meet the goal.
+    fn reasons(self) -> impl Iterator<Item = GateLiteral> {
+        let literals = match self {
+            Goal::PreImpliesPost { pre, post } => {
+                [Some(GateLiteral::negative(pre)), post.map(GateLiteral::positive)]
+            }
+            Goal::NoError(error) => [Some(GateLiteral::negative(error)), None],
         };
-        std::iter::once((must_fail, false)).chain(or_hold.map(|gate| (gate, true)))
+        literals.into_iter().flatten()
     }
 }

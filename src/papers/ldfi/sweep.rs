@@ -73,8 +73,7 @@ pub fn sweep(
     budget: &Budget,
 ) -> Result<Sweep, FailedRun> {
     let limits = widest.specification;
-    let mut stages = Vec::new();
-    let mut has_enough_rounds = false;
+    let mut stages: Vec<SweepStage> = Vec::new();
     let mut last: Option<(FaultsQuestion, FaultsAnswer)> = None;
 
     'widening: for eot in 1..=limits.eot {
@@ -90,6 +89,7 @@ pub fn sweep(
                 let verdict = answer.verdict;
                 let fails_without_faults =
                     answer.is_bad_without_faults() || verdict == LdfiVerdict::Vacuous;
+                let has_enough_rounds = stages.iter().any(|stage| !stage.early);
                 let early = fails_without_faults && !has_enough_rounds && eot < limits.eot;
                 stages.push(SweepStage {
                     specification: question.specification,
@@ -102,7 +102,6 @@ pub fn sweep(
                 if early {
                     continue 'widening;
                 }
-                has_enough_rounds = true;
                 if verdict != LdfiVerdict::Certified {
                     break 'widening;
                 }

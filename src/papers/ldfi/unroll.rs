@@ -208,6 +208,7 @@ impl Unroller<'_> {
     /// Creates the table of facts that observer rules see: those of each node's last step.
     fn snapshot(&mut self, now: u64) -> PossibleFacts {
         let mut table = PossibleFacts::new(self.global.observing(now).relations.len());
+        // Move the rounds out while reading them, because adding facts needs `&mut self`.
         let rounds = std::mem::take(&mut self.rounds);
         for (time, round) in (1..).zip(&rounds) {
             for entry in program_facts(self.program, round) {
@@ -251,9 +252,9 @@ impl Unroller<'_> {
         time: u64,
     ) {
         if let Some(node) = self.node_of(&entry.fact)
-            && let Some(crashes) = self.crash_gate(node, time + 1)
+            && let Some(crashes_next) = self.crash_gate(node, time + 1)
         {
-            let body = vec![GateLiteral::positive(entry.gate), GateLiteral::positive(crashes)];
+            let body = vec![GateLiteral::positive(entry.gate), GateLiteral::positive(crashes_next)];
             self.derive(snapshot, entry.fact.clone(), body);
         }
     }
@@ -331,5 +332,5 @@ fn program_facts<'t>(
     table
         .entries()
         .iter()
-        .filter(move |entry| !entry.is_impossible && (entry.fact.relation.index()) < relation_count)
+        .filter(move |entry| !entry.is_impossible && entry.fact.relation.index() < relation_count)
 }

@@ -193,6 +193,7 @@ impl Explainer<'_> {
     /// Returns the round whose facts observer rules see for a location.
     fn last_step_at(&self, location: Option<Value>) -> RunPoint {
         let node = location.and_then(|value| self.program.node_of(value));
+        // A node that stops before its first step is explained by round 1.
         RunPoint::Round(self.moments.last_round(node).max(1) as u64)
     }
 
@@ -334,8 +335,7 @@ impl Explainer<'_> {
     /// Returns whether nodes compute a relation in their steps, so that it is neither auxiliary nor
     /// an observer.
     fn is_node_relation(&self, relation: RelationId) -> bool {
-        (relation.index()) < self.program.relations.len()
-            && !self.program.relation(relation).observer
+        relation.index() < self.program.relations.len() && !self.program.relation(relation).observer
     }
 
     /// Returns the point in the run that an atom such as `log(N, X)@2` refers to.
@@ -441,10 +441,10 @@ impl Explainer<'_> {
             RuleFailure::Condition(span) => LineageClaim::Condition(span),
             // The rule derives another fact instead, such as a different count.
             RuleFailure::Other(fact) => match when {
-                RunPoint::Round(round) if !is_deductive && self.is_node_relation(fact.relation) => {
+                _ if is_deductive => LineageClaim::Holds(fact, when),
+                RunPoint::Round(round) if self.is_node_relation(fact.relation) => {
                     LineageClaim::Holds(fact, RunPoint::Round(round + 1))
                 }
-                _ if is_deductive => LineageClaim::Holds(fact, when),
                 _ => LineageClaim::Condition(span),
             },
         });

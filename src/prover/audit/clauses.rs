@@ -27,6 +27,9 @@ use std::rc::Rc;
 /// Only this many steps of a run are compared.
 const MAX_STEPS: usize = 24;
 
+/// The index of the step in which static predicates are evaluated. They are the same in all steps.
+const ANY_STEP: usize = 0;
+
 /// Returns the name of what the translation describes wrongly, if the run shows such a mistake.
 pub fn find_mistranslation(
     program: &Program,
@@ -183,8 +186,12 @@ impl RunModel<'_> {
     fn satisfies(&mut self, statement: &Statement) -> Option<bool> {
         let steps = self.compared_steps();
         match statement {
-            Statement::Never(body) => Some(self.matches(body, TimeDomain::Static, 0)?.is_empty()),
-            Statement::Exists(body) => Some(!self.matches(body, TimeDomain::Static, 0)?.is_empty()),
+            Statement::Never(body) => {
+                Some(self.matches(body, TimeDomain::Static, ANY_STEP)?.is_empty())
+            }
+            Statement::Exists(body) => {
+                Some(!self.matches(body, TimeDomain::Static, ANY_STEP)?.is_empty())
+            }
             Statement::Once(predicate) => {
                 let rows =
                     (0..steps.len()).filter_map(|index| self.recorded_rows(*predicate, index));
@@ -225,7 +232,7 @@ impl RunModel<'_> {
     fn are_serial(&mut self, roles: &[usize], nodes: &[SmtTerm]) -> Option<bool> {
         let mut serial_nodes = self.evaluator().values(nodes, &TermValues::new())?;
         for &role in roles {
-            serial_nodes.extend(self.rows(role, 0)?.iter().flatten());
+            serial_nodes.extend(self.rows(role, ANY_STEP)?.iter().flatten());
         }
         let is_serial = |node| serial_nodes.contains(&self.program.node_value(node));
         let mut serial_steps = self.compared_steps().iter().filter(|record| is_serial(record.node));
@@ -310,7 +317,7 @@ impl<'m> RunModel<'m> {
     /// Returns the recorded rows of a relation, or the defined rows of a helper.
     fn rows(&mut self, predicate: usize, index: usize) -> Option<Rc<Rows>> {
         let is_static = self.rules.predicates[predicate].time == TimeDomain::Static;
-        let key = if is_static { (predicate, 0) } else { (predicate, index) };
+        let key = if is_static { (predicate, ANY_STEP) } else { (predicate, index) };
         if let Some(rows) = self.cache.get(&key) {
             return rows.clone();
         }

@@ -74,13 +74,14 @@ pub(super) fn examine(
     for subject in &subjects {
         examiner.compared.clear();
         for item in &subject.items {
-            let mut is_examined = false;
-            if budget.check().is_ok() {
-                let candidates = finder.candidates(&item.rule);
-                coverage.solutions.insert(candidates.solution.clone());
-                is_examined = examiner.examine_in_candidates(subject, item, candidates)?
-                    || examiner.examine_in_runs(subject, item, simulated)?;
+            if budget.check().is_err() {
+                coverage.unexamined.insert(item.rule.span);
+                continue;
             }
+            let candidates = finder.candidates(&item.rule);
+            coverage.solutions.insert(candidates.solution.clone());
+            let is_examined = examiner.examine_in_candidates(subject, item, candidates)?
+                || examiner.examine_in_runs(subject, item, simulated)?;
             if !is_examined {
                 coverage.unexamined.insert(item.rule.span);
             }
@@ -127,7 +128,7 @@ enum Effect {
 /// The facts of one relation for each effect, with their locations.
 type Effects = BTreeMap<Effect, BTreeSet<Fact>>;
 
-/// For each effect, the predicate of the encoding that has its rows, or `None` if there are none.
+/// For each effect, the predicate of the encoding that has its rows, or `None` if it has no rows.
 type EffectCopies = BTreeMap<Effect, Option<usize>>;
 
 /// The unit of comparison: all items with the same head, and their translation.
@@ -143,6 +144,14 @@ enum Translation {
     Body(Option<usize>),
 }
 
+/// The result of comparing a subject in one state. A difference is an error instead.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Comparison {
+    Equal,
+    /// The items or their translation cannot be evaluated on the state.
+    Unknown,
+}
+
 struct Examiner<'e> {
     evaluator: ClauseEvaluator<'e>,
     system: &'e SymbolicSystem,
@@ -151,7 +160,7 @@ struct Examiner<'e> {
     originals: BTreeMap<usize, usize>,
     reference: ReferenceRunner<'e>,
     /// The results of [`Self::compare`] for the current subject, whose items often share states.
-    compared: BTreeMap<TestState, bool>,
+    compared: BTreeMap<TestState, Comparison>,
 }
 
 impl Examiner<'_> {
@@ -166,8 +175,8 @@ impl Examiner<'_> {
         let mut is_examined = false;
         for state in candidates.states {
             let Some(state) = state.well_formed(self.evaluator) else { continue };
-            let is_compared = self.compare(subject, &state)?;
-            if is_compared && !is_examined {
+            let comparison = self.compare(subject, &state)?;
+            if comparison == Comparison::Equal && !is_examined {
                 is_examined = candidates.is_contradictory || self.fires(item, &state);
             }
         }
@@ -187,12 +196,9 @@ impl Examiner<'_> {
                     let mut state = TestState::of_step(program, trace, index);
                     state.facts.retain(|fact| item.rule.reads().any(|read| read == fact.relation));
                     let Some(state) = state.well_formed(self.evaluator) else { continue };
-                    if !self.fires(item, &state) {
-                        continue;
-                    }
-
-                    let is_compared = self.compare(subject, &state)?;
-                    if is_compared {
+                    if self.fires(item, &state)
+                        && self.compare(subject, &state)? == Comparison::Equal
+                    {
                         return Ok(true);
                     }
                 }
@@ -219,26 +225,27 @@ impl Examiner<'_> {
         })
     }
 
-    /// Returns whether both the items and their translation can be evaluated on a state, and an
-    /// error if they then differ.
-    fn compare(&mut self, subject: &Subject, state: &TestState) -> Result<bool, String> {
-        if let Some(&is_comparable) = self.compared.get(state) {
-            return Ok(is_comparable);
+    /// Evaluates the items and their translation on a state, and fails if they differ.
+    fn compare(&mut self, subject: &Subject, state: &TestState) -> Result<Comparison, String> {
+        if let Some(&comparison) = self.compared.get(state) {
+            return Ok(comparison);
         }
 
         let expected = self.reference.effects(subject.relation, &subject.items, state);
-        let agrees = expected.and_then(|expected| self.agrees(subject, state, &expected));
-        if agrees == Some(false) {
-            let name = &self.instance().relation(subject.relation).name;
-            let state = state.describe(self.instance());
-            return Err(format!(
-                "it assumed that its axioms describe `{name}`, which is false {state}"
-            ));
-        }
-
-        let is_comparable = agrees.is_some();
-        self.compared.insert(state.clone(), is_comparable);
-        Ok(is_comparable)
+        let comparison = match expected.and_then(|expected| self.agrees(subject, state, &expected))
+        {
+            None => Comparison::Unknown,
+            Some(true) => Comparison::Equal,
+            Some(false) => {
+                let name = &self.instance().relation(subject.relation).name;
+                let state = state.describe(self.instance());
+                return Err(format!(
+                    "it assumed that its axioms describe `{name}`, which is false {state}"
+                ));
+            }
+        };
+        self.compared.insert(state.clone(), comparison);
+        Ok(comparison)
     }
 
     /// Returns whether the translation has the expected effects, or `None` if it cannot be

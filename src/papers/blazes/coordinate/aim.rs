@@ -50,6 +50,11 @@ impl KnownModels {
         KnownModels { models, is_complete: evidence.models_complete }
     }
 
+    /// Returns whether `model` has been found, or may be among the models that have not.
+    pub fn may_contain(&self, model: &PrintedModel) -> bool {
+        self.models.contains(model) || !self.is_complete
+    }
+
     /// Returns whether `model` is one of the ultimate models, or `None` if that is unknown.
     pub fn contains(&self, model: &PrintedModel) -> Option<bool> {
         if self.models.contains(model) {
@@ -73,11 +78,11 @@ pub enum Aim {
 }
 
 impl Aim {
-    /// Returns whether `model` is an intended outcome, or `None` if that is unknown.
-    pub fn is_met_by(&self, model: &PrintedModel) -> Option<bool> {
+    /// Returns whether `model` is an intended outcome, or may be one that is not known yet.
+    pub fn may_be_met_by(&self, model: &PrintedModel) -> bool {
         match self {
-            Aim::Stratified(aim) => Some(aim == model),
-            Aim::OneOf(models) => models.contains(model),
+            Aim::Stratified(aim) => aim == model,
+            Aim::OneOf(known) => known.may_contain(model),
         }
     }
 }

@@ -75,10 +75,12 @@ impl CoordinateCase<'_> {
 
     /// Returns the verdict: `found`, `unneeded` or `inconclusive`.
     pub fn verdict(&self) -> CoordinateVerdict {
-        match (self.chosen(), &self.answered.outcome) {
-            (Some(_), _) => CoordinateVerdict::Found,
-            (None, PlanResult::Unneeded) if !self.wants_full => CoordinateVerdict::Unneeded,
-            _ => CoordinateVerdict::Inconclusive,
+        if self.chosen().is_some() {
+            CoordinateVerdict::Found
+        } else if matches!(self.answered.outcome, PlanResult::Unneeded) && !self.wants_full {
+            CoordinateVerdict::Unneeded
+        } else {
+            CoordinateVerdict::Inconclusive
         }
     }
 
@@ -298,15 +300,15 @@ pub fn aim_note(case: &CoordinateCase<'_>) -> Option<&'static str> {
     }
 }
 
-/// Returns a warning if the chosen plan fails with a lost message, and the program without it may
-/// not.
+/// Returns a warning if the chosen plan fails with a lost message, and the program without the plan
+/// is not known to fail.
 pub fn loss_warning(case: &CoordinateCase<'_>) -> Option<String> {
     let loss = case.robustness.loss.as_ref()?;
     let effect = match &loss.property {
         Some(property) => format!("violates `{property}`"),
         None => "leads to a new outcome".to_string(),
     };
-    let before = if loss.survived {
+    let before = if loss.original_survives {
         "without the plan, it does not"
     } else {
         "without the plan, no run was found in which it does"

@@ -30,7 +30,7 @@ pub struct LossRegression {
     pub property: Option<String>,
     /// Whether the program without the plan is known to meet the goal despite a lost message.
     /// Otherwise a limit or a runtime error left this open.
-    pub survived: bool,
+    pub original_survives: bool,
 }
 
 /// Tries to prove a plan for every network and input. If the user asked for no faults, also looks
@@ -78,7 +78,8 @@ fn find_regression(
     }
 
     let before = check_with_one_omission(original, budget, options);
-    let mut regressions = Vec::new();
+    let mut certain = None;
+    let mut possible = None;
     for goal in broken {
         let property = match goal {
             Goal::Property(index) => {
@@ -86,18 +87,19 @@ fn find_regression(
             }
             _ => None,
         };
-        let original_goal = original
-            .properties
-            .iter()
-            .position(|candidate| Some(original.show_property(candidate)) == property)
-            .map_or(Goal::Outcome, Goal::Property);
+        // The rewritten program may number its properties differently, so match them by text.
+        let original_index = property.as_ref().and_then(|text| {
+            original.properties.iter().position(|other| original.show_property(other) == *text)
+        });
+        let original_goal = original_index.map_or(Goal::Outcome, Goal::Property);
         match before.as_ref().and_then(|before| before.goal_status(original_goal).holds()) {
-            Some(true) => regressions.push(LossRegression { property, survived: true }),
-            None => regressions.push(LossRegression { property, survived: false }),
+            Some(true) => certain = Some(LossRegression { property, original_survives: true }),
+            None => possible = Some(LossRegression { property, original_survives: false }),
+            // The loss breaks this goal without the plan too.
             Some(false) => {}
         }
     }
-    regressions.into_iter().max_by_key(|regression| regression.survived)
+    certain.or(possible)
 }
 
 /// Returns `None` if a rule fails with a runtime error.

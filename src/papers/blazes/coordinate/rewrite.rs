@@ -69,9 +69,9 @@ pub fn rewrite(
         CoordinationPlan::Seals(sealing) => {
             seal::add_seals(&context, &editor, sealing, &mut tree.items, &mut writer);
         }
-        CoordinationPlan::Order(chosen, queue, copies) => {
+        CoordinationPlan::Order(chosen, site, copies) => {
             order::redirect_to_outboxes(&context, &editor, chosen, &mut tree.items);
-            order::write_queues(&context, chosen, *queue, *copies, &mut writer);
+            order::write_queues(&context, chosen, *site, *copies, &mut writer);
         }
     }
 

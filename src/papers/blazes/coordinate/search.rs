@@ -225,9 +225,8 @@ impl PlanSearch<'_, '_> {
         // Outside of DedalusS, the stratified model is computed with permanent events and messages.
         // So it is intended only if the program itself can have this outcome, or if not all of its
         // outcomes are known.
-        let seal_aim = stratified_model
-            .filter(|model| original.contains(model) != Some(false))
-            .map(Aim::Stratified);
+        let seal_aim =
+            stratified_model.filter(|model| original.may_contain(model)).map(Aim::Stratified);
         let sealed = seal_aim.as_ref().and_then(|aim| self.find_seals(aim));
 
         let order_aim = Aim::OneOf(original);
@@ -281,14 +280,16 @@ impl PlanSearch<'_, '_> {
 
     /// Returns the cheapest plan with seals that works.
     fn find_seals(&mut self, aim: &Aim) -> Option<Coordinated> {
-        let sealed = self.find_seals_with(aim, InductiveRules::MakeDeductive);
+        if let Some(sealed) = self.find_seals_with(aim, InductiveRules::MakeDeductive) {
+            return Some(sealed);
+        }
         let lost_messages =
             self.attempts.iter().any(|attempt| attempt.failure == Some(PlanFailure::LosesMessages));
-        if sealed.is_none() && lost_messages {
+        if lost_messages {
             tracing::info!("trying seals that keep `@next`, because messages are lost without it");
             return self.find_seals_with(aim, InductiveRules::Keep);
         }
-        sealed
+        None
     }
 
     fn find_seals_with(&mut self, aim: &Aim, inductive: InductiveRules) -> Option<Coordinated> {

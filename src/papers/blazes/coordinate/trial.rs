@@ -145,16 +145,8 @@ pub fn check_plan(
     }
 
     trial.failure = match &trial.model {
-        Some(model) => {
-            // If not all outcomes of the original program are known, this model may be among the
-            // unknown ones, so it is accepted.
-            let may_meet_aim = aim.is_met_by(model) != Some(false);
-            if may_meet_aim && has_all(model, subject.wanted) {
-                None
-            } else {
-                Some(PlanFailure::OtherModel)
-            }
-        }
+        Some(model) if aim.may_be_met_by(model) && has_all(model, subject.wanted) => None,
+        Some(_) => Some(PlanFailure::OtherModel),
         None => failure_without_model(&program, &answer),
     };
     if trial.failure.is_none() {

@@ -5,6 +5,7 @@ use crate::coordinate::answer::{
     describe_model, describe_price, describe_run, loss_warning, plan_name,
 };
 use crate::coordinate::{Coordinated, PlanResult};
+use crate::keywords::CoordinateVerdict;
 use analysis::Analysis;
 use dedalus::schedule::Schedule;
 use itertools::Itertools;
@@ -24,7 +25,7 @@ pub fn headline(case: &CoordinateCase<'_>) -> Headline {
         let name = plan_name(case.program, &case.answered.channels, &chosen.plan);
         return Headline::new(verdict, Tone::Good, name);
     }
-    if matches!(case.answered.outcome, PlanResult::Unneeded) && !case.wants_full {
+    if verdict == CoordinateVerdict::Unneeded {
         let meaning = format!("the program is already confluent ({})", case.answered.before.basis);
         return Headline::new(verdict, Tone::Good, meaning);
     }
@@ -195,8 +196,9 @@ fn diverging_runs<'a>(case: &'a CoordinateCase<'a>) -> Vec<DocumentPart<'a>> {
         witness.schedules.each_ref().map(|schedule: &Schedule| schedule.show(case.program));
 
     let fact = case.program.show_fact(witness.fact.node, &witness.fact.fact);
-    let runs = ["becomes permanently true", "does not"].iter().zip(&schedules);
-    let items = runs.map(|(ends, schedule)| format!("{fact} {ends}: {schedule}").into()).collect();
+    let endings = ["becomes permanently true", "does not"].iter().zip(&schedules);
+    let items =
+        endings.map(|(ends, schedule)| format!("{fact} {ends}: {schedule}").into()).collect();
     let heading = "Two runs of the program without the plan";
     let text = DocumentPart::new("runs", vec![Block::List(items)])
         .heading(heading)

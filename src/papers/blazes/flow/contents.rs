@@ -163,13 +163,15 @@ pub fn contents(
 
     let mut search = carried.search;
     search.add(&ultimate.search);
-    let result = match (carried.determinism, ultimate.determinism) {
-        (_, different @ StreamDeterminism::Different(_)) => different,
-        (open @ StreamDeterminism::Open(_), _) | (_, open @ StreamDeterminism::Open(_)) => open,
+    let determinism = match (&carried.determinism, &ultimate.determinism) {
+        (_, StreamDeterminism::Different(_)) => ultimate.determinism,
+        (StreamDeterminism::Open(_), _) => carried.determinism,
+        (_, StreamDeterminism::Open(_)) => ultimate.determinism,
         // Both say `Same`. Report the weaker basis, which is a theorem only if both are.
-        (StreamDeterminism::Same(Basis::Theorem(_)), weaker) | (weaker, _) => weaker,
+        (StreamDeterminism::Same(Basis::Theorem(_)), _) => ultimate.determinism,
+        _ => carried.determinism,
     };
-    Ok(ExploredContents { determinism: result, search })
+    Ok(ExploredContents { determinism, search })
 }
 
 /// Looks for two runs that differ in `relation` in the way that `claim` describes.
@@ -189,7 +191,7 @@ fn compare_runs(
         decide(&Problem::new(&instrumented, &analyze(&instrumented)), plan, budget, watch)?;
 
     let search = answer.known.statistics;
-    let result = match (answer.verdict, answer.basis) {
+    let determinism = match (answer.verdict, answer.basis) {
         (Verdict::Diffluent, _) => StreamDeterminism::Different(Box::new(replay_witness(
             program, relation, claim, answer, budget,
         ))),
@@ -199,7 +201,7 @@ fn compare_runs(
             unreachable!("internal error: an answer without a bound is open")
         }
     };
-    Ok(ExploredContents { determinism: result, search })
+    Ok(ExploredContents { determinism, search })
 }
 
 /// Replays the two runs of an answer on the original program, and asserts that they differ.

@@ -212,10 +212,9 @@ impl GraphBuilder<'_> {
     }
 
     fn is_mutable_state(&self, relation: RelationId) -> bool {
-        let index = relation.index();
-        let is_state = self.races.is_state[index] || self.owners.is_persisted[index];
-        // A guarded relation has the rule `r(X)@next :- r(X)`, so it never loses a fact.
-        is_state && !self.owners.is_message[index] && !self.owners.is_guarded[index]
+        let owners = self.owners;
+        let is_state = self.races.is_state[relation] || owners.has_inductive_rule[relation];
+        is_state && !owners.is_message[relation] && !owners.is_kept_forever[relation]
     }
 
     /// Returns the persisted relations that a component receives or derives locally.
@@ -226,7 +225,7 @@ impl GraphBuilder<'_> {
     ) -> Vec<RelationId> {
         (0..self.program.relations.len() as u32)
             .map(RelationId)
-            .filter(|relation| self.owners.is_persisted[*relation])
+            .filter(|relation| self.owners.has_inductive_rule[*relation])
             .filter(|relation| {
                 inputs.contains(relation) || self.owners.is_local(component, *relation)
             })

@@ -49,9 +49,14 @@ pub struct Annotation {
 }
 
 impl Annotation {
+    /// Returns whether the path is `OR` or `OW`.
+    pub fn is_order_sensitive(&self) -> bool {
+        self.gate.is_some()
+    }
+
     /// Returns `CR`, `CW`, `OR` or `OW`.
     pub fn name(&self) -> &'static str {
-        match (self.gate.is_some(), self.writes) {
+        match (self.is_order_sensitive(), self.writes) {
             (false, false) => "CR",
             (false, true) => "CW",
             (true, false) => "OR",

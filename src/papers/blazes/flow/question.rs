@@ -43,7 +43,7 @@ impl StreamEvidence {
         let replicated_producer =
             producers.find(|&component| derived.graph.components[component].replicated);
 
-        let differences = match (&contents.determinism, replicated_producer) {
+        let replica_differences = match (&contents.determinism, replicated_producer) {
             (StreamDeterminism::Different(difference), Some(component)) => compare_replicas(
                 program,
                 difference,
@@ -54,7 +54,7 @@ impl StreamEvidence {
         };
         StreamEvidence {
             contents,
-            replica_differences: differences,
+            replica_differences,
             is_replicated: replicated_producer.is_some(),
         }
     }
@@ -162,9 +162,9 @@ pub fn examine(
         let relation = derived.stream_relations[index];
         // If the type system proves that the same facts appear in every run, the label claims
         // nothing about which of them remain.
-        let needs_ultimate =
+        let compare_ultimate =
             derived.is_mutable_state[index] && !analysis.polarity.flags(relation).occurs;
-        let query = ContentsQuery { relation, compare_ultimate: needs_ultimate };
+        let query = ContentsQuery { relation, compare_ultimate };
 
         tracing::debug!(stream = %stream.name, "exploring a stream");
         let contents = contents(program, query, budget, plan, watch)?;

@@ -179,7 +179,7 @@ fn external_sources(graph: &FlowGraph, streams: &[usize], column: &str) -> Optio
             let producer = &graph.components[output.component];
             for path in producer.paths.iter().filter(|path| path.to == output.interface) {
                 let keeps_column = path.keeps.get(column).is_some_and(|name| name == column);
-                if path.annotation.gate.is_some() || !keeps_column {
+                if path.annotation.is_order_sensitive() || !keeps_column {
                     return None;
                 }
                 for predecessor in streams_into(graph, output.component, &[path.from]) {

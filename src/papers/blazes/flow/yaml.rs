@@ -183,7 +183,9 @@ impl TreeBuilder {
             Event::Scalar(text, style, anchor, _) => {
                 let is_plain = style == ScalarStyle::Plain;
                 let kind = YamlValue::Scalar { text: text.into_owned(), is_plain };
-                self.add_node(YamlNode { span, kind }, anchor, 1)
+                self.count_values(1, span)?;
+                self.add_node(YamlNode { span, kind }, anchor);
+                Ok(())
             }
             Event::Alias(anchor) => self.expand_alias(anchor, span),
             Event::SequenceStart(anchor, _) | Event::MappingStart(anchor, _) => {
@@ -205,7 +207,10 @@ impl TreeBuilder {
         if self.open.len() + size.depth > MAX_DEPTH {
             return Err(too_deep(span));
         }
-        self.add_node(YamlNode { span, ..node.clone() }, NO_ANCHOR, size.values)
+        let copy = YamlNode { span, ..node.clone() };
+        self.count_values(size.values, span)?;
+        self.add_node(copy, NO_ANCHOR);
+        Ok(())
     }
 
     fn close_collection(&mut self, end: Marker) -> Result<(), Box<Diagnostic>> {
@@ -216,22 +221,22 @@ impl TreeBuilder {
         } else {
             YamlValue::Sequence(collection.items)
         };
-        self.add_node(YamlNode { span, kind }, collection.anchor, 1)
+        // The items have already been counted.
+        self.count_values(1, span)?;
+        self.add_node(YamlNode { span, kind }, collection.anchor);
+        Ok(())
     }
 
-    /// Adds a complete node to the innermost open collection, or makes it the root. `new_values` is
-    /// how many of its values have not been counted against [`MAX_VALUES`] yet.
-    fn add_node(
-        &mut self,
-        node: YamlNode,
-        anchor: usize,
-        new_values: usize,
-    ) -> Result<(), Box<Diagnostic>> {
-        self.value_count += new_values;
+    fn count_values(&mut self, count: usize, span: Span) -> Result<(), Box<Diagnostic>> {
+        self.value_count += count;
         if self.value_count > MAX_VALUES {
-            return Err(limit_exceeded(node.span, &format!("at most {MAX_VALUES} values"), "more"));
+            return Err(limit_exceeded(span, &format!("at most {MAX_VALUES} values"), "more"));
         }
+        Ok(())
+    }
 
+    /// Adds a complete node to the innermost open collection, or makes it the root.
+    fn add_node(&mut self, node: YamlNode, anchor: usize) {
         if anchor != NO_ANCHOR {
             self.anchors.insert(anchor, (node.clone(), TreeSize::measure(&node)));
         }
@@ -239,7 +244,6 @@ impl TreeBuilder {
             Some(parent) => parent.items.push(node),
             None => self.root = Some(node),
         }
-        Ok(())
     }
 }
 

@@ -21,7 +21,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// What the rules of twins have in common.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Twins {
+enum TwinKind {
     /// They derive the same fact.
     SameHead,
     /// They send the stamps of their atoms to the same nodes, in any kind of message.
@@ -52,15 +52,15 @@ impl<'a> VersionedLogs<'a> {
             if rule.kind == RuleKind::Async {
                 logs.extend(self.replacing_at_addressee(rule, position, atom));
             } else {
-                logs.extend(&self.covers[rule.head.relation.as_str()]);
+                logs.extend(&self.covering_logs[rule.head.relation.as_str()]);
             }
         }
 
         // Outdone.
-        if let Some(shape) = self.shape(rule, position, Twins::SameHead) {
+        if let Some(shape) = self.shape(rule, position, TwinKind::SameHead) {
             logs.extend(self.logs_visible_in(atom));
             if is_monotonic {
-                for (_, twin) in self.twins(&shape, Twins::SameHead) {
+                for (_, twin) in self.twins(&shape, TwinKind::SameHead) {
                     logs.extend(self.logs_visible_in(twin));
                 }
             }
@@ -70,7 +70,7 @@ impl<'a> VersionedLogs<'a> {
             self.mutation,
             ReclaimMutation::OneReader,
             if logs.is_empty() {
-                logs.extend(self.covers.keys());
+                logs.extend(self.covering_logs.keys());
             }
         );
         logs
@@ -90,7 +90,7 @@ impl<'a> VersionedLogs<'a> {
     /// that relation in the definition of the guard.
     fn aggregated_atom(&self, guard: &'a TextAtom, stamp: &Stamp) -> Option<&'a TextAtom> {
         let relation = self.relations.relation(&guard.relation);
-        if relation.is_static || relation.is_event || relation.carrier.is_some() {
+        if relation.has_static_facts || relation.may_have_events || relation.carrier.is_some() {
             return None;
         }
 
@@ -99,7 +99,8 @@ impl<'a> VersionedLogs<'a> {
         let aggregates_all_facts = definition.is_aggregated
             && definition.kind == RuleKind::Deductive
             && matches_every_fact(source);
-        if !aggregates_all_facts || !self.accepts_later_facts(definition, 0) {
+        let source_position = 0;
+        if !aggregates_all_facts || !self.accepts_later_facts(definition, source_position) {
             return None;
         }
 
@@ -177,19 +178,19 @@ impl<'a> VersionedLogs<'a> {
             && others.filter_map(TextLiteral::atom).all(|atom| self.relations.is_constant(atom));
         if self.is_ordered
             || !sends_in_every_step
-            || !self.is_filled_promptly(&entry.relation)
+            || !self.is_filled_without_waiting(&entry.relation)
             || !self.is_stored_on_arrival(message)
         {
             return logs;
         }
-        let Some(shape) = self.shape(rule, position, Twins::SameAddressee) else { return logs };
+        let Some(shape) = self.shape(rule, position, TwinKind::SameAddressee) else { return logs };
 
         // Messages of these relations end up in a log that covers this message.
-        let replacing_messages: BTreeSet<&str> = self.covers[message]
+        let replacing_messages: BTreeSet<&str> = self.covering_logs[message]
             .iter()
             .flat_map(|log| self.sources(log, &[RuleKind::Deductive, RuleKind::Inductive]))
             .collect();
-        for (twin_rule, twin) in self.twins(&shape, Twins::SameAddressee) {
+        for (twin_rule, twin) in self.twins(&shape, TwinKind::SameAddressee) {
             if replacing_messages.contains(twin_rule.head.relation.as_str()) {
                 logs.extend(self.logs_visible_in(twin));
             }
@@ -210,7 +211,7 @@ impl<'a> VersionedLogs<'a> {
 
     /// Returns whether no local rule on the way to a log waits for a condition before it copies a
     /// fact, which might be dropped in the meantime.
-    fn is_filled_promptly(&self, log: &'a str) -> bool {
+    fn is_filled_without_waiting(&self, log: &'a str) -> bool {
         let may_be_dropped =
             |name: &'a str| self.is_memory(name) || self.definitions(name).next().is_some();
         let mut seen = BTreeSet::from([log]);
@@ -271,7 +272,7 @@ impl<'a> VersionedLogs<'a> {
     }
 
     /// Returns the positive atoms that have this shape, with their rules.
-    fn twins(&self, shape: &str, kind: Twins) -> Vec<(&'a TextClause, &'a TextAtom)> {
+    fn twins(&self, shape: &str, kind: TwinKind) -> Vec<(&'a TextClause, &'a TextAtom)> {
         let mut twins = Vec::new();
         for rule in self.rules() {
             for (position, literal) in rule.body.iter().enumerate() {
@@ -287,23 +288,22 @@ impl<'a> VersionedLogs<'a> {
 
     /// Returns whether any later fact with the same key fits the atom at `position` as well.
     fn accepts_later_facts(&self, rule: &TextClause, position: usize) -> bool {
-        self.shape(rule, position, Twins::SameHead).is_some()
+        self.shape(rule, position, TwinKind::SameHead).is_some()
     }
 
     /// Returns the shape of the atom at `position`, if it has one.
-    fn shape(&self, rule: &TextClause, position: usize, kind: Twins) -> Option<String> {
+    fn shape(&self, rule: &TextClause, position: usize, kind: TwinKind) -> Option<String> {
         let atom = rule.body[position].atom().filter(|atom| !atom.exact)?;
         let layout = self.layouts.get(atom.relation.as_str())?;
         let stamp = layout.stamp(atom);
 
         // The hole has the key and the lower bounds of the version, which a later version meets
-        // too.
-        // The hole is written as an atom without a relation name.
+        // too. It is written as an atom without a relation name.
         let mut hole = TextAtom::new("", stamp.key.clone()).with_location(atom.location.clone());
         let mut shape =
             TextClause::new(self.shape_head(rule, &stamp, kind)?, rule.kind, Vec::new());
         for literal in rule.body[..position].iter().chain(&rule.body[position + 1..]) {
-            if kind == Twins::SameHead
+            if kind == TwinKind::SameHead
                 && let Some(comparison) = VersionComparison::parse(literal)
                 && let Some(bound) = comparison.lower_bound(&stamp.version, self.later)
             {
@@ -329,10 +329,10 @@ impl<'a> VersionedLogs<'a> {
     }
 
     /// Returns the head of a rule without the parts in which a later version may differ.
-    fn shape_head(&self, rule: &TextClause, stamp: &Stamp, kind: Twins) -> Option<TextAtom> {
+    fn shape_head(&self, rule: &TextClause, stamp: &Stamp, kind: TwinKind) -> Option<TextAtom> {
         let mut head = rule.head.clone();
         match kind {
-            Twins::SameAddressee => {
+            TwinKind::SameAddressee => {
                 if rule.kind != RuleKind::Async
                     || rule.is_aggregated
                     || !self.has_stamp(&head, stamp)
@@ -342,7 +342,7 @@ impl<'a> VersionedLogs<'a> {
                 head.relation.clear();
                 head.columns.clear();
             }
-            Twins::SameHead => {
+            TwinKind::SameHead => {
                 if rule.is_aggregated
                     && let Some(layout) = Layout::locate_aggregated(&head, stamp, self.later)
                 {

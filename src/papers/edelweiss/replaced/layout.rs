@@ -24,8 +24,8 @@ impl Later {
 
     /// Returns `T` if the column is `max<T>`, or `min<T>` if smaller versions are later.
     fn aggregated_version(self, column: &Column) -> Option<Column> {
-        let Column::Computed(text, names) = column else { return None };
-        let [name] = &names[..] else { return None };
+        let Column::Computed { text, variables } = column else { return None };
+        let [name] = &variables[..] else { return None };
         let latest = match self {
             Later::Greater => format!("max<{name}>"),
             Later::Smaller => format!("min<{name}>"),
@@ -46,7 +46,7 @@ impl VersionComparison {
     pub(super) fn parse(literal: &TextLiteral) -> Option<Self> {
         let TextLiteral::Filter(filter) = literal else { return None };
         let (left, operator, right) = filter.text.split(' ').collect_tuple()?;
-        if filter.names != [left, right] {
+        if filter.variables != [left, right] {
             return None;
         }
         let left_wins_if = match operator {
@@ -105,9 +105,9 @@ impl Layout {
 
     /// Finds a stamp in a head that aggregates its latest version, such as `latest(K, max<T>)`.
     pub(super) fn locate_aggregated(head: &TextAtom, stamp: &Stamp, later: Later) -> Option<Self> {
-        let unwrap =
+        let without_aggregate =
             |column: &Column| later.aggregated_version(column).unwrap_or_else(|| column.clone());
-        let columns: Vec<Column> = head.columns.iter().map(unwrap).collect();
+        let columns: Vec<Column> = head.columns.iter().map(without_aggregate).collect();
         Layout::locate(&columns, stamp)
             .filter(|layout| later.aggregated_version(&head.columns[layout.version]).is_some())
     }

@@ -78,23 +78,8 @@ impl CircuitBuilder {
 
     /// Returns the gate of a switch, or `None` if the specification never allows the fault.
     pub fn switch(&mut self, switch: Switch) -> Option<GateId> {
-        let Specification { eot, eff, crashes, .. } = self.specification;
-        // Equivalent switches share a gate. No node crashes in the last round (EOT), and from round
-        // EFF on, messages are lost only if the sender has crashed.
-        let crashed = |node, time: u64| Switch::Crashed(Crash { time: time.min(eot - 1), node });
-        let switch = match switch {
-            Switch::Lost(Omission { time, from, .. }) if time >= eff => crashed(from, time),
-            Switch::Crashed(Crash { time, node }) => crashed(node, time),
-            Switch::Lost(_) | Switch::Crashes(_) => switch,
-        };
-
-        let possible = match switch {
-            Switch::Lost(_) => true,
-            Switch::Crashed(crash) | Switch::Crashes(crash) => {
-                crashes > 0 && (1..eot).contains(&crash.time)
-            }
-        };
-        if !possible {
+        let switch = self.canonical(switch);
+        if !self.can_be_on(switch) {
             return None;
         }
 
@@ -107,6 +92,31 @@ impl CircuitBuilder {
         self.bounds[gate as usize] = TruthBounds::UNKNOWN;
         self.order.push(vec![gate]);
         Some(gate)
+    }
+
+    /// Returns the representative of the switches that are equivalent to this one, so that they
+    /// can share a gate.
+    fn canonical(&self, switch: Switch) -> Switch {
+        let Specification { eot, eff, .. } = self.specification;
+        // No node crashes in the last round (EOT), so a node that is down by then was down before.
+        let down_by = |node, time: u64| Switch::Crashed(Crash { time: time.min(eot - 1), node });
+        match switch {
+            // From round EFF on, messages are lost only if their sender is down.
+            Switch::Lost(Omission { time, from, .. }) if time >= eff => down_by(from, time),
+            Switch::Lost(_) => switch,
+            // The node crashes in this round or earlier.
+            Switch::Crashed(Crash { time, node }) => down_by(node, time),
+            // The node crashes in exactly this round.
+            Switch::Crashes(_) => switch,
+        }
+    }
+
+    /// Returns whether the specification allows a fault that turns a canonical switch on.
+    fn can_be_on(&self, switch: Switch) -> bool {
+        let Specification { eot, crashes: max_crashes, .. } = self.specification;
+        let is_omission = matches!(switch, Switch::Lost(_));
+        let allows_crash = max_crashes > 0 && (1..eot).contains(&switch.round());
+        is_omission || allows_crash
     }
 
     /// Whether crashed nodes take no more steps.

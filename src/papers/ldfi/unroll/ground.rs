@@ -22,9 +22,14 @@ use std::collections::BTreeMap;
 /// The number of bindings between two checks of the budget.
 const CHECK_EVERY: usize = 4096;
 
-/// Evaluation failed, for example by dividing by zero. The reference evaluator supplies the details
-/// if a run gets there.
-struct RuntimeError;
+/// Why a match of a rule's positive atoms derives nothing.
+enum Rejection {
+    /// A condition is false, or a negated fact holds in all runs.
+    NeverHolds,
+    /// Evaluation failed, for example by dividing by zero. The reference evaluator supplies the
+    /// details if a run gets there.
+    RuntimeError,
+}
 
 /// A rule with values for all of its variables.
 struct GroundRule {
@@ -66,7 +71,12 @@ impl Unroller<'_> {
             if rule.head.is_aggregated() {
                 consequences.extend(self.ground_aggregated(rule, table)?);
             } else {
-                self.ground_plain(&GateJoinPlan::new(rule, None), table, None, &mut consequences)?;
+                self.ground_plain(
+                    &GateJoinPlan::unrestricted(rule),
+                    table,
+                    None,
+                    &mut consequences,
+                )?;
             }
         }
         self.settle_pending();
@@ -107,10 +117,15 @@ impl Unroller<'_> {
         let mut consequences = Vec::new();
         for &rule in rules {
             for (index, atom) in rule.positive.iter().enumerate() {
-                readers[atom.relation].push(GateJoinPlan::new(rule, Some(index)));
+                readers[atom.relation].push(GateJoinPlan::starting_at(rule, index));
             }
             if rule.positive.is_empty() {
-                self.ground_plain(&GateJoinPlan::new(rule, None), table, None, &mut consequences)?;
+                self.ground_plain(
+                    &GateJoinPlan::unrestricted(rule),
+                    table,
+                    None,
+                    &mut consequences,
+                )?;
             }
         }
 
@@ -195,7 +210,7 @@ impl Unroller<'_> {
         table: &mut PossibleFacts,
     ) -> Result<BTreeMap<Vec<Value>, Vec<GatedMembers>>, Bound> {
         let mut groups = BTreeMap::new();
-        for body_match in GateJoinPlan::new(rule, None).matches(table, None) {
+        for body_match in GateJoinPlan::unrestricted(rule).matches(table, None) {
             self.count_work()?;
             let Some(ground) = self.instantiate(rule, table, body_match) else { continue };
             let group = groups
@@ -232,9 +247,9 @@ impl Unroller<'_> {
         body.dedup();
 
         match self.evaluate_rest(rule, table, &mut binding, &mut body) {
-            Ok(Some(head)) => Some(GroundRule { binding, head, body }),
-            Ok(None) => None,
-            Err(RuntimeError) => {
+            Ok(head) => Some(GroundRule { binding, head, body }),
+            Err(Rejection::NeverHolds) => None,
+            Err(Rejection::RuntimeError) => {
                 let gate = self.add_pending_gate();
                 self.builder.add_rule(gate, body);
                 self.error_gates.push(gate);
@@ -244,27 +259,25 @@ impl Unroller<'_> {
     }
 
     /// Checks the conditions, adds the negated atoms to `body`, and returns the plain columns of
-    /// the head. Returns `None` if the body never holds.
+    /// the head.
     fn evaluate_rest(
         &self,
         rule: &Rule,
         table: &mut PossibleFacts,
         binding: &mut PartialBinding,
         body: &mut Vec<GateLiteral>,
-    ) -> Result<Option<Vec<Value>>, RuntimeError> {
-        if !apply_conditions(rule, binding)? {
-            return Ok(None);
-        }
+    ) -> Result<Vec<Value>, Rejection> {
+        apply_conditions(rule, binding)?;
         for atom in &rule.negative {
             for id in negated_matches(atom, table, binding)? {
                 let gate = table.entry(id).gate;
                 if self.builder.bounds(gate).certain {
-                    return Ok(None);
+                    return Err(Rejection::NeverHolds);
                 }
                 body.push(GateLiteral::negative(gate));
             }
         }
-        plain_head_columns(rule, binding).map(Some)
+        plain_head_columns(rule, binding)
     }
 
     fn add_pending_gate(&mut self) -> GateId {
@@ -295,19 +308,22 @@ fn value_of(binding: &PartialBinding, variable: VariableId) -> Value {
     binding[variable].expect("internal error: a checked rule reads a variable that nothing binds")
 }
 
-fn evaluate(expr: &Expr, binding: &PartialBinding) -> Result<Value, RuntimeError> {
-    scalar::evaluate(expr, &|variable| value_of(binding, variable)).map_err(|_| RuntimeError)
+fn evaluate(expr: &Expr, binding: &PartialBinding) -> Result<Value, Rejection> {
+    scalar::evaluate(expr, &|variable| value_of(binding, variable))
+        .map_err(|_| Rejection::RuntimeError)
 }
 
 /// Checks the conditions of a rule, and binds the variables that they determine.
-fn apply_conditions(rule: &Rule, binding: &mut PartialBinding) -> Result<bool, RuntimeError> {
+fn apply_conditions(rule: &Rule, binding: &mut PartialBinding) -> Result<(), Rejection> {
     for condition in &rule.conditions {
         match condition {
             Condition::Compare { comparator, left, right, checked, .. } => {
                 let left = evaluate(left, binding)?;
                 let right = evaluate(right, binding)?;
-                if !scalar::compare(*comparator, left, right, *checked).map_err(|_| RuntimeError)? {
-                    return Ok(false);
+                let holds = scalar::compare(*comparator, left, right, *checked)
+                    .map_err(|_| Rejection::RuntimeError)?;
+                if !holds {
+                    return Err(Rejection::NeverHolds);
                 }
             }
             Condition::Member { .. } => {
@@ -318,7 +334,7 @@ fn apply_conditions(rule: &Rule, binding: &mut PartialBinding) -> Result<bool, R
             }
         }
     }
-    Ok(true)
+    Ok(())
 }
 
 /// Returns the facts that may hold and that match a negated atom.
@@ -326,7 +342,7 @@ fn negated_matches(
     atom: &NegatedAtom,
     table: &mut PossibleFacts,
     binding: &PartialBinding,
-) -> Result<Vec<EntryId>, RuntimeError> {
+) -> Result<Vec<EntryId>, Rejection> {
     let mut wanted = Vec::new();
     for (column, term) in atom.terms.iter().enumerate() {
         if let NegatedTerm::Expr(expr) = term {
@@ -364,7 +380,7 @@ fn existentials_agree(atom: &NegatedAtom, values: &[Value]) -> bool {
 }
 
 /// Returns the columns of a head that are not aggregates.
-fn plain_head_columns(rule: &Rule, binding: &PartialBinding) -> Result<Vec<Value>, RuntimeError> {
+fn plain_head_columns(rule: &Rule, binding: &PartialBinding) -> Result<Vec<Value>, Rejection> {
     let plain = rule.head.terms.iter().filter_map(|term| match term {
         HeadTerm::Expr(expr) => Some(evaluate(expr, binding)),
         HeadTerm::Aggregate(_) => None,

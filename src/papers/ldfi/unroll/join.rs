@@ -42,8 +42,17 @@ struct Level {
 }
 
 impl<'r> GateJoinPlan<'r> {
-    /// Creates the plan for a rule. `start` is the atom that must match the given fact.
-    pub fn new(rule: &'r Rule, start: Option<usize>) -> Self {
+    /// Creates a plan that finds all matches at once, without a start fact.
+    pub fn unrestricted(rule: &'r Rule) -> Self {
+        Self::new(rule, None)
+    }
+
+    /// Creates a plan in which the positive atom with this index must match a given start fact.
+    pub fn starting_at(rule: &'r Rule, atom: usize) -> Self {
+        Self::new(rule, Some(atom))
+    }
+
+    fn new(rule: &'r Rule, start: Option<usize>) -> Self {
         let terms = |atom: usize| &rule.positive[atom].terms;
         let mut is_bound = vec![false; rule.variables.len()];
         if let Some(start) = start {
@@ -57,6 +66,7 @@ impl<'r> GateJoinPlan<'r> {
         loop {
             let options =
                 remaining.iter().map(|&atom| (atom, known_columns(terms(atom), &is_bound)));
+            // Among equals, `max_by_key` would take the last.
             let best = options.min_by_key(|(_, columns)| Reverse(columns.count()));
             let Some((atom, columns)) = best else { return GateJoinPlan { rule, start, order } };
             order.push((atom, columns));
@@ -181,13 +191,14 @@ fn bind(
         let expected = match *term {
             Term::Anonymous => continue,
             Term::Constant(constant) => constant,
-            Term::Variable(variable) => {
-                let variable = variable.index();
-                if binding[variable].is_none() {
-                    trail.push(variable);
+            Term::Variable(variable) => match binding[variable] {
+                Some(bound) => bound,
+                None => {
+                    binding[variable] = Some(value);
+                    trail.push(variable.index());
+                    continue;
                 }
-                *binding[variable].get_or_insert(value)
-            }
+            },
         };
         if value != expected {
             return false;

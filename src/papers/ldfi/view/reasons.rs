@@ -8,16 +8,16 @@ use dedalus::source::{SourceMap, Span};
 use report::document::{LinkTarget, Text, TextPiece};
 use report::reasons::{ExplanationGraph, nothing_derives, show_pattern};
 
-/// Returns all claims of an explanation. `run` is the number of the run on the page, counted
+/// Returns all claims of an explanation. `run_index` is the number of the run on the page, counted
 /// from 0.
 pub fn explanation_tree(
     program: &Program,
     sources: &SourceMap,
-    run: usize,
+    run_index: usize,
     why: &RoundsExplanation,
 ) -> ExplanationGraph {
     let line = |reason: &LineageReason| {
-        (sentence(program, sources, run, reason), without_helpers(program, why, reason))
+        (sentence(program, sources, run_index, reason), without_helpers(program, why, reason))
     };
     why.reasons.iter().map(line).collect()
 }
@@ -57,14 +57,14 @@ fn is_about_helper(program: &Program, claim: &LineageClaim) -> bool {
     }
 }
 
-/// Returns a claim in words. Its rounds link to the picture of the run with the index `run`.
+/// Returns a claim in words. Its rounds link to the picture of the run `run_index`.
 pub fn sentence(
     program: &Program,
     sources: &SourceMap,
-    run: usize,
+    run_index: usize,
     reason: &LineageReason,
 ) -> Text {
-    let phrases = Phrases { program, sources, run };
+    let phrases = Phrases { program, sources, run_index };
     match &reason.claim {
         LineageClaim::Holds(fact, when) => phrases.presence(fact, *when, reason.how),
         LineageClaim::Absent(pattern, when) => phrases.absence(pattern, *when, reason.how),
@@ -86,7 +86,7 @@ pub fn sentence(
 struct Phrases<'a> {
     program: &'a Program,
     sources: &'a SourceMap,
-    run: usize,
+    run_index: usize,
 }
 
 impl Phrases<'_> {
@@ -146,7 +146,7 @@ impl Phrases<'_> {
         if let Some(index) = index
             && index * self.program.nodes.len() < report::trace::MAX_STEPS
         {
-            Text(vec![TextPiece::Link(name, LinkTarget::Round(self.run, index))])
+            Text(vec![TextPiece::Link(name, LinkTarget::Round(self.run_index, index))])
         } else {
             name.into()
         }

@@ -45,7 +45,8 @@ impl<'g> Moments<'g> {
         Moments { rounds, end: builder.end(&last_steps), last_steps }
     }
 
-    /// Returns the round whose facts observer rules see for a node.
+    /// Returns the round whose facts observer rules see for a node, which is 0 if it takes no step.
+    /// `None` stands for a location that is unknown or not a node, and gives the last round.
     pub fn last_round(&self, node: Option<NodeId>) -> usize {
         node.map_or(self.rounds.len(), |node| self.last_steps[node])
     }

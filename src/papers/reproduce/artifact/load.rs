@@ -93,6 +93,12 @@ enum WrittenKind {
     NotYet,
 }
 
+/// Whether a row must have a key, or must not.
+enum Presence {
+    Required,
+    Forbidden,
+}
+
 /// Reads an artifact. `programs` is a clone with the authors' programs, if these are to be run.
 /// `commands` are the commands that a row may run.
 ///
@@ -119,7 +125,7 @@ pub fn read_artifact(
     let mut validator = Validator {
         file,
         commands,
-        read: written.read,
+        material: written.read,
         row_names: BTreeSet::new(),
         picture_files: BTreeSet::new(),
         errors: Vec::new(),
@@ -160,7 +166,7 @@ struct Validator<'a> {
     file: FileId,
     /// The commands that a row or figure may run.
     commands: &'a [&'a str],
-    read: SourceMaterial,
+    material: SourceMaterial,
     row_names: BTreeSet<String>,
     picture_files: BTreeSet<PathBuf>,
     errors: Vec<Diagnostic>,
@@ -205,12 +211,14 @@ impl Validator<'_> {
         for row in written {
             let errors_before = self.errors.len();
             self.check_row(&row);
-            if self.errors.len() == errors_before {
+            let is_valid = self.errors.len() == errors_before;
+            if is_valid {
                 rows.push(row.into_row(default_source));
             }
         }
-        rows.sort_by_key(|row| !row.is_published());
-        rows
+        let (published, own): (Vec<_>, Vec<_>) =
+            rows.into_iter().partition(ArtifactRow::is_published);
+        [published, own].concat()
     }
 
     fn check_row(&mut self, row: &WrittenRow) {
@@ -230,34 +238,37 @@ impl Validator<'_> {
     fn check_keys(&mut self, row: &WrittenRow) {
         use WrittenKind::{Beside, Differs, Erratum, NotYet, Own, Verdict};
 
-        // A key is required in rows of the given kinds, and forbidden in all others.
+        let required_only_in = |kinds: &[WrittenKind]| {
+            if kinds.contains(&row.kind) { Presence::Required } else { Presence::Forbidden }
+        };
         let name = row.name.get_ref();
-        let mut check = |key: &str, is_present: bool, kinds: &[WrittenKind]| {
-            if is_present == kinds.contains(&row.kind) {
-                return;
-            }
-            let message = if is_present {
-                format!("expected no `{key}` in a row of this kind (`{name}`), found one")
-            } else {
-                format!("expected `{key}` in a row of this kind (`{name}`), found none")
+        let mut check = |key: &str, is_present: bool, expected: Presence| {
+            let message = match expected {
+                Presence::Forbidden if is_present => {
+                    format!("expected no `{key}` in a row of this kind (`{name}`), found one")
+                }
+                Presence::Required if !is_present => {
+                    format!("expected `{key}` in a row of this kind (`{name}`), found none")
+                }
+                _ => return,
             };
             self.report(&row.name.span(), message);
         };
 
-        check("here", row.here.is_some(), &[Erratum, Differs, Beside, Own]);
-        check("erratum", row.erratum.is_some(), &[Erratum]);
-        // Other kinds of rows may have a note too, so it is never forbidden.
+        check("here", row.here.is_some(), required_only_in(&[Erratum, Differs, Beside, Own]));
+        check("erratum", row.erratum.is_some(), required_only_in(&[Erratum]));
         if row.kind == Differs {
-            check("note", !row.note.is_empty(), &[Differs]);
+            check("note", !row.note.is_empty(), Presence::Required);
         }
-        check("reason", row.reason.is_some(), &[NotYet]);
-        check("command", !row.command.is_empty(), &[Verdict, Erratum, Differs, Beside, Own]);
+        check("reason", row.reason.is_some(), required_only_in(&[NotYet]));
         if row.kind == NotYet {
-            let no_kinds: &[WrittenKind] = &[];
-            check("value", row.value.is_some(), no_kinds);
-            check("exit", row.exit.is_some(), no_kinds);
+            check("command", !row.command.is_empty(), Presence::Forbidden);
+            check("value", row.value.is_some(), Presence::Forbidden);
+            check("exit", row.exit.is_some(), Presence::Forbidden);
         } else {
-            check("published", !row.published.is_empty(), &[Verdict, Erratum, Differs, Beside]);
+            check("command", !row.command.is_empty(), Presence::Required);
+            let published_kinds = [Verdict, Erratum, Differs, Beside];
+            check("published", !row.published.is_empty(), required_only_in(&published_kinds));
         }
     }
 
@@ -282,7 +293,7 @@ impl Validator<'_> {
             self.report(span, message);
         }
 
-        let is_firsthand = self.read == SourceMaterial::Paper || row.by_authors_program;
+        let is_firsthand = self.material == SourceMaterial::Paper || row.by_authors_program;
         if row.kind == WrittenKind::Erratum && !is_firsthand {
             let evidence = "the paper itself, or the authors' own program";
             let message =

@@ -19,7 +19,8 @@ pub(super) struct RewriteContext<'p> {
     pub(super) channels: &'p ChannelGraph,
     /// For each channel, the prefix of the names of its generated relations.
     channel_prefixes: Vec<String>,
-    /// The same for each relation. No two relations have the same prefix.
+    /// For each relation, the prefix of the names that are generated for it. No two relations have
+    /// the same prefix.
     relation_prefixes: Vec<String>,
     lattices: Vec<ast::Lattice>,
 }
@@ -109,7 +110,7 @@ impl<'p> RewriteContext<'p> {
     }
 
     /// Returns the name of the relation that holds at a node when `relation` is complete there.
-    pub(super) fn done(&self, relation: RelationId) -> String {
+    pub(super) fn relation_done(&self, relation: RelationId) -> String {
         self.names.fresh(&format!("{}_done", self.relation_prefixes[relation]))
     }
 
@@ -119,7 +120,7 @@ impl<'p> RewriteContext<'p> {
     }
 
     /// Returns the name of the relation that holds at a node when the channel is complete there.
-    fn complete(&self, channel: usize) -> String {
+    fn channel_complete(&self, channel: usize) -> String {
         match self.channels.channels[channel].group {
             Some(group) => self.name(self.channels.groups[group].channels[0], "over"),
             None => self.name(channel, "complete"),
@@ -134,7 +135,7 @@ impl<'p> RewriteContext<'p> {
             relations.push(self.input_end());
         }
         let complete: BTreeSet<String> =
-            awaits.channels.iter().map(|&channel| self.complete(channel)).collect();
+            awaits.channels.iter().map(|&channel| self.channel_complete(channel)).collect();
         relations.extend(complete);
         relations.iter().map(|relation| format!(", {relation}(#{location})")).collect()
     }

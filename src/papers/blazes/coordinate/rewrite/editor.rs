@@ -52,7 +52,7 @@ impl<'p> RuleEditor<'p> {
     pub fn add_guards(&self, rule: &mut Rule, guards: &[SealGuard]) {
         let location_column = match self.program.spelling {
             Spelling::Hash => None,
-            Spelling::FirstColumn => Some(term_expr(self.name_location(rule))),
+            Spelling::FirstColumn => Some(term_expr(self.ensure_named_location(rule))),
         };
         for guard in guards {
             let columns = location_column.iter().chain(&guard.columns);
@@ -65,7 +65,7 @@ impl<'p> RuleEditor<'p> {
     /// `p(#N, X)@async :- q(#L, N, X)` becomes `outbox(#L, N, X) :- q(#L, N, X), everyone(#L, N)`.
     pub fn redirect_to_outbox(&self, id: RuleId, rule: &mut Rule, outbox: &str) {
         debug_assert_eq!(self.program.rules[id].kind, RuleKind::Async);
-        let here = self.name_location(rule);
+        let here = self.ensure_named_location(rule);
 
         let mut addressee = self.addressee(id, &rule.head, &here);
         // Bind a computed addressee to a variable, which the head and `everyone` then share.
@@ -131,7 +131,7 @@ impl<'p> RuleEditor<'p> {
     }
 
     /// Returns the location of the body. If the rule omits it or writes `_`, it gets a variable.
-    fn name_location(&self, rule: &mut Rule) -> TermKind {
+    fn ensure_named_location(&self, rule: &mut Rule) -> TermKind {
         let here = self.fresh_variable("Here");
 
         let mut first_location = None;

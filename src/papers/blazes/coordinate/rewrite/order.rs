@@ -102,7 +102,7 @@ pub(super) fn write_send_once(
 pub(super) fn write_queues(
     context: &RewriteContext<'_>,
     chosen: &BTreeSet<usize>,
-    queue: QueueSite,
+    site: QueueSite,
     copies: QueuedCopies,
     writer: &mut CoordinationWriter<'_>,
 ) {
@@ -110,7 +110,7 @@ pub(super) fn write_queues(
     // channels that depend on events.
     let has_clock = copies != QueuedCopies::Retries
         && chosen.iter().any(|&channel| context.channels.awaits_events(channel));
-    let rules = QueueRules { context, chosen, queue, copies, has_clock };
+    let rules = QueueRules { context, chosen, site, copies, has_clock };
 
     if has_clock {
         context.write_input_end(writer);
@@ -122,7 +122,7 @@ pub(super) fn write_queues(
     for &channel in chosen {
         rules.write_log(channel, writer);
     }
-    if queue == QueueSite::Sequencer {
+    if site == QueueSite::Sequencer {
         rules.write_sequencer(writer);
     }
     rules.write_selection(writer);
@@ -139,7 +139,7 @@ pub(super) fn write_queues(
 struct QueueRules<'a, 'p> {
     context: &'a RewriteContext<'p>,
     chosen: &'a BTreeSet<usize>,
-    queue: QueueSite,
+    site: QueueSite,
     copies: QueuedCopies,
     /// Whether senders count their steps. Otherwise all entries have the step 1.
     has_clock: bool,
@@ -270,7 +270,7 @@ impl QueueRules<'_, '_> {
             let [log, queued, pending, taken] =
                 self.context.names(channel, ["log", "queued", "pending", "taken"]);
             let entry = self.entry_columns(channel);
-            match self.queue {
+            match self.site {
                 QueueSite::Sequencer => writer.rule(&format!(
                     "{pending}(#Q, {entry}) :- \
                      {queued}(#Q, {entry}), {ready}(#Q), notin {taken}(#Q, {entry})"

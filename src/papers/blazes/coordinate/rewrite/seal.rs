@@ -97,7 +97,7 @@ pub(super) fn add_seals(
 
     for (&relation, awaits) in &guards.awaited {
         let name = &program.relation(relation).name;
-        let done = context.done(relation);
+        let done = context.relation_done(relation);
         let awaited = context.awaited_atoms(awaits, "N");
         writer.comment(&format!("`{name}` is complete at a node:"));
         writer.rule(&format!("{done}(#N) :- {}", awaited.trim_start_matches(", ")));
@@ -139,8 +139,10 @@ impl Guards {
             } else {
                 for (relation, awaits) in &point.reads {
                     awaited.insert(*relation, awaits.clone());
-                    guards
-                        .push(SealGuard { relation: context.done(*relation), columns: Vec::new() });
+                    guards.push(SealGuard {
+                        relation: context.relation_done(*relation),
+                        columns: Vec::new(),
+                    });
                 }
             }
             by_rule.insert(point.rule, guards);
@@ -169,15 +171,11 @@ fn make_permanent(
     writer: &mut CoordinationWriter<'_>,
 ) {
     let permanent: BTreeSet<&String> = relations.iter().map(|relation| &relation.name).collect();
-    for mut item in std::mem::take(items) {
-        if let ItemKind::Declaration(Declaration::Event(names)) = &mut item.kind {
-            names.retain(|name| !permanent.contains(&name.text));
-            if names.is_empty() {
-                continue;
-            }
-        }
-        items.push(item);
-    }
+    items.retain_mut(|item| {
+        let ItemKind::Declaration(Declaration::Event(names)) = &mut item.kind else { return true };
+        names.retain(|name| !permanent.contains(&name.text));
+        !names.is_empty()
+    });
 
     if relations.is_empty() {
         return;

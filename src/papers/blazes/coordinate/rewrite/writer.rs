@@ -165,9 +165,10 @@ impl<'p> CoordinationWriter<'p> {
     pub fn finish(mut self, changed: &Ast) -> GeneratedText {
         // This is the same name that `Self::everyone` returns.
         let everyone = self.names.fresh("everyone");
+        let mut needs_everyone = self.uses_everyone || self.uses_node_order;
         parts(&changed.items, |part| {
             if matches!(part, Part::Relation(name) if *name == everyone) {
-                self.uses_everyone = true;
+                needs_everyone = true;
             }
         });
 
@@ -177,7 +178,7 @@ impl<'p> CoordinationWriter<'p> {
         }
 
         let coordination = std::mem::take(&mut self.text);
-        if self.uses_everyone || self.uses_node_order {
+        if needs_everyone {
             self.define_everyone(&everyone);
         }
         if self.uses_node_order {
@@ -234,13 +235,14 @@ fn omit_redundant_location(rule: &str) -> String {
     let shortened =
         rule.replace(&format!("(#{location}, "), "(").replace(&format!("(#{location})"), "()");
 
-    // Look for the variable among the remaining names. First split the rule at spaces, into words
-    // such as `p(count<X1;`. Then drop the relation before `(`, which may look like a variable.
-    // Finally split at punctuation, which leaves `count` and `X1`.
-    let is_location_used = shortened
-        .split(' ')
-        .map(|word| word.split_once('(').map_or(word, |(_, argument)| argument))
-        .flat_map(|word| word.split(|c: char| !(c.is_ascii_alphanumeric() || c == '_')))
-        .any(|name| name == location);
-    if is_location_used { rule.to_string() } else { shortened }
+    if has_variable(&shortened, location) { rule.to_string() } else { shortened }
+}
+
+fn has_variable(rule: &str, variable: &str) -> bool {
+    let is_punctuation = |c: char| !(c.is_ascii_alphanumeric() || c == '_');
+    rule.split(' ').any(|word| {
+        // In a word such as `P(count<X1;`, the relation may look like a variable.
+        let without_relation = word.split_once('(').map_or(word, |(_, rest)| rest);
+        without_relation.split(is_punctuation).any(|name| name == variable)
+    })
 }

@@ -76,7 +76,7 @@ impl Annotator<'_> {
     fn confluent_path(&self, Ends { input, output, from, to }: Ends) -> Option<ComponentPath> {
         let writes = self.routes.between(input, output).any(|route| route.writes);
         let has_race_free_route =
-            self.routes.between(input, output).any(|route| route.mark.is_none());
+            self.routes.between(input, output).any(|route| route.race.is_none());
         if !writes && !has_race_free_route {
             return None;
         }
@@ -112,7 +112,7 @@ impl Annotator<'_> {
     /// Returns a path for each kind of race, with the span of its first racing literal.
     fn order_sensitive_paths(&self, Ends { input, output, from, to }: Ends) -> Vec<ComponentPath> {
         let mut races: BTreeMap<RaceSummary, Span> = BTreeMap::new();
-        for mark in self.routes.between(input, output).filter_map(|route| route.mark) {
+        for mark in self.routes.between(input, output).filter_map(|route| route.race) {
             let span = self.routes.points[mark.point].literal.span;
             races.entry(self.summarize(mark)).or_insert(span);
         }
@@ -138,7 +138,7 @@ impl Annotator<'_> {
     fn summarize(&self, mark: RaceMark) -> RaceSummary {
         let point = &self.routes.points[mark.point];
         let writes = mark.is_stored;
-        let RaceScope::Within(fixed_columns) = &point.race else {
+        let RaceScope::Within(fixed_columns) = &point.scope else {
             return RaceSummary { gate: PathGate::Unknown, racing_inputs: None, writes };
         };
 

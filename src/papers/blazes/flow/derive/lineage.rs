@@ -85,7 +85,7 @@ impl<'a> ColumnLineage<'a> {
         }
     }
 
-    /// Returns the columns of `input` from which any of these columns of a body's relation stem.
+    /// Returns the columns of `input` from which `columns` stem, when a rule reads `relation`.
     pub fn trace_back(
         &self,
         relation: RelationId,

@@ -26,17 +26,17 @@ use std::collections::{BTreeMap, BTreeSet};
 #[derive(Debug)]
 pub struct Ownership {
     /// For each relation, the component that names it.
-    pub of_relation: Vec<Option<usize>>,
+    pub relation_owners: Vec<Option<usize>>,
     /// For each rule, the component that it belongs to.
-    pub of_rule: Vec<Option<usize>>,
+    pub rule_owners: Vec<Option<usize>>,
     /// For each rule, whether it is an exact persistence rule.
     pub is_persistence_rule: Vec<bool>,
     /// For each relation, whether messages carry it.
     pub is_message: Vec<bool>,
-    /// For each relation, whether it has an exact persistence rule.
-    pub is_guarded: Vec<bool>,
+    /// For each relation, whether it has the exact persistence rule `r(X)@next :- r(X)`.
+    pub is_kept_forever: Vec<bool>,
     /// For each relation, whether it has any inductive rule, which keeps facts for at least a step.
-    pub is_persisted: Vec<bool>,
+    pub has_inductive_rule: Vec<bool>,
     /// For each relation, whether it is the same at all steps of all runs.
     pub is_constant: Vec<bool>,
     /// For each relation, the components whose rules read it.
@@ -61,32 +61,32 @@ impl Ownership {
         diagnostics: &mut Vec<Diagnostic>,
     ) -> Ownership {
         let relation_count = program.relations.len();
-        let of_relation = assign_relations(program, description, diagnostics);
+        let relation_owners = assign_relations(program, description, diagnostics);
         let is_persistence_rule: Vec<bool> =
             program.rules.iter().map(|rule| rule.is_exact_persistence()).collect();
 
         let mut is_message = vec![false; relation_count];
-        let mut is_guarded = vec![false; relation_count];
-        let mut is_persisted = vec![false; relation_count];
+        let mut is_kept_forever = vec![false; relation_count];
+        let mut has_inductive_rule = vec![false; relation_count];
         for (rule, &is_persistence) in program.rules.iter().zip(&is_persistence_rule) {
-            let head = rule.head.relation.index();
+            let head = rule.head.relation;
             match rule.kind {
                 RuleKind::Async => is_message[head] = true,
-                RuleKind::Inductive => is_persisted[head] = true,
+                RuleKind::Inductive => has_inductive_rule[head] = true,
                 RuleKind::Deductive => {}
             }
             if is_persistence {
-                is_guarded[head] = true;
+                is_kept_forever[head] = true;
             }
         }
 
-        let mut of_rule = Vec::new();
+        let mut rule_owners = Vec::new();
         let mut readers = vec![BTreeSet::new(); relation_count];
         for (rule, &is_persistence) in program.rules.iter().zip(&is_persistence_rule) {
-            let head = rule.head.relation.index();
+            let head = rule.head.relation;
             let runs_at_receiver = is_persistence && is_message[head];
-            let owner = if runs_at_receiver { None } else { of_relation[head] };
-            of_rule.push(owner);
+            let owner = if runs_at_receiver { None } else { relation_owners[head] };
+            rule_owners.push(owner);
             if let Some(component) = owner {
                 for relation in rule.reads() {
                     readers[relation].insert(component);
@@ -98,12 +98,12 @@ impl Ownership {
         let is_constant =
             relations.map(|relation| analysis.polarity.flags(relation).is_constant()).collect();
         Ownership {
-            of_relation,
-            of_rule,
+            relation_owners,
+            rule_owners,
             is_persistence_rule,
             is_message,
-            is_guarded,
-            is_persisted,
+            is_kept_forever,
+            has_inductive_rule,
             is_constant,
             readers,
         }
@@ -121,7 +121,7 @@ impl Ownership {
         let mut streams = Vec::new();
         for (index, definition) in program.relations.iter().enumerate() {
             let relation = RelationId(index as u32);
-            let owner = self.of_relation[index];
+            let owner = self.relation_owners[index];
             let readers = &self.readers[index];
             let touches_component = owner.is_some() || !readers.is_empty();
             if self.is_constant[index] || definition.observer || !touches_component {
@@ -156,16 +156,17 @@ impl Ownership {
 
     /// Returns the rules of a component.
     pub fn rules(&self, component: usize) -> impl Iterator<Item = RuleId> {
-        self.rule_ids().filter(move |id| self.of_rule[*id] == Some(component))
+        self.rule_ids().filter(move |id| self.rule_owners[*id] == Some(component))
     }
 
     /// Returns the rules that belong to no component, apart from exact persistence rules.
     fn outside_rules(&self) -> impl Iterator<Item = RuleId> {
-        self.rule_ids().filter(|id| self.of_rule[*id].is_none() && !self.is_persistence_rule[*id])
+        self.rule_ids()
+            .filter(|id| self.rule_owners[*id].is_none() && !self.is_persistence_rule[*id])
     }
 
     fn rule_ids(&self) -> impl Iterator<Item = RuleId> {
-        (0..self.of_rule.len() as u32).map(RuleId)
+        (0..self.rule_owners.len() as u32).map(RuleId)
     }
 
     /// Returns whether the relation of a stream is an input of a component. A relation that the
@@ -176,7 +177,7 @@ impl Ownership {
 
     /// Returns whether a component derives a relation without sending it.
     pub fn is_local(&self, component: usize, relation: RelationId) -> bool {
-        self.of_relation[relation] == Some(component) && !self.is_message[relation]
+        self.relation_owners[relation] == Some(component) && !self.is_message[relation]
     }
 
     /// Reports, for each stream, the first rule outside all components whose contribution may

@@ -71,8 +71,8 @@ pub struct RacePoint {
     pub rule: RuleId,
     /// The literal that races.
     pub literal: RelationRead,
-    /// The kind of race.
-    pub race: RaceScope,
+    /// The partitions within which order matters.
+    pub scope: RaceScope,
 }
 
 /// A race on a route: the last one, or an earlier one whose result was kept.
@@ -84,7 +84,7 @@ pub struct RaceMark {
     pub is_stored: bool,
     /// Whether the result of the race reached a relation that is assumed to be the same in every
     /// run.
-    reached_assumption: bool,
+    reached_assumed_relation: bool,
 }
 
 /// A route from an input to a relation.
@@ -96,7 +96,7 @@ pub struct InputRoute {
     /// all.
     pub writes: bool,
     /// The race that the route remembers, if it passed any.
-    pub mark: Option<RaceMark>,
+    pub race: Option<RaceMark>,
 }
 
 /// All routes through a component.
@@ -126,8 +126,8 @@ impl InputRoutes {
             point_by_literal: BTreeMap::new(),
         };
         for &rule in rules {
-            for (literal, race) in races.racing_literals(program, rule) {
-                finder.add_point(RacePoint { rule, literal, race });
+            for (literal, scope) in races.racing_literals(program, rule) {
+                finder.add_point(RacePoint { rule, literal, scope });
             }
         }
 
@@ -159,7 +159,7 @@ impl InputRoutes {
 impl InputRoute {
     /// Notes that the data reaches a persisted relation, either before any race or after one.
     fn store(&mut self) {
-        match &mut self.mark {
+        match &mut self.race {
             None => self.writes = true,
             Some(mark) => mark.is_stored = true,
         }
@@ -208,32 +208,33 @@ impl RouteFinder<'_> {
             for mut route in self.routes_to_literal(relation) {
                 // See "Rules that hide a race" at the top of this file.
                 if self.races.occurs(id) {
-                    route.mark = route.mark.filter(|mark| mark.reached_assumption);
+                    route.race = route.race.filter(|mark| mark.reached_assumed_relation);
                 }
 
                 // See "Several races": a new race replaces the old one, unless its result lasts.
                 if let Some(&point) = self.point_by_literal.get(&(id, index)) {
-                    if route.mark.is_some_and(|old| old.is_stored || old.reached_assumption) {
+                    if route.race.is_some_and(|old| old.is_stored || old.reached_assumed_relation) {
                         routes.push(route);
                     }
-                    route.mark =
-                        Some(RaceMark { point, is_stored: false, reached_assumption: false });
+                    route.race =
+                        Some(RaceMark { point, is_stored: false, reached_assumed_relation: false });
                 }
                 routes.push(route);
             }
         }
 
         // A relation that messages carry is persisted where they arrive, not here.
-        let head = rule.head.relation.index();
-        let is_persisted_here = self.owners.is_persisted[head] && !self.owners.is_message[head];
+        let head = rule.head.relation;
+        let is_persisted_here =
+            self.owners.has_inductive_rule[head] && !self.owners.is_message[head];
         for route in &mut routes {
             if rule.kind == RuleKind::Inductive || is_persisted_here {
                 route.store();
             }
-            if self.races.is_assumed[head]
-                && let Some(mark) = &mut route.mark
+            if self.races.is_assumed_deterministic[head]
+                && let Some(mark) = &mut route.race
             {
-                mark.reached_assumption = true;
+                mark.reached_assumed_relation = true;
             }
         }
         routes
@@ -242,8 +243,8 @@ impl RouteFinder<'_> {
     /// Returns the routes to a relation in a body. An input starts a new route.
     fn routes_to_literal(&self, relation: RelationId) -> Vec<InputRoute> {
         if self.inputs.contains(&relation) {
-            let writes = self.owners.is_persisted[relation];
-            return vec![InputRoute { input: relation, writes, mark: None }];
+            let writes = self.owners.has_inductive_rule[relation];
+            return vec![InputRoute { input: relation, writes, race: None }];
         }
         self.routes.ending_at(relation).collect()
     }
@@ -259,15 +260,15 @@ impl RouteFinder<'_> {
             .iter()
             .any(|literal| !self.point_by_literal.contains_key(&(id, literal.index)));
         let routes = self.routes_through(id);
-        has_unmarked_literal
-            && !routes.is_empty()
-            && routes.iter().all(|route| route.mark.is_none())
+        let is_reached_by_input = !routes.is_empty();
+        let has_race = routes.iter().any(|route| route.race.is_some());
+        has_unmarked_literal && is_reached_by_input && !has_race
     }
 
     /// Conservatively treats all changing literals of an unexplained rule as races.
     fn mark_changing_literals(&mut self, rule: RuleId) {
         for literal in self.races.changing_literals(&self.program.rules[rule]) {
-            self.add_point(RacePoint { rule, literal, race: RaceScope::Momentary });
+            self.add_point(RacePoint { rule, literal, scope: RaceScope::Momentary });
         }
     }
 }

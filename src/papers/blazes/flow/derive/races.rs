@@ -2,10 +2,10 @@
 //! matters.
 //!
 //! Assume that the inputs of all components are the same in every run, and also all relations that
-//! are kept forever ([`RaceAnalysis::is_assumed`]). Under this assumption, the type system of
-//! [`analysis::polarity`] finds the rules that *occur*. Such a rule derives the same facts in every
-//! fair run, although not always at the same step. These rules have no race. In any other rule,
-//! some literals *race*.
+//! are kept forever ([`RaceAnalysis::is_assumed_deterministic`]). Under this assumption, the type
+//! system of [`analysis::polarity`] finds the rules that *occur*. Such a rule derives the same
+//! facts in every fair run, although not always at the same step. These rules have no race. In any
+//! other rule, some literals *race*.
 //!
 //! - A relation is a **state** if its facts hold forever once they hold. It is also a state if
 //!   rules derive it from states and constants in the same step. These rules may negate and
@@ -75,7 +75,7 @@ pub struct RaceAnalysis {
     polarity: Polarity,
     /// For each relation, whether it is assumed to be the same in every run. These are streams, and
     /// relations that are kept forever.
-    pub is_assumed: Vec<bool>,
+    pub is_assumed_deterministic: Vec<bool>,
     /// For each relation, whether it is a state.
     pub is_state: Vec<bool>,
 }
@@ -101,22 +101,25 @@ impl RaceAnalysis {
         owners: &Ownership,
         streams: &[StreamRelation],
     ) -> RaceAnalysis {
-        // `granted` holds the flags that the type system may assume. A guarded relation is kept
-        // forever, so it is granted `up`: it never loses a fact.
+        // `granted` holds the flags that the type system may assume. `up` means that a relation
+        // never loses a fact.
         let mut granted = Granted::nothing(program);
-        let mut is_assumed = owners.is_guarded.clone();
-        for (flags, &is_guarded) in granted.relations.iter_mut().zip(&owners.is_guarded) {
-            *flags =
-                PolarityFlags { up: is_guarded, occurs: is_guarded, ..PolarityFlags::default() };
+        let mut is_assumed_deterministic = owners.is_kept_forever.clone();
+        for (flags, &is_kept_forever) in granted.relations.iter_mut().zip(&owners.is_kept_forever) {
+            *flags = PolarityFlags {
+                up: is_kept_forever,
+                occurs: is_kept_forever,
+                ..PolarityFlags::default()
+            };
         }
         for stream in streams {
             granted.relations[stream.relation].occurs = true;
-            is_assumed[stream.relation] = true;
+            is_assumed_deterministic[stream.relation] = true;
         }
 
         let polarity = polarity_assuming(program, analysis, granted);
         let is_state = find_states(program, &polarity);
-        RaceAnalysis { polarity, is_assumed, is_state }
+        RaceAnalysis { polarity, is_assumed_deterministic, is_state }
     }
 
     /// Returns whether the rule derives the same facts in every run, each at some step.

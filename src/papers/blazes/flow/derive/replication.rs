@@ -164,7 +164,7 @@ impl<'a> NodePlacement<'a> {
     fn is_shared(&self, input: RelationId, component: usize, copies: &Nodes) -> bool {
         // A broadcast can also be written as one rule for each addressee: `m(#a)` and `m(#b)`.
         let mut constant_receivers = Nodes::new();
-        for (rule, &owner) in self.program.rules.iter().zip(&self.owners.of_rule) {
+        for (rule, &owner) in self.program.rules.iter().zip(&self.owners.rule_owners) {
             if rule.kind != RuleKind::Async || rule.head.relation != input {
                 continue;
             }
@@ -177,9 +177,9 @@ impl<'a> NodePlacement<'a> {
                 Destination::Everywhere => receivers.len() > 1,
                 Destination::At(Expr::Constant(_)) => {
                     constant_receivers.extend(&receivers);
-                    // A copy that only sends to itself shares nothing with the others.
                     let is_sole_sender = |node| senders.len() == 1 && senders.contains(node);
-                    is_sent_by_copy && !receivers.iter().all(is_sole_sender)
+                    let only_sends_to_itself = receivers.iter().all(is_sole_sender);
+                    is_sent_by_copy && !only_sends_to_itself
                 }
                 Destination::At(address) => {
                     receivers.len() > 1 && (is_sent_by_copy || self.may_multicast(rule, address))

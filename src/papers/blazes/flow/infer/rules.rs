@@ -89,8 +89,7 @@ impl PathContext<'_> {
         match input {
             StreamLabel::Inst if annotation.writes => (InferenceRule::TaintedState, self.anomaly()),
             StreamLabel::Inst | StreamLabel::Diverge => (InferenceRule::Unchanged, input.clone()),
-            // Only order-sensitive paths have a gate.
-            _ if annotation.gate.is_some() => self.apply_order_sensitive_rules(input),
+            _ if annotation.is_order_sensitive() => self.apply_order_sensitive_rules(input),
             StreamLabel::Seal(key) => match self.output_key(key) {
                 Some(key) => (InferenceRule::KeptSeal, StreamLabel::Seal(key)),
                 None => (InferenceRule::LostSeal, StreamLabel::Async),

@@ -138,8 +138,7 @@ fn read_annotation(fields: &YamlFields<'_>, reader: &mut YamlReader) -> Option<A
 
     let Some(gate_node) = fields.get("gate") else { return Some(annotation) };
     let gate = read_gate(gate_node, reader);
-    let is_order_sensitive = annotation.gate.is_some();
-    if is_order_sensitive {
+    if annotation.is_order_sensitive() {
         annotation.gate = Some(gate);
     } else {
         let message = format!("expected no gate on a {label} path, found one");

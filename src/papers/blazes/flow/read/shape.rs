@@ -59,7 +59,8 @@ impl YamlReader {
     /// warnings cannot make an invalid file pass.
     fn push(&mut self, diagnostic: Diagnostic) {
         let has_room = self.diagnostics.len() < MAX_DIAGNOSTICS;
-        if has_room || (diagnostic.is_error() && !any_error(&self.diagnostics)) {
+        let is_first_error = diagnostic.is_error() && !any_error(&self.diagnostics);
+        if has_room || is_first_error {
             self.diagnostics.push(diagnostic);
         }
     }
