@@ -2,7 +2,7 @@
 //!
 //! To add one, define it here: its name, its [`AggregateBehavior`] and, if it is arithmetic, its
 //! fold. The parser, all evaluators, the analyses and the searches follow from that. The exception
-//! is the search with unknown inputs, which rejects arithmetic functions other than `sum`.
+//! is the crate `prover`, which does not compile until it handles the new function.
 
 use serde::{Deserialize, Serialize};
 use std::cmp::Ordering;

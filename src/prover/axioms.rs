@@ -154,14 +154,19 @@ fn contains_operator(term: &SmtTerm) -> bool {
 }
 
 impl<'s> SymbolicRun<'s> {
-    /// Creates the first run of a query if `suffix` is empty, and otherwise the second.
-    pub fn new(setting: RunSetting<'s>, suffix: &'static str) -> Self {
+    /// Creates the first or only run of a query.
+    pub fn first(setting: RunSetting<'s>) -> Self {
         SymbolicRun {
             setting,
-            suffix,
+            suffix: "",
             used_in_ever: RefCell::default(),
             used_in_snapshot: RefCell::default(),
         }
+    }
+
+    /// Creates the run that a query compares with the first.
+    pub fn second(setting: RunSetting<'s>) -> Self {
+        SymbolicRun { suffix: "@2", ..Self::first(setting) }
     }
 
     fn is_first_run(&self) -> bool {
@@ -223,6 +228,16 @@ impl<'s> SymbolicRun<'s> {
         }
         self.used_in_ever.borrow_mut().insert(atom.predicate);
         self.predicate_function("ever", atom.predicate, atom.arguments.clone(), Sort::Bool)
+    }
+
+    /// Makes [`Self::axioms`] define [`Self::ever`] for all relations, even where no formula uses
+    /// it.
+    pub fn request_all_ever_axioms(&self) {
+        for (index, predicate) in self.setting.rules.predicates.iter().enumerate() {
+            if predicate.relation.is_some() && predicate.time != TimeDomain::Static {
+                self.used_in_ever.borrow_mut().insert(index);
+            }
+        }
     }
 
     /// Returns the first time at which a fact holds, if it ever does.

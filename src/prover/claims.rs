@@ -17,8 +17,10 @@ use crate::axioms::RunSetting;
 use crate::induction::cubes::NumericFacts;
 use crate::induction::{Outline, cubes};
 use crate::instances::samples::{self, RefutedClaims, SampleSet};
-use crate::smt::instantiation::{PartialModel, QueryLimits, QueryResult, Refutation, refute};
-use crate::smt::terms::{Axiom, AxiomSource, SmtTerm, Theory};
+use crate::smt::instantiation::{
+    PartialModel, PortfolioEntry, QueryLimits, QueryResult, Refutation, refute,
+};
+use crate::smt::terms::{AxiomSource, SmtTerm, Theory};
 use crate::translate::rules::{
     ClausalProgram, ClauseAtom, ClauseLiteral, PredicateIndex, PredicateStructure, TimeDomain,
     predicate_of,
@@ -32,7 +34,7 @@ use std::rc::Rc;
 use strengthen::StrengthenedFrom;
 
 /// The maximum cost of an axiom instance in a query about a goal.
-const GOAL_DEPTH: u32 = 90;
+const MAX_COST_FOR_GOAL: u32 = 90;
 
 /// An index into [`Prover::entries`].
 pub type ClaimIndex = usize;
@@ -209,8 +211,8 @@ pub struct ClaimEntry {
     /// only once they are proved.
     pub prerequisites: Vec<ClaimIndex>,
     pub last_query: LastQuery,
-    /// Whether a proof from updates that commute is still worth trying.
-    pub may_commute: bool,
+    /// Whether a proof from updates that commute might still succeed.
+    pub should_try_commuting: bool,
     /// If a proof from updates that commute has succeeded, its summary for the user.
     pub reason: Option<String>,
     /// The counterexample to an obligation about steps, if a proof has ended with one.
@@ -223,7 +225,7 @@ pub struct LastQuery {
     /// The work that it was allowed.
     pub work_limit: u64,
     /// The number of claims that were proved at that time.
-    pub proved_claims: usize,
+    pub proved_count: usize,
     /// The solver's last model in the latest query that failed. It is not kept for guesses.
     pub model: Option<PartialModel>,
 }
@@ -238,10 +240,11 @@ pub struct Prover<'p> {
     pub structure: PredicateStructure,
     /// All claims so far, beginning with the properties and the hints of the program.
     pub entries: Vec<ClaimEntry>,
-    /// The cache of [`Self::sampled_states`], indexed by [`SampleSet`].
-    states_by_batch: [Option<Rc<[NumericFacts]>>; 2],
+    // The caches of `sampled_states`.
+    training_states: Option<Rc<[NumericFacts]>>,
+    held_out_states: Option<Rc<[NumericFacts]>>,
     /// The claims that simulated fair runs speak against. `None` until they are needed.
-    pub doubts: Option<RefutedClaims>,
+    pub refuted_by_simulation: Option<RefutedClaims>,
     /// The number of queries so far.
     pub queries: u64,
     /// The work so far, in the units of [`ProofLimits`].
@@ -278,8 +281,9 @@ impl<'p> Prover<'p> {
             structure: PredicateStructure::new(&rules),
             rules,
             entries: Vec::new(),
-            states_by_batch: [None, None],
-            doubts: None,
+            training_states: None,
+            held_out_states: None,
+            refuted_by_simulation: None,
             queries: 0,
             work: 0,
         };
@@ -311,7 +315,7 @@ impl<'p> Prover<'p> {
             strengthened_from: None,
             prerequisites: Vec::new(),
             last_query: LastQuery::default(),
-            may_commute: true,
+            should_try_commuting: true,
             reason: None,
             counterexample: None,
         });
@@ -371,16 +375,15 @@ impl<'p> Prover<'p> {
     }
 
     /// Returns states of simulated runs. The first call for each set of samples simulates them.
-    pub fn sampled_states(&mut self, batch: SampleSet) -> Rc<[NumericFacts]> {
-        let states = self.states_by_batch[batch as usize].get_or_insert_with(|| {
+    pub fn sampled_states(&mut self, set: SampleSet) -> Rc<[NumericFacts]> {
+        let cache = match set {
+            SampleSet::Training => &mut self.training_states,
+            SampleSet::HeldOut => &mut self.held_out_states,
+        };
+        let states = cache.get_or_insert_with(|| {
             let max_work = self.limits.work / 8;
-            let (states, work) = samples::sample_states(
-                self.task.program,
-                &self.rules,
-                batch,
-                max_work,
-                self.budget,
-            );
+            let (states, work) =
+                samples::sample_states(self.task.program, &self.rules, set, max_work, self.budget);
             self.work += work;
             states.into()
         });
@@ -394,7 +397,7 @@ impl<'p> Prover<'p> {
 
     /// Returns the most that one query about a goal may spend.
     pub fn full_effort(&self) -> QueryLimits {
-        QueryLimits { work: self.limits.query, max_cost: GOAL_DEPTH }
+        QueryLimits { work: self.limits.query, max_cost: Some(MAX_COST_FOR_GOAL) }
     }
 
     /// Returns [`Self::full_effort`] with only a fraction of its work.
@@ -402,29 +405,24 @@ impl<'p> Prover<'p> {
         QueryLimits { work: self.limits.query / divisor, ..self.full_effort() }
     }
 
-    /// Returns the setting for runs of some clauses, which need not be those of the program.
-    pub fn setting<'s>(
+    /// Returns the setting for any run, fair or not, of clauses that need not be the program's.
+    pub fn any_run_setting<'s>(
         &'s self,
-        (rules, structure): (&'s ClausalProgram, &'s PredicateStructure),
-        is_fair: bool,
+        rules: &'s ClausalProgram,
+        structure: &'s PredicateStructure,
     ) -> RunSetting<'s> {
         RunSetting {
             rules,
             structure,
             theory: self.theory,
-            is_fair,
+            is_fair: false,
             is_cut_off: false,
             has_duplicates: self.task.program.has(Feature::Duplications),
         }
     }
 
-    /// Tries to refute one of several lists of axioms, each of which comes with its share of the
-    /// work. `effort` is cut down to the work that is left.
-    pub fn refute(
-        &mut self,
-        portfolio: Vec<(Vec<Axiom>, u64)>,
-        effort: QueryLimits,
-    ) -> QueryResult {
+    /// Tries to refute one entry of a portfolio. `effort` is cut down to the work that is left.
+    pub fn refute(&mut self, portfolio: Vec<PortfolioEntry>, effort: QueryLimits) -> QueryResult {
         let work_left = self.limits.work.saturating_sub(self.work);
         let effort = QueryLimits { work: effort.work.min(work_left), ..effort };
         let (result, work) = refute(portfolio, effort, self.budget);
@@ -447,10 +445,10 @@ impl<'p> Prover<'p> {
         let portfolio = self.portfolio(claim, &self.query(claim, hypotheses, QueryExtent::Cone));
         let result = self.refute(portfolio, effort);
 
-        let proved_claims = self.proved_claims().count();
+        let proved_count = self.proved_claims().count();
         let entry = &mut self.entries[claim];
         entry.last_query.work_limit = effort.work;
-        entry.last_query.proved_claims = proved_claims;
+        entry.last_query.proved_count = proved_count;
 
         let model = match result {
             QueryResult::Unsatisfiable(refutation) => return Some(refutation),
@@ -467,7 +465,7 @@ impl<'p> Prover<'p> {
     pub fn is_worth_trying(&self, claim: ClaimIndex, effort: QueryLimits) -> bool {
         let last = &self.entries[claim].last_query;
         !self.is_proved(claim)
-            && (last.work_limit < effort.work || last.proved_claims < self.proved_claims().count())
+            && (last.work_limit < effort.work || last.proved_count < self.proved_claims().count())
     }
 }
 

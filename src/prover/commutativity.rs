@@ -60,13 +60,13 @@ mod queries;
 mod runs;
 mod slices;
 
-pub use slices::{basis, brief_predicates, is_role};
+pub use slices::{Views, basis, brief_predicates, is_role};
 
 use crate::claims::Prover;
 use crate::counterexample::{self, CandidateCounterexample};
 use crate::induction::encoding::{EncodedFacts, anywhere};
 use crate::induction::system::SymbolicSystem;
-use crate::induction::{Induction, Obligation};
+use crate::induction::{Induction, Obligation, ShownFacts};
 use crate::smt::terms::{AxiomSource, SmtTerm};
 use crate::translate::rules::{ClausalProgram, ClauseAtom};
 use dedalus::plant_bug;
@@ -78,9 +78,12 @@ use std::collections::BTreeSet;
 
 impl Prover<'_> {
     /// Tries to prove `finally`, `finally never` or the claim `Late` from commuting updates. Each
-    /// obligation may spend `allowance` units of work on guessing invariants.
-    pub fn prove_commuting(&mut self, claim: usize, allowance: u64) {
-        if !self.entries[claim].may_commute || self.is_proved(claim) || self.is_out_of_budget() {
+    /// obligation may spend `work_for_guesses` units of work on guessing invariants.
+    pub fn prove_commuting(&mut self, claim: usize, work_for_guesses: u64) {
+        if !self.entries[claim].should_try_commuting
+            || self.is_proved(claim)
+            || self.is_out_of_budget()
+        {
             return;
         }
         let work_limit = self.limits.work;
@@ -89,12 +92,11 @@ impl Prover<'_> {
         let Some(mut induction) = self.start_induction(Some(claim)) else { return };
         let plans = plans::for_claim(&induction, claim);
 
-        // A *story* is the counterexample that explains a failed plan to the user.
-        let mut best_story = None;
-        let mut best_stages = 0;
+        let mut best_counterexample = None;
+        let mut best_stage = Stage::Started;
         for (index, plan) in plans.iter().enumerate() {
-            // A longer lag helps only if the previous plan failed in its first stage, *idle*.
-            if plan.lag > 0 && induction.passed_stages > 0 {
+            // A longer lag helps only if the previous plan did not get past *idle*.
+            if plan.lag > 0 && induction.stage >= Stage::PassedIdle {
                 continue;
             }
 
@@ -103,7 +105,8 @@ impl Prover<'_> {
                 plans[index + 1..].iter().any(|later| later.dissemination == Dissemination::Growth);
             induction.prover.limits.work =
                 if growth_follows { work_limit - reserve_for_growth } else { work_limit };
-            induction.allowance = if is_favorite { allowance } else { allowance / 3 };
+            induction.work_for_guesses =
+                if is_favorite { work_for_guesses } else { work_for_guesses / 3 };
 
             tracing::debug!(claim, ?plan.dissemination, plan.lag, "trying commuting updates");
             induction.switch_to_plan(index);
@@ -114,17 +117,16 @@ impl Prover<'_> {
             }
 
             // Of the most promising plans, the one that came furthest says best what is missing.
-            let story = induction.story.take();
-            if best_story.is_none() || (is_favorite && induction.passed_stages > best_stages) {
-                best_story = story;
-                best_stages = induction.passed_stages;
+            let counterexample = induction.counterexample.take();
+            let explains_more = is_favorite && induction.stage > best_stage;
+            if best_counterexample.is_none() || explains_more {
+                best_counterexample = counterexample;
+                best_stage = induction.stage;
             }
         }
 
-        // Another try is worthwhile only if a plan failed at *agree*, the obligation that all runs
-        // have the same updates, because no other one profits from claims that are proved later.
-        self.entries[claim].may_commute = induction.lacks_agreement;
-        self.entries[claim].counterexample = best_story;
+        self.entries[claim].should_try_commuting = induction.is_retry_worthwhile;
+        self.entries[claim].counterexample = best_counterexample;
     }
 }
 
@@ -133,8 +135,8 @@ impl Induction<'_, '_> {
     /// does, in words.
     pub fn follow_plan(&mut self, claim: usize) -> Option<String> {
         let plan = plans::for_claim(self, claim).into_iter().nth(self.outline.plan)?;
-        self.passed_stages = 0;
-        self.aspects = if plan.dissemination == Dissemination::Gossip || plan.is_unfiltered {
+        self.stage = Stage::Started;
+        self.aspects = if plan.dissemination == Dissemination::Gossip || plan.ignores_filters {
             &[Aspect::Flying, Aspect::Kept, Aspect::Sent, Aspect::Happened]
         } else {
             &[Aspect::Kept, Aspect::Sent, Aspect::Happened]
@@ -164,7 +166,17 @@ impl Induction<'_, '_> {
     }
 }
 
-/// An obligation has failed. If there is an explanation, it is in [`Induction::story`].
+/// How far a plan has come through the obligations of the [`lemma`].
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Stage {
+    Started,
+    PassedIdle,
+    PassedEcho,
+    /// It has passed *swap* and *again*, or their replacements for [`counted`] updates.
+    PassedCommuting,
+}
+
+/// An obligation has failed. If there is an explanation, it is in [`Induction::counterexample`].
 struct Unproved;
 
 /// A replica that sends updates to another one may also apply them to its own state in the same
@@ -205,15 +217,15 @@ impl Attempt<'_, '_, '_> {
     /// Returns whether some optional obligations hold. They are not worth any guesses, and their
     /// failure neither reaches the user nor weakens the invariant.
     fn probe(&mut self, require: impl FnOnce(&mut Self) -> Result<(), Unproved>) -> bool {
-        let allowance = std::mem::take(&mut self.induction.allowance);
-        let story = self.induction.story.take();
+        let work_for_guesses = std::mem::take(&mut self.induction.work_for_guesses);
+        let counterexample = self.induction.counterexample.take();
         let dropped = self.induction.dropped.clone();
         let parts = self.induction.outline.parts.clone();
 
         let holds = require(self).is_ok();
 
-        self.induction.allowance = allowance;
-        self.induction.story = story;
+        self.induction.work_for_guesses = work_for_guesses;
+        self.induction.counterexample = counterexample;
         self.induction.dropped = dropped;
         self.induction.outline.parts.extend(parts);
         holds
@@ -223,7 +235,7 @@ impl Attempt<'_, '_, '_> {
     fn require_true(&mut self, name: &str, title: &str, holds: bool) -> Result<(), Unproved> {
         plant_bug!(self.omitted, name, return Ok(()));
         if !holds {
-            self.induction.story = Some(CandidateCounterexample::without_facts(title));
+            self.induction.counterexample = Some(CandidateCounterexample::without_facts(title));
             return Err(Unproved);
         }
         Ok(())
@@ -254,7 +266,7 @@ impl Attempt<'_, '_, '_> {
                 let extra =
                     encoding.difference(&self.at_actor, &side.state, &opposite.state, &compared);
                 encoding.given.push(encoding.has(extra.get(&predicate), &encoding.row(predicate)));
-                query.labels.push((side.label, extra));
+                query.shown.push(ShownFacts::new(side.label, extra));
                 self.refute(name, title, query)?;
             }
         }
@@ -311,7 +323,7 @@ impl Attempt<'_, '_, '_> {
         snapshot: &EncodedFacts,
         agreed: &BTreeSet<usize>,
     ) -> Result<(), Unproved> {
-        query.labels.clear();
+        query.shown.clear();
         let encoding = &mut query.encoding;
 
         let elsewhere = anywhere(self.rules);

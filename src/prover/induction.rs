@@ -53,6 +53,7 @@ pub(crate) mod system;
 
 use crate::ProofStatus;
 use crate::claims::{ClaimEvidence, ProofClaim, Prover};
+use crate::commutativity::Stage;
 use crate::counterexample::CandidateCounterexample;
 use crate::smt::instantiation::Refutation;
 use crate::smt::terms::Axiom;
@@ -60,7 +61,7 @@ use crate::translate::rules::{ClausalProgram, TimeDomain};
 use cubes::NumericFacts;
 use dedalus::program::PropertyKind;
 use dedalus::program::cube::{Aspect, Cube, RelationAspect};
-use encoding::{EncodedFacts, StepEncoding, simplified};
+use encoding::{EncodedFacts, StepEncoding, truth};
 use search::MAX_WORK;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -108,7 +109,7 @@ pub struct Outline {
     pub plan: usize,
     /// Whether that rule relies on `fifo`.
     #[serde(skip)]
-    pub is_ordered: bool,
+    pub uses_fifo: bool,
     /// The cubes, by their numbers.
     pub cubes: BTreeMap<usize, Cube>,
     /// The parts of the proof. During the search, this includes the guesses that queries may assume
@@ -141,8 +142,27 @@ pub struct Obligation {
     /// The aspects of the reachable state, such as `kept` or `flying`, about which cubes are
     /// guessed. An obligation about the first state has none.
     pub aspects: &'static [Aspect],
-    /// What to show of a counterexample beside the state, each with a label such as "it sends".
-    pub labels: Vec<(&'static str, EncodedFacts)>,
+    /// What to show of a counterexample beside the state.
+    pub shown: Vec<ShownFacts>,
+}
+
+/// Facts that a counterexample lists under a label such as "it sends".
+#[derive(Clone)]
+pub struct ShownFacts {
+    pub label: &'static str,
+    pub copies: EncodedFacts,
+    /// Whether they are updates that the query applies to its state.
+    pub are_updates: bool,
+}
+
+impl ShownFacts {
+    pub fn new(label: &'static str, copies: EncodedFacts) -> Self {
+        ShownFacts { label, copies, are_updates: false }
+    }
+
+    pub fn updates(label: &'static str, copies: EncodedFacts) -> Self {
+        ShownFacts { label, copies, are_updates: true }
+    }
 }
 
 impl Obligation {
@@ -181,16 +201,16 @@ pub struct Induction<'i, 'p> {
     /// The aspects about which cubes are guessed after a counterexample to consecution.
     pub aspects: &'static [Aspect],
     /// The work that one obligation may spend on guesses.
-    pub allowance: u64,
+    pub work_for_guesses: u64,
     /// The transitions between reordered states, one for each kind of update.
     pub after_updates: Vec<AfterUpdate>,
     /// The counterexample to the latest obligation that failed.
-    pub story: Option<CandidateCounterexample>,
+    pub counterexample: Option<CandidateCounterexample>,
     /// For the rule of commuting updates, how far the current plan has come.
-    pub passed_stages: usize,
-    /// Whether a plan has reached its last obligation, that runs agree on the updates, and further
-    /// claims could show this. It is read only after all plans have failed.
-    pub lacks_agreement: bool,
+    pub stage: Stage,
+    /// Whether claims that are proved later could help a plan with its last obligation, that all
+    /// runs have the same updates.
+    pub is_retry_worthwhile: bool,
     /// The parts that could not be proved.
     pub dropped: BTreeSet<ProofPart>,
     /// While a certificate is checked, the queries that it must have.
@@ -249,24 +269,24 @@ impl<'p> Prover<'p> {
     }
 
     /// Looks for an inductive invariant that includes a claim, unless the claim is already proved.
-    /// It stops guessing after `allowance` units of work.
-    pub fn find_invariant(&mut self, claim: usize, allowance: u64) {
+    /// It stops guessing after `work_for_guesses` units of work.
+    pub fn find_invariant(&mut self, claim: usize, work_for_guesses: u64) {
         if self.is_proved(claim) || self.is_out_of_budget() || self.forbidden_cube(claim).is_none()
         {
             return;
         }
         let Some(mut induction) = self.start_induction(Some(claim)) else { return };
-        induction.allowance = allowance;
+        induction.work_for_guesses = work_for_guesses;
 
         let goal = ProofPart::Reached(GOAL_CUBE);
         let has_goal = induction.outline.cubes.contains_key(&GOAL_CUBE);
-        let is_proved = if has_goal { induction.establish(goal) } else { false };
+        let is_proved = has_goal && induction.establish(goal);
         let cubes = induction.outline.cubes.len();
         tracing::debug!(claim, is_proved, cubes, "searched for an inductive invariant");
         if is_proved {
             self.entries[claim].evidence = Some(induction.into_evidence(vec![goal]));
         } else {
-            self.entries[claim].counterexample = induction.story;
+            self.entries[claim].counterexample = induction.counterexample;
         }
     }
 
@@ -274,26 +294,26 @@ impl<'p> Prover<'p> {
     /// Those that no proof has needed get an attempt of their own, with some further work.
     pub fn judge_hints(&mut self) -> Vec<ProofStatus> {
         let hints = self.rules.hints.clone();
-        let mut findings = vec![ProofStatus::Open(None); hints.len()];
-        for (hint, finding) in findings.iter_mut().enumerate() {
+        let mut statuses = vec![ProofStatus::Open(None); hints.len()];
+        for (hint, status) in statuses.iter_mut().enumerate() {
             if self.is_hint_proved(hint) {
-                *finding = ProofStatus::Proved(Default::default());
+                *status = ProofStatus::Proved(Default::default());
             }
         }
 
         // The goals may have used up the limit, so the hints get a new one.
         self.limits.work = self.work + MAX_WORK;
-        if findings.contains(&ProofStatus::Open(None))
+        if statuses.contains(&ProofStatus::Open(None))
             && let Some(mut induction) = self.start_induction(None)
         {
-            induction.allowance = MAX_WORK / 2;
-            for (finding, hint) in findings.iter_mut().zip(&hints).rev() {
-                if finding.proof().is_none() {
-                    *finding = induction.judge_hint(hint);
+            induction.work_for_guesses = MAX_WORK / 2;
+            for (status, hint) in statuses.iter_mut().zip(&hints).rev() {
+                if status.proof().is_none() {
+                    *status = induction.judge_hint(hint);
                 }
             }
         }
-        findings
+        statuses
     }
 
     /// Whether the hint with this index is proved, as a part of an invariant or as a claim.
@@ -372,11 +392,11 @@ impl<'i, 'p> Induction<'i, 'p> {
             system: Rc::new(system),
             outline,
             aspects: &[Aspect::Kept, Aspect::Latest, Aspect::Flying, Aspect::Happened],
-            allowance: 0,
+            work_for_guesses: 0,
             after_updates: Vec::new(),
-            story: None,
-            passed_stages: 0,
-            lacks_agreement: false,
+            counterexample: None,
+            stage: Stage::Started,
+            is_retry_worthwhile: false,
             dropped: BTreeSet::new(),
             expected_queries: None,
             required: Vec::new(),
@@ -399,7 +419,7 @@ impl<'i, 'p> Induction<'i, 'p> {
     fn judge_hint(&mut self, hint: &Cube) -> ProofStatus {
         let Some(number) = self.number_of(hint) else { return ProofStatus::Open(None) };
         let is_proved = self.establish(ProofPart::Reached(number));
-        let story = self.story.take();
+        let counterexample = self.counterexample.take();
         if is_proved {
             ProofStatus::Proved(Default::default())
         } else if self.is_sampled(hint) {
@@ -409,7 +429,7 @@ impl<'i, 'p> Induction<'i, 'p> {
                 ..CandidateCounterexample::without_facts("")
             }))
         } else {
-            ProofStatus::Open(story)
+            ProofStatus::Open(counterexample)
         }
     }
 
@@ -422,7 +442,7 @@ impl<'i, 'p> Induction<'i, 'p> {
 
         let outline = &mut self.outline;
         outline.plan = plan;
-        outline.is_ordered = false;
+        outline.uses_fifo = false;
         outline.needs.clear();
         outline.parts.clear();
         for &number in outline.cubes.keys() {
@@ -435,7 +455,7 @@ impl<'i, 'p> Induction<'i, 'p> {
     /// Tries to prove an obligation, along with the invariant that it needs, and returns whether
     /// that succeeded. While a certificate is checked, the answer is the one in its outline.
     pub fn require(&mut self, obligation: Obligation) -> bool {
-        let is_trivial = simplified(obligation.encoding.given.clone()).is_none();
+        let is_trivial = obligation.encoding.given.contains(&truth(false));
         if is_trivial {
             return true;
         }

@@ -231,8 +231,9 @@ pub fn prove(task: ProofTask<'_>, limits: ProofLimits, budget: &Budget) -> Prove
         let mut agreement = prover.prove_fair(&goals);
 
         let is_confluence_open = matches!(agreement, Some(Agreement::Open(_)));
-        let needs_lemmas =
-            |&goal: &ClaimIndex| !prover.is_proved(goal) && !prover.converges_in_place(goal);
+        let needs_lemmas = |&goal: &ClaimIndex| {
+            !prover.is_proved(goal) && !prover.is_convergence_of_mutable_state(goal)
+        };
         if limits.guesses && (goals.iter().any(needs_lemmas) || is_confluence_open) {
             tracing::info!(
                 work = prover.work,

@@ -318,7 +318,7 @@ impl Prover<'_> {
 
         for &claim in &support.claims {
             if let Some(ClaimEvidence::Steps(outline, _)) = &self.entries[claim].evidence
-                && outline.is_ordered
+                && outline.uses_fifo
             {
                 assumptions.insert(ProofAssumption::Fifo);
             }

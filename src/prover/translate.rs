@@ -241,7 +241,8 @@ impl Translator<'_> {
             && rule.kind == RuleKind::Inductive
             && !program.is_durable(relation);
         let is_at_every_node = !matches!(rule.location, Some(Term::Constant(_)));
-        if !is_observer && !is_lost_in_restart && rule.is_exact_persistence() && is_at_every_node {
+        let keeps_all_facts = !is_observer && rule.is_exact_persistence() && is_at_every_node;
+        if keeps_all_facts && !is_lost_in_restart {
             return Ok(Treatment::Persistence);
         }
 

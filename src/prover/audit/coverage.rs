@@ -251,7 +251,7 @@ impl Examiner<'_> {
 
         let copies = match &subject.translation {
             Translation::Body(copy) => {
-                let has_match = !model.rows_of_copy(*copy)?.is_empty();
+                let has_match = !model.rows_of_copy(*copy).ok()?.is_empty();
                 let expects_match = !expected[&Effect::Holds].is_empty();
                 return Some(has_match == expects_match);
             }
@@ -266,7 +266,7 @@ impl Examiner<'_> {
         let no_facts = BTreeSet::new();
         for effect in BTreeSet::from_iter(copies.keys().chain(expected.keys())) {
             let copy = copies.get(effect).copied().flatten();
-            let mut rows = evaluator.aggregate(predicate, &model.rows_of_copy(copy)?)?;
+            let mut rows = evaluator.aggregate(predicate, &model.rows_of_copy(copy).ok()?)?;
             // Apart from what is sent, the copies of a step may have rows at other nodes, which
             // mean nothing.
             let is_sent = *effect == Effect::Sent && has_addressee;

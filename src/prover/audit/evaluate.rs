@@ -89,7 +89,7 @@ impl ClauseEvaluator<'_> {
     /// returned unchanged.
     pub fn aggregate(self, predicate: usize, members: &Rows) -> Option<Rows> {
         let declaration = &self.rules.predicates[predicate];
-        let PredicateKind::Aggregate(summary, _) = declaration.kind else {
+        let PredicateKind::Aggregate(function, _) = declaration.kind else {
             return Some(members.clone());
         };
 
@@ -101,15 +101,15 @@ impl ClauseEvaluator<'_> {
 
         let mut rows = Rows::new();
         for (key, values) in groups {
-            let result = self.aggregate_group(summary, values)?;
+            let result = self.aggregate_group(function, values)?;
             rows.insert([key, &[result]].concat());
         }
         Some(rows)
     }
 
     /// Returns the result for one group, whose values are sorted.
-    fn aggregate_group(self, summary: AggregateKind, values: Vec<Value>) -> Option<Value> {
-        match summary {
+    fn aggregate_group(self, function: AggregateKind, values: Vec<Value>) -> Option<Value> {
+        match function {
             AggregateKind::Least => values.first().copied(),
             AggregateKind::Greatest => values.last().copied(),
             AggregateKind::Count => Some(Value::Int(values.len() as i64)),

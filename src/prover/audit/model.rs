@@ -1,8 +1,7 @@
 //! Evaluates a [step encoding](crate::induction::encoding) like a Datalog program: given the rows
 //! of its free predicates, computes those of the others.
 //!
-//! An encoding has a *copy* of a predicate for each state or step that it describes. As in
-//! [`super::evaluate`], a result is `None` if it cannot be evaluated.
+//! An encoding has a *copy* of a predicate for each state or step that it describes.
 
 use super::evaluate::{ClauseEvaluator, Rows, TermValues};
 use crate::induction::encoding::CopyClause;
@@ -15,6 +14,11 @@ use std::rc::Rc;
 
 /// A recursion that needs more rounds is not evaluated.
 const MAX_ROUNDS: usize = 64;
+
+/// A result depends on a free predicate without given rows, on a recursion that needs too many
+/// rounds, or on a clause that [cannot be evaluated](super::evaluate).
+#[derive(Clone, Copy, PartialEq)]
+pub struct Unevaluable;
 
 /// The clauses of an [encoding](crate::induction::encoding), indexed for evaluation.
 pub struct IndexedEncoding {
@@ -31,8 +35,8 @@ impl IndexedEncoding {
         let mut clauses = vec![Vec::new(); rules.predicates.len()];
         for mut clause in std::mem::take(&mut rules.clauses) {
             // A clause applies only at nodes, and this atom also binds its location.
-            if let Some(place) = clause.location {
-                let is_node = ClauseAtom { predicate: rules.node, arguments: vec![place] };
+            if let Some(location) = clause.location {
+                let is_node = ClauseAtom { predicate: rules.node, arguments: vec![location] };
                 clause.body.insert(0, ClauseLiteral::Positive(is_node));
             }
             for atom in clause.body.iter().filter_map(ClauseLiteral::atom) {
@@ -63,9 +67,9 @@ pub struct EncodingModel<'m> {
     program: &'m Program,
     /// The values of the constants of the encoding, such as the node that takes the step.
     constants: TermValues,
-    /// Returns the rows of a predicate, or `None` if they are to be computed from its definition.
+    /// Looks up the rows that the caller supplies, which override the definition of a predicate.
     given: &'m dyn Fn(usize) -> Option<Rows>,
-    cache: BTreeMap<usize, Option<Rc<Rows>>>,
+    cache: BTreeMap<usize, Result<Rc<Rows>, Unevaluable>>,
 }
 
 impl<'m> EncodingModel<'m> {
@@ -78,36 +82,35 @@ impl<'m> EncodingModel<'m> {
         EncodingModel { definitions, program, constants, given, cache: BTreeMap::new() }
     }
 
-    /// Returns the rows of a copy. An encoding writes `None` for a copy that is known to be empty,
-    /// so that has no rows.
-    pub fn rows_of_copy(&mut self, copy: Option<usize>) -> Option<Rows> {
-        match copy {
-            Some(copy) => self.rows(copy).as_deref().cloned(),
-            None => Some(Rows::new()),
-        }
+    /// Returns the rows of a copy. As everywhere in an encoding, `None` is the empty copy.
+    pub fn rows_of_copy(&mut self, copy: Option<usize>) -> Result<Rows, Unevaluable> {
+        let Some(copy) = copy else { return Ok(Rows::new()) };
+        self.rows(copy).map(Rc::unwrap_or_clone)
     }
 
     /// Whether a body has a match.
-    pub fn has_match(&mut self, body: &[ClauseLiteral]) -> Option<bool> {
-        Some(!self.matches(body)?.is_empty())
+    pub fn has_match(&mut self, body: &[ClauseLiteral]) -> Result<bool, Unevaluable> {
+        Ok(!self.matches(body)?.is_empty())
     }
 
     fn evaluator(&self) -> ClauseEvaluator<'m> {
         ClauseEvaluator { program: self.program, rules: &self.definitions.rules }
     }
 
-    fn matches(&mut self, body: &[ClauseLiteral]) -> Option<Vec<TermValues>> {
+    fn matches(&mut self, body: &[ClauseLiteral]) -> Result<Vec<TermValues>, Unevaluable> {
         let constants = self.constants.clone();
-        self.evaluator().matches(body, constants, &mut |predicate| self.rows(predicate))
+        let evaluator = self.evaluator();
+        let mut read = |predicate| self.rows(predicate).ok();
+        evaluator.matches(body, constants, &mut read).ok_or(Unevaluable)
     }
 
-    fn rows(&mut self, predicate: usize) -> Option<Rc<Rows>> {
+    fn rows(&mut self, predicate: usize) -> Result<Rc<Rows>, Unevaluable> {
         if let Some(rows) = self.cache.get(&predicate) {
             return rows.clone();
         }
 
         if let Some(given) = (self.given)(predicate) {
-            self.cache.insert(predicate, Some(Rc::new(given)));
+            self.cache.insert(predicate, Ok(Rc::new(given)));
         } else if let Some(recursion) = self.definitions.recursions.get(&predicate) {
             self.find_fixpoint(recursion);
         } else {
@@ -122,7 +125,7 @@ impl<'m> EncodingModel<'m> {
     fn find_fixpoint(&mut self, recursion: &[usize]) {
         let members: Vec<usize> =
             recursion.iter().copied().filter(|&member| (self.given)(member).is_none()).collect();
-        self.cache.extend(members.iter().map(|&member| (member, Some(Rc::default()))));
+        self.cache.extend(members.iter().map(|&member| (member, Ok(Rc::default()))));
 
         for _ in 0..MAX_ROUNDS {
             let mut has_changed = false;
@@ -137,12 +140,10 @@ impl<'m> EncodingModel<'m> {
                 return;
             }
         }
-
-        // There is no fixpoint in sight, so the rows are unknown.
-        self.cache.extend(members.iter().map(|&member| (member, None)));
+        self.cache.extend(members.iter().map(|&member| (member, Err(Unevaluable))));
     }
 
-    fn apply_definition(&mut self, predicate: usize) -> Option<Rows> {
+    fn apply_definition(&mut self, predicate: usize) -> Result<Rows, Unevaluable> {
         let IndexedEncoding { rules, clauses, .. } = self.definitions;
         let evaluator = self.evaluator();
         match rules.predicates[predicate].kind {
@@ -150,21 +151,21 @@ impl<'m> EncodingModel<'m> {
                 let mut rows = Rows::new();
                 for (head, body) in &clauses[predicate] {
                     for binding in self.matches(body)? {
-                        rows.insert(evaluator.values(head, &binding)?);
+                        rows.insert(evaluator.values(head, &binding).ok_or(Unevaluable)?);
                     }
                 }
-                Some(rows)
+                Ok(rows)
             }
             PredicateKind::Aggregate(_, members) => {
-                evaluator.aggregate(predicate, &*self.rows(members)?)
+                evaluator.aggregate(predicate, &*self.rows(members)?).ok_or(Unevaluable)
             }
             PredicateKind::BuiltIn("node") => {
-                Some(self.program.nodes.iter().map(|&node| vec![node]).collect())
+                Ok(self.program.nodes.iter().map(|&node| vec![node]).collect())
             }
             PredicateKind::BuiltIn(_)
             | PredicateKind::Input
             | PredicateKind::Arbitrary
-            | PredicateKind::Subset => None,
+            | PredicateKind::Subset => Err(Unevaluable),
         }
     }
 }

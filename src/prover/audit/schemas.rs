@@ -9,7 +9,7 @@ use crate::axioms::{RunSetting, SymbolicRun, integer_variable, late, now};
 use crate::claims::{Prover, with_background_axioms};
 use crate::instances::trace::{RANDOM_STEPS, RandomRun};
 use crate::smt::ground::with_fresh_context;
-use crate::smt::instantiation::{QueryLimits, QueryResult};
+use crate::smt::instantiation::{PortfolioEntry, QueryLimits, QueryResult};
 use crate::smt::terms::{Axiom, SmtTerm, Sort, Theory, Trigger};
 use crate::translate::rules::{ClausalProgram, ClauseAtom, PredicateKind, TimeDomain};
 use crate::translate::sorts::overloaded;
@@ -70,8 +70,8 @@ fn check_trace(
         axiom.cost /= COST_DIVISOR;
     }
 
-    let share = 1;
-    match prover.refute(vec![(axioms, share)], QueryLimits { work, max_cost: MAX_COST }) {
+    let limits = QueryLimits { work, max_cost: Some(MAX_COST) };
+    match prover.refute(vec![PortfolioEntry::only(axioms)], limits) {
         QueryResult::Unsatisfiable(mut refutation) => {
             refutation.trim(work, budget);
             Err(refutation.script())
@@ -84,16 +84,11 @@ fn check_trace(
 fn axioms_with_trace(prover: &Prover<'_>, trace: &RandomRun) -> Vec<Axiom> {
     let rules = &prover.rules;
     let is_fair = trace.cycle_start.is_some();
-    let setting = prover.setting((rules, &prover.structure), is_fair);
+    let setting = prover.any_run_setting(rules, &prover.structure);
     // Unless it is fair, the run is *cut off*: all steps after the end of the trace are idle.
-    let run = SymbolicRun::new(RunSetting { is_cut_off: !setting.is_fair, ..setting }, "");
+    let run = SymbolicRun::first(RunSetting { is_fair, is_cut_off: !is_fair, ..setting });
 
-    // Mentioning `ever` for a relation makes the run include the schemas about it.
-    for (predicate, declaration) in rules.predicates.iter().enumerate() {
-        if declaration.relation.is_some() {
-            run.ever(&rules.generic_atom(predicate, "X_"));
-        }
-    }
+    run.request_all_ever_axioms();
 
     let description = TraceEncoder::new(prover.task.program, rules, &run, trace).into_axioms();
     let all_predicates: BTreeSet<usize> = (0..rules.predicates.len()).collect();

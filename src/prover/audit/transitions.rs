@@ -12,7 +12,7 @@
 use super::evaluate::{ClauseEvaluator, Rows};
 use super::model::{EncodingModel, IndexedEncoding};
 use crate::axioms::now;
-use crate::induction::system::{AFTER, BEFORE, START, SymbolicSystem};
+use crate::induction::system::{SymbolicSystem, Version};
 use crate::instances::trace::RandomRun;
 use crate::translate::rules::{ArrivalKind, ClausalProgram, PredicateKind, TimeDomain};
 use dedalus::program::cube::{Aspect, RelationAspect};
@@ -71,7 +71,8 @@ impl TransitionChecker {
             .find_map(|index| self.wrong_in_step(evaluator, trace, index))
     }
 
-    fn copy(&self, table: RelationAspect, version: usize) -> Option<usize> {
+    /// Returns `None` if the table is empty in this version, or the system lacks it.
+    fn copy(&self, table: RelationAspect, version: Version) -> Option<usize> {
         self.system.tables.get(&table)?[version]
     }
 
@@ -105,7 +106,7 @@ impl TransitionChecker {
         let snapshot = trace.snapshots[0].as_ref()?;
 
         let mut given = static_rows(evaluator, snapshot);
-        for (predicate, copy) in self.system.state(Aspect::Kept, START) {
+        for (predicate, copy) in self.system.state(Aspect::Kept, Version::Start) {
             if rules.predicates[predicate].kind == PredicateKind::Input {
                 given.insert(copy, evaluator.rows_among(predicate, snapshot).unwrap_or_default());
             }
@@ -121,8 +122,8 @@ impl TransitionChecker {
             } else {
                 (Aspect::Plain, predicate)
             };
-            let encoded = model.rows_of_copy(self.copy(table, START));
-            differ(encoded, evaluator.rows_among(predicate, snapshot))
+            let encoded = model.rows_of_copy(self.copy(table, Version::Start));
+            are_known_to_differ(encoded.ok(), evaluator.rows_among(predicate, snapshot))
         })
     }
 
@@ -153,7 +154,7 @@ impl TransitionChecker {
         let mut model = EncodingModel::new(&self.definitions, program, constants, &given_or_empty);
 
         for (_, forbidden) in &self.system.encoding.forbidden {
-            if model.has_match(forbidden) == Some(true) {
+            if model.has_match(forbidden) == Ok(true) {
                 return Some("the steps that the network allows".to_string());
             }
         }
@@ -177,12 +178,16 @@ impl TransitionChecker {
         let head_predicate = rules.head_predicate(predicate);
         let width = rules.predicates[head_predicate].sorts.len();
         let mut differs_from = |aspect: Aspect, facts: &BTreeSet<Fact>| {
-            let Some(rows) = model.rows_of_copy(self.copy((aspect, head_predicate), AFTER)) else {
+            let Ok(rows) = model.rows_of_copy(self.copy((aspect, head_predicate), Version::After))
+            else {
                 return false;
             };
             // A message in flight has further columns for its sender and its time.
             let rows = rows.iter().map(|row| row[..width].to_vec()).collect();
-            differ(evaluator.aggregate(predicate, &rows), evaluator.rows_among(predicate, facts))
+            are_known_to_differ(
+                evaluator.aggregate(predicate, &rows),
+                evaluator.rows_among(predicate, facts),
+            )
         };
 
         if rules.predicates[head_predicate].time == TimeDomain::Global {
@@ -228,13 +233,13 @@ impl TransitionChecker {
 
             if rules.has_state(predicate) {
                 if declaration.time == TimeDomain::Global {
-                    give(self.copy((Aspect::Plain, predicate), BEFORE), &history);
+                    give(self.copy((Aspect::Plain, predicate), Version::Before), &history);
                 } else {
-                    give(self.copy((Aspect::Kept, predicate), BEFORE), &stored);
+                    give(self.copy((Aspect::Kept, predicate), Version::Before), &stored);
                 }
             }
             if declaration.arrival == Some(ArrivalKind::Timer) {
-                give(self.copy((Aspect::Flying, predicate), BEFORE), &timers);
+                give(self.copy((Aspect::Flying, predicate), Version::Before), &timers);
                 give(self.system.delivered.get(&predicate).copied(), &arriving);
             }
             // The batch also has the events of the step, which a run records only among its facts.
@@ -262,7 +267,7 @@ impl TransitionChecker {
             given.insert(self.system.batch[&restarts], only_actor.clone());
         }
         if let Some(restarted) = rules.restarted
-            && let Some(copy) = self.copy((Aspect::Kept, restarted), BEFORE)
+            && let Some(copy) = self.copy((Aspect::Kept, restarted), Version::Before)
             && trace.latest_step_of(node, index).is_some_and(ends_with_restart)
         {
             given.insert(copy, only_actor);
@@ -271,7 +276,7 @@ impl TransitionChecker {
 
     fn add_messages(&self, inbox: &Inbox, given: &mut GivenRows) {
         for message in inbox.waiting.iter().chain(&inbox.delivered) {
-            if let Some(copy) = self.copy((Aspect::Flying, message.predicate()), BEFORE) {
+            if let Some(copy) = self.copy((Aspect::Flying, message.predicate()), Version::Before) {
                 given.entry(copy).or_default().insert(message.row());
             }
         }
@@ -396,9 +401,8 @@ impl Inbox {
     }
 }
 
-/// Whether both are known, and not equal.
-fn differ(left: Option<Rows>, right: Option<Rows>) -> bool {
-    left.is_some() && right.is_some() && left != right
+fn are_known_to_differ(left: Option<Rows>, right: Option<Rows>) -> bool {
+    matches!((left, right), (Some(left), Some(right)) if left != right)
 }
 
 /// Returns the facts that the actor carries into a step, or its initial facts in its first step.

@@ -34,7 +34,7 @@ mod arguments;
 pub use arguments::trusts_polarity;
 
 use crate::claims::{ClaimIndex, Lemma, ProofClaim, Prover, Spreading};
-use crate::commutativity::basis;
+use crate::commutativity::{Views, basis};
 use crate::instances::samples::RefutedClaims;
 use crate::smt::instantiation::QueryLimits;
 use crate::translate::rules::{ClauseLiteral, PredicateIndex, PredicateKind};
@@ -43,7 +43,7 @@ use std::collections::BTreeSet;
 use std::mem::discriminant;
 
 /// The maximum cost of an axiom instance in [`Pass::Quick`].
-const QUICK_DEPTH: u32 = 36;
+const MAX_QUICK_COST: u32 = 36;
 
 /// The result of trying to prove that all fair runs agree on the outputs.
 pub enum Agreement {
@@ -75,7 +75,7 @@ impl Prover<'_> {
             }
             self.try_commuting(goal);
 
-            let effort = if self.converges_in_place(goal) {
+            let effort = if self.is_convergence_of_mutable_state(goal) {
                 self.effort_divided_by(16)
             } else {
                 self.full_effort()
@@ -115,7 +115,7 @@ impl Prover<'_> {
 
     /// Whether a claim is a `converge` declaration about state that is updated in place, which the
     /// axioms about runs hardly ever prove.
-    pub fn converges_in_place(&self, claim: ClaimIndex) -> bool {
+    pub fn is_convergence_of_mutable_state(&self, claim: ClaimIndex) -> bool {
         let Some(property) = self.property_of(claim) else { return false };
         self.task.program.convergence(property.relation).is_some()
             && self.depends_on_mutable_state(claim)
@@ -165,9 +165,11 @@ impl Prover<'_> {
         let saves_work = self.limits.guesses;
         match pass {
             Pass::Quick if saves_work => {
-                QueryLimits { max_cost: QUICK_DEPTH, ..self.effort_divided_by(64) }
+                QueryLimits { max_cost: Some(MAX_QUICK_COST), ..self.effort_divided_by(64) }
             }
-            Pass::Quick => QueryLimits { max_cost: QUICK_DEPTH, ..self.effort_divided_by(8) },
+            Pass::Quick => {
+                QueryLimits { max_cost: Some(MAX_QUICK_COST), ..self.effort_divided_by(8) }
+            }
             Pass::Thorough if saves_work => self.effort_divided_by(4),
             Pass::Thorough => self.full_effort(),
         }
@@ -196,9 +198,8 @@ impl Prover<'_> {
         let outputs = self.output_predicates().into_iter();
         let open = outputs.filter(|&output| self.outcome_agreement(output).is_none()).collect();
         // The claims compare a node with itself, so a view need not be the same at all nodes.
-        let is_uniform = false;
         let mut predicates =
-            basis(&self.rules, &self.structure, &open, &BTreeSet::new(), is_uniform);
+            basis(&self.rules, &self.structure, &open, &BTreeSet::new(), Views::All);
         predicates.retain(|&predicate| self.late_agreement(predicate).is_none());
         self.find_or_add_claims(ProofClaim::Late, predicates)
     }
@@ -285,34 +286,48 @@ impl Prover<'_> {
         }
     }
 
-    /// Returns the `Ever` claims for some predicates, if all of them are proved. With `may_solve`,
-    /// tries to prove them first.
-    pub fn prove_ever(
-        &mut self,
-        predicates: &[PredicateIndex],
-        may_solve: bool,
-    ) -> Option<Vec<ClaimIndex>> {
-        if may_solve {
-            let is_hopeless = predicates.iter().any(|&predicate| {
-                self.proved_claim(ProofClaim::Ever, predicate).is_none()
-                    && self.simulation_refutes(ProofClaim::Ever, predicate)
-            });
-            if !is_hopeless {
-                let claims = self.find_or_add_claims(ProofClaim::Ever, predicates.iter().copied());
-                self.prove_together(&claims, self.effort_divided_by(4));
-            }
+    /// Tries to prove `Ever` for some predicates together.
+    pub fn try_ever(&mut self, predicates: &[PredicateIndex]) {
+        let is_hopeless = predicates.iter().any(|&predicate| {
+            self.proved_claim(ProofClaim::Ever, predicate).is_none()
+                && self.simulation_refutes(ProofClaim::Ever, predicate)
+        });
+        if !is_hopeless {
+            let claims = self.find_or_add_claims(ProofClaim::Ever, predicates.iter().copied());
+            self.prove_together(&claims, self.effort_divided_by(4));
         }
+    }
+
+    /// Returns the `Ever` claims for some predicates, if all of them are proved.
+    pub fn proved_ever_claims(&self, predicates: &[PredicateIndex]) -> Option<Vec<ClaimIndex>> {
         predicates.iter().map(|&predicate| self.proved_claim(ProofClaim::Ever, predicate)).collect()
     }
 
-    /// Returns the [`Spreading`] claims for some predicates, if all of them are proved. With
-    /// `may_solve`, tries to prove them first.
-    pub fn prove_spreading(
+    /// Tries to prove [`Spreading`] for some predicates together.
+    pub fn try_spreading(
         &mut self,
         predicates: &BTreeSet<PredicateIndex>,
         role: Option<PredicateIndex>,
-        may_solve: bool,
+    ) {
+        let claims = self.find_or_add_spreading_claims(predicates, role);
+        self.prove_together(&claims, self.effort_divided_by(6));
+    }
+
+    /// Returns the [`Spreading`] claims for some predicates, if all of them are proved.
+    pub fn proved_spreading_claims(
+        &mut self,
+        predicates: &BTreeSet<PredicateIndex>,
+        role: Option<PredicateIndex>,
     ) -> Option<Vec<ClaimIndex>> {
+        let claims = self.find_or_add_spreading_claims(predicates, role);
+        if claims.iter().all(|&claim| self.is_proved(claim)) { Some(claims) } else { None }
+    }
+
+    fn find_or_add_spreading_claims(
+        &mut self,
+        predicates: &BTreeSet<PredicateIndex>,
+        role: Option<PredicateIndex>,
+    ) -> Vec<ClaimIndex> {
         let mut claims = Vec::new();
         for &predicate in predicates {
             let spreading = Spreading { predicate, among: role };
@@ -325,27 +340,23 @@ impl Prover<'_> {
                 }
             });
         }
-
-        if may_solve {
-            self.prove_together(&claims, self.effort_divided_by(6));
-        }
-        if claims.iter().all(|&claim| self.is_proved(claim)) { Some(claims) } else { None }
+        claims
     }
 
     /// Whether simulated runs suggest that a claim is false. The first call simulates them.
     fn simulation_refutes(&mut self, kind: ClaimKind, predicate: PredicateIndex) -> bool {
-        if self.doubts.is_none() && self.limits.simulates {
-            let doubts = RefutedClaims::simulate(self.task.program, &self.rules, self.budget);
-            self.work += doubts.work;
-            self.doubts = Some(doubts);
+        if self.refuted_by_simulation.is_none() && self.limits.simulates {
+            let refuted = RefutedClaims::simulate(self.task.program, &self.rules, self.budget);
+            self.work += refuted.work;
+            self.refuted_by_simulation = Some(refuted);
         }
-        let Some(doubts) = &self.doubts else { return false };
+        let Some(refuted) = &self.refuted_by_simulation else { return false };
 
         let predicate = self.view_of_aggregate(predicate).unwrap_or(predicate);
         match kind(predicate) {
-            ProofClaim::Ever(_) => doubts.ever.contains(&predicate),
-            ProofClaim::Late(_) => doubts.late.contains(&predicate),
-            _ => doubts.stays.contains(&predicate),
+            ProofClaim::Ever(_) => refuted.ever.contains(&predicate),
+            ProofClaim::Late(_) => refuted.late.contains(&predicate),
+            _ => refuted.stays.contains(&predicate),
         }
     }
 

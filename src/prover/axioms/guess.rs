@@ -251,13 +251,13 @@ impl Guesser<'_> {
 
     /// Guesses that a fact with a greater ballot has the same value as another fact.
     fn ballot_guesses(&self, dependencies: &[Dependency]) -> Vec<Cube> {
-        let mut readings: Vec<BallotColumns> =
-            dependencies.iter().flat_map(|dependency| self.ballot_columns(dependency)).collect();
+        let readings = dependencies.iter().flat_map(|dependency| self.ballot_columns(dependency));
         // Messages and logs come last, because they usually copy a value that is chosen elsewhere.
-        readings.sort_by_key(|reading| {
+        let (messages_and_logs, mut readings): (Vec<_>, Vec<_>) = readings.partition(|reading| {
             let predicate = &self.rules.predicates[reading.predicate];
             predicate.arrival.is_some() || predicate.is_kept
         });
+        readings.extend(messages_and_logs);
 
         // That order is for the fact with the later ballot. The fact that it must agree with is
         // taken in reverse order, which starts with messages and logs, such as a kept `chosen`.

@@ -36,7 +36,7 @@ use crate::translate::rules::PredicateIndex;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The maximum cost of an axiom instance in a query about a guess.
-const GUESS_DEPTH: u32 = 60;
+const MAX_COST_FOR_GUESS: u32 = 60;
 
 /// A refutation that counts only if the claims whose hypotheses it uses are proved too.
 struct ConditionalProof {
@@ -109,9 +109,10 @@ impl Prover<'_> {
     pub fn prove_safety(&mut self, goals: &[ClaimIndex]) {
         // Together with the keys of tables and the hints, many goals are inductive invariants as
         // they stand.
+        let has_hints = !self.rules.hints.is_empty();
         for &goal in goals {
             let is_supporting = self.priority(goal) == Priority::Supporting;
-            if !self.depends_on_counting(goal) || is_supporting || !self.rules.hints.is_empty() {
+            if is_supporting || has_hints || !self.depends_on_counting(goal) {
                 let work_for_guesses = 0;
                 self.find_invariant(goal, work_for_guesses);
             }
@@ -155,11 +156,12 @@ impl Prover<'_> {
     /// Tries the stated claims in turn, and again whenever a new proof may help them.
     fn prove_one_by_one(&mut self, until: Until<'_>, effort: QueryLimits) {
         loop {
+            // The number of proved claims only grows, so it serves as a clock.
             let least_recently_tried = self
                 .open_stated_claims()
                 .into_iter()
                 .filter(|&claim| self.is_worth_trying(claim, effort))
-                .min_by_key(|&claim| self.entries[claim].last_query.proved_claims);
+                .min_by_key(|&claim| self.entries[claim].last_query.proved_count);
             let Some(claim) = least_recently_tried else { return };
             if self.is_out_of_budget() || self.can_stop(until) {
                 return;
@@ -292,7 +294,7 @@ impl Prover<'_> {
     }
 
     fn guess_effort_divided_by(&self, divisor: u64) -> QueryLimits {
-        QueryLimits { max_cost: GUESS_DEPTH, ..self.effort_divided_by(divisor) }
+        QueryLimits { max_cost: Some(MAX_COST_FOR_GUESS), ..self.effort_divided_by(divisor) }
     }
 
     /// Proves the easy guesses, and then tries the stated claims with their help.

@@ -51,9 +51,8 @@ impl PredicateStructure {
             return SnapshotStep::During;
         }
         let is_next_step_idle = !is_fair;
-        if (is_next_step_idle && self.accumulates(rules, predicate))
-            || self.disturbances(rules, predicate, is_fair).is_empty()
-        {
+        let ends_up_in_next_step = is_next_step_idle && self.accumulates(rules, predicate);
+        if ends_up_in_next_step || self.disturbances(rules, predicate, is_fair).is_empty() {
             SnapshotStep::Next
         } else {
             SnapshotStep::Either
@@ -71,8 +70,8 @@ impl PredicateStructure {
     }
 
     /// Returns the predicates through which a step can have other facts of `predicate` than the
-    /// idle step from the same state. They are those among `predicate` and its sources within a
-    /// step whose facts arrive or are arbitrary.
+    /// idle step from the same state. Each is `predicate` itself or is read within a step to deduce
+    /// it, and has facts that arrive or are arbitrary.
     ///
     /// With `is_late`, a finite predicate that accumulates is no longer disturbed. Two successive
     /// steps have the same facts of it by then, and the idle step lies between them.

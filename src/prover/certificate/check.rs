@@ -238,8 +238,7 @@ impl AttemptChecker<'_> {
         commands: &[Command<'_>],
         header_line: usize,
     ) -> Result<(), CertificateFlaw> {
-        // The empty callback declares no functions beyond those in the axioms.
-        let derived = axiom_definitions(axioms.iter(), |_| ());
+        let derived = axiom_definitions(axioms);
         let derived_lines: BTreeSet<&str> = derived.lines().collect();
         let sources: BTreeMap<&str, AxiomSource> =
             axioms.iter().map(|axiom| (axiom.name.as_str(), axiom.source)).collect();

@@ -6,6 +6,7 @@
 //! history of a table about which a lemma says enough. Each [`Strategy`] is a bet of this kind.
 
 use super::{ClaimIndex, ProofClaim, Prover};
+use crate::smt::instantiation::PortfolioEntry;
 use crate::smt::terms::Axiom;
 use crate::translate::rules::{ClausalProgram, PredicateIndex};
 use itertools::Itertools;
@@ -82,7 +83,7 @@ const BUFFER_BOOST: u64 = 8;
 impl Prover<'_> {
     /// Returns subsets of the axioms for a claim, each with its share of the work. The last one has
     /// all axioms.
-    pub fn portfolio(&self, claim: ClaimIndex, axioms: &[Axiom]) -> Vec<(Vec<Axiom>, u64)> {
+    pub fn portfolio(&self, claim: ClaimIndex, axioms: &[Axiom]) -> Vec<PortfolioEntry> {
         let selector = Selector::new(self, &self.entries[claim].claim);
         let predicates: Vec<_> =
             axioms.iter().map(|axiom| schema_predicate(axiom, &self.rules)).collect();
@@ -104,8 +105,12 @@ impl Prover<'_> {
             subsets.push((subset, share));
         }
 
-        let select = |subset: Vec<usize>| subset.into_iter().map(|index| axioms[index].clone());
-        subsets.into_iter().map(|(subset, share)| (select(subset).collect(), share)).collect()
+        let mut entries = Vec::new();
+        for (subset, share) in subsets {
+            let axioms = subset.into_iter().map(|index| axioms[index].clone()).collect();
+            entries.push(PortfolioEntry { axioms, share });
+        }
+        entries
     }
 }
 
@@ -183,8 +188,10 @@ impl<'a, 'p> Selector<'a, 'p> {
         if is_in(MESSAGES) {
             return self.distances[predicate] >= strategy.hops;
         }
-        let is_dispensable = is_in(CAUSES) || (is_in(PERSISTENCE) && !self.spreads_from_buffer);
-        is_dispensable && self.is_opaque(strategy.opaque, predicate)
+        if is_in(PERSISTENCE) && self.spreads_from_buffer {
+            return false;
+        }
+        (is_in(CAUSES) || is_in(PERSISTENCE)) && self.is_opaque(strategy.opaque, predicate)
     }
 
     fn is_opaque(&self, opaque: Opaque, predicate: PredicateIndex) -> bool {

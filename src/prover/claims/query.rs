@@ -74,7 +74,7 @@ impl Prover<'_> {
         if extent == QueryExtent::All {
             predicates.extend(0..self.rules.predicates.len());
             for run in &runs {
-                request_all_ever_axioms(run);
+                run.request_all_ever_axioms();
             }
         }
         with_background_axioms(axioms, &runs, &self.structure.cone(predicates))
@@ -83,12 +83,13 @@ impl Prover<'_> {
     /// Returns the one or two runs that a counterexample to a claim consists of.
     fn runs_for(&self, claim: &ProofClaim) -> Vec<SymbolicRun<'_>> {
         let setting = RunSetting {
+            is_fair: claim.is_about_fair_runs(),
             is_cut_off: matches!(claim, ProofClaim::Snapshots(PropertyKind::Never, _)),
-            ..self.setting((&self.rules, &self.structure), claim.is_about_fair_runs())
+            ..self.any_run_setting(&self.rules, &self.structure)
         };
-        let mut runs = vec![SymbolicRun::new(setting, "")];
+        let mut runs = vec![SymbolicRun::first(setting)];
         if matches!(claim, ProofClaim::Ever(_) | ProofClaim::Late(_)) {
-            runs.push(SymbolicRun::new(setting, "@2"));
+            runs.push(SymbolicRun::second(setting));
         }
         runs
     }
@@ -115,16 +116,6 @@ impl Prover<'_> {
     fn is_deduced_from(&self, cone: &BTreeSet<PredicateIndex>, predicate: PredicateIndex) -> bool {
         let dependencies = self.structure.cone([predicate]);
         dependencies.difference(cone).all(|&read| self.rules.has_only_deductive_clauses(read))
-    }
-}
-
-/// Passes each relation to [`SymbolicRun::ever`], so that the run has these axioms for all of them.
-fn request_all_ever_axioms(run: &SymbolicRun<'_>) {
-    let rules = run.setting.rules;
-    for (index, predicate) in rules.predicates.iter().enumerate() {
-        if predicate.relation.is_some() {
-            run.ever(&rules.generic_atom(index, "X_"));
-        }
     }
 }
 
@@ -278,7 +269,7 @@ fn spreading_axiom(
 fn proved_axioms(claim: &ProofClaim, index: ClaimIndex, runs: &[SymbolicRun<'_>]) -> Vec<Axiom> {
     let mut axioms = Vec::new();
     for (run_index, run) in runs.iter().enumerate() {
-        let other_run = runs.get(1 - run_index);
+        let other_run = if run_index == 0 { runs.get(1) } else { runs.first() };
         axioms.extend(proved_axiom(format!("claim.{index}.{run_index}"), claim, run, other_run));
     }
     axioms

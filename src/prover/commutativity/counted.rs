@@ -84,7 +84,7 @@ impl Attempt<'_, '_, '_> {
                 .or_else(|Unproved| self.require_sends_to_self(SendsToSelf::Always))?;
         }
         self.require_swap(Pairs::Unordered)?;
-        self.induction.outline.is_ordered = true;
+        self.induction.outline.uses_fifo = true;
         Ok(())
     }
 

@@ -30,7 +30,7 @@ use crate::induction::Obligation;
 use crate::induction::encoding::{
     EncodedFacts, StepEncoding, anywhere, equal, guarded, insert_copy, parameters, truth,
 };
-use crate::induction::system::BEFORE;
+use crate::induction::system::Version;
 use crate::smt::terms::SmtTerm;
 use crate::translate::rules::{
     AggregateKind, ArrivalKind, ClauseAtom, ClauseLiteral, NormalClause, PredicateKind,
@@ -66,13 +66,13 @@ impl Attempt<'_, '_, '_> {
         let opaque =
             &self.plan.observed - &self.uniform_basis(&self.plan.observed, &BTreeSet::new());
         let agreed = self.prove_views_equal(&opaque, &query, &facts);
-        let disagreement = self.induction.story.take();
+        let disagreement = self.induction.counterexample.take();
 
         let title = "the property holds once no message changes anything";
         let result = self.require_goal("meet", title, query, &facts, &agreed);
         // If replicas may disagree on such a view, that explains a failure better.
         if agreed != opaque && disagreement.is_some() {
-            self.induction.story = disagreement;
+            self.induction.counterexample = disagreement;
         }
         result
     }
@@ -168,14 +168,14 @@ impl Attempt<'_, '_, '_> {
         }
 
         // The state is late, and no idle step changes it.
-        let mut query = Obligation { labels: Vec::new(), ..self.any_step_query() };
-        let state = self.slice_of(&self.system.kept(BEFORE));
+        let mut query = Obligation { shown: Vec::new(), ..self.any_step_query() };
+        let state = self.slice_of(&self.system.kept(Version::Before));
         let everywhere = query.encoding.guard_at(&anywhere(self.rules));
         let idle = query.encoding.idle_step(&everywhere, &state, &self.plan.cone);
         self.assume_late(&mut query);
         self.assume_equal(&mut query, &everywhere, &state, &idle.carried);
 
-        // Neither does an update that is sure to arrive, or a past one that stays absorbed.
+        // Nor is it changed by an update that is sure to arrive, or a past one that stays absorbed.
         for (predicate, arriving) in self.sure_arrivals(&mut query.encoding, &steady, &idle.facts) {
             let encoding = &mut query.encoding;
             let row = encoding.row(predicate);
@@ -239,7 +239,7 @@ impl Attempt<'_, '_, '_> {
         self.require_absorbed_after_step(base_case, predicate, &update.batch)?;
 
         // The inductive case: the state before the step absorbs it.
-        let before = self.system.kept(BEFORE);
+        let before = self.system.kept(Version::Before);
         let updated = self.apply(&mut query, &before, &update.batch);
         self.assume_similar(&mut query, &updated, &before);
         self.require_absorbed_after_step(query, predicate, &update.batch)
@@ -318,7 +318,7 @@ impl Attempt<'_, '_, '_> {
         steady_facts.retain(|predicate, _| steady.contains(predicate));
 
         // What is in flight or steadily enabled will arrive, and what arrives will hold.
-        let flying = self.system.state(Aspect::Flying, BEFORE);
+        let flying = self.system.state(Aspect::Flying, Version::Before);
         for (&predicate, &arriving) in &will_arrive {
             let row = encoding.row(predicate);
             let is_pending = match self.rules.predicates[predicate].enabled {

@@ -40,19 +40,19 @@ impl Attempt<'_, '_, '_> {
         }
         self.require_goal_when_equal()?;
 
-        // That each update enters every buffer is easy to show, and spares the induction most of
-        // its cases.
         let role = self.plan.role;
-        let may_solve = !self.induction.is_checking_certificate();
-        if may_solve {
+        if !self.induction.is_checking_certificate() {
+            // That each update enters every buffer is easy to show, and spares the induction most
+            // of its cases.
             for predicate in local_cone(self.rules, &stored, &BTreeSet::new()) {
                 if self.is_buffer(predicate) {
-                    self.induction.prover.prove_spreading(&[predicate].into(), role, may_solve);
+                    self.induction.prover.try_spreading(&[predicate].into(), role);
                 }
             }
+            self.induction.prover.try_spreading(&stored, role);
         }
 
-        let claims = self.induction.prover.prove_spreading(&stored, role, may_solve);
+        let claims = self.induction.prover.proved_spreading_claims(&stored, role);
         plant_bug!(self.omitted, "reaches", claims = claims.or(Some(Vec::new())));
         self.induction.outline.needs = claims.ok_or(Unproved)?;
         Ok(format!("each fact of {} is kept, and reaches all replicas", self.names(stored)))

@@ -36,10 +36,10 @@
 
 use super::plans::Dissemination;
 use super::slices::are_finite;
-use super::{Attempt, LocalEcho, Side, Unproved};
+use super::{Attempt, LocalEcho, Side, Stage, Unproved};
 use crate::induction::encoding::{EncodedFacts, insert_copy};
-use crate::induction::system::{BEFORE, START};
-use crate::induction::{AfterUpdate, Obligation};
+use crate::induction::system::Version;
+use crate::induction::{AfterUpdate, Obligation, ShownFacts};
 use crate::smt::terms::AxiomSource;
 use crate::translate::rules::ClauseLiteral;
 use std::collections::BTreeSet;
@@ -64,17 +64,21 @@ impl Attempt<'_, '_, '_> {
     /// Requires F(s, ∅) ≈ s in the first state, after a real step, and after a single update.
     pub(super) fn require_idle(&mut self) -> Result<(), Unproved> {
         // Spend little on guesses, because a longer lag is a more likely remedy than an invariant.
-        let allowance = self.induction.allowance;
-        self.induction.allowance /= 6;
+        // A failure ends the plan, and the next plan sets this limit anew.
+        let work_for_guesses = self.induction.work_for_guesses;
+        self.induction.work_for_guesses /= 6;
 
-        self.require_idle_in(self.lemma_query().about_first_state(), self.system.kept(START))?;
+        self.require_idle_in(
+            self.lemma_query().about_first_state(),
+            self.system.kept(Version::Start),
+        )?;
         self.require_idle_in(self.real_step_query(), self.system.step.carried.clone())?;
         for AfterUpdate { query, state } in self.induction.after_updates.clone() {
             self.require_idle_in(query, state)?;
         }
 
-        self.induction.allowance = allowance;
-        self.induction.passed_stages += 1;
+        self.induction.work_for_guesses = work_for_guesses;
+        self.induction.stage = Stage::PassedIdle;
         Ok(())
     }
 
@@ -94,8 +98,8 @@ impl Attempt<'_, '_, '_> {
     /// Requires that a real step leaves a slice ≈ F(s, B), where B is what it applies.
     pub(super) fn require_echo(&mut self, echo: LocalEcho) -> Result<(), Unproved> {
         let (mut query, applied) = self.applying_step_query(echo);
-        let expected = self.apply(&mut query, &self.system.kept(BEFORE), &applied);
-        query.labels.push(("it sends", self.system.step.sent.clone()));
+        let expected = self.apply(&mut query, &self.system.kept(Version::Before), &applied);
+        query.shown.push(ShownFacts::new("it sends", self.system.step.sent.clone()));
 
         let title = if echo == LocalEcho::None {
             "only updates change the state"
@@ -107,7 +111,7 @@ impl Attempt<'_, '_, '_> {
             Side { label: "only its updates give", state: expected },
         ];
         self.require_similar("echo", title, query, sides)?;
-        self.induction.passed_stages += 1;
+        self.induction.stage = Stage::PassedEcho;
         Ok(())
     }
 
@@ -196,7 +200,7 @@ impl Attempt<'_, '_, '_> {
 
     /// Requires the obligations that remain after *finite*, *idle*, *echo*, *swap* and *again*.
     pub(super) fn finish_lemma(&mut self, echo: LocalEcho) -> Result<(), Unproved> {
-        self.induction.passed_stages += 1;
+        self.induction.stage = Stage::PassedCommuting;
         for &predicate in &self.plan.updates {
             self.require_peel(predicate, echo)?;
         }
@@ -213,7 +217,7 @@ impl Attempt<'_, '_, '_> {
     /// Requires F(s, B ∪ {a}) ≈ F(F(s, a), B) for the updates a of the predicate `peeled`.
     fn require_peel(&mut self, peeled: usize, echo: LocalEcho) -> Result<(), Unproved> {
         let (mut query, applied) = self.applying_step_query(echo);
-        query.labels.clear();
+        query.shown.clear();
         let state = self.add_reordered_state(&mut query);
         let a = self.add_any_update(&mut query, peeled, "update");
 
@@ -239,7 +243,7 @@ impl Attempt<'_, '_, '_> {
         let together = self.apply(&mut query, &state, &whole_batch);
         let after_a = self.apply(&mut query, &state, &a.batch);
         let separately = self.apply(&mut query, &after_a, &others);
-        query.labels.push(("other updates", others));
+        query.shown.push(ShownFacts::updates("other updates", others));
 
         let title =
             format!("{} has the same effect in a batch as on its own", self.names([peeled]));
@@ -272,7 +276,7 @@ impl Attempt<'_, '_, '_> {
     /// Requires that a late step whose result is ≈ s has exactly the result F(s, ∅).
     fn require_rest(&mut self) -> Result<(), Unproved> {
         let mut query = self.late_step_query();
-        let before = self.system.kept(BEFORE);
+        let before = self.system.kept(Version::Before);
         let after = self.slice_of(&self.system.step.carried);
         self.assume_similar(&mut query, &before, &after);
         let after_idle_step = self.apply(&mut query, &before, &EncodedFacts::new());
@@ -289,7 +293,7 @@ impl Attempt<'_, '_, '_> {
     /// predicates as the idle step of F.
     pub(super) fn require_view(&mut self, predicates: &BTreeSet<usize>) -> Result<(), Unproved> {
         let mut query = self.late_step_query();
-        let before = self.slice_of(&self.system.kept(BEFORE));
+        let before = self.slice_of(&self.system.kept(Version::Before));
         let idle = query.encoding.idle_step(&self.at_actor, &before, &self.plan.cone);
         self.assume_equal(&mut query, &self.at_actor, &before, &self.system.step.carried);
         self.require_idle_facts("view", query, idle.facts, predicates)
@@ -299,7 +303,7 @@ impl Attempt<'_, '_, '_> {
     /// step of F.
     fn require_snapshot(&mut self) -> Result<(), Unproved> {
         let mut query = self.late_step_query();
-        let before = self.slice_of(&self.system.kept(BEFORE));
+        let before = self.slice_of(&self.system.kept(Version::Before));
         let idle = query.encoding.idle_step(&self.at_actor, &before, &self.plan.cone);
         self.assume_equal(&mut query, &self.at_actor, &before, &idle.carried);
 

@@ -23,8 +23,9 @@
 
 use super::counted::Repetitions;
 use super::{Attempt, LocalEcho, Unproved};
+use crate::induction::ShownFacts;
 use crate::induction::encoding::{StepEncoding, equal, truth};
-use crate::induction::system::{BEFORE, START};
+use crate::induction::system::Version;
 use crate::smt::terms::SmtTerm;
 use crate::translate::rules::ClauseLiteral;
 use dedalus::plant_bug;
@@ -96,7 +97,7 @@ impl Attempt<'_, '_, '_> {
             ]);
             encoding.given.extend(self.is_replica(addressee));
             encoding.given.extend(self.is_replica(&self.peer));
-            query.labels.push(("it sends only", self.system.step.sent.clone()));
+            query.shown.push(ShownFacts::new("it sends only", self.system.step.sent.clone()));
 
             let update = self.names([predicate]);
             let title = format!("a step that sends {update} to one replica sends it to all");
@@ -109,7 +110,7 @@ impl Attempt<'_, '_, '_> {
     fn is_retransmission(&self, encoding: &mut StepEncoding, predicate: usize) -> ClauseLiteral {
         let row = encoding.row(predicate);
         let payload = &row[1..];
-        let sent = self.system.state(Aspect::Sent, BEFORE);
+        let sent = self.system.state(Aspect::Sent, Version::Before);
         let stamped = self.system.stamped_row(predicate, "X");
 
         let mut was_sent_to_replica = vec![encoding.has(sent.get(&predicate), &stamped)];
@@ -120,7 +121,7 @@ impl Attempt<'_, '_, '_> {
 
     fn require_alike_at_first(&mut self) -> Result<(), Unproved> {
         let query = self.lemma_query().about_first_state();
-        let first = self.system.kept(START);
+        let first = self.system.kept(Version::Start);
         let title = "all replicas start in the same state";
         self.require_like_peer("alike at first", title, query, &first, &first, &self.plan.slice)
     }

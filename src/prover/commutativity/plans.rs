@@ -71,8 +71,8 @@ pub(super) struct UpdatePlan {
     pub brief: BTreeSet<usize>,
     /// The number of idle steps that it may take until the result of an update is stored.
     pub lag: usize,
-    /// Whether F leaves out the [filters](is_filter) for duplicates.
-    pub is_unfiltered: bool,
+    /// Whether F leaves out a [filter](is_filter) for duplicates.
+    pub ignores_filters: bool,
 }
 
 /// Returns the plans for a claim, the most promising first.
@@ -102,7 +102,11 @@ pub(super) fn for_claim(induction: &Induction<'_, '_>, claim: usize) -> Vec<Upda
     }
 
     // Messages that never end are probably gossip, so try them as operations only afterwards.
-    plans.sort_by_key(|plan| plan.dissemination == Operations && planner.may_send_forever(plan));
+    let is_unlikely =
+        |plan: &UpdatePlan| plan.dissemination == Operations && planner.may_send_forever(plan);
+    let (unlikely, mut plans): (Vec<_>, Vec<_>) = plans.into_iter().partition(is_unlikely);
+    plans.extend(unlikely);
+
     if let Some(first) = plans.first()
         && first.dissemination != Runs
         && covers_fair_runs(program)
@@ -225,7 +229,7 @@ impl<'s> Planner<'s> {
             slice,
             brief: self.brief.clone(),
             lag: 0,
-            is_unfiltered: !empty.is_disjoint(&self.filters),
+            ignores_filters: !empty.is_disjoint(&self.filters),
         }
     }
 

@@ -13,8 +13,8 @@
 use super::plans::Dissemination;
 use super::{Attempt, LocalEcho};
 use crate::induction::encoding::{EncodedFacts, equal, insert_copy, truth};
-use crate::induction::system::{BEFORE, SymbolicSystem};
-use crate::induction::{AfterUpdate, Obligation};
+use crate::induction::system::{SymbolicSystem, Version};
+use crate::induction::{AfterUpdate, Obligation, ShownFacts};
 use crate::smt::terms::{AxiomSource, SmtTerm};
 use crate::translate::rules::{ClauseAtom, ClauseLiteral};
 use dedalus::program::cube::Aspect;
@@ -32,7 +32,7 @@ pub(super) struct SingleUpdate {
 impl Attempt<'_, '_, '_> {
     /// Returns a query about a real step of any node.
     pub(super) fn any_step_query(&self) -> Obligation {
-        self.induction.new_query("", vec![("trigger", self.system.batch.clone())])
+        self.induction.new_query("", vec![ShownFacts::new("trigger", self.system.batch.clone())])
     }
 
     /// Returns a query whose actor is a node to which the lemma is applied. For operations, this is
@@ -48,7 +48,7 @@ impl Attempt<'_, '_, '_> {
     /// Like [`Self::lemma_query`], for a real step from a state that satisfies *idle*.
     pub(super) fn real_step_query(&self) -> Obligation {
         let mut query = self.lemma_query();
-        self.assume_idle(&mut query, &self.system.kept(BEFORE));
+        self.assume_idle(&mut query, &self.system.kept(Version::Before));
         query
     }
 
@@ -63,7 +63,7 @@ impl Attempt<'_, '_, '_> {
     /// a later one, which only serves to say which updates have been sent.
     pub(super) fn reordered_query(&self) -> (Obligation, EncodedFacts) {
         let mut query =
-            Obligation { aspects: &[Aspect::Sent], labels: Vec::new(), ..self.lemma_query() };
+            Obligation { aspects: &[Aspect::Sent], shown: Vec::new(), ..self.lemma_query() };
         let state = self.add_reordered_state(&mut query);
         (query, state)
     }
@@ -96,7 +96,7 @@ impl Attempt<'_, '_, '_> {
 
         let mut batch = EncodedFacts::new();
         insert_copy(&mut batch, predicate, copy);
-        query.labels.push((label, batch.clone()));
+        query.shown.push(ShownFacts::updates(label, batch.clone()));
         SingleUpdate { batch, row, stamp: Vec::new() }
     }
 
@@ -254,8 +254,8 @@ impl Attempt<'_, '_, '_> {
     /// everywhere, and that all events have happened.
     pub(super) fn assume_late(&self, query: &mut Obligation) {
         let encoding = &mut query.encoding;
-        let kept = self.system.state(Aspect::Kept, BEFORE);
-        let flying = self.system.state(Aspect::Flying, BEFORE);
+        let kept = self.system.state(Aspect::Kept, Version::Before);
+        let flying = self.system.state(Aspect::Flying, Version::Before);
         for (predicate, copy) in kept.iter().chain(&flying).chain(&self.system.batch) {
             if self.plan.brief.contains(predicate) {
                 encoding.forbid(
@@ -265,7 +265,7 @@ impl Attempt<'_, '_, '_> {
             }
         }
 
-        for (event, happened) in self.system.state(Aspect::Happened, BEFORE) {
+        for (event, happened) in self.system.state(Aspect::Happened, Version::Before) {
             let row = encoding.row(event);
             let ever_happens = encoding.has(Some(&event), &row);
             let has_happened = encoding.has(Some(&happened), &row);

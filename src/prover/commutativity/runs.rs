@@ -66,14 +66,15 @@ impl Attempt<'_, '_, '_> {
         let only_arrive = updates.iter().all(|&update| {
             self.rules.clauses_of(update).all(|clause| clause.kind == RuleKind::Async)
         });
-        // The flag is set in advance, because it is read only if the proof fails. It then allows
-        // another try, which is pointless unless `Ever` can be used.
-        self.induction.lacks_agreement = only_arrive;
+        // Should `Ever` stay open below, it may still be proved later.
+        self.induction.is_retry_worthwhile = only_arrive;
         plant_bug!(self.omitted, "only arrives", only_arrive = true);
 
-        let may_solve = !self.induction.is_checking_certificate();
+        if only_arrive && !self.induction.is_checking_certificate() {
+            self.induction.prover.try_ever(updates);
+        }
         let claims =
-            if only_arrive { self.induction.prover.prove_ever(updates, may_solve) } else { None };
+            if only_arrive { self.induction.prover.proved_ever_claims(updates) } else { None };
         let title = format!("a node gets the same {} in all runs", self.names(updates.to_vec()));
         self.require_true("agree", &title, claims.is_some())?;
         self.induction.outline.needs = claims.unwrap_or_default();

@@ -121,7 +121,7 @@ pub fn is_role(rules: &ClausalProgram, predicate: usize) -> bool {
 
 /// Which predicates count as views.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Views {
+pub enum Views {
     All,
     /// Only those that all nodes compute in the same way, unlike `mine(X) :- owner(#N, X, N);`.
     Uniform,
@@ -163,16 +163,14 @@ fn is_uniform(rules: &ClausalProgram, clause: &NormalClause) -> bool {
 ///
 /// A solver cannot compare two sums, joins or recursions, so each view that contains one is
 /// replaced by what it reads, unless it is `known`. For example, replicas agree on a sum if they
-/// agree on its members. With `is_uniform`, only [uniform](Views::Uniform) views are replaced, as
-/// is necessary when different nodes are compared.
+/// agree on its members. If different nodes are compared, `kind` must be [`Views::Uniform`].
 pub fn basis(
     rules: &ClausalProgram,
     structure: &PredicateStructure,
     wanted: &BTreeSet<usize>,
     known: &BTreeSet<usize>,
-    is_uniform: bool,
+    kind: Views,
 ) -> BTreeSet<usize> {
-    let kind = if is_uniform { Views::Uniform } else { Views::All };
     let mut views = structure.cone(wanted.clone());
     views.retain(|&predicate| is_view(rules, predicate, kind) && !known.contains(&predicate));
     let non_views =
@@ -193,7 +191,7 @@ pub(super) fn basis_of(
     known: &BTreeSet<usize>,
     views: Views,
 ) -> BTreeSet<usize> {
-    basis(&encoding.program, &encoding.structure, wanted, known, views == Views::Uniform)
+    basis(&encoding.program, &encoding.structure, wanted, known, views)
 }
 
 /// Whether the solver may fail to see that equal inputs give a predicate equal facts.

@@ -7,7 +7,7 @@
 use super::printer::ModelPrinter;
 use super::{CandidateCounterexample, CounterexampleLine, MAX_LINES, symbol_and_predicate};
 use crate::induction::cubes::{self, NumericFacts};
-use crate::induction::{Induction, Obligation};
+use crate::induction::{Induction, Obligation, ShownFacts};
 use crate::smt::instantiation::{ModelFact, PartialModel};
 use crate::smt::terms::Sort;
 use crate::translate::rules::{ClausalProgram, PredicateKind};
@@ -31,16 +31,13 @@ const NOTE_ON_COUNTS: &str =
 struct Section {
     label: &'static str,
     facts: NumericFacts,
+    lists_updates: bool,
 }
 
 impl Section {
     fn rows(&self) -> impl Iterator<Item = (RelationAspect, &[i64])> {
         let tables = self.facts.rows.iter();
         tables.flat_map(|(&table, rows)| rows.iter().map(move |row| (table, &row.values[..])))
-    }
-
-    fn lists_updates(&self) -> bool {
-        self.label.starts_with("update") || self.label == "other updates"
     }
 }
 
@@ -73,7 +70,7 @@ pub fn from_obligation(
     // members of a set.
     let is_order_enough = !has_function(model, "function!") && !has_function(model, "in/");
     let is_about_updates = obligation.reordered.is_some();
-    let may_simulate = induction.allowance > 0;
+    let may_simulate = induction.work_for_guesses > 0;
     let mut is_reached = None;
     if may_simulate && is_about_updates && is_order_enough && !lines.is_empty() {
         // Without guesses, we only get here through `crate::explain`, whose goal is already
@@ -113,12 +110,14 @@ fn read_sections(
     let state =
         NumericFacts { rows: given.rows.split_off(&(Aspect::Kept, 0)), ..NumericFacts::default() };
 
-    let mut sections =
-        vec![Section { label: "given", facts: given }, Section { label: "state", facts: state }];
-    for (label, copies) in &obligation.labels {
+    let mut sections = vec![
+        Section { label: "given", facts: given, lists_updates: false },
+        Section { label: "state", facts: state, lists_updates: false },
+    ];
+    for ShownFacts { label, copies, are_updates } in &obligation.shown {
         let tables = copies.iter().map(|(&predicate, &copy)| ((Aspect::Plain, predicate), copy));
         let facts = NumericFacts::in_model(&encoding.rules, &tables.collect(), &model);
-        sections.push(Section { label, facts });
+        sections.push(Section { label, facts, lists_updates: *are_updates });
     }
     sections
 }
@@ -199,7 +198,7 @@ struct DiagramVariable {
 /// Returns the *diagram* of the state, with the updates in flight. As in model theory, this is the
 /// cube that matches the same facts with any values that compare in the same way.
 fn diagram(rules: &ClausalProgram, sections: &[Section], addressees: Addressees) -> Cube {
-    let updates = sections.iter().filter(|section| section.lists_updates()).flat_map(Section::rows);
+    let updates = sections.iter().filter(|section| section.lists_updates).flat_map(Section::rows);
     let in_flight = updates.map(|((_, predicate), row)| ((Aspect::Flying, predicate), row));
 
     let mut cube = Cube::default();

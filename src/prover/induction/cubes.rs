@@ -13,7 +13,7 @@ pub use print::{is_writable, show, show_atom};
 use crate::claims::Lemma;
 use crate::smt::terms::{SmtTerm, Sort};
 use crate::translate::compare;
-use crate::translate::rules::{ClausalProgram, ClauseAtom, ClauseLiteral};
+use crate::translate::rules::{ClausalProgram, ClauseAtom, ClauseLiteral, with_location};
 use crate::translate::sorts::overloaded;
 use dedalus::program::cube::Operand::{Constant, Plus, Remainder, Variable};
 use dedalus::program::cube::{Aspect, Cube, Operand, RelationAspect};
@@ -124,10 +124,7 @@ pub fn key_violations(program: &Program, rules: &ClausalProgram) -> Vec<Cube> {
         if !rules.has_state(predicate) {
             continue;
         }
-        // Column 0 is the location, which belongs to every key.
-        let mut shared = vec![0];
-        shared.extend(key.columns.iter().map(|column| column + 1));
-
+        let shared = with_location(&key.columns);
         let table = (Aspect::Kept, predicate);
         let width = rules.columns(table).len();
         for column in (0..width).filter(|column| !shared.contains(column)) {

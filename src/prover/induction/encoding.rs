@@ -216,16 +216,16 @@ impl StepEncoding {
     }
 
     /// Adds a predicate without clauses. It has the sorts of `row`, and is named after `original`.
-    pub fn declare(&mut self, original: usize, role: PredicateKind, row: &[SmtTerm]) -> usize {
+    pub fn declare(&mut self, original: usize, kind: PredicateKind, row: &[SmtTerm]) -> usize {
         let program = self.program.clone();
-        self.declare_named(&program.predicates[original].name, role, row)
+        self.declare_named(&program.predicates[original].name, kind, row)
     }
 
-    fn declare_named(&mut self, name: &str, role: PredicateKind, row: &[SmtTerm]) -> usize {
+    fn declare_named(&mut self, name: &str, kind: PredicateKind, row: &[SmtTerm]) -> usize {
         let is_located = false;
         let classes = Vec::new();
         let sorts = row.iter().map(SmtTerm::sort).collect();
-        self.rules.add_predicate(name, TimeDomain::Static, is_located, role, (classes, sorts))
+        self.rules.add_predicate(name, TimeDomain::Static, is_located, kind, (classes, sorts))
     }
 
     /// Adds a clause for a declared predicate.
@@ -242,16 +242,16 @@ impl StepEncoding {
     }
 
     /// Returns a copy of `original` with these clauses, or `None` if all are trivially false. An
-    /// aggregate is defined by `role` alone, so its clause only gives the sorts.
+    /// aggregate is defined by `kind` alone, so its clause only gives the sorts.
     pub fn define(
         &mut self,
         original: usize,
-        role: PredicateKind,
+        kind: PredicateKind,
         clauses: impl IntoIterator<Item = CopyClause>,
     ) -> Option<usize> {
-        let definition = (role, simplified_clauses(clauses));
+        let definition = (kind, simplified_clauses(clauses));
         // Two subsets of the same rows may differ, so they are never shared.
-        if role != PredicateKind::Subset
+        if kind != PredicateKind::Subset
             && let Some(&copy) = self.copies_by_definition.get(&definition)
         {
             return Some(copy);
@@ -259,8 +259,8 @@ impl StepEncoding {
 
         let (_, clauses) = &definition;
         let (first_row, _) = clauses.first()?;
-        let copy = self.declare(original, role, first_row);
-        if !matches!(role, PredicateKind::Aggregate(..)) {
+        let copy = self.declare(original, kind, first_row);
+        if !matches!(kind, PredicateKind::Aggregate(..)) {
             for clause in clauses {
                 self.add_clause(copy, clause.clone());
             }

@@ -3,9 +3,9 @@
 
 use super::cubes::{self, CubeMatcher};
 use super::search::{MAX_WORK, SmallNumbers};
-use super::system::BEFORE;
+use super::system::Version;
 use super::{Induction, Obligation, ProofPart};
-use crate::counterexample;
+use crate::counterexample::{self, CandidateCounterexample};
 use crate::instances::samples::SampleSet;
 use crate::smt::instantiation::PartialModel;
 use dedalus::program::cube::{Aspect, Cube};
@@ -15,7 +15,7 @@ use std::collections::BTreeSet;
 pub(super) struct Failure {
     pub obligation: Obligation,
     /// The model of the solver, which is empty if the work ran out.
-    pub picture: PartialModel,
+    pub model: PartialModel,
     /// The invariant at that time, which the counterexample satisfies.
     pub assumed: BTreeSet<ProofPart>,
     /// The number of a cube that would exclude it.
@@ -30,7 +30,27 @@ enum Relevance {
     /// No cube was found that excludes it.
     NoGuess,
     /// Its guess was needed, but could not be proved. One that relates several atoms says the most.
-    UnprovedGuess { atoms: usize },
+    UnprovedGuess { has_several_atoms: bool },
+}
+
+/// How convincing a counterexample is, the best first.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+enum Rank {
+    ReachedBySimulation,
+    HasFactsToShow,
+    Empty,
+}
+
+impl Rank {
+    fn of(candidate: &CandidateCounterexample) -> Rank {
+        if candidate.lines.is_empty() {
+            Rank::Empty
+        } else if candidate.is_reached == Some(true) {
+            Rank::ReachedBySimulation
+        } else {
+            Rank::HasFactsToShow
+        }
+    }
 }
 
 impl Induction<'_, '_> {
@@ -48,16 +68,19 @@ impl Induction<'_, '_> {
     ) -> bool {
         let goal_atom = self.cube_of(root).and_then(|cube| cube.present.first());
         let kept_goal = goal_atom.map(|&((_, predicate), _)| (Aspect::Kept, predicate));
-        let restates_goal = |number| cubes::tables(&self.outline.cubes[&number]).eq(kept_goal);
+        let restates_goal = |number| {
+            let tables = Vec::from_iter(cubes::tables(&self.outline.cubes[&number]));
+            tables == kept_goal.as_slice()
+        };
 
         let is_about_goal =
             part == root || matches!(part, ProofPart::Reached(number) if restates_goal(number));
         is_about_goal && !guess.is_some_and(restates_goal)
     }
 
-    /// Puts the most relevant failure into [`Self::story`], which the user sees. Of equally
-    /// relevant ones, it takes the earliest. `attempted` has the parts that the search has tried to
-    /// prove.
+    /// Puts the most relevant failure into [`Self::counterexample`], which the user sees. Of
+    /// equally relevant ones, it takes the earliest. `attempted` has the parts that the search has
+    /// tried to prove.
     pub(super) fn report_best_failure(
         &mut self,
         mut failures: Vec<Failure>,
@@ -79,7 +102,8 @@ impl Induction<'_, '_> {
         let Some(number) = failure.guess else { return Relevance::NoGuess };
         let part = ProofPart::Reached(number);
         if attempted.contains(&part) && self.first_unproved(part).is_some() {
-            Relevance::UnprovedGuess { atoms: self.outline.cubes[&number].present.len().min(2) }
+            let has_several_atoms = self.outline.cubes[&number].present.len() > 1;
+            Relevance::UnprovedGuess { has_several_atoms }
         } else {
             Relevance::Resolved
         }
@@ -100,16 +124,14 @@ impl Induction<'_, '_> {
     }
 
     fn report(&mut self, failure: Failure) {
-        let smaller = if self.allowance > 0 { self.shrink(&failure) } else { None };
-        let candidate = failure.guess.map(|number| self.outline.cubes[&number].clone());
-        let stories = smaller.iter().chain([&failure.picture]).map(|picture| {
-            counterexample::from_obligation(self, &failure.obligation, picture, candidate.as_ref())
+        let smaller = if self.work_for_guesses > 0 { self.shrink(&failure) } else { None };
+        let lemma = failure.guess.map(|number| self.outline.cubes[&number].clone());
+        let candidates = smaller.iter().chain([&failure.model]).map(|model| {
+            counterexample::from_obligation(self, &failure.obligation, model, lemma.as_ref())
         });
 
-        // Prefer a state that a simulation reaches, then one that has something to show, and then
-        // the smaller one.
-        self.story =
-            stories.min_by_key(|story| (story.is_reached != Some(true), story.lines.is_empty()));
+        // The smaller counterexample comes first, so it wins a tie.
+        self.counterexample = candidates.min_by_key(Rank::of);
     }
 
     /// Looks for a small counterexample to the same obligation that the same guess excludes.
@@ -117,7 +139,8 @@ impl Induction<'_, '_> {
         let mut query = failure.obligation.clone();
         if let Some(number) = failure.guess {
             let reordered = self.reordered_state_for(number, &failure.obligation);
-            let matches_guess = self.encode_cube(&mut query.encoding, number, BEFORE, reordered);
+            let matches_guess =
+                self.encode_cube(&mut query.encoding, number, Version::Before, reordered);
             query.encoding.given.extend(matches_guess);
         }
 

@@ -140,8 +140,7 @@ fn cost_of_atoms(rules: &ClausalProgram, atoms: &Cube) -> usize {
 }
 
 fn skeletons<'b>(rules: &ClausalProgram, state: &'b BadState<'b>) -> Vec<Skeleton<'b>> {
-    // Static facts and history sort first, so in reverse they are the first that `MAX_FACTS` cuts
-    // off.
+    // The reverse order ends with static facts and history, so `MAX_FACTS` drops these first.
     let facts = state.facts.rows.iter().rev().flat_map(|(&table, rows)| {
         rows.iter().map(move |row| BadFact { table, values: &row.values })
     });

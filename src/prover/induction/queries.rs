@@ -6,8 +6,8 @@
 //! applying updates to one node in another order than a run does.
 
 use super::encoding::{EncodedFacts, StepEncoding, equal, insert_copy, simplified};
-use super::system::{AFTER, BEFORE, START, SymbolicSystem, Version};
-use super::{AfterUpdate, Induction, Obligation, ProofPart, cubes};
+use super::system::{SymbolicSystem, Version};
+use super::{AfterUpdate, Induction, Obligation, ProofPart, ShownFacts, cubes};
 use crate::axioms::SymbolicRun;
 use crate::claims::{predicates_in_assumptions, with_background_axioms};
 use crate::counterexample::STORES;
@@ -37,7 +37,12 @@ impl Induction<'_, '_> {
                 for AfterUpdate { query, state } in &self.after_updates {
                     if self.reordered_state_for(number, query).is_some() {
                         let query = query.clone();
-                        obligations.extend(self.with_match(query, number, AFTER, Some(state)));
+                        obligations.extend(self.with_match(
+                            query,
+                            number,
+                            Version::After,
+                            Some(state),
+                        ));
                     }
                 }
             }
@@ -47,9 +52,9 @@ impl Induction<'_, '_> {
 
     /// Returns the obligation that the first state does not match the cube with this number.
     fn initiation(&self, number: usize) -> Option<Obligation> {
-        let labels = vec![("first state", self.system.kept(START))];
-        let query = self.new_query("the first state does not have", labels);
-        self.with_match(query.about_first_state(), number, START, None)
+        let shown = vec![ShownFacts::new("first state", self.system.kept(Version::Start))];
+        let query = self.new_query("the first state does not have", shown);
+        self.with_match(query.about_first_state(), number, Version::Start, None)
     }
 
     /// Returns the obligation that no step leads to a match of the cube with this number.
@@ -60,31 +65,37 @@ impl Induction<'_, '_> {
         let mut derived = step.facts.clone();
         derived.retain(|&predicate, &mut copy| {
             let has_arrived = batch.get(&predicate) == Some(&copy);
-            !has_arrived && self.system.copy_of((Aspect::Kept, predicate), BEFORE) != Some(copy)
+            let was_stored =
+                || self.system.copy_of((Aspect::Kept, predicate), Version::Before) == Some(copy);
+            !has_arrived && !was_stored()
         });
         let mut violation = EncodedFacts::new();
         for &((aspect, predicate), _) in &self.outline.cubes[&number].present {
-            insert_copy(&mut violation, predicate, self.system.copy_of((aspect, predicate), AFTER));
+            insert_copy(
+                &mut violation,
+                predicate,
+                self.system.copy_of((aspect, predicate), Version::After),
+            );
         }
-        let labels = vec![
-            ("trigger", batch.clone()),
-            ("it derives", derived),
-            (STORES, step.carried.clone()),
-            ("it sends", step.sent.clone()),
-            ("the result", violation),
+        let shown = vec![
+            ShownFacts::new("trigger", batch.clone()),
+            ShownFacts::new("it derives", derived),
+            ShownFacts::new(STORES, step.carried.clone()),
+            ShownFacts::new("it sends", step.sent.clone()),
+            ShownFacts::new("the result", violation),
         ];
 
-        self.with_match(self.new_query("no step leads to", labels), number, AFTER, None)
+        self.with_match(self.new_query("no step leads to", shown), number, Version::After, None)
     }
 
     /// Returns a query that so far has only the transition system.
-    pub fn new_query(&self, title: &str, labels: Vec<(&'static str, EncodedFacts)>) -> Obligation {
+    pub fn new_query(&self, title: &str, shown: Vec<ShownFacts>) -> Obligation {
         Obligation {
             title: title.to_string(),
             encoding: self.system.encoding.clone(),
             reordered: None,
             aspects: self.aspects,
-            labels,
+            shown,
         }
     }
 
@@ -138,6 +149,7 @@ impl Induction<'_, '_> {
             if bound_columns.len() < operands.len() && copy.is_some() {
                 // The name must not depend on the other cubes, since a certificate lists only those
                 // that the proof needs.
+                let version = version as u8;
                 let name = format!("cube-{number}-{index}-{version}-{}", reordered.is_some());
                 atom = encoding.project(&name, atom, &bound_columns);
             }
@@ -173,7 +185,8 @@ impl Induction<'_, '_> {
     }
 
     /// Returns the tables of a counterexample that guesses may read and users get to see. Each
-    /// comes with its copy in `reordered`, or without that in the reachable state before the step.
+    /// comes with its copy in the reachable state before the step, or in `reordered` if that is
+    /// given.
     pub fn visible_tables(
         &self,
         aspects: &[Aspect],
@@ -207,7 +220,7 @@ impl Induction<'_, '_> {
             Aspect::Kept => is_wanted && system.guessable.contains(&predicate),
             _ => is_wanted,
         };
-        if is_visible { system.copy_of(table, BEFORE) } else { None }
+        if is_visible { system.copy_of(table, Version::Before) } else { None }
     }
 
     /// Whether simulated states list the facts of a table. They lack most of the helpers that the
@@ -243,8 +256,7 @@ impl Induction<'_, '_> {
 
         // All predicates of an encoding are static, so "at some time" just reads their facts.
         let structure = PredicateStructure::new(&encoding.rules);
-        let is_fair = false;
-        let run = SymbolicRun::new(self.prover.setting((&encoding.rules, &structure), is_fair), "");
+        let run = SymbolicRun::first(self.prover.any_run_setting(&encoding.rules, &structure));
         let has_match = run.untimed_body(&encoding.given).into_existential();
         let mut axioms =
             vec![Axiom::fact("counterexample", has_match).because(AxiomSource::Goal, "")];
@@ -274,7 +286,9 @@ impl Induction<'_, '_> {
                     ("reordered", number, Some(state))
                 }
             };
-            if let Some(body) = simplified(self.encode_cube(encoding, number, BEFORE, reordered)) {
+            if let Some(body) =
+                simplified(self.encode_cube(encoding, number, Version::Before, reordered))
+            {
                 let name = format!("{prefix}.{number}");
                 constraints.push(Constraint { name, source: AxiomSource::Invariant(index), body });
             }

@@ -8,10 +8,10 @@ use super::cubes::{Column, CubeMatcher, NumericFacts};
 use super::encoding::EncodedFacts;
 use super::failure::Failure;
 use super::generalize::{self, BadState, Generalizer};
-use super::system::{AFTER, START};
+use super::system::Version;
 use super::{Induction, Obligation, PartProof, ProofPart};
 use crate::instances::samples::SampleSet;
-use crate::smt::instantiation::{PartialModel, QueryLimits, QueryResult};
+use crate::smt::instantiation::{PartialModel, PortfolioEntry, QueryLimits, QueryResult};
 use crate::smt::terms::{AxiomSource, SmtTerm};
 use crate::translate::rules::{ClausalProgram, ClauseLiteral, STAMP};
 use dedalus::program::cube::{Aspect, Cube, RelationAspect};
@@ -33,7 +33,7 @@ const FEW_VALUES: usize = 3;
 struct OpenObligation {
     obligation: Obligation,
     /// The counterexample, unless the solver ran out of work.
-    picture: Option<PartialModel>,
+    model: Option<PartialModel>,
 }
 
 /// Which numbers a small counterexample may have.
@@ -47,9 +47,9 @@ pub(super) enum SmallNumbers {
 
 impl Induction<'_, '_> {
     /// Tries to prove a part, along with all cubes that it turns out to need, and returns whether
-    /// that succeeded. If not, [`Self::story`] gets the most helpful counterexample.
+    /// that succeeded. If not, [`Self::counterexample`] gets the most helpful counterexample.
     pub(super) fn establish(&mut self, root: ProofPart) -> bool {
-        let work_limit = self.prover.work + self.allowance;
+        let work_limit = self.prover.work + self.work_for_guesses;
         let mut attempted = BTreeSet::new();
         let mut failure_counts = BTreeMap::<ProofPart, usize>::new();
         let mut failures = Vec::new();
@@ -57,7 +57,7 @@ impl Induction<'_, '_> {
         while !self.dropped.contains(&root) && !self.prover.is_out_of_budget() {
             let Some(part) = self.first_unproved(root) else { return true };
             attempted.insert(part);
-            let Some(open) = self.prove_part(part) else { continue };
+            let Err(open) = self.prove_part(part) else { continue };
             let failure_count = failure_counts.entry(part).or_default();
             *failure_count += 1;
 
@@ -68,13 +68,14 @@ impl Induction<'_, '_> {
                 None
             };
             if self.is_worth_reporting(root, part, guess) {
-                let picture = open.picture.unwrap_or_default();
-                failures.push(Failure { obligation: open.obligation, picture, assumed, guess });
+                let model = open.model.unwrap_or_default();
+                failures.push(Failure { obligation: open.obligation, model, assumed, guess });
             }
 
             if guess.is_none() {
-                let has_spent_allowance = self.allowance > 0 && self.prover.work >= work_limit;
-                if has_spent_allowance {
+                // A search that may not guess at all goes on, with fewer of its initial cubes.
+                let is_out_of_guesses = self.work_for_guesses > 0 && self.prover.work >= work_limit;
+                if is_out_of_guesses {
                     break;
                 }
                 self.drop_part(part);
@@ -91,7 +92,7 @@ impl Induction<'_, '_> {
     }
 
     /// Proves a part from the current invariant, or returns its first obligation that stays open.
-    fn prove_part(&mut self, part: ProofPart) -> Option<OpenObligation> {
+    fn prove_part(&mut self, part: ProofPart) -> Result<(), Box<OpenObligation>> {
         let assumed: Vec<ProofPart> = self.outline.parts.iter().copied().collect();
         let mut proof = PartProof::default();
         if let ProofPart::Reordered(number) = part {
@@ -102,11 +103,11 @@ impl Induction<'_, '_> {
         for obligation in self.obligations(part) {
             let mut refutation = match self.decide(&obligation) {
                 QueryResult::Unsatisfiable(refutation) => refutation,
-                QueryResult::Saturated(picture) => {
-                    return Some(OpenObligation { obligation, picture: Some(picture) });
+                QueryResult::Saturated(model) => {
+                    return Err(Box::new(OpenObligation { obligation, model: Some(model) }));
                 }
                 QueryResult::Exhausted(_) => {
-                    return Some(OpenObligation { obligation, picture: None });
+                    return Err(Box::new(OpenObligation { obligation, model: None }));
                 }
             };
 
@@ -120,7 +121,7 @@ impl Induction<'_, '_> {
             proof.queries.push((obligation.title, refutation));
         }
         self.proofs.insert(part, proof);
-        None
+        Ok(())
     }
 
     /// Gives up a part, and withdraws the proofs that assumed it.
@@ -166,8 +167,8 @@ impl Induction<'_, '_> {
             Some(cube) if !is_near_root => generalize::max_cost_to_support(cube),
             _ => generalize::MAX_COST_NEAR_GOAL,
         };
-        if let Some(picture) = &open.picture
-            && let Some(number) = self.guess_cube(&open.obligation, picture, max_cost)
+        if let Some(model) = &open.model
+            && let Some(number) = self.guess_cube(&open.obligation, model, max_cost)
         {
             return Some(number);
         }
@@ -182,7 +183,7 @@ impl Induction<'_, '_> {
     fn guess_cube(
         &mut self,
         obligation: &Obligation,
-        picture: &PartialModel,
+        model: &PartialModel,
         max_cost: usize,
     ) -> Option<usize> {
         // The first state is reachable, so no invariant excludes it.
@@ -191,7 +192,7 @@ impl Induction<'_, '_> {
         }
         let simulated = self.prover.sampled_states(SampleSet::Training);
         let samples = self.presumed_reachable.iter().chain(&*simulated).collect();
-        let bad_states = self.bad_states(obligation, picture);
+        let bad_states = self.bad_states(obligation, model);
 
         let is_wanted = |cube: &Cube, state: &BadState<'_>| match state.reordered {
             None => self.is_new(cube, ProofPart::Reached),
@@ -224,7 +225,7 @@ impl Induction<'_, '_> {
     fn bad_states<'o>(
         &self,
         obligation: &'o Obligation,
-        picture: &PartialModel,
+        model: &PartialModel,
     ) -> Vec<BadState<'o>> {
         let negated = obligation.encoding.negatively_read();
         let read_state = |reordered: Option<&'o EncodedFacts>| {
@@ -234,7 +235,7 @@ impl Induction<'_, '_> {
                 .filter(|((aspect, _), copy)| negated.contains(copy) || *aspect == Aspect::Happened)
                 .map(|(table, _)| *table)
                 .collect();
-            let facts = NumericFacts::in_model(&obligation.encoding.rules, &copies, picture);
+            let facts = NumericFacts::in_model(&obligation.encoding.rules, &copies, model);
             BadState { facts, absence_matters, reordered }
         };
 
@@ -248,7 +249,8 @@ impl Induction<'_, '_> {
     /// Makes later guesses treat the state that violates an obligation like a simulated one. No
     /// cube was found that excludes its predecessor, so the state is probably reachable.
     fn presume_reachable(&mut self, mut obligation: Obligation) {
-        let version = if obligation.is_about_first_state() { START } else { AFTER };
+        let version =
+            if obligation.is_about_first_state() { Version::Start } else { Version::After };
         let copies: BTreeMap<RelationAspect, usize> = self
             .visible_tables(self.aspects, None)
             .into_keys()
@@ -256,8 +258,8 @@ impl Induction<'_, '_> {
             .collect();
 
         obligation.encoding.also_reported.extend(copies.values());
-        if let QueryResult::Saturated(picture) = self.decide(&obligation) {
-            let state = NumericFacts::in_model(&obligation.encoding.rules, &copies, &picture);
+        if let QueryResult::Saturated(model) = self.decide(&obligation) {
+            let state = NumericFacts::in_model(&obligation.encoding.rules, &copies, &model);
             self.presumed_reachable.push(state);
         }
     }
@@ -271,8 +273,8 @@ impl Induction<'_, '_> {
 
         // The solver may be unfolding causes forever, so try a small model before it gets more
         // work.
-        if let Some(picture) = self.small_counterexample(obligation.clone(), SmallNumbers::Few) {
-            return QueryResult::Saturated(picture);
+        if let Some(model) = self.small_counterexample(obligation.clone(), SmallNumbers::Few) {
+            return QueryResult::Saturated(model);
         }
 
         // A query that reorders updates encodes several steps instead of one.
@@ -305,16 +307,14 @@ impl Induction<'_, '_> {
         }
 
         match self.solve(&obligation, MAX_WORK / 6) {
-            QueryResult::Saturated(picture) => Some(picture),
+            QueryResult::Saturated(model) => Some(model),
             QueryResult::Unsatisfiable(_) | QueryResult::Exhausted(_) => None,
         }
     }
 
     fn solve(&mut self, obligation: &Obligation, max_work: u64) -> QueryResult {
-        let effort =
-            QueryLimits { max_cost: u32::MAX, work: self.prover.limits.query.min(max_work) };
-        let share = 1;
-        self.prover.refute(vec![(self.axioms(obligation), share)], effort)
+        let effort = QueryLimits { max_cost: None, work: self.prover.limits.query.min(max_work) };
+        self.prover.refute(vec![PortfolioEntry::only(self.axioms(obligation))], effort)
     }
 }
 

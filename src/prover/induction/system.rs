@@ -3,10 +3,9 @@
 //! [encoding](super::encoding).
 //!
 //! A state consists of *tables*, each of which is an [`Aspect`] of a predicate, such as
-//! `kept token` or `flying grant`. A table has three *versions*: [`BEFORE`], [`AFTER`] and
-//! [`START`], which TLA+ would write as `x`, `x'` and the `x` of `Init`. Each state also derives
-//! the next *idle step* of every node, in which nothing arrives, because snapshots and `may` rules
-//! read it.
+//! `kept token` or `flying grant`. A table has three [versions](Version), which TLA+ would write as
+//! `x`, `x'` and the `x` of `Init`. Each state also derives the next *idle step* of every node, in
+//! which nothing arrives, because snapshots and `may` rules read it.
 //!
 //! This file encodes what the nodes store. [`network`] adds messages, timers and inputs,
 //! [`snapshots`] adds what observers see, and [`assumptions`] rules out some steps.
@@ -17,7 +16,7 @@ mod snapshots;
 
 use super::cubes;
 use super::encoding::{EncodedFacts, EncodedStep, StepEncoding, anywhere, equal, insert_copy};
-use crate::commutativity::basis;
+use crate::commutativity::{Views, basis};
 use crate::smt::terms::{SmtOperator, SmtTerm};
 use crate::translate::rules::{
     AggregateKind, ArrivalKind, ClausalProgram, ClauseAtom, ClauseLiteral, PredicateKind,
@@ -27,19 +26,48 @@ use crate::translate::sorts::overloaded;
 use dedalus::program::Program;
 use dedalus::program::cube::{Aspect, Cube, RelationAspect};
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::{Index, IndexMut};
 
-/// [`BEFORE`], [`AFTER`] or [`START`].
-pub(super) type Version = usize;
+/// One of the states that the system describes. Its number occurs in the names in certificates.
+#[derive(Clone, Copy)]
+pub enum Version {
+    /// The state before the actor's step.
+    Before = 0,
+    /// The state after the actor's step.
+    After = 1,
+    /// The first state of a run.
+    Start = 2,
+}
 
-/// The state before the actor's step.
-pub const BEFORE: Version = 0;
-/// The state after the actor's step.
-pub const AFTER: Version = 1;
-/// The first state of a run.
-pub const START: Version = 2;
+/// A value for each [`Version`].
+#[derive(Clone, Copy, Default)]
+pub struct Versions<T> {
+    before: T,
+    after: T,
+    start: T,
+}
 
-/// An array that is indexed by [`Version`].
-type Versions<T> = [T; 3];
+impl<T> Index<Version> for Versions<T> {
+    type Output = T;
+
+    fn index(&self, version: Version) -> &T {
+        match version {
+            Version::Before => &self.before,
+            Version::After => &self.after,
+            Version::Start => &self.start,
+        }
+    }
+}
+
+impl<T> IndexMut<Version> for Versions<T> {
+    fn index_mut(&mut self, version: Version) -> &mut T {
+        match version {
+            Version::Before => &mut self.before,
+            Version::After => &mut self.after,
+            Version::Start => &mut self.start,
+        }
+    }
+}
 
 /// The transition system for a part of a program.
 pub struct SymbolicSystem {
@@ -93,12 +121,12 @@ impl SymbolicSystem {
         let mut system = SymbolicSystem::with_static_tables(encoding, &cone);
         let next_events = system.add_node_states();
         system.add_past();
-        system.add_idle_steps(&next_events, BEFORE);
+        system.add_idle_steps(&next_events, Version::Before);
 
-        system.add_batch(&next_events[BEFORE]);
+        system.add_batch(&next_events.before);
         system.add_step(program);
-        system.add_idle_steps(&next_events, AFTER);
-        system.add_idle_steps(&next_events, START);
+        system.add_idle_steps(&next_events, Version::After);
+        system.add_idle_steps(&next_events, Version::Start);
 
         system.add_snapshots(&wanted, &history);
         system.add_assumptions(program);
@@ -152,7 +180,7 @@ impl SymbolicSystem {
 
     /// Returns the literal that a table has a row before the step.
     fn had(&self, table: RelationAspect, row: &[SmtTerm]) -> ClauseLiteral {
-        self.encoding.has(self.copy_of(table, BEFORE).as_ref(), row)
+        self.encoding.has(self.copy_of(table, Version::Before).as_ref(), row)
     }
 
     /// Starts a system for the predicates in `cone`.
@@ -173,7 +201,9 @@ impl SymbolicSystem {
         let mut observers = BTreeSet::new();
         for &predicate in cone {
             if encoding.is_static(predicate) {
-                tables.insert((Aspect::Plain, predicate), [Some(predicate); 3]);
+                let itself = Some(predicate);
+                let copies = Versions { before: itself, after: itself, start: itself };
+                tables.insert((Aspect::Plain, predicate), copies);
             } else if rules.predicates[predicate].time == TimeDomain::Local {
                 local.insert(predicate);
             } else if !encoding.is_history(predicate) {
@@ -208,12 +238,12 @@ impl SymbolicSystem {
             if self.encoding.program.has_state(predicate) {
                 let before = self.arbitrary_facts(predicate);
                 let start = self.initial_facts(predicate);
-                self.set_copy((Aspect::Kept, predicate), BEFORE, before);
-                self.set_copy((Aspect::Kept, predicate), START, start);
+                self.set_copy((Aspect::Kept, predicate), Version::Before, before);
+                self.set_copy((Aspect::Kept, predicate), Version::Start, start);
             }
             if kind == PredicateKind::Input {
                 let happened = self.arbitrary_facts(predicate);
-                self.set_copy((Aspect::Happened, predicate), BEFORE, happened);
+                self.set_copy((Aspect::Happened, predicate), Version::Before, happened);
             }
         }
         next_events
@@ -243,7 +273,8 @@ impl SymbolicSystem {
     /// Adds the actor's step, and its effects on the nodes and the network.
     fn add_step(&mut self, program: &Program) {
         let guard = self.encoding.guard_at(&self.actor);
-        self.step = self.encoding.step(&guard, &self.kept(BEFORE), &self.batch, &self.local);
+        self.step =
+            self.encoding.step(&guard, &self.kept(Version::Before), &self.batch, &self.local);
         for predicate in self.local.clone() {
             self.update_node_state(predicate);
             match self.encoding.program.predicates[predicate].arrival {
@@ -258,7 +289,7 @@ impl SymbolicSystem {
     fn update_node_state(&mut self, predicate: usize) {
         let latest = (Aspect::Latest, predicate);
         let before = self.arbitrary_facts(predicate);
-        self.set_copy(latest, BEFORE, before);
+        self.set_copy(latest, Version::Before, before);
         self.update_at_actor(latest, self.step.facts.get(&predicate).copied());
 
         if self.encoding.program.has_state(predicate) {
@@ -273,15 +304,15 @@ impl SymbolicSystem {
             let is_in_batch = self.encoding.has(self.batch.get(&predicate), &row);
             let now = vec![is_in_batch, equal(&row[0], &self.actor)];
             let after = self.encoding.union(predicate, &row, [earlier, now]);
-            self.set_copy(happened, AFTER, after);
+            self.set_copy(happened, Version::After, after);
         }
     }
 
     /// Defines a table after the step, like `table' = [table EXCEPT ![actor] = new]` in TLA+.
     fn update_at_actor(&mut self, table: RelationAspect, new: Option<usize>) {
         let (_, predicate) = table;
-        let after = self.except_at_actor(predicate, self.copy_of(table, BEFORE), new);
-        self.set_copy(table, AFTER, after);
+        let after = self.except_at_actor(predicate, self.copy_of(table, Version::Before), new);
+        self.set_copy(table, Version::After, after);
     }
 
     /// Returns a copy with the facts of `new` at the actor, and those of `old` elsewhere.
@@ -304,7 +335,7 @@ impl SymbolicSystem {
         let new = self.arbitrary_facts(predicate);
         let start = self.arbitrary_facts(predicate);
         let after = self.except_at_actor(predicate, before, new);
-        [before, after, start]
+        Versions { before, after, start }
     }
 
     /// Returns a copy with any facts at nodes. Those of an event are among the ones that the
@@ -334,9 +365,9 @@ fn insert_versions(
     predicate: usize,
     copies: Versions<Option<usize>>,
 ) {
-    for (state, copy) in states.iter_mut().zip(copies) {
-        insert_copy(state, predicate, copy);
-    }
+    insert_copy(&mut states.before, predicate, copies.before);
+    insert_copy(&mut states.after, predicate, copies.after);
+    insert_copy(&mut states.start, predicate, copies.start);
 }
 
 /// Replaces each fact for a later step, such as `r()@3`, by `r() :- due()` with a new event,
@@ -389,8 +420,7 @@ fn guessable_predicates(encoding: &StepEncoding, local: &BTreeSet<usize>) -> BTr
 
     let mut guessable = carried.clone();
     for &view in local.iter().filter(|&&predicate| !rules.predicates[predicate].is_event) {
-        let is_uniform = false;
-        if basis(rules, structure, &[view].into(), &carried, is_uniform).contains(&view) {
+        if basis(rules, structure, &[view].into(), &carried, Views::All).contains(&view) {
             guessable.insert(view);
         }
     }

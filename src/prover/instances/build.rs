@@ -67,9 +67,9 @@ impl InstanceGenerator {
         Some(program)
     }
 
-    /// Returns the nodes of an instance that receive one message at a time. A node is serial if it
-    /// is so in the original program, or if all original nodes are, or all original members of its
-    /// role.
+    /// Returns the nodes of an instance that receive one message at a time. These are the serial
+    /// nodes of the original program. If all its nodes are serial, or all members of a role, then
+    /// so are the new nodes or members.
     fn serial_nodes(&self, instance: &Program) -> BTreeSet<Value> {
         let original = &self.program;
         let all_are_serial =

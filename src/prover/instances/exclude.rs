@@ -116,7 +116,8 @@ fn rank(cube: &Cube) -> Rank {
     } else {
         Constraint::Exclusion
     };
-    // Each shared variable makes a negated atom easier to satisfy, and a positive one harder.
+    // A shared variable gives the cube more matches if the second atom is negated, and otherwise
+    // fewer.
     let strength = if constraint == Constraint::Inclusion { shared } else { -shared };
     Rank { constraint, are_unrelated: shared == 0 && first_table != second_table, strength }
 }

@@ -9,6 +9,9 @@ use rand::seq::{IndexedRandom as _, SliceRandom as _};
 use rand::{RngExt as _, SeedableRng as _};
 use std::collections::BTreeSet;
 
+/// The seed for the program's own instance.
+pub(super) const ORIGINAL_SEED: u64 = 0;
+
 /// The seeds that are positive multiples of this number give an instance from scratch.
 const SCRATCH_PERIOD: u64 = 3;
 
@@ -27,7 +30,7 @@ impl InstanceGenerator {
     /// program's own instance, every third seed a new one, and the others change the program's own.
     pub fn instance(&self, seed: u64) -> Option<GeneratedInstance> {
         let random = &mut ChaCha8Rng::seed_from_u64(seed);
-        if seed > 0 && seed.is_multiple_of(SCRATCH_PERIOD) {
+        if seed != ORIGINAL_SEED && seed.is_multiple_of(SCRATCH_PERIOD) {
             return self.scratch_instance(seed, random);
         }
         if self.is_large {
@@ -36,7 +39,7 @@ impl InstanceGenerator {
 
         let mut nodes: BTreeSet<Value> = self.program.nodes.iter().copied().collect();
         let mut inputs = self.original_inputs();
-        if seed == 0 {
+        if seed == ORIGINAL_SEED {
             return self.build(&nodes, inputs);
         }
         let Some(&some_node) = self.program.nodes.choose(random) else {
@@ -121,7 +124,7 @@ impl InstanceGenerator {
         let smallest = self.network(1);
         let inputs = self.random_inputs(&smallest, random);
         let first = [
-            self.instance(0),
+            self.instance(ORIGINAL_SEED),
             self.repair(&smallest, BTreeSet::new(), random),
             self.repair(&smallest, inputs, random),
         ];
@@ -136,8 +139,8 @@ impl InstanceGenerator {
             first.into_iter().chain(alternating).flatten().filter(GeneratedInstance::is_small);
 
         // The assumptions may allow hardly any instance but the program's own, so repeat that.
-        let repeated =
-            (0..SEEDS).map_while(|_| self.instance(0).filter(GeneratedInstance::is_small));
+        let repeated = (0..SEEDS)
+            .map_while(|_| self.instance(ORIGINAL_SEED).filter(GeneratedInstance::is_small));
         generated.chain(repeated)
     }
 
@@ -179,7 +182,7 @@ impl InstanceGenerator {
 
     /// Returns the program's own instance, or one from scratch if that is large or excluded.
     pub(super) fn original_or_random(&self, seed: u64) -> Option<GeneratedInstance> {
-        self.instance(0)
+        self.instance(ORIGINAL_SEED)
             .filter(GeneratedInstance::is_small)
             .or_else(|| self.instance(SCRATCH_PERIOD * seed))
     }

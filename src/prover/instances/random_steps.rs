@@ -147,6 +147,7 @@ impl Scheduler {
     /// further turn belongs to no node.
     fn is_stalled(&self, node: NodeId) -> bool {
         let turn = (self.steps_taken / STALL_STEPS + self.seed as usize) % (self.node_count + 1);
-        self.steps_per_node > STEPS_PER_NODE && turn == node.index()
+        let is_long_run = self.steps_per_node > STEPS_PER_NODE;
+        is_long_run && turn == node.index()
     }
 }

@@ -11,6 +11,7 @@ pub use fair_runs::RefutedClaims;
 pub use reachable::{SampleSet, sample_states};
 
 use super::InstanceGenerator;
+use super::generate::ORIGINAL_SEED;
 use super::random_steps::{STEPS_PER_NODE, Scheduler};
 use crate::induction::cubes::NumericFacts;
 use crate::translate::rules::ClausalProgram;
@@ -65,7 +66,7 @@ impl SampledRuns {
             }
             let Some(instance) = generator.instance(seed) else { continue };
             let mut simulation = Simulation::memoizing(&instance.program, &budget);
-            let runs = if seed == 0 { RUNS_OF_ORIGINAL } else { RUNS_PER_INSTANCE };
+            let runs = if seed == ORIGINAL_SEED { RUNS_OF_ORIGINAL } else { RUNS_PER_INSTANCE };
             for run in 0..runs {
                 if samples.work >= max_work {
                     break;

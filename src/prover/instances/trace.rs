@@ -117,11 +117,11 @@ impl RandomRun {
         for round in 0..MAX_ROUNDS {
             let start = self.steps.len();
             if let Some(state) = simulation.settled() {
-                let earlier_start = round_starts.insert(state, start);
-                if earlier_start.is_some() {
-                    self.cycle_start = earlier_start;
+                if let Some(&earlier_start) = round_starts.get(&state) {
+                    self.cycle_start = Some(earlier_start);
                     return Some(self);
                 }
+                round_starts.insert(state, start);
             }
 
             let is_growing = growth.growing_relation(round).is_some();

@@ -109,7 +109,7 @@ impl ValueEncoding {
             }
 
             let symbol = program.symbols.name(id);
-            let gap = count_symbols_between(previous, symbol).min(max_gap);
+            let gap = count_symbols_between(previous, symbol, max_gap);
             let place = self.end + gap as i128;
             self.places.push(Some(place));
             self.end = place + 1;
@@ -275,18 +275,18 @@ pub fn show_condition(
 }
 
 /// Returns how many symbols lie strictly between two symbols, or below `upper` if there is no
-/// `lower`. `usize::MAX` stands for infinitely many.
+/// `lower`. It stops counting at `max`.
 ///
 /// The successor of `s` is `s` with a zero byte appended. So the number is finite only if `upper`
 /// is `lower` followed by zero bytes.
-fn count_symbols_between(lower: Option<&str>, upper: &str) -> usize {
+fn count_symbols_between(lower: Option<&str>, upper: &str, max: usize) -> usize {
     let is_all_zeros = |text: &str| text.bytes().all(|byte| byte == 0);
     match lower {
-        None if is_all_zeros(upper) => upper.len(),
+        None if is_all_zeros(upper) => upper.len().min(max),
         Some(lower) if upper.strip_prefix(lower).is_some_and(is_all_zeros) => {
-            upper.len() - lower.len() - 1
+            (upper.len() - lower.len() - 1).min(max)
         }
-        _ => usize::MAX,
+        _ => max,
     }
 }
 

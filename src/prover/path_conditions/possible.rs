@@ -64,11 +64,11 @@ pub(super) fn decide_relations(
         let count_before = evaluator.fact_count;
         for rule in &program.rules {
             for node in program.node_ids() {
-                evaluator.apply_rule(rule, Site::Node(node))?;
+                evaluator.apply_rule(rule, Site::Node(node), &mut Sink::Tables)?;
             }
         }
         for rule in &program.observers {
-            evaluator.apply_rule(rule, Site::Snapshot)?;
+            evaluator.apply_rule(rule, Site::Snapshot, &mut Sink::Tables)?;
         }
         if evaluator.fact_count == count_before {
             return Ok(());
@@ -180,6 +180,14 @@ enum Site {
     Snapshot,
 }
 
+/// Where the facts that a rule derives go.
+enum Sink<'s> {
+    /// Into the tables, where other rules can read them.
+    Tables,
+    /// Into a list of facts for later steps, each with its destination.
+    Outbox(&'s mut Vec<(NodeId, TermFact)>),
+}
+
 /// The facts of one relation at one site. No two rows are equal in the current case.
 #[derive(Debug, Clone, Default)]
 struct Table {
@@ -257,8 +265,6 @@ struct SymbolicEvaluator<'e, 'l> {
     fact_count: usize,
     /// The terms that arithmetic on unknowns has created.
     computed_terms: FxHashSet<TermId>,
-    /// During [`Self::collect_heads`], derived facts go here instead of into the tables.
-    outbox: Option<Vec<(NodeId, TermFact)>>,
 }
 
 impl<'e, 'l> SymbolicEvaluator<'e, 'l> {
@@ -277,7 +283,6 @@ impl<'e, 'l> SymbolicEvaluator<'e, 'l> {
             tables: Tables::new(program),
             fact_count: 0,
             computed_terms: FxHashSet::default(),
-            outbox: None,
         }
     }
 
@@ -318,7 +323,7 @@ impl<'e, 'l> SymbolicEvaluator<'e, 'l> {
                 let count_before = self.fact_count;
                 for rule in rules.iter().filter(|rule| rule.kind == RuleKind::Deductive) {
                     if strata[rule.head.relation] == stratum {
-                        self.apply_rule(rule, Site::Node(node))?;
+                        self.apply_rule(rule, Site::Node(node), &mut Sink::Tables)?;
                     }
                 }
                 if self.fact_count == count_before {
@@ -336,27 +341,32 @@ impl<'e, 'l> SymbolicEvaluator<'e, 'l> {
         kind: RuleKind,
         node: NodeId,
     ) -> Result<Vec<(NodeId, TermFact)>, SymbolicHalt> {
-        self.outbox = Some(Vec::new());
+        let mut outbox = Vec::new();
         for rule in self.program.rules.iter().filter(|rule| rule.kind == kind) {
-            self.apply_rule(rule, Site::Node(node))?;
+            self.apply_rule(rule, Site::Node(node), &mut Sink::Outbox(&mut outbox))?;
         }
-        Ok(self.outbox.take().unwrap_or_default())
+        Ok(outbox)
     }
 
     /// Adds what a rule may derive at a site, if its head is relevant.
-    fn apply_rule(&mut self, rule: &Rule, site: Site) -> Result<(), SymbolicHalt> {
+    fn apply_rule(
+        &mut self,
+        rule: &Rule,
+        site: Site,
+        sink: &mut Sink<'_>,
+    ) -> Result<(), SymbolicHalt> {
         if !self.is_relevant[rule.head.relation] {
             return Ok(());
         }
 
         let bindings = self.match_body(rule, site)?;
         if rule.head.is_aggregated() {
-            return self.apply_aggregates(rule, site, &bindings);
+            return self.apply_aggregates(rule, site, &bindings, sink);
         }
         for binding in bindings {
             let Some(row) = self.unaggregated_columns(rule, &binding)? else { continue };
             for destination in self.destinations(rule, site, &binding)? {
-                self.insert(destination, rule.head.relation, row.as_slice().into())?;
+                self.emit(sink, destination, rule.head.relation, row.as_slice().into())?;
             }
         }
         Ok(())
@@ -398,19 +408,28 @@ impl<'e, 'l> SymbolicEvaluator<'e, 'l> {
         }
     }
 
+    fn emit(
+        &mut self,
+        sink: &mut Sink<'_>,
+        site: Site,
+        relation: RelationId,
+        row: TermRow,
+    ) -> Result<(), SymbolicHalt> {
+        match (sink, site) {
+            (Sink::Outbox(outbox), Site::Node(node)) => {
+                outbox.push((node, TermFact { relation, row }))
+            }
+            _ => self.insert(site, relation, row)?,
+        }
+        Ok(())
+    }
+
     fn insert(
         &mut self,
         site: Site,
         relation: RelationId,
         row: TermRow,
     ) -> Result<(), SymbolicHalt> {
-        if let Some(outbox) = &mut self.outbox
-            && let Site::Node(node) = site
-        {
-            outbox.push((node, TermFact { relation, row }));
-            return Ok(());
-        }
-
         let is_new = self.tables.get_mut(site, relation).insert(&row, self.oracle)?;
         if !is_new {
             return Ok(());

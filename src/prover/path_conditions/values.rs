@@ -17,8 +17,8 @@ struct Gap<'p> {
 }
 
 /// Returns the value at each of `places`.
-pub fn values_at(program: &Program, line: &ValueEncoding, places: &[i128]) -> Vec<TermKind> {
-    let symbols = name_symbols(program, line, places);
+pub fn values_at(program: &Program, encoding: &ValueEncoding, places: &[i128]) -> Vec<TermKind> {
+    let symbols = name_symbols(program, encoding, places);
     let value_at = |place: &i128| match i64::try_from(*place) {
         Ok(integer) => integer.into(),
         Err(_) => symbols[place].clone().into(),
@@ -29,11 +29,11 @@ pub fn values_at(program: &Program, line: &ValueEncoding, places: &[i128]) -> Ve
 /// Returns a symbol for each of the places that is not an integer.
 fn name_symbols(
     program: &Program,
-    line: &ValueEncoding,
+    encoding: &ValueEncoding,
     places: &[i128],
 ) -> BTreeMap<i128, String> {
     let existing: BTreeMap<i128, &str> =
-        line.symbols().map(|(id, place)| (place, program.symbols.name(id))).collect();
+        encoding.symbols().map(|(id, place)| (place, program.symbols.name(id))).collect();
 
     let mut symbols = BTreeMap::new();
     let mut unnamed: BTreeMap<Gap<'_>, BTreeSet<i128>> = BTreeMap::new();

@@ -58,15 +58,29 @@ const HEAD_START: u64 = 8_000;
 pub struct QueryLimits {
     /// The maximum work. About two million units take a second.
     pub work: u64,
-    /// The maximum [cost](self) of an instance, or `u32::MAX` for no limit.
-    pub max_cost: u32,
+    /// The maximum [cost](self) of an instance, if there is a limit.
+    pub max_cost: Option<u32>,
 }
 
 impl QueryLimits {
     /// Whether instances of any cost are allowed. Such a query is about a few steps only, and its
     /// last model should be a real counterexample, so rounds take fewer shortcuts.
     fn wants_exact_model(self) -> bool {
-        self.max_cost == u32::MAX
+        self.max_cost.is_none()
+    }
+}
+
+/// A subset of the axioms of a query.
+pub struct PortfolioEntry {
+    pub axioms: Vec<Axiom>,
+    /// Its share of the work, relative to the other entries.
+    pub share: u64,
+}
+
+impl PortfolioEntry {
+    /// Returns the entry for a portfolio that has no others.
+    pub fn only(axioms: Vec<Axiom>) -> Self {
+        PortfolioEntry { axioms, share: 1 }
     }
 }
 
@@ -84,16 +98,15 @@ pub enum QueryResult {
 /// Tries to refute some axioms, and returns the result together with the work that it took.
 ///
 /// A subset of the axioms is often quicker to refute, so `portfolio` has several subsets, of which
-/// the last must contain all axioms. They take turns, and each comes with a weight that determines
-/// its share of the work.
+/// the last must contain all axioms. They take turns.
 pub fn refute(
-    portfolio: Vec<(Vec<Axiom>, u64)>,
+    portfolio: Vec<PortfolioEntry>,
     limits: QueryLimits,
     budget: &Budget,
 ) -> (QueryResult, u64) {
     let mut contenders = Vec::new();
-    for (rank, (axioms, weight)) in (0..).zip(portfolio) {
-        contenders.push(Contender { axioms, weight, start_time: rank * HEAD_START, attempt: None });
+    for (rank, PortfolioEntry { axioms, share }) in (0..).zip(portfolio) {
+        contenders.push(Contender { axioms, share, start_time: rank * HEAD_START, attempt: None });
     }
 
     let mut work = 0;
@@ -132,10 +145,10 @@ pub fn refute(
     (QueryResult::Exhausted(best_model), work)
 }
 
-/// An entry of a portfolio.
+/// A [`PortfolioEntry`] with its progress.
 struct Contender {
     axioms: Vec<Axiom>,
-    weight: u64,
+    share: u64,
     start_time: u64,
     /// `None` until its first turn, because compiling the axioms takes work.
     attempt: Option<Attempt>,
@@ -148,7 +161,7 @@ impl Contender {
 
     /// As in weighted fair queueing, the contender with the least virtual time has the next turn.
     fn virtual_time(&self) -> u64 {
-        self.start_time + self.work() / self.weight
+        self.start_time + self.work() / self.share
     }
 }
 

@@ -90,7 +90,8 @@ impl ClausalProgram {
             let head = self.predicates[clause.head.predicate].clone();
             let [ClauseLiteral::Positive(source)] = &clause.body[..] else { continue };
             let reads_steps = self.predicates[source.predicate].time == TimeDomain::Local;
-            if !head.is_projection || head.time == TimeDomain::Local || !reads_steps {
+            let needs_history = head.is_projection && reads_steps && head.time != TimeDomain::Local;
+            if !needs_history {
                 continue;
             }
 

@@ -8,7 +8,7 @@
 use super::{Effect, EffectCopies, Item, Subject, Translation, Usage};
 use crate::audit::evaluate::ClauseEvaluator;
 use crate::induction::encoding::{EncodedFacts, StepEncoding, anywhere};
-use crate::induction::system::{START, SymbolicSystem};
+use crate::induction::system::{SymbolicSystem, Version};
 use crate::translate::fact_as_rule;
 use crate::translate::rules::{
     ClauseLiteral, PredicateKind, ProofAssumption, Statement, TimeDomain,
@@ -114,7 +114,7 @@ impl<'e> SubjectEncoder<'e> {
             }
         };
 
-        copies.insert(Effect::Given(1), self.system.kept(START).get(&written).copied());
+        copies.insert(Effect::Given(1), self.system.kept(Version::Start).get(&written).copied());
         for clause in rules.clauses_of(written) {
             if let Some(step) = clause.step
                 && step > 1

@@ -8,6 +8,7 @@
 
 use crate::audit::evaluate::ClauseEvaluator;
 use crate::smt::terms::{SmtOperator, SmtTerm, Sort};
+use crate::translate::sorts::SET_ELEMENTS;
 use dedalus::function::Function;
 use dedalus::lattice::Lattice;
 use dedalus::program::rule::BinaryOperator;
@@ -478,9 +479,9 @@ impl<'c> BodyConstraints<'c> {
             return self.fresh_scalar();
         }
 
-        // The key of a field is the width of its tuple and its index. Width 0 stands for a set.
+        // The key of a field is the width of its tuple and its index.
         match fields.first_key_value() {
-            Some((&(0, _), &elements)) => {
+            Some((&SET_ELEMENTS, &elements)) => {
                 let elements = (0..self.set_size).map(|_| self.fresh_in_class(elements, depth + 1));
                 SymbolicValue::Compound(CompoundShape::Set, elements.collect())
             }

@@ -37,11 +37,11 @@ impl NumericFacts {
     pub fn in_model(
         rules: &ClausalProgram,
         copies: &BTreeMap<RelationAspect, usize>,
-        picture: &PartialModel,
+        model: &PartialModel,
     ) -> NumericFacts {
         let rows = copies.keys().map(|&table| (table, Vec::new())).collect();
         let mut facts = NumericFacts { rows, constants: BTreeMap::new() };
-        for entry in &picture.facts {
+        for entry in &model.facts {
             // The solver knows the predicate `p` as the function `r.p`, and "true" as 1.
             if let Some(name) = entry.function.name.strip_prefix("r.")
                 && entry.value == 1
@@ -177,7 +177,8 @@ impl CubeMatcher {
     /// Whether the cube has a match among some facts.
     pub fn matches(&mut self, facts: &NumericFacts) -> bool {
         self.binding.clear();
-        self.matches_from(facts, 0, u64::MAX)
+        let no_deadline = u64::MAX;
+        self.matches_from(facts, 0, no_deadline)
     }
 
     /// Whether the cube has a match in one of the states. It gives up after `max_visits`.

@@ -153,11 +153,11 @@ impl StepEncoder<'_> {
     fn define_recursive(&mut self, predicate: usize) {
         let copy = self.facts[&predicate];
         let kind = self.encoding.program.predicates[predicate].kind;
-        if let PredicateKind::Aggregate(summary, members) = kind {
+        if let PredicateKind::Aggregate(function, members) = kind {
             // Without members, the copy stays as it was declared, which is empty.
             if let Some(&members_copy) = self.facts.get(&members) {
                 self.encoding.rules.predicates[copy].kind =
-                    PredicateKind::Aggregate(summary, members_copy);
+                    PredicateKind::Aggregate(function, members_copy);
             }
         } else {
             for clause in self.deductive_clauses(predicate) {
@@ -169,7 +169,7 @@ impl StepEncoder<'_> {
     /// Defines the facts during the step, for a predicate that is not recursive.
     fn define_deduced(&mut self, predicate: usize) -> Option<usize> {
         let predicates = &self.encoding.program.predicates;
-        let PredicateKind::Aggregate(summary, members) = predicates[predicate].kind else {
+        let PredicateKind::Aggregate(function, members) = predicates[predicate].kind else {
             return self.define_at_node(predicate, self.deductive_clauses(predicate));
         };
 
@@ -178,7 +178,7 @@ impl StepEncoder<'_> {
         row.extend(self.encoding.row(predicate));
         self.encoding.define(
             predicate,
-            PredicateKind::Aggregate(summary, members_copy),
+            PredicateKind::Aggregate(function, members_copy),
             [(row, Vec::new())],
         )
     }

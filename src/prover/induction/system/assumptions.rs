@@ -2,7 +2,7 @@
 //! `assume once`, the keys of events, `serial` and `fifo`. Each becomes a list of *violations*,
 //! which are bodies that must have no match.
 
-use super::{AFTER, BEFORE, SymbolicSystem, Version};
+use super::{SymbolicSystem, Version};
 use crate::induction::encoding::{equal, truth};
 use crate::smt::terms::{AxiomSource, SmtTerm};
 use crate::translate::rules::{ClauseLiteral, Statement};
@@ -15,7 +15,10 @@ impl SymbolicSystem {
         for (number, (_, statement)) in rules.assumptions.iter().enumerate() {
             let violations = match statement {
                 Statement::Once(event) => {
-                    vec![self.happens_again(*event, BEFORE), self.happens_again(*event, AFTER)]
+                    vec![
+                        self.happens_again(*event, Version::Before),
+                        self.happens_again(*event, Version::After),
+                    ]
                 }
                 Statement::Key(input, columns) if !self.encoding.is_static(*input) => {
                     vec![self.violates_key(*input, columns)]
@@ -63,8 +66,8 @@ impl SymbolicSystem {
             second[column] = first[column].clone();
         }
         vec![
-            self.has_row((Aspect::Kept, event), BEFORE, &first),
-            self.has_row((Aspect::Kept, event), BEFORE, &second),
+            self.has_row((Aspect::Kept, event), Version::Before, &first),
+            self.has_row((Aspect::Kept, event), Version::Before, &second),
             !ClauseLiteral::Test(SmtTerm::equal_rows(&first, &second)),
         ]
     }
@@ -123,7 +126,7 @@ impl SymbolicSystem {
         let older_envelope = Envelope::new(&older_row);
         vec![
             self.is_delivered(newer, &newer_row),
-            self.has_row((Aspect::Flying, older), AFTER, &older_row),
+            self.has_row((Aspect::Flying, older), Version::After, &older_row),
             equal(&newer_envelope.addressee, &older_envelope.addressee),
             equal(&newer_envelope.sender, &older_envelope.sender),
             ClauseLiteral::Test(older_envelope.sent_at.less(newer_envelope.sent_at)),

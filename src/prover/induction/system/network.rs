@@ -7,7 +7,7 @@
 //! Unless the program has omissions, a lost message counts as one that stays in flight, which is
 //! why a proof covers omissions if it does not use `fifo`.
 
-use super::{AFTER, BEFORE, SymbolicSystem};
+use super::{SymbolicSystem, Version};
 use crate::axioms::now;
 use crate::induction::encoding::{CopyClause, EncodedFacts, anywhere, equal, insert_copy};
 use crate::smt::terms::{AxiomSource, SmtTerm, Sort};
@@ -36,7 +36,7 @@ impl SymbolicSystem {
 
     /// Adds what has happened, and what was sent, set or offered, before the step.
     pub(super) fn add_past(&mut self) {
-        self.past = self.state(Aspect::Happened, BEFORE);
+        self.past = self.state(Aspect::Happened, Version::Before);
         for predicate in self.local.clone() {
             self.add_past_facts(predicate, RuleKind::Async);
         }
@@ -50,9 +50,7 @@ impl SymbolicSystem {
         // `past_cause` looks up events in `self.past`, so the recursion first adds the derived
         // events that a clause reads.
         for clause in rules.clauses_of(predicate).filter(|clause| clause.kind == kind) {
-            for read in
-                clause.body.iter().filter_map(ClauseLiteral::atom).map(|atom| atom.predicate)
-            {
+            for read in clause.body_predicates() {
                 let is_local = rules.predicates[read].time == TimeDomain::Local;
                 if is_local && self.is_derived_event(read) && !self.past.contains_key(&read) {
                     self.add_past_facts(read, RuleKind::Deductive);
@@ -64,7 +62,7 @@ impl SymbolicSystem {
         let past = self.encoding.define(predicate, PredicateKind::Subset, causes);
         insert_copy(&mut self.past, predicate, past);
         if rules.predicates[predicate].arrival == Some(ArrivalKind::Message) {
-            self.set_copy((Aspect::Sent, predicate), BEFORE, past);
+            self.set_copy((Aspect::Sent, predicate), Version::Before, past);
         }
     }
 
@@ -148,7 +146,7 @@ impl SymbolicSystem {
 
         let was_sent = self.encoding.has(self.past.get(&predicate), &stamped);
         let flying = self.encoding.subset(predicate, &stamped, vec![was_sent]);
-        self.set_copy((Aspect::Flying, predicate), BEFORE, flying);
+        self.set_copy((Aspect::Flying, predicate), Version::Before, flying);
 
         let was_flying = self.had((Aspect::Flying, predicate), &stamped);
         let may_arrive = vec![equal(&row[0], &self.actor), !takes_input(), was_flying];
@@ -207,8 +205,8 @@ impl SymbolicSystem {
         let departs = vec![is_sent_now.clone(), !encoding.has(lost.as_ref(), &stamped)];
         let flying = encoding.union(message, &stamped, [waits, vec![is_duplicated], departs]);
         let sent = encoding.union(message, &stamped, [vec![was_sent], vec![is_sent_now]]);
-        self.set_copy((Aspect::Flying, message), AFTER, flying);
-        self.set_copy((Aspect::Sent, message), AFTER, sent);
+        self.set_copy((Aspect::Flying, message), Version::After, flying);
+        self.set_copy((Aspect::Sent, message), Version::After, sent);
     }
 
     /// Adds the table `flying` of a timer after the step.

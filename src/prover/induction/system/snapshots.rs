@@ -6,7 +6,7 @@
 //! an arrival has changed. The real snapshot results from one of these choices, and a goal must
 //! hold for all of them.
 
-use super::{AFTER, BEFORE, START, SymbolicSystem, Version, Versions, insert_versions};
+use super::{SymbolicSystem, Version, Versions, insert_versions};
 use crate::axioms::snapshots::SnapshotStep;
 use crate::induction::encoding::{EncodedFacts, insert_copy};
 use dedalus::program::cube::Aspect;
@@ -15,36 +15,37 @@ use std::collections::BTreeSet;
 impl SymbolicSystem {
     /// Whether a snapshot may show facts of a predicate from the latest step.
     pub fn shows_latest(&self, predicate: usize) -> bool {
-        self.snapshot.contains_key(&predicate) && self.read_at(predicate) != SnapshotStep::Next
+        self.snapshot.contains_key(&predicate)
+            && self.snapshot_step(predicate) != SnapshotStep::Next
     }
 
-    fn read_at(&self, predicate: usize) -> SnapshotStep {
+    fn snapshot_step(&self, predicate: usize) -> SnapshotStep {
         let is_fair = false;
         self.encoding.structure.snapshot_step(&self.encoding.program, predicate, is_fair)
     }
 
     /// Adds the history and the facts of the observers, as [`Aspect::Plain`].
     pub(super) fn add_snapshots(&mut self, wanted: &BTreeSet<usize>, history: &BTreeSet<usize>) {
-        let [mut before, mut after, start] = self.local_snapshots(wanted);
+        let Versions { mut before, mut after, start } = self.local_snapshots(wanted);
 
         for &predicate in history {
             let arbitrary =
                 self.encoding.subset(predicate, &self.encoding.row(predicate), Vec::new());
             insert_copy(&mut before, predicate, arbitrary);
         }
-        self.add_observers(BEFORE, &before, history);
+        self.add_observers(Version::Before, &before, history);
 
         // History rules read the facts of the step, and the history before it.
-        let mut facts = self.state(Aspect::Plain, BEFORE);
+        let mut facts = self.state(Aspect::Plain, Version::Before);
         facts.retain(|predicate, _| !self.local.contains(predicate));
         facts.extend(&self.step.facts);
         for &predicate in history {
             let recorded = self.encoding.history_after(predicate, &self.actor, &facts);
             insert_copy(&mut after, predicate, recorded);
         }
-        self.add_observers(AFTER, &after, history);
+        self.add_observers(Version::After, &after, history);
 
-        self.add_observers(START, &start, history);
+        self.add_observers(Version::Start, &start, history);
         self.snapshot = before;
     }
 
@@ -73,7 +74,7 @@ impl SymbolicSystem {
         let just_started = self.arbitrary_versions(self.encoding.program.node);
         let mut snapshots = Versions::<EncodedFacts>::default();
         for predicate in &read & &self.local {
-            let mut copies = match self.read_at(predicate) {
+            let mut copies = match self.snapshot_step(predicate) {
                 SnapshotStep::Next => self.tables[&self.idle_table(predicate)],
                 // The location alone decides: a node that has just started shows its idle step.
                 SnapshotStep::During => self.idle_or_latest(predicate, just_started, 1),
@@ -106,7 +107,7 @@ impl SymbolicSystem {
         let row = encoding.row(predicate);
 
         let mut mixed = idle;
-        for version in [BEFORE, AFTER] {
+        for version in [Version::Before, Version::After] {
             let reads_idle = encoding.has(selector[version].as_ref(), &row[..key_width]);
             let from_idle = vec![encoding.has(idle[version].as_ref(), &row), reads_idle.clone()];
             let from_latest = vec![encoding.has(latest[version].as_ref(), &row), !reads_idle];

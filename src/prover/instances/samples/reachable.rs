@@ -5,6 +5,7 @@
 use super::{MAX_WORK, encode_fact};
 use crate::induction::cubes::{NumericFacts, NumericRow};
 use crate::instances::InstanceGenerator;
+use crate::instances::generate::ORIGINAL_SEED;
 use crate::instances::random_steps::{STEPS_PER_NODE, Scheduler};
 use crate::translate::rules::{AggregateKind, ClausalProgram, PredicateKind, TimeDomain};
 use dedalus::program::cube::Aspect;
@@ -86,7 +87,7 @@ fn instance_for_run(
     let is_enriched = seed % 2 == 1;
     let has_outsider = seed % 5 < 2;
 
-    let mut instance = generator.instance(if is_original { 0 } else { seed })?;
+    let mut instance = generator.instance(if is_original { ORIGINAL_SEED } else { seed })?;
     if is_enriched {
         instance = generator.enrich(&instance, has_outsider, random).unwrap_or(instance);
     }

@@ -3,12 +3,15 @@
 //! A step of a run may have any subset of the possible facts, so a group can have several results.
 //! If `bid(?x)` and `bid(?y)` are possible and differ, then `total(sum<B>) :- bid(B);` gives
 //! `total(?x)`, `total(?y)` and `total(?x + ?y)`. In [`Mode::OneStep`], it gives only the last.
+//!
+//! The *oracle* compares terms for a *case*, which is a set of values for the unknowns. If these
+//! values disagree on a question, asking it ends the evaluation, and the case is split in two.
 
-use super::{Binding, Mode, Site, SymbolicEvaluator, TermRow};
+use super::{Binding, Mode, Sink, Site, SymbolicEvaluator, TermRow};
 use crate::path_conditions::condition::ValueQuestion;
 use crate::path_conditions::oracle::SymbolicHalt;
 use crate::path_conditions::term::{SymbolicTerm, TermId};
-use dedalus::program::rule::{AggregateBehavior, AggregateFunction, BinaryOperator};
+use dedalus::program::rule::{AggregateFunction, BinaryOperator};
 use dedalus::program::{Aggregate, HeadTerm, Rule};
 use itertools::Itertools as _;
 use semantics::budget::Bound;
@@ -39,6 +42,7 @@ impl SymbolicEvaluator<'_, '_> {
         rule: &Rule,
         site: Site,
         bindings: &[Binding],
+        sink: &mut Sink<'_>,
     ) -> Result<(), SymbolicHalt> {
         for group in self.group_matches(rule, site, bindings)? {
             let mut results = Vec::new();
@@ -53,7 +57,7 @@ impl SymbolicEvaluator<'_, '_> {
             }
             for combination in results.into_iter().multi_cartesian_product() {
                 let row = head_row(rule, &group.key, &combination);
-                self.insert(group.destination, rule.head.relation, row)?;
+                self.emit(sink, group.destination, rule.head.relation, row)?;
             }
         }
         Ok(())
@@ -119,20 +123,17 @@ impl SymbolicEvaluator<'_, '_> {
         function: AggregateFunction,
         values: &[TermId],
     ) -> Result<Vec<TermId>, SymbolicHalt> {
+        use AggregateFunction::{Count, Max, Min, Sum};
         let size = values.len() as i64;
-        match (function.behavior(), self.mode) {
-            (AggregateBehavior::Count, Mode::OneStep) => Ok(vec![self.integer_term(size)]),
-            (AggregateBehavior::Count, Mode::AllRuns) => {
+        match (function, self.mode) {
+            (Count, Mode::OneStep) => Ok(vec![self.integer_term(size)]),
+            (Count, Mode::AllRuns) => {
                 Ok((1..=size).map(|count| self.integer_term(count)).collect())
             }
-            (AggregateBehavior::Best(direction), Mode::OneStep) => {
-                Ok(vec![self.extremum(direction, values)?])
-            }
-            (AggregateBehavior::Best(_), Mode::AllRuns) => self.possible_extrema(values),
-            (AggregateBehavior::Arithmetic, _) if function == AggregateFunction::Sum => {
-                self.possible_sums(values)
-            }
-            (AggregateBehavior::Arithmetic, _) => Err(SymbolicHalt::Stopped(Bound::Integer)),
+            (Min, Mode::OneStep) => Ok(vec![self.extremum(Ordering::Less, values)?]),
+            (Max, Mode::OneStep) => Ok(vec![self.extremum(Ordering::Greater, values)?]),
+            (Min | Max, Mode::AllRuns) => self.possible_extrema(values),
+            (Sum, _) => self.possible_sums(values),
         }
     }
 
@@ -140,14 +141,20 @@ impl SymbolicEvaluator<'_, '_> {
     fn extremum(&mut self, direction: Ordering, values: &[TermId]) -> Result<TermId, SymbolicHalt> {
         let mut best = values[0];
         for &value in &values[1..] {
-            let is_less = self.oracle.less(value, best)?;
-            let is_greater = self.oracle.less(best, value)?;
-            let is_better = if direction == Ordering::Less { is_less } else { is_greater };
-            if is_better {
+            if self.order(value, best)? == direction {
                 best = value;
             }
         }
         Ok(best)
+    }
+
+    /// Asks whether `left` is less than, greater than or equal to `right`.
+    fn order(&mut self, left: TermId, right: TermId) -> Result<Ordering, SymbolicHalt> {
+        Ok(match (self.oracle.less(left, right)?, self.oracle.less(right, left)?) {
+            (true, _) => Ordering::Less,
+            (_, true) => Ordering::Greater,
+            (false, false) => Ordering::Equal,
+        })
     }
 
     /// Returns the distinct values, because each is the minimum and the maximum of some subset.
@@ -159,7 +166,8 @@ impl SymbolicEvaluator<'_, '_> {
                 if self.oracle.equal(earlier, value)? {
                     is_new = false;
                 }
-                // We ignore the answer, but a run does not, so all valuations must agree on it.
+                // The result in a run depends on this order, so ask about it just to split the
+                // case.
                 self.oracle.less(earlier, value)?;
             }
             if is_new {

@@ -142,7 +142,8 @@ impl SymbolicEvaluator<'_, '_> {
     ) -> Result<bool, SymbolicHalt> {
         for atom in &rule.negative {
             let Some(columns) = self.negated_columns(atom, binding)? else { return Ok(false) };
-            // Runs ask these questions, so we must ask them even if we ignore the result.
+            // A run depends on which rows match, so the case must be split on that even if the
+            // result is ignored below.
             let has_match = self.any_row_matches(atom, &columns, site)?;
 
             // For `finally`, a snapshot contains no facts of a crashed node, not even those that

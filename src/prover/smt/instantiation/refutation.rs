@@ -58,13 +58,12 @@ impl Refutation {
     pub fn script(&self) -> String {
         let used: BTreeSet<usize> = self.instances.iter().map(|instance| instance.axiom).collect();
         let used_axioms = used.into_iter().map(|axiom| &self.axioms[axiom]);
-        let preamble = axiom_definitions(used_axioms, |declare| {
-            // The terms of the instances can contain functions that occur in none of the used
-            // axioms. Passing each function to `declare` adds its declaration to the preamble.
-            for &term in self.instances.iter().flat_map(|instance| &instance.terms) {
-                self.arena.visit_functions(term, declare);
-            }
-        });
+        // The terms of the instances can contain functions that occur in none of the used axioms.
+        let mut signature = Signature::default();
+        for &term in self.instances.iter().flat_map(|instance| &instance.terms) {
+            self.arena.visit_functions(term, &mut |function| signature.add_function(function));
+        }
+        let preamble = declare_and_define(signature, used_axioms);
 
         let mut abbreviations = Abbreviations::default();
         let mut assertions = String::new();
@@ -129,16 +128,16 @@ impl Abbreviations {
 }
 
 /// Returns SMT-LIB commands that declare the sorts and functions of some axioms, and define each
-/// axiom as a function of its variables. To have further functions declared, the caller lists them
-/// in `declare_more`, which is called once: `|declare| declare(&f)` adds the function `f`, and
-/// `|_| ()` adds none.
-pub fn axiom_definitions<'a>(
-    axioms: impl Iterator<Item = &'a Axiom>,
-    declare_more: impl FnOnce(&mut dyn FnMut(&FunctionSymbol)),
-) -> String {
-    let mut signature = Signature::default();
-    declare_more(&mut |function| signature.add_function(function));
+/// axiom as a function of its variables.
+pub fn axiom_definitions(axioms: &[Axiom]) -> String {
+    declare_and_define(Signature::default(), axioms.iter())
+}
 
+/// Like [`axiom_definitions`], but also declares what is in `signature`.
+fn declare_and_define<'a>(
+    mut signature: Signature,
+    axioms: impl Iterator<Item = &'a Axiom>,
+) -> String {
     let mut commands = String::new();
     for axiom in axioms {
         let variables = axiom.variables();

@@ -74,13 +74,13 @@ struct Origin {
     term: TermRef,
     /// For a tentative fact, the lazy instance that derives it, until that is selected.
     support: Option<TriggeredInstance>,
-    /// The least cost at which its causes were asked for, or `u32::MAX`.
-    asked_at_cost: u32,
+    /// The least cost at which its causes were asked for.
+    asked_at_cost: Option<u32>,
 }
 
 impl Origin {
     fn new(term: TermRef, support: Option<TriggeredInstance>) -> Self {
-        Origin { term, support, asked_at_cost: u32::MAX }
+        Origin { term, support, asked_at_cost: None }
     }
 }
 
@@ -185,7 +185,7 @@ impl<'r> InstantiationRound<'r> {
         {
             self.cost = *cheapest.key();
             let is_cut_off = self.cutoff.is_some_and(|cutoff| self.cost > cutoff);
-            if is_cut_off || self.cost > self.limits.max_cost {
+            if is_cut_off || self.limits.max_cost.is_some_and(|max_cost| self.cost > max_cost) {
                 break;
             }
             match cheapest.get_mut().pop_front() {
@@ -200,7 +200,8 @@ impl<'r> InstantiationRound<'r> {
 
     /// Whether [`Self::run`] has finished without selecting an instance or running out of work.
     pub fn is_saturated(&self) -> bool {
-        self.cutoff.is_none() && self.has_work_left()
+        let has_selected = self.cutoff.is_some();
+        !has_selected && self.has_work_left()
     }
 
     pub fn into_model(self) -> PartialModel {
@@ -407,11 +408,11 @@ impl InstantiationRound<'_> {
         let fact = &mut self.facts[index];
         let origin = &mut self.origins[index];
         let total_cost = self.cost + cost_of_asking(extra_cost);
-        if fact.value != TRUE || origin.asked_at_cost <= total_cost {
+        if fact.value != TRUE || origin.asked_at_cost.is_some_and(|earlier| earlier <= total_cost) {
             return;
         }
 
-        origin.asked_at_cost = total_cost;
+        origin.asked_at_cost = Some(total_cost);
         fact.is_asked = true;
         fact.effect = self.explaining;
         fact.is_root = self.cost == 0 && self.explaining.is_none() && extra_cost == 0;
@@ -454,10 +455,11 @@ impl InstantiationRound<'_> {
         if false_literals.len() > 1 && !self.limits.wants_exact_model() {
             return;
         }
-        let blockers: Option<Vec<_>> =
-            false_literals.iter().map(|&literal| self.as_negated_ask(literal)).collect();
-        if let Some(blockers) = blockers
-            && let Some(&(atom, extra_cost)) = blockers.first()
+        let all_are_negations =
+            false_literals.iter().all(|&literal| self.as_negated_ask(literal).is_some());
+        if all_are_negations
+            && let Some(&first) = false_literals.first()
+            && let Some((atom, extra_cost)) = self.as_negated_ask(first)
         {
             self.ask_for_causes(atom, binding, extra_cost + BLOCKER_COST);
         }

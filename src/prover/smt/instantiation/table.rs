@@ -19,8 +19,8 @@ pub struct AxiomInstance {
     pub terms: Box<[TermRef]>,
     pub formula: TermRef,
     pub is_selected: bool,
-    /// The number of the latest round in which a trigger has scheduled it, or 0.
-    pub scheduled_in: u32,
+    /// The number of the latest round in which a trigger has scheduled it.
+    pub scheduled_in: Option<u32>,
 }
 
 /// Identifies the pattern `axioms[axiom].multi_patterns[multi_pattern][position]`.
@@ -97,7 +97,7 @@ impl InstanceTable {
             terms: terms.into(),
             formula,
             is_selected: false,
-            scheduled_in: 0,
+            scheduled_in: None,
         });
         self.indices.insert(key, index);
         index

@@ -154,8 +154,8 @@ impl InstantiationRound<'_> {
         }
 
         let instance = self.table.instantiate(axiom, &terms);
-        if self.table.instances[instance].scheduled_in != self.number {
-            self.table.instances[instance].scheduled_in = self.number;
+        if self.table.instances[instance].scheduled_in != Some(self.number) {
+            self.table.instances[instance].scheduled_in = Some(self.number);
             let triggered = TriggeredInstance { instance, matched: matched.into() };
             self.schedule(cost, Action::TryInstance(triggered));
         }
