@@ -283,7 +283,7 @@ impl<'s> SymbolicRun<'s> {
                     body.conjuncts.push(self.holds_in_body(atom, time).asked(cost).negated());
                 }
                 ClauseLiteral::Test(formula) => body.conjuncts.push(formula.clone()),
-                ClauseLiteral::Match(formula, pattern) => {
+                ClauseLiteral::Match { formula, pattern } => {
                     body.conjuncts.push(formula.clone());
                     body.triggers.push(Trigger::Present(pattern.clone()));
                 }

@@ -57,7 +57,8 @@ pub fn asynchronous_trace(program: &Program, run: &RecordedRun<'_>) -> String {
         let steps_per_pass = cycle.iter().filter(|step| step.node == record.node).count();
         states.push(replay.advance(record, record.step + steps_per_pass as u64));
     }
-    if states[first_pass_end].variables == states[states.len() - 1].variables {
+    let second_pass_end = states.len() - 1;
+    if states[first_pass_end].variables == states[second_pass_end].variables {
         return to_json(&run.title, states, Some(first_pass_end + 1));
     }
 

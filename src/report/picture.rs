@@ -82,10 +82,11 @@ fn draw_run(program: &Program, recorded: &RecordedRounds<'_>, width: usize) -> V
             if message.lost {
                 text.push_str(" LOST");
             }
-            let mut prefix = format!("{margin}{}", draw_arrow(message, names.len(), lane_width));
-            for line in wrap(&text, message_width) {
+            let arrow = draw_arrow(message, names.len(), lane_width);
+            for (index, line) in wrap(&text, message_width).iter().enumerate() {
+                let prefix =
+                    if index == 0 { format!("{margin}{arrow}") } else { " ".repeat(diagram_width) };
                 lines.push(format!("{prefix}{line}"));
-                prefix = " ".repeat(diagram_width);
             }
         }
 

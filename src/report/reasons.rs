@@ -79,9 +79,9 @@ pub fn nothing_derives(program: &Program, pattern: &FactPattern) -> &'static str
     if program.is_history(pattern.relation) {
         return ": no step has recorded it so far";
     }
-    // The field `builtin` marks only `node`, which leaves `restarted` and `crashed`.
-    let is_fault =
-        program.is_built_in(pattern.relation) && !program.relation(pattern.relation).builtin;
+    // The built-in relations other than `node` are `restarted` and `crashed`.
+    let is_node_relation = || program.relation(pattern.relation).builtin;
+    let is_fault = program.is_built_in(pattern.relation) && !is_node_relation();
     if is_fault {
         return ": no such fault has happened";
     }

@@ -47,9 +47,10 @@ impl RecordedRounds<'_> {
                 let mut row = self.row(program, node, round, &previous_labels);
 
                 // Links point to the first row of a round, so even an idle round needs one.
-                let is_needed = labels.is_empty() && program.node_ids().last() == Some(node);
+                let is_last_node = program.node_ids().last() == Some(node);
+                let is_only_row = is_last_node && labels.is_empty();
                 let is_idle = row.senders.is_empty() && row.effects.is_empty();
-                if is_idle && !is_needed {
+                if is_idle && !is_only_row {
                     continue;
                 }
 
@@ -173,7 +174,7 @@ impl RecordedRounds<'_> {
         effects
     }
 
-    /// Formats the facts that a node has in `round`, but not in the round `baseline`.
+    /// Formats the facts that a node has in `round`, but not in the round `baseline`, if any.
     fn difference(
         &self,
         program: &Program,
@@ -188,9 +189,9 @@ impl RecordedRounds<'_> {
         for fact in rounds[round].derived.iter().filter(|fact| fact.values[0] == location) {
             let is_hidden = program.relation(fact.relation).kind == RelationKind::Static
                 || program.helpers.contains(&fact.relation);
-            let is_shared =
+            let is_in_baseline =
                 baseline.is_some_and(|baseline| rounds[baseline].derived.contains(fact));
-            if !is_hidden && !is_shared && !self.is_only_received(program, node, round, fact) {
+            if !is_hidden && !is_in_baseline && !self.is_only_received(program, node, round, fact) {
                 texts.push(program.show_global_fact(fact));
             }
         }
@@ -201,7 +202,7 @@ impl RecordedRounds<'_> {
     /// it after "gets", so it is not worth listing as gained and then dropped.
     fn is_only_received(&self, program: &Program, node: NodeId, round: usize, fact: &Fact) -> bool {
         let rules = program.rules.iter().chain(&program.synchronous);
-        let is_only_sent = rules
+        let has_only_async_rules = rules
             .filter(|rule| rule.head.relation == fact.relation)
             .all(|rule| rule.kind == RuleKind::Async);
 
@@ -209,6 +210,6 @@ impl RecordedRounds<'_> {
         let carries_fact = |message: &RoundMessage| {
             message.fact.relation == fact.relation && *message.fact.values == fact.values[1..]
         };
-        is_only_sent && self.received(node, round).into_iter().any(carries_fact)
+        has_only_async_rules && self.received(node, round).into_iter().any(carries_fact)
     }
 }

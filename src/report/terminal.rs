@@ -50,7 +50,8 @@ pub fn print(document: &Document<'_>, style: Style, verbose: bool) -> String {
 
     if !document.statistics.is_empty() {
         let last_part = parts.iter().rfind(|part| writer.is_visible(part));
-        if last_part.is_none_or(|part| part.name != NEXT) {
+        let follows_commands = last_part.is_some_and(|part| part.name == NEXT);
+        if !follows_commands {
             writer.write_line("");
         }
         writer.write_line(&style.paint(Tone::Faint, &document.statistics));
@@ -67,12 +68,10 @@ pub fn parts(parts: &[DocumentPart<'_>], style: Style, verbose: bool) -> String 
 
 /// Returns the trace that makes up the first part, unless it is a single run with its own title.
 fn leading_trace<'d>(document: &'d Document<'_>) -> Option<&'d TraceSubject<'d>> {
-    match &document.parts.first()?.blocks[..] {
-        [Block::Trace(subject)] if subject.runs.len() == 2 || subject.runs[0].title.is_empty() => {
-            Some(subject)
-        }
-        _ => None,
-    }
+    let [Block::Trace(subject)] = &document.parts.first()?.blocks[..] else { return None };
+    let is_pair = subject.runs.len() == 2;
+    let has_own_title = !is_pair && !subject.runs[0].title.is_empty();
+    if has_own_title { None } else { Some(subject) }
 }
 
 struct Writer {

@@ -13,6 +13,7 @@ pub mod svg;
 use crate::style::{Style, Tone};
 use crate::wrap::{pad, width_of};
 use lists::{wrap_item, wrap_list};
+use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use witness::trace::{RuleQuote, StepEffectKind, Trace, TraceReason, TraceRow};
 
@@ -163,8 +164,9 @@ impl Layout {
         let line_count = |layout: &Layout| -> usize {
             rows().take(SAMPLE_ROWS).map(|row| layout.row_lines(trace, row).len()).sum()
         };
-        // `min_by_key` returns the first minimum, so the widest candidate must come first.
-        candidates.rev().min_by_key(line_count).unwrap_or(narrowest)
+        candidates
+            .min_by_key(|layout| (line_count(layout), Reverse(layout.trigger_width)))
+            .unwrap_or(narrowest)
     }
 
     fn row_lines(self, trace: &Trace, row: &TraceRow) -> Vec<String> {

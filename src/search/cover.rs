@@ -128,6 +128,9 @@ pub struct ParentLink {
     pub successor: u32,
 }
 
+/// The [`MonotoneSystem::priority`] of the queue that is served first.
+const FIRST_PRIORITY: u32 = 0;
+
 /// The number of states that a thread expands at a time.
 const CHUNK_SIZE: usize = 1 << 5;
 
@@ -222,7 +225,7 @@ impl ExpansionBuffer {
 struct Candidates {
     words: Vec<u32>,
     digests: Vec<StateDigest>,
-    arrivals: Vec<ParentLink>,
+    parent_links: Vec<ParentLink>,
     /// For the index of each accelerated candidate, the ancestors at which its loops start.
     loops: BTreeMap<usize, Vec<u32>>,
     /// How many candidates were offered already.
@@ -231,20 +234,20 @@ struct Candidates {
 
 impl Candidates {
     fn len(&self) -> usize {
-        self.arrivals.len()
+        self.parent_links.len()
     }
 
     fn add_successors(&mut self, parent: u32, buffer: &ExpansionBuffer) {
         self.words.extend_from_slice(&buffer.expansion.successors);
         self.digests.extend_from_slice(&buffer.digests);
         let successors = 0..number(buffer.digests.len());
-        self.arrivals.extend(successors.map(|successor| ParentLink { parent, successor }));
+        self.parent_links.extend(successors.map(|successor| ParentLink { parent, successor }));
     }
 
     fn clear(&mut self) {
         self.words.clear();
         self.digests.clear();
-        self.arrivals.clear();
+        self.parent_links.clear();
         self.loops.clear();
         self.offered = 0;
     }
@@ -258,9 +261,16 @@ struct PossibleLoop {
     ancestors: Vec<u32>,
 }
 
+/// A candidate that is to be joined with a stored state.
+struct PendingJoin {
+    /// An index into the [`Candidates`].
+    candidate: usize,
+    partner: StateAddress,
+}
+
 #[derive(Debug, Serialize, Deserialize)]
 struct StoredState {
-    arrival: ParentLink,
+    parent_link: ParentLink,
     address: StateAddress,
 }
 
@@ -306,10 +316,15 @@ impl CoverSearch {
         cover
     }
 
-    fn add_candidate(&mut self, system: &dyn MonotoneSystem, state: &[u32], arrival: ParentLink) {
+    fn add_candidate(
+        &mut self,
+        system: &dyn MonotoneSystem,
+        state: &[u32],
+        parent_link: ParentLink,
+    ) {
         self.candidates.words.extend_from_slice(state);
         self.candidates.digests.push(self.order.learn(system, state));
-        self.candidates.arrivals.push(arrival);
+        self.candidates.parent_links.push(parent_link);
     }
 
     fn candidate_words(&self, index: usize) -> &[u32] {
@@ -329,7 +344,7 @@ impl CoverSearch {
     /// no effect on accelerated states, which are expanded only once.
     pub fn expand_again(&mut self, states: &[u32]) {
         for &state in states {
-            self.enqueue(state, 0);
+            self.enqueue(state, FIRST_PRIORITY);
         }
     }
 
@@ -346,7 +361,7 @@ impl CoverSearch {
     /// Whether no candidates are pending. This is false before the initial state is stored, and
     /// after a limit has kept the successors of a round from being stored.
     pub fn is_between_rounds(&self) -> bool {
-        self.candidates.arrivals.is_empty()
+        self.candidates.parent_links.is_empty()
     }
 
     /// Whether each reachable state is covered by an expanded one.
@@ -356,7 +371,7 @@ impl CoverSearch {
 
     /// How the search has reached a state other than the initial state 0.
     pub fn arrival(&self, state: u32) -> ParentLink {
-        self.states[state as usize].arrival
+        self.states[state as usize].parent_link
     }
 
     /// Iterates over a state and its ancestors, back to the initial state.
@@ -537,20 +552,24 @@ impl CoverSearch {
         let uncovered = store.offer(&self.order, &offer, budget)?;
         self.candidates.offered += offer.digests.len();
 
-        let mut joinable = Vec::new();
+        let mut joins = Vec::new();
         let mut possible_loops = Vec::new();
         for AcceptedState { index, is_joinable, address, class_start } in uncovered {
             let candidate = offer_start + index as usize;
             if is_joinable {
-                joinable.push((candidate, address));
+                joins.push(PendingJoin { candidate, partner: address });
                 continue;
             }
 
             let state = number(self.states());
-            self.states.push(StoredState { arrival: self.candidates.arrivals[candidate], address });
+            self.states.push(StoredState {
+                parent_link: self.candidates.parent_links[candidate],
+                address,
+            });
             self.enqueue(state, system.priority(self.candidate_words(candidate)));
 
             if let Some(loops) = self.candidates.loops.remove(&candidate) {
+                // The candidate is the result of an acceleration.
                 self.loops.insert(state, loops);
                 self.urgent.push(state);
             } else {
@@ -561,8 +580,8 @@ impl CoverSearch {
             }
         }
 
-        if !joinable.is_empty() {
-            self.join(system, store, &joinable)?;
+        if !joins.is_empty() {
+            self.join(system, store, &joins)?;
         }
         if !possible_loops.is_empty() {
             self.accelerate(system, store, &possible_loops)?;
@@ -600,21 +619,21 @@ impl CoverSearch {
             .collect()
     }
 
-    /// For each pair of a candidate and a stored state, adds their join as a further candidate.
+    /// Computes the joins, and adds them as further candidates.
     fn join(
         &mut self,
         system: &mut dyn MonotoneSystem,
         store: &mut dyn StateStore,
-        pairs: &[(usize, StateAddress)],
+        joins: &[PendingJoin],
     ) -> Result<(), Bound> {
-        let addresses: Vec<StateAddress> = pairs.iter().map(|&(_, address)| address).collect();
+        let addresses: Vec<StateAddress> = joins.iter().map(|join| join.partner).collect();
         let fetched = store.fetch(&self.order, &addresses)?;
         let partners = fetched.words.chunks_exact(self.order.width());
 
-        for (&(candidate, _), partner) in pairs.iter().zip(partners) {
+        for (&PendingJoin { candidate, .. }, partner) in joins.iter().zip(partners) {
             let mut state = self.candidate_words(candidate).to_vec();
             system.join(partner, &mut state);
-            self.add_candidate(system, &state, self.candidates.arrivals[candidate]);
+            self.add_candidate(system, &state, self.candidates.parent_links[candidate]);
         }
         Ok(())
     }
@@ -649,8 +668,9 @@ impl CoverSearch {
             }
 
             if !loop_starts.is_empty() {
-                self.candidates.loops.insert(self.candidates.len(), loop_starts);
-                self.add_candidate(system, &state, self.candidates.arrivals[*candidate]);
+                let new_candidate = self.candidates.len();
+                self.candidates.loops.insert(new_candidate, loop_starts);
+                self.add_candidate(system, &state, self.candidates.parent_links[*candidate]);
             }
         }
         Ok(())

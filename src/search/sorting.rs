@@ -42,28 +42,39 @@ const SHORT: usize = 12;
 impl<T> SharedSort<T> for [T] {
     fn shared_sort_by(&mut self, mut compare: impl FnMut(&T, &T) -> Ordering) {
         if self.len() <= SHORT {
-            for end in 1..self.len() {
-                let mut at = end;
-                while at > 0 && compare(&self[at - 1], &self[at]).is_gt() {
-                    self.swap(at - 1, at);
-                    at -= 1;
-                }
-            }
-            return;
+            insertion_sort(self, compare);
+        } else {
+            let sources =
+                sorted_indices(self.len(), &mut |one, other| compare(&self[one], &self[other]));
+            permute(self, sources);
         }
-        let mut sources =
-            sorted_indices(self.len(), &mut |one, other| compare(&self[one], &self[other]));
-        // Each cycle of the permutation is rotated into place. A position that is its own source is
-        // done.
-        for start in 0..self.len() {
-            let mut at = start;
-            while sources[at] != start {
-                let source = std::mem::replace(&mut sources[at], at);
-                self.swap(at, source);
-                at = source;
-            }
+    }
+}
+
+#[inline]
+fn insertion_sort<T>(items: &mut [T], mut compare: impl FnMut(&T, &T) -> Ordering) {
+    for end in 1..items.len() {
+        let mut at = end;
+        while at > 0 && compare(&items[at - 1], &items[at]).is_gt() {
+            items.swap(at - 1, at);
+            at -= 1;
+        }
+    }
+}
+
+/// Moves the item at position `sources[i]` to position `i`, for each `i`.
+fn permute<T>(items: &mut [T], mut sources: Vec<usize>) {
+    // Each cycle of the permutation is rotated into place. A position that is its own source is
+    // done.
+    for start in 0..items.len() {
+        let mut at = start;
+        while sources[at] != start {
+            let source = sources[at];
+            items.swap(at, source);
             sources[at] = at;
+            at = source;
         }
+        sources[at] = at;
     }
 }
 

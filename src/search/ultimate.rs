@@ -127,30 +127,42 @@ impl UltimateModels {
             return Ok(());
         }
 
-        let mut seen = FxHashSet::default();
-        let mut worklist = vec![(component, outputs)];
-        // Only the first entry of the worklist is the maximal component. The later ones are its
-        // parts.
-        let mut is_maximal = true;
-        while let Some((component, outputs)) = worklist.pop() {
-            for &fact in &outputs.sometimes {
-                if !is_maximal && self.len() >= max_models {
+        let mut parts = PartWorklist::default();
+        for &fact in &outputs.sometimes {
+            self.add_parts_keeping(region, &component, fact, &mut parts)?;
+        }
+        drop(component);
+
+        while let Some((part, part_outputs)) = parts.pending.pop() {
+            for &fact in &part_outputs.sometimes {
+                if self.len() >= max_models {
                     self.complete = false;
                     return Ok(());
                 }
-
-                for part in fair_parts_keeping(region, &component, fact)? {
-                    if !seen.insert(edge_keys(&part)) {
-                        continue;
-                    }
-                    let part_outputs = component_outputs(region, &part);
-                    self.add(region, &part_outputs.model, part.states[0]);
-                    if !part_outputs.sometimes.is_empty() {
-                        worklist.push((part, part_outputs));
-                    }
-                }
+                self.add_parts_keeping(region, &part, fact, &mut parts)?;
             }
-            is_maximal = false;
+        }
+        Ok(())
+    }
+
+    /// Restricts `component` to the transitions that keep `fact`. Adds the models of the new fair
+    /// parts, and queues the parts that can be restricted further.
+    fn add_parts_keeping(
+        &mut self,
+        region: &mut GraphRegion<'_>,
+        component: &GraphComponent,
+        fact: OutputNumber,
+        parts: &mut PartWorklist,
+    ) -> Result<(), TransitionError> {
+        for part in fair_parts_keeping(region, component, fact)? {
+            if !parts.seen.insert(edge_keys(&part)) {
+                continue;
+            }
+            let outputs = component_outputs(region, &part);
+            self.add(region, &outputs.model, part.states[0]);
+            if !outputs.sometimes.is_empty() {
+                parts.pending.push((part, outputs));
+            }
         }
         Ok(())
     }
@@ -229,6 +241,14 @@ impl UltimateModels {
         let second = (0..self.len()).filter(|&model| model != first).min_by_key(key)?;
         Some((first, second))
     }
+}
+
+/// The parts of one maximal fair component that were found so far.
+#[derive(Default)]
+struct PartWorklist {
+    seen: FxHashSet<Vec<EdgeKey>>,
+    /// The parts that have yet to be restricted further.
+    pending: Vec<(GraphComponent, ComponentOutputs)>,
 }
 
 /// The output facts that hold in the steps of a component.

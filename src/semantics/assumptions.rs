@@ -33,15 +33,17 @@ pub fn first_breach(program: &Program) -> Option<(Span, Breach)> {
         return None;
     }
 
-    let mut undefined = None;
+    let mut first_undefined = None;
     for (premise, span) in &program.premises.assumptions {
         match why_false(program, premise) {
             Ok(None) => {}
             Ok(Some(why)) => return Some((*span, Breach::False(why))),
-            Err(error) => undefined = undefined.or(Some((*span, Breach::Undefined(error)))),
+            Err(error) => {
+                first_undefined.get_or_insert((*span, Breach::Undefined(error)));
+            }
         }
     }
-    undefined
+    first_undefined
 }
 
 /// Names the facts that break an assumption, or returns `None` if it holds.
@@ -66,9 +68,9 @@ pub fn breach_diagnostic(program: &Program) -> Option<Diagnostic> {
         Breach::Undefined(_) => "it cannot be evaluated",
     };
     let message = format!("the instance violates an assumption: {why}");
-    let finding =
+    let error =
         Diagnostic::at(codes::ASSUMPTION_BROKEN, span, message, "not true of this instance");
-    Some(finding.help("change the facts, or the assumption"))
+    Some(error.help("change the facts, or the assumption"))
 }
 
 /// Returns the program that has only this observer rule, and the rules of the static relations on

@@ -15,10 +15,17 @@ struct MessageCopy {
     from: NodeId,
     to: NodeId,
     connection: u32,
-    /// Its place in the order of the channel: twice the local step in which it was sent. A
-    /// duplicate has one more, so that it is behind its original and ahead of later messages.
-    position: u64,
+    position: Position,
     fact: Fact,
+}
+
+/// A place in the order of a channel. A duplicate is behind its original, and ahead of the messages
+/// of later steps.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct Position {
+    /// The local step of the sender.
+    step: u64,
+    is_duplicate: bool,
 }
 
 impl MessageCopy {
@@ -52,7 +59,8 @@ pub struct Channels {
 pub type ChannelContents = BTreeMap<Channel, Vec<BTreeSet<Fact>>>;
 
 impl Channels {
-    /// Adds copies of a message that `from` sends in a local step.
+    /// Adds copies of a message that `from` sends in a local step: one, or two if a fault
+    /// duplicates it.
     pub fn send(
         &mut self,
         from: NodeId,
@@ -66,7 +74,7 @@ impl Channels {
                 from,
                 to: message.node,
                 connection,
-                position: 2 * step + copy,
+                position: Position { step, is_duplicate: copy > 0 },
                 fact: message.fact.clone(),
             });
         }
@@ -138,8 +146,8 @@ impl Channels {
         let mut indices = Vec::new();
         let mut senders = BTreeSet::new();
         for (index, copy) in self.copies.iter().enumerate() {
-            let has_sender = delivery.from.is_none_or(|from| copy.from == from);
-            if !is_taken[index] && has_sender && copy.to == node && copy.fact == delivery.fact {
+            let matches_sender = delivery.from.is_none_or(|from| copy.from == from);
+            if !is_taken[index] && matches_sender && copy.to == node && copy.fact == delivery.fact {
                 indices.push(index);
                 senders.insert(copy.from);
             }
@@ -160,7 +168,7 @@ impl Channels {
 
     /// Returns the messages in flight by channel.
     pub fn contents(&self) -> ChannelContents {
-        let mut by_step: BTreeMap<Channel, BTreeMap<u64, BTreeSet<Fact>>> = BTreeMap::new();
+        let mut by_step: BTreeMap<Channel, BTreeMap<Position, BTreeSet<Fact>>> = BTreeMap::new();
         for copy in &self.copies {
             let channel = by_step.entry(copy.channel()).or_default();
             channel.entry(copy.position).or_default().insert(copy.fact.clone());

@@ -103,9 +103,9 @@ impl LoggedStep {
         &self,
         record: &StepRecord,
         program: &Program,
-        options: LogGuarantees,
+        guarantees: LogGuarantees,
     ) -> BTreeSet<LocatedFact> {
-        if !options.has_sends || self.is_only_ending() {
+        if !guarantees.has_sends || self.is_only_ending() {
             return BTreeSet::new();
         }
         let others = record.sent.difference(&self.sent);
@@ -117,9 +117,9 @@ impl LoggedStep {
         &self,
         record: &StepRecord,
         program: &Program,
-        options: LogGuarantees,
+        guarantees: LogGuarantees,
     ) -> bool {
-        if self.node != record.node || !self.matches_deliveries(record, program, options) {
+        if self.node != record.node || !self.matches_deliveries(record, program, guarantees) {
             return false;
         }
 
@@ -136,7 +136,7 @@ impl LoggedStep {
             && has_ending
             && self.holds.is_subset(&record.derived)
             && self.unsent(record).is_empty()
-            && self.unlogged(record, program, options).is_empty()
+            && self.unlogged(record, program, guarantees).is_empty()
     }
 
     /// Whether the step receives the logged messages, and besides them only timers that the log may
@@ -145,15 +145,18 @@ impl LoggedStep {
         &self,
         record: &StepRecord,
         program: &Program,
-        options: LogGuarantees,
+        guarantees: LogGuarantees,
     ) -> bool {
         let logged = self.received.as_deref().unwrap_or_default();
         let is_unlogged_timer =
             |fact: &Fact| program.is_timer(fact.relation) && !logged.contains(fact);
-        if options.has_timers
+        if guarantees.has_timers
             && record.delivered.iter().any(|delivery| is_unlogged_timer(&delivery.fact))
         {
             return false;
+        }
+        if self.received.is_none() {
+            return true;
         }
 
         let copies = record
@@ -161,6 +164,6 @@ impl LoggedStep {
             .iter()
             .filter(|delivery| !is_unlogged_timer(&delivery.fact))
             .flat_map(|delivery| std::iter::repeat_n(&delivery.fact, delivery.copies as usize));
-        self.received.is_none() || copies.eq(logged)
+        copies.eq(logged)
     }
 }

@@ -256,7 +256,8 @@ fn fair_cycle(
     }
     let needs_same_messages =
         kind == LoopKind::Waiting || steps.iter().any(|step| fires_timely_timer(program, step));
-    if needs_same_messages && (start.buffer != end.buffer || start.channels != end.channels) {
+    let messages_differ = || start.buffer != end.buffer || start.channels != end.channels;
+    if needs_same_messages && messages_differ() {
         return Err(LassoError::Changes("the messages in flight, on which `timely` depends"));
     }
 
@@ -335,7 +336,7 @@ struct Boundary {
     timers: Vec<BTreeSet<Fact>>,
     buffer: Buffer,
     channels: ChannelContents,
-    inputs: Vec<u32>,
+    inputs_taken: Vec<u32>,
 }
 
 impl Boundary {
@@ -346,7 +347,7 @@ impl Boundary {
             timers: nodes().map(|node| simulation.timers(node)).collect(),
             buffer: simulation.buffer().clone(),
             channels: simulation.channels(),
-            inputs: simulation.inputs_taken().to_vec(),
+            inputs_taken: simulation.inputs_taken().to_vec(),
         }
     }
 }
@@ -372,7 +373,7 @@ fn check_repetition(
     if start.timers != end.timers {
         return Err(LassoError::Changes("which timers are set"));
     }
-    if start.inputs != end.inputs {
+    if start.inputs_taken != end.inputs_taken {
         return Err(LassoError::Changes("how often a `may` rule can still be applied"));
     }
 
@@ -488,10 +489,12 @@ fn check_channels_repeat(
 /// greatest value that is below its value in every step, if its type has such values (lattices §3).
 fn always_derived(program: &Program, node: NodeId, records: &[StepRecord]) -> Vec<LocatedFact> {
     let mut steps = steps_of(records, node);
-    let first = steps.next().map(|record| record.derived.clone()).unwrap_or_default();
-    let common = steps.fold(first, |common, record| {
-        common.into_iter().filter_map(|fact| still_true(program, fact, &record.derived)).collect()
-    });
+    let Some(first) = steps.next() else { return Vec::new() };
+    let mut common = first.derived.clone();
+    for record in steps {
+        let facts = common.into_iter();
+        common = facts.filter_map(|fact| still_true(program, fact, &record.derived)).collect();
+    }
     common.into_iter().map(|fact| LocatedFact { node, fact }).collect()
 }
 

@@ -184,12 +184,12 @@ struct Given {
 struct Past {
     history: BTreeSet<Fact>,
     /// How often each `may` rule was applied. Rules without a limit are not counted.
-    inputs: Vec<u32>,
+    inputs_taken: Vec<u32>,
 }
 
 impl Past {
     fn new(program: &Program) -> Past {
-        Past { history: BTreeSet::new(), inputs: vec![0; program.environment.inputs.len()] }
+        Past { history: BTreeSet::new(), inputs_taken: vec![0; program.environment.inputs.len()] }
     }
 }
 
@@ -274,7 +274,7 @@ impl<'p> Simulation<'p> {
         }
     }
 
-    /// Like [`Simulation::new`], but saves the outcome of each local step. This is useful for a
+    /// Like [`Simulation::new`], but saves the result of each local step. This is useful for a
     /// program that runs many times.
     pub fn memoizing(program: &'p Program, budget: &Budget) -> Self {
         Simulation { memo: Some(BTreeMap::new()), ..Self::new(program, budget) }
@@ -308,12 +308,12 @@ impl<'p> Simulation<'p> {
         }
         let Some(memo) = &mut self.memo else { return self.evaluator.step(node, &input) };
         let key = (node, input);
-        if let Some(outcome) = memo.get(&key) {
-            return Ok(outcome.clone());
+        if let Some(result) = memo.get(&key) {
+            return Ok(result.clone());
         }
-        let outcome = self.evaluator.step(node, &key.1)?;
-        memo.insert(key, outcome.clone());
-        Ok(outcome)
+        let result = self.evaluator.step(node, &key.1)?;
+        memo.insert(key, result.clone());
+        Ok(result)
     }
 
     /// Takes one step. If a message is listed several times, the numbers of copies are added.
@@ -334,11 +334,11 @@ impl<'p> Simulation<'p> {
         input.extend(step.input.clone());
         let StepResult { derived, next, sent } =
             self.evaluate_step(step.node, input).map_err(StepError::Eval)?;
-        let sent = AsyncEffects::new(self.program, step.node, sent).map_err(StepError::Eval)?;
+        let effects = AsyncEffects::new(self.program, step.node, sent).map_err(StepError::Eval)?;
         let history = self.history_after(step, &derived).map_err(StepError::Observe)?;
 
         // Nothing can fail any more, so the state may now change.
-        let mut record = self.commit(step, arrivals, derived, next, sent);
+        let mut record = self.commit(step, arrivals, derived, next, effects);
         if let Some(history) = history {
             record.recorded = history.difference(self.history()).cloned().collect();
             self.past.history = history;
@@ -354,13 +354,13 @@ impl<'p> Simulation<'p> {
     pub fn deliver_with(
         &mut self,
         step: &ScheduledStep,
-        outcome: StepResult,
+        result: StepResult,
     ) -> Result<StepRecord, StepError> {
         self.check_can_step(step)?;
         let arrivals = self.arrivals(step)?;
-        let sent =
-            AsyncEffects::new(self.program, step.node, outcome.sent).map_err(StepError::Eval)?;
-        Ok(self.commit(step, arrivals, outcome.derived, outcome.next, sent))
+        let effects =
+            AsyncEffects::new(self.program, step.node, result.sent).map_err(StepError::Eval)?;
+        Ok(self.commit(step, arrivals, result.derived, result.next, effects))
     }
 
     /// Checks that the network can deliver the messages of a step.
@@ -392,7 +392,7 @@ impl<'p> Simulation<'p> {
         arrivals: Arrivals,
         derived: BTreeSet<Fact>,
         next: BTreeSet<Fact>,
-        sent: AsyncEffects,
+        effects: AsyncEffects,
     ) -> StepRecord {
         let node = step.node;
         self.channels = arrivals.channels_after;
@@ -414,9 +414,10 @@ impl<'p> Simulation<'p> {
 
         // A new timer counts as a message of the node to itself.
         let waiting = self.timers(node);
-        let timers = sent.timers_after(self.program, &waiting, restarts);
-        let cancelled = waiting.iter().chain(&sent.timers).filter(|timer| !timers.contains(timer));
-        let mut messages = sent.messages;
+        let timers = effects.timers_after(self.program, &waiting, restarts);
+        let cancelled =
+            waiting.iter().chain(&effects.timers).filter(|timer| !timers.contains(timer));
+        let mut messages = effects.messages;
         for timer in timers.difference(&waiting) {
             messages.insert(LocatedFact { node, fact: timer.clone() });
         }
@@ -486,7 +487,7 @@ impl<'p> Simulation<'p> {
             && let Some(rule) = self.program.input_rule(offer.relation)
             && self.program.environment.inputs[rule].limit.is_some()
         {
-            self.past.inputs[rule] += 1;
+            self.past.inputs_taken[rule] += 1;
         }
     }
 
@@ -663,10 +664,10 @@ impl<'p> Simulation<'p> {
     }
 
     /// Returns to a saved state of this simulation.
-    pub fn rewind(&mut self, moment: SavedState) {
-        self.nodes = moment.nodes;
-        self.buffer = moment.buffer;
-        self.channels = moment.channels;
-        self.past = moment.past;
+    pub fn rewind(&mut self, saved: SavedState) {
+        self.nodes = saved.nodes;
+        self.buffer = saved.buffer;
+        self.channels = saved.channels;
+        self.past = saved.past;
     }
 }

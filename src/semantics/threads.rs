@@ -73,9 +73,11 @@ impl Threads {
     /// Calls `work` once on each thread that could be started, with the number of the thread. The
     /// caller has number 0.
     fn broadcast(&self, work: &(dyn Fn(usize) + Sync)) {
+        if self.count() == 1 {
+            return work(0);
+        }
         let start = || rayon::ThreadPoolBuilder::new().num_threads(self.count() - 1).build().ok();
-        let pool = if self.count() > 1 { self.pool.get_or_init(start).as_ref() } else { None };
-        let Some(pool) = pool else { return work(0) };
+        let Some(pool) = self.pool.get_or_init(start) else { return work(0) };
         pool.in_place_scope(|scope| {
             scope.spawn_broadcast(|_, thread| work(thread.index() + 1));
             work(0);

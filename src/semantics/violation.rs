@@ -60,9 +60,15 @@ pub fn failing_step_in(
         Err(step) if matches!(step.why, StepError::Eval(_) | StepError::Observe(_)) => Some(step),
         Err(_) => None,
         Ok(records) => {
-            program.properties.iter().filter(|property| program.is_global(property)).find_map(
-                |property| observed(simulation, property, records.last(), records.len()).err(),
-            )
+            for property in program.properties.iter().filter(|property| program.is_global(property))
+            {
+                if let Err(step) =
+                    facts_in_snapshot(simulation, property, records.last(), records.len())
+                {
+                    return Some(step);
+                }
+            }
+            None
         }
     }
 }
@@ -130,7 +136,7 @@ fn is_violated_now(
     steps: usize,
 ) -> Result<bool, ImpossibleStep> {
     if simulation.program().is_global(property) {
-        let facts = observed(simulation, property, last, steps)?;
+        let facts = facts_in_snapshot(simulation, property, last, steps)?;
         return Ok(facts.is_some_and(|facts| !facts.is_empty()));
     }
     Ok(last.is_some_and(|last| last.derived.iter().any(|fact| fact.relation == property.relation)))
@@ -153,7 +159,7 @@ pub fn check_violation_in(
     let program = simulation.program();
     let records = take_steps(simulation, schedule.stem.iter(), 0)?;
     let facts: Vec<String> = if program.relation(property.relation).observer {
-        observed(simulation, property, records.last(), records.len())?.unwrap_or_default()
+        facts_in_snapshot(simulation, property, records.last(), records.len())?.unwrap_or_default()
     } else if let Some(last) = records.last() {
         let forbidden = last.derived.iter().filter(|fact| fact.relation == property.relation);
         forbidden.map(|fact| program.show_fact(last.node, fact)).collect()
@@ -181,13 +187,14 @@ fn eventual_violation(
 ) -> Result<Violation, ClaimError> {
     let LassoRun { mut records, mut stem, .. } =
         check_lasso_in(simulation, schedule).map_err(ClaimError::Lasso)?;
-    let second_iteration = records.len();
+    let second_iteration_start = records.len();
 
     // Take the loop a second time, and note its first snapshot that contradicts the property.
     let mut contradiction = None;
     for (offset, step) in schedule.cycle.iter().enumerate() {
         records.push(take_step(simulation, step, records.len())?);
-        let Some(facts) = observed(simulation, property, records.last(), records.len())? else {
+        let Some(facts) = facts_in_snapshot(simulation, property, records.last(), records.len())?
+        else {
             continue;
         };
         let is_contradicted = match property.kind {
@@ -207,24 +214,25 @@ fn eventual_violation(
     // If the first iteration already shows the same, the second one is not needed.
     simulation.reset();
     let prefix = take_steps(simulation, schedule.steps().take(stem + offset + 1), 0)?;
-    let in_first_iteration = observed(simulation, property, prefix.last(), prefix.len())?;
+    let in_first_iteration = facts_in_snapshot(simulation, property, prefix.last(), prefix.len())?;
     if in_first_iteration.as_ref() == Some(&facts) {
-        records.truncate(second_iteration);
+        records.truncate(second_iteration_start);
     } else {
-        stem = second_iteration;
+        stem = second_iteration_start;
     }
     Ok(Violation { records, stem, at: stem + offset, facts, difference })
 }
 
 /// Returns the facts of a property in the current global snapshot, or `None` if it is undefined.
 /// `last` is the last step, and `steps` is the number of steps so far.
-fn observed(
+fn facts_in_snapshot(
     simulation: &mut Simulation<'_>,
     property: &Property,
     last: Option<&StepRecord>,
     steps: usize,
 ) -> Result<Option<Vec<String>>, ImpossibleStep> {
     let program = simulation.program();
+    // Local step 0 stands for the initial state, where the node and the index mean nothing.
     let (node, step) = last.map(|last| (last.node, last.step)).unwrap_or_default();
     let snapshot =
         simulation.snapshot(property.relation, property.kind.is_eventual()).map_err(|error| {

@@ -103,8 +103,7 @@ impl<'d> Agenda<'d> {
             return Some("a rule fails with a runtime error");
         }
 
-        let ends_at_violation = self.plan.until <= StopCondition::Violated;
-        if ends_at_violation && known.has_violation() {
+        if self.plan.until.stops_at_violation() && known.has_violation() {
             return Some("a property is violated");
         }
         if known.outcome.fails() && self.ends_at_divergence(known) {
@@ -128,8 +127,9 @@ impl<'d> Agenda<'d> {
             StopCondition::Violated => {
                 let program = &self.problem.program;
                 let open = known.open_among(&self.problem.goals).properties;
-                let is_key = |&index: &usize| program.is_implicit_key(&program.properties[index]);
-                !open.is_empty() && open.iter().all(is_key)
+                let is_implicit_key =
+                    |&index: &usize| program.is_implicit_key(&program.properties[index]);
+                !open.is_empty() && open.iter().all(is_implicit_key)
             }
             StopCondition::AllDecided | StopCondition::AllContested => false,
         }
@@ -143,7 +143,8 @@ impl<'d> Agenda<'d> {
 
         // A list of all models or contested facts needs a search even after a divergence is known.
         let lists_contested = goals.outcome && self.plan.until == StopCondition::AllContested;
-        if (lists_contested || self.plan.search.lists_all_models()) && !known.outcome.holds() {
+        let needs_all_outcomes = lists_contested || self.plan.search.lists_all_models();
+        if needs_all_outcomes && !known.outcome.holds() {
             wanted.outcome = true;
         }
         wanted.retain(|goal| !self.searched_goals.contains(&goal));
@@ -163,7 +164,8 @@ impl<'d> Agenda<'d> {
 
         // An answer about all instances excludes those with errors. We still search until the first
         // tick of the scheduler's clock, in case the user's own instance has an error.
-        if self.problem.inputs == InputDomain::Any && clock.work > 0 {
+        let has_ticked = clock.work > 0;
+        if self.problem.inputs == InputDomain::Any && has_ticked {
             return false;
         }
         known.error_free < self.required_error_free
@@ -239,22 +241,23 @@ impl<'d> Agenda<'d> {
         let program = &*self.problem.program;
         let narrowed = wanted.narrow(program);
         let split_helps = self.plan.search.reductions.tables && invariants::split_helps(&narrowed);
-        let may_fail = known.error_free < self.required_error_free;
+        let may_have_errors = known.error_free < self.required_error_free;
 
         // The search for invariants evaluates the observer rules on every snapshot. That search is
         // necessary if a search for the wanted goals would skip observer rules that may fail. It is
         // also worthwhile if the liveness search then need not test every snapshot.
         let would_miss_errors = ErrorFree::after_search(&narrowed) < self.required_error_free
             && self.must_rule_out_errors(known, clock);
-        let has_snapshots_to_test =
-            narrowed.has(Feature::GlobalNever) || (may_fail && known.bound().is_none());
-        let is_for_invariants = would_miss_errors || (split_helps && has_snapshots_to_test);
+        let still_seeks_errors = may_have_errors && known.bound().is_none();
+        let has_snapshots_to_test = narrowed.has(Feature::GlobalNever) || still_seeks_errors;
+        let saves_snapshot_tests = split_helps && has_snapshots_to_test;
+        let is_for_invariants = would_miss_errors || saves_snapshot_tests;
         let purpose = Purpose { wanted, is_for_invariants };
 
         let searched_program = if is_for_invariants {
             Cow::Owned(invariants::safety_program(&purpose.task_goals(program), program))
         } else if split_helps || self.follows_invariants {
-            let observers_can_fail = may_fail || invariants::may_fail_after_crash(&narrowed);
+            let observers_can_fail = may_have_errors || invariants::may_fail_after_crash(&narrowed);
             Cow::Owned(invariants::liveness_program(narrowed.into_owned(), observers_can_fail))
         } else {
             narrowed
@@ -302,8 +305,9 @@ fn covers_all_runs(evidence: &Evidence, goals: &Goals) -> bool {
 
     // A search that has refuted all its goals may end early without saying so. After a
     // counterexample, we therefore need some result that only a search of all runs can give.
-    let has_counterexample = evidence.has_violation() || evidence.outcome.fails();
-    let has_result_about_all_runs = evidence.properties.iter().any(KnownStatus::holds)
-        || (goals.outcome && evidence.certain.is_some());
-    !has_counterexample || has_result_about_all_runs
+    if evidence.has_violation() || evidence.outcome.fails() {
+        let has_certain_facts = goals.outcome && evidence.certain.is_some();
+        return has_certain_facts || evidence.properties.iter().any(KnownStatus::holds);
+    }
+    true
 }

@@ -22,8 +22,10 @@ pub(crate) struct Replays {
 
 impl Replays {
     /// Replays the runs for properties in `evidence`. Removes from it those that add nothing to the
-    /// earlier ones, and those whose replay hits a limit or a runtime error.
-    pub fn confirm(&mut self, evidence: &mut Evidence, program: &Program, budget: &Budget) {
+    /// earlier ones, and those whose replay hits a limit or a runtime error. Returns whether a new
+    /// violation was confirmed.
+    pub fn confirm(&mut self, evidence: &mut Evidence, program: &Program, budget: &Budget) -> bool {
+        let mut has_new_violation = false;
         // Evidence that is only about the outcome may have no entries for the properties.
         let properties = program.properties.iter().take(evidence.properties.len());
         for (index, property) in properties.enumerate() {
@@ -31,8 +33,10 @@ impl Replays {
                 self.confirm_example(index, evidence, program, budget);
             } else {
                 self.confirm_violation(index, evidence, program, budget);
+                has_new_violation |= evidence.properties[index].fails();
             }
         }
+        has_new_violation
     }
 
     fn confirm_violation(

@@ -162,6 +162,7 @@ impl GlobalProgram {
             // If a persistence rule is read as deductive, it derives only what it reads.
             if !rule.is_exact_persistence() {
                 global.add_rule(rule);
+                // This may have added two rules, which then have the same origin.
                 global.origins.resize(global.program.rules.len(), id);
             }
         }

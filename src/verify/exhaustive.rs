@@ -22,7 +22,7 @@ use dedalus::program::Feature;
 use explorer::driver::{Driver, SearchEnd, Storage};
 use explorer::liveness::FairSearch;
 use explorer::safety::SafetySearch;
-use reference::ReferenceSearches;
+use reference::{ReferenceSearches, ReferenceStep};
 use search::explore::SearchProgress;
 use semantics::budget::Bound;
 use shorten::shorten_violations;
@@ -185,14 +185,17 @@ impl<'d> ExhaustiveSearch<'d> {
             info!(%limit, "falling back on the liveness search: the safety search hit a limit");
             return Stage::Start(Algorithm::Liveness);
         }
-        if let Some(evidence) = safety::evidence(&self.task, driver.search, end) {
-            return Stage::Ended(Box::new(shorten_violations(&self.task, evidence)));
+        match safety::evidence(&self.task, driver.search, end) {
+            Ok(evidence) => Stage::Ended(Box::new(shorten_violations(&self.task, evidence))),
+            Err(safety::SpuriousRun) => self.restart_with_dead_messages(),
         }
+    }
 
-        // A counterexample is spurious. The only legitimate cause is that the search has dropped
-        // dead messages (which can no longer affect their addressee) from an ordered channel, where
-        // they hold up the later ones. In the safety search, `eager` is the switch for dropping
-        // them.
+    /// Removes the only legitimate cause of a spurious run: the safety search has dropped dead
+    /// messages (which can no longer affect their addressee) from an ordered channel, where they
+    /// hold up the later ones.
+    fn restart_with_dead_messages(&mut self) -> Stage<'d> {
+        // In the safety search, `eager` is the switch for dropping them.
         let reductions = &mut self.task.options.reductions;
         let may_be_spurious = self.task.program.has(Feature::Fifo) && reductions.eager;
         assert!(may_be_spurious, "internal error: a run of the search on tables does not replay");
@@ -240,21 +243,26 @@ impl<'d> ExhaustiveSearch<'d> {
         storage: &mut Storage<'_>,
         dismiss: bool,
     ) -> Stage<'d> {
-        if let Some(mut evidence) = reference.step(storage, dismiss) {
-            evidence.merge(self.liveness_evidence.take().unwrap_or_default());
-            evidence.limit_models(self.task.options.max_models);
-            return Stage::Ended(Box::new(evidence));
+        match reference.step(storage, dismiss) {
+            ReferenceStep::Continues => Stage::Reference(reference),
+            ReferenceStep::WantsRelaxation => self.try_relaxation(reference),
+            ReferenceStep::Ended(mut evidence) => {
+                evidence.merge(self.liveness_evidence.take().unwrap_or_default());
+                evidence.limit_models(self.task.options.max_models);
+                Stage::Ended(evidence)
+            }
         }
+    }
 
-        if reference.wants_relaxation()
-            && let Some(program) = relaxation::candidates(self.task.program).into_iter().next()
-        {
-            info!("falling back on a relaxed program: the reference search left facts undecided");
-            let program = self.programs.alloc(program);
-            let task = Task::new(program, self.task.options, self.task.budget.clone());
-            let relaxed = Box::new(ExhaustiveSearch::new(task, self.programs));
-            return Stage::Relaxed { relaxed, reference };
-        }
-        Stage::Reference(reference)
+    /// Makes the reference search wait for the search of a relaxed program, if there is one.
+    fn try_relaxation(&self, reference: Box<ReferenceSearches<'d>>) -> Stage<'d> {
+        let Some(program) = relaxation::candidates(self.task.program).into_iter().next() else {
+            return Stage::Reference(reference);
+        };
+        info!("falling back on a relaxed program: the reference search left facts undecided");
+        let program = self.programs.alloc(program);
+        let task = Task::new(program, self.task.options, self.task.budget.clone());
+        let relaxed = Box::new(ExhaustiveSearch::new(task, self.programs));
+        Stage::Relaxed { relaxed, reference }
     }
 }

@@ -17,15 +17,23 @@ pub use job::JobKind;
 /// When to stop, unless a limit is reached first. A greater value stops later.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum StopCondition {
-    /// Some goal fails, or all goals are decided.
+    /// Some property is violated, two runs have different outcomes, or all goals are decided.
     Refuted,
-    /// Some property is violated, or all goals are decided. After a divergence, the work also
-    /// stops if only the implicit unique-key invariants of tables are left.
+    /// Like `Refuted`, but after two different outcomes, the work on the properties goes on. The
+    /// exception is when the user wrote none of the open properties, because they only say that a
+    /// `table` has one row for each key.
     Violated,
     /// All goals are decided.
     AllDecided,
     /// All goals are decided, and all facts are known in which outcomes differ.
     AllContested,
+}
+
+impl StopCondition {
+    /// Returns whether one violated property ends the work.
+    pub(crate) fn stops_at_violation(self) -> bool {
+        matches!(self, StopCondition::Refuted | StopCondition::Violated)
+    }
 }
 
 /// How a job gets its results. A plan that allows one method also allows those before it.

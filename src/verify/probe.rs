@@ -108,8 +108,7 @@ impl Prober<'_> {
 
         debug!(probes = unknown.len(), "searching for the bodies that no random run made true");
         let remaining: Vec<Rule> = unknown.iter().map(|&index| rules[index].clone()).collect();
-        let no_columns = &[];
-        let program = with_probes(self.program, &remaining, no_columns);
+        let program = with_probes(self.program, &remaining);
         let evidence = self.search(&program, StopCondition::AllDecided, &mut self.limits());
         for (index, status) in unknown.into_iter().zip(&evidence.properties) {
             truths[index] = match status {
@@ -128,8 +127,7 @@ impl Prober<'_> {
             return SampledProbes::default();
         }
 
-        let no_columns = &[];
-        let program = with_probes(self.program, rules, no_columns);
+        let program = with_probes(self.program, rules);
         let mut sampler = self.sampler(&program);
         while sampler.can_go_on() && sampler.error.is_none() {
             if !wants_counts && sampler.hits().iter().all(Option::is_some) {
@@ -169,7 +167,10 @@ impl Prober<'_> {
                 .iter()
                 .map(|(body, variable)| excluding_values(body, *variable, &values[variable]))
                 .collect();
-            let program = with_probes(self.program, &bodies, &variables);
+            let mut program = without_goals(self.program, &bodies);
+            for (body, &variable) in bodies.iter().zip(&variables) {
+                add_probe(&mut program, body, Some(variable));
+            }
             let runs = self.find_violations(&program, &mut budget)?;
             if runs.is_empty() {
                 return Some(values);
@@ -245,8 +246,7 @@ impl Prober<'_> {
 /// Returns the index of the last step of a run in which the body of `rule` is true. It must not be
 /// an observer rule.
 pub fn last_step_with(program: &Program, rule: Rule, run: &Schedule) -> Option<usize> {
-    let no_columns = &[];
-    let probed = with_probes(program, &[rule], no_columns);
+    let probed = with_probes(program, &[rule]);
     let steps = replay(&probed, run, &Budget::default()).ok()?;
     let probe = probed.properties[0].relation;
     steps.iter().rposition(|step| step.derived.iter().any(|fact| fact.relation == probe))
@@ -283,9 +283,17 @@ fn excluding_values(body: &Rule, variable: VariableId, values: &BTreeSet<Value>)
     Rule { conditions: values.iter().map(differs).collect(), ..body.clone() }
 }
 
-/// Returns `program` with a probe for each rule as its only goals. If `columns` is not empty, it
-/// has a variable for each rule, which becomes the column of the probe.
-fn with_probes(program: &Program, rules: &[Rule], columns: &[VariableId]) -> Program {
+/// Returns `program` with a probe for each rule as its only goals.
+fn with_probes(program: &Program, rules: &[Rule]) -> Program {
+    let mut probed = without_goals(program, rules);
+    for rule in rules {
+        add_probe(&mut probed, rule, None);
+    }
+    probed
+}
+
+/// Returns `program` without its goals, ready to get probes for `rules`.
+fn without_goals(program: &Program, rules: &[Rule]) -> Program {
     let mut probed = Program {
         properties: Vec::new(),
         outputs: Vec::new(),
@@ -298,10 +306,6 @@ fn with_probes(program: &Program, rules: &[Rule], columns: &[VariableId]) -> Pro
         probed.observers = Vec::new();
         probed.environment.history = Vec::new();
         probed.environment.crashed = None;
-    }
-
-    for (index, rule) in rules.iter().enumerate() {
-        add_probe(&mut probed, rule, columns.get(index).copied());
     }
     probed
 }

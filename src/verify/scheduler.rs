@@ -94,7 +94,7 @@ pub fn decide_by_rules(
     let watch = &mut |_| ();
     let mut scheduler =
         Scheduler::new(problem, plan, &programs, SchedulerContext::new(budget, watch));
-    scheduler.rows.retain(|row| row.kind.method >= JobMethod::Theorem);
+    scheduler.rows.retain(|row| matches!(row.kind.method, JobMethod::Theorem | JobMethod::Proof));
     scheduler.clock = clock;
     scheduler.run_round();
 
@@ -438,8 +438,8 @@ impl<'d, 'c: 'd> Scheduler<'d, 'c> {
             return;
         };
 
-        let old_violations = replays.violations.len();
-        replays.confirm(&mut evidence, &self.problem.program, self.budget);
+        let has_new_violation = replays.confirm(&mut evidence, &self.problem.program, self.budget);
+        // An answer also reports the proofs that were attempted in vain.
         if !evidence.findings.is_empty() {
             self.has_news = true;
         }
@@ -447,7 +447,6 @@ impl<'d, 'c: 'd> Scheduler<'d, 'c> {
 
         // Other news waits until the next job starts. A violation is handed over at once, because
         // the process may not even survive the time that it takes to dismiss a search.
-        let has_new_violation = replays.violations.len() > old_violations;
         if has_new_violation && let Some(on_interim) = &mut self.on_interim {
             on_interim(&interim_answer(self.problem, &self.known, replays, self.budget));
         }

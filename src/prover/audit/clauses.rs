@@ -195,8 +195,8 @@ impl RunModel<'_> {
                 let inputs = steps.iter().filter_map(|record| record.input.as_ref());
                 Some(inputs.filter(|input| input.relation.index() == *offer).count() <= 1)
             }
-            Statement::Serial(None) => Some(steps.iter().all(|record| record.delivered.len() <= 1)),
-            Statement::Serial(Some((roles, nodes))) => self.are_serial(roles, nodes),
+            Statement::AllSerial => Some(steps.iter().all(|record| record.delivered.len() <= 1)),
+            Statement::Serial { roles, nodes } => self.are_serial(roles, nodes),
             // This is covered by comparing the facts of each step.
             Statement::Shared(_) => None,
             // This is checked as a constraint of the transition system.

@@ -178,14 +178,14 @@ impl ClauseEvaluator<'_> {
                 return self.unifiers(&atom.arguments, rows.iter().map(Vec::as_slice), binding);
             }
             // `value = tuple(X, Y)` binds the fields of a tuple.
-            ClauseLiteral::Match(formula, pattern)
+            ClauseLiteral::Match { formula, pattern }
                 if matches!(formula.head(), TermHead::Operator(SmtOperator::Equal)) =>
             {
                 let fields = self.value(&formula.parts()[0], &binding)?.fields();
                 return self.unifiers(pattern.parts(), fields.into_iter(), binding);
             }
             // `in(X, set)` binds each element in turn.
-            ClauseLiteral::Match(_, membership) => {
+            ClauseLiteral::Match { pattern: membership, .. } => {
                 let pattern = &membership.parts()[..1];
                 let set = self.value(&membership.parts()[1], &binding)?;
                 let elements: Vec<Value> = members(set).ok()?.collect();

@@ -75,7 +75,7 @@ impl SymbolicRun<'_> {
                 structure.deductive_component[atom.predicate] == structure.deductive_component[head]
             }
             ClauseLiteral::Negative(_) => true,
-            ClauseLiteral::Test(_) | ClauseLiteral::Match(..) => false,
+            ClauseLiteral::Test(_) | ClauseLiteral::Match { .. } => false,
         };
         if clause.body.iter().any(is_recursive_or_negated) {
             axiom.cost = 1;

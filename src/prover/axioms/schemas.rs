@@ -331,7 +331,7 @@ impl SymbolicRun<'_> {
         };
 
         match statement {
-            Statement::Serial(_) => self.serial_axioms(cone),
+            Statement::Serial { .. } | Statement::AllSerial => self.serial_axioms(cone),
             // The translation has already dropped the location.
             Statement::Shared(_) => Vec::new(),
             // Only the transition system uses this.

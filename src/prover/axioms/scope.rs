@@ -159,16 +159,16 @@ impl<'a, 's> PredicateScope<'a, 's> {
 
     /// Returns the formula that the `delete` rule of this scope matches a timer in a step.
     fn cancels(&self, row_and_step: &[SmtTerm]) -> SmtTerm {
-        let (helper, columns) = &self.predicate().cancellations[self.cancellation];
-        let arguments = columns.iter().map(|&column| row_and_step[column].clone()).collect();
-        self.run.holds(&ClauseAtom { predicate: *helper, arguments }, &time_in(row_and_step))
+        let rule = &self.predicate().cancellations[self.cancellation];
+        let arguments = rule.columns.iter().map(|&column| row_and_step[column].clone()).collect();
+        self.run.holds(&ClauseAtom { predicate: rule.head, arguments }, &time_in(row_and_step))
     }
 
     /// Returns the formula that the assumption `serial`, which must exist, covers a node.
     fn is_serial(&self, node: &SmtTerm) -> SmtTerm {
         // A `serial` without a list of roles and nodes covers every node.
         for (_, statement) in &self.run.setting.rules.assumptions {
-            if let Statement::Serial(Some((roles, nodes))) = statement {
+            if let Statement::Serial { roles, nodes } = statement {
                 let has_role =
                     roles.iter().map(|&role| self.holds(role, std::slice::from_ref(node)));
                 let is_named = nodes.iter().map(|named| named.clone().equals(node.clone()));

@@ -87,7 +87,7 @@ impl Prover<'_> {
                     && (stays_true || mode == Strengthening::Loose)
             }
             ClauseLiteral::Negative(_) => is_static || self.negates_local_facts(literal),
-            ClauseLiteral::Test(_) | ClauseLiteral::Match(..) => true,
+            ClauseLiteral::Test(_) | ClauseLiteral::Match { .. } => true,
         }
     }
 

@@ -382,7 +382,7 @@ impl Attempt<'_, '_, '_> {
             Some(ArrivalKind::Message | ArrivalKind::Timer) => {
                 plant_bug!(self.omitted, "cancelled", return true);
                 let mut cancellations = self.rules.predicates[predicate].cancellations.iter();
-                cancellations.all(|(deletion, _)| self.plan.brief.contains(deletion))
+                cancellations.all(|rule| self.plan.brief.contains(&rule.head))
             }
         }
     }

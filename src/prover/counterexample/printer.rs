@@ -11,7 +11,7 @@ use crate::smt::terms::{Sort, TermHead};
 use crate::translate::rules::{
     AggregateKind, ClausalProgram, PredicateIndex, PredicateKind, STAMP, predicate_of,
 };
-use crate::translate::sorts::{ClassIndex, InnerClasses, SET_ELEMENTS};
+use crate::translate::sorts::{ClassIndex, InnerClasses, ValuePart};
 use dedalus::program::cube::RelationAspect;
 use dedalus::program::{Feature, Program, Spelling};
 use std::collections::BTreeMap;
@@ -121,7 +121,7 @@ impl<'m> ModelPrinter<'m> {
             let Some(sort) = column_sort(self.rules, class) else { continue };
             for fact in &self.model.facts {
                 if is_membership_in(fact, value, sort)
-                    && let Some(&element_class) = inner.get(&SET_ELEMENTS)
+                    && let Some(&element_class) = inner.get(&ValuePart::SetElement)
                 {
                     let element = self.name_value(element_class, fact.arguments[0]);
                     texts.push(format!("{element} in {name}"));
@@ -139,7 +139,7 @@ impl<'m> ModelPrinter<'m> {
     fn show_fields(&mut self, fields: &[i64], classes: &InnerClasses) -> Option<String> {
         let mut names = Vec::new();
         for (index, &field) in fields.iter().enumerate() {
-            let class = *classes.get(&(fields.len(), index))?;
+            let class = *classes.get(&ValuePart::TupleField { arity: fields.len(), index })?;
             names.push(self.name_value(class, field));
         }
         Some(names.join(", "))

@@ -417,6 +417,6 @@ fn occurrences(
     body.iter().filter_map(move |literal| match literal {
         ClauseLiteral::Positive(atom) => Some((atom.predicate, polarity)),
         ClauseLiteral::Negative(atom) => Some((atom.predicate, opposite)),
-        ClauseLiteral::Test(_) | ClauseLiteral::Match(..) => None,
+        ClauseLiteral::Test(_) | ClauseLiteral::Match { .. } => None,
     })
 }

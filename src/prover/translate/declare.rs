@@ -3,8 +3,8 @@
 
 use super::Translator;
 use super::rules::{
-    AggregateKind, ClauseLiteral, NormalClause, PredicateIndex, PredicateKind, TimeDomain, escaped,
-    predicate_of, with_location,
+    AggregateKind, ClauseLiteral, NormalClause, PredicateIndex, PredicateKind, TimeDomain,
+    TimerCancellation, escaped, predicate_of, with_location,
 };
 use super::sorts::{ClassIndex, NODES};
 use crate::obstacle::TranslationError;
@@ -183,7 +183,7 @@ impl Translator<'_> {
             for (&column, &class) in columns.iter().zip(&predicates[helper].classes) {
                 self.classes.unify(predicates[timer].classes[column], class);
             }
-            predicates[timer].cancellations.push((helper, columns));
+            predicates[timer].cancellations.push(TimerCancellation { head: helper, columns });
         }
     }
 }

@@ -104,7 +104,7 @@ fn terms_outside_bodies(rules: &mut ClausalProgram) -> Vec<&mut SmtTerm> {
         terms.extend(&mut clause.location);
     }
     for (_, statement) in &mut rules.assumptions {
-        if let Statement::Serial(Some((_, nodes))) = statement {
+        if let Statement::Serial { nodes, .. } = statement {
             terms.extend(nodes);
         }
     }

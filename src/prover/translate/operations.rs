@@ -17,7 +17,7 @@ pub fn if_then_else(condition: SmtTerm, if_true: SmtTerm, if_false: SmtTerm) -> 
 /// Returns the literal `element in set`, which can bind `element`.
 pub fn membership(element: SmtTerm, set: SmtTerm) -> ClauseLiteral {
     let formula = SmtTerm::apply("in", vec![element, set], Sort::Bool);
-    ClauseLiteral::Match(formula.clone().asked(0), formula)
+    ClauseLiteral::Match { formula: formula.clone().asked(0), pattern: formula }
 }
 
 /// Returns the arguments of a term if it applies the function with this name.

@@ -268,8 +268,8 @@ impl Translator<'_> {
             return;
         }
         if serial.len() == program.nodes.len() {
-            // Empty lists and `None` both stand for all nodes.
-            self.assume(ProofAssumption::Serial(Vec::new(), Vec::new()), Statement::Serial(None));
+            // Empty lists stand for all nodes.
+            self.assume(ProofAssumption::Serial(Vec::new(), Vec::new()), Statement::AllSerial);
             return;
         }
 
@@ -284,7 +284,7 @@ impl Translator<'_> {
 
         let predicates = serial_roles.iter().copied().map(predicate_of).collect();
         let terms = single_nodes.iter().map(|&node| self.constant(node, NODES)).collect();
-        let statement = Statement::Serial(Some((predicates, terms)));
+        let statement = Statement::Serial { roles: predicates, nodes: terms };
         self.assume(ProofAssumption::Serial(serial_roles, single_nodes), statement);
     }
 

@@ -90,6 +90,15 @@ pub enum ArrivalKind {
     Offer,
 }
 
+/// A `delete` rule of a timer.
+#[derive(Debug, Clone)]
+pub struct TimerCancellation {
+    /// The predicate that the rule derives.
+    pub head: PredicateIndex,
+    /// For each column of `head`, the column of the timer that it must match.
+    pub columns: Vec<usize>,
+}
+
 /// A relation of the program, or a helper.
 #[derive(Debug, Clone)]
 pub struct Predicate {
@@ -112,9 +121,8 @@ pub struct Predicate {
     /// may take the input. The body must hold in the step that the node would take instead, from
     /// the same state, if it received nothing (its *idle step*).
     pub enabled: Option<PredicateIndex>,
-    /// For a timer: the heads of its `delete` rules, each with the columns of the timer that it
-    /// matches.
-    pub cancellations: Vec<(PredicateIndex, Vec<usize>)>,
+    /// For a timer: its `delete` rules.
+    pub cancellations: Vec<TimerCancellation>,
     /// Whether its facts stay forever, as with `keep` and `history`. No clause says so, because
     /// special axioms do.
     pub is_kept: bool,
@@ -173,9 +181,12 @@ pub enum ClauseLiteral {
     Negative(ClauseAtom),
     /// A formula that binds no variables, such as a comparison.
     Test(SmtTerm),
-    /// A formula that takes a tuple or a set apart, and the subterm that binds variables. For
-    /// `P == (X, Y)`, that is the tuple.
-    Match(SmtTerm, SmtTerm),
+    /// A formula that takes a tuple or a set apart. `pattern` is the subterm that binds variables,
+    /// such as the tuple in `P == (X, Y)`.
+    Match {
+        formula: SmtTerm,
+        pattern: SmtTerm,
+    },
 }
 
 impl std::ops::Not for ClauseLiteral {
@@ -185,7 +196,7 @@ impl std::ops::Not for ClauseLiteral {
         match self {
             ClauseLiteral::Positive(atom) => ClauseLiteral::Negative(atom),
             ClauseLiteral::Negative(atom) => ClauseLiteral::Positive(atom),
-            ClauseLiteral::Test(formula) | ClauseLiteral::Match(formula, _) => {
+            ClauseLiteral::Test(formula) | ClauseLiteral::Match { formula, .. } => {
                 ClauseLiteral::Test(formula.negated())
             }
         }
@@ -217,7 +228,7 @@ impl ClauseLiteral {
                 atom.arguments.iter().collect()
             }
             ClauseLiteral::Test(formula) => vec![formula],
-            ClauseLiteral::Match(formula, pattern) => vec![formula, pattern],
+            ClauseLiteral::Match { formula, pattern } => vec![formula, pattern],
         }
     }
 
@@ -227,7 +238,7 @@ impl ClauseLiteral {
                 atom.arguments.iter_mut().collect()
             }
             ClauseLiteral::Test(formula) => vec![formula],
-            ClauseLiteral::Match(formula, pattern) => vec![formula, pattern],
+            ClauseLiteral::Match { formula, pattern } => vec![formula, pattern],
         }
     }
 }
@@ -319,9 +330,10 @@ pub enum Statement {
     Key(PredicateIndex, Vec<usize>),
     /// The body has a match.
     Exists(Vec<ClauseLiteral>),
-    /// The members of these roles, and these further nodes, receive one message at a time. With
-    /// `None`, all nodes do.
-    Serial(Option<(Vec<PredicateIndex>, Vec<SmtTerm>)>),
+    /// The members of these roles, and these further nodes, receive one message at a time.
+    Serial { roles: Vec<PredicateIndex>, nodes: Vec<SmtTerm> },
+    /// All nodes receive one message at a time.
+    AllSerial,
     /// Messages arrive in order.
     Fifo,
     /// A run takes at most one of the inputs that this predicate offers.
@@ -465,13 +477,14 @@ impl ClausalProgram {
 
             for clause in self.clauses_of(index) {
                 let can_fire = !clause.needs_any(empty);
-                if can_fire && (follows_arrivals || clause.kind != RuleKind::Async) {
+                let is_followed = follows_arrivals || clause.kind != RuleKind::Async;
+                if can_fire && is_followed {
                     worklist.extend(clause.body_predicates());
                 }
             }
             let predicate = &self.predicates[index];
             if follows_arrivals {
-                worklist.extend(predicate.cancellations.iter().map(|(helper, _)| *helper));
+                worklist.extend(predicate.cancellations.iter().map(|rule| rule.head));
                 worklist.extend(predicate.enabled);
             }
             worklist.extend(predicate.members());

@@ -25,12 +25,15 @@ pub const NODES: ClassIndex = 0;
 /// class can be the class of its own elements.
 const MAX_DEPTH: usize = 4;
 
-/// The classes inside the values of a class. The key is `(arity, index)` for a field of tuples, and
-/// [`SET_ELEMENTS`] for the elements of sets.
-pub type InnerClasses = BTreeMap<(usize, usize), ClassIndex>;
+/// The classes inside the values of a class.
+pub type InnerClasses = BTreeMap<ValuePart, ClassIndex>;
 
-/// The key for the elements of sets in [`InnerClasses`]. No field belongs to a tuple of arity 0.
-pub const SET_ELEMENTS: (usize, usize) = (0, 0);
+/// A place inside a set or a tuple.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum ValuePart {
+    SetElement,
+    TupleField { arity: usize, index: usize },
+}
 
 #[derive(Debug, Clone, Default)]
 struct Class {
@@ -84,8 +87,8 @@ impl Classes {
             let merged = &mut self.classes[root];
             merged.is_ordered |= absorbed.is_ordered;
             merged.is_number |= absorbed.is_number;
-            for (key, inner) in absorbed.inner {
-                let counterpart = *merged.inner.entry(key).or_insert(inner);
+            for (part, inner) in absorbed.inner {
+                let counterpart = *merged.inner.entry(part).or_insert(inner);
                 worklist.push((counterpart, inner));
             }
         }
@@ -110,9 +113,9 @@ impl Classes {
             (0..self.classes.len()).filter(|&class| self.classes[class].is_ordered).collect();
         while let Some(class) = worklist.pop() {
             self.classes[class].is_ordered = true;
-            for (&key, &inner) in &self.classes[class].inner {
+            for (&part, &inner) in &self.classes[class].inner {
                 let inner = self.root(inner);
-                if key != SET_ELEMENTS && !self.classes[inner].is_ordered {
+                if part != ValuePart::SetElement && !self.classes[inner].is_ordered {
                     worklist.push(inner);
                 }
             }
@@ -121,18 +124,18 @@ impl Classes {
 
     /// Returns the class of the field `index` in those tuples of a class that have `arity` fields.
     pub fn field(&mut self, class: ClassIndex, arity: usize, index: usize) -> ClassIndex {
-        self.find_or_add_inner(class, (arity, index))
+        self.find_or_add_inner(class, ValuePart::TupleField { arity, index })
     }
 
     /// Notes that a class contains sets, and returns the class of their elements.
     pub fn elements(&mut self, class: ClassIndex) -> ClassIndex {
-        self.find_or_add_inner(class, SET_ELEMENTS)
+        self.find_or_add_inner(class, ValuePart::SetElement)
     }
 
-    fn find_or_add_inner(&mut self, class: ClassIndex, key: (usize, usize)) -> ClassIndex {
+    fn find_or_add_inner(&mut self, class: ClassIndex, part: ValuePart) -> ClassIndex {
         let root = self.root(class);
         let fresh = self.fresh();
-        *self.classes[root].inner.entry(key).or_insert(fresh)
+        *self.classes[root].inner.entry(part).or_insert(fresh)
     }
 
     pub fn is_number(&self, class: ClassIndex) -> bool {
@@ -145,7 +148,7 @@ impl Classes {
         if inner.is_empty() {
             return None;
         }
-        Some(inner.iter().map(|(&key, &class)| (key, self.root(class))).collect())
+        Some(inner.iter().map(|(&part, &class)| (part, self.root(class))).collect())
     }
 
     /// Returns a temporary sort for a class, whose name is the index of the class.
@@ -165,7 +168,7 @@ impl Classes {
         } else if root == NODES {
             Sort::Named("Node".into())
         } else if depth < MAX_DEPTH
-            && let Some(&elements) = self.classes[root].inner.get(&SET_ELEMENTS)
+            && let Some(&elements) = self.classes[root].inner.get(&ValuePart::SetElement)
         {
             set_of(&[self.nested_sort(elements, depth + 1)])
         } else {

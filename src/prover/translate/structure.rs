@@ -174,8 +174,8 @@ impl<'r> Graph<'r> {
             if let Some(members) = predicate.members() {
                 edges.push(Edge { head, read: members, kind: Deductive, is_positive: false });
             }
-            for &(cancellation, _) in &predicate.cancellations {
-                edges.push(Edge { head, read: cancellation, kind: Async, is_positive: false });
+            for rule in &predicate.cancellations {
+                edges.push(Edge { head, read: rule.head, kind: Async, is_positive: false });
             }
         }
         Graph { rules, edges }

@@ -34,17 +34,16 @@ pub fn wrap_list(prefix: &str, items: &[String], separator: &str, width: usize) 
             item.push_str(separator);
         }
 
-        let mut next_indent = indent;
-        for piece in unbreakable_pieces(&item, item_width) {
+        for (position, piece) in unbreakable_pieces(&item, item_width).into_iter().enumerate() {
+            let piece_indent = if position == 0 { indent } else { indent + CONTINUATION_INDENT };
             match lines.last_mut() {
                 None => lines.push(format!("{prefix}{piece}")),
                 Some(line) if width_of(line) + 1 + width_of(piece) <= width => {
                     line.push(' ');
                     line.push_str(piece);
                 }
-                Some(_) => lines.push(" ".repeat(next_indent) + piece),
+                Some(_) => lines.push(" ".repeat(piece_indent) + piece),
             }
-            next_indent = indent + CONTINUATION_INDENT;
         }
     }
     lines

@@ -143,10 +143,8 @@ impl SignatureTree {
     ) {
         match self {
             Self::Leaf(members) => members.retain(|member| {
-                if !includes(query, member.signature) {
-                    return true;
-                }
-                !should_remove(member.slot)
+                let is_removed = includes(query, member.signature) && should_remove(member.slot);
+                !is_removed
             }),
             Self::Branch(branch) => {
                 for child in &mut branch.children {

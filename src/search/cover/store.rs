@@ -118,7 +118,7 @@ struct Shard {
     offered: Vec<u32>,
     /// Those of them that nothing covers.
     #[serde(skip)]
-    added: Vec<AcceptedState>,
+    accepted: Vec<AcceptedState>,
 }
 
 /// The states that one worker stores. By default, it is the only worker.
@@ -176,7 +176,7 @@ impl Shard {
             && let Some(partner) = class.members.find_superset(NO_BITS, &is_partner)
         {
             let address = StateAddress::new(digest, partner);
-            self.added.push(AcceptedState { index, is_joinable: true, address, class_start });
+            self.accepted.push(AcceptedState { index, is_joinable: true, address, class_start });
             return;
         }
 
@@ -191,7 +191,7 @@ impl Shard {
         class.members.insert(digest.signature, address.slot);
         self.words.extend_from_slice(state);
         self.is_covered.push(false);
-        self.added.push(AcceptedState { index, is_joinable: false, address, class_start });
+        self.accepted.push(AcceptedState { index, is_joinable: false, address, class_start });
     }
 
     fn growth(&self) -> usize {
@@ -261,12 +261,12 @@ impl StateStore for ShardedStore {
             }
         });
 
-        let mut added = Vec::new();
+        let mut accepted = Vec::new();
         for shard in &mut self.shards {
-            added.append(&mut shard.added);
+            accepted.append(&mut shard.accepted);
         }
-        added.shared_sort_by_key(|state| state.index);
-        Ok(added)
+        accepted.shared_sort_by_key(|state| state.index);
+        Ok(accepted)
     }
 
     fn fetch(

@@ -74,14 +74,9 @@ impl ReferenceSearch {
 
     /// Returns the size of the search so far.
     pub fn progress(&self) -> SearchProgress {
-        let ExplorationStatistics {
-            states,
-            expanded,
-            transitions,
-            violates_with_exact_counts: violates_exactly,
-            ..
-        } = self.statistics;
-        SearchProgress { states, expanded, transitions, violates_invariant: violates_exactly }
+        let ExplorationStatistics { states, expanded, transitions, .. } = self.statistics;
+        let violates_invariant = self.statistics.violates_with_exact_counts;
+        SearchProgress { states, expanded, transitions, violates_invariant }
     }
 
     fn can_continue(&self) -> bool {

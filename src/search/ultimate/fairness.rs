@@ -31,7 +31,7 @@
 //! contain one or both.
 
 use super::adjacency::EdgeOffsets;
-use super::rates;
+use super::rates::{self, Pruning};
 use super::timely::WaitingParts;
 use crate::explore::StateGraph;
 use crate::explore::components::components;
@@ -192,7 +192,7 @@ impl<'a> GraphRegion<'a> {
         if !early.is_empty() {
             // An early transition fires a timer while the system has other work. It can repeat only
             // if that work could go on forever, in a waiting loop.
-            let waiting = WaitingParts::new(self, &component)?;
+            let waiting = WaitingParts::for_component(self, &component)?;
             early.retain(|edge| waiting.loop_starts(self, component.source(edge), edge).is_some());
             component.edges.append(&mut early);
             component.edges.shared_sort_by_key(|edge| edge.from);
@@ -281,14 +281,14 @@ impl<'a> GraphRegion<'a> {
 
                 let has_omega = in_flight.iter().any(|(_, presence)| presence.has_omega);
                 if has_omega
-                    && let Some(edges) =
+                    && let Pruning::Reduced(edges) =
                         rates::prune(&part, &in_flight, &self.message_sets, self.budget)?
                 {
                     // What remains need not be strongly connected, so it is split again.
                     worklist.push(GraphComponent { states: part.states, edges });
-                } else if self.is_fair_to_nodes(&part)
-                    && self.is_fair_to_messages(&part, &in_flight)
-                {
+                    continue;
+                }
+                if self.is_fair_to_nodes(&part) && self.is_fair_to_messages(&part, &in_flight) {
                     fair.push(part);
                 }
             }
@@ -368,16 +368,16 @@ pub(super) struct MessagePresence {
     pub has_omega: bool,
 }
 
+/// The part in which [`split`] puts a state, and its index among the states of that part.
+#[derive(Clone, Copy, Default)]
+struct Position {
+    part: u32,
+    index: u32,
+}
+
 /// Returns the strongly connected components of `whole` that have a transition, with the
 /// transitions inside them.
 pub(super) fn split(whole: &GraphComponent) -> Vec<GraphComponent> {
-    /// The part in which a state ends up, and its index among the states of that part.
-    #[derive(Clone, Copy, Default)]
-    struct Position {
-        part: u32,
-        index: u32,
-    }
-
     let count = whole.states.len();
     let offsets = whole.edge_offsets();
     let targets: Vec<u32> = whole.edges.iter().map(|edge| edge.to).collect();

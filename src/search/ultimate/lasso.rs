@@ -37,23 +37,23 @@ pub enum LoopClaim {
     Exactly,
 }
 
-/// Returns a shortest path from the initial state to a state for which `goal` returns true, and
-/// that state. The path uses only the states `within`, or all states if `within` is `None`. Returns
-/// `None` if there is no such path.
+/// Returns a shortest path from the initial state to a state for which `is_target` returns true,
+/// and that state. The path uses only the states `within`, or all states if `within` is `None`.
+/// Returns `None` if there is no such path.
 pub fn stem(
     graph: &StateGraph,
     system: &mut dyn Explorable,
     within: Option<&BitVec>,
-    goal: impl Fn(u32) -> bool,
+    is_target: impl Fn(u32) -> bool,
 ) -> Option<(ChoicePath, u32)> {
     if let Some(within) = within {
         let tree = breadth_first_tree(graph, |state| within[state as usize]);
-        let end = *tree.order.iter().find(|&&state| goal(state))?;
+        let end = *tree.order.iter().find(|&&state| is_target(state))?;
         let path = path_to(graph, system, |state| tree.parents[state as usize], end);
         Some((path, end))
     } else {
         // The graph was built breadth first, so its own parents give shortest paths.
-        let end = (0..graph.states.len() as u32).find(|&state| goal(state))?;
+        let end = (0..graph.states.len() as u32).find(|&state| is_target(state))?;
         let path = path_to(graph, system, |state| graph.parent(state), end);
         Some((path, end))
     }

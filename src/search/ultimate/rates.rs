@@ -73,8 +73,14 @@ use quotient::Quotient;
 use rustc_hash::FxHashMap;
 use semantics::budget::{Bound, Budget};
 
-/// Returns the transitions of `part` that remain after dropping those that no balanced circulation
-/// uses. Returns `None` if nothing is dropped.
+/// The result of [`prune`].
+pub enum Pruning {
+    Unchanged,
+    /// Some transitions were dropped, and these remain.
+    Reduced(Vec<ComponentEdge>),
+}
+
+/// Drops the transitions of `part` that no balanced circulation uses.
 ///
 /// # Errors
 /// Returns an error if a limit is reached.
@@ -83,24 +89,30 @@ pub fn prune(
     in_flight: &[(MessageNumber, MessagePresence)],
     message_sets: &SetInterner,
     budget: &Budget,
-) -> Result<Option<Vec<ComponentEdge>>, Bound> {
+) -> Result<Pruning, Bound> {
     let omega: Vec<MessageNumber> = in_flight
         .iter()
         .filter(|(_, presence)| presence.has_omega)
         .map(|&(message, _)| message)
         .collect();
-    let Some(quotient) = Quotient::new(part, &omega, message_sets) else { return Ok(None) };
-    let Some(certificate) = find_certificate(&quotient, budget)? else { return Ok(None) };
+    let Some(quotient) = Quotient::new(part, &omega, message_sets) else {
+        return Ok(Pruning::Unchanged);
+    };
+    let Some(certificate) = find_certificate(&quotient, budget)? else {
+        return Ok(Pruning::Unchanged);
+    };
 
     // The check uses the original part, so soundness does not depend on the two steps above.
-    let Some(is_tight) = certificate.tight(part, message_sets) else { return Ok(None) };
+    let Some(is_tight) = certificate.tight(part, message_sets) else {
+        return Ok(Pruning::Unchanged);
+    };
     let mut kept = Vec::new();
     for (edge, is_tight) in part.edges.iter().zip(is_tight) {
         if is_tight {
             kept.push(*edge);
         }
     }
-    if kept.len() < part.edges.len() { Ok(Some(kept)) } else { Ok(None) }
+    if kept.len() < part.edges.len() { Ok(Pruning::Reduced(kept)) } else { Ok(Pruning::Unchanged) }
 }
 
 /// A proof that no balanced circulation uses certain transitions.

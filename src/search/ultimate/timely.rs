@@ -60,7 +60,7 @@ pub(super) struct WaitingParts {
 
 impl WaitingParts {
     /// Returns the waiting parts that can justify the early transitions of `component`.
-    pub fn new(
+    pub fn for_component(
         region: &mut GraphRegion<'_>,
         component: &GraphComponent,
     ) -> Result<Rc<Self>, TransitionError> {
@@ -175,7 +175,7 @@ pub fn waiting_loops(
 ) -> Result<Vec<(usize, ChoicePath)>, TransitionError> {
     let (first_state, _) = walk[0];
     let (component, early) = region.transitions(region.strongly_connected_with(first_state))?;
-    let waiting = WaitingParts::new(region, &component)?;
+    let waiting = WaitingParts::for_component(region, &component)?;
 
     let mut loops = Vec::new();
     for (index, &(state, choice)) in walk.iter().enumerate() {

@@ -201,9 +201,9 @@ impl<'p> Naive<'p> {
 
         let mut rows = Rows::new();
         for ((addressee, plain), members) in groups {
-            let merged = row_of_group(rule, &plain, &members)
+            let row = row_of_group(rule, &plain, &members)
                 .and_then(|values| admitted(self.program, rule, values));
-            match merged {
+            match row {
                 Ok(Some(values)) => {
                     rows.insert((addressee, values));
                 }
@@ -277,7 +277,7 @@ impl<'p> Naive<'p> {
 impl LocalStep for Naive<'_> {
     fn step(&mut self, node: NodeId, input: &BTreeSet<Fact>) -> Result<StepResult, EvalError> {
         let program = self.program;
-        let mut derived = joined(program, input.iter().cloned())?;
+        let mut derived = join_cells(program, input.iter().cloned())?;
         for (relation, declared) in RelationId::enumerate(&program.relations) {
             // The built-in relation lists the nodes of the network.
             if declared.builtin {
@@ -369,7 +369,13 @@ pub fn matches_term(term: Term, value: Value, binding: &mut Binding) -> bool {
     match term {
         Term::Constant(constant) => constant == value,
         Term::Anonymous => true,
-        Term::Variable(variable) => *binding[variable].get_or_insert(value) == value,
+        Term::Variable(variable) => match binding[variable] {
+            Some(bound) => bound == value,
+            None => {
+                binding[variable] = Some(value);
+                true
+            }
+        },
     }
 }
 
@@ -406,7 +412,7 @@ pub fn add_fact(
 }
 
 /// Joins the facts of each cell.
-fn joined(
+fn join_cells(
     program: &Program,
     facts: impl Iterator<Item = Fact>,
 ) -> Result<BTreeSet<Fact>, EvalError> {
@@ -458,18 +464,18 @@ pub fn is_forbidden(
     Ok(false)
 }
 
+/// What a negated atom requires of one column.
+enum Wanted {
+    Value(Value),
+    /// The same value as all other columns with this number.
+    Existential(u32),
+}
+
 fn some_fact_matches(
     atom: &NegatedAtom,
     facts: &BTreeSet<Fact>,
     binding: &Binding,
 ) -> Result<bool, RuntimeError> {
-    /// The requirement for a column: a given value, or the same value as all other columns with
-    /// this number.
-    enum Wanted {
-        Value(Value),
-        Existential(u32),
-    }
-
     let mut wanted = Vec::new();
     for term in &atom.terms {
         wanted.push(match term {
@@ -479,6 +485,7 @@ fn some_fact_matches(
             NegatedTerm::Existential(number) => Wanted::Existential(*number),
         });
     }
+    // An atom with a round (`r(X)@k`) matches no fact in a local step.
     if atom.time.is_some() {
         return Ok(false);
     }
@@ -559,8 +566,8 @@ pub fn row_of_group(
             HeadTerm::Aggregate(aggregate) => {
                 // A tuple starts with the aggregated value. The rest only keeps equal values apart.
                 let tuples = members.next().into_iter().flatten();
-                let tuples: Vec<Value> = tuples.map(|tuple| tuple[0]).collect();
-                match scalar::aggregate(aggregate.function, tuples.into_iter()) {
+                let operands: Vec<Value> = tuples.map(|tuple| tuple[0]).collect();
+                match scalar::aggregate(aggregate.function, operands.into_iter()) {
                     Ok(value) => values.extend(value),
                     Err(error) => {
                         errors.insert(error);

@@ -30,7 +30,7 @@ pub struct RoundProgram {
     /// The observer rules, as deductive rules.
     observers: RulesByRound,
     /// For each relation of sent messages, the relation in which they arrive.
-    sent: BTreeMap<RelationId, RelationId>,
+    arriving: BTreeMap<RelationId, RelationId>,
     /// For each relation and named round, the relation that contains its facts from that round.
     copies: BTreeMap<(RelationId, u64), RelationId>,
     /// A relation with one column. It contains each node that takes a step in the current round.
@@ -93,9 +93,9 @@ impl RoundProgram {
             stepping: translator.stepping,
             network: translator.network,
             stopped: translator.stopped,
-            crash: crash(program),
+            crash: crash_relation(program),
             observed_rounds,
-            sent: translator.sent.iter().map(|(&arriving, &sent)| (sent, arriving)).collect(),
+            arriving: translator.sent.iter().map(|(&arriving, &sent)| (sent, arriving)).collect(),
             copies: translator.copies,
         }
     }
@@ -112,7 +112,7 @@ impl RoundProgram {
 
     /// Returns the relation in which messages arrive, if `relation` contains sent messages.
     pub fn arriving(&self, relation: RelationId) -> Option<RelationId> {
-        self.sent.get(&relation).copied()
+        self.arriving.get(&relation).copied()
     }
 
     /// Iterates over the copies of relations from named rounds: the relation, the round, and the
@@ -144,7 +144,7 @@ fn round_reads(rules: &[Rule]) -> BTreeSet<(RelationId, u64)> {
 
 /// Finds Molly's relation `crash`: an observer relation that no rule derives, with two columns and
 /// a location.
-fn crash(program: &Program) -> Option<RelationId> {
+fn crash_relation(program: &Program) -> Option<RelationId> {
     let id = program.relation_named("crash")?;
     let relation = program.relation(id);
     let derived = program.observers.iter().any(|rule| rule.head.relation == id);
@@ -220,7 +220,7 @@ impl<'p> Translator<'p> {
             Some(term @ (Term::Constant(_) | Term::Variable(_))) => term,
             Some(Term::Anonymous) | None => Term::Variable(fresh_variable(&mut translated)),
         };
-        let here = expr(location);
+        let here = location_expr(location);
         translated.location = None;
         for atom in &mut translated.positive {
             atom.terms.insert(0, location);
@@ -230,16 +230,16 @@ impl<'p> Translator<'p> {
         }
 
         // Facts of a named round do not imply that the node takes a step now.
-        if rule.kind != RuleKind::Deductive || rule.positive.iter().all(|atom| atom.time.is_some())
-        {
+        let reads_current_round = rule.positive.iter().any(|atom| atom.time.is_none());
+        if rule.kind != RuleKind::Deductive || !reads_current_round {
             add_guard(&mut translated, self.stepping, location);
         }
         let destination = match &rule.head.destination {
             Destination::Here => here.clone(),
             Destination::At(expr) => expr.clone(),
-            Destination::Everywhere => self.everywhere(&mut translated),
+            Destination::Everywhere => self.add_node_variable(&mut translated),
         };
-        self.finish(translated, here, destination)
+        self.locate_head(translated, here, destination)
     }
 
     /// Translates a rule whose atoms have their own locations. Its messages are sent from the
@@ -257,7 +257,7 @@ impl<'p> Translator<'p> {
         let destination = match &rule.head.destination {
             Destination::At(expr) => expr.clone(),
             Destination::Here => sender.clone().unwrap_or(Expr::Constant(Value::Int(0))),
-            Destination::Everywhere => self.everywhere(&mut translated),
+            Destination::Everywhere => self.add_node_variable(&mut translated),
         };
         let sender = sender.unwrap_or_else(|| destination.clone());
 
@@ -284,18 +284,18 @@ impl<'p> Translator<'p> {
                 span: rule.span,
             });
         }
-        self.finish(translated, sender, destination)
+        self.locate_head(translated, sender, destination)
     }
 
     /// Returns a new variable that ranges over all nodes.
-    fn everywhere(&mut self, rule: &mut Rule) -> Expr {
+    fn add_node_variable(&mut self, rule: &mut Rule) -> Expr {
         let variable = fresh_variable(rule);
         add_guard(rule, self.network, Term::Variable(variable));
         Expr::Variable(variable)
     }
 
     /// Adds the location to the head. If the head is a message, also adds the sender.
-    fn finish(&mut self, mut rule: Rule, sender: Expr, destination: Expr) -> Rule {
+    fn locate_head(&mut self, mut rule: Rule, sender: Expr, destination: Expr) -> Rule {
         rule.head.destination = Destination::Here;
         rule.head.terms.insert(0, HeadTerm::Expr(destination));
         if rule.kind == RuleKind::Async {
@@ -309,17 +309,17 @@ impl<'p> Translator<'p> {
     fn rules_by_round(&self, rules: &[Rule], strata: &[usize]) -> RulesByRound {
         let mut named = BTreeMap::new();
         for (_, time) in round_reads(rules) {
-            named.entry(time).or_insert_with(|| self.program(rules, strata, Some(time)));
+            named.entry(time).or_insert_with(|| self.program_for_round(rules, strata, Some(time)));
         }
-        RulesByRound { ordinary: self.program(rules, strata, None), named }
+        RulesByRound { ordinary: self.program_for_round(rules, strata, None), named }
     }
 
     /// Returns the program for a round. Atoms that name the round `present` read the current facts.
-    fn program(&self, rules: &[Rule], strata: &[usize], present: Option<u64>) -> Program {
+    fn program_for_round(&self, rules: &[Rule], strata: &[usize], present: Option<u64>) -> Program {
         let mut rules = rules.to_vec();
         let redirect = |relation: &mut RelationId, time: Option<u64>| {
-            if time != present
-                && let Some(time) = time
+            if let Some(time) = time
+                && present != Some(time)
             {
                 *relation = self.copies[&(*relation, time)];
             }
@@ -368,7 +368,7 @@ fn add_guard(rule: &mut Rule, relation: RelationId, term: Term) {
     });
 }
 
-fn expr(term: Term) -> Expr {
+fn location_expr(term: Term) -> Expr {
     match term {
         Term::Constant(value) => Expr::Constant(value),
         Term::Variable(variable) => Expr::Variable(variable),
@@ -382,7 +382,7 @@ fn first_location(rule: &Rule) -> Option<Expr> {
     let mut locations = Vec::new();
     for atom in &rule.positive {
         if let Some(&location) = atom.terms.first() {
-            locations.push((atom.span, expr(location)));
+            locations.push((atom.span, location_expr(location)));
         }
     }
     for atom in &rule.negative {

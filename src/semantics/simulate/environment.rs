@@ -31,12 +31,12 @@ impl AsyncEffects {
     pub fn new(
         program: &Program,
         node: NodeId,
-        all: BTreeSet<LocatedFact>,
+        sent: BTreeSet<LocatedFact>,
     ) -> Result<AsyncEffects, EvalError> {
-        let mut sent = AsyncEffects::default();
-        for LocatedFact { node: to, fact } in all {
+        let mut effects = AsyncEffects::default();
+        for LocatedFact { node: to, fact } in sent {
             if program.is_message(fact.relation) {
-                sent.messages.insert(LocatedFact { node: to, fact });
+                effects.messages.insert(LocatedFact { node: to, fact });
             } else if program.is_timer(fact.relation) {
                 if to != node
                     && let Some(rule) = program.misplacing_rule(fact.relation)
@@ -46,14 +46,14 @@ impl AsyncEffects {
                         error: RuntimeError::TimerElsewhere,
                     });
                 }
-                sent.timers.push(fact);
+                effects.timers.push(fact);
             } else if program.input_rule(fact.relation).is_some() {
-                sent.offers.push(fact);
+                effects.offers.push(fact);
             } else {
-                sent.cancellations.push(fact);
+                effects.cancellations.push(fact);
             }
         }
-        Ok(sent)
+        Ok(effects)
     }
 
     /// Returns the timers that are set after the step. `waiting` are those that were set before,
@@ -111,7 +111,7 @@ impl Simulation<'_> {
         let is_below_limit = |rule: usize| {
             program.environment.inputs[rule]
                 .limit
-                .is_none_or(|limit| self.past.inputs[rule] < limit)
+                .is_none_or(|limit| self.past.inputs_taken[rule] < limit)
         };
         offers.retain(|offer| program.input_rule(offer.relation).is_some_and(is_below_limit));
         Ok(offers)
@@ -155,14 +155,17 @@ impl Simulation<'_> {
         if !self.is_past_events(node) {
             return false;
         }
-        let Ok((next, sent)) = self.idle_step(node) else { return false };
+        let Ok((next, effects)) = self.idle_step(node) else { return false };
 
         let timers = self.timers(node);
         let restarts = false;
-        let keeps_timers = sent.timers_after(self.program, &timers, restarts) == timers;
+        let keeps_timers = effects.timers_after(self.program, &timers, restarts) == timers;
         let has_obligation =
-            sent.offers.iter().any(|offer| self.program.is_obligation(offer.relation));
-        next == *self.carried(node) && sent.messages.is_empty() && keeps_timers && !has_obligation
+            effects.offers.iter().any(|offer| self.program.is_obligation(offer.relation));
+        next == *self.carried(node)
+            && effects.messages.is_empty()
+            && keeps_timers
+            && !has_obligation
     }
 
     /// Returns the facts of the history relations.
@@ -172,7 +175,7 @@ impl Simulation<'_> {
 
     /// Returns how often each `may` rule with a limit was applied.
     pub fn inputs_taken(&self) -> &[u32] {
-        &self.past.inputs
+        &self.past.inputs_taken
     }
 
     /// Returns the history after a step in which these facts hold, or `None` if the program has no

@@ -153,10 +153,9 @@ fn judge_all_instances(problem: &Problem<'_>, known: &Evidence, budget: &Budget)
 
     // Name a limit if it left something open. Otherwise, what is missing is a proof.
     let limit_left_errors_open = may_have_runtime_error(problem, known) && known.bound().is_some();
-    if (has_open_goal(problem, known) || limit_left_errors_open)
-        && let Some(bound) = limit_to_blame(problem, known, budget)
-    {
-        return Judgment::inconclusive(bound);
+    if has_open_goal(problem, known) || limit_left_errors_open {
+        let limit = limit_to_blame(problem, known, budget);
+        return Judgment::inconclusive(limit.unwrap_or(Bound::Proof));
     }
     Judgment::inconclusive(Bound::Proof)
 }
@@ -164,8 +163,8 @@ fn judge_all_instances(problem: &Problem<'_>, known: &Evidence, budget: &Budget)
 /// Judges a problem about the program's own network in which no goal is refuted.
 fn judge_this_instance(problem: &Problem<'_>, known: &Evidence, budget: &Budget) -> Judgment {
     // Not even a theorem counts until runtime errors are ruled out.
-    let may_fail = may_have_runtime_error(problem, known);
-    let theorem = if may_fail { None } else { theorem_for_all_goals(problem, known) };
+    let may_have_errors = may_have_runtime_error(problem, known);
+    let theorem = if may_have_errors { None } else { theorem_for_all_goals(problem, known) };
 
     // Only `prove` lists the assumptions of a proof, so here such a proof is claimed for this
     // instance only. It is about unbounded values, so limits within a step do not affect it.
@@ -182,7 +181,7 @@ fn judge_this_instance(problem: &Problem<'_>, known: &Evidence, budget: &Budget)
         return Judgment::positive(problem, Scope::AllInstances, Basis::Theorem(theorem));
     }
 
-    if may_fail || has_open_goal(problem, known) {
+    if may_have_errors || has_open_goal(problem, known) {
         // A search that reaches no limit leaves a goal open only if it approximates message counts.
         let bound = limit_to_blame(problem, known, budget).unwrap_or(Bound::Copies);
         return Judgment::inconclusive(bound);
@@ -230,18 +229,22 @@ fn limit_to_blame(problem: &Problem<'_>, known: &Evidence, budget: &Budget) -> O
     None
 }
 
-/// Returns whether some goal rests on the prover, whose proofs can make assumptions. There is one
-/// exception: confluence is the only goal, no `choice` or compared input qualifies it, and its
-/// proof has used no assumption.
+/// Returns whether some goal rests on the prover, whose proofs can make assumptions that
+/// the answer would have to list.
 fn may_rest_on_assumptions(problem: &Problem<'_>, known: &Evidence) -> bool {
     let Problem { program, goals, .. } = problem;
     let uses_prover =
         goals.iter().any(|goal| known.status(goal).theorem() == Some(prover::THEOREM));
+    if !uses_prover {
+        return false;
+    }
+
     let is_plain_confluence =
         goals.properties.is_empty() && program.choices.is_empty() && !program.compares_inputs();
-    let is_unconditional =
-        known.findings.last().is_some_and(prover::ProverReport::is_unconditional);
-    uses_prover && !(is_plain_confluence && is_unconditional)
+    match known.findings.last() {
+        Some(report) if is_plain_confluence => !report.is_unconditional(),
+        _ => true,
+    }
 }
 
 /// If all goals are proved, returns the theorem for the first one.
@@ -255,7 +258,7 @@ fn theorem_for_all_goals(problem: &Problem<'_>, known: &Evidence) -> Option<Theo
             problem.inputs == InputDomain::Any && goal.is_reachability(&problem.program);
         match known.status(goal) {
             KnownStatus::Holds(HoldsBy::Theorem(theorem)) => {
-                first_theorem = first_theorem.or(Some(theorem))
+                first_theorem.get_or_insert(theorem);
             }
             KnownStatus::Holds(HoldsBy::Explored) if is_example_enough => {}
             _ => return None,

@@ -3,8 +3,7 @@
 //!
 //! The graph may approximate message counts ([`super::reference`]). So a goal holds only if it does
 //! in the whole graph, and a counterexample must lie in the *exact part*, the states that are
-//! reachable without an approximated count. Here and in the submodules, a parameter `exact` marks
-//! these states, or is `None` to allow all states.
+//! reachable without an approximated count.
 
 mod outcomes;
 mod properties;
@@ -17,7 +16,7 @@ use bitvec::vec::BitVec;
 use dedalus::schedule::Schedule;
 use explorer::system::asynchronous::AsynchronousSystem;
 use explorer::system::asynchronous::profile::StateProfile;
-use search::explore::{Exploration, ExplorationStop};
+use search::explore::{Exploration, ExplorationStop, StateGraph};
 use search::system::{CountsMessages as _, System, TransitionError};
 use search::ultimate::fairness::GraphRegion;
 use search::ultimate::{FairRunAnalysis, analyze_fair_runs, lasso};
@@ -26,11 +25,22 @@ use semantics::violation::failing_step;
 
 /// A finished reference search, and what is needed to evaluate it.
 pub(super) struct Judge<'p> {
-    pub task: &'p Task<'p>,
-    pub budget: &'p Budget,
-    pub system: AsynchronousSystem<'p>,
-    pub exploration: Exploration,
-    pub statistics: SearchStatistics,
+    task: &'p Task<'p>,
+    budget: &'p Budget,
+    system: AsynchronousSystem<'p>,
+    exploration: Exploration,
+    /// Marks the states of the exact part, unless that is the whole graph.
+    exact_states: Option<BitVec>,
+    statistics: SearchStatistics,
+}
+
+/// The states that an analysis may use.
+#[derive(Clone, Copy)]
+enum GraphPart {
+    /// The exact part, all of whose runs are real.
+    Exact,
+    /// All states, including those with approximated counts.
+    Whole,
 }
 
 /// What the fair runs of the graph show.
@@ -49,17 +59,26 @@ impl FairRuns {
     }
 }
 
-impl Judge<'_> {
+impl<'p> Judge<'p> {
+    pub fn new(
+        task: &'p Task<'p>,
+        budget: &'p Budget,
+        system: AsynchronousSystem<'p>,
+        exploration: Exploration,
+        statistics: SearchStatistics,
+    ) -> Self {
+        let exact_states = find_exact_states(&system, &exploration.graph);
+        Judge { task, budget, system, exploration, exact_states, statistics }
+    }
+
     /// Returns what the search has found.
     pub fn evidence(&mut self) -> Evidence {
         let mut evidence = Evidence::open(self.task.program);
         evidence.stop_reason = self.explain_stop();
         evidence.statistics = self.statistics;
         let is_complete = evidence.stop_reason.is_none();
-        let exact = self.exact_part();
-        let exact = exact.as_ref();
 
-        evidence.properties = self.decide_never(exact, is_complete);
+        evidence.properties = self.decide_never(is_complete);
         if evidence.is_too_large() && !evidence.has_violation() {
             evidence.profile = Some(self.profile());
         }
@@ -67,8 +86,8 @@ impl Judge<'_> {
             return evidence;
         }
 
-        match self.analyze_fair_runs(exact, is_complete) {
-            Ok(fair_runs) => self.add_fair_runs(&mut evidence, &fair_runs, exact),
+        match self.analyze_fair_runs(is_complete) {
+            Ok(fair_runs) => self.add_fair_runs(&mut evidence, &fair_runs),
             // The reason for which the search itself has stopped takes precedence.
             Err(_) if !is_complete => {}
             Err(TransitionError::Bound(bound)) => evidence.record_stop(StopReason::Bound(bound)),
@@ -96,27 +115,18 @@ impl Judge<'_> {
         }
     }
 
-    fn analyze_fair_runs(
-        &mut self,
-        exact: Option<&BitVec>,
-        is_complete: bool,
-    ) -> Result<FairRuns, TransitionError> {
+    fn analyze_fair_runs(&mut self, is_complete: bool) -> Result<FairRuns, TransitionError> {
         let max_models = self.task.options.max_models;
-        let real = analyze_fair_runs(&mut self.region(exact), max_models)?;
+        let real = analyze_fair_runs(&mut self.region(GraphPart::Exact), max_models)?;
         let mut approximate = None;
-        if exact.is_some() && is_complete {
-            approximate = Some(analyze_fair_runs(&mut self.region(None), max_models)?);
+        if self.has_approximated_counts() && is_complete {
+            approximate = Some(analyze_fair_runs(&mut self.region(GraphPart::Whole), max_models)?);
         }
         Ok(FairRuns { real, approximate })
     }
 
     /// Adds the results for `finally` and for the outcome.
-    fn add_fair_runs(
-        &mut self,
-        evidence: &mut Evidence,
-        fair_runs: &FairRuns,
-        exact: Option<&BitVec>,
-    ) {
+    fn add_fair_runs(&mut self, evidence: &mut Evidence, fair_runs: &FairRuns) {
         // If the exact part has no fair component, every fair run exceeds the exact counts.
         let messages_pile_up = fair_runs.approximate.is_some() && fair_runs.real.components == 0;
         if self.task.program.is_timely() && messages_pile_up {
@@ -124,29 +134,20 @@ impl Judge<'_> {
         }
         evidence.statistics.components = fair_runs.widest().components;
 
-        self.decide_finally(evidence, fair_runs, exact);
-        self.decide_outcome(evidence, fair_runs, exact);
+        self.decide_finally(evidence, fair_runs);
+        self.decide_outcome(evidence, fair_runs);
     }
 
-    /// Returns a view of the graph that has only the states in `exact`.
-    fn region<'r>(&'r mut self, exact: Option<&'r BitVec>) -> GraphRegion<'r> {
-        GraphRegion::new(&self.exploration.graph, &mut self.system, exact, self.budget)
+    fn has_approximated_counts(&self) -> bool {
+        self.exact_states.is_some()
     }
 
-    /// Returns the states that can be reached without approximated message counts. Returns `None`
-    /// if these are all states.
-    pub fn exact_part(&self) -> Option<BitVec> {
-        let graph = &self.exploration.graph;
-        let is_approximate = |state: u32| self.system.saturated(graph.states.get(state));
-        if !(0..graph.states.len() as u32).any(is_approximate) {
-            return None;
-        }
-
-        let mut exact = BitVec::repeat(false, graph.states.len());
-        for state in lasso::breadth_first_tree(graph, |state| !is_approximate(state)).order {
-            exact.set(state as usize, true);
-        }
-        Some(exact)
+    fn region(&mut self, part: GraphPart) -> GraphRegion<'_> {
+        let within = match part {
+            GraphPart::Exact => self.exact_states.as_ref(),
+            GraphPart::Whole => None,
+        };
+        GraphRegion::new(&self.exploration.graph, &mut self.system, within, self.budget)
     }
 
     /// Returns what varies most in the states, which tells the user why there are so many.
@@ -178,7 +179,8 @@ impl Judge<'_> {
     /// Returns whether some state has no successors only because an ordered channel is too long.
     fn has_overflowing_channel(&self) -> bool {
         let states = &self.exploration.graph.states;
-        let may_overflow = self.statistics.cap > 0 && self.system.is_ordered();
+        let has_pumped_messages = self.statistics.cap > 0;
+        let may_overflow = has_pumped_messages && self.system.is_ordered();
         let overflows = |state| self.system.overflows(states.get(state));
         may_overflow && (0..states.len() as u32).any(overflows)
     }
@@ -218,4 +220,19 @@ impl Judge<'_> {
             StopReason::Bound(Bound::Copies)
         }
     }
+}
+
+/// Marks the states that can be reached without approximated message counts. Returns `None` if
+/// these are all states.
+fn find_exact_states(system: &AsynchronousSystem<'_>, graph: &StateGraph) -> Option<BitVec> {
+    let is_approximate = |state: u32| system.saturated(graph.states.get(state));
+    if !(0..graph.states.len() as u32).any(is_approximate) {
+        return None;
+    }
+
+    let mut exact = BitVec::repeat(false, graph.states.len());
+    for state in lasso::breadth_first_tree(graph, |state| !is_approximate(state)).order {
+        exact.set(state as usize, true);
+    }
+    Some(exact)
 }

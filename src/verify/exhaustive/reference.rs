@@ -62,9 +62,17 @@ pub struct ReferenceSearches<'d> {
     running: Option<(AsynchronousSystem<'d>, ReferenceSearch)>,
     /// The result with the greatest cap so far.
     best: Option<Evidence>,
-    wants_relaxation: bool,
-    /// Whether no further search will start.
-    is_finished: bool,
+    /// Whether [`Self::add_relaxed`] has decided all that `best` had left open.
+    is_decided_by_relaxation: bool,
+}
+
+/// The result of [`ReferenceSearches::step`].
+pub enum ReferenceStep {
+    Continues,
+    /// The search with the first cap has left the outcome undecided. Before the next step, it is
+    /// worth trying a relaxed program, which has fewer restrictions or rules.
+    WantsRelaxation,
+    Ended(Box<Evidence>),
 }
 
 impl<'d> ReferenceSearches<'d> {
@@ -75,20 +83,12 @@ impl<'d> ReferenceSearches<'d> {
             statistics: SearchStatistics::default(),
             running: None,
             best: None,
-            wants_relaxation: false,
-            is_finished: false,
+            is_decided_by_relaxation: false,
         }
     }
 
     pub fn is_between_searches(&self) -> bool {
         self.running.is_none()
-    }
-
-    /// Returns whether now is the time to try a relaxed program (one with fewer restrictions or
-    /// rules): the latest step has completed the search with the first cap, and that left the
-    /// outcome undecided.
-    pub fn wants_relaxation(&self) -> bool {
-        self.wants_relaxation
     }
 
     pub fn progress(&self) -> SearchProgress {
@@ -102,27 +102,22 @@ impl<'d> ReferenceSearches<'d> {
         progress
     }
 
-    /// Starts a search, expands a state or judges a search. Returns the result if no further search
-    /// is needed.
-    pub fn step(&mut self, storage: &mut Storage<'_>, dismiss: bool) -> Option<Evidence> {
-        self.wants_relaxation = false;
-        match &mut self.running {
-            None if self.is_finished => {}
-            None => self.start_search(storage),
-            Some(_) if dismiss => self.end_search(storage),
-            Some((system, search)) => {
-                let goes_on = search.step(system);
-                if goes_on {
-                    return None;
-                }
-                self.end_search(storage);
-            }
+    /// Starts a search, expands a state or judges a search.
+    pub fn step(&mut self, storage: &mut Storage<'_>, dismiss: bool) -> ReferenceStep {
+        if self.is_decided_by_relaxation {
+            return self.finish();
         }
-        if self.is_finished { self.take_result() } else { None }
+        let Some((system, search)) = &mut self.running else {
+            self.start_search(storage);
+            return ReferenceStep::Continues;
+        };
+
+        let goes_on = !dismiss && search.step(system);
+        if goes_on { ReferenceStep::Continues } else { self.end_search(storage) }
     }
 
-    fn take_result(&mut self) -> Option<Evidence> {
-        let mut best = self.best.take()?;
+    fn finish(&mut self) -> ReferenceStep {
+        let mut best = self.best.take().expect("internal error: no search was judged");
 
         // Messages that pile up under `timely` matter only if they have left something open.
         let is_open = best.has_open_property() || !best.undecided.is_empty();
@@ -132,7 +127,7 @@ impl<'d> ReferenceSearches<'d> {
         if !best.piling_relations.is_empty() && best.stop_reason.is_none() {
             best.stop_reason = Some(StopReason::Bound(Bound::Timely));
         }
-        Some(best)
+        ReferenceStep::Ended(Box::new(best))
     }
 
     fn start_search(&mut self, storage: &mut Storage<'_>) {
@@ -156,8 +151,9 @@ impl<'d> ReferenceSearches<'d> {
         self.running = Some((system, search));
     }
 
-    fn end_search(&mut self, storage: &Storage<'_>) {
-        let Some((mut system, search)) = self.running.take() else { return };
+    fn end_search(&mut self, storage: &Storage<'_>) -> ReferenceStep {
+        let (mut system, search) =
+            self.running.take().expect("internal error: no search is running");
         system.limit_choices(None);
         let exploration = search.finish(&system);
         system.release_caches();
@@ -173,6 +169,7 @@ impl<'d> ReferenceSearches<'d> {
                 self.counting
                     .pumped
                     .extend(messages.iter().map(|&key| system.sender_and_message(key)));
+                ReferenceStep::Continues
             }
             // This search has ended early, but there is a result with a smaller cap.
             Some(stopped) if self.best.is_some() => {
@@ -181,6 +178,7 @@ impl<'d> ReferenceSearches<'d> {
                     checkpoints.mark_incomplete();
                 }
                 self.add_incomplete_search(system, exploration);
+                self.finish()
             }
             _ => self.judge_and_raise_cap(system, exploration),
         }
@@ -195,24 +193,27 @@ impl<'d> ReferenceSearches<'d> {
         let task = &self.task;
         let statistics = SearchStatistics { searches: self.statistics.searches, ..best.statistics };
         let mut evidence =
-            Judge { task, budget: &task.budget, system, exploration, statistics }.evidence();
+            Judge::new(task, &task.budget, system, exploration, statistics).evidence();
         if !evidence.has_runtime_error() {
             evidence.stop_reason = None;
         }
 
         best.merge(evidence);
         best.statistics = statistics;
-        self.is_finished = true;
     }
 
     /// Judges a search, and prepares another with a greater cap if that may decide more.
-    fn judge_and_raise_cap(&mut self, system: AsynchronousSystem<'d>, exploration: Exploration) {
+    fn judge_and_raise_cap(
+        &mut self,
+        system: AsynchronousSystem<'d>,
+        exploration: Exploration,
+    ) -> ReferenceStep {
         let task = &self.task;
         let cap = self.counting.cap;
         let reported_cap = if self.counting.is_exact() { 0 } else { cap };
         let statistics = self.statistics.with_last_search(&exploration, reported_cap);
         let budget = &task.budget.after_interrupt();
-        let evidence = Judge { task, budget, system, exploration, statistics }.evidence();
+        let evidence = Judge::new(task, budget, system, exploration, statistics).evidence();
 
         let is_complete = evidence.stop_reason.is_none();
         let is_limited_by_cap = evidence.bound() == Some(Bound::Copies);
@@ -221,24 +222,26 @@ impl<'d> ReferenceSearches<'d> {
             !evidence.undecided.is_empty() || (is_limited_by_cap && may_be_confluent);
         let is_property_undecided = is_complete && evidence.has_open_property();
         let greater_cap_may_help = is_outcome_undecided || is_property_undecided;
-
-        self.wants_relaxation = cap == FIRST_CAP
-            && (is_complete || is_limited_by_cap)
-            && is_outcome_undecided
-            && may_be_confluent;
-        self.is_finished =
-            !greater_cap_may_help || cap >= max_cap(task.program, &evidence.statistics);
-        // Only a program with a `serial` node goes beyond `MAX_CAP`, and it does so by doubling.
-        self.counting.cap = if cap < MAX_CAP { cap + 1 } else { 2 * cap };
-        if !self.is_finished {
-            info!(
-                cap = self.counting.cap,
-                "the reference search must restart with a greater cap, because a goal is undecided"
-            );
-        }
+        let relaxation_may_help =
+            (is_complete || is_limited_by_cap) && is_outcome_undecided && may_be_confluent;
 
         self.statistics = evidence.statistics;
         self.best = Some(evidence);
+        if !greater_cap_may_help || cap >= max_cap(task.program, &self.statistics) {
+            return self.finish();
+        }
+
+        // Only a program with a `serial` node goes beyond `MAX_CAP`, and it does so by doubling.
+        self.counting.cap = if cap < MAX_CAP { cap + 1 } else { 2 * cap };
+        info!(
+            cap = self.counting.cap,
+            "the reference search must restart with a greater cap, because a goal is undecided"
+        );
+        if cap == FIRST_CAP && relaxation_may_help {
+            ReferenceStep::WantsRelaxation
+        } else {
+            ReferenceStep::Continues
+        }
     }
 
     /// Adds the result for a relaxed program, provided that it shows confluence.
@@ -255,11 +258,11 @@ impl<'d> ReferenceSearches<'d> {
             }
         }
 
-        // The answer now rests on the relaxed search, so it reports the size and limits of that.
+        // The answer now rests on the relaxed search, and reports its size and limits.
         best.stop_reason = None;
         best.statistics =
             SearchStatistics { searches: best.statistics.searches, ..SearchStatistics::default() };
         best.merge(relaxed);
-        self.is_finished = !best.has_open_property();
+        self.is_decided_by_relaxation = !best.has_open_property();
     }
 }

@@ -21,8 +21,15 @@ pub fn start<'d>(task: &Task<'d>, storage: &mut Storage<'_>) -> Driver<SafetySea
     Driver::new(search, &checkpoint_identity, storage)
 }
 
-/// Returns what a search has found, or `None` if one of its counterexamples is spurious.
-pub fn evidence(task: &Task<'_>, mut search: SafetySearch<'_>, end: SearchEnd) -> Option<Evidence> {
+/// A counterexample of the search does not replay.
+pub struct SpuriousRun;
+
+/// Returns what a search has found.
+pub fn evidence(
+    task: &Task<'_>,
+    mut search: SafetySearch<'_>,
+    end: SearchEnd,
+) -> Result<Evidence, SpuriousRun> {
     let program = task.program;
     let budget = &task.budget.with_grace_period();
     let statistics = SearchStatistics::of_tables(
@@ -40,8 +47,11 @@ pub fn evidence(task: &Task<'_>, mut search: SafetySearch<'_>, end: SearchEnd) -
             Ok(Some(run)) if program.has(Feature::Fifo) => {
                 match violating_part(program, &run, property, budget) {
                     Ok(Some(prefix)) => evidence.properties[index] = KnownStatus::Fails(prefix),
-                    Ok(None) => return None,
-                    Err(step) => evidence.record_stop(StopReason::from_replay(&run, &step)?),
+                    Ok(None) => return Err(SpuriousRun),
+                    Err(step) => {
+                        let reason = StopReason::from_replay(&run, &step).ok_or(SpuriousRun)?;
+                        evidence.record_stop(reason);
+                    }
                 }
             }
             Ok(Some(run)) => evidence.properties[index] = KnownStatus::Fails(run),
@@ -55,7 +65,10 @@ pub fn evidence(task: &Task<'_>, mut search: SafetySearch<'_>, end: SearchEnd) -
 
     let run_to_error = find_run(&mut search, None, program, budget);
     match run_to_error {
-        Ok(Some(run)) => evidence.stop_reason = Some(StopReason::from_failing_run(program, &run)?),
+        Ok(Some(run)) => {
+            let error = StopReason::from_failing_run(program, &run).ok_or(SpuriousRun)?;
+            evidence.stop_reason = Some(error);
+        }
         Ok(None) => {}
         Err(bound) => evidence.record_stop(StopReason::Bound(bound)),
     }
@@ -63,7 +76,7 @@ pub fn evidence(task: &Task<'_>, mut search: SafetySearch<'_>, end: SearchEnd) -
     if evidence.is_too_large() && !evidence.has_violation() {
         evidence.profile = search.profile().map(Box::new);
     }
-    Some(evidence)
+    Ok(evidence)
 }
 
 /// Returns a run that violates the property with this index, if the search has found one. Without a

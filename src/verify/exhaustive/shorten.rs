@@ -48,11 +48,9 @@ pub fn shorten_violations(task: &Task<'_>, mut evidence: Evidence) -> Evidence {
     }
 
     let exploration = search.finish(&system);
-    let statistics = evidence.statistics;
-    let mut judge = Judge { task, budget: &task.budget, system, exploration, statistics };
-    let exact = judge.exact_part();
+    let mut judge = Judge::new(task, &task.budget, system, exploration, evidence.statistics);
     let is_complete = false;
-    let shortest = judge.decide_never(exact.as_ref(), is_complete);
+    let shortest = judge.decide_never(is_complete);
     for (status, shortest) in evidence.properties.iter_mut().zip(shortest) {
         if status.fails() && shortest.fails() {
             *status = shortest;
@@ -62,8 +60,10 @@ pub fn shorten_violations(task: &Task<'_>, mut evidence: Evidence) -> Evidence {
 }
 
 fn shortening_budget(budget: &Budget, reduced: &Evidence) -> Budget {
-    let reduced_states = if reduced.stop_reason.is_none() { reduced.statistics.states } else { 0 };
-    let states = (STATES_PER_REDUCED_STATE * reduced_states).max(MIN_STATES);
+    let states = match reduced.stop_reason {
+        None => MIN_STATES.max(STATES_PER_REDUCED_STATE * reduced.statistics.states),
+        Some(_) => MIN_STATES,
+    };
     Budget {
         max_states: states.min(budget.max_states),
         max_transitions: (TRANSITIONS_PER_STATE * states).min(budget.max_transitions),

@@ -103,7 +103,7 @@ fn run_until_tick(
     request: &JobRequest<'_, '_>,
     resources: &mut Resources<'_>,
 ) -> Result<JobResult, FalseAlarm> {
-    // A head start sets the clock of the competing searches ahead, so that they are due as soon as
+    // A head start sets the clock of the racing searches ahead, so that they are due as soon as
     // this one has begun.
     let pauses_at_once = task.options.head_start > 0 && search.work == 0;
     let work = if pauses_at_once { request.work.min(1) } else { request.work };

@@ -235,6 +235,7 @@ impl<'s> RandomSearch<'s> {
     fn try_to_refute(&mut self, instance: &GeneratedInstance) -> bool {
         let analysis = analyze(&instance.program);
         let problem = self.problem.for_instance(&instance.program, &analysis);
+        // An instance with a runtime error has no answer, and refutes nothing.
         let answer = decide(&problem, self.plan, &self.budget, &mut |_| ()).ok();
 
         self.work += SETUP_WORK;

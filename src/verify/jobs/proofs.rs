@@ -175,16 +175,17 @@ fn provable_goals(request: &JobRequest<'_, '_>) -> Goals {
 /// Makes one attempt, whose result is the only entry of [`Evidence::findings`].
 fn call_prover(request: &JobRequest<'_, '_>, goals: &Goals, limits: ProofLimits) -> Evidence {
     let program = &*request.problem.program;
-    let findings = prover::prove(request.problem.proof_task(goals), limits, request.budget);
+    let report = prover::prove(request.problem.proof_task(goals), limits, request.budget);
     let is_proved = |goal: Goal| {
-        findings.status_of(goal.property()).is_some_and(|finding| finding.proof().is_some())
+        report.status_of(goal.property()).is_some_and(|status| status.proof().is_some())
     };
 
     let mut evidence = Evidence::default();
     if is_proved(Goal::Outcome) {
         // With `choice`, or with an environment such as inputs, there may be no single ultimate
         // model to compute.
-        if program.choices.is_empty() && program.environment.words.is_empty() {
+        let has_environment = !program.environment.words.is_empty();
+        if program.choices.is_empty() && !has_environment {
             evidence = apply_theorem(THEOREM, request);
         } else {
             evidence.outcome = KnownStatus::Holds(HoldsBy::Theorem(THEOREM));
@@ -198,7 +199,7 @@ fn call_prover(request: &JobRequest<'_, '_>, goals: &Goals, limits: ProofLimits)
         }
     }
 
-    evidence.statistics.solver_calls = findings.queries;
-    evidence.findings = vec![findings];
+    evidence.statistics.solver_calls = report.queries;
+    evidence.findings = vec![report];
     evidence
 }

@@ -126,14 +126,15 @@ impl<'d> RacingSearch<'d> {
         let ends_at_violation = variant.is_for_verdict() || self.strategy == Strategy::Relaxed;
 
         let attempt = loop {
-            // This order means that the safety search has fallen back on the liveness search.
-            if search.algorithms.ends_with(&[Algorithm::Safety, Algorithm::Liveness]) {
+            let has_fallen_back =
+                search.algorithms.ends_with(&[Algorithm::Safety, Algorithm::Liveness]);
+            if has_fallen_back {
                 break Attempt::Hopeless { reason: "the safety search cannot handle it" };
             }
 
             let is_over_budget = search.work > request.work;
-            let dismiss =
-                is_over_budget || (ends_at_violation && search.progress.violates_invariant);
+            let has_found_enough = ends_at_violation && search.progress.violates_invariant;
+            let dismiss = is_over_budget || has_found_enough;
             if let Some(evidence) = search.step(&mut Storage::Memory, dismiss) {
                 break match self.strategy {
                     Strategy::Relaxed => assess_relaxed(evidence, variant),
@@ -163,9 +164,12 @@ fn relaxed_programs(task: &Task<'_>) -> Vec<Program> {
 
 /// A relaxed search wins only if it is complete and all goals hold.
 fn assess_relaxed(evidence: Evidence, task: &Task<'_>) -> Attempt {
-    let has_wanted_models = evidence.models_complete || !task.options.lists_all_models();
-    let is_outcome_settled =
-        task.algorithm == Algorithm::Safety || (evidence.outcome.holds() && has_wanted_models);
+    let lacks_models = task.options.lists_all_models() && !evidence.models_complete;
+    let is_outcome_settled = match task.algorithm {
+        // Such a task does not ask about the outcome.
+        Algorithm::Safety => true,
+        Algorithm::Liveness | Algorithm::Reference => evidence.outcome.holds() && !lacks_models,
+    };
     let all_properties_hold = evidence.properties.iter().all(KnownStatus::holds);
     if evidence.stop_reason.is_none() && is_outcome_settled && all_properties_hold {
         return Attempt::Won(Box::new(JobResult::Finished(evidence)));

@@ -8,7 +8,7 @@
 
 use crate::knowledge::{DivergentRuns, Evidence, KnownStatus, UltimateModel};
 use crate::plan::job::{Job, JobReport, JobRequest, JobResult, Resources};
-use crate::plan::{JobKind, JobMethod, StopCondition};
+use crate::plan::{JobKind, JobMethod};
 use crate::problem::{Goal, Goals, InputDomain};
 use crate::simplify::choice::with_choices_as_outputs;
 use crate::simplify::relevant::slice_for_invariants;
@@ -116,7 +116,7 @@ impl<'d> RandomRuns<'d> {
                     has_violation = true;
                 }
             }
-            if has_violation && request.plan.until <= StopCondition::Violated {
+            if has_violation && request.plan.until.stops_at_violation() {
                 break;
             }
         }

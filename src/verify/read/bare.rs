@@ -70,7 +70,7 @@ impl BareProgram {
 
         let needs_location_marker =
             program.spelling == Spelling::Hash && !trees.iter().any(Ast::marks_locations);
-        let named = named_nodes(program, &trees);
+        let required_nodes = named_nodes(program, &trees);
         let lasting = lasting_names(program);
         let relations =
             program.relations.iter().map(|relation| (relation.name.clone(), relation.clone()));
@@ -81,7 +81,7 @@ impl BareProgram {
             needs_location_marker,
             input_declarations,
             relations: relations.collect(),
-            required_nodes: named,
+            required_nodes,
         }
     }
 

@@ -103,8 +103,8 @@ impl<'d> ChoiceComparison<'d> {
     pub fn start(task: &mut Task<'d>, programs: &'d ProgramArena) -> Option<Self> {
         let program = task.program;
         let has_choices = !program.choices.is_empty();
-        let outcomes_may_differ = has_choices || program.compares_inputs();
-        if !outcomes_may_differ || task.is_about_safety() {
+        let may_excuse_differences = has_choices || program.compares_inputs();
+        if !may_excuse_differences || task.is_about_safety() {
             return None;
         }
 
@@ -139,10 +139,7 @@ impl<'d> ChoiceComparison<'d> {
                 self.evidence = std::mem::take(&mut self.evidence).without_outcome();
                 self.give_up(Some(StopReason::Dismissed))
             }
-            Awaited::ModelsWithoutFaults => {
-                let fault_free = ensure_all_models(&result).map(|()| endings_by_inputs(&result));
-                self.compare_models(fault_free)
-            }
+            Awaited::ModelsWithoutFaults => self.compare_models(Some(&result)),
             Awaited::RunWithFact { fact, next_task } => {
                 let Some(holds) = result.run else { return self.give_up(result.stop_reason) };
                 info!("searching again, for a run without the contested fact");
@@ -177,7 +174,7 @@ impl<'d> ChoiceComparison<'d> {
 
         self.evidence = result;
         if !self.program.faults.allow_any() {
-            return self.compare_models(Ok(EndingsByInputs::new()));
+            return self.compare_models(None);
         }
         info!("searching again without faults, to see which outcomes the faults add");
         self.awaited = Awaited::ModelsWithoutFaults;
@@ -202,15 +199,17 @@ impl<'d> ChoiceComparison<'d> {
     }
 
     /// Compares the listed models with each other, and with the endings of the runs without faults.
-    /// An *ending* is a model with the crashed nodes and the inputs of its run. `fault_free` is
-    /// empty if the program allows no faults anyway.
-    fn compare_models(
-        &mut self,
-        fault_free: Result<EndingsByInputs, MissingModels>,
-    ) -> NextStep<'d> {
+    /// An *ending* is a model with the crashed nodes and the inputs of its run. `without_faults` is
+    /// the result of the search for those runs, which is made only if the program allows faults.
+    fn compare_models(&mut self, without_faults: Option<&Evidence>) -> NextStep<'d> {
+        // An incomplete list cannot show that an outcome needs faults.
+        let fault_free = match without_faults {
+            Some(listing) if listing.models_complete => endings_by_inputs(listing),
+            _ => EndingsByInputs::new(),
+        };
         let evidence = &mut self.evidence;
         let Differences { contested, conflict } =
-            Differences::find(self.program, endings_by_inputs(evidence), fault_free.as_ref().ok());
+            Differences::find(self.program, endings_by_inputs(evidence), &fault_free);
 
         // The search knew nothing of choices, so it called every difference contested.
         let mut excused = std::mem::take(&mut evidence.contested);
@@ -218,8 +217,8 @@ impl<'d> ChoiceComparison<'d> {
         evidence.contested = contested.into_iter().collect();
 
         // Only a comparison of all runs shows that choices and inputs really excuse these facts.
-        let completeness = fault_free.and(ensure_all_models(evidence));
-        if completeness.is_ok() {
+        let missing = without_faults.and_then(missing_models).or_else(|| missing_models(evidence));
+        if missing.is_none() {
             evidence.chosen = excused;
         } else {
             evidence.undecided.extend(excused);
@@ -233,7 +232,7 @@ impl<'d> ChoiceComparison<'d> {
             self.awaited = Awaited::RunWithFact { fact, next_task };
             return Continue(task);
         }
-        if let Err(missing) = completeness {
+        if let Some(missing) = missing {
             return self.give_up(missing.reason);
         }
         evidence.outcome = KnownStatus::EXPLORED;
@@ -262,9 +261,9 @@ impl<'d> ChoiceComparison<'d> {
     }
 }
 
-fn ensure_all_models(evidence: &Evidence) -> Result<(), MissingModels> {
+fn missing_models(evidence: &Evidence) -> Option<MissingModels> {
     if evidence.models_complete {
-        return Ok(());
+        return None;
     }
     let reason = match &evidence.stop_reason {
         Some(reason) => Some(reason.clone()),
@@ -272,5 +271,5 @@ fn ensure_all_models(evidence: &Evidence) -> Result<(), MissingModels> {
         None if evidence.undecided.is_empty() => Some(StopReason::Bound(Bound::Models)),
         None => None,
     };
-    Err(MissingModels { reason })
+    Some(MissingModels { reason })
 }

@@ -8,6 +8,7 @@
 
 use crate::audit::evaluate::ClauseEvaluator;
 use crate::smt::terms::{SmtOperator, SmtTerm, Sort};
+use crate::translate::sorts::ValuePart;
 use dedalus::function::Function;
 use dedalus::lattice::Lattice;
 use dedalus::program::rule::BinaryOperator;
@@ -478,15 +479,14 @@ impl<'c> BodyConstraints<'c> {
             return self.fresh_scalar();
         }
 
-        // The key of a field is the width of its tuple and its index. Width 0 stands for a set.
         match fields.first_key_value() {
-            Some((&(0, _), &elements)) => {
+            Some((ValuePart::SetElement, &elements)) => {
                 let elements = (0..self.set_size).map(|_| self.fresh_in_class(elements, depth + 1));
                 SymbolicValue::Compound(CompoundShape::Set, elements.collect())
             }
-            Some((&(width, _), _)) => {
+            Some((&ValuePart::TupleField { arity, .. }, _)) => {
                 let fields =
-                    fields.values().take(width).map(|&field| self.fresh_in_class(field, depth + 1));
+                    fields.values().take(arity).map(|&field| self.fresh_in_class(field, depth + 1));
                 SymbolicValue::Compound(CompoundShape::Tuple, fields.collect())
             }
             None => self.fresh_scalar(),

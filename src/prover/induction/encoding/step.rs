@@ -121,7 +121,7 @@ impl StepEncoding {
                 ClauseLiteral::Negative(atom) => {
                     !self.holds_in(facts, atom.predicate, &atom.arguments)
                 }
-                ClauseLiteral::Test(_) | ClauseLiteral::Match(..) => literal,
+                ClauseLiteral::Test(_) | ClauseLiteral::Match { .. } => literal,
             });
         }
 

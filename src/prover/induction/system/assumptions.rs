@@ -20,9 +20,9 @@ impl SymbolicSystem {
                 Statement::Key(input, columns) if !self.encoding.is_static(*input) => {
                     vec![self.violates_key(*input, columns)]
                 }
-                // Without a list of nodes, `serial` applies whichever node takes the step.
-                Statement::Serial(None) => self.serial_violations(&[truth(true)]),
-                Statement::Serial(Some((roles, nodes))) => {
+                // This applies whichever node takes the step.
+                Statement::AllSerial => self.serial_violations(&[truth(true)]),
+                Statement::Serial { roles, nodes } => {
                     self.serial_violations(&self.actor_is_among(roles, nodes))
                 }
                 Statement::Fifo => self.fifo_violations(program),

@@ -82,7 +82,7 @@ impl SymbolicSystem {
                     || self.is_derived_event(atom.predicate)
             }
             ClauseLiteral::Negative(atom) => encoding.is_static(atom.predicate),
-            ClauseLiteral::Test(_) | ClauseLiteral::Match(..) => true,
+            ClauseLiteral::Test(_) | ClauseLiteral::Match { .. } => true,
         });
 
         let sender = anywhere(&encoding.program);
@@ -218,9 +218,10 @@ impl SymbolicSystem {
 
         // A `delete` rule cancels a timer, and so does a restart unless the timer is durable.
         let mut survives = Vec::new();
-        for (deletion, columns) in &encoding.program.predicates[timer].cancellations {
-            let key: Vec<SmtTerm> = columns.iter().map(|&column| row[column].clone()).collect();
-            survives.push(!encoding.has(self.step.facts.get(deletion), &key));
+        for rule in &encoding.program.predicates[timer].cancellations {
+            let key: Vec<SmtTerm> =
+                rule.columns.iter().map(|&column| row[column].clone()).collect();
+            survives.push(!encoding.has(self.step.facts.get(&rule.head), &key));
         }
         if let Some(restarts) = encoding.program.restarts
             && !program.is_durable(RelationId(timer as u32))

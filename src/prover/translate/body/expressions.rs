@@ -197,7 +197,10 @@ impl ClauseBuilder<'_, '_> {
                 let fields: Vec<SmtTerm> =
                     classes.iter().map(|&class| self.fresh_variable("F", class)).collect();
                 let tuple = SmtTerm::apply("tuple", fields.clone(), Classes::placeholder(class));
-                self.literals.push(ClauseLiteral::Match(value.equals(tuple.clone()), tuple));
+                self.literals.push(ClauseLiteral::Match {
+                    formula: value.equals(tuple.clone()),
+                    pattern: tuple,
+                });
 
                 for (pattern, field, class) in itertools::izip!(patterns, fields, classes) {
                     self.match_pattern(pattern, field, class)?;

@@ -44,18 +44,18 @@ pub fn search(
     budget: &Budget,
 ) -> Result<HeightsResult, Bound> {
     let Some(weights) = priced_gains(quotient, prices) else { return Ok(HeightsResult::Overflow) };
-    let offsets = EdgeOffsets::new(quotient.groups, quotient.arcs.iter().map(|arc| arc.from));
+    let offsets = EdgeOffsets::new(quotient.group_count, quotient.arcs.iter().map(|arc| arc.from));
 
-    let mut heights = vec![0i64; quotient.groups];
-    let mut parents: Vec<Option<&QuotientArc>> = vec![None; quotient.groups];
-    let mut queue: VecDeque<u32> = (0..quotient.groups as u32).collect();
-    let mut is_queued = vec![true; quotient.groups];
+    let mut heights = vec![0i64; quotient.group_count];
+    let mut parents: Vec<Option<&QuotientArc>> = vec![None; quotient.group_count];
+    let mut queue: VecDeque<u32> = (0..quotient.group_count as u32).collect();
+    let mut is_queued = vec![true; quotient.group_count];
     let mut processed = 0;
     while let Some(state) = queue.pop_front() {
         is_queued[state as usize] = false;
         for arc in &quotient.arcs[offsets.outgoing(state)] {
             let target = arc.to as usize;
-            let height = heights[state as usize] + weights[arc.gain as usize];
+            let height = heights[state as usize] + weights[arc.gain_index as usize];
             if height > heights[target] {
                 heights[target] = height;
                 parents[target] = Some(arc);
@@ -67,7 +67,7 @@ pub fn search(
         }
 
         processed += 1;
-        if processed % quotient.groups == 0 {
+        if processed % quotient.group_count == 0 {
             budget.check()?;
             if let Some(cycle) = find_parent_cycle(&parents) {
                 let gain = quotient.total_gain(cycle.into_iter().map(|arc| (arc, 1)));
@@ -97,7 +97,7 @@ fn priced_gains(quotient: &Quotient, prices: &[i64]) -> Option<Vec<i64>> {
 
     let max_weight = weights.iter().map(|weight| weight.unsigned_abs()).max().unwrap_or(0);
     let max_height =
-        max_weight.checked_mul(quotient.groups as u64)?.checked_mul(OVERFLOW_MARGIN)?;
+        max_weight.checked_mul(quotient.group_count as u64)?.checked_mul(OVERFLOW_MARGIN)?;
     if i64::try_from(max_height).is_ok() { Some(weights) } else { None }
 }
 

@@ -32,7 +32,7 @@ pub struct Quotient {
     /// For each state of the component, its state in the quotient.
     pub group_of: Vec<u32>,
     /// The number of states of the quotient. They are strongly connected.
-    pub groups: usize,
+    pub group_count: usize,
     /// The transitions of the quotient, sorted.
     pub arcs: Vec<QuotientArc>,
 }
@@ -42,8 +42,8 @@ pub struct Quotient {
 pub struct QuotientArc {
     pub from: u32,
     pub to: u32,
-    /// The gain, as an index into [`Quotient::gains`].
-    pub gain: u32,
+    /// An index into [`Quotient::gains`].
+    pub gain_index: u32,
 }
 
 impl Quotient {
@@ -61,7 +61,7 @@ impl Quotient {
         scarce.retain(|&message| kinds.gains.iter().any(|gain| gain[message] < 0));
 
         // Steps 2 and 3.
-        let Condensation { group_of, groups } = loop {
+        let Condensation { group_of, group_count } = loop {
             if scarce.is_empty() {
                 return None;
             }
@@ -69,37 +69,37 @@ impl Quotient {
             let condensation = condense(part, |edge| is_free[kinds.by_edge[edge] as usize]);
             let free_gains = kinds.gains_on_free_cycles(part, &is_free, &condensation.group_of);
 
-            let count_before = scarce.len();
-            scarce.retain(|&message| free_gains.iter().all(|gain| gain[message] <= 0));
-            if scarce.len() == count_before {
+            let is_replenished = |&message: &usize| free_gains.iter().any(|gain| gain[message] > 0);
+            if !scarce.iter().any(is_replenished) {
                 break condensation;
             }
+            scarce.retain(|message| !is_replenished(message));
         };
 
         // Step 4.
         let EdgeKinds { by_edge, gains } = kinds.project(&scarce);
         let mut arcs = Vec::new();
-        for (edge, gain) in part.edges.iter().zip(by_edge) {
+        for (edge, gain_index) in part.edges.iter().zip(by_edge) {
             let from = group_of[edge.from as usize];
             let to = group_of[edge.to as usize];
             let has_no_effect =
-                from == to && gains[gain as usize].iter().all(|&copies| copies == 0);
+                from == to && gains[gain_index as usize].iter().all(|&copies| copies == 0);
             if !has_no_effect {
-                arcs.push(QuotientArc { from, to, gain });
+                arcs.push(QuotientArc { from, to, gain_index });
             }
         }
         arcs.shared_sort();
         arcs.dedup();
 
         let messages = scarce.iter().map(|&message| omega[message]).collect();
-        Some(Quotient { messages, gains, group_of, groups, arcs })
+        Some(Quotient { messages, gains, group_of, group_count, arcs })
     }
 
     /// Returns the gain of a circulation that uses every transition. It combines one closed walk
     /// for each transition: from state 0 to the transition, through it, and back to state 0.
     pub fn full_circulation_gain(&self) -> Vec<i128> {
         let mut uses = vec![1u64; self.arcs.len()];
-        add_paths_to_sources(self.groups, &self.arcs, &mut uses);
+        add_paths_to_sources(self.group_count, &self.arcs, &mut uses);
 
         // A way back from a target is a path to a source in the reversed graph.
         let reversed: Vec<QuotientArc> = self
@@ -107,7 +107,7 @@ impl Quotient {
             .iter()
             .map(|arc| QuotientArc { from: arc.to, to: arc.from, ..*arc })
             .collect();
-        add_paths_to_sources(self.groups, &reversed, &mut uses);
+        add_paths_to_sources(self.group_count, &reversed, &mut uses);
 
         self.total_gain(self.arcs.iter().zip(uses))
     }
@@ -116,7 +116,7 @@ impl Quotient {
     pub fn total_gain<'a>(&self, arcs: impl Iterator<Item = (&'a QuotientArc, u64)>) -> Vec<i128> {
         let mut totals = vec![0i128; self.messages.len()];
         for (arc, uses) in arcs {
-            for (total, &gain) in totals.iter_mut().zip(&self.gains[arc.gain as usize]) {
+            for (total, &gain) in totals.iter_mut().zip(&self.gains[arc.gain_index as usize]) {
                 *total += i128::from(gain) * i128::from(uses);
             }
         }
@@ -253,8 +253,7 @@ fn edge_gain(
 struct Condensation {
     /// The group of each state.
     group_of: Vec<u32>,
-    /// The number of groups.
-    groups: usize,
+    group_count: usize,
 }
 
 /// Computes the strongly connected components of `part`, using only the transitions whose index
@@ -267,13 +266,13 @@ fn condense(part: &GraphComponent, keep: impl Fn(usize) -> bool) -> Condensation
     let successors = |state| &targets[offsets.outgoing(state)];
 
     let mut group_of = vec![0; count];
-    let mut groups = 0;
+    let mut group_count = 0;
     let add_group = |members: &[u32]| {
         for &member in members {
-            group_of[member as usize] = groups as u32;
+            group_of[member as usize] = group_count as u32;
         }
-        groups += 1;
+        group_count += 1;
     };
     components(count, 0..count as u32, successors, |_| true, add_group);
-    Condensation { group_of, groups }
+    Condensation { group_of, group_count }
 }

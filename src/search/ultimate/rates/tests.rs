@@ -74,8 +74,8 @@ fn by_certificates(
     while let Some((part, rounds)) = worklist.pop() {
         max_rounds = max_rounds.max(rounds);
         match prune(&part, &in_flight, message_sets, &Budget::default()).expect("no bound") {
-            None => remaining.extend(step_indices(&part.edges)),
-            Some(edges) => {
+            Pruning::Unchanged => remaining.extend(step_indices(&part.edges)),
+            Pruning::Reduced(edges) => {
                 assert!(edges.len() < part.edges.len());
                 let parts = split(&GraphComponent { states: part.states, edges });
                 worklist.extend(parts.into_iter().map(|part| (part, rounds + 1)));

@@ -1,15 +1,14 @@
 //! Decides confluence on the graph of a reference search, and lists its facts and ultimate models.
 //!
 //! The search refers to an output fact by a number ([`OutputNumber`]), and to a model by its index
-//! in [`UltimateModels`]. The [parent module](super) explains `exact`.
+//! in [`UltimateModels`].
 
 use super::{FairRuns, Judge};
 use crate::knowledge::{DivergentRuns, Evidence, KnownStatus, RunEnding, UltimateModel};
 use crate::task::WantedRun;
-use bitvec::vec::BitVec;
 use dedalus::program::LocatedFact;
 use dedalus::schedule::Schedule;
-use search::system::{OutputNumber, SystemOutcomes as _, TransitionError};
+use search::system::{OutputNumber, SystemOutcomes as _};
 use search::ultimate::{FairRunAnalysis, UltimateModels};
 
 /// A fact that is in the model `holds`, but not in the model `lacks`.
@@ -23,12 +22,7 @@ struct Difference {
 
 impl Judge<'_> {
     /// Adds all that the graph says about outcomes, with the wanted run or else a divergence.
-    pub(super) fn decide_outcome(
-        &mut self,
-        evidence: &mut Evidence,
-        fair_runs: &FairRuns,
-        exact: Option<&BitVec>,
-    ) {
+    pub(super) fn decide_outcome(&mut self, evidence: &mut Evidence, fair_runs: &FairRuns) {
         self.classify_facts(evidence, fair_runs);
         self.list_models(evidence, fair_runs);
         let all_runs_agree = evidence.contested.is_empty() && evidence.undecided.is_empty();
@@ -37,8 +31,8 @@ impl Judge<'_> {
         }
 
         if let Some(wanted) = &self.task.wanted_run {
-            evidence.run = self.find_wanted_run(wanted, &fair_runs.real.models, exact);
-        } else if let Ok(Some(divergence)) = self.find_divergence(&fair_runs.real, exact) {
+            evidence.run = self.find_wanted_run(wanted, &fair_runs.real.models);
+        } else if let Some(divergence) = self.find_divergence(&fair_runs.real) {
             evidence.outcome = KnownStatus::Fails(divergence);
         }
     }
@@ -76,10 +70,10 @@ impl Judge<'_> {
             && has_all_models
             && listed.len() <= max_models;
 
-        let has_endings = program.faults.crashes > 0 || program.compares_inputs();
+        let lists_endings = program.faults.crashes > 0 || program.compares_inputs();
         for model in 0..listed.len().min(max_models) {
             evidence.models.push(self.ultimate_model(listed, model));
-            if has_endings {
+            if lists_endings {
                 evidence.endings.insert(self.ending(listed, model));
             }
         }
@@ -88,7 +82,7 @@ impl Judge<'_> {
         // facts.
         evidence.models.sort();
         evidence.models.dedup();
-        evidence.models_found = if has_endings { evidence.models.len() } else { listed.len() };
+        evidence.models_found = if lists_endings { evidence.models.len() } else { listed.len() };
     }
 
     fn sorted_facts(&self, outputs: &[OutputNumber]) -> Vec<LocatedFact> {
@@ -113,25 +107,14 @@ impl Judge<'_> {
         RunEnding { crashed, inputs, model: self.ultimate_model(models, model) }
     }
 
-    fn find_wanted_run(
-        &mut self,
-        wanted: &WantedRun,
-        models: &UltimateModels,
-        exact: Option<&BitVec>,
-    ) -> Option<Schedule> {
+    fn find_wanted_run(&mut self, wanted: &WantedRun, models: &UltimateModels) -> Option<Schedule> {
         let model = (0..models.len()).find(|&model| wanted.accepts(&self.ending(models, model)))?;
-        self.run_with_model(models, model, exact).ok().flatten()
+        self.run_with_model(models, model)
     }
 
-    /// Returns two real runs with different outcomes, if there are any.
-    fn find_divergence(
-        &mut self,
-        real: &FairRunAnalysis,
-        exact: Option<&BitVec>,
-    ) -> Result<Option<DivergentRuns>, TransitionError> {
-        let Some(Difference { fact, output, holds, lacks }) = self.choose_difference(real) else {
-            return Ok(None);
-        };
+    /// Returns two real runs with different outcomes, if it finds any.
+    fn find_divergence(&mut self, real: &FairRunAnalysis) -> Option<DivergentRuns> {
+        let Difference { fact, output, holds, lacks } = self.choose_difference(real)?;
 
         let models = &real.models;
         let relation = self.task.program.relation(fact.fact.relation);
@@ -140,13 +123,13 @@ impl Judge<'_> {
         if relation.outcome_lattice().is_some() {
             // An arbitrary loop may settle on a greater lattice value than either model has, so
             // these runs must have exactly the two models.
-            holding_run = self.run_with_model(models, holds, exact)?;
-            lacking_run = self.run_with_model(models, lacks, exact)?;
+            holding_run = self.run_with_model(models, holds)?;
+            lacking_run = self.run_with_model(models, lacks)?;
         } else {
-            holding_run = self.run_with_fact(output, models.first_state(holds), exact)?;
-            lacking_run = self.run_without_fact(output, models.first_state(lacks), exact)?;
+            holding_run = self.run_with_fact(output, models.first_state(holds))?;
+            lacking_run = self.run_without_fact(output, models.first_state(lacks))?;
         }
-        Ok(holding_run.zip(lacking_run).map(|(holds, lacks)| DivergentRuns { fact, holds, lacks }))
+        Some(DivergentRuns { fact, holds: holding_run, lacks: lacking_run })
     }
 
     /// Returns a difference between two models. To get short runs, it prefers the two that are

@@ -4,9 +4,8 @@
 //! complete and not even the whole graph does. Otherwise it stays open. The exact part has the
 //! states that are reachable without approximating the number of copies of a message.
 
-use super::{FairRuns, Judge};
+use super::{FairRuns, GraphPart, Judge};
 use crate::knowledge::{Evidence, KnownStatus};
-use bitvec::vec::BitVec;
 use dedalus::program::PropertyKind;
 use dedalus::schedule::Schedule;
 use itertools::Either;
@@ -30,15 +29,11 @@ impl Violations {
 impl Judge<'_> {
     /// Returns the status of each property, of which only the `never` properties are decided.
     /// `is_complete` says whether the search has expanded all states.
-    pub fn decide_never(
-        &mut self,
-        exact: Option<&BitVec>,
-        is_complete: bool,
-    ) -> Vec<KnownStatus<Schedule>> {
-        let real = self.find_violations(exact);
+    pub fn decide_never(&mut self, is_complete: bool) -> Vec<KnownStatus<Schedule>> {
+        let real = self.find_violations(GraphPart::Exact);
         let mut approximate = None;
-        if exact.is_some() && is_complete {
-            approximate = Some(self.find_violations(None));
+        if self.has_approximated_counts() && is_complete {
+            approximate = Some(self.find_violations(GraphPart::Whole));
         }
         let widest = approximate.as_ref().unwrap_or(&real);
 
@@ -59,7 +54,7 @@ impl Judge<'_> {
 
     /// Scans the states in breadth-first order. The graph only marks those from which a step
     /// violates some property, so their steps are taken again to find out which.
-    fn find_violations(&mut self, exact: Option<&BitVec>) -> Violations {
+    fn find_violations(&mut self, part: GraphPart) -> Violations {
         let mut paths: Vec<Option<ChoicePath>> = vec![None; self.task.program.properties.len()];
         if !self.exploration.statistics.violates_invariant {
             return Violations { paths, is_exhaustive: true };
@@ -68,8 +63,12 @@ impl Judge<'_> {
         // The whole graph is already numbered in breadth-first order, and knows the parent of each
         // state. The exact part needs a traversal of its own.
         let graph = &self.exploration.graph;
-        let traversal =
-            exact.map(|exact| lasso::breadth_first_tree(graph, |state| exact[state as usize]));
+        let traversal = match (part, &self.exact_states) {
+            (GraphPart::Exact, Some(exact)) => {
+                Some(lasso::breadth_first_tree(graph, |state| exact[state as usize]))
+            }
+            (GraphPart::Exact, None) | (GraphPart::Whole, _) => None,
+        };
         let states = match &traversal {
             Some(traversal) => Either::Left(traversal.order.iter().copied()),
             None => Either::Right(0..graph.states.len() as u32),
@@ -119,12 +118,7 @@ impl Judge<'_> {
 
     /// Decides the `finally` properties. Such a property is violated if some fair run returns
     /// infinitely often to a state that contradicts it.
-    pub(super) fn decide_finally(
-        &mut self,
-        evidence: &mut Evidence,
-        fair_runs: &FairRuns,
-        exact: Option<&BitVec>,
-    ) {
+    pub(super) fn decide_finally(&mut self, evidence: &mut Evidence, fair_runs: &FairRuns) {
         let is_complete = evidence.stop_reason.is_none();
         for (index, status) in (0u32..).zip(&mut evidence.properties) {
             if !self.task.program.properties[index as usize].kind.is_eventual() {
@@ -133,9 +127,9 @@ impl Judge<'_> {
 
             let may_be_violated = fair_runs.widest().contradicted.contains_key(&index);
             *status = match fair_runs.real.contradicted.get(&index) {
-                Some(&state) => match self.run_revisiting(state, exact) {
-                    Ok(Some(run)) => KnownStatus::Fails(run),
-                    Ok(None) | Err(_) => KnownStatus::Open,
+                Some(&state) => match self.run_revisiting(state) {
+                    Some(run) => KnownStatus::Fails(run),
+                    None => KnownStatus::Open,
                 },
                 None if is_complete && !may_be_violated => KnownStatus::EXPLORED,
                 None => KnownStatus::Open,

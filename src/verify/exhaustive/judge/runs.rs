@@ -2,11 +2,10 @@
 //!
 //! A fair run is a *lasso*: a stem from the initial state, followed by a loop in a *fair
 //! component*, which is a strongly connected part of the graph in which a fair run can stay
-//! forever. The functions that look for one use only the states in [`exact`](super). They return
-//! `Ok(None)` if they find none, and an error if a limit is reached or a step fails.
+//! forever. The functions that look for one use only the [exact part](super) of the graph. They
+//! return `None` if there is no such run, a limit is reached, or a step fails.
 
-use super::Judge;
-use bitvec::vec::BitVec;
+use super::{GraphPart, Judge};
 use dedalus::schedule::{Delivered, Schedule, ScheduledStep};
 use search::system::{OutputNumber, SystemOutcomes as _, TransitionChoice, TransitionError};
 use search::ultimate::fairness::{GraphComponent, GraphRegion};
@@ -23,24 +22,16 @@ struct LassoPath {
 
 impl Judge<'_> {
     /// Returns a fair run that visits `target` infinitely often.
-    pub(super) fn run_revisiting(
-        &mut self,
-        target: u32,
-        exact: Option<&BitVec>,
-    ) -> Result<Option<Schedule>, TransitionError> {
-        let mut region = self.region(exact);
-        let components = fair_components_near(&mut region, target)?;
-        let Some(component) = components.iter().find(|part| contains(part, target)) else {
-            return Ok(None);
-        };
+    pub(super) fn run_revisiting(&mut self, target: u32) -> Option<Schedule> {
+        let mut region = self.region(GraphPart::Exact);
+        let components = fair_components_near(&mut region, target).ok()?;
+        let component = components.iter().find(|part| contains(part, target))?;
 
         // There is no fact to show, and `Holds` accepts any fair loop.
         let cycle = lasso::cycle(&mut region, component, target, LoopClaim::Holds);
         let is_target = |state| state == target;
-        let Some((stem, _)) = lasso::stem(region.graph, region.system, exact, is_target) else {
-            return Ok(None);
-        };
-        Ok(self.lasso_schedule(&LassoPath { stem, cycle }))
+        let (stem, _) = lasso::stem(region.graph, region.system, region.within, is_target)?;
+        self.lasso_schedule(&LassoPath { stem, cycle })
     }
 
     /// Returns a fair run with exactly the ultimate model that has this index.
@@ -48,58 +39,46 @@ impl Judge<'_> {
         &mut self,
         models: &UltimateModels,
         model: usize,
-        exact: Option<&BitVec>,
-    ) -> Result<Option<Schedule>, TransitionError> {
+    ) -> Option<Schedule> {
         let facts = models.facts(&mut self.system, model);
-        let mut region = self.region(exact);
-        for component in fair_components_near(&mut region, models.first_state(model))? {
-            if let Some(component) = find_part_with_model(&mut region, component, &facts)? {
-                let path = lasso_into(&mut region, exact, &component, LoopClaim::Exactly);
-                return Ok(path.and_then(|path| self.lasso_schedule(&path)));
+        let mut region = self.region(GraphPart::Exact);
+        for component in fair_components_near(&mut region, models.first_state(model)).ok()? {
+            if let Some(component) = find_part_with_model(&mut region, component, &facts).ok()? {
+                let path = lasso_into(&mut region, &component, LoopClaim::Exactly)?;
+                return self.lasso_schedule(&path);
             }
         }
-        Ok(None)
+        None
     }
 
     /// Returns a fair run in which `fact` becomes permanently true. Its loop is strongly connected
     /// with the state `anchor`.
-    pub(super) fn run_with_fact(
-        &mut self,
-        fact: OutputNumber,
-        anchor: u32,
-        exact: Option<&BitVec>,
-    ) -> Result<Option<Schedule>, TransitionError> {
-        let mut region = self.region(exact);
-        let components = fair_components_near(&mut region, anchor)?;
-        let Some(mut component) = choose_component(components, anchor) else { return Ok(None) };
+    pub(super) fn run_with_fact(&mut self, fact: OutputNumber, anchor: u32) -> Option<Schedule> {
+        let mut region = self.region(GraphPart::Exact);
+        let components = fair_components_near(&mut region, anchor).ok()?;
+        let mut component = choose_component(components, anchor)?;
 
         // The loop must avoid the steps in which the fact is false.
         let always_holds =
             component_outputs(&mut region, &component).always_holds(region.system, fact);
         if !always_holds {
-            let parts = fair_parts_keeping(&mut region, &component, fact)?;
-            let Some(part) = choose_component(parts, anchor) else { return Ok(None) };
-            component = part;
+            let parts = fair_parts_keeping(&mut region, &component, fact).ok()?;
+            component = choose_component(parts, anchor)?;
         }
 
-        let path = lasso_into(&mut region, exact, &component, LoopClaim::Holds);
-        Ok(path.and_then(|path| self.lasso_schedule(&path)))
+        let path = lasso_into(&mut region, &component, LoopClaim::Holds)?;
+        self.lasso_schedule(&path)
     }
 
     /// Returns a fair run in which `fact` is false infinitely often. Its loop is strongly connected
     /// with the state `anchor`.
-    pub(super) fn run_without_fact(
-        &mut self,
-        fact: OutputNumber,
-        anchor: u32,
-        exact: Option<&BitVec>,
-    ) -> Result<Option<Schedule>, TransitionError> {
-        let mut region = self.region(exact);
-        let components = fair_components_near(&mut region, anchor)?;
-        let Some(component) = choose_component(components, anchor) else { return Ok(None) };
+    pub(super) fn run_without_fact(&mut self, fact: OutputNumber, anchor: u32) -> Option<Schedule> {
+        let mut region = self.region(GraphPart::Exact);
+        let components = fair_components_near(&mut region, anchor).ok()?;
+        let component = choose_component(components, anchor)?;
 
-        let path = lasso_into(&mut region, exact, &component, LoopClaim::Lacks(fact));
-        Ok(path.and_then(|path| self.lasso_schedule(&path)))
+        let path = lasso_into(&mut region, &component, LoopClaim::Lacks(fact))?;
+        self.lasso_schedule(&path)
     }
 
     pub(super) fn finite_schedule(&mut self, path: &[(u32, TransitionChoice)]) -> Schedule {
@@ -123,8 +102,7 @@ impl Judge<'_> {
             return Some(schedule);
         }
 
-        let exact = self.exact_part();
-        let loops = waiting_loops(&mut self.region(exact.as_ref()), cycle).ok()?;
+        let loops = waiting_loops(&mut self.region(GraphPart::Exact), cycle).ok()?;
         for (position, path) in loops {
             let loops_of_step = &mut schedule.cycle[position].waiting_loops;
             loops_of_step.push(self.scheduled_steps(&path));
@@ -170,12 +148,11 @@ fn contains(component: &GraphComponent, state: u32) -> bool {
 /// Returns a stem that leads into a fair component, and a fair loop in it that shows `claim`.
 fn lasso_into(
     region: &mut GraphRegion<'_>,
-    exact: Option<&BitVec>,
     component: &GraphComponent,
     claim: LoopClaim,
 ) -> Option<LassoPath> {
     let is_inside = |state| contains(component, state);
-    let (stem, entry) = lasso::stem(region.graph, region.system, exact, is_inside)?;
+    let (stem, entry) = lasso::stem(region.graph, region.system, region.within, is_inside)?;
     let cycle = lasso::cycle(region, component, entry, claim);
     Some(LassoPath { stem, cycle })
 }

@@ -61,17 +61,16 @@ pub(super) struct Differences {
 }
 
 impl Differences {
-    /// Compares the endings of a program. `fault_free` has its endings without faults, or is `None`
-    /// if some of those may be missing. It is empty if the program allows no faults.
+    /// Compares the endings of a program with each other, and with those in `fault_free` that have
+    /// the same inputs. For such inputs, `fault_free` must have all endings of runs without faults.
     pub fn find(
         program: &Program,
         mut groups: EndingsByInputs,
-        fault_free: Option<&EndingsByInputs>,
+        fault_free: &EndingsByInputs,
     ) -> Self {
-        let fault_free_group = |inputs: &[LocatedFact]| fault_free?.get(inputs);
         if program.faults.allow_any() && program.compares_inputs() {
             // Inputs that only a fault enables are not compared.
-            groups.retain(|inputs, _| fault_free_group(inputs).is_some());
+            groups.retain(|inputs, _| fault_free.contains_key(inputs));
         }
 
         let mut differences = Differences::default();
@@ -79,7 +78,7 @@ impl Differences {
             differences.compare_equal_choices(program, group);
         }
         for ending in groups.values().flatten() {
-            if let Some(group) = fault_free_group(&ending.inputs) {
+            if let Some(group) = fault_free.get(&ending.inputs) {
                 differences.compare_with_fault_free(program, ending, group);
             }
         }
