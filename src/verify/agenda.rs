@@ -11,7 +11,7 @@ use crate::plan::{Plan, StopCondition, WorkClock};
 use crate::problem::{Goal, Goals, InputDomain, Problem};
 use crate::simplify::choice::ChoiceComparison;
 use crate::simplify::{invariants, simplified};
-use crate::task::{OutcomeDetail, ProgramArena, Task, TaskEnd};
+use crate::task::{OutcomeDetail, ProgramArena, Task, TaskAim, TaskEnd};
 use dedalus::program::{Feature, Program};
 use semantics::budget::{Bound, Budget};
 use std::borrow::Cow;
@@ -221,7 +221,7 @@ impl<'d> Agenda<'d> {
         let budget = self.budget.after(known.statistics.states, known.statistics.transitions);
 
         let mut task = Task::new(program, options, budget);
-        task.goal_count = Some(purpose.wanted.count());
+        task.aim = TaskAim::Verdict { goal_count: purpose.wanted.count() };
         if purpose.is_for_invariants {
             task.simplifications.push(invariants::NAME);
         }

@@ -102,6 +102,15 @@ impl WantedRun {
     }
 }
 
+/// What a task is for.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum TaskAim {
+    /// Deciding this many open goals of the problem.
+    Verdict { goal_count: usize },
+    /// Listing models, or finding a wanted run. A violation does not end such a task.
+    ModelsOrRun,
+}
+
 /// A program to search. Its goals are its properties and, if it has outputs, its outcome.
 #[derive(Debug, Clone)]
 pub(crate) struct Task<'d> {
@@ -111,10 +120,7 @@ pub(crate) struct Task<'d> {
     pub budget: Budget,
     /// The algorithm to begin with.
     pub algorithm: Algorithm,
-    /// This field also says what the task is for. A task for a verdict has `Some`, with the number
-    /// of open goals of the problem. A task that only lists models or looks for a run has `None`,
-    /// and a violation does not end such a task.
-    pub goal_count: Option<usize>,
+    pub aim: TaskAim,
     /// If this is given, two outcomes are compared only if they agree on their inputs and on these
     /// relations. The reference search cannot do that.
     pub choices: Option<&'d [RelationId]>,
@@ -132,7 +138,7 @@ impl<'d> Task<'d> {
             options,
             budget,
             algorithm: Algorithm::Liveness,
-            goal_count: None,
+            aim: TaskAim::ModelsOrRun,
             choices: None,
             wanted_run: None,
             simplifications: Vec::new(),
@@ -141,7 +147,7 @@ impl<'d> Task<'d> {
 
     /// Returns whether the task is for a verdict, as opposed to a list of models or a wanted run.
     pub fn is_for_verdict(&self) -> bool {
-        self.goal_count.is_some()
+        matches!(self.aim, TaskAim::Verdict { .. })
     }
 
     /// Returns whether [`Algorithm::Safety`] can decide the task.

@@ -18,7 +18,7 @@ use crate::read::ReadResult;
 use crate::read::open::OpenProgram;
 use crate::restriction::Restriction;
 use crate::scheduler::decide_by_rules;
-use cases::{Case, Cases};
+use cases::{Case, Cases, ValuationStatus};
 use dedalus::diagnostic::Diagnostic;
 use dedalus::program::Program;
 use prover::ProofAssumption;
@@ -138,7 +138,7 @@ pub fn search(
     };
     let mut cases = Cases::new(open, budget);
     let has_no_valuation = cases.probe_for_contradiction();
-    if has_no_valuation || cases.failure.is_some() {
+    if has_no_valuation || cases.assumption_error.is_some() {
         return Err(explain_missing_cases(cases));
     }
 
@@ -158,11 +158,18 @@ pub fn search(
     };
     search.run_first_pass(&mut cases)?;
     let are_all_excluded = !cases.has_allowed_valuation && cases.bound.is_none();
-    if are_all_excluded || cases.failure.is_some() {
+    if are_all_excluded || cases.assumption_error.is_some() {
         return Err(explain_missing_cases(cases));
     }
     search.run_second_pass(&cases)?;
     Ok(search.finish(&cases, open))
+}
+
+/// The result of searching the valuation of a case.
+enum CaseAttempt {
+    Answered(Box<ProblemAnswer>),
+    /// The first pass has run out of transitions without finding a violation.
+    NeedsFullBudget,
 }
 
 /// Decides one case after another.
@@ -218,25 +225,30 @@ impl CaseSearch<'_> {
             return Ok(());
         }
 
-        let verdict = match (self.decide(case, &valuation, &read, pass_budget), case.excluded) {
-            (Ok(None), _) => {
+        let result = match self.decide(case, &valuation, &read, pass_budget) {
+            Ok(CaseAttempt::Answered(answer)) => Ok(*answer),
+            Err(failure) => Err(failure),
+            Ok(CaseAttempt::NeedsFullBudget) => {
                 info!(%valuation, "postponing a large case, whose search will start over");
                 self.postponed.push(case.clone());
                 return Ok(());
             }
-            (Ok(Some(answer)), None) => {
+        };
+
+        let verdict = match (result, case.status) {
+            (Ok(answer), ValuationStatus::Allowed) => {
                 self.family.add_case(&valuation, read, answer, case.unsettled)
             }
-            (Err(failure), None) => {
+            (Err(failure), ValuationStatus::Allowed) => {
                 return Err(ValuationsError::RuntimeError(failure, Box::new(read), valuation));
             }
             // The assumptions do not allow this valuation, but may allow others of its case. A
             // positive answer can speak for those too, whereas a counterexample needs allowed
             // values.
-            (Ok(Some(answer)), Some(_)) if answer.verdict.is_positive() => {
+            (Ok(answer), ValuationStatus::Excluded { .. }) if answer.verdict.is_positive() => {
                 self.family.add_case(&valuation, read, answer, case.unsettled)
             }
-            (_, Some(limit)) => {
+            (_, ValuationStatus::Excluded { limit }) => {
                 info!(%valuation, %limit, "leaving a case open, for lack of an allowed valuation");
                 self.family.leave_open(limit);
                 Verdict::Inconclusive
@@ -248,17 +260,19 @@ impl CaseSearch<'_> {
         Ok(())
     }
 
-    /// Returns the answer for the valuation of a case, or `None` if the case should be postponed.
+    /// Searches the valuation of a case.
     fn decide(
         &mut self,
         case: &Case,
         valuation: &str,
         read: &ReadResult,
         pass_budget: &Budget,
-    ) -> Result<Option<ProblemAnswer>, Box<RuntimeFailure>> {
+    ) -> Result<CaseAttempt, Box<RuntimeFailure>> {
         // The user must not be shown a counterexample that the assumptions exclude.
-        let watcher: &mut dyn CaseWatcher =
-            if case.excluded.is_some() { &mut |_| () } else { self.watcher };
+        let watcher: &mut dyn CaseWatcher = match case.status {
+            ValuationStatus::Allowed => self.watcher,
+            ValuationStatus::Excluded { .. } => &mut |_| (),
+        };
         let mut decide_within = |budget| {
             self.family.decide_case(valuation, read, budget, watcher).map_err(|case| case.failure)
         };
@@ -267,21 +281,22 @@ impl CaseSearch<'_> {
         let full_budget_may_help = answer.known.bound() == Some(Bound::Transitions)
             && pass_budget.max_transitions < self.budget.max_transitions;
         if !full_budget_may_help {
-            return Ok(Some(answer));
+            return Ok(CaseAttempt::Answered(Box::new(answer)));
         }
         if !answer.known.has_violation() {
-            return Ok(None);
+            return Ok(CaseAttempt::NeedsFullBudget);
         }
         // These plans stop at the first violation, so the goals that are still open do not matter.
         if self.until <= StopCondition::Violated {
-            return Ok(Some(answer));
+            return Ok(CaseAttempt::Answered(Box::new(answer)));
         }
 
         // The second search may run out of time before it finds all violations of the first.
         info!(valuation, "restarting a violated case with the full budget, for its other goals");
         let second_answer = decide_within(self.budget)?;
         let has_lost_violations = second_answer.violations.len() < answer.violations.len();
-        Ok(Some(if has_lost_violations { answer } else { second_answer }))
+        let better = if has_lost_violations { answer } else { second_answer };
+        Ok(CaseAttempt::Answered(Box::new(better)))
     }
 
     fn finish(self, cases: &Cases<'_>, open: &OpenProgram) -> ValuationsAnswer {
@@ -303,13 +318,11 @@ impl CaseSearch<'_> {
 /// Returns the text of some valuation that the assumptions allow and that `admits` accepts, without
 /// searching any runs.
 pub fn sample(open: &OpenProgram, admits: fn(&Program) -> bool, budget: &Budget) -> Option<String> {
-    let mut cases = Cases::new(open, budget);
-    cases.follows_runs = false;
-
+    let mut cases = Cases::for_sampling(open, budget);
     cases.visit_all(&mut |cases, case| {
         let read = cases.instantiate(&case.valuation);
         let is_admitted = read.program.is_some_and(|(program, _)| admits(&program));
-        if case.excluded.is_none() && is_admitted {
+        if case.status == ValuationStatus::Allowed && is_admitted {
             Break(cases.unknowns.show(&case.valuation))
         } else {
             Continue(())
@@ -319,7 +332,7 @@ pub fn sample(open: &OpenProgram, admits: fn(&Program) -> bool, budget: &Budget)
 
 /// Explains why the assumptions leave no cases to answer for.
 fn explain_missing_cases(cases: Cases<'_>) -> ValuationsError {
-    match cases.failure.or(cases.contradiction) {
+    match cases.assumption_error.or(cases.contradiction_error) {
         Some(error) => ValuationsError::Assumption(Box::new(error)),
         None => ValuationsError::Contradictory,
     }

@@ -177,7 +177,7 @@ impl Answer {
 
     /// Converts the result of a `check` or `explore` that began at `start`.
     pub(crate) fn from_case(case: &CheckCase<'_>, warnings: &[Diagnostic], start: Instant) -> Self {
-        let statistics = machine::statistics(&case.answer.known.statistics, start, || 0);
+        let statistics = machine::statistics(&case.answer.known.statistics, start, unknown_peak);
         let document = view::document(case, &statistics);
         let holds = |goal| case.answer.goal_status(goal).holds();
         Answer::new(case, holds, warnings, statistics, document)
@@ -190,7 +190,7 @@ impl Answer {
         start: Instant,
     ) -> Self {
         let valuation = proof.valuation.map(str::to_string);
-        let statistics = machine::statistics(&proof.search_statistics(), start, || 0);
+        let statistics = machine::statistics(&proof.search_statistics(), start, unknown_peak);
         let document = prove::view::document(proof, &statistics);
         let holds = |goal| proof.goal_status(goal).holds();
         let answer = Answer::new(&proof.case(), holds, warnings, statistics, document);
@@ -239,6 +239,11 @@ impl Answer {
             text: render_without_commands(document),
         }
     }
+}
+
+/// Returns the peak memory to report if the system does not measure it.
+fn unknown_peak() -> usize {
+    0
 }
 
 /// Renders a document as plain text. Its suggested command lines are left out, because they would

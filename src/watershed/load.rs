@@ -152,6 +152,7 @@ fn take_unknowns(read: &mut ReadResult) -> Option<Box<OpenProgram>> {
 fn with_valuation(mut read: ReadResult, text: &str) -> ReadResult {
     let result = match take_unknowns(&mut read) {
         Some(open) => open.parse_valuation(text).map(|valuation| open.with_valuation(&valuation)),
+        // The program has errors of its own, which come first.
         None if read.program.is_none() => return read,
         None => {
             let message = "`--valuation`: the program has no unknowns";

@@ -130,7 +130,7 @@ pub fn merged_items(program: &Program, trees: &[Ast]) -> Vec<Item> {
     items
 }
 
-/// Copies the items that are not left out. The comments above the others move to the next item.
+/// Copies the items that are not left out. Comments above an omitted item move to the next item.
 fn copy_except(items: &[&Item], is_left_out: impl Fn(&Item) -> bool) -> Vec<Item> {
     let mut kept = Vec::new();
     let mut comments = Vec::new();

@@ -160,8 +160,8 @@ pub fn theorem(theorem: &Theorem) -> String {
 
 /// Returns `(label, command)` pairs that replay schedules. `shell_words` name the program.
 ///
-/// If a schedule is too long for a command line, they first rerun `finder`, the command that found
-/// it, to write it to a file.
+/// If a schedule is too long for a command line, the first command saves it to a file, by rerunning
+/// `finder`, the subcommand that found it. Without a `finder`, schedules are always printed.
 pub fn replay_commands(
     shell_words: &[String],
     finder: Option<&str>,
@@ -386,10 +386,8 @@ pub fn labeled(
     label: &'static str,
     texts: impl IntoIterator<Item = Text>,
 ) -> impl Iterator<Item = LabeledRow> {
-    std::iter::once(label)
-        .chain(std::iter::repeat(""))
-        .zip(texts)
-        .map(|(label, text)| LabeledRow::new(label, text))
+    let row = move |(index, text)| LabeledRow::new(if index == 0 { label } else { "" }, text);
+    texts.into_iter().enumerate().map(row)
 }
 
 /// Returns `FACTS: WHAT`, or `no fact is WHAT`, where `what` is a phrase like "perhaps contested".
@@ -402,7 +400,7 @@ pub fn facts(facts: Vec<String>, what: &str) -> Text {
 }
 
 /// Returns a next step if a run violates a lemma.
-pub fn wrong_lemma(case: &CheckCase<'_>) -> Option<String> {
+pub fn advice_on_false_lemma(case: &CheckCase<'_>) -> Option<String> {
     let mut violated = case.answer.violations.iter().map(|run| &run.property);
     let lemma = violated.find(|property| property.promise == Some(Promise::Lemma))?;
     let name = case.program.show_property(lemma);

@@ -14,6 +14,9 @@ const MAX_BODY: usize = 4 << 20;
 /// How long a client may take to send its request.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 
+/// How long to watch a waiting client, before looking again for a free worker or for its answer.
+pub const POLL_INTERVAL: Duration = Duration::from_millis(5);
+
 /// The status of a request that is not valid HTTP.
 const BAD_REQUEST: &str = "400 Bad Request";
 
@@ -155,17 +158,17 @@ fn receive(
     }
 }
 
-/// Waits a moment, and returns whether the client still waits for its response.
-pub fn is_client_waiting(stream: &TcpStream) -> bool {
+/// Blocks for up to `duration`, and returns whether the client has stopped waiting for its
+/// response.
+pub fn hangs_up_within(stream: &TcpStream, duration: Duration) -> bool {
     // A waiting client sends nothing, so the read times out. If it has hung up, the read returns at
     // once.
-    let next = stream
-        .set_read_timeout(Some(Duration::from_millis(5)))
-        .and_then(|()| stream.peek(&mut [0]));
-    next.is_err_and(|error| {
+    let next = stream.set_read_timeout(Some(duration)).and_then(|()| stream.peek(&mut [0]));
+    let is_waiting = next.is_err_and(|error| {
         matches!(
             error.kind(),
             io::ErrorKind::WouldBlock | io::ErrorKind::TimedOut | io::ErrorKind::Interrupted
         )
-    })
+    });
+    !is_waiting
 }

@@ -57,7 +57,7 @@ pub fn offers(simulation: &mut Simulation<'_>, node: NodeId) -> Vec<StepOffer> {
 }
 
 /// Returns the step that delivers one copy of each chosen offer, and the messages that are ahead of
-/// these. If one is an input, the step takes only this.
+/// them. If a chosen offer is an input, the step takes only that input.
 ///
 /// # Panics
 /// Panics if `chosen` has an index that `offers` does not have.

@@ -1,5 +1,4 @@
-//! Finds steps without faults that make a fact true, from
-//! a given state.
+//! Finds steps without faults that make a fact true, from a given state.
 //!
 //! The search is breadth-first. Each step and each delivered message counts as 1, so it finds a
 //! shortest trace. If the search grows, random runs are tried too. Every trace that is returned was
@@ -196,7 +195,7 @@ fn intern<T: Hash + Eq>(numbers: &mut HashMap<T, u64>, part: T) -> u64 {
 
 /// A state that still has steps to try.
 struct FrontierState {
-    moment: SavedState,
+    saved: SavedState,
     /// The offers of each node: the messages in flight to it, and the inputs that it can take.
     offers: Vec<Vec<StepOffer>>,
     /// The index of the [`Arrival`] that led here, or `None` for the start.
@@ -242,7 +241,8 @@ impl Candidate {
         let first = chosen.last().map_or(0, |last| last + 1);
         for (index, offer) in offers.iter().enumerate().skip(first) {
             let is_in_order = offer.ahead.clone().all(|ahead| chosen.contains(&ahead));
-            if is_in_order && (chosen.is_empty() || !must_be_alone(index)) {
+            let can_join = chosen.is_empty() || !must_be_alone(index);
+            if is_in_order && can_join {
                 let chosen = [&chosen[..], &[index]].concat();
                 queue.push_back(Candidate { state: state.clone(), node: *node, chosen });
             }
@@ -300,7 +300,7 @@ impl GoalSearch<'_, '_> {
 
             let Candidate { state, node, chosen } = &candidate;
             let step = step_receiving(*node, &state.offers[*node], chosen);
-            self.simulation.rewind(state.moment.clone());
+            self.simulation.rewind(state.saved.clone());
             if !self.try_step(&step)? {
                 // The node has crashed or must wait, whatever it receives.
                 continue;
@@ -311,7 +311,8 @@ impl GoalSearch<'_, '_> {
                 let steps = trace_to(&arrival, &arrivals);
                 return Ok(Reachability::Possible { steps, is_shortest: true });
             }
-            if self.visit(cap) {
+            let is_new = self.visit(cap);
+            if is_new {
                 self.enqueue_state(Some(arrivals.len()), &mut queue);
                 arrivals.push(arrival);
             }
@@ -324,7 +325,7 @@ impl GoalSearch<'_, '_> {
     fn enqueue_state(&mut self, arrival: Option<usize>, queue: &mut Queue) {
         let program = self.simulation.program();
         let offers = program.node_ids().map(|node| offers(self.simulation, node)).collect();
-        let state = Rc::new(FrontierState { moment: self.simulation.save(), offers, arrival });
+        let state = Rc::new(FrontierState { saved: self.simulation.save(), offers, arrival });
         queue.extend(program.node_ids().map(|node| Candidate {
             state: state.clone(),
             node,
@@ -377,7 +378,8 @@ impl GoalSearch<'_, '_> {
     fn try_step(&mut self, step: &ScheduledStep) -> Result<bool, EvalError> {
         match self.simulation.deliver(step) {
             Err(StepError::Eval(error) | StepError::Observe(error)) => Err(error),
-            taken => Ok(taken.is_ok()),
+            Err(_) => Ok(false),
+            Ok(_) => Ok(true),
         }
     }
 

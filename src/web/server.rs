@@ -8,7 +8,7 @@
 //!   contains no data.
 
 use crate::connections::{Connection, Connections};
-use crate::http::{HttpRequest, HttpResponse, is_client_waiting};
+use crate::http::{HttpRequest, HttpResponse, POLL_INTERVAL, hangs_up_within};
 use crate::{page, worker};
 use std::ffi::OsString;
 use std::net::{TcpListener, TcpStream};
@@ -97,7 +97,7 @@ impl WebServer {
             if let Some(slot) = slots.iter().find_map(|slot| slot.try_lock().ok()) {
                 break slot;
             }
-            if !is_client_waiting(client) {
+            if hangs_up_within(client, POLL_INTERVAL) {
                 return Err(HttpResponse::refusal("400 Bad Request", "the request was canceled"));
             }
         };

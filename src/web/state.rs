@@ -207,7 +207,7 @@ pub fn describe_error(error: EvalError) -> String {
 fn preview(simulation: &mut Simulation<'_>, step: &ScheduledStep) -> String {
     let program = simulation.program();
     let node = step.node;
-    let moment = simulation.save();
+    let saved = simulation.save();
     let before = simulation.latest(node).cloned().unwrap_or_default();
     let record = match simulation.deliver(step) {
         Ok(record) => record,
@@ -235,7 +235,7 @@ fn preview(simulation: &mut Simulation<'_>, step: &ScheduledStep) -> String {
         ("cancels", texts(&mut record.cancelled.iter())),
         ("history:", record.recorded.iter().map(|fact| program.show_global_fact(fact)).collect()),
     ];
-    simulation.rewind(moment);
+    simulation.rewind(saved);
 
     let summary = changes
         .iter()

@@ -94,7 +94,7 @@ pub fn walk(
 
     if let Some(action) = &request.action {
         // If a step is impossible, the action applies to the state before it.
-        walker.replay(&schedule, position);
+        let _ = walker.replay(&schedule, position);
         match walker.act(action) {
             Ok(Some(changed)) => {
                 text = changed.show(program);
@@ -108,7 +108,8 @@ pub fn walk(
     }
 
     // The picture shows the whole run.
-    let run_error = walker.replay(&schedule, ALL_STEPS).or_else(|| walker.note_outcome(&schedule));
+    let run_error =
+        walker.replay(&schedule, ALL_STEPS).and_then(|()| walker.note_outcome(&schedule)).err();
     let steps = walker.records.len();
     // After an error, no loop is drawn: all steps count as the stem, the part before the loop.
     let stem = if run_error.is_some() { steps } else { schedule.stem.len() };
@@ -119,8 +120,8 @@ pub fn walk(
         html! { svg .markers { (page::markers()) } (page::steps(&trace, 0)) }.into_string();
 
     // Go back to the selected state.
-    let prefix_error = walker.replay(&schedule, position);
-    errors.extend(run_error.or(prefix_error));
+    let prefix_error = walker.replay(&schedule, position).err();
+    errors.extend(run_error.or(prefix_error).map(|error| *error));
     let notes = html! {
         @for error in errors.iter().take(MAX_ERRORS) {
             p .bad { "error " (error.code.0) ": " (visible(&error.message)) }
@@ -170,52 +171,46 @@ struct Walker<'p> {
 }
 
 impl Walker<'_> {
-    /// Takes the first `count` steps of a schedule from the start. Returns the reason if it has to
-    /// stop earlier.
-    fn replay(&mut self, schedule: &Schedule, count: usize) -> Option<Diagnostic> {
+    /// Takes the first `count` steps of a schedule from the start. Stops at an impossible step.
+    fn replay(&mut self, schedule: &Schedule, count: usize) -> Result<(), Box<Diagnostic>> {
         self.simulation.reset();
         self.records.clear();
         for step in schedule.steps().take(count) {
-            if let Some(error) = self.try_step(step) {
-                return Some(error);
-            }
+            self.take_step(step)?;
         }
-        None
+        Ok(())
     }
 
-    /// Takes a step. Returns the reason if that is not possible.
-    fn try_step(&mut self, step: &ScheduledStep) -> Option<Diagnostic> {
+    fn take_step(&mut self, step: &ScheduledStep) -> Result<(), Box<Diagnostic>> {
         let index = self.records.len();
         if index == MAX_STEPS {
-            return Some(Diagnostic::new(
-                codes::BAD_REQUEST,
-                format!("the page shows at most {MAX_STEPS} steps"),
-            ));
+            let message = format!("the page shows at most {MAX_STEPS} steps");
+            return Err(Box::new(Diagnostic::new(codes::BAD_REQUEST, message)));
         }
         match self.simulation.deliver(step) {
             Ok(record) => {
                 self.records.push(record);
-                None
+                Ok(())
             }
             Err(why) => {
                 let node = step.node;
                 let step = self.simulation.steps_taken(node) + 1;
-                Some(ImpossibleStep { index, node, step, why }.diagnostic(self.program))
+                Err(Box::new(ImpossibleStep { index, node, step, why }.diagnostic(self.program)))
             }
         }
     }
 
-    /// Notes the outcome of a schedule with a loop. Returns the reason if it is not a fair run.
-    fn note_outcome(&mut self, schedule: &Schedule) -> Option<Diagnostic> {
+    /// Notes the outcome of a schedule with a loop. Fails if it is not a fair run.
+    fn note_outcome(&mut self, schedule: &Schedule) -> Result<(), Box<Diagnostic>> {
         if schedule.cycle.is_empty() {
-            return None;
+            return Ok(());
         }
         let facts = match check_lasso(self.program, schedule, self.budget) {
             Ok(run) => listed(
                 &show_facts(self.program, &run.ultimate_model(self.program)),
                 MAX_OUTCOME_FACTS,
             ),
-            Err(error) => return Some(error.diagnostic(self.program)),
+            Err(error) => return Err(Box::new(error.diagnostic(self.program))),
         };
         self.notes.push(html! {
             p .outcome {
@@ -223,7 +218,7 @@ impl Walker<'_> {
                 ". Permanently true: " code { (visible(&facts)) }
             }
         });
-        None
+        Ok(())
     }
 
     /// Returns the schedule after an action in the current state, or `None` if the run stays as it
@@ -236,9 +231,7 @@ impl Walker<'_> {
                     || vec![Diagnostic::new(codes::BAD_REQUEST, "this state has no such step")];
                 let step =
                     self.selected_step(NodeId(*node), messages, *fault).ok_or_else(unknown)?;
-                if let Some(error) = self.try_step(&step) {
-                    return Err(vec![error]);
-                }
+                self.take_step(&step).map_err(|error| vec![*error])?;
                 stem.push(step);
             }
             WalkAction::Finish => return Ok(Some(self.finish(stem))),

@@ -1,7 +1,7 @@
 //! Answers a request in a process of its own, so that no program can stop the server or use up its
 //! memory.
 
-use crate::http::{HttpResponse, is_client_waiting};
+use crate::http::{HttpResponse, POLL_INTERVAL, hangs_up_within};
 use std::io::{self, Read, Write as _};
 use std::net::TcpStream;
 use std::ops::RangeInclusive;
@@ -42,8 +42,7 @@ pub fn answer(
         let body = scope.spawn(|| read(stdout));
         let errors = scope.spawn(|| read(stderr));
         while let Ok(None) = child.try_wait() {
-            // Polling the client takes a moment, so this loop does not spin.
-            if is_late() || !is_client_waiting(client) {
+            if is_late() || hangs_up_within(client, POLL_INTERVAL) {
                 break;
             }
         }

@@ -114,6 +114,7 @@ pub struct InvariantObject {
     pub cycle: Vec<StepObject>,
     /// The instance or the valuation that violates the property, if that is not the one of the
     /// answer. Then there is no run.
+    // The runs of an answer all share one instance and valuation, so `schedule` omits this one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub case: Option<String>,
 }
@@ -141,6 +142,8 @@ pub struct StepObject {
     pub faults: Vec<String>,
     /// With `timely`, the loops in which a busy system could wait forever for the timers that fire,
     /// each as a schedule.
+    // For example, two nodes could pass a token back and forth while the timer stays set. No
+    // timeout would outlast that loop, so `timely` lets the timer fire.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub waiting: Vec<String>,
     /// All facts that hold in the step.
@@ -313,8 +316,8 @@ impl WitnessFile {
     }
 }
 
-/// The parts of a witness file that replace the program's own facts and network, or its unknown
-/// inputs.
+/// The parts of a witness file that override the program: its constants, its network and facts, and
+/// the values of its unknown inputs.
 #[derive(Debug, Clone, Default, Deserialize)]
 pub struct WitnessOverrides {
     /// The same as [`WitnessFile::constants`].

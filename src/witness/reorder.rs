@@ -23,9 +23,16 @@ use dedalus::schedule::{Delivered, ScheduledStep};
 use semantics::simulate::StepRecord;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-/// Returns the messages and timers that each step receives, each with the index of the step that
-/// sent it. Copies of a message are alike, so the oldest one is taken to arrive first.
-pub(crate) fn senders(records: &[StepRecord]) -> Vec<Vec<(&Fact, usize)>> {
+/// A copy of a message or timer that a step receives.
+pub(crate) struct ReceivedCopy<'r> {
+    pub message: &'r Fact,
+    /// The index of the step that sent it.
+    pub sending_step: usize,
+}
+
+/// Returns what each step receives, matched with the steps that sent it. Copies of a message are
+/// alike, so the oldest one is taken to arrive first.
+pub(crate) fn received_by_step(records: &[StepRecord]) -> Vec<Vec<ReceivedCopy<'_>>> {
     // The sending step of each copy in flight, oldest first.
     let mut in_flight: BTreeMap<(NodeId, &Fact), VecDeque<usize>> = BTreeMap::new();
     let mut received_by_step = Vec::new();
@@ -36,7 +43,7 @@ pub(crate) fn senders(records: &[StepRecord]) -> Vec<Vec<(&Fact, usize)>> {
             let matches_sender = |&sent: &usize| from.is_none_or(|from| records[sent].node == from);
             for _ in 0..*copies {
                 let Some(oldest) = queue.iter().position(matches_sender) else { break };
-                received.push((fact, queue[oldest]));
+                received.push(ReceivedCopy { message: fact, sending_step: queue[oldest] });
                 queue.remove(oldest);
             }
         }
@@ -67,9 +74,9 @@ impl HappensBefore {
     pub fn new(records: &[StepRecord]) -> Self {
         let mut latest_step: BTreeMap<NodeId, usize> = BTreeMap::new();
         let mut predecessors = Vec::new();
-        for (step, received) in senders(records).into_iter().enumerate() {
+        for (step, received) in received_by_step(records).into_iter().enumerate() {
             let previous_step = latest_step.insert(records[step].node, step);
-            let sending_steps = received.into_iter().map(|(_, sent)| sent);
+            let sending_steps = received.into_iter().map(|copy| copy.sending_step);
             predecessors.push(sending_steps.chain(previous_step).collect());
         }
         HappensBefore { predecessors }
@@ -244,6 +251,7 @@ pub struct VariationChooser<'v> {
     variation: &'v Variation,
     ending: VariationEnding,
     steps_tried: usize,
+    /// Whether a step of the prefix was refused, so that the next choice ends the run.
     is_impossible: bool,
 }
 

@@ -172,23 +172,23 @@ struct Runner<'p> {
 }
 
 /// The reason why a step was not taken.
-enum Stop {
+enum StepFailure {
     /// The run cannot go on.
     End(SimulationEnd),
     /// This step is impossible, but another may follow.
     Refused(StepError),
 }
 
-impl Stop {
+impl StepFailure {
     fn new(step: &ScheduledStep, reason: StepError) -> Self {
         if let Some(bound) = reason.bound() {
-            return Stop::End(SimulationEnd::Stopped(bound));
+            return StepFailure::End(SimulationEnd::Stopped(bound));
         }
         match reason {
             StepError::Eval(error) | StepError::Observe(error) => {
-                Stop::End(SimulationEnd::RuntimeError(step.clone(), error))
+                StepFailure::End(SimulationEnd::RuntimeError(step.clone(), error))
             }
-            _ => Stop::Refused(reason),
+            _ => StepFailure::Refused(reason),
         }
     }
 }
@@ -205,8 +205,8 @@ impl<'p> Runner<'p> {
             match chooser.choose(program, &self.choices()) {
                 SchedulingChoice::Step(step) => match self.take_step(&step) {
                     Ok(()) => {}
-                    Err(Stop::End(end)) => return self.into_run(end),
-                    Err(Stop::Refused(_)) => chooser.refused(),
+                    Err(StepFailure::End(end)) => return self.into_run(end),
+                    Err(StepFailure::Refused(_)) => chooser.refused(),
                 },
                 SchedulingChoice::FinishApart if program.order == DeliveryOrder::Any => {
                     return round_robin::finish(self, NodeChoices::deliver_separately);
@@ -247,11 +247,12 @@ impl<'p> Runner<'p> {
         }
     }
 
-    fn take_step(&mut self, step: &ScheduledStep) -> Result<(), Stop> {
+    fn take_step(&mut self, step: &ScheduledStep) -> Result<(), StepFailure> {
         if self.records.len() >= self.budget.max_transitions {
-            return Err(Stop::End(SimulationEnd::Stopped(Bound::Transitions)));
+            return Err(StepFailure::End(SimulationEnd::Stopped(Bound::Transitions)));
         }
-        let record = self.simulation.deliver(step).map_err(|reason| Stop::new(step, reason))?;
+        let record =
+            self.simulation.deliver(step).map_err(|reason| StepFailure::new(step, reason))?;
         self.records.push(record);
         Ok(())
     }
@@ -260,8 +261,8 @@ impl<'p> Runner<'p> {
     fn try_step(&mut self, step: &ScheduledStep) -> Result<bool, SimulationEnd> {
         match self.take_step(step) {
             Ok(()) => Ok(true),
-            Err(Stop::Refused(_)) => Ok(false),
-            Err(Stop::End(end)) => Err(end),
+            Err(StepFailure::Refused(_)) => Ok(false),
+            Err(StepFailure::End(end)) => Err(end),
         }
     }
 

@@ -3,7 +3,7 @@
 //!
 //! | File | Part |
 //! |---|---|
-//! | [`facts`] | facts whose first value is their location, as in all these files |
+//! | [`facts`] | sets of facts, and searches in them |
 //! | [`clauses`] | the rules as the user wrote them, before shorthands were written out |
 //! | [`steps`] | what each step receives, writes and sends |
 //! | [`support`], [`refusal`] | why a rule fires in a step, or why it does not |
@@ -13,6 +13,8 @@
 //! | [`comparison`] | which steps two runs share, and where they part |
 //! | [`selection`] | which steps get a row |
 //! | [`rows`], [`words`] | the text |
+//!
+//! In all these files, the first value of a fact or pattern is its location.
 //!
 //! Everything that a trace states is read from the records of a simulation. Which steps and reasons
 //! it picks is a heuristic, on which no verdict depends.
@@ -33,6 +35,7 @@ mod clauses;
 mod comparison;
 mod facts;
 mod liveness;
+mod preference;
 mod reasons;
 mod refusal;
 mod rows;
@@ -143,7 +146,7 @@ impl<'a> TraceSubject<'a> {
             self.runs.iter().map(|run| steps::Run::new(&clauses, run)).collect();
 
         let mut explanation = reasons::Explanation::new(&clauses, &runs, self.in_depth);
-        let claim = claim::Claim::state(&mut explanation);
+        let claim = claim::Claim::formulate(&mut explanation);
         if claim.is_liveness {
             liveness::explain(&mut explanation, &claim);
         } else {

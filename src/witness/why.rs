@@ -317,8 +317,8 @@ impl<'p> Explainer<'p> {
 
     fn failures(&mut self, rule: &Rule, pattern: &FactPattern, step: usize) -> Vec<RuleFailure> {
         let Some((destination, local)) = pattern.split_location() else { return Vec::new() };
-        let site = RuleLocations { body: Some(self.location(step)), head: destination };
-        failures(rule, site, &local, &self.moment(step).facts, MAX_FAILURES)
+        let locations = RuleLocations { body: Some(self.location(step)), head: destination };
+        failures(rule, locations, &local, &self.moment(step).facts, MAX_FAILURES)
     }
 
     /// Explains why a rule derives no fact that matches a pattern.

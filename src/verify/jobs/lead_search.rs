@@ -13,7 +13,7 @@ use crate::exhaustive::{ExhaustiveSearch, initial_state};
 use crate::knowledge::{Evidence, StopReason};
 use crate::plan::job::{Job, JobReport, JobRequest, JobResult, LeadStatus, Resources};
 use crate::plan::{JobKind, JobMethod, StopCondition};
-use crate::task::{LARGE_SEARCH, OutcomeDetail, ProgramArena, Task};
+use crate::task::{LARGE_SEARCH, OutcomeDetail, ProgramArena, Task, TaskAim};
 use search::explore::SearchProgress;
 use tracing::info;
 
@@ -138,9 +138,7 @@ fn run_until_tick(
 /// Returns whether a search of this size should end at an alarm, instead of finishing its other
 /// goals.
 fn should_end_at_alarm(task: &Task<'_>, until: StopCondition, progress: SearchProgress) -> bool {
-    // A task without a count is for a list of models or for a run, which a violation does not make
-    // unnecessary.
-    let Some(goal_count) = task.goal_count else { return false };
+    let TaskAim::Verdict { goal_count } = task.aim else { return false };
     match until {
         StopCondition::Refuted | StopCondition::Violated | StopCondition::AllDecided
             if goal_count == 1 =>

@@ -30,7 +30,7 @@
 mod endings;
 
 use crate::knowledge::{DivergentRuns, Evidence, KnownStatus, StopReason};
-use crate::task::{OutcomeDetail, ProgramArena, Task, TaskEnd, WantedRun};
+use crate::task::{OutcomeDetail, ProgramArena, Task, TaskAim, TaskEnd, WantedRun};
 use dedalus::program::{FaultLimits, Feature, LocatedFact, Program};
 use dedalus::schedule::Schedule;
 use endings::{Conflict, Differences, EndingsByInputs, RunSpec, endings_by_inputs};
@@ -190,7 +190,7 @@ impl<'d> ChoiceComparison<'d> {
             Program { properties: Vec::new(), faults, ..self.listing_task.program.clone() };
         Task {
             program: self.programs.alloc(program),
-            goal_count: None,
+            aim: TaskAim::ModelsOrRun,
             wanted_run: None,
             ..self.listing_task.clone()
         }

@@ -44,6 +44,10 @@ const MAX_PROBED: usize = 1 << 10;
 /// one that is.
 const MAX_RESAMPLED: usize = 8;
 
+/// Leaves a case unsettled without evaluating it. No limit is reached, but the case is treated as
+/// if the solver had given up.
+const LEAVE_UNSETTLED: SymbolicHalt = SymbolicHalt::Stopped(Bound::Solver);
+
 /// A case, and one valuation that decides it.
 #[derive(Debug, Clone)]
 pub(super) struct Case {
@@ -56,10 +60,17 @@ pub(super) struct Case {
     /// distinguish the values of an unsettled case, so a counterexample for the valuation counts,
     /// but a positive answer does not extend to the other values.
     pub unsettled: Option<Bound>,
-    /// `None` if the assumptions allow the valuation. Otherwise, this limit kept us from finding
-    /// out whether they allow any valuation of the case. A positive answer still counts then, but a
-    /// counterexample does not, because it needs allowed values.
-    pub excluded: Option<Bound>,
+    pub status: ValuationStatus,
+}
+
+/// Whether the assumptions allow the valuation of a [`Case`].
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum ValuationStatus {
+    /// The valuation satisfies all assumptions.
+    Allowed,
+    /// No allowed valuation was found, and `limit` left it open whether the case has one. A
+    /// positive answer still counts, but a counterexample needs allowed values.
+    Excluded { limit: Bound },
 }
 
 /// Which valuations of the oracle's current case satisfy the assumptions.
@@ -123,17 +134,16 @@ pub(super) struct Cases<'a> {
     pub bound: Option<Bound>,
     /// The error for an assumption that fails with a runtime error under some valuation. The
     /// enumeration stops at this error.
-    pub failure: Option<Diagnostic>,
+    pub assumption_error: Option<Diagnostic>,
     /// The error to report if there is no case, which names the first valuation that an assumption
     /// about facts excluded.
-    pub contradiction: Option<Diagnostic>,
-    /// Whether cases are split by the questions that runs ask. Without that, they only serve to
-    /// find allowed values.
-    pub follows_runs: bool,
+    pub contradiction_error: Option<Diagnostic>,
+    /// Whether cases are split by the questions that runs ask.
+    follows_runs: bool,
     /// Whether some case so far had a valuation that the assumptions allow.
     pub has_allowed_valuation: bool,
-    /// The first [`Case::excluded`] so far.
-    first_exclusion: Option<Bound>,
+    /// The limit of the first case that was [`ValuationStatus::Excluded`].
+    first_exclusion_limit: Option<Bound>,
     unsettled_count: usize,
 }
 
@@ -149,13 +159,18 @@ impl<'a> Cases<'a> {
             budget,
             counts: OracleStatistics::default(),
             bound: None,
-            failure: None,
-            contradiction: None,
+            assumption_error: None,
+            contradiction_error: None,
             follows_runs: true,
             has_allowed_valuation: false,
-            first_exclusion: None,
+            first_exclusion_limit: None,
             unsettled_count: 0,
         }
+    }
+
+    /// Creates an enumeration that only serves to find allowed values, and so ignores runs.
+    pub fn for_sampling(open: &'a OpenProgram, budget: &'a Budget) -> Self {
+        Cases { follows_runs: false, ..Cases::new(open, budget) }
     }
 
     /// Returns whether a short search shows that no valuation satisfies the assumptions.
@@ -183,7 +198,7 @@ impl<'a> Cases<'a> {
                 let mut pending = cases.initial_stack(evaluation);
                 cases.next_allowed(&mut pending, evaluation)
             });
-            if allowed.is_some() || self.bound.is_some() || self.failure.is_some() {
+            if allowed.is_some() || self.bound.is_some() || self.assumption_error.is_some() {
                 return false;
             }
         }
@@ -213,7 +228,7 @@ impl<'a> Cases<'a> {
 
         // Without a single allowed valuation, a positive answer could be vacuous.
         if !self.has_allowed_valuation {
-            self.record_limit(self.first_exclusion);
+            self.record_limit(self.first_exclusion_limit);
         }
         result
     }
@@ -225,7 +240,7 @@ impl<'a> Cases<'a> {
     }
 
     fn must_stop(&self) -> bool {
-        if self.failure.is_some() || self.unsettled_count >= MAX_UNSETTLED {
+        if self.assumption_error.is_some() || self.unsettled_count >= MAX_UNSETTLED {
             return true;
         }
         // Never stop without a recorded limit, or the list of cases would seem complete.
@@ -280,23 +295,23 @@ impl<'a> Cases<'a> {
         evaluation: &mut Evaluation<'_>,
     ) -> Case {
         let Sample { mut valuation, unsettled } = sample;
-        let mut excluded = None;
+        let mut status = ValuationStatus::Allowed;
         if let Allowed::Unknown(limit) = allowed
-            && self.check_assumptions(&valuation) != Ok(true)
+            && self.satisfies_assumptions(&valuation) != Ok(true)
         {
             match self.find_allowed_valuation(evaluation) {
                 Some(replacement) => valuation = replacement,
-                None => excluded = Some(limit),
+                None => status = ValuationStatus::Excluded { limit },
             }
         }
-        Case { conditions: self.condition_texts(evaluation), valuation, unsettled, excluded }
+        Case { conditions: self.condition_texts(evaluation), valuation, unsettled, status }
     }
 
     /// Tries a few further valuations of the oracle's current case.
     fn find_allowed_valuation(&mut self, evaluation: &mut Evaluation<'_>) -> Option<Valuation> {
         for places in evaluation.oracle.further_samples(MAX_RESAMPLED) {
             let valuation = evaluation.valuation_at(&places);
-            if self.check_assumptions(&valuation) == Ok(true) {
+            if self.satisfies_assumptions(&valuation) == Ok(true) {
                 return Some(valuation);
             }
         }
@@ -304,10 +319,12 @@ impl<'a> Cases<'a> {
     }
 
     fn record_case(&mut self, case: &Case) {
-        if case.excluded.is_none() {
-            self.has_allowed_valuation = true;
+        match case.status {
+            ValuationStatus::Allowed => self.has_allowed_valuation = true,
+            ValuationStatus::Excluded { limit } => {
+                self.first_exclusion_limit.get_or_insert(limit);
+            }
         }
-        self.first_exclusion = self.first_exclusion.or(case.excluded);
 
         // An unsettled case is still worth a search, because its valuation may refute a goal.
         if case.unsettled.is_some() {
@@ -380,11 +397,12 @@ impl<'a> Cases<'a> {
             return Some(Allowed::All);
         }
 
-        while self.failure.is_none() {
+        while self.assumption_error.is_none() {
             // In a settled part, the assumptions say the same about all valuations as about one.
             let sample = self.next_sample(pending, evaluation, Questions::OfAssumptions)?;
-            match (self.check_assumptions(&sample.valuation), sample.unsettled) {
+            match (self.satisfies_assumptions(&sample.valuation), sample.unsettled) {
                 (Ok(true), None) => return Some(Allowed::All),
+                // The whole part is excluded, so try the next.
                 (Ok(false), None) => {}
                 (_, Some(bound)) | (Err(bound), None) => return Some(Allowed::Unknown(bound)),
             }
@@ -394,7 +412,7 @@ impl<'a> Cases<'a> {
 
     /// Returns whether a valuation satisfies the assumptions about facts, and otherwise records why
     /// not. An error is the limit that their evaluation reached.
-    fn check_assumptions(&mut self, valuation: &Valuation) -> Result<bool, Bound> {
+    fn satisfies_assumptions(&mut self, valuation: &Valuation) -> Result<bool, Bound> {
         let text = self.unknowns.show(valuation);
         let read = self.instantiate(valuation);
         let (program, _) = expect_program(&read, &text);
@@ -410,7 +428,7 @@ impl<'a> Cases<'a> {
                     Diagnostic::at(codes::CONTRADICTORY, span, message, "one of the assumptions")
                         .help(example)
                         .help("change the facts, or the assumptions");
-                self.contradiction.get_or_insert(diagnostic);
+                self.contradiction_error.get_or_insert(diagnostic);
             }
             Breach::Undefined(failure @ EvalError::RuntimeError { error, .. })
                 if failure.bound().is_none() =>
@@ -419,7 +437,7 @@ impl<'a> Cases<'a> {
                 let help = format!("it fails for `{text}`; exclude such values with `assume`");
                 let diagnostic =
                     Diagnostic::at(codes::ASSUMPTION_BROKEN, span, message, "cannot be evaluated");
-                self.failure = Some(diagnostic.help(help));
+                self.assumption_error = Some(diagnostic.help(help));
             }
             Breach::Undefined(limit) => return Err(limit.bound().unwrap_or(Bound::Solver)),
         }
@@ -437,8 +455,7 @@ impl<'a> Cases<'a> {
             Questions::OfAssumptions => assumptions::decide_conditions(program, oracle),
             // Without unknown constants, a case has a single valuation.
             Questions::OfRuns if self.unknowns.constants.is_empty() => Ok(()),
-            // No limit is reached here. Reporting one marks the case as unsettled, without a split.
-            Questions::OfRuns if !self.follows_runs => Err(SymbolicHalt::Stopped(Bound::Solver)),
+            Questions::OfRuns if !self.follows_runs => Err(LEAVE_UNSETTLED),
             Questions::OfRuns => ask_questions_of_runs(&self.open.analysis, program, oracle),
         }
     }
@@ -473,7 +490,7 @@ fn ask_questions_of_runs(
     let has_environment =
         program.environment.words.iter().any(|(word, _)| *word != EnvironmentKeyword::Reachable);
     if has_environment || program.first_compound().is_some() {
-        return Err(SymbolicHalt::Stopped(Bound::Solver));
+        return Err(LEAVE_UNSETTLED);
     }
 
     // The runs of `reach` cover losses and crashes, but neither restarts nor duplicated messages.

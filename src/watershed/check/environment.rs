@@ -1,8 +1,10 @@
 //! Warnings and advice about the *environment* of a program: its timers, and the inputs that its
 //! `may` rules offer.
 //!
-//! The declaration `timely` assumes that timeouts are eventually long enough: from some point on,
-//! timers fire only if the system is quiescent or could stay busy forever.
+//! The declaration `timely` assumes that timeouts are eventually long enough: from some point on, a
+//! timer waits until the system is quiescent. It may also fire if the system is on a loop of states
+//! that could keep it waiting forever. If messages pile up, the system is neither quiescent nor on
+//! such a loop, so no timer can fire.
 
 use super::CheckCase;
 use dedalus::diagnostic::{Diagnostic, codes};
@@ -24,21 +26,21 @@ pub fn warnings(case: &CheckCase<'_>) -> Vec<Diagnostic> {
     let mut warnings = Vec::new();
     if matches!(case.answer.goal_status(Goal::Outcome), GoalStatus::Holds(_)) {
         for input in case.program.may_rules() {
-            warnings.extend(racing_input(case.program, input));
+            warnings.extend(racing_input_warning(case.program, input));
         }
     }
-    warnings.extend(busy_rules(case));
+    warnings.extend(pile_up_warning(case));
     warnings
 }
 
-/// Returns the warning that names the rules which keep the system busy, if `timely` leaves no fair
+/// Returns the warning that names the rules whose messages pile up, if `timely` leaves no fair
 /// run because of them.
-fn busy_rules(case: &CheckCase<'_>) -> Option<Diagnostic> {
-    let is_busy = |rule: &&Rule| {
+fn pile_up_warning(case: &CheckCase<'_>) -> Option<Diagnostic> {
+    let piles_up = |rule: &&Rule| {
         rule.kind == RuleKind::Async
             && case.answer.known.piling_relations.contains(&rule.head.relation)
     };
-    let mut rules = case.program.rules.iter().filter(is_busy);
+    let mut rules = case.program.rules.iter().filter(piles_up);
     let first = rules.next()?;
 
     let label = "its messages pile up";
@@ -55,7 +57,7 @@ fn busy_rules(case: &CheckCase<'_>) -> Option<Diagnostic> {
 
 /// Warns if the body of a `may` rule depends on a message, a timer or a `must` step. A race may
 /// then decide which inputs a run gets, and confluence compares only runs with the same inputs.
-fn racing_input(program: &Program, input: &InputRule) -> Option<Diagnostic> {
+fn racing_input_warning(program: &Program, input: &InputRule) -> Option<Diagnostic> {
     let name = &program.relation(async_dependency(program, input.offer)?).name;
     let message = format!("whether this input is enabled depends on when `{name}` arrives");
     let help = "runs with different inputs are not compared; test the condition in the rule that \
@@ -83,9 +85,9 @@ fn async_dependency(program: &Program, start: RelationId) -> Option<RelationId> 
     None
 }
 
-/// Returns whether a violated property holds if the program declares `timely`. It is not enough
-/// that `timely` excludes the run at hand, because a similar run often remains. So this searches
-/// again, and gives up if that takes long.
+/// Returns whether a violated property would hold if the program declared `timely`. It is not
+/// enough that `timely` excludes the run at hand, because a similar run often remains. So this
+/// searches again, and gives up if that takes long.
 pub fn needs_timely(case: &CheckCase<'_>, budget: &Budget) -> bool {
     if case.program.environment.timers.is_empty() || case.program.environment.timely {
         return false;

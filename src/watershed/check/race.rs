@@ -173,18 +173,24 @@ pub fn first_race(
 fn is_visible_in(race: &MessageRace, witness: &ReplayedDivergence) -> bool {
     let [with, without] = &witness.runs;
     iproduct!(&race.moved, &race.against).any(|((moved, _), (rival, _))| {
-        let order_in = |run| arrival_step(run, moved).cmp(&arrival_step(run, rival));
+        let order_in = |run| first_arrival(run, moved).cmp(&first_arrival(run, rival));
         order_in(with) != order_in(without)
     })
 }
 
-/// Returns the index of the first step that delivers a message, or `usize::MAX` if none does.
-fn arrival_step(run: &LassoRun, message: &LocatedFact) -> usize {
+/// When a run first delivers a message. `Never` is later than every step.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+enum FirstArrival {
+    InStep(usize),
+    Never,
+}
+
+fn first_arrival(run: &LassoRun, message: &LocatedFact) -> FirstArrival {
     let delivers = |record: &StepRecord| {
         record.node == message.node
             && record.delivered.iter().any(|delivered| delivered.fact == message.fact)
     };
-    run.records.iter().position(delivers).unwrap_or(usize::MAX)
+    run.records.iter().position(delivers).map_or(FirstArrival::Never, FirstArrival::InStep)
 }
 
 /// A search for the races that decide whether `fact` becomes permanently true.
@@ -212,9 +218,9 @@ impl RaceSearch<'_> {
             program,
             records: &run.records,
             causes: HappensBefore::new(&run.records),
-            reader: ReadingFinder::new(program, &run.records, self.budget),
+            provenance: ReadingFinder::new(program, &run.records, self.budget),
         };
-        for reading in BTreeSet::from_iter(base.reader.readings(self.fact, step)) {
+        for reading in BTreeSet::from_iter(base.provenance.readings(self.fact, step)) {
             for (index, site) in self.sites.iter().enumerate() {
                 let needs_race = site.rule() == reading.rule && self.races[index].is_none();
                 if needs_race && self.work_left > 0 {
@@ -257,7 +263,8 @@ impl RaceSearch<'_> {
                     &lasso.records,
                     trial.variation.pivot,
                 );
-                if !reads_differently || run.holds(self.fact) == lasso.holds(self.fact) {
+                let ends_differently = run.holds(self.fact) != lasso.holds(self.fact);
+                if !reads_differently || !ends_differently {
                     continue;
                 }
 

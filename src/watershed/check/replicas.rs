@@ -52,9 +52,9 @@ fn role_members(program: &Program, role: RelationId) -> BTreeSet<NodeId> {
     memberships.filter_map(|given| program.node_of(given.fact.values[0])).collect()
 }
 
-/// Returns a fact of `output` that one of the `nodes` has in the `outcome`, and another of them
-/// that lacks it. A fact in `chosen`, which only some runs have because of their choices or inputs,
-/// does not count as lacking. `outcome` and `chosen` must be sorted.
+/// Returns a fact of `output` that one of the `nodes` has in the `outcome`, and a node among them
+/// that lacks the fact. A fact in `chosen`, which only some runs have because of their choices or
+/// inputs, does not count as lacking. `outcome` and `chosen` must be sorted.
 fn disagreement<'a>(
     outcome: &'a [LocatedFact],
     chosen: &[LocatedFact],

@@ -74,11 +74,11 @@ pub struct Vacuity<'p> {
     pub wrong_nodes: Vec<WrongNode<'p>>,
     /// The number of rules for which probing could not tell whether they apply. It stays 0 if
     /// `counts` is filled, which then lists these rules.
-    pub unseen: usize,
+    pub undecided_rules: usize,
     /// The comparisons that limit a counter, and stop some run.
     pub limits: Vec<Span>,
     /// Violated `reachable` properties, each with the dead rule that best explains it.
-    pub obstacles: Vec<(Property, DeadRule<'p>)>,
+    pub unreached_causes: Vec<(Property, DeadRule<'p>)>,
 }
 
 /// Returns the properties that hold on this instance if `holds` is true, and otherwise those that
@@ -111,8 +111,8 @@ pub fn possibly_vacuous<'p>(program: &'p Program, answer: &ProblemAnswer) -> Vec
     }
     let mut holding =
         properties_with_status(program, answer, |status| matches!(status, GoalStatus::Holds(_)));
+    // A promise is a `key`, `seal` or `lemma`, whose property is generated.
     holding
-        // A promise is a `key`, `seal` or `lemma`, whose property is generated.
         .retain(|property| property.promise.is_none() && property.kind != PropertyKind::Reachable);
     holding
 }
@@ -131,20 +131,21 @@ pub fn examine<'p>(
     let mut vacuity = Vacuity::default();
     for property in unreached(program, answer) {
         if let Some(dead) = dead_rules::root_cause(program, &prober, property.relation) {
-            vacuity.obstacles.push((*property, dead));
+            vacuity.unreached_causes.push((*property, dead));
         }
     }
 
     let properties = possibly_vacuous(program, answer);
     let counts_firings = is_verbose && case.is_verified() && statistics.searches > 0;
-    if program.nodes.is_empty() || (properties.is_empty() && !counts_firings) {
+    let needs_probing = !properties.is_empty() || counts_firings;
+    if program.nodes.is_empty() || !needs_probing {
         return vacuity;
     }
 
     let mut rules = rules::protocol_rules(program);
     // Rules that get no warning are only probed if their counts are shown.
     if !counts_firings {
-        rules.retain(|rule| !may_be_dead(case, rule));
+        rules.retain(|rule| !is_allowed_to_be_dead(case, rule));
     }
     tracing::debug!(rules = rules.len(), "looking for rules that never fire");
     let (probed, dead) = dead_rules::find(&prober, &rules, counts_firings);
@@ -152,7 +153,8 @@ pub fn examine<'p>(
         vacuity.steps = probed.steps;
         vacuity.counts = rules.into_iter().zip(probed.truths).collect();
     } else {
-        vacuity.unseen = probed.truths.iter().filter(|&&truth| truth == BodyTruth::Unknown).count();
+        vacuity.undecided_rules =
+            probed.truths.iter().filter(|&&truth| truth == BodyTruth::Unknown).count();
     }
 
     if !properties.is_empty() {
@@ -177,14 +179,17 @@ impl<'p> Vacuity<'p> {
         let variants: Vec<Prober<'_>> =
             programs.iter().map(|program| Prober { program, transitions, ..*prober }).collect();
 
-        self.dead.retain(|dead| !may_be_dead(case, dead.rule));
+        self.dead.retain(|dead| !is_allowed_to_be_dead(case, dead.rule));
         for variant in &variants {
             self.dead = dead_rules::not_seen_firing(variant, &self.dead);
         }
         // A rule that waits for the head of a dead rule is only an effect, so it goes last.
         let dead_heads: BTreeSet<RelationId> =
             self.dead.iter().map(|dead| dead.rule.head.relation).collect();
-        self.dead.sort_by_key(|dead| dead.lacking.is_some_and(|read| dead_heads.contains(&read)));
+        let is_effect =
+            |dead: &DeadRule<'_>| dead.lacking.is_some_and(|read| dead_heads.contains(&read));
+        let (effects, causes): (Vec<_>, Vec<_>) = self.dead.drain(..).partition(is_effect);
+        self.dead = [causes, effects].concat();
 
         for (property, rule) in rules::violating_joins(case.program, properties) {
             if !sources.allows(codes::CANNOT_FAIL, rule.span) {
@@ -196,7 +201,7 @@ impl<'p> Vacuity<'p> {
         let mut reads = wrong_node::located_reads(case, properties);
         reads.retain(|read| {
             !self.reports_literal(read.span)
-                && !may_be_dead(case, read.rule)
+                && !is_allowed_to_be_dead(case, read.rule)
                 && !sources.allows(codes::CANNOT_FAIL, read.span)
         });
         self.wrong_nodes = wrong_node::find(&reads, prober, &variants);
@@ -214,7 +219,7 @@ impl<'p> Vacuity<'p> {
 }
 
 /// Returns whether an `// allow:` comment says that a rule need not fire.
-fn may_be_dead(case: &CheckCase<'_>, rule: &Rule) -> bool {
+fn is_allowed_to_be_dead(case: &CheckCase<'_>, rule: &Rule) -> bool {
     case.sources.allows(codes::VACUOUS_PROPERTY, rule.span)
 }
 

@@ -244,11 +244,11 @@ fn has_own_row(restriction: &Restriction) -> bool {
 
 /// Returns a row for each goal. If confluence is the only one, the headline says it all.
 fn goal_rows(case: &CheckCase<'_>) -> Vec<LabeledRow> {
-    let CheckCase { program, answer, .. } = *case;
+    let program = case.program;
     let mut rows = Vec::new();
     for (index, property) in program.properties.iter().enumerate() {
-        let status = answer.goal_status(Goal::Property(index));
-        rows.push(view::property(program, property, &describe_status(status, "holds", "violated")));
+        let status = describe_status(case, Goal::Property(index));
+        rows.push(view::property(program, property, &status));
     }
     for (_, span) in &program.premises.hints {
         let place = Text::place(case.sources, *span);
@@ -258,15 +258,17 @@ fn goal_rows(case: &CheckCase<'_>) -> Vec<LabeledRow> {
         ));
     }
     if program.asks_for_confluence() && !program.properties.is_empty() {
-        let status = answer.goal_status(Goal::Outcome);
-        rows.push(LabeledRow::new("outcome", describe_status(status, "confluent", "diffluent")));
+        rows.push(LabeledRow::new("outcome", describe_status(case, Goal::Outcome)));
     }
     rows
 }
 
-/// Describes the status of a goal, given the words for its success and its failure.
-fn describe_status(status: GoalStatus<'_>, holds: &str, fails: &str) -> String {
-    match status {
+fn describe_status(case: &CheckCase<'_>, goal: Goal) -> String {
+    let (holds, fails) = match goal {
+        Goal::Outcome => ("confluent", "diffluent"),
+        Goal::Property(_) => ("holds", "violated"),
+    };
+    match case.answer.goal_status(goal) {
         GoalStatus::NotAsked => "not checked, because `--property` does not select it".to_string(),
         GoalStatus::Open => "open".to_string(),
         GoalStatus::Holds(HoldsBy::Explored) => holds.to_string(),

@@ -20,6 +20,7 @@ use verify::{Basis, Verdict};
 pub fn warnings(case: &CheckCase<'_>, reported: &[Code]) -> Vec<Diagnostic> {
     let mut warnings = match (case.answer.verdict, case.answer.basis) {
         (Verdict::Confluent | Verdict::Holds, _) => Vec::new(),
+        // `Bound::Proof` only says that no proof was found, and is not a limit of a search.
         (Verdict::Inconclusive, Basis::Bound(bound)) if bound != Bound::Proof => {
             Vec::from_iter(cause_of_limit(case, bound))
         }
@@ -93,7 +94,8 @@ fn suspect_counters(case: &CheckCase<'_>, bound: Bound) -> Vec<Counter> {
         counters.retain(|counter| values_seen(counter).is_some());
     }
 
-    // A counter that grows within one step best explains a step with too many facts.
+    // A counter that grows within one step best explains a step with too many facts. Apart from
+    // that, the counter that took the most values comes first.
     counters.sort_by_key(|counter| {
         let fills_step = bound == Bound::Facts && counter.extent == CounterExtent::OneStep;
         Reverse((fills_step, values_seen(counter)))
@@ -115,7 +117,7 @@ fn suspect_instabilities(case: &CheckCase<'_>) -> Vec<Instability> {
     // alone explains nothing.
     instabilities
         .retain(|instability| !heads(instability).into_iter().all(|head| program.is_table(head)));
-    let Some(profile) = advice::large_search(case.answer) else { return instabilities };
+    let Some(profile) = advice::profile_of_large_search(case.answer) else { return instabilities };
 
     let varied = || profile.messages.iter().chain(&profile.relations);
     let most_variants = varied().map(|&(_, count)| count).max();

@@ -111,6 +111,7 @@ fn shared_outputs(first: &Program, second: &Program) -> Result<Vec<String>, NotC
             (Some(left), Some(right)) if left == right => outputs.push(name),
             (Some(left), Some(right)) => return Err(NotComparable::Columns(name, left, right)),
             _ if are_declared => return Err(NotComparable::Output(name)),
+            // An undeclared output that only one program has is not compared.
             _ => {}
         }
     }
@@ -174,7 +175,7 @@ pub fn compare(
 /// verdict.
 pub fn compare_by(
     sides: &[Model; 2],
-    demand: EquivRequirement,
+    requirement: EquivRequirement,
     budget: &Budget,
     options: instance::ExhaustiveOptions,
     watch: &mut dyn FnMut(SearchProgress),
@@ -185,7 +186,7 @@ pub fn compare_by(
     let second = Exploration::new(sides, 1, budget, options, watch)?;
 
     let mut difference = None;
-    if demand == EquivRequirement::Same {
+    if requirement == EquivRequirement::Same {
         difference = first.run_missing_from(&second, budget, options, watch);
     }
     if difference.is_none() {
@@ -193,7 +194,7 @@ pub fn compare_by(
     }
 
     let bound = first.bound.or(second.bound);
-    let is_met = match demand {
+    let is_met = match requirement {
         EquivRequirement::Included => second.is_included_in(&first),
         EquivRequirement::Same => {
             bound.is_none() && second.is_included_in(&first) && first.is_included_in(&second)
@@ -202,6 +203,7 @@ pub fn compare_by(
     let comparison = match difference {
         Some(difference) => OutcomeComparison::Different(Box::new(difference)),
         None if is_met => OutcomeComparison::Same,
+        // A search can reach its verdict without listing all models, and then names no limit.
         None => OutcomeComparison::Open(bound.unwrap_or(Bound::Models)),
     };
     Ok(EquivResult {

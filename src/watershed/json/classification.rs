@@ -151,7 +151,8 @@ pub struct MeetingObject {
     /// An explanation, which is one sentence.
     pub message: String,
     /// A change that would make the rule independent of the message order.
-    pub guard: String,
+    #[serde(rename = "guard")]
+    pub remedy: String,
     /// The places of the literals that must hold together.
     pub literals: Vec<SpanObject>,
     /// The async rules that send these messages, at most eight.
@@ -277,7 +278,7 @@ fn meetings(program: &Program, sources: &SourceMap, analysis: &Analysis) -> Vec<
             kind: meeting.kind.into(),
             remembered: meeting.remembered,
             message: meeting.message.clone(),
-            guard: meeting.guard.clone(),
+            remedy: meeting.guard.clone(),
             literals: meeting.literals.iter().map(|&span| SpanObject::new(sources, span)).collect(),
             channels: channels(program, sources, &meeting.channels),
         })

@@ -151,7 +151,8 @@ impl RecheckObject {
 
     fn next_steps(&self) -> Vec<String> {
         let mut steps = Vec::new();
-        if self.solvers.len() == 1 {
+        let used_only_z3 = self.solvers.len() == 1;
+        if used_only_z3 {
             let step =
                 "install cvc5 (`pip install cvc5`), so that a second solver checks the queries";
             steps.push(step.to_string());

@@ -10,6 +10,7 @@ use crate::prove::certificate::{RULE, WITHOUT_QUERY, rule_texts};
 use crate::prove::question::MAX_STATES;
 use crate::view::goal_name;
 use dedalus::source::SourceMap;
+use itertools::Itertools;
 use prover::certificate::{CertificateContents, CertificateFlaw};
 use prover::smt::{cvc5, script};
 use prover::{ProofTask, audit, certificate};
@@ -97,7 +98,7 @@ pub fn recheck(
     budget.check().map_err(CertificateObjection::Inconclusive)?;
 
     let all = Problem::new(program, analysis).for_any_inputs().goals;
-    let skipped = all.iter().filter(|&goal| problem.goals.iter().all(|asked| asked != goal));
+    let skipped = all.iter().filter(|&goal| !problem.goals.iter().contains(&goal));
     Ok(AcceptedCertificate {
         contents,
         solvers,
@@ -191,6 +192,7 @@ fn solve(
 }
 
 /// Fails unless `solver` has answered `unsat` to the query in this line of the certificate.
+/// `answer` is `None` if the solver could not read the query.
 fn require_unsat(
     solver: &str,
     line: usize,

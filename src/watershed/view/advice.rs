@@ -68,7 +68,7 @@ pub fn no_answer(bound: Bound, meaning: &str) -> String {
 const LARGE_SAMPLE: usize = 1_000;
 
 /// Returns what varies most in a large search, if a limit has left the answer inconclusive.
-pub fn large_search(answer: &ProblemAnswer) -> Option<&StateProfile> {
+pub fn profile_of_large_search(answer: &ProblemAnswer) -> Option<&StateProfile> {
     if !matches!(answer.basis, Basis::Bound(_)) || !answer.known.is_too_large() {
         return None;
     }
@@ -133,7 +133,9 @@ pub fn advice(
         }
     }
     if advice.is_empty() {
-        advice.extend(large_search(answer).and_then(|profile| fewer_variants(program, profile)));
+        advice.extend(
+            profile_of_large_search(answer).and_then(|profile| fewer_variants(program, profile)),
+        );
     }
 
     advice.push(remedy(program, bound, &answer.known.statistics));

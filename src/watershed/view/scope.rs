@@ -49,8 +49,8 @@ pub fn highlights(program: &Program, restrictions: &BTreeSet<Restriction>) -> Ve
     phrases
 }
 
-/// Returns the [`highlights`] for a range of sizes. They leave out the limits of `may` rules,
-/// which can vary with the size.
+/// Returns the [`highlights`] for a range of sizes. They leave out the numbers that limit `may`
+/// rules, which can vary with the size.
 pub fn highlights_of_range(program: &Program, restrictions: &BTreeSet<Restriction>) -> Vec<String> {
     let name = |index: usize| {
         format!("`{}`", program.relation(program.environment.inputs[index].relation).name)

@@ -15,6 +15,9 @@ use serde_json::value::RawValue;
 /// Any JSON value as a slice of the file, so that a diagnostic can point to it.
 type Raw<'a> = &'a RawValue;
 
+/// The sender of a message on an ordered channel. Any other message has `None`, written as `null`.
+type Sender = Option<NodeId>;
+
 #[derive(Deserialize)]
 struct RawFile<'a> {
     #[serde(borrow, default)]
@@ -287,7 +290,7 @@ impl<'a> Reader<'a> {
     }
 
     /// Reads the senders of the deliveries of a step. Without ordered channels, they are ignored.
-    fn senders(&mut self, raw: &RawStep<'a>) -> Option<Vec<Option<NodeId>>> {
+    fn senders(&mut self, raw: &RawStep<'a>) -> Option<Vec<Sender>> {
         let from = match &raw.from {
             Some(from) if self.program.order == DeliveryOrder::Fifo => from,
             _ => return Some(vec![None; raw.deliver.len()]),
@@ -301,14 +304,18 @@ impl<'a> Reader<'a> {
             return self.fail(codes::WITNESS_NO_JSON, raw.node, message);
         }
 
-        let errors_before = self.diagnostics.len();
-        let mut senders = Vec::new();
-        for &sender in from {
-            // A message that is not on an ordered channel has the sender `null`.
-            let name: Option<String> = self.value(sender, "the name of a node").flatten();
-            senders.push(name.and_then(|name| self.node(sender, &name)));
-        }
-        if self.diagnostics.len() == errors_before { Some(senders) } else { None }
+        // Read all senders before failing, so that each mistake gets its diagnostic.
+        let senders: Vec<_> = from.iter().map(|&sender| self.sender(sender)).collect();
+        senders.into_iter().collect()
+    }
+
+    fn sender(&mut self, raw: Raw<'a>) -> Option<Sender> {
+        let name: Option<String> = self.value(raw, "the name of a node")?;
+        let sender = match name {
+            Some(name) => Some(self.node(raw, &name)?),
+            None => None,
+        };
+        Some(sender)
     }
 
     fn node(&mut self, raw: Raw<'a>, name: &str) -> Option<NodeId> {

@@ -44,28 +44,29 @@ pub struct RuleLocations {
 /// never match.
 pub fn failures(
     rule: &Rule,
-    site: RuleLocations,
+    locations: RuleLocations,
     wanted: &FactPattern,
     facts: &BTreeSet<Fact>,
     limit: usize,
 ) -> Vec<RuleFailure> {
-    let Some(binding) = unify_head(rule, site, wanted) else { return Vec::new() };
+    let Some(binding) = unify_head(rule, locations, wanted) else { return Vec::new() };
     let failures: BTreeSet<RuleFailure> = match join_positive_atoms(rule, facts, binding) {
         Ok(matches) => matches
             .into_iter()
-            .filter_map(|matched| first_failure(rule, site, wanted, facts, matched.binding))
+            .filter_map(|matched| first_failure(rule, locations, wanted, facts, matched.binding))
             .collect(),
         Err(missing) => missing.into_iter().map(RuleFailure::Missing).collect(),
     };
     failures.into_iter().take(limit).collect()
 }
 
-/// Binds the variables that the site and the wanted fact determine. Returns `None` on a conflict.
-fn unify_head(rule: &Rule, site: RuleLocations, wanted: &FactPattern) -> Option<Binding> {
-    let mut binding = initial_binding(rule, site.body)?;
-    if let Some(destination) = site.head {
+/// Binds the variables that the locations and the wanted fact determine. Returns `None` on a
+/// conflict.
+fn unify_head(rule: &Rule, locations: RuleLocations, wanted: &FactPattern) -> Option<Binding> {
+    let mut binding = initial_binding(rule, locations.body)?;
+    if let Some(destination) = locations.head {
         let can_reach = match &rule.head.destination {
-            Destination::Here => site.body == Some(destination),
+            Destination::Here => locations.body == Some(destination),
             Destination::At(expr) => unify(rule, expr, destination, &mut binding),
             Destination::Everywhere => true,
         };
@@ -107,7 +108,7 @@ fn is_assigned(rule: &Rule, target: VariableId) -> bool {
 /// Returns the reason why a binding of the positive atoms does not derive the wanted fact.
 fn first_failure(
     rule: &Rule,
-    site: RuleLocations,
+    locations: RuleLocations,
     wanted: &FactPattern,
     facts: &BTreeSet<Fact>,
     mut binding: Binding,
@@ -127,14 +128,14 @@ fn first_failure(
     // The body holds, so only the head can be wrong.
     if rule.head.is_aggregated() {
         let mut heads =
-            firings(rule, site.body, facts, facts).into_iter().map(|firing| firing.head);
+            firings(rule, locations.body, facts, facts).into_iter().map(|firing| firing.head);
         let head = heads.find(|head| is_in_group(rule, head, wanted) && !wanted.matches(head))?;
         return Some(RuleFailure::Other(head));
     }
 
     let (addressee, values) = group_key(rule, &binding).ok()?;
     let head = head_fact(rule, values);
-    let goes_elsewhere = match (addressee, site.head) {
+    let goes_elsewhere = match (addressee, locations.head) {
         (Addressee::At(actual), Some(expected)) => actual != expected,
         _ => false,
     };

@@ -31,18 +31,18 @@ pub struct Firing {
     pub absent: BTreeSet<FactPattern>,
 }
 
-/// Returns everything that a rule derives at a location. Positive atoms match facts in `known`, and
-/// negated atoms are checked against `facts`.
+/// Returns everything that a rule derives at a location. Positive atoms match the facts
+/// `for_positive`, and negated atoms are checked against the facts `for_negated`.
 ///
 /// Bindings that fail with a runtime error derive nothing, because a run with such an error has no
 /// outcome.
 pub fn firings(
     rule: &Rule,
     location: Option<Value>,
-    known: &BTreeSet<Fact>,
-    facts: &BTreeSet<Fact>,
+    for_positive: &BTreeSet<Fact>,
+    for_negated: &BTreeSet<Fact>,
 ) -> Vec<Firing> {
-    let matches = match_body(rule, location, known, facts);
+    let matches = match_body(rule, location, for_positive, for_negated);
     if rule.head.is_aggregated() {
         return aggregate_firings(rule, matches);
     }
@@ -112,10 +112,10 @@ pub struct InstantiatedBody {
 pub fn bodies(
     rule: &Rule,
     location: Option<Value>,
-    known: &BTreeSet<Fact>,
-    facts: &BTreeSet<Fact>,
+    for_positive: &BTreeSet<Fact>,
+    for_negated: &BTreeSet<Fact>,
 ) -> Vec<InstantiatedBody> {
-    let matches = match_body(rule, location, known, facts);
+    let matches = match_body(rule, location, for_positive, for_negated);
     matches.into_iter().filter_map(|matched| matched.into_body(rule)).collect()
 }
 
@@ -164,17 +164,17 @@ impl BodyMatch {
 fn match_body(
     rule: &Rule,
     location: Option<Value>,
-    known: &BTreeSet<Fact>,
-    facts: &BTreeSet<Fact>,
+    for_positive: &BTreeSet<Fact>,
+    for_negated: &BTreeSet<Fact>,
 ) -> Vec<BodyMatch> {
     let Some(binding) = initial_binding(rule, location) else { return Vec::new() };
-    let Ok(joined) = join_positive_atoms(rule, known, binding) else { return Vec::new() };
+    let Ok(joined) = join_positive_atoms(rule, for_positive, binding) else { return Vec::new() };
 
     let mut matches = Vec::new();
     for BodyMatch { binding, positive } in joined {
         // The conditions can bind further variables, and in more than one way.
         for binding in satisfying(rule, vec![binding], &mut |_| {}) {
-            if is_forbidden(rule, facts, &binding) == Ok(false) {
+            if is_forbidden(rule, for_negated, &binding) == Ok(false) {
                 matches.push(BodyMatch { binding, positive: positive.clone() });
             }
         }

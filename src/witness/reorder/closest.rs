@@ -4,7 +4,7 @@
 //! them can be replaced by such a *neighbor* of the other, the difference that remains is the race.
 //! Only *busy* steps, which receive a message or take an input, are worth moving.
 
-use super::{HappensBefore, Variation, VariationChooser, VariationEnding, senders};
+use super::{HappensBefore, Variation, VariationChooser, VariationEnding, received_by_step};
 use crate::run::run_with_chooser;
 use dedalus::program::{NodeId, Program};
 use dedalus::schedule::{Schedule, ScheduledStep};
@@ -50,11 +50,13 @@ pub fn neighbors<'a>(
     run: &'a LassoRun,
     budget: &Budget,
 ) -> impl Iterator<Item = Schedule> + use<'a> {
+    // A stem that is too long counts as empty, and so has no neighbors.
     let stem = if run.stem < STEM_LIMIT { &run.records[..run.stem] } else { &[] };
 
     let mut without_faults = None;
     if stem.iter().any(|record| !record.faults.is_empty()) {
-        // The steps can stay as they are, because the chooser ignores their faults.
+        // The steps can stay as they are, because the chooser ignores their faults. Nothing moves,
+        // so the pivot is arbitrary.
         let suffix = stem.iter().map(StepRecord::scheduled).collect();
         without_faults = Some(Variation { prefix: Vec::new(), pivot: 0, suffix });
     }
@@ -108,8 +110,10 @@ fn closest_pairs(records: &[StepRecord]) -> Vec<StepPair> {
 fn reverse_pair(records: &[StepRecord], pair: StepPair) -> Vec<Variation> {
     let StepPair { early, late, distance } = pair;
     let causes = HappensBefore::new(records);
-    let prerequisites: Vec<usize> =
-        senders(records)[late].iter().flat_map(|&(_, sent)| causes.causal_past(sent)).collect();
+    let prerequisites: Vec<usize> = received_by_step(records)[late]
+        .iter()
+        .flat_map(|copy| causes.causal_past(copy.sending_step))
+        .collect();
     if prerequisites.contains(&early) {
         return Vec::new();
     }

@@ -18,7 +18,7 @@
 //!   afresh. If the rounds then loop without ever delivering some message, all nodes switch to
 //!   resuming their interrupted turns.
 
-use super::{NodeChoices, Runner, SimulatedRun, SimulationEnd, Stop};
+use super::{NodeChoices, Runner, SimulatedRun, SimulationEnd, StepFailure};
 use dedalus::program::{Feature, LocatedFact, NodeId, Program};
 use dedalus::schedule::{Delivered, ScheduledStep};
 use semantics::budget::Bound;
@@ -56,7 +56,9 @@ pub(super) fn finish(runner: Runner<'_>, plan_turn: PlanTurn) -> SimulatedRun {
 struct Boundary {
     state: SettledState,
     timers: Vec<LocatedFact>,
+    /// See [`RoundRobin::leads`].
     leads: Vec<u64>,
+    /// What the interrupted turns have yet to deliver.
     postponed_deliveries: Vec<(NodeId, Vec<Delivered>)>,
 }
 
@@ -74,7 +76,8 @@ struct RoundRobin<'p> {
     visits: BTreeMap<Boundary, Visits>,
     /// With `timely`, the timers that are set, oldest first.
     timers: Vec<LocatedFact>,
-    /// Whether a node resumes a turn that `drift` has interrupted.
+    /// Whether a node resumes a turn that `drift` has interrupted. [`Self::recover`] switches this
+    /// on.
     resumes_turns: bool,
     /// The remaining steps of such turns.
     interrupted_turns: BTreeMap<NodeId, Vec<ScheduledStep>>,
@@ -172,18 +175,18 @@ impl RoundRobin<'_> {
         for (index, step) in steps.iter().enumerate() {
             match self.runner.take_step(step) {
                 Ok(()) => {}
-                Err(Stop::End(end)) => return Err(end),
+                Err(StepFailure::End(end)) => return Err(end),
                 // The node has to wait for the others to catch up.
-                Err(Stop::Refused(StepError::TooFarAhead { .. })) => {
+                Err(StepFailure::Refused(StepError::TooFarAhead { .. })) => {
                     if self.resumes_turns {
                         self.interrupted_turns.insert(node, steps[index..].to_vec());
                     }
                     break;
                 }
                 // An earlier step of the turn has cancelled the timer.
-                Err(Stop::Refused(StepError::NotInFlight { fact, .. }))
+                Err(StepFailure::Refused(StepError::NotInFlight { fact, .. }))
                     if self.program.is_timer(fact.relation) => {}
-                Err(Stop::Refused(_)) => {
+                Err(StepFailure::Refused(_)) => {
                     unreachable!("internal error: what is in flight cannot be delivered")
                 }
             }

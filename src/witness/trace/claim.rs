@@ -10,6 +10,7 @@
 
 use super::clauses::{BodyFailure, Clause, Clauses, Literal};
 use super::facts::{Located, first_match, ground_fact, has_match, matching};
+use super::preference::move_to_front;
 use super::reasons::{Explanation, Presence, Question, SearchRange};
 use super::steps::Run;
 use super::support::{Derivation, Scope};
@@ -38,7 +39,7 @@ pub(crate) struct Claim {
     /// The relations of the conditions, and the stored ones behind them.
     pub watched: Vec<RelationId>,
     /// Of two runs, the one that needs no reasons because only the other has a fault.
-    pub faultless: Option<usize>,
+    pub faultless_run: Option<usize>,
     /// Whether the conditions hold forever or infinitely often, as opposed to at one moment.
     is_lasting: bool,
     /// Whether a `finally` or `converge` property is violated.
@@ -77,7 +78,7 @@ enum Verb {
 
 impl Claim {
     /// States the claim, and adds its topics and first questions to the explanation.
-    pub fn state(explanation: &mut Explanation<'_>) -> Claim {
+    pub fn formulate(explanation: &mut Explanation<'_>) -> Claim {
         let Explanation { clauses, runs, .. } = *explanation;
         let mut builder = ClaimBuilder { clauses, runs, explanation, claim: Claim::default() };
         match (runs[0].recorded.property, runs[0].recorded.fact) {
@@ -126,42 +127,48 @@ impl<'a> ClaimBuilder<'_, 'a> {
     fn state_divergence(&mut self, contested: &LocatedFact) {
         let ClaimBuilder { clauses, runs, .. } = *self;
         let fact = located(clauses.program, contested.node, &contested.fact);
-        let is_only_in_second = !runs[0].last.contains(&fact) && runs[1].last.contains(&fact);
-        let holding = if is_only_in_second { 1 } else { 0 };
-        let lacking = 1 - holding;
-        self.claim.faultless =
-            (0..2).find(|&run| !runs[run].has_faults() && runs[1 - run].has_faults());
-        let explains_absence = self.claim.faultless != Some(lacking);
-        let explains_presence = self.claim.faultless != Some(holding);
+        let is_only_in_second =
+            !runs[0].final_facts.contains(&fact) && runs[1].final_facts.contains(&fact);
+        let run_with = if is_only_in_second { 1 } else { 0 };
+        let run_without = 1 - run_with;
+        self.claim.faultless_run = match (runs[0].has_faults(), runs[1].has_faults()) {
+            (false, true) => Some(0),
+            (true, false) => Some(1),
+            _ => None,
+        };
+        let explains_absence = self.claim.faultless_run != Some(run_without);
+        let explains_presence = self.claim.faultless_run != Some(run_with);
 
         // The run without the contested fact may have a rival fact instead. Only the origin of the
         // rival matters, and not why it lasts, so we add it before setting `is_lasting`.
         if explains_absence {
             let similar = clauses.wildcard(fact.relation, Some(fact.location()));
-            let mut candidates = matching(&runs[lacking].last, &similar);
-            if let Some(rival) = candidates.find(|rival| !runs[holding].last.contains(rival)) {
-                self.add_present(lacking, runs[lacking].snapshot(), rival);
+            let mut candidates = matching(&runs[run_without].final_facts, &similar);
+            if let Some(rival) =
+                candidates.find(|rival| !runs[run_with].final_facts.contains(rival))
+            {
+                self.add_present(run_without, runs[run_without].snapshot(), rival);
             }
         }
         self.claim.is_lasting = true;
         if explains_absence {
-            self.add_absent(lacking, FactPattern::from_fact(&fact));
+            self.add_absent(run_without, FactPattern::from_fact(&fact));
         }
         if explains_presence {
-            self.add_present(holding, runs[holding].snapshot(), &fact);
+            self.add_present(run_with, runs[run_with].snapshot(), &fact);
         }
 
         // The topics remain, but a single sentence replaces their conditions.
         let node = clauses.program.show_node(contested.node);
-        let comes_and_goes = runs[lacking].loop_steps().any(|step| {
+        let comes_and_goes = runs[run_without].loop_steps().any(|step| {
             step.node == fact.location() && step.record.derived.contains(&contested.fact)
         });
         let contrast = if comes_and_goes { "it comes and goes forever" } else { "not" };
         self.claim.conditions = vec![format!(
             "{node} ends with {} in run {}, but {contrast} in run {}",
             clauses.show_fact(&fact),
-            RUN_NAMES[holding],
-            RUN_NAMES[lacking]
+            RUN_NAMES[run_with],
+            RUN_NAMES[run_without]
         )];
     }
 
@@ -173,7 +180,7 @@ impl<'a> ClaimBuilder<'_, 'a> {
         self.claim.is_lasting = self.claim.is_liveness;
 
         let pattern = clauses.wildcard(property.relation, None);
-        let Some(fact) = first_match(&run.last, &pattern) else {
+        let Some(fact) = first_match(&run.final_facts, &pattern) else {
             self.add_absent(ONLY_RUN, pattern.clone());
             if self.claim.is_liveness {
                 self.add_closest_rule(&pattern);
@@ -207,6 +214,7 @@ impl<'a> ClaimBuilder<'_, 'a> {
 
         let failures = rules()
             .filter_map(|clause| Some((clause, clauses.failure(run.snapshot(), clause, wanted)?)));
+        // Of rules that get equally far, prefer one that does not fail at a crashed node.
         let furthest = failures.max_by_key(|(clause, failure)| {
             let atom = clause.body[failure.guard_index].pattern(&failure.bindings[0]);
             let node = atom.and_then(|atom| atom.location());
@@ -246,7 +254,7 @@ impl<'a> ClaimBuilder<'_, 'a> {
         };
 
         let is_generated = clauses.is_generated(pattern.relation);
-        if let Some(blocker) = first_match(&run.last, &pattern) {
+        if let Some(blocker) = first_match(&run.final_facts, &pattern) {
             if !is_generated {
                 self.add_present(ONLY_RUN, run.snapshot(), blocker);
             }
@@ -309,9 +317,13 @@ impl<'a> ClaimBuilder<'_, 'a> {
             let is_constant = is_static[relation] && !clauses.is_observer(relation);
             let is_generated = clauses.is_generated(relation);
 
+            if is_constant {
+                if !is_generated && let Some(fact) = fact {
+                    self.add_constant(&pattern, fact);
+                }
+                continue;
+            }
             match fact {
-                Some(fact) if is_constant && !is_generated => self.add_constant(&pattern, fact),
-                _ if is_constant => {}
                 Some(fact) if is_generated => {
                     if let Some((scope, derivation)) = self.derivation(fact) {
                         self.add_body(scope, &derivation);
@@ -415,10 +427,11 @@ impl<'a> ClaimBuilder<'_, 'a> {
 
         // If the rule also reads an event, the fact only had to be absent in the step of that
         // event. That step may itself store the fact, in which case we say "had no".
-        let verb = if has_match(&run.last, &pattern) { Verb::HadNo } else { Verb::HasNo };
+        let verb = if has_match(&run.final_facts, &pattern) { Verb::HadNo } else { Verb::HasNo };
         let topic = self.add_condition(run_index, &pattern, verb);
 
-        // After "a has term(1)", it says more that "b has term(2) instead".
+        // After "a has term(1)", "b has term(2) instead" is more informative than "b has no
+        // term(1)".
         if follows_same_row
             && let Some(rival) = self.rival(run, &pattern)
             && let Some(condition) = self.claim.conditions.last_mut()
@@ -431,7 +444,8 @@ impl<'a> ClaimBuilder<'_, 'a> {
         if self.claim.is_liveness {
             self.claim.wanted.push(WantedFact { topic, pattern });
         } else if is_lasting || !clauses.is_observer(pattern.relation) {
-            let range = SearchRange { begin: 0, end: run.steps.len(), is_deep: is_lasting };
+            let range =
+                SearchRange { begin: 0, end: run.steps.len(), follows_premises: is_lasting };
             self.explanation.ask(Question::Lacks { pattern, range });
         }
     }
@@ -440,7 +454,7 @@ impl<'a> ClaimBuilder<'_, 'a> {
     fn rival(&self, run: &'a Run<'a>, missing: &FactPattern) -> Option<&'a Fact> {
         let fact = ground_fact(missing)?;
         let slot = self.clauses.aggregate_group(&fact).unwrap_or_else(|| self.clauses.slot(&fact));
-        matching(&run.last, &slot).find(|rival| !missing.matches(rival))
+        matching(&run.final_facts, &slot).find(|rival| !missing.matches(rival))
     }
 
     /// Adds the condition that a fact holds, and asks why.
@@ -473,12 +487,13 @@ impl<'a> ClaimBuilder<'_, 'a> {
             return;
         }
         if !support.absent.is_empty() && !lasts_through_state {
-            self.explanation.ask(Question::View { fact: fact.clone(), is_deep: is_lasting });
+            self.explanation
+                .ask(Question::View { fact: fact.clone(), follows_premises: is_lasting });
         }
 
         // Prefer rows that a step wrote to those of the initial state.
         let mut rows = if is_stored { vec![fact.clone()] } else { support.facts };
-        rows.sort_by_key(|row| run.writer(row, end).is_none());
+        move_to_front(&mut rows, |row| run.writer(row, end).is_some());
         let max_rows = if is_lasting { 1 } else { 2 };
         for row in rows.into_iter().take(max_rows) {
             self.claim.nodes.push(row.location());
@@ -492,7 +507,7 @@ impl<'a> ClaimBuilder<'_, 'a> {
         // or was removed, so ask why it is missing.
         for pattern in support.absent {
             if is_lasting && clauses.is_stored(pattern.relation) {
-                let range = SearchRange { begin: 0, end, is_deep: false };
+                let range = SearchRange { begin: 0, end, follows_premises: false };
                 self.explanation.ask(Question::Lacks { pattern, range });
             }
         }

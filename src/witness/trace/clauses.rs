@@ -39,7 +39,7 @@ pub(crate) struct Clauses<'a> {
     pub sources: &'a SourceMap,
     /// All clauses except offers, cancellations and unconditional persistence, sorted by their
     /// targets.
-    pub all: Vec<Clause>,
+    pub ordinary: Vec<Clause>,
     /// The `may` and `must` rules, whose targets are the inputs.
     pub offers: Vec<Clause>,
     /// The `delete` rules of timers.
@@ -76,7 +76,7 @@ impl<'a> Clauses<'a> {
         let mut clauses = Clauses {
             program,
             sources,
-            all: Vec::new(),
+            ordinary: Vec::new(),
             offers: Vec::new(),
             cancellations: Vec::new(),
             stored,
@@ -115,7 +115,7 @@ impl<'a> Clauses<'a> {
                 if self.is_generated(head) {
                     clause.restore_head(program);
                 }
-                self.all.push(clause);
+                self.ordinary.push(clause);
             }
         }
     }
@@ -139,8 +139,10 @@ impl<'a> Clauses<'a> {
     }
 
     fn sort(&mut self) {
-        self.all.sort_by_key(|clause| clause.target);
-        for clause in self.all.iter_mut().chain(&mut self.offers).chain(&mut self.cancellations) {
+        self.ordinary.sort_by_key(|clause| clause.target);
+        for clause in
+            self.ordinary.iter_mut().chain(&mut self.offers).chain(&mut self.cancellations)
+        {
             clause.sort_body(&self.events);
         }
     }
@@ -174,7 +176,7 @@ impl<'a> Clauses<'a> {
     ) -> Relations {
         loop {
             let previous_count = relations.len();
-            for clause in self.all.iter().filter(|clause| clause.action == Action::Derive) {
+            for clause in self.ordinary.iter().filter(|clause| clause.action == Action::Derive) {
                 self.spend(1);
                 if !self.is_over_work_limit() && depends_on(clause, &relations) {
                     relations.insert(clause.target);
@@ -186,10 +188,10 @@ impl<'a> Clauses<'a> {
         }
     }
 
-    /// Iterates over the clauses in [`Clauses::all`] whose head has this relation.
+    /// Iterates over the clauses in [`Clauses::ordinary`] whose head has this relation.
     pub fn with_head(&self, relation: RelationId) -> impl Iterator<Item = &Clause> {
-        let first = self.all.partition_point(|clause| clause.target < relation);
-        self.all[first..].iter().take_while(move |clause| clause.target == relation)
+        let first = self.ordinary.partition_point(|clause| clause.target < relation);
+        self.ordinary[first..].iter().take_while(move |clause| clause.target == relation)
     }
 
     /// Iterates over the clauses that apply this action to a relation.
@@ -204,6 +206,12 @@ impl<'a> Clauses<'a> {
     /// Iterates over the clauses that derive, write or send a relation.
     pub fn producers(&self, relation: RelationId) -> impl Iterator<Item = &Clause> {
         self.with_head(relation).filter(|clause| clause.action != Action::Delete)
+    }
+
+    /// Iterates over the [producers](Self::producers) of a relation, and then over its offers.
+    pub fn producers_and_offers(&self, relation: RelationId) -> impl Iterator<Item = &Clause> {
+        let offers = self.offers.iter().filter(move |offer| offer.target == relation);
+        self.producers(relation).chain(offers)
     }
 
     /// Whether some clause for a relation reads one of these triggers, directly or through helpers.
@@ -330,10 +338,12 @@ impl<'a> Clauses<'a> {
     }
 
     /// Whether only `may` rules offer a relation, so that a fair run can do without it.
-    pub fn is_optional(&self, relation: RelationId) -> bool {
+    pub fn is_may_input(&self, relation: RelationId) -> bool {
         let inputs = &self.program.environment.inputs;
         let mut rules = inputs.iter().filter(|rule| rule.relation == relation).peekable();
-        rules.peek().is_some() && rules.all(|rule| !rule.is_fair)
+        let is_offered = rules.peek().is_some();
+        let has_must_rule = rules.any(|rule| rule.is_fair);
+        is_offered && !has_must_rule
     }
 
     /// Whether a relation stems from a shorthand, so that its name means nothing to the user.
@@ -342,7 +352,7 @@ impl<'a> Clauses<'a> {
     }
 
     /// Whether a relation is a timer, or a message that only sends itself again.
-    pub fn is_tick(&self, relation: RelationId) -> bool {
+    pub fn acts_as_timer(&self, relation: RelationId) -> bool {
         self.program.is_timer(relation) || self.with_head(relation).any(Clause::resends_to_itself)
     }
 

@@ -22,7 +22,7 @@ impl RunComparison {
     pub fn new(runs: &[Run<'_>], claim: &Claim) -> Self {
         let [run_a, run_b] = runs else { return Self::default() };
         let without_idle_steps = Self::align(run_a, run_b, |step| !step.is_idle());
-        if claim.faultless.is_some() {
+        if claim.faultless_run.is_some() {
             // These runs part because of a fault, and not in a race.
             Self { race: None, ..without_idle_steps }
         } else if without_idle_steps.race.is_some() {
@@ -81,11 +81,11 @@ impl RunComparison {
     fn can_share(&self, run_a: &Run<'_>, a: &Step<'_>, b: &Step<'_>) -> bool {
         let is_alike = a.triggers == b.triggers
             && a.record.faults == b.record.faults
-            && a.written == b.written
+            && a.after_writes == b.after_writes
             && a.sent == b.sent;
         let has_shared_senders = a.received.iter().zip(&b.received).all(|(in_a, in_b)| {
-            let is_from_itself = run_a.steps[in_a.sender].node == a.node;
-            is_from_itself || self.shared.get(&in_a.sender) == Some(&in_b.sender)
+            let is_from_itself = run_a.steps[in_a.sending_step].node == a.node;
+            is_from_itself || self.shared.get(&in_a.sending_step) == Some(&in_b.sending_step)
         });
         is_alike && has_shared_senders && !a.in_loop && !b.in_loop
     }
@@ -93,6 +93,6 @@ impl RunComparison {
 
 /// Counts the messages that a step receives from unshared steps of other nodes.
 fn unshared_senders(run: &Run<'_>, step: &Step<'_>, shared: &BTreeSet<usize>) -> usize {
-    let senders = step.received.iter().map(|received| &run.steps[received.sender]);
+    let senders = step.received.iter().map(|received| &run.steps[received.sending_step]);
     senders.filter(|sender| sender.node != step.node && !shared.contains(&sender.index)).count()
 }

@@ -114,15 +114,16 @@ struct Search<'a> {
     clauses: &'a Clauses<'a>,
     run: &'a Run<'a>,
     /// The moment of the final state.
-    end: usize,
-    /// Whether the claim is that two nodes disagree.
+    final_moment: usize,
+    /// Whether the claim is that two nodes disagree. For `converge`, that is known from the start,
+    /// whereas [`Search::compare_replicas`] has to recognize a handwritten property.
     is_convergence: bool,
     /// The steps in which a replica, without a message, has written or deleted a row on which it
     /// differs from another.
     updates: Vec<&'a Step<'a>>,
     /// The keys of the rows whose final value is being explained. Asking why such a row has no
     /// other value would lead in a circle.
-    stuck: Vec<FactPattern>,
+    slots_being_explained: Vec<FactPattern>,
     /// The open questions, by their distance.
     open: BTreeMap<(usize, Question), Path>,
     answered: BTreeSet<Question>,
@@ -175,10 +176,10 @@ impl<'a> Search<'a> {
         Search {
             clauses,
             run,
-            end: run.steps.len(),
+            final_moment: run.steps.len(),
             is_convergence: convergence.is_some(),
             updates: Vec::new(),
-            stuck: Vec::new(),
+            slots_being_explained: Vec::new(),
             open: BTreeMap::new(),
             answered: BTreeSet::new(),
             findings: Vec::new(),
@@ -190,13 +191,13 @@ impl<'a> Search<'a> {
     }
 
     fn ask_about_conditions(&mut self, claim: &Claim) {
-        let moment = self.end;
+        let moment = self.final_moment;
         for UnwantedFact { topic, fact } in &claim.unwanted {
             let path = Path::root(*topic);
             self.ask(path, Question::Has { fact: fact.clone(), moment });
             if !self.is_convergence && !self.clauses.is_replaceable(fact) {
                 self.note_missing_delete(path.plus(POSSIBLE), fact);
-                self.note_persistence(path, fact);
+                self.note_unconditional_persistence(path, fact);
             }
         }
         for WantedFact { topic, pattern } in &claim.wanted {
@@ -237,12 +238,13 @@ impl<'a> Search<'a> {
         let first_topic = self.findings.first().map_or(0, |finding| finding.path.topic);
         let path = Path::root(first_topic).plus(UNLIKELY);
         let rules = clauses.program.rules.iter().chain(&clauses.program.observers);
-        let mut read_or_noted: Relations = rules.flat_map(|rule| rule.reads()).collect();
-        read_or_noted.extend(clauses.program.properties.iter().map(|property| property.relation));
+        let mut read: Relations = rules.flat_map(|rule| rule.reads()).collect();
+        read.extend(clauses.program.properties.iter().map(|property| property.relation));
 
+        let mut noted = Relations::new();
         for step in &self.run.steps {
             for Received { message, .. } in &step.received {
-                if read_or_noted.insert(message.relation) {
+                if !read.contains(&message.relation) && noted.insert(message.relation) {
                     let text =
                         format!("receives {}, which no rule reads", clauses.show_fact(message));
                     self.note(path, FindingKind::Obstacle, Some(step), text, Vec::new());
@@ -255,15 +257,15 @@ impl<'a> Search<'a> {
     fn note_faults_of(&mut self, path: Path, step: &Step<'_>) {
         // If a question leads to the same loss or restart, its finding should win.
         let last_resort = path.plus(MAX_DISTANCE);
-        if let Some(message) = step.lost().next() {
+        if let Some(message) = step.lost_messages().next() {
             self.note_loss(last_resort, step, message);
-            let window = Window { begin: step.index, end: self.end };
+            let window = Window { begin: step.index, end: self.final_moment };
             self.ask(path, Question::Misses { event: FactPattern::from_fact(message), window });
         } else if step.record.crashes() {
             self.note_fault(path, step, "crashes".to_string(), Vec::new());
         }
 
-        for message in step.duplicated() {
+        for message in step.duplicated_messages() {
             let text = format!("{}, and it is duplicated", self.clauses.describe_send(message));
             self.note_fault(path, step, text, Vec::new());
         }
@@ -308,20 +310,24 @@ impl<'a> Search<'a> {
     /// Returns the moment at which to ask about a pattern. If the facts that match it stay the same
     /// from `moment` on, that is the end of the run, because asking there also finds out why they
     /// never change. Otherwise, and for an event, it is `moment` itself.
-    fn last_moment(&self, moment: usize, pattern: &FactPattern) -> usize {
+    fn moment_to_ask(&self, moment: usize, pattern: &FactPattern) -> usize {
         let run = self.run;
         let mut later =
             run.steps[moment..].iter().filter(|step| step.node == run.steps[moment].node);
         let is_stable = later.all(|step| {
             !step.changes().any(|fact| pattern.matches(fact))
-                && matching(run.facts_in(step), pattern).eq(matching(&run.last, pattern))
+                && matching(run.facts_in(step), pattern).eq(matching(&run.final_facts, pattern))
         });
-        if is_stable && !self.clauses.is_event(pattern.relation) { self.end } else { moment }
+        if is_stable && !self.clauses.is_event(pattern.relation) {
+            self.final_moment
+        } else {
+            moment
+        }
     }
 
     /// Whether a pattern is about a row whose final value is already being explained.
-    fn is_stuck(&self, pattern: &FactPattern) -> bool {
-        self.stuck.iter().any(|slot| {
+    fn is_being_explained(&self, pattern: &FactPattern) -> bool {
+        self.slots_being_explained.iter().any(|slot| {
             let mut columns = slot.values.iter().zip(&pattern.values);
             slot.relation == pattern.relation
                 && columns.all(|(key, value)| key.is_none() || key == value)

@@ -6,15 +6,16 @@
 //! citations, while [`presence`] and [`absence`] have the answers.
 //!
 //! A *condition* is a part of what the runs show, such as "a has leader", and each has a *topic*
-//! that collects its reasons. A rule *refuses* a message, timer or input, its *trigger*, if another
-//! literal of the rule fails.
+//! that collects its reasons. A *trigger* is a message, timer or input that a step handles. A rule
+//! *refuses* a trigger if one of its atoms matches the trigger, but another literal fails.
 
 mod absence;
 mod presence;
 
 use super::TraceTopic;
 use super::clauses::{Action, Clause, Clauses};
-use super::facts::Located;
+use super::facts::{Located, Relations};
+use super::preference::{first_preferring, move_to_front};
 use super::refusal::Refusal;
 use super::steps::{Received, Run, Step};
 use super::support::Support;
@@ -40,7 +41,7 @@ pub(crate) struct SearchRange {
     pub end: usize,
     /// Whether to go on to what the rules for the missing fact need, such as a message from another
     /// node.
-    pub is_deep: bool,
+    pub follows_premises: bool,
 }
 
 /// Something to explain. A `step` is an index into the run, and `end` limits the search to the
@@ -53,11 +54,11 @@ pub(crate) enum Question {
     Derives { step: usize, fact: Fact },
     /// Why does this step send this message?
     Sends { step: usize, message: Fact },
-    /// Which missing facts make this view true? See also [`SearchRange::is_deep`].
-    View { fact: Fact, is_deep: bool },
+    /// Which missing facts make this view true? See also [`SearchRange::follows_premises`].
+    View { fact: Fact, follows_premises: bool },
     /// Why does nothing replace this stored fact, which `view` reads?
     Stays { fact: Fact, view: RelationId },
-    /// Did a step change the state around this row, and leave it alone?
+    /// Did a step keep this row, although it changed state that the rules for the row read?
     Spared { row: Fact, end: usize },
     /// Did a `delete` rule remove such a fact, which could have kept a rule from firing?
     Deleted { pattern: FactPattern, end: usize },
@@ -86,6 +87,7 @@ pub(crate) struct Citation<'a> {
     pub text: String,
     /// The clause to quote, followed by the others between the trigger and the effect.
     pub clauses: Vec<&'a Clause>,
+    /// Whether it reports a crash, a restart, or a lost or duplicated message.
     pub is_fault: bool,
 }
 
@@ -106,11 +108,12 @@ pub(crate) struct Explanation<'a> {
     pub citations: Vec<Citation<'a>>,
     /// The refusals to show, by the indices of their run and their step.
     pub refusals: BTreeMap<(usize, usize), Refusal<'a>>,
-    /// The topic of the current question.
-    topic: usize,
+    /// The topic to which new questions and citations belong: the one that was started last, or
+    /// later the topic of the question that is being answered.
+    current_topic: usize,
     /// The open questions, each with the index of its topic.
     queue: VecDeque<(usize, Question)>,
-    /// Those that wait until `queue` is empty.
+    /// The questions that wait until `queue` is empty.
     deferred: VecDeque<(usize, Question)>,
     /// The answered questions, each with the index of its run.
     answered: BTreeSet<(usize, Question)>,
@@ -125,7 +128,7 @@ impl<'a> Explanation<'a> {
             topics: Vec::new(),
             citations: Vec::new(),
             refusals: BTreeMap::new(),
-            topic: 0,
+            current_topic: 0,
             queue: VecDeque::new(),
             deferred: VecDeque::new(),
             answered: BTreeSet::new(),
@@ -140,9 +143,9 @@ impl<'a> Explanation<'a> {
             condition.to_string()
         };
         let holds = presence == Presence::Present;
-        self.topic = self.topics.len();
+        self.current_topic = self.topics.len();
         self.topics.push(TraceTopic { condition, holds, run, reasons: Vec::new() });
-        self.topic
+        self.current_topic
     }
 
     pub fn citations_in(&self, run_index: usize) -> impl Iterator<Item = &Citation<'a>> {
@@ -150,7 +153,7 @@ impl<'a> Explanation<'a> {
     }
 
     fn run_index(&self) -> usize {
-        self.topics[self.topic].run
+        self.topics[self.current_topic].run
     }
 
     /// Returns the run of the current topic.
@@ -159,17 +162,17 @@ impl<'a> Explanation<'a> {
     }
 
     pub fn ask(&mut self, question: Question) {
-        self.queue.push_back((self.topic, question));
+        self.queue.push_back((self.current_topic, question));
     }
 
     fn ask_first(&mut self, question: Question) {
-        self.queue.push_front((self.topic, question));
+        self.queue.push_front((self.current_topic, question));
     }
 
     /// Reopens the current question, to be answered once there are no others.
     fn defer(&mut self, question: Question) {
         self.answered.remove(&(self.run_index(), question.clone()));
-        self.deferred.push_back((self.topic, question));
+        self.deferred.push_back((self.current_topic, question));
     }
 
     fn is_full(&self) -> bool {
@@ -187,7 +190,7 @@ impl<'a> Explanation<'a> {
             {
                 break;
             }
-            self.topic = topic;
+            self.current_topic = topic;
             let is_new = self.answered.insert((self.run_index(), question.clone()));
             if is_new {
                 self.answer(question);
@@ -204,7 +207,7 @@ impl<'a> Explanation<'a> {
             Question::Has { fact, end } => self.explain_write(&fact, end),
             Question::Derives { step, fact } => self.explain_event(&steps[step], &fact),
             Question::Sends { step, message } => self.explain_send(&steps[step], &message),
-            Question::View { fact, is_deep } => self.explain_view(&fact, is_deep),
+            Question::View { fact, follows_premises } => self.explain_view(&fact, follows_premises),
             Question::Stays { fact, view } => self.explain_persistence(&fact, view),
             Question::Spared { row, end } => self.cite_spared_row(&row, end),
             Question::Deleted { pattern, end } => self.cite_last_deletion(&pattern, end),
@@ -225,25 +228,25 @@ impl<'a> Explanation<'a> {
             return;
         }
 
-        // Prefer a fault that loses a fact or a message.
         let faulty_steps = runs[run_index].steps.iter().filter(|step| step.has_fault());
-        let losses = faulty_steps.map(|step| (step, step.forgotten().chain(step.lost()).next()));
-        let Some((step, lost)) = losses.min_by_key(|(_, lost)| lost.is_none()) else { return };
+        let Some(step) = first_preferring(faulty_steps, |step| step.first_loss().is_some()) else {
+            return;
+        };
 
-        self.topic = topic;
+        self.current_topic = topic;
         if self.is_full() {
             self.citations.pop();
         }
-        if let Some(fact) = lost {
+        if let Some(fact) = step.first_loss() {
             self.cite_loss(step, fact);
         } else if step.record.crashes() {
-            self.cite(step, "crashes".to_string(), Vec::new());
+            self.cite_fault(step, "crashes".to_string(), Vec::new());
         } else if step.restarts() {
-            self.cite(step, clauses.describe_restart(step), Vec::new());
+            self.cite_fault(step, clauses.describe_restart(step), Vec::new());
         } else {
-            for message in step.duplicated() {
+            for message in step.duplicated_messages() {
                 let text = format!("sends {}, and it is duplicated", clauses.show_fact(message));
-                self.cite(step, text, Vec::new());
+                self.cite_fault(step, text, Vec::new());
             }
         }
     }
@@ -251,54 +254,78 @@ impl<'a> Explanation<'a> {
     /// Cites a lost message, or the restart that erases a fact.
     fn cite_loss(&mut self, step: &Step<'_>, fact: &Fact) {
         let clauses = self.clauses;
-        let new_index = self.citations.len();
         if fact.location() == step.node {
-            self.cite(step, clauses.describe_restart(step), Vec::new());
+            self.cite_fault(step, clauses.describe_restart(step), Vec::new());
         } else {
             let chain = self.support(step, fact, &[Action::Send]).unwrap_or_default().chain;
-            self.cite(step, clauses.describe_loss(step, fact), chain);
-        }
-        // `cite` adds nothing if there is no room, or if the reason is a repetition.
-        if let Some(citation) = self.citations.get_mut(new_index) {
-            citation.is_fault = true;
+            self.cite_fault(step, clauses.describe_loss(step, fact), chain);
         }
     }
 
-    /// Adds a reason to the current topic, unless there is no room or it repeats another.
+    /// Cites a step under the current topic.
     fn cite(&mut self, step: &Step<'_>, text: String, clauses: Vec<&'a Clause>) {
-        let new =
-            Citation { topic: self.topic, step: Some(step.index), text, clauses, is_fault: false };
+        let step = Some(step.index);
+        self.add_citation(Citation {
+            topic: self.current_topic,
+            step,
+            text,
+            clauses,
+            is_fault: false,
+        });
+    }
+
+    fn cite_fault(&mut self, step: &Step<'_>, text: String, clauses: Vec<&'a Clause>) {
+        let step = Some(step.index);
+        self.add_citation(Citation {
+            topic: self.current_topic,
+            step,
+            text,
+            clauses,
+            is_fault: true,
+        });
+    }
+
+    /// Adds a citation, unless there is no room or it repeats another.
+    fn add_citation(&mut self, new: Citation<'a>) {
         let is_repetition = self.citations_in(self.run_index()).any(|old| self.repeats(&new, old));
         if !self.is_full() && !is_repetition {
             self.citations.push(new);
         }
     }
 
-    /// A rule is cited once for each step, unless it produces the facts of two different topics
-    /// there.
+    /// Whether `new` adds nothing to `old`.
     fn repeats(&self, new: &Citation<'_>, old: &Citation<'_>) -> bool {
         if new.step != old.step || new.rule() != old.rule() {
             return false;
         }
-        let are_two_facts =
+        if new.text == old.text {
+            return true;
+        }
+        if new.rule().is_none() {
+            return false;
+        }
+        // A second citation of a rule in one step is useful only if the two explain different
+        // facts.
+        let explain_different_facts =
             new.topic != old.topic && self.topics[new.topic].holds && self.topics[old.topic].holds;
-        new.text == old.text || (new.rule().is_some() && !are_two_facts)
+        !explain_different_facts
     }
 
     /// Cites an effect with the nearest clause that tests something, and asks what led to it.
     fn cite_effect(&mut self, step: &Step<'_>, text: &str, support: &Support<'a>) {
         let mut chain = support.chain.clone();
-        chain.sort_by_key(|clause| !clause.has_test());
+        move_to_front(&mut chain, |clause| clause.has_test());
         let on = self.clauses.on_triggers(&support.triggers);
 
         // Members of a quorum that all do the same would crowd out the step that made them do it.
         let is_same_at_peer = |old: &Citation<'_>| {
-            old.topic == self.topic
+            old.topic == self.current_topic
                 && old.rule() == Some(chain[0].span)
                 && old.text.ends_with(&on)
                 && old.step.is_some_and(|index| self.run().steps[index].node != step.node)
         };
-        if self.in_depth || on.is_empty() || !self.citations.iter().any(is_same_at_peer) {
+        let echoes_peer = !on.is_empty() && self.citations.iter().any(is_same_at_peer);
+        if self.in_depth || !echoes_peer {
             self.cite(step, format!("{text}{on}"), chain);
         }
         self.ask_about_support(step, support);
@@ -319,18 +346,20 @@ impl<'a> Explanation<'a> {
         for pattern in &support.absent {
             let may_be_late = is_untriggered && clauses.is_arriving(pattern.relation);
             if clauses.is_stored(pattern.relation) || may_be_late {
-                let range = SearchRange { begin: 0, end: step.index, is_deep: false };
+                let range = SearchRange { begin: 0, end: step.index, follows_premises: false };
                 self.ask(Question::Lacks { pattern: pattern.clone(), range });
             }
         }
 
         let asks_all =
             is_untriggered || self.in_depth || clauses.program.is_history(support.chain[0].target);
+        // If the step completes a quorum, such as a set of votes, its earlier members matter as
+        // much.
+        let new_facts = support.facts.iter().filter(|fact| !step.before.contains(fact));
+        let grown: Relations = new_facts.map(|fact| fact.relation).collect();
         for fact in &support.facts {
-            // If the trigger completes a quorum, its earlier members matter as much.
-            let is_new_member =
-                |new: &Fact| new.relation == fact.relation && !step.before.contains(new);
-            if asks_all || (step.before.contains(fact) && support.facts.iter().any(is_new_member)) {
+            let is_earlier_member = step.before.contains(fact) && grown.contains(&fact.relation);
+            if asks_all || is_earlier_member {
                 // A deductive rule may have stored the fact in this very step.
                 self.ask(Question::Has { fact: fact.clone(), end: step.index + 1 });
             }
@@ -359,25 +388,28 @@ impl<'a> Explanation<'a> {
         }
     }
 
-    /// Asks why some of the messages that a step receives were sent.
+    /// Asks why `messages`, which a step receives, were sent. Among them may be timers. A timer is
+    /// only worth a question if it has arguments, whose values need explaining.
     fn ask_senders(&mut self, step: &Step<'_>, messages: &[Fact]) {
         let run = self.run();
-        for Received { message, sender } in &step.received {
+        for Received { message, sending_step } in &step.received {
             if !messages.contains(message) {
                 continue;
             }
-            let sender = &run.steps[*sender];
-            let sends_it = |candidate: &Step<'_>| {
+            let sender = &run.steps[*sending_step];
+            let sends_as_message = |candidate: &Step<'_>| {
                 candidate.node == sender.node && candidate.messages().contains(message)
             };
-            let is_timer_with_data = sender.sets_timer() && !message.arguments().is_empty();
+            let is_timer = !sends_as_message(sender);
+            let has_arguments = !message.arguments().is_empty();
+            let is_worth_asking = !is_timer || (sender.sets_new_timer() && has_arguments);
 
             // The copy that the loop sends says why the message keeps coming.
             if step.in_loop
-                && let Some(resender) = run.loop_steps().find(|step| sends_it(step))
+                && let Some(resender) = run.loop_steps().find(|step| sends_as_message(step))
             {
                 self.ask(Question::Sends { step: resender.index, message: message.clone() });
-            } else if sends_it(sender) || is_timer_with_data {
+            } else if is_worth_asking {
                 self.ask(Question::Sends { step: sender.index, message: message.clone() });
             }
         }

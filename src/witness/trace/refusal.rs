@@ -56,7 +56,7 @@ impl<'c> Refusal<'c> {
 
 impl Clauses<'_> {
     /// Returns the refusal that comes closest to one of these effects, in that the fewest literals
-    /// are left.
+    /// are left. On a tie, a test or negation wins over a missing fact, and then the later guard.
     pub fn closest_refusal<'c>(
         &'c self,
         scope: Scope<'_>,
@@ -150,7 +150,7 @@ impl Clauses<'_> {
         } else {
             let suppliers = self.suppliers(&refusal, start);
             let is_aggregate = |&read: &RelationId| {
-                self.is_view(read) && self.with_head(read).any(|clause| clause.gathers)
+                self.is_view(read) && self.with_head(read).any(|clause| clause.combines_matches)
             };
             refusal.aggregates =
                 suppliers.iter().filter_map(|atom| atom.relation()).filter(is_aggregate).collect();

@@ -24,7 +24,13 @@ pub(crate) struct TraceWriter<'w> {
     claim: &'w Claim,
     selection: &'w Selection,
     /// The columns of the table that shows the state beside each row.
-    columns: Vec<(NodeId, RelationId)>,
+    columns: Vec<StateColumn>,
+}
+
+/// A column of the table of state, which has the facts of one relation at one node.
+struct StateColumn {
+    node: NodeId,
+    relation: RelationId,
 }
 
 /// Groups values by their keys, in the order in which these first occur.
@@ -53,8 +59,10 @@ impl<'w> TraceWriter<'w> {
     pub fn trace(&self) -> Trace {
         let clauses = self.clauses;
         let program = clauses.program;
-        let columns =
-            self.columns.iter().map(|&(node, id)| (node.index(), clauses.name(id).to_string()));
+        let columns = self
+            .columns
+            .iter()
+            .map(|column| (column.node.index(), clauses.name(column.relation).to_string()));
         let final_state = self.final_state();
         Trace {
             title: if let [only] = self.runs { only.recorded.title.clone() } else { String::new() },
@@ -140,8 +148,10 @@ impl<'w> TraceWriter<'w> {
             };
             let messages =
                 step.received.iter().filter(|received| !self.is_timer(run_index, received));
-            let senders = messages.filter_map(|received| labels.get(&received.sender).cloned());
-            let lost_to = step.lost().filter_map(|message| program.node_of(message.location()));
+            let senders =
+                messages.filter_map(|received| labels.get(&received.sending_step).cloned());
+            let lost_to =
+                step.lost_messages().filter_map(|message| program.node_of(message.location()));
 
             rows.push(TraceRow {
                 label: label.clone(),
@@ -160,9 +170,9 @@ impl<'w> TraceWriter<'w> {
     }
 
     fn is_timer(&self, run_index: usize, received: &Received) -> bool {
-        let sender = &self.runs[run_index].steps[received.sender];
+        let sender = &self.runs[run_index].steps[received.sending_step];
         sender.node == received.message.location()
-            && self.clauses.is_tick(received.message.relation)
+            && self.clauses.acts_as_timer(received.message.relation)
     }
 
     /// Returns `vote from a [3] + timer retry`, where 3 is the label of the sending step.
@@ -195,7 +205,7 @@ impl<'w> TraceWriter<'w> {
         if self.is_timer(run_index, received) {
             return format!("timer {what}");
         }
-        let sender = &self.runs[run_index].steps[received.sender];
+        let sender = &self.runs[run_index].steps[received.sending_step];
         let node = self.clauses.program.show_value(sender.node);
         match self.selection.labels[run_index].get(&sender.index) {
             Some(label) => format!("{what} from {node} [{label}]"),

@@ -8,6 +8,7 @@ use super::claim::Claim;
 use super::clauses::{Action, Clause, Clauses};
 use super::comparison::RunComparison;
 use super::facts::Relations;
+use super::preference::move_to_front;
 use super::reasons::Explanation;
 use super::steps::{Run, Step};
 use std::collections::{BTreeMap, BTreeSet};
@@ -45,7 +46,8 @@ pub(crate) struct Selection {
 }
 
 impl Selection {
-    /// Selects the steps, and adds to the explanation why those without an effect have none.
+    /// Selects the steps, and adds to the explanation the guards that keep steps from having an
+    /// effect.
     pub fn new(explanation: &mut Explanation<'_>, claim: &Claim, all_steps: bool) -> Selection {
         let runs = explanation.runs;
         let mut visibility = Vec::new();
@@ -110,12 +112,12 @@ fn record_refusals(explanation: &mut Explanation<'_>, run_index: usize, claim: &
     let is_handler = |clause: &&Clause| {
         let outlasts_step = clause.action != Action::Derive || clauses.is_stored(clause.target);
         outlasts_step
-            && !clauses.is_tick(clause.target)
+            && !clauses.acts_as_timer(clause.target)
             && !clauses.program.is_history(clause.target)
     };
-    let mut handlers: Vec<_> = clauses.all.iter().filter(is_handler).collect();
+    let mut handlers: Vec<_> = clauses.ordinary.iter().filter(is_handler).collect();
     // Of equally close refusals the first one wins, so start with what the claim watches.
-    handlers.sort_by_key(|clause| !claim.watched.contains(&clause.target));
+    move_to_front(&mut handlers, |clause| claim.watched.contains(&clause.target));
 
     for step in &run.steps {
         if step.triggers.is_empty() || step.has_effect() || clauses.is_over_work_limit() {
@@ -154,7 +156,7 @@ fn relevant_steps(
                 || step.changes().any(|fact| read.contains(&fact.relation))
                 || step.triggers.iter().any(|fact| inputs.contains(&fact.relation))
         } else {
-            !step.is_idle() || (claim.is_liveness && step.sets_timer())
+            !step.is_idle() || (claim.is_liveness && step.sets_new_timer())
         };
         let is_last = !step.in_loop && step.index + 1 == run.steps.len();
         if cited.contains(&step.index) {
@@ -203,9 +205,9 @@ fn reveal_causes(run: &Run<'_>, visibility: &mut [Visibility]) {
         nodes.insert(step.node);
         for received in &step.received {
             // Following a periodic timer would show every one of its rounds.
-            let sender = &run.steps[received.sender];
+            let sender = &run.steps[received.sending_step];
             let is_periodic = sender.timers.contains(&received.message)
-                && (!sender.sets_timer() || sender.triggers.is_empty());
+                && (!sender.sets_new_timer() || sender.triggers.is_empty());
             if !is_periodic {
                 senders.insert(sender.index);
             }

@@ -7,9 +7,10 @@
 use super::RecordedRun;
 use super::clauses::{Clause, Clauses};
 use super::facts::{Facts, Located};
+use super::preference::last_preferring;
 use super::support::Scope;
 use crate::provenance::rules::firings;
-use crate::reorder::senders;
+use crate::reorder::received_by_step;
 use dedalus::program::{Fact, Fault, NodeId, Program, RelationKind, RuleKind, Value, When};
 use semantics::snapshot::located;
 use semantics::{Simulation, StepRecord};
@@ -19,7 +20,7 @@ use std::cell::OnceCell;
 pub(crate) struct Received {
     pub message: Fact,
     /// The index of the step that sent or set it.
-    pub sender: usize,
+    pub sending_step: usize,
 }
 
 /// A message that a step sends.
@@ -45,7 +46,7 @@ pub(crate) struct Step<'a> {
     /// The stored facts of the node before the step.
     pub before: Facts,
     /// All its stored facts after the writes of the step, and the new facts of history.
-    pub written: Facts,
+    pub after_writes: Facts,
     /// The stored facts with which the step leaves the node, after its restart if it has one. This
     /// excludes history.
     pub after: Facts,
@@ -54,9 +55,9 @@ pub(crate) struct Step<'a> {
     /// The timers that it sets, even if a restart erases them at once.
     pub timers: Vec<Fact>,
     /// The timers that a `delete` rule cancels.
-    pub cancelled: Vec<Fact>,
+    pub cancelled_timers: Vec<Fact>,
     /// The timers that a restart erases.
-    pub erased: Vec<Fact>,
+    pub erased_timers: Vec<Fact>,
     /// A cache for [`Run::scope`].
     facts: OnceCell<Facts>,
 }
@@ -64,11 +65,11 @@ pub(crate) struct Step<'a> {
 impl Step<'_> {
     /// Iterates over the stored facts that its rules add or remove.
     pub fn changes(&self) -> impl Iterator<Item = &Fact> {
-        self.before.symmetric_difference(&self.written)
+        self.before.symmetric_difference(&self.after_writes)
     }
 
     pub fn changes_state(&self) -> bool {
-        self.before != self.written
+        self.before != self.after_writes
     }
 
     pub fn has_effect(&self) -> bool {
@@ -107,7 +108,7 @@ impl Step<'_> {
         self.timers.iter().filter(|timer| !self.triggers.contains(timer))
     }
 
-    pub fn sets_timer(&self) -> bool {
+    pub fn sets_new_timer(&self) -> bool {
         self.new_timers().next().is_some()
     }
 
@@ -122,20 +123,27 @@ impl Step<'_> {
 
     /// Iterates over the new facts and the messages.
     pub fn results(&self) -> impl Iterator<Item = &Fact> {
-        self.written.difference(&self.before).chain(self.messages())
+        self.after_writes.difference(&self.before).chain(self.messages())
     }
 
-    pub fn lost(&self) -> impl Iterator<Item = &Fact> {
+    pub fn lost_messages(&self) -> impl Iterator<Item = &Fact> {
         self.sent.iter().filter(|sent| sent.copies == 0).map(|sent| &sent.message)
     }
 
-    pub fn duplicated(&self) -> impl Iterator<Item = &Fact> {
+    pub fn duplicated_messages(&self) -> impl Iterator<Item = &Fact> {
         self.sent.iter().filter(|sent| sent.copies > 1).map(|sent| &sent.message)
     }
 
     /// Iterates over what a restart erases.
     pub fn forgotten(&self) -> impl Iterator<Item = &Fact> {
-        self.written.difference(&self.after).filter(|fact| !self.record.recorded.contains(fact))
+        self.after_writes
+            .difference(&self.after)
+            .filter(|fact| !self.record.recorded.contains(fact))
+    }
+
+    /// Returns a fact that its restart erases, or else a message that is lost.
+    pub fn first_loss(&self) -> Option<&Fact> {
+        self.forgotten().chain(self.lost_messages()).next()
     }
 }
 
@@ -147,7 +155,7 @@ pub(crate) struct Run<'a> {
     /// The stored facts of each node at the start.
     pub initial: Vec<Facts>,
     /// The facts of all nodes and observers at the moment that the claim is about.
-    pub last: Facts,
+    pub final_facts: Facts,
 }
 
 impl<'a> Run<'a> {
@@ -159,20 +167,24 @@ impl<'a> Run<'a> {
         let mut states = initial.clone();
 
         let mut steps = Vec::new();
-        let records = recorded.records.iter().zip(senders(recorded.records));
-        for (index, (record, senders)) in records.enumerate() {
+        let records = recorded.records.iter().zip(received_by_step(recorded.records));
+        for (index, (record, copies)) in records.enumerate() {
             let locate = |fact: &Fact| located(program, record.node, fact);
-            let received: Vec<Received> = senders
+            let received: Vec<Received> = copies
                 .into_iter()
-                .map(|(message, sender)| Received { message: locate(message), sender })
+                .map(|copy| Received {
+                    message: locate(copy.message),
+                    sending_step: copy.sending_step,
+                })
                 .collect();
             let (sent, timers) = messages_and_timers(clauses, record);
             let stopped_timers = record.cancelled.iter().map(locate);
-            let (erased, cancelled) =
+            let (erased_timers, cancelled_timers) =
                 stopped_timers.partition(|timer| is_erased(clauses, record, timer));
 
             let state = &mut states[record.node];
-            let NextState { written, after } = replay_step(clauses, &mut simulation, record, state);
+            let NextState { after_writes, after } =
+                replay_step(clauses, &mut simulation, record, state);
             let before = std::mem::replace(state, after.clone());
 
             steps.push(Step {
@@ -183,16 +195,16 @@ impl<'a> Run<'a> {
                 triggers: collect_triggers(clauses, record, &received),
                 received,
                 before,
-                written: &written | &record.recorded,
+                after_writes: &after_writes | &record.recorded,
                 after,
                 sent,
                 timers,
-                cancelled,
-                erased,
+                cancelled_timers,
+                erased_timers,
                 facts: OnceCell::new(),
             });
         }
-        Run { program, recorded, steps, initial, last: last_facts(program, recorded) }
+        Run { program, recorded, steps, initial, final_facts: final_facts(program, recorded) }
     }
 
     /// Returns what the rules see in a step.
@@ -204,7 +216,7 @@ impl<'a> Run<'a> {
                 self.recorded.records[..index].iter().flat_map(|earlier| &earlier.recorded);
             local.chain(history.cloned()).collect()
         });
-        Scope { facts, triggers, node: Some(*node), old: before }
+        Scope { facts, triggers, node: Some(*node), stored_before: before }
     }
 
     /// Returns all facts that hold during a step.
@@ -214,7 +226,12 @@ impl<'a> Run<'a> {
 
     /// Returns the facts of all nodes at the moment that the claim is about.
     pub fn snapshot(&self) -> Scope<'_> {
-        Scope { facts: &self.last, triggers: &[], node: None, old: &self.last }
+        Scope {
+            facts: &self.final_facts,
+            triggers: &[],
+            node: None,
+            stored_before: &self.final_facts,
+        }
     }
 
     /// Returns what the rules see in a step, or the snapshot if `moment` is the number of steps.
@@ -255,11 +272,9 @@ impl<'a> Run<'a> {
     /// Returns the last step before `end` that stores a fact, by a rule or by a restart.
     pub fn writer(&self, fact: &Fact, end: usize) -> Option<&Step<'a>> {
         let writes = |step: &&Step<'_>| {
-            if step.written.contains(fact) {
-                !step.before.contains(fact)
-            } else {
-                step.after.contains(fact)
-            }
+            let by_rule = step.after_writes.contains(fact) && !step.before.contains(fact);
+            let by_restart = step.after.contains(fact) && !step.after_writes.contains(fact);
+            by_rule || by_restart
         };
         self.steps[..end].iter().rfind(writes)
     }
@@ -272,7 +287,7 @@ fn is_erased(clauses: &Clauses<'_>, record: &StepRecord, timer: &Fact) -> bool {
     }
     let facts =
         &record.derived.iter().map(|fact| located(clauses.program, record.node, fact)).collect();
-    let scope = Scope { facts, triggers: &[], node: Some(timer.location()), old: facts };
+    let scope = Scope { facts, triggers: &[], node: Some(timer.location()), stored_before: facts };
     clauses.cancelling_clause(scope, timer).is_none()
 }
 
@@ -305,7 +320,7 @@ fn messages_and_timers(clauses: &Clauses<'_>, record: &StepRecord) -> (Vec<Sent>
     let mut timers = Vec::new();
     for sent in &record.sent {
         let message = located(clauses.program, sent.node, &sent.fact);
-        if sent.node == record.node && clauses.is_tick(message.relation) {
+        if sent.node == record.node && clauses.acts_as_timer(message.relation) {
             timers.push(message);
         } else {
             messages.push(Sent { message, copies: record.copies(sent) });
@@ -357,7 +372,7 @@ fn initial_states(clauses: &Clauses<'_>, simulation: &mut Simulation<'_>) -> Vec
 /// The stored facts with which a step leaves its node.
 struct NextState {
     /// Before its faults.
-    written: Facts,
+    after_writes: Facts,
     /// After its faults.
     after: Facts,
 }
@@ -385,7 +400,7 @@ fn replay_step(
     for fact in rederived {
         // A restart also brings back the initial state, which the step itself may have replaced.
         if !restarts || clauses.with_head(fact.relation).any(reads_only_constants) {
-            next.written.insert(fact.clone());
+            next.after_writes.insert(fact.clone());
         }
         next.after.insert(fact);
     }
@@ -398,7 +413,7 @@ fn carried_state(clauses: &Clauses<'_>, record: &StepRecord) -> NextState {
     let node = record.node;
     if !record.faults.contains(&Fault::Restart) && !record.crashes() {
         let carried = stored_facts(clauses, node, &record.carried);
-        return NextState { written: carried.clone(), after: carried };
+        return NextState { after_writes: carried.clone(), after: carried };
     }
 
     // The record has only what survives the fault, so evaluate the rules again.
@@ -412,14 +427,14 @@ fn carried_state(clauses: &Clauses<'_>, record: &StepRecord) -> NextState {
         record.carried.iter().cloned().chain(program.boot_facts(node)).collect();
     let after = if record.crashes() { &written } else { &rebooted };
     NextState {
-        written: stored_facts(clauses, node, &program.join_cells(&written)),
+        after_writes: stored_facts(clauses, node, &program.join_cells(&written)),
         after: stored_facts(clauses, node, &program.join_cells(after)),
     }
 }
 
 /// Returns the snapshot that shows the claim. If the claim is about a step, its node has the facts
 /// of that step.
-fn last_facts(program: &Program, recorded: &RecordedRun<'_>) -> Facts {
+fn final_facts(program: &Program, recorded: &RecordedRun<'_>) -> Facts {
     let RecordedRun { records, property, .. } = *recorded;
     let taken = match property {
         Some((_, last_step)) => &records[..records.len().min(last_step + 1)],
@@ -442,11 +457,11 @@ fn last_facts(program: &Program, recorded: &RecordedRun<'_>) -> Facts {
     facts
 }
 
-/// Returns the step that shows whether the fact on which two runs differ is permanent: the last
-/// step of its node in the loop that lacks it, or else the last one that has it.
+/// Returns the step that shows whether the fact on which two runs differ is permanent. That is
+/// the last step of the loop in which the fact's node lacks it, or else the node's last step.
 fn contested_step<'r>(recorded: &RecordedRun<'r>) -> Option<&'r StepRecord> {
     let contested = recorded.fact?;
     let cycle = &recorded.records[recorded.stem..];
-    let steps_of_node = cycle.iter().rev().filter(|record| record.node == contested.node);
-    steps_of_node.min_by_key(|record| record.derived.contains(&contested.fact))
+    let steps_of_node = cycle.iter().filter(|record| record.node == contested.node);
+    last_preferring(steps_of_node, |record| !record.derived.contains(&contested.fact))
 }

@@ -22,9 +22,10 @@ const MAX_DEPTH: usize = 12;
 pub(crate) struct Scope<'s> {
     pub facts: &'s Facts,
     pub triggers: &'s [Fact],
+    /// `None` for a snapshot.
     pub node: Option<Value>,
     /// The stored facts that were there before. The step itself derives the others.
-    pub old: &'s Facts,
+    pub stored_before: &'s Facts,
 }
 
 /// A clause with the matches from which it derives one fact.
@@ -82,7 +83,7 @@ impl Clauses<'_> {
         candidates.filter_map(move |clause| {
             let mut bindings = self.solutions(scope, clause, &wanted);
             bindings.retain(|binding| clause.head(binding).overlaps(&wanted));
-            if !clause.gathers {
+            if !clause.combines_matches {
                 bindings.truncate(1);
             }
             let produces_fact =
@@ -240,7 +241,7 @@ impl Clauses<'_> {
         if self.is_stored(fact.relation) {
             support.facts.push(fact.clone());
             // Only a fact that is new in this step needs its derivation followed.
-            if scope.old.contains(fact) {
+            if scope.stored_before.contains(fact) {
                 return;
             }
         }

@@ -249,8 +249,9 @@ impl Clauses<'_> {
     pub fn describe_restart(&self, step: &Step<'_>) -> String {
         let mut erased =
             distinct(step.forgotten().map(|fact| self.name(fact.relation).to_string()));
-        erased
-            .extend(step.erased.iter().map(|timer| format!("the timer {}", self.show_fact(timer))));
+        erased.extend(
+            step.erased_timers.iter().map(|timer| format!("the timer {}", self.show_fact(timer))),
+        );
         if erased.is_empty() {
             return "restarts".to_string();
         }
@@ -347,7 +348,7 @@ impl Clauses<'_> {
         {
             let needs = format!("{line} needs {}", self.show_pattern(&missing));
             let is_written = step.is_some_and(|step| {
-                matching(&step.written, &missing).any(|row| step.after.contains(row))
+                matching(&step.after_writes, &missing).any(|row| step.after.contains(row))
             });
             let is_ground = !missing.values.contains(&None);
             if is_written && is_ground && refusal.effect_clause.action != Action::Derive {

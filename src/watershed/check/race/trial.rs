@@ -24,7 +24,7 @@ pub struct BaseRun<'r> {
     pub program: &'r Program,
     pub records: &'r [StepRecord],
     pub causes: HappensBefore,
-    pub reader: ReadingFinder<'r>,
+    pub provenance: ReadingFinder<'r>,
 }
 
 /// A variation of a run, and what must be different in it. A variation has the same steps, except
@@ -48,15 +48,15 @@ pub struct RaceTrial {
 pub enum Flip {
     /// The rule fires in the base run. In the corresponding step of the variation, the same facts
     /// are true, but a negated literal is false.
-    Denied { holding: Vec<Fact>, pattern: FactPattern },
+    Blocked { holding: Vec<Fact>, pattern: FactPattern },
     /// A negated literal prevents the rule from firing in the base run. In the corresponding step
     /// of the variation, the same facts are true and the rule fires. What the literal negates is
     /// true at the node in other steps.
-    Fires { holding: Vec<Fact>, pattern: FactPattern },
+    Unblocked { holding: Vec<Fact>, pattern: FactPattern },
     /// In the corresponding step of the variation, the same facts are true. But the rule no longer
     /// derives `head`, because the group of its aggregate has other members, or because a lattice
     /// cell that it reads with `exact` has another value.
-    Group { holding: BTreeSet<Fact>, head: Fact },
+    OtherHead { holding: BTreeSet<Fact>, head: Fact },
     /// Each of the facts is true at the node in some step, but they are never all true in the same
     /// step.
     Apart { facts: BTreeSet<Fact> },
@@ -81,11 +81,11 @@ impl Flip {
         let node_steps = || records.iter().filter(|step| step.node == node);
 
         match self {
-            Flip::Denied { holding, pattern } => {
+            Flip::Blocked { holding, pattern } => {
                 holding.iter().all(|fact| derived.contains(fact))
                     && derived.iter().any(|fact| pattern.matches(fact))
             }
-            Flip::Fires { holding, pattern } => {
+            Flip::Unblocked { holding, pattern } => {
                 let positive: BTreeSet<Fact> = holding.iter().cloned().collect();
                 if !positive.is_subset(derived) {
                     return false;
@@ -95,7 +95,7 @@ impl Flip {
                 let mut ever_derived = node_steps().flat_map(|step| &step.derived);
                 fires && ever_derived.any(|fact| pattern.matches(fact))
             }
-            Flip::Group { holding, head } => {
+            Flip::OtherHead { holding, head } => {
                 if !holding.is_subset(derived) {
                     return false;
                 }
@@ -167,7 +167,7 @@ impl BaseRun<'_> {
             variations.extend(deliver_later(records, step, &moved, DelayUntil::Step));
 
             let holding = body.positive.iter().cloned().collect();
-            let flip = Flip::Fires { holding: body.positive, pattern };
+            let flip = Flip::Unblocked { holding: body.positive, pattern };
             trials.extend(self.make_trials(variations, step, &holding, &flip, &moved));
         }
         trials
@@ -182,7 +182,7 @@ impl BaseRun<'_> {
         for body in bodies(rule, self.location(step), holding, &self.records[step].derived) {
             let pattern = &body.denied[negated];
             let positive = body.positive.iter().cloned().collect();
-            let flip = Flip::Denied { holding: body.positive, pattern: pattern.clone() };
+            let flip = Flip::Blocked { holding: body.positive, pattern: pattern.clone() };
             let blocking = |record: &StepRecord| singletons(record, |fact| pattern.matches(fact));
             trials.extend(self.move_into_step(step, &positive, &flip, blocking));
         }
@@ -203,8 +203,7 @@ impl BaseRun<'_> {
                 && !cells.contains(fact)
                 && cells.iter().any(|cell| cell_key(cell) == cell_key(fact))
         };
-        // As with an aggregate, the remaining facts must hold again without giving the same head.
-        let flip = Flip::Group { holding: rest.clone(), head: head.clone() };
+        let flip = Flip::OtherHead { holding: rest.clone(), head: head.clone() };
         self.move_into_step(step, &rest, &flip, |record| singletons(record, is_other_value))
     }
 
@@ -222,7 +221,7 @@ impl BaseRun<'_> {
                 .collect();
             if members.is_empty() { Vec::new() } else { vec![members] }
         };
-        let flip = Flip::Group { holding: holding.clone(), head: head.clone() };
+        let flip = Flip::OtherHead { holding: holding.clone(), head: head.clone() };
         self.move_into_step(step, holding, &flip, new_members)
     }
 
@@ -333,7 +332,7 @@ impl BaseRun<'_> {
         let node = self.records[step].node;
         let mut deliveries = BTreeSet::new();
         for fact in facts {
-            deliveries.extend(self.reader.arrivals(node, fact, step));
+            deliveries.extend(self.provenance.arrivals(node, fact, step));
         }
         deliveries
     }

@@ -29,25 +29,25 @@ pub fn find<'p>(
     // One search tests the hypotheses for all rules that the random runs have missed.
     let mut missed = Vec::new();
     let mut probes = Vec::new();
-    for (rule, fires) in rules.iter().zip(&mut probed.truths) {
-        if *fires == BodyTruth::Unknown {
+    for (rule, body_truth) in rules.iter().zip(&mut probed.truths) {
+        if *body_truth == BodyTruth::Unknown {
             let hypotheses = hypotheses(prober.program, rule);
             probes.extend(hypotheses.iter().map(|hypothesis| hypothesis.probe.clone()));
-            missed.push((hypotheses, fires));
+            missed.push((hypotheses, body_truth));
         }
     }
     let mut results = prober.probe(&probes).into_iter();
 
     let mut dead = Vec::new();
-    for (hypotheses, fires) in missed {
+    for (hypotheses, body_truth) in missed {
         let truths: Vec<BodyTruth> = results.by_ref().take(hypotheses.len()).collect();
         if let Some(first) = truths.iter().position(|&truth| truth == BodyTruth::Never) {
-            *fires = BodyTruth::Never;
+            *body_truth = BodyTruth::Never;
             dead.push(hypotheses[first].explanation);
         } else if truths.last() != Some(&BodyTruth::Unknown) {
             // The last probe is the whole body. The count is 0 because the first random runs missed
             // the rule.
-            *fires = BodyTruth::Sometimes(0);
+            *body_truth = BodyTruth::Sometimes(0);
         }
     }
     (probed, dead)

@@ -50,11 +50,12 @@ pub fn find<'p>(
         let variables = left.variables().chain(right.variables()).collect();
         let Some(columns) = binding_atoms(&atom_probes, variables) else { continue };
 
-        let satisfy = |values: &VariableValues| may_hold(condition, values);
-        let Some(values) = prober.values(&columns, satisfy) else { continue };
-        let may_hold_in =
-            |variant: &Prober<'_>| variant.values(&columns, satisfy).as_ref().is_some_and(satisfy);
-        if !satisfy(&values) && !variants.iter().any(may_hold_in) {
+        let may_satisfy = |values: &VariableValues| may_hold(condition, values);
+        let Some(values) = prober.values(&columns, may_satisfy) else { continue };
+        let may_hold_in = |variant: &Prober<'_>| {
+            variant.values(&columns, may_satisfy).as_ref().is_some_and(may_satisfy)
+        };
+        if !may_satisfy(&values) && !variants.iter().any(may_hold_in) {
             return Some(FalseLiteral { property, rule, literal: *span, values: Some(values) });
         }
     }

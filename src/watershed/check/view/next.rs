@@ -13,7 +13,7 @@ use verify::{Basis, GoalStatus, Scope, Verdict};
 /// Returns the last part of the answer.
 pub fn part<'a>(case: &CheckCase<'_>) -> DocumentPart<'a> {
     let mut steps = Vec::new();
-    steps.extend(view::wrong_lemma(case));
+    steps.extend(view::advice_on_false_lemma(case));
     steps.extend(advice_on_limit(case));
     steps.extend(advice_on_verdict(case).map(str::to_string));
     if case.needs_timely {
@@ -115,9 +115,9 @@ fn useful_options(case: &CheckCase<'_>) -> Vec<String> {
     }
 
     if let Some(vacuity) = case.vacuity
-        && vacuity.unseen > 0
+        && vacuity.undecided_rules > 0
     {
-        let rules = counted(vacuity.unseen as u64, "rule");
+        let rules = counted(vacuity.undecided_rules as u64, "rule");
         steps.push(format!("`--verbose` lists {rules} that may never fire"));
     }
 

@@ -2,7 +2,7 @@
 //! reduction.
 
 use crate::check::CheckCase;
-use crate::view::advice::large_search;
+use crate::view::advice::profile_of_large_search;
 use dedalus::program::RelationId;
 use explorer::reduction::symmetry;
 use itertools::Itertools;
@@ -13,7 +13,7 @@ const MAX_NAMES: usize = 3;
 
 /// Returns the messages, relations and nodes with the most variants, if the answer is inconclusive.
 pub(super) fn part<'a>(case: &CheckCase<'_>) -> Option<DocumentPart<'a>> {
-    let profile = large_search(case.answer)?;
+    let profile = profile_of_large_search(case.answer)?;
     let relation_name = |relation: RelationId| case.program.relation(relation).name.clone();
     let node_name = |node| case.program.show_node(node);
     let rows = [

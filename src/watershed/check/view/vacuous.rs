@@ -24,7 +24,7 @@ fn quoted(sources: &SourceMap, span: Span) -> String {
 
 /// Returns whether a quote of the blamed literal needs `notin` in front, because the span of a
 /// negated atom leaves it out. A `forall` becomes a negated atom too, but its span is complete.
-fn is_negated(sources: &SourceMap, dead: &DeadRule<'_>) -> bool {
+fn is_written_with_notin(sources: &SourceMap, dead: &DeadRule<'_>) -> bool {
     let text = sources.text(dead.literal);
     let is_forall = text.starts_with("forall") && text.contains("=>");
     !is_forall && dead.rule.negative.iter().any(|atom| atom.span == dead.literal)
@@ -36,7 +36,7 @@ fn reason(sources: &SourceMap, dead: &DeadRule<'_>) -> String {
     let is_alone =
         lacking.is_some() || rule.positive.len() + rule.conditions.len() + rule.negative.len() <= 1;
     let together = if is_alone { "" } else { " together with the rest of the body" };
-    let negation = if is_negated(sources, dead) { "notin " } else { "" };
+    let negation = if is_written_with_notin(sources, dead) { "notin " } else { "" };
     format!("`{negation}{}` is never true{together}", on_one_line(sources, literal))
 }
 
@@ -54,7 +54,7 @@ pub fn dead_rules(case: &CheckCase<'_>) -> Option<Diagnostic> {
     let (first, others) = case.vacuity?.dead.split_first()?;
     let label = |dead: &DeadRule<'_>| match dead.lacking {
         Some(_) => "never true",
-        None if is_negated(case.sources, dead) => {
+        None if is_written_with_notin(case.sources, dead) => {
             "such a fact exists whenever the rest of the body holds"
         }
         None => "never true together with the rest of the body",
@@ -208,7 +208,7 @@ pub fn why_unreached(case: &CheckCase<'_>, property: &Property) -> Vec<Text> {
     let name = &case.program.relation(property.relation).name;
     let mut sentences = vec![format!("No run has a fact of `{name}`.").into()];
     let Some(vacuity) = case.vacuity else { return sentences };
-    for (unreached, dead) in &vacuity.obstacles {
+    for (unreached, dead) in &vacuity.unreached_causes {
         if unreached == property {
             let start = Text::from("The rule at ").and(Text::place(case.sources, dead.rule.span));
             sentences.push(start.and(format!(" {}.", never_fires(case.sources, dead))));

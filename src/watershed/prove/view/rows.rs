@@ -21,10 +21,9 @@ pub fn rows(proof: &ProveCase<'_>) -> Vec<LabeledRow> {
     rows.extend(other_instance_rows(proof));
 
     let case = proof.case();
-    if searched_for_divergence(proof)
-        || case.instance.is_some()
-        || !proof.found.own_answer.goals.outcome
-    {
+    let is_refuted_elsewhere = case.instance.is_some();
+    let asks_confluence = proof.found.own_answer.goals.outcome;
+    if searched_for_divergence(proof) || is_refuted_elsewhere || !asks_confluence {
         rows.extend(outcome_rows(&case));
     }
     rows

@@ -4,6 +4,7 @@ use super::Literal;
 use super::literal::{evaluate, expression};
 use crate::provenance::FactPattern;
 use crate::trace::facts::{Located, Relations};
+use crate::trace::preference::move_to_front;
 use dedalus::program::columns::TableUpdate;
 use dedalus::program::{
     Destination, Expr, Fact, HeadTerm, NegatedTerm, Program, RelationId, Rule, RuleKind, Term,
@@ -41,9 +42,9 @@ pub(crate) struct Clause {
     /// The names of the variables, by [`VariableId`].
     pub variables: Vec<String>,
     /// Whether one fact results from many matches, through an aggregate or a lattice merge.
-    pub gathers: bool,
+    pub combines_matches: bool,
     /// The rule, if its head has aggregates.
-    aggregating: Option<Rule>,
+    aggregating_rule: Option<Rule>,
     pub span: Span,
 }
 
@@ -98,8 +99,8 @@ impl Clause {
             head: rule.head.terms.iter().map(column).collect(),
             node: rule.location,
             body,
-            gathers: has_aggregate || program.relation(target).lattice.is_some(),
-            aggregating: if has_aggregate { Some(rule.clone()) } else { None },
+            combines_matches: has_aggregate || program.relation(target).lattice.is_some(),
+            aggregating_rule: if has_aggregate { Some(rule.clone()) } else { None },
             variables: rule.variables,
             span: rule.span,
         }
@@ -160,7 +161,8 @@ impl Clause {
     /// Establishes the order that [`Clause::body`] describes.
     pub(super) fn sort_body(&mut self, events: &Relations) {
         let mut remaining = std::mem::take(&mut self.body);
-        remaining.sort_by_key(|literal| (!literal.needs(events), literal.span().start));
+        remaining.sort_by_key(|literal| literal.span().start);
+        move_to_front(&mut remaining, |literal| literal.needs(events));
 
         let mut bound = Vec::new();
         if let Some(Term::Variable(node)) = self.node {
@@ -199,7 +201,7 @@ impl Clause {
     /// Whether `fact` has the values that the aggregates take over the matches in `group`. This is
     /// trivially true without aggregates.
     pub fn aggregates_to(&self, group: &[Binding], fact: &Fact) -> bool {
-        let Some(rule) = &self.aggregating else { return true };
+        let Some(rule) = &self.aggregating_rule else { return true };
         let mut members = Vec::new();
         for binding in group {
             add_member(rule, binding, &mut members);
@@ -217,7 +219,7 @@ impl Clause {
     /// Replaces the aggregated columns of a fact by wildcards. Returns `None` if the head has no
     /// aggregate.
     pub(super) fn group_of(&self, fact: &Fact) -> Option<FactPattern> {
-        self.aggregating.as_ref()?;
+        self.aggregating_rule.as_ref()?;
         let mut values = vec![Some(fact.location())];
         for (&value, expr) in fact.values.iter().zip(&self.head).skip(1) {
             values.push(if expr.is_some() { Some(value) } else { None });

@@ -73,7 +73,8 @@ impl Literal {
         }
     }
 
-    /// Returns the columns of an atom, or the operands of a test.
+    /// Returns the columns of an atom, or the operands of a test. `None` is a column that is `_`,
+    /// or a variable that occurs only in this negated atom.
     fn operands(&self) -> Vec<Option<Expr>> {
         let negated = |term: &NegatedTerm| {
             if let NegatedTerm::Expr(expr) = term { Some(expr.clone()) } else { None }
@@ -97,8 +98,8 @@ impl Literal {
 
     /// Returns the variables that it mentions, apart from the location of an atom.
     pub fn variables(&self) -> Vec<VariableId> {
-        let first = if self.is_test() { 0 } else { 1 };
-        self.operands().iter().skip(first).flatten().flat_map(Expr::variables).collect()
+        let location_columns = if self.is_test() { 0 } else { 1 };
+        self.operands().iter().skip(location_columns).flatten().flat_map(Expr::variables).collect()
     }
 
     pub fn mentions_any(&self, variables: &[VariableId]) -> bool {
@@ -139,7 +140,8 @@ impl Literal {
         Some(FactPattern { relation: self.relation()?, values, equal })
     }
 
-    /// Returns the number of the variable that ranges over a column of an atom.
+    /// Identifies the variable that ranges over a column of an atom. The result can only be
+    /// compared with other columns of this atom, because a negated atom numbers its own variables.
     fn variable_in_column(&self, column: usize) -> Option<u32> {
         match self {
             Literal::Positive(atom) => match atom.terms[column] {
@@ -147,7 +149,7 @@ impl Literal {
                 _ => None,
             },
             Literal::Negative(atom) => match atom.terms[column] {
-                NegatedTerm::Existential(variable) => Some(variable),
+                NegatedTerm::Existential(local_number) => Some(local_number),
                 NegatedTerm::Expr(_) => None,
             },
             Literal::Test(_) => None,
@@ -192,5 +194,5 @@ pub(super) fn evaluate(expr: &Expr, binding: &Binding) -> Option<Value> {
     if expr.variables().any(|variable| binding[variable].is_none()) {
         return None;
     }
-    scalar::evaluate(expr, &|variable| binding[variable].unwrap_or(Value::Int(0))).ok()
+    scalar::evaluate(expr, &|variable| binding[variable].expect("all variables are bound")).ok()
 }

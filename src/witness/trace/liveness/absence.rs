@@ -3,13 +3,14 @@
 //!
 //! To *note* something is to record a finding, which may become a reason in the trace.
 //! `path.plus(…)` marks a question or finding as less likely to be the cause. A `moment` is the
-//! index of a step, or `self.end` for the final state.
+//! index of a step, or `final_moment` for the final state.
 
 use super::findings::FindingKind;
 use super::{LIKELY, Path, Question, Search, UNLIKELY, Window};
 use crate::provenance::FactPattern;
-use crate::trace::clauses::{Action, Clause};
+use crate::trace::clauses::Action;
 use crate::trace::facts::{Located, first_match, matching};
+use crate::trace::preference::first_preferring;
 use crate::trace::steps::Step;
 use crate::trace::support::Support;
 use dedalus::program::Fact;
@@ -19,9 +20,9 @@ impl<'a> Search<'a> {
     /// Answers [`Question::Lacks`].
     pub(super) fn explain_absence(&mut self, path: Path, pattern: &FactPattern, moment: usize) {
         let Search { clauses, run, .. } = *self;
-        if moment == self.end {
+        if moment == self.final_moment {
             let has_crashed = pattern.location().is_some_and(|node| run.has_crashed(node));
-            if has_crashed || self.is_stuck(pattern) {
+            if has_crashed || self.is_being_explained(pattern) {
                 return;
             }
             if clauses.is_event(pattern.relation) {
@@ -42,8 +43,8 @@ impl<'a> Search<'a> {
                 window.begin = step.index + 1;
                 // If a message has undone an update, that matters more than why nothing repairs the
                 // damage.
-                if self.is_about_disagreement(path) && !step.received.is_empty() && !step.restarts()
-                {
+                let is_undone_by_message = !step.received.is_empty() && !step.restarts();
+                if self.is_about_disagreement(path) && is_undone_by_message {
                     to_rules = path.plus(UNLIKELY);
                 }
             }
@@ -78,8 +79,8 @@ impl<'a> Search<'a> {
         let to_writer = if is_outdated { path.plus(UNLIKELY) } else { path };
         self.ask(to_writer, Question::Wrote { fact: rival.clone(), moment });
         self.ask(path.plus(UNLIKELY + LIKELY), Question::Stays { fact: rival.clone(), moment });
-        if moment == self.end {
-            self.stuck.push(clauses.slot(rival));
+        if moment == self.final_moment {
+            self.slots_being_explained.push(clauses.slot(rival));
         }
     }
 
@@ -89,7 +90,7 @@ impl<'a> Search<'a> {
         if clauses.is_generated(pattern.relation) {
             return;
         }
-        for step in self.steps_back_from(self.end) {
+        for step in self.steps_back_from(self.final_moment) {
             let Some(fact) = first_match(run.facts_in(step), pattern) else { continue };
             let support = self.support(step, fact, &[Action::Derive]).unwrap_or_default();
             let on = clauses.on_triggers(&support.triggers);
@@ -100,8 +101,7 @@ impl<'a> Search<'a> {
         }
     }
 
-    /// Returns the last step that removed such a fact which is still gone at `moment`, and that
-    /// fact.
+    /// Returns the last removal of a fact that matches `pattern` and is still gone at `moment`.
     fn last_removal(
         &self,
         pattern: &FactPattern,
@@ -111,14 +111,15 @@ impl<'a> Search<'a> {
         let is_gone =
             |fact: &&Fact| pattern.matches(fact) && !run.scope_at(moment).facts.contains(fact);
         run.steps[..moment].iter().rev().find_map(|step| {
-            let removed = step.before.difference(&step.written).chain(step.forgotten());
+            let removed = step.before.difference(&step.after_writes).chain(step.forgotten());
             // Prefer a fact that the input of the step has not simply used up.
-            let fact = removed.filter(is_gone).min_by_key(|fact| self.enables_input(step, fact))?;
+            let fact =
+                first_preferring(removed.filter(is_gone), |fact| !self.enables_input(step, fact))?;
             Some((step, fact))
         })
     }
 
-    /// Notes how such a fact was last removed, and returns that step.
+    /// Notes how a fact that matches `pattern` was last removed, and returns that step.
     pub(super) fn note_removal(
         &mut self,
         path: Path,
@@ -135,14 +136,14 @@ impl<'a> Search<'a> {
         let path = if is_consumed { path.plus(FindingKind::Link.penalty()) } else { path };
 
         // If the rules of the step kept the fact, only a restart can have removed it.
-        if step.written.contains(fact) {
+        if step.after_writes.contains(fact) {
             self.note_restart(path, step);
         } else if let Some(support) = self.support(step, fact, &[Action::Delete]) {
             let is_requested = step.takes_input() && !is_must;
             let kind = if is_requested { FindingKind::Effect } else { FindingKind::Obstacle };
             let text = format!("deletes {}", clauses.show_pattern(&slot));
             self.note_effect(path, kind, step, &text, support);
-        } else if let Some(new) = first_match(&step.written, &slot) {
+        } else if let Some(new) = first_match(&step.after_writes, &slot) {
             let support = self.support(step, new, &[Action::Write, Action::Derive])?;
             let counts_up = self.is_counter(fact) && new > fact;
             let kind = if counts_up { FindingKind::Effect } else { FindingKind::Obstacle };
@@ -173,11 +174,13 @@ impl<'a> Search<'a> {
         let mut arrive_later = Vec::new();
         for step in run.steps[..window.end].iter().rev() {
             let is_missed = |fact: &&Fact| wanted.matches(fact) && !arrive_later.contains(fact);
-            if let Some(message) = step.lost().find(is_missed) {
+            if let Some(message) = step.lost_messages().find(is_missed) {
                 path = self.note_loss(path, step, message);
                 break;
             }
-            if let Some(timer) = step.cancelled.iter().chain(&step.erased).find(is_missed) {
+            if let Some(timer) =
+                step.cancelled_timers.iter().chain(&step.erased_timers).find(is_missed)
+            {
                 self.note_cancellation(path, step, timer);
                 path = path.plus(UNLIKELY);
                 break;
@@ -185,12 +188,9 @@ impl<'a> Search<'a> {
             arrive_later.extend(step.triggers.iter().filter(|fact| wanted.matches(fact)));
         }
 
-        let offers = clauses.offers.iter().filter(|offer| offer.target == wanted.relation);
-        let producers: Vec<&Clause> = clauses.producers(wanted.relation).chain(offers).collect();
-        let is_derivable = producers.iter().any(|clause| clause.unify_head(wanted, None).is_some());
-        for clause in producers {
+        for clause in clauses.producers_and_offers(wanted.relation) {
             self.explain_not_firing(path, clause, wanted, window);
-            self.note_near_misses(path, clause, wanted, window, is_derivable);
+            self.note_near_misses(path, clause, wanted, window);
         }
     }
 

@@ -7,6 +7,7 @@
 
 use super::{Path, Search, UNLIKELY};
 use crate::trace::clauses::Clause;
+use crate::trace::preference::move_to_front;
 use crate::trace::reasons::{Citation, MAX_REASONS};
 use crate::trace::refusal::Refusal;
 use crate::trace::steps::Step;
@@ -61,26 +62,27 @@ impl Finding<'_> {
         self.path.distance + self.kind.penalty()
     }
 
-    /// Returns the extra penalty of this finding once `chosen` is shown, or `None` if both would
-    /// say the same.
-    fn repetition_penalty(&self, chosen: &Finding<'_>) -> Option<usize> {
-        let rule = self.citation.rule();
-        let same_rule = rule.is_some() && rule == chosen.citation.rule();
-        let same_step = self.citation.step == chosen.citation.step;
-        let same_text = self.citation.text == chosen.citation.text;
-        if (same_text && (same_step || same_rule)) || (same_rule && same_step) {
-            return None;
-        }
+    /// Whether two findings say the same, because they agree in at least two of rule, step and
+    /// text.
+    fn duplicates(&self, other: &Finding<'_>) -> bool {
+        let same_step = self.citation.step == other.citation.step;
+        let same_text = self.citation.text == other.citation.text;
+        if self.cites_same_rule(other) { same_step || same_text } else { same_step && same_text }
+    }
 
+    fn cites_same_rule(&self, other: &Finding<'_>) -> bool {
+        let rule = self.citation.rule();
+        rule.is_some() && rule == other.citation.rule()
+    }
+
+    /// Returns the extra penalty of this finding once `chosen` is shown.
+    fn repetition_penalty(&self, chosen: &Finding<'_>) -> usize {
+        if !self.cites_same_rule(chosen) || chosen.citation.is_fault {
+            return 0;
+        }
         let makes_same_point = self.refusal.is_some() == chosen.refusal.is_some()
             && self.path.topic == chosen.path.topic;
-        if !same_rule || chosen.citation.is_fault {
-            Some(0)
-        } else if makes_same_point {
-            Some(REPETITION)
-        } else {
-            Some(REPETITION / 2)
-        }
+        if makes_same_point { REPETITION } else { REPETITION / 2 }
     }
 }
 
@@ -126,15 +128,16 @@ impl<'a> Search<'a> {
         self.note_fault(path, step, self.clauses.describe_loss(step, message), rules)
     }
 
-    /// Orders a `chain`, which has the rule with the effect and then the deductive rules that feed
-    /// it, its helpers. Helpers that test something move up to follow the first rule, and the chain
-    /// is cut off before a `may` rule.
+    /// Selects and orders the rules of a `chain`, in which the rule with the effect is followed by
+    /// the helpers that feed it. The result ends before any `may` rule, and has the helpers that
+    /// test something before the other helpers.
     pub(super) fn rules_to_cite(&self, mut chain: Vec<&'a Clause>) -> Vec<&'a Clause> {
-        if let Some(may) = chain.iter().position(|clause| self.clauses.is_optional(clause.target)) {
+        if let Some(may) = chain.iter().position(|clause| self.clauses.is_may_input(clause.target))
+        {
             chain.truncate(may);
         }
         if let Some(helpers) = chain.get_mut(1..) {
-            helpers.sort_by_key(|clause| !clause.has_test());
+            move_to_front(helpers, |clause| clause.has_test());
         }
         chain
     }
@@ -162,16 +165,15 @@ impl<'a> Search<'a> {
     pub(super) fn select(&self, in_depth: bool) -> Vec<usize> {
         let nearest_obstacle = self.obstacles().map(Finding::penalty).min();
         let max_penalty = nearest_obstacle.unwrap_or(UNLIKELY) + MAX_EXCESS;
-        let is_fault = |index: usize| self.findings[index].citation.is_fault;
 
         let mut chosen = Vec::new();
         let mut penalties: BTreeMap<usize, usize> =
             self.findings.iter().map(Finding::penalty).enumerate().collect();
-        while let Some((&best, &penalty)) =
-            penalties.iter().min_by_key(|&(&index, &penalty)| (!is_fault(index), penalty))
-        {
-            let is_worthwhile = is_fault(best) || penalty <= max_penalty;
-            if !in_depth && (chosen.len() == MAX_REASONS || !is_worthwhile) {
+        while let Some(best) = self.best_candidate(&penalties) {
+            let is_worthwhile =
+                self.findings[best].citation.is_fault || penalties[&best] <= max_penalty;
+            let has_enough = chosen.len() == MAX_REASONS || !is_worthwhile;
+            if has_enough && !in_depth {
                 break;
             }
             chosen.push(best);
@@ -187,6 +189,15 @@ impl<'a> Search<'a> {
         chosen
     }
 
+    /// Returns the fault with the lowest penalty, or else the finding with the lowest penalty.
+    /// `penalties` has the remaining candidates, by their index.
+    fn best_candidate(&self, penalties: &BTreeMap<usize, usize>) -> Option<usize> {
+        let candidates = penalties.keys().copied();
+        let faults = candidates.clone().filter(|&index| self.findings[index].citation.is_fault);
+        let penalty = |index: &usize| penalties[index];
+        faults.min_by_key(penalty).or_else(|| candidates.min_by_key(penalty))
+    }
+
     /// Drops a chosen finding and its duplicates from the candidates, and adjusts the penalties of
     /// the rest.
     fn penalties_after(
@@ -200,7 +211,8 @@ impl<'a> Search<'a> {
             if finding.path.parent == Some(chosen) && finding.kind == FindingKind::Effect {
                 penalty = penalty.saturating_sub(CONTINUATION);
             }
-            if let Some(extra) = finding.repetition_penalty(&self.findings[chosen]) {
+            if !finding.duplicates(&self.findings[chosen]) {
+                let extra = finding.repetition_penalty(&self.findings[chosen]);
                 adjusted.insert(index, penalty + extra);
             }
         }

@@ -85,7 +85,7 @@ impl<'a> Search<'a> {
         let is_early = step.index < window.begin;
         let existed = has_match(&step.before, &head);
         let is_changed = step.changes().any(|row| head.matches(row));
-        let is_written = has_match(&step.written, &head);
+        let is_written = has_match(&step.after_writes, &head);
         let firing = self.firing(step, clause, head);
 
         match clause.action {
@@ -131,7 +131,7 @@ impl<'a> Search<'a> {
 
         let table = clauses.wildcard(clause.target, None);
         let has_row = matching(&step.before, &table).any(|row| clauses.slot(row).overlaps(&head));
-        if clauses.is_table(clause.target) && !clause.gathers && !has_row {
+        if clauses.is_table(clause.target) && !clause.combines_matches && !has_row {
             let text = format!("has no row for the update {what}");
             return self.note_effect(path, FindingKind::Obstacle, step, &text, support);
         }
@@ -148,7 +148,7 @@ impl<'a> Search<'a> {
     ) -> Path {
         let Search { clauses, run, .. } = *self;
         let Firing { step, clause, support, .. } = firing;
-        if step.lost().any(|message| wanted.matches(message)) {
+        if step.lost_messages().any(|message| wanted.matches(message)) {
             return path;
         }
         let Some(message) = step.outgoing().find(|message| wanted.matches(message)) else {
@@ -163,25 +163,24 @@ impl<'a> Search<'a> {
         // If we got here from a lost message or a failed guard, this send should have been retried.
         // A timer with several rules is an exception, because another of them can set it again.
         let has_retry =
-            clauses.is_tick(clause.target) && clauses.with_head(clause.target).count() > 1;
+            clauses.acts_as_timer(clause.target) && clauses.with_head(clause.target).count() > 1;
         let needs_retry = self.follows_obstacle(path) && !has_retry;
         let kind = if needs_retry { FindingKind::Effect } else { FindingKind::Link };
         let on = clauses.on_triggers(&support.triggers);
         let text = format!("{} for the last time{on}", clauses.describe_send(message));
-        let parent = self.note(path.plus(POSSIBLE), kind, Some(step), text, vec![clause]).parent;
-        Path { parent, ..path.plus(LIKELY) }
+        let noted = self.note(path.plus(POSSIBLE), kind, Some(step), text, vec![clause]);
+        // Why there is no retry is more likely to be the cause than this send itself.
+        Path { parent: noted.parent, ..path.plus(LIKELY) }
     }
 
-    /// Notes where a rule has almost the wanted effect, but with another destination or value: each
-    /// such message, or the last such fact. `is_derivable` says whether the head of any rule fits
-    /// that effect.
+    /// Notes where a rule has almost the wanted effect, but with another destination or value. This
+    /// notes every wrong message, but only the last wrong fact.
     pub(super) fn note_near_misses(
         &mut self,
         path: Path,
         clause: &'a Clause,
         wanted: &FactPattern,
         window: Window,
-        is_derivable: bool,
     ) {
         let Search { clauses, run, .. } = *self;
         let keeps_coming = run
@@ -191,6 +190,9 @@ impl<'a> Search<'a> {
         if keeps_coming || !self.can_nearly_miss(clause) {
             return;
         }
+        let is_derivable = clauses
+            .producers_and_offers(wanted.relation)
+            .any(|rule| rule.unify_head(wanted, None).is_some());
         let has_occurred = run.steps.iter().any(|step| {
             step.results().chain(&step.timers).chain(&step.before).any(|fact| wanted.matches(fact))
         });
@@ -244,8 +246,9 @@ impl<'a> Search<'a> {
 
         let garbles_update = !miss.is_only_in_location() && self.is_update(step);
         let goes_astray = self.goes_astray(step, message);
-        if miss.is_derivable && !garbles_update && !goes_astray {
-            // The message is probably right, so there is no need to ask about its causes.
+        let is_probably_right = miss.is_derivable && !garbles_update && !goes_astray;
+        if is_probably_right {
+            // Unlike `note_effect` below, this does not ask about the causes of the message.
             let text = text + &clauses.on_triggers(&support.triggers);
             let rules = self.rules_to_cite(support.chain);
             self.note(path.plus(POSSIBLE), FindingKind::Link, Some(step), text, rules);
@@ -273,7 +276,7 @@ impl<'a> Search<'a> {
         let clauses = self.clauses;
         if miss.is_only_in_location() {
             let destination = miss.wanted.location()?;
-            if clauses.is_tick(firing.clause.target) || destination == firing.step.node {
+            if clauses.acts_as_timer(firing.clause.target) || destination == firing.step.node {
                 return None;
             }
             Some(format!("to {}", clauses.program.show_value(destination)))
@@ -322,10 +325,10 @@ impl<'a> Search<'a> {
         let mut receivers =
             self.run.steps.iter().filter(|step| step.triggers.contains(message)).peekable();
         let is_ignored = receivers.peek().is_some()
-            && receivers.all(|step| !step.has_effect() && !step.sets_timer());
+            && receivers.all(|step| !step.has_effect() && !step.sets_new_timer());
         let mut similar = sender.messages().filter(|sent| sent.relation == message.relation);
         let is_only_to_itself = similar.all(|sent| sent.location() == sender.node);
-        is_ignored || (is_only_to_itself && !self.clauses.is_tick(message.relation))
+        is_ignored || (is_only_to_itself && !self.clauses.acts_as_timer(message.relation))
     }
 }
 

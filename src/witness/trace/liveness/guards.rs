@@ -4,7 +4,7 @@
 //! A *guard* is a literal of a rule other than its *trigger*, the event to which it reacts, and a
 //! *refusal* describes a guard that fails. The more normal a failure is, the greater its
 //! *distance*, and the less likely the trace is to show it. A `moment` is the index of a step, or
-//! `self.end` for the final state.
+//! `final_moment` for the final state.
 
 use super::findings::FindingKind;
 use super::{LIKELY, MAX_DISTANCE, POSSIBLE, Path, Question, Search, UNLIKELY};
@@ -132,11 +132,12 @@ impl<'a> Search<'a> {
     fn ask_about_guard(&mut self, path: Path, moment: usize, refusal: &Refusal<'a>) {
         let Search { clauses, run, .. } = *self;
         let Some(pattern) = refusal.guard().pattern(&refusal.binding) else { return };
-        let last = self.last_moment(moment, &pattern);
+        let asked_moment = self.moment_to_ask(moment, &pattern);
 
         // If the obstacle goes away later, it matters more why there is no second attempt.
-        let is_lasting =
-            last == self.end || clauses.is_event(pattern.relation) || run.steps[moment].in_loop;
+        let is_lasting = asked_moment == self.final_moment
+            || clauses.is_event(pattern.relation)
+            || run.steps[moment].in_loop;
         let path = if fails_at_first_atom(refusal) {
             path
         } else if is_lasting {
@@ -146,12 +147,12 @@ impl<'a> Search<'a> {
         };
 
         if let Some(blocker) = first_match(run.scope_at(moment).facts, &pattern) {
-            if clauses.is_replaceable(blocker) || moment == self.end {
+            if clauses.is_replaceable(blocker) || moment == self.final_moment {
                 self.note_missing_delete(path, blocker);
             }
-            self.ask(path, Question::Has { fact: blocker.clone(), moment: last });
+            self.ask(path, Question::Has { fact: blocker.clone(), moment: asked_moment });
         } else {
-            self.ask(path, Question::Lacks { pattern, moment: last });
+            self.ask(path, Question::Lacks { pattern, moment: asked_moment });
         }
     }
 
@@ -167,7 +168,7 @@ impl<'a> Search<'a> {
         for atom in refusal.passed() {
             let Some(pattern) = atom.pattern(&refusal.binding) else { continue };
             let Some(fact) = first_match(run.scope_at(moment).facts, &pattern) else { continue };
-            let moment = self.last_moment(moment, &pattern);
+            let moment = self.moment_to_ask(moment, &pattern);
             let why_present = Question::Has { fact: fact.clone(), moment };
 
             if !atom.mentions_any(&tested) {
@@ -207,7 +208,7 @@ impl<'a> Search<'a> {
             let Some(Value::Int(number)) = binding[variable] else { continue };
             for shortfall in 1..=MAX_SHORTFALL {
                 binding[variable] = Some(Value::Int(number.saturating_add(shortfall)));
-                if !refusal.guard().extend(&binding, &self.run.last).is_empty() {
+                if !refusal.guard().extend(&binding, &self.run.final_facts).is_empty() {
                     return true;
                 }
             }
@@ -241,15 +242,19 @@ impl<'a> Search<'a> {
             let similar = clauses.wildcard(clause.target, effect.location());
             let sends_other_values = step.messages().any(|message| similar.matches(message));
             // It is normal not to apply a message twice, although it may need a second reply.
-            if sends_other_values || (self.is_duplicate(step) && !self.owes_reply(clause, step)) {
+            let ignores_duplicate =
+                self.repeats_handled_message(step) && !self.owes_reply(clause, step);
+            if sends_other_values || ignores_duplicate {
                 return Some(UNLIKELY);
             }
         }
 
         let Some(missing) = missing else { return Some(0) };
-        let is_circular = moment == self.end && clauses.is_offer(clause) && self.is_stuck(&missing);
+        let is_circular = moment == self.final_moment
+            && clauses.is_offer(clause)
+            && self.is_being_explained(&missing);
         // The rule does fire, and the node has never known the value that is asked for.
-        let is_hypothetical = moment < self.end
+        let is_hypothetical = moment < self.final_moment
             && self.never_has(node, &missing)
             && !clauses.heads(scope, clause).is_empty();
         if is_circular {
@@ -304,7 +309,7 @@ impl<'a> Search<'a> {
     /// a deductive rule if an earlier step had the same triggers and lost a message that it sent.
     fn owes_reply(&self, clause: &Clause, step: &Step<'_>) -> bool {
         let has_lost_reply = |earlier: &Step<'_>| {
-            earlier.triggers == step.triggers && earlier.lost().next().is_some()
+            earlier.triggers == step.triggers && earlier.lost_messages().next().is_some()
         };
         match clause.action {
             Action::Send => true,
@@ -329,21 +334,23 @@ impl<'a> Search<'a> {
         let after_trigger = refusal.clause.body[..=refusal.guard_index].iter().skip(1);
         after_trigger.filter_map(Literal::relation).all(|relation| {
             let state = self.clauses.wildcard(relation, Some(step.node));
-            self.last_moment(step.index, &state) == self.end
+            self.moment_to_ask(step.index, &state) == self.final_moment
         })
     }
 
     /// Whether a step gets a message that its node has already acted on.
-    pub(super) fn is_duplicate(&self, step: &Step<'_>) -> bool {
-        let has_message =
-            step.received.iter().any(|received| !self.clauses.is_tick(received.message.relation));
+    pub(super) fn repeats_handled_message(&self, step: &Step<'_>) -> bool {
+        let has_message = step
+            .received
+            .iter()
+            .any(|received| !self.clauses.acts_as_timer(received.message.relation));
         let has_acted =
             |earlier: &Step<'_>| earlier.triggers == step.triggers && earlier.changes_state();
         has_message && self.steps_back_from(step.index).any(has_acted)
     }
 
     fn never_has(&self, node: Value, pattern: &FactPattern) -> bool {
-        let mut steps = self.steps_back_from(self.end).filter(|step| step.node == node);
+        let mut steps = self.steps_back_from(self.final_moment).filter(|step| step.node == node);
         !steps.any(|step| has_match(self.run.facts_in(step), pattern))
     }
 
@@ -354,12 +361,13 @@ impl<'a> Search<'a> {
         if self.clauses.is_offer(clause) {
             return refusal.guard().is_test() && effect.arguments().contains(&Some(node));
         }
-        let is_message = clause.action == Action::Send && !self.clauses.is_tick(clause.target);
+        let is_message =
+            clause.action == Action::Send && !self.clauses.acts_as_timer(clause.target);
         is_message && effect.location() == Some(node)
     }
 
-    /// Whether a guard tests only constants and the trigger, as one does that selects a role or a
-    /// handler.
+    /// Whether a guard tests only constants and the trigger. Such a guard typically selects a role
+    /// or a handler.
     fn ignores_state(&self, refusal: &Refusal<'_>) -> bool {
         let guard = refusal.guard();
         if let Some(relation) = guard.relation() {

@@ -2,8 +2,8 @@
 //!
 //! A *stored* fact is carried from step to step, an *event* holds only in a step that handles a
 //! message, timer or input, and a *view* follows from stored facts. `path.plus(…)` marks a question
-//! as less likely to lead to the cause. A `moment` is the index of a step, or `self.end` for the
-//! final state.
+//! as less likely to lead to the cause. A `moment` is the index of a step, or `final_moment` for
+//! the final state.
 
 use super::findings::FindingKind;
 use super::{LIKELY, POSSIBLE, Path, Question, Search, UNLIKELY, Window};
@@ -21,13 +21,14 @@ impl<'a> Search<'a> {
         let Search { clauses, run, .. } = *self;
         if clauses.is_stored(fact.relation) {
             self.explain_write(path, fact, moment);
-            // Skip a row whose final value is already being explained, which would lead in a
-            // circle.
-            if moment < self.end || !self.is_stuck(&FactPattern::from_fact(fact)) {
+            let is_circular = moment >= self.final_moment
+                && self.is_being_explained(&FactPattern::from_fact(fact));
+            if !is_circular {
                 self.explain_persistence(path, fact, moment);
             }
         } else if clauses.is_event(fact.relation) && !clauses.is_observer(fact.relation) {
-            let step = if moment < self.end { Some(moment) } else { run.latest_with(fact) };
+            let step =
+                if moment < self.final_moment { Some(moment) } else { run.latest_with(fact) };
             match step {
                 Some(step) => self.note_origin(path, &run.steps[step], fact, "derives"),
                 None => self.explain_view(path, fact, moment),
@@ -75,7 +76,7 @@ impl<'a> Search<'a> {
     /// Answers [`Question::Wrote`].
     pub(super) fn explain_write(&mut self, path: Path, fact: &Fact, moment: usize) {
         let Some(step) = self.writer(fact, moment) else { return };
-        if step.written.contains(fact) {
+        if step.after_writes.contains(fact) {
             self.note_origin(path, step, fact, "sets");
         } else if step.restarts() {
             self.note_restart(path, step);
@@ -122,8 +123,8 @@ impl<'a> Search<'a> {
         let begin = self.writer(fact, moment).map_or(0, |step| moment.min(step.index + 1));
         let window = Window { begin, end: moment };
         let slot = clauses.slot(fact);
-        if moment == self.end {
-            self.stuck.push(slot.clone());
+        if moment == self.final_moment {
+            self.slots_being_explained.push(slot.clone());
         }
 
         for clause in clauses.with_head(fact.relation) {
@@ -156,7 +157,7 @@ impl<'a> Search<'a> {
     }
 
     /// Notes a rule that keeps a fact whatever happens.
-    pub(super) fn note_persistence(&mut self, path: Path, fact: &Fact) {
+    pub(super) fn note_unconditional_persistence(&mut self, path: Path, fact: &Fact) {
         let clauses = self.clauses;
         let mut rules =
             clauses.program.rules.iter().filter(|rule| rule.head.relation == fact.relation);
@@ -191,7 +192,7 @@ impl<'a> Search<'a> {
         else {
             return;
         };
-        let mut sender = &run.steps[received.sender];
+        let mut sender = &run.steps[received.sending_step];
         if step.in_loop {
             // The copy that the loop sends says why the message keeps coming.
             sender =
@@ -213,7 +214,7 @@ impl<'a> Search<'a> {
 
         let text = clauses.describe_send(message);
         let has_other_trigger = !support.triggers.is_empty() && !support.triggers.contains(message);
-        if !clauses.is_tick(message.relation) {
+        if !clauses.acts_as_timer(message.relation) {
             self.note_effect(path, FindingKind::Effect, sender, &text, support);
         } else if has_other_trigger {
             self.note_effect(path.plus(POSSIBLE), FindingKind::Link, sender, &text, support);
@@ -257,7 +258,7 @@ impl<'a> Search<'a> {
 
     /// Estimates whether a stored fact that a step reads is to blame for its effect.
     fn distance_to_read(&self, step: &Step<'_>, fact: &Fact) -> usize {
-        let is_overwritten = step.before.contains(fact) && !step.written.contains(fact);
+        let is_overwritten = step.before.contains(fact) && !step.after_writes.contains(fact);
         if step.in_loop {
             // A step that repeats forever does so because of the state that it reads.
             LIKELY
@@ -273,6 +274,6 @@ impl<'a> Search<'a> {
 
     /// Returns the moment at which to ask about state that a step reads.
     fn moment_of_read(&self, step: &Step<'_>, pattern: &FactPattern) -> usize {
-        if step.in_loop { self.last_moment(step.index, pattern) } else { step.index }
+        if step.in_loop { self.moment_to_ask(step.index, pattern) } else { step.index }
     }
 }

@@ -11,6 +11,7 @@ use crate::provenance::FactPattern;
 use crate::trace::claim::{Claim, ONLY_RUN, UnwantedFact};
 use crate::trace::clauses::Action;
 use crate::trace::facts::{Facts, Located, first_match};
+use crate::trace::preference::last_preferring;
 use crate::trace::reasons::{Explanation, Presence};
 use crate::trace::steps::Step;
 use crate::trace::support::Derivation;
@@ -61,10 +62,10 @@ impl<'a> Search<'a> {
 
         let mut rows = Vec::new();
         for (rank, slot) in self.differing_slots(fact, peer).iter().take(MAX_ROWS).enumerate() {
-            // Start with the replica that is more likely to be wrong.
+            // Start with the replica that is not ahead, or else with the one that we doubt sooner.
             let mut sides = [(peer, node), (node, peer)];
             sides.sort_by_key(|&(node, peer)| {
-                (self.is_ahead(slot, node, peer), self.credibility(slot, node, peer))
+                (self.is_ahead(slot, node, peer), self.distance_to_doubt(slot, node, peer))
             });
 
             // Each side starts one topic below, so we know the index of the other side's in
@@ -93,12 +94,12 @@ impl<'a> Search<'a> {
     }
 
     fn final_fact(&self, slot: &FactPattern, node: Value) -> Option<&'a Fact> {
-        first_match(&self.run.last, &at_node(slot, node))
+        first_match(&self.run.final_facts, &at_node(slot, node))
     }
 
     /// Whether two nodes end with the same row in a slot, or both with none.
     fn agree(&self, slot: &FactPattern, node: Value, peer: Value) -> bool {
-        row(&self.run.last, slot, node) == row(&self.run.last, slot, peer)
+        row(&self.run.final_facts, slot, node) == row(&self.run.final_facts, slot, peer)
     }
 
     /// Returns another node that should have a fact of the claim too.
@@ -135,7 +136,7 @@ impl<'a> Search<'a> {
 
         let mut tables = clauses.dependencies(fact.relation);
         tables.retain(|&relation| clauses.is_stored(relation));
-        let rows = run.last.iter().filter(|row| tables.contains(&row.relation));
+        let rows = run.final_facts.iter().filter(|row| tables.contains(&row.relation));
         let mut slots = distinct(rows.map(|row| at_node(&clauses.slot(row), node)));
         slots.retain(|slot| !self.agree(slot, node, peer));
 
@@ -158,7 +159,10 @@ impl<'a> Search<'a> {
         let Search { clauses, run, .. } = *self;
         // A lattice value is ahead if it absorbs the other.
         let cell = |node| {
-            Some(Fact { relation: slot.relation, values: row(&run.last, slot, node)?.into() })
+            Some(Fact {
+                relation: slot.relation,
+                values: row(&run.final_facts, slot, node)?.into(),
+            })
         };
         if clauses.is_lattice(slot.relation)
             && let (Some(ours), Some(theirs)) = (cell(node), cell(peer))
@@ -174,7 +178,7 @@ impl<'a> Search<'a> {
         // If both got their rows from one node, the later message is the newer one.
         let sender = |node| {
             let received = self.last_change(slot, node)?.received.first()?;
-            Some(&run.steps[received.sender])
+            Some(&run.steps[received.sending_step])
         };
         if let (Some(ours), Some(theirs)) = (sender(node), sender(peer))
             && ours.node == theirs.node
@@ -188,7 +192,7 @@ impl<'a> Search<'a> {
 
     /// Whether a node once had the row with which its peer ends.
     fn has_overtaken(&self, slot: &FactPattern, node: Value, peer: Value) -> bool {
-        let peer_row = row(&self.run.last, slot, peer);
+        let peer_row = row(&self.run.final_facts, slot, peer);
         let mut steps = self.run.steps.iter().filter(|step| step.node == node);
         steps.any(|step| row(&step.before, slot, node) == peer_row)
     }
@@ -209,7 +213,7 @@ impl<'a> Search<'a> {
     /// Returns the distance at which to doubt the row of a node. If neither replica is ahead, the
     /// row that more nodes have is probably right. Failing that, we trust the node that changed its
     /// row without a message.
-    fn credibility(&self, slot: &FactPattern, node: Value, peer: Value) -> usize {
+    fn distance_to_doubt(&self, slot: &FactPattern, node: Value, peer: Value) -> usize {
         let nodes = &self.clauses.program.nodes;
         let copies =
             |node| nodes.iter().filter(|&&replica| self.agree(slot, replica, node)).count();
@@ -233,7 +237,14 @@ impl<'a> Search<'a> {
             {
                 let path = Path::root(*topic).plus(UNLIKELY);
                 let text = format!("derives {}", clauses.show_fact(fact));
-                self.note_at(path, FindingKind::Effect, self.end, fact.location(), text, clause);
+                self.note_at(
+                    path,
+                    FindingKind::Effect,
+                    self.final_moment,
+                    fact.location(),
+                    text,
+                    clause,
+                );
             }
         }
     }
@@ -249,13 +260,14 @@ impl<'a> Search<'a> {
         let mut related = clauses.dependencies(row.relation);
         related.retain(|&relation| relation != row.relation);
 
-        for step in &run.steps[run.stored_since(row, self.end)..] {
-            if !step.written.contains(row) || step.received.is_empty() {
+        for step in &run.steps[run.stored_since(row, self.final_moment)..] {
+            if !step.after_writes.contains(row) || step.received.is_empty() {
                 continue;
             }
             // Prefer a new fact to a removed one.
             let changes = step.changes().filter(|fact| related.contains(&fact.relation));
-            if let Some(change) = changes.max_by_key(|fact| step.written.contains(fact)) {
+            if let Some(change) = last_preferring(changes, |fact| step.after_writes.contains(fact))
+            {
                 let is_explained = self.note_spared_in(step, differing, change);
                 if is_explained {
                     return;
@@ -322,16 +334,16 @@ impl<'a> Search<'a> {
         let name = clauses.program.show_value(node);
         let distance = if self.is_origin(slot, node) { UNLIKELY + LIKELY } else { LIKELY };
         let path = path.plus(distance);
-        self.stuck.push(at_node(slot, node));
+        self.slots_being_explained.push(at_node(slot, node));
 
         if let Some(fact) = self.final_fact(slot, node) {
             let condition = format!("{name} has {}", clauses.show_fact(fact));
             explanation.start_topic(ONLY_RUN, &condition, Presence::Present);
-            self.ask(path, Question::Wrote { fact: fact.clone(), moment: self.end });
+            self.ask(path, Question::Wrote { fact: fact.clone(), moment: self.final_moment });
         } else {
             let condition = format!("{name} has no {}", clauses.show_pattern(slot));
             explanation.start_topic(ONLY_RUN, &condition, Presence::Absent);
-            self.note_removal(path, &at_node(slot, node), self.end);
+            self.note_removal(path, &at_node(slot, node), self.final_moment);
         }
     }
 
@@ -345,10 +357,10 @@ impl<'a> Search<'a> {
         node: Value,
         peer: Value,
     ) {
-        let Search { clauses, end: moment, .. } = *self;
+        let Search { clauses, final_moment: moment, .. } = *self;
         let name = clauses.program.show_value(node);
         let peer_name = clauses.program.show_value(peer);
-        let path = path.plus(self.credibility(slot, node, peer));
+        let path = path.plus(self.distance_to_doubt(slot, node, peer));
         let ours = self.final_fact(slot, node);
 
         if let Some(theirs) = self.final_fact(slot, peer) {

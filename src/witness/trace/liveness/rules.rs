@@ -4,7 +4,7 @@
 //!
 //! A *trigger* is the message, timer or input to which a rule reacts, and a *refusal* describes
 //! another literal of the rule that fails. The greater the *distance* of a question, the less
-//! likely it is to lead to the cause. A `moment` is the index of a step, or `self.end` for the
+//! likely it is to lead to the cause. A `moment` is the index of a step, or `final_moment` for the
 //! final state.
 
 use super::findings::FindingKind;
@@ -86,7 +86,7 @@ impl<'a> Search<'a> {
                 && !clauses.is_generated(relation)
                 && clauses.with_head(relation).next().is_none()
                 && clauses.program.facts.iter().all(|given| given.fact.relation != relation)
-                && run.last.iter().all(|fact| fact.relation != relation)
+                && run.final_facts.iter().all(|fact| fact.relation != relation)
         })
     }
 
@@ -184,7 +184,7 @@ impl<'a> Search<'a> {
         if attempts.is_empty() {
             return distance;
         }
-        let is_timer = self.clauses.is_tick(event.relation);
+        let is_timer = self.clauses.acts_as_timer(event.relation);
         let is_futile = |attempt: &Attempt<'_>| {
             attempt.refusals.first().is_some_and(|refusal| self.is_permanent(refusal, attempt.step))
         };
@@ -212,7 +212,7 @@ impl<'a> Search<'a> {
     ) -> usize {
         let Search { clauses, run, .. } = *self;
         let is_arriving = clauses.is_arriving(event.relation);
-        if window.end < self.end {
+        if window.end < self.final_moment {
             return if is_arriving { UNLIKELY } else { 0 };
         }
 
@@ -222,7 +222,7 @@ impl<'a> Search<'a> {
             if pattern.location().is_none() || clauses.is_event(pattern.relation) {
                 return false;
             }
-            let is_there = has_match(&run.last, &pattern);
+            let is_there = has_match(&run.final_facts, &pattern);
             let is_bound = guard.variables().iter().all(|variable| start[*variable].is_some());
             if guard.is_positive() { !is_there } else { is_there && is_bound }
         };
@@ -295,8 +295,10 @@ impl<'a> Search<'a> {
             attempts.retain(|attempt| nodes.contains(&attempt.step.node));
         }
 
+        // Refused attempts come first, among them the most plausible, and repeated messages last.
         attempts.sort_by_cached_key(|attempt| {
-            (attempt.refusals.is_empty(), implausibility(attempt), self.is_duplicate(attempt.step))
+            let fires = attempt.refusals.is_empty();
+            (fires, implausibility(attempt), self.repeats_handled_message(attempt.step))
         });
         attempts.truncate(MAX_ATTEMPTS);
         attempts
@@ -373,7 +375,7 @@ impl<'a> Search<'a> {
         let Search { clauses, run, .. } = *self;
         let Some(node) = event.location() else { return path };
         let is_sent = clauses.with_head(event.relation).any(|source| source.action == Action::Send);
-        if window.end < self.end || !is_sent || clauses.is_generated(event.relation) {
+        if window.end < self.final_moment || !is_sent || clauses.is_generated(event.relation) {
             return path;
         }
 
@@ -397,8 +399,8 @@ impl<'a> Search<'a> {
         moment: usize,
     ) {
         let clauses = self.clauses;
-        let is_optional = clauses.is_optional(clause.target);
-        if is_optional && (!self.could_offer_help(clause) || moment < self.end) {
+        let is_may_rule = clauses.is_may_input(clause.target);
+        if is_may_rule && (!self.could_offer_help(clause) || moment < self.final_moment) {
             return;
         }
 
@@ -409,7 +411,7 @@ impl<'a> Search<'a> {
             if let Some(first) = refusals.first() {
                 let implausibility = node.map_or(0, |node| self.implausibility(first, node));
                 failures.push(FailureAtNode { node, implausibility, refusals });
-            } else if is_optional && let Some(node) = node {
+            } else if is_may_rule && let Some(node) = node {
                 let input = clauses.show_pattern(wanted);
                 let text = format!("need not take {input}, because it is a `may` step");
                 self.note_at(path.plus(POSSIBLE), FindingKind::Effect, moment, node, text, clause);
@@ -418,7 +420,7 @@ impl<'a> Search<'a> {
             }
         }
         // The guards of a `may` rule are not to blame, since a fair run need not take it anyway.
-        if is_optional {
+        if is_may_rule {
             return;
         }
 
@@ -487,7 +489,8 @@ impl<'a> Search<'a> {
             let is_single_row = clauses
                 .key_count(pattern.relation)
                 .is_some_and(|keys| !pattern.values[..=keys].contains(&None));
-            if !is_single_row || !clause.gathers {
+            let is_exhausted = is_single_row && clause.combines_matches;
+            if !is_exhausted {
                 self.ask(path, Question::Lacks { pattern, moment });
             }
         }
@@ -524,7 +527,7 @@ impl<'a> Search<'a> {
             let may_differ = |relation: RelationId| {
                 let pattern = clauses.wildcard(relation, Some(node));
                 let in_step = matching(run.facts_in(step), &pattern);
-                clauses.is_event(relation) || in_step.ne(matching(&run.last, &pattern))
+                clauses.is_event(relation) || in_step.ne(matching(&run.final_facts, &pattern))
             };
             let is_triggered = step.triggers.iter().any(is_source);
             step.changes().any(is_source) || (is_triggered && clause.reads().any(may_differ))

@@ -25,21 +25,21 @@ impl<'a> Search<'a> {
         let mut anywhere = FactPattern::from_fact(row);
         anywhere.values[0] = None;
         let mut others = self.run.steps.iter().filter(|step| step.node != row.location());
-        others.any(|step| has_match(&step.written, &anywhere))
+        others.any(|step| has_match(&step.after_writes, &anywhere))
     }
 
     /// Notes that a row is copied from a message whose sender wrote a different row for itself.
     pub(super) fn note_wrong_copy(&mut self, path: Path, row: &Fact) {
         let Search { clauses, run, .. } = *self;
-        let Some(writer) = run.writer(row, self.end) else { return };
-        let [Received { message, sender }] = &writer.received[..] else { return };
-        let sender = &run.steps[*sender];
+        let Some(writer) = run.writer(row, self.final_moment) else { return };
+        let [Received { message, sending_step }] = &writer.received[..] else { return };
+        let sender = &run.steps[*sending_step];
         let is_copied = row.arguments().iter().all(|value| message.arguments().contains(value));
         if !is_copied || sender.node == writer.node || self.was_shared(row) {
             return;
         }
 
-        let mut new_rows = sender.written.difference(&sender.before);
+        let mut new_rows = sender.after_writes.difference(&sender.before);
         let Some(original) = new_rows.find(|new| new.relation == row.relation) else { return };
         let Some(support) = self.support_of_send(sender, message) else { return };
         let sends = clauses.describe_send(message);
@@ -78,7 +78,7 @@ impl<'a> Search<'a> {
 
     /// Whether a relation is a `may` input on which some rule changes stored facts.
     fn is_write_request(&self, input: RelationId) -> bool {
-        self.clauses.is_optional(input) && self.writes_state(input)
+        self.clauses.is_may_input(input) && self.writes_state(input)
     }
 
     fn takes_write_request(&self, step: &Step<'_>) -> bool {
@@ -98,7 +98,7 @@ impl<'a> Search<'a> {
 
             let support = self.support_of_send(step, message).unwrap_or_default();
             let is_unchanged_counter =
-                |fact: &Fact| self.is_counter(fact) && step.written.contains(fact);
+                |fact: &Fact| self.is_counter(fact) && step.after_writes.contains(fact);
             for counter in distinct(support.facts.into_iter().filter(is_unchanged_counter)) {
                 let is_first_use = used.insert((message.relation, counter.clone()));
                 let mut rules = clauses.with_head(counter.relation);
@@ -125,7 +125,7 @@ impl<'a> Search<'a> {
     pub(super) fn note_unused_message(&mut self, rows: &[DifferingRow]) {
         let clauses = self.clauses;
         for DifferingRow { fact: row, peer, peer_topic, .. } in rows {
-            for step in self.steps_back_from(self.end).filter(|step| step.node == *peer) {
+            for step in self.steps_back_from(self.final_moment).filter(|step| step.node == *peer) {
                 let [received] = &step.received[..] else { continue };
                 let message = &received.message;
                 if !self.reports(received, row) || self.may_affect(message, row.relation) {
@@ -146,7 +146,7 @@ impl<'a> Search<'a> {
 
     /// Whether a message is derived from a row, or sent by the step that writes it.
     fn reports(&self, received: &Received, row: &Fact) -> bool {
-        let sender = &self.run.steps[received.sender];
+        let sender = &self.run.steps[received.sending_step];
         let support = self.support_of_send(sender, &received.message).unwrap_or_default();
         support.facts.contains(row) || sender.results().contains(row)
     }
@@ -161,7 +161,7 @@ impl<'a> Search<'a> {
     }
 
     fn readers(&self, relation: RelationId) -> Vec<&'a Clause> {
-        self.clauses.all.iter().filter(|clause| clause.reads().contains(&relation)).collect()
+        self.clauses.ordinary.iter().filter(|clause| clause.reads().contains(&relation)).collect()
     }
 
     /// Whether the first event that a clause reads is a `may` input, or derived from one.
@@ -171,7 +171,7 @@ impl<'a> Search<'a> {
             return false;
         };
         let sources = clauses.with_sources(Relations::from([trigger]));
-        sources.iter().any(|&source| clauses.is_optional(source))
+        sources.iter().any(|&source| clauses.is_may_input(source))
     }
 
     /// Whether a `may` rule passes updates on instead of making them: it starts gossip, or reads a
@@ -185,12 +185,12 @@ impl<'a> Search<'a> {
         !self.writes_state(offer.target) || offer.reads().any(is_buffer)
     }
 
-    /// Whether some rule changes stored facts on such an input, unlike on one that only starts a
-    /// round of gossip.
+    /// Whether some rule changes stored facts in reaction to an input. This is false for an input
+    /// that only starts a round of gossip.
     fn writes_state(&self, input: RelationId) -> bool {
         let clauses = self.clauses;
         let affected = clauses.with_views([input].into());
-        let writes = clauses.all.iter().filter(|clause| clauses.is_stored(clause.target));
+        let writes = clauses.ordinary.iter().filter(|clause| clauses.is_stored(clause.target));
         writes.flat_map(Clause::reads).any(|read| affected.contains(&read))
     }
 }

@@ -8,6 +8,7 @@ use super::{Explanation, Question, SearchRange};
 use crate::provenance::FactPattern;
 use crate::trace::clauses::{Action, Clause, Literal};
 use crate::trace::facts::{Located, first_match, has_match, matching};
+use crate::trace::preference::move_to_front;
 use crate::trace::refusal::Refusal;
 use crate::trace::steps::Step;
 use crate::trace::words::distinct;
@@ -22,6 +23,7 @@ const MAX_REFUSING_NODES: usize = 2;
 const MAX_BLOCKERS: usize = 2;
 
 impl<'a> Explanation<'a> {
+    /// Answers [`Question::Lacks`].
     pub(super) fn explain_absence(&mut self, pattern: &FactPattern, range: SearchRange) {
         let clauses = self.clauses;
         let what = clauses.show_pattern(pattern);
@@ -31,9 +33,9 @@ impl<'a> Explanation<'a> {
         };
 
         let range = self.cite_disappearance(pattern, range);
-        if range.begin == 0
-            && let Some(step) = later.iter().skip(1).find(receives_it)
-        {
+        let covers_whole_past = range.begin == 0;
+        // The first of the later steps is the one that lacks the fact.
+        if covers_whole_past && let Some(step) = later.iter().skip(1).find(receives_it) {
             self.cite(step, format!("receives {what}, too late"), Vec::new());
         }
 
@@ -41,7 +43,7 @@ impl<'a> Explanation<'a> {
         self.explain_not_firing(pattern, &producers, range);
 
         // As a last resort, point out that the message came and went.
-        if range.is_deep
+        if range.follows_premises
             && self.citations.is_empty()
             && let Some(step) = earlier.iter().rfind(receives_it)
             && !step.in_loop
@@ -52,14 +54,14 @@ impl<'a> Explanation<'a> {
         }
     }
 
-    /// Cites the last step that lost or removed such a fact, if any, and narrows the search to the
-    /// steps after it.
+    /// Cites the last step that lost or removed a matching fact, if any, and narrows the search to
+    /// the steps after it.
     fn cite_disappearance(&mut self, pattern: &FactPattern, range: SearchRange) -> SearchRange {
         let clauses = self.clauses;
         let run = self.run();
         for step in run.steps[..range.end].iter().rev() {
             let afterwards = SearchRange { begin: step.index + 1, ..range };
-            if let Some(lost) = step.lost().find(|message| pattern.matches(message)) {
+            if let Some(lost) = step.lost_messages().find(|message| pattern.matches(message)) {
                 self.cite_loss(step, lost);
                 return afterwards;
             }
@@ -79,13 +81,13 @@ impl<'a> Explanation<'a> {
                 .or_else(|| step.triggers.iter().find(is_dropped_on_arrival));
             if let Some(fact) = removed {
                 self.cite_removal(step, fact);
-                return SearchRange { is_deep: false, ..afterwards };
+                return SearchRange { follows_premises: false, ..afterwards };
             }
         }
         range
     }
 
-    /// Cites each restart before `end` that erases such a fact.
+    /// Cites each restart before `end` that erases a matching fact.
     pub(super) fn cite_erasing_restarts(&mut self, pattern: &FactPattern, end: usize) {
         for step in self.run().steps[..end].iter().filter(|step| step.has_fault()) {
             if let Some(fact) = step.forgotten().find(|fact| pattern.matches(fact)) {
@@ -94,11 +96,11 @@ impl<'a> Explanation<'a> {
         }
     }
 
-    /// Cites the last change to such a fact before `end`, if it leaves the slot empty.
+    /// Cites the last change to a matching fact before `end`, if it leaves the slot empty.
     pub(super) fn cite_last_deletion(&mut self, pattern: &FactPattern, end: usize) {
         for step in self.run().steps[..end].iter().rev() {
             if let Some(fact) = step.changes().find(|fact| pattern.matches(fact)) {
-                if !has_match(&step.written, &self.clauses.slot(fact)) {
+                if !has_match(&step.after_writes, &self.clauses.slot(fact)) {
                     self.cite_removal(step, fact);
                 }
                 return;
@@ -112,11 +114,11 @@ impl<'a> Explanation<'a> {
         let clauses = self.clauses;
         let slot = clauses.slot(fact);
         // If the rules of the step kept the fact, only a restart can have removed it.
-        if step.written.contains(fact) {
+        if step.after_writes.contains(fact) {
             self.cite_erasing_restarts(&slot, step.index + 1);
         } else if let Some(support) = self.support(step, fact, &[Action::Delete]) {
             self.cite_effect(step, &format!("deletes {}", clauses.show_pattern(&slot)), &support);
-        } else if let Some(new) = first_match(&step.written, &slot)
+        } else if let Some(new) = first_match(&step.after_writes, &slot)
             && let Some(support) = self.support(step, new, &[Action::Write, Action::Derive])
         {
             self.cite_effect(step, &clauses.describe_replacement(fact, new), &support);
@@ -128,8 +130,8 @@ impl<'a> Explanation<'a> {
         }
     }
 
-    /// Explains why none of these rules fires with such a head: by the steps that came close, or
-    /// else by what the rules need.
+    /// Explains why none of these rules fires with the `wanted` head: by the steps that came close,
+    /// or else by what the rules need.
     pub(super) fn explain_not_firing(
         &mut self,
         wanted: &FactPattern,
@@ -154,14 +156,14 @@ impl<'a> Explanation<'a> {
             }
         }
 
-        if cited_nodes.is_empty() && (range.is_deep || clauses.is_view(wanted.relation)) {
+        if cited_nodes.is_empty() && (range.follows_premises || clauses.is_view(wanted.relation)) {
             for clause in rules {
                 self.ask_what_is_missing(clause, wanted, range);
             }
         }
     }
 
-    /// Returns the steps that have a trigger, but neither write nor send such a fact, the most
+    /// Returns the steps that have a trigger, but neither write nor send a `wanted` fact, the most
     /// promising first.
     fn refusal_candidates(&self, wanted: &FactPattern, range: SearchRange) -> Vec<&'a Step<'a>> {
         if self.clauses.is_generated(wanted.relation) {
@@ -180,7 +182,7 @@ impl<'a> Explanation<'a> {
         // A single run is stuck in its loop, so those steps come first. Two runs have parted before
         // their loops, so there the earlier steps come first.
         let prefers_loop = self.runs.len() != 2;
-        steps.sort_by_key(|step| step.in_loop != prefers_loop);
+        move_to_front(&mut steps, |step| step.in_loop == prefers_loop);
         steps
     }
 
@@ -189,7 +191,7 @@ impl<'a> Explanation<'a> {
         let range = SearchRange { begin: 0, ..range };
         // If the guard tests an aggregate, such as a count of votes, the missing votes explain more
         // than the guard does.
-        if range.is_deep
+        if range.follows_premises
             && let Some(&aggregate) = refusal.aggregates.first()
         {
             let pattern = clauses.wildcard(aggregate, Some(step.node));
@@ -232,8 +234,8 @@ impl<'a> Explanation<'a> {
         }
     }
 
-    /// Cites a step in which a test of the destination stops such a message, as when a broadcast
-    /// skips a peer.
+    /// Cites a step in which a test of the destination stops the `wanted` message, as when a
+    /// broadcast skips a peer.
     fn cite_skipped_destination(&mut self, clause: &'a Clause, wanted: &FactPattern) {
         let clauses = self.clauses;
         let run = self.run();
@@ -262,15 +264,15 @@ impl<'a> Explanation<'a> {
         }
     }
 
-    /// Whether a failed guard is a constant test of the destination, which is all that `address`
-    /// binds.
+    /// Whether a failed guard is a constant test of the destination. `address` binds only the
+    /// variable of the destination.
     fn excludes_destination(&self, guard: &Literal, address: &Binding) -> bool {
         let is_constant = guard.relation().is_none_or(|read| self.clauses.is_constant(read));
         let tests_destination =
             guard.variables().iter().any(|variable| address[*variable].is_some());
         // In a sparse topology, the nodes that do have a link are the ones to ask.
         let has_link =
-            guard.pattern(address).is_some_and(|link| has_match(&self.run().last, &link));
+            guard.pattern(address).is_some_and(|link| has_match(&self.run().final_facts, &link));
         is_constant && tests_destination && !has_link
     }
 
@@ -288,12 +290,13 @@ impl<'a> Explanation<'a> {
             self.cite_skipped_destination(clause, wanted);
         }
 
-        let triggers =
-            clause.positive_atoms().filter(|atom| clause.gathers || atom.needs(&clauses.events));
+        let triggers = clause
+            .positive_atoms()
+            .filter(|atom| clause.combines_matches || atom.needs(&clauses.events));
         let mut missing: Vec<FactPattern> =
             triggers.filter_map(|atom| atom.pattern(&start)).collect();
         if missing.is_empty()
-            && let Err(failure) = clauses.solve(clause, start.clone(), &self.run().last)
+            && let Err(failure) = clauses.solve(clause, start.clone(), &self.run().final_facts)
         {
             let guard = &clause.body[failure.guard_index];
             missing = match guard.pattern(&failure.bindings[0]) {
@@ -320,7 +323,8 @@ impl<'a> Explanation<'a> {
         let run = self.run();
         let is_users_view = clause.action == Action::Derive && !clauses.is_generated(clause.target);
         if is_users_view && clauses.is_event(negated.relation) {
-            if let Some(index) = matching(&run.last, negated).find_map(|fact| run.latest_with(fact))
+            if let Some(index) =
+                matching(&run.final_facts, negated).find_map(|fact| run.latest_with(fact))
             {
                 let step = &run.steps[index];
                 let view = clauses.name(clause.target);
@@ -330,7 +334,7 @@ impl<'a> Explanation<'a> {
             return Vec::new();
         }
 
-        let Some(blocker) = first_match(&run.last, negated) else { return Vec::new() };
+        let Some(blocker) = first_match(&run.final_facts, negated) else { return Vec::new() };
         let support = clauses.support_of_fact(run.snapshot(), blocker);
         for fact in support.facts.into_iter().take(MAX_BLOCKERS) {
             self.ask(Question::Has { fact, end });
@@ -350,7 +354,7 @@ impl<'a> Explanation<'a> {
         for pattern in clause.positive_atoms().filter_map(|atom| atom.pattern(start)) {
             if !self.clauses.is_table(pattern.relation) {
                 missing.push(pattern);
-            } else if let Some(row) = first_match(&self.run().last, &pattern) {
+            } else if let Some(row) = first_match(&self.run().final_facts, &pattern) {
                 self.ask(Question::Has { fact: row.clone(), end });
                 self.ask(Question::Stays { fact: row.clone(), view: row.relation });
             }

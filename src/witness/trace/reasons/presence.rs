@@ -30,7 +30,7 @@ impl<'a> Explanation<'a> {
         let Some(step) = writer else { return };
         let fills_slot =
             |message: &&Fact| clauses.slot(fact).matches(message) && !step.before.contains(message);
-        if !step.written.contains(fact) {
+        if !step.after_writes.contains(fact) {
             // A restart has brought back the initial state.
             self.cite_erasing_restarts(&clauses.wildcard(fact.relation, Some(step.node)), end);
         } else if let Some(message) = step.triggers.iter().rfind(fills_slot) {
@@ -59,8 +59,10 @@ impl<'a> Explanation<'a> {
     pub(super) fn explain_send(&mut self, step: &Step<'_>, message: &Fact) {
         let steps = &self.run().steps;
         let Some(support) = self.support(step, message, &[Action::Send]) else { return };
-        let is_reply =
-            step.received.iter().any(|received| steps[received.sender].node == message.location());
+        let is_reply = step
+            .received
+            .iter()
+            .any(|received| steps[received.sending_step].node == message.location());
         let is_informative = support.reads_state() || (is_reply && !step.before.is_empty());
 
         if is_informative && step.takes_input() && !self.queue.is_empty() {
@@ -85,7 +87,7 @@ impl<'a> Explanation<'a> {
     }
 
     /// Cites the last change to what a view reads, and asks about the facts that it negates.
-    pub(super) fn explain_view(&mut self, fact: &Fact, is_deep: bool) {
+    pub(super) fn explain_view(&mut self, fact: &Fact, follows_premises: bool) {
         let clauses = self.clauses;
         let run = self.run();
         let Some(derivation) = clauses.deduction(run.snapshot(), fact) else { return };
@@ -93,9 +95,10 @@ impl<'a> Explanation<'a> {
         let dependencies = clauses.dependencies(fact.relation);
         let changes_view = |step: &&Step<'_>| {
             let is_observed = step.node == fact.location() || clauses.is_observer(fact.relation);
-            // `run.last` may be the state during a step, which lacks the writes of that step. So a
-            // change counts only if `run.last` reflects it.
-            let is_visible = |change| step.written.contains(change) == run.last.contains(change);
+            // `run.final_facts` may be the state during a step, which lacks the writes of that
+            // step. So a change counts only if `run.final_facts` reflects it.
+            let is_visible =
+                |change| step.after_writes.contains(change) == run.final_facts.contains(change);
             is_observed
                 && step
                     .changes()
@@ -111,7 +114,7 @@ impl<'a> Explanation<'a> {
             );
         }
 
-        let range = SearchRange { begin: 0, end: run.steps.len(), is_deep };
+        let range = SearchRange { begin: 0, end: run.steps.len(), follows_premises };
         for pattern in clauses.support(run.snapshot(), &derivation).absent {
             self.ask_first(Question::Lacks { pattern, range });
         }
@@ -123,7 +126,7 @@ impl<'a> Explanation<'a> {
         let clauses = self.clauses;
         let mut later = self.run().steps[blocked.index + 1..].iter();
         let correction =
-            later.find(|step| step.node == blocked.node && !step.written.contains(blocker));
+            later.find(|step| step.node == blocked.node && !step.after_writes.contains(blocker));
         if let Some(step) = correction
             && !step.triggers.is_empty()
             && step.before.contains(blocker)
@@ -165,7 +168,7 @@ impl<'a> Explanation<'a> {
         let clauses = self.clauses;
         let run = self.run();
         let end = run.steps.len();
-        let range = SearchRange { begin: run.stored_since(fact, end), end, is_deep: true };
+        let range = SearchRange { begin: run.stored_since(fact, end), end, follows_premises: true };
 
         if !clauses.is_table(fact.relation) && !clauses.is_lattice(fact.relation) {
             // A rule carries it until one of its negated facts appears.

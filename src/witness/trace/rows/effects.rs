@@ -21,16 +21,16 @@ impl TraceWriter<'_> {
         let clauses = self.clauses;
         let run = &self.runs[run_index];
         let mut effects = Vec::new();
-        for change in clauses.show_changes(&step.before, &step.written) {
+        for change in clauses.show_changes(&step.before, &step.after_writes) {
             effects.push((StepEffectKind::Plain, change));
         }
         effects.extend(self.describe_messages(step));
-        if step.sets_timer() {
+        if step.sets_new_timer() {
             let timers = clauses.show_facts(step.new_timers());
             effects.push((StepEffectKind::Plain, format!("sets timer {timers}")));
         }
-        if !step.cancelled.is_empty() {
-            let timers = clauses.show_facts(&step.cancelled);
+        if !step.cancelled_timers.is_empty() {
+            let timers = clauses.show_facts(&step.cancelled_timers);
             effects.push((StepEffectKind::Plain, format!("cancels {timers}")));
         }
 
@@ -112,9 +112,9 @@ impl TraceWriter<'_> {
 
     fn describe_restart(&self, step: &Step<'_>) -> String {
         let clauses = self.clauses;
-        let without_history = &step.written - &step.record.recorded;
+        let without_history = &step.after_writes - &step.record.recorded;
         let mut erased = clauses.show_changes(&without_history, &step.after);
-        for timer in &step.erased {
+        for timer in &step.erased_timers {
             erased.push(format!("−timer {}", clauses.show_fact(timer)));
         }
         if erased.is_empty() {
@@ -146,7 +146,7 @@ impl TraceWriter<'_> {
     /// Names a `delete` rule that the step triggers for a row that is not there.
     fn describe_futile_deletion(&self, run: &Run<'_>, step: &Step<'_>) -> Option<String> {
         let clauses = self.clauses;
-        for clause in &clauses.all {
+        for clause in &clauses.ordinary {
             if clause.action == Action::Delete
                 && clause.needs(&clauses.events)
                 && let Some(row) = clauses.heads(run.scope(step.index), clause).first()

@@ -4,7 +4,7 @@
 //! The *claim* is what the trace shows, and consists of *conditions* such as "a has leader". It
 //! *watches* the relations of these conditions, and the stored relations behind them.
 
-use super::{TraceWriter, grouped};
+use super::{StateColumn, TraceWriter, grouped};
 use crate::provenance::FactPattern;
 use crate::trace::StateCell;
 use crate::trace::facts::{Facts, Located, matching};
@@ -43,7 +43,7 @@ struct NodeSummary {
 impl TraceWriter<'_> {
     /// Chooses as many relations as fit: first those that the claim watches, and then those that
     /// block a cited step.
-    pub(super) fn choose_columns(&self) -> Vec<(NodeId, RelationId)> {
+    pub(super) fn choose_columns(&self) -> Vec<StateColumn> {
         let mut relations = self.claim.watched.clone();
         for (&(run_index, step), refusal) in &self.explanation.refusals {
             if self.selection.visibility[run_index][step] == Visibility::Cited {
@@ -55,11 +55,14 @@ impl TraceWriter<'_> {
         let mut columns = Vec::new();
         let mut table_width = 0;
         for relation in distinct(relations) {
+            if self.clauses.program.node_ids().any(|node| self.has_too_many_facts(node, relation)) {
+                continue;
+            }
             let mut new_columns = Vec::new();
             let mut new_width = table_width;
             for node in self.clauses.program.node_ids() {
                 if let Some(width) = self.column_width(node, relation) {
-                    new_columns.push((node, relation));
+                    new_columns.push(StateColumn { node, relation });
                     new_width += width;
                 }
             }
@@ -68,22 +71,29 @@ impl TraceWriter<'_> {
                 columns.extend(new_columns);
             }
         }
-        columns.sort_by_key(|(node, _)| *node);
+        columns.sort_by_key(|column| column.node);
         columns
     }
 
-    /// Returns the characters that a column needs, or `None` if the node never stores this relation
-    /// and no condition asks for it. A column with too many facts gets a width that never fits.
-    fn column_width(&self, node: NodeId, relation: RelationId) -> Option<usize> {
-        let TraceWriter { clauses, runs, claim, .. } = *self;
-        let column = clauses.wildcard(relation, Some(clauses.program.node_value(node)));
-        let steps = runs.iter().flat_map(|run| &run.steps).filter(|step| step.record.node == node);
-        let states = steps.map(|step| &step.after).chain([&runs[0].initial[node]]);
-        if states.clone().any(|state| matching(state, &column).count() > MAX_CELL_FACTS) {
-            return Some(MAX_WIDTH + 1);
-        }
+    /// Iterates over the stored facts that a node has initially or after a step, in any of the
+    /// runs.
+    fn states_of(&self, node: NodeId) -> impl Iterator<Item = &Facts> {
+        let steps = self.runs.iter().flat_map(|run| &run.steps);
+        let own_steps = steps.filter(move |step| step.record.node == node);
+        own_steps.map(|step| &step.after).chain([&self.runs[0].initial[node]])
+    }
 
-        let facts = states.flat_map(|state| matching(state, &column));
+    fn has_too_many_facts(&self, node: NodeId, relation: RelationId) -> bool {
+        let column = self.clauses.wildcard(relation, Some(self.clauses.program.node_value(node)));
+        self.states_of(node).any(|state| matching(state, &column).count() > MAX_CELL_FACTS)
+    }
+
+    /// Returns the characters that a column needs, or `None` if the node never stores this relation
+    /// and no condition asks for it.
+    fn column_width(&self, node: NodeId, relation: RelationId) -> Option<usize> {
+        let TraceWriter { clauses, claim, .. } = *self;
+        let column = clauses.wildcard(relation, Some(clauses.program.node_value(node)));
+        let facts = self.states_of(node).flat_map(|state| matching(state, &column));
         let widest_fact = facts.map(|fact| clauses.show_arguments(fact).len()).max();
         let is_about_column = |pattern: &FactPattern| {
             pattern.relation == relation && pattern.location() == column.location()
@@ -100,7 +110,7 @@ impl TraceWriter<'_> {
     /// Returns the table row for the `states` of all nodes after a step, and marks what the step
     /// has changed.
     pub(super) fn cells_after(&self, step: &Step<'_>, states: &[&Facts]) -> Vec<StateCell> {
-        let cell = |&(node, relation): &(NodeId, RelationId)| {
+        let cell = |&StateColumn { node, relation }| {
             let mut changes = step.before.symmetric_difference(&step.after);
             StateCell {
                 facts: self.cell_facts(states[node], node, relation),
@@ -117,8 +127,8 @@ impl TraceWriter<'_> {
         if run.loop_changes_state() {
             return Vec::new();
         }
-        let cell = |&(node, relation): &(NodeId, RelationId)| StateCell {
-            facts: self.cell_facts(&run.last, node, relation),
+        let cell = |&StateColumn { node, relation }| StateCell {
+            facts: self.cell_facts(&run.final_facts, node, relation),
             is_marked: self.is_read_by_condition(node, relation),
         };
         self.columns.iter().map(cell).collect()
@@ -199,7 +209,9 @@ impl TraceWriter<'_> {
                 let mut facts = Vec::new();
                 for &relation in &claim.watched {
                     let pattern = clauses.wildcard(relation, Some(node));
-                    facts.extend(matching(&run.last, &pattern).map(|fact| clauses.show_fact(fact)));
+                    facts.extend(
+                        matching(&run.final_facts, &pattern).map(|fact| clauses.show_fact(fact)),
+                    );
                 }
 
                 let absence_matters = claim.nodes.contains(&node) && !claim.watched.is_empty();
@@ -221,7 +233,7 @@ impl TraceWriter<'_> {
             step.before
                 .symmetric_difference(&step.after)
                 .filter(|fact| self.claim.watched.contains(&fact.relation))
-                .any(|fact| run.last.contains(fact) != step.after.contains(fact))
+                .any(|fact| run.final_facts.contains(fact) != step.after.contains(fact))
         };
         if self.runs.iter().any(Run::loop_changes_state) {
             "A state in the loop"

@@ -1,20 +1,21 @@
 //! Lists the reasons under their conditions, and decides which rules to quote in full.
 
 use super::TraceWriter;
+use crate::trace::preference::move_to_front;
 use crate::trace::reasons::Citation;
 use crate::trace::words::distinct;
 use crate::trace::{TraceReason, TraceTopic};
 use dedalus::source::Span;
-use itertools::Itertools;
 use std::collections::BTreeSet;
 
 impl TraceWriter<'_> {
     /// Returns the topics that have reasons. No reason appears twice, and no rule is quoted twice.
     pub(super) fn topics(&self) -> Vec<TraceTopic> {
         let TraceWriter { explanation, claim, .. } = *self;
-        // If a run is stuck, the missing facts say more than those that make a node wait for them.
+        // If a run is stuck, the missing facts say more than the facts that are present.
         let is_missing = |index: usize| claim.wanted.iter().any(|wanted| wanted.topic == index);
-        let order = (0..explanation.topics.len()).sorted_by_key(|&index| !is_missing(index));
+        let mut order = Vec::from_iter(0..explanation.topics.len());
+        move_to_front(&mut order, |&index| is_missing(index));
 
         let mut topics = Vec::new();
         let mut quoted_rules = BTreeSet::from_iter(claim.rule);
@@ -68,11 +69,11 @@ impl TraceWriter<'_> {
             // several literals instead. A rule with a single literal only passes a fact on.
             let has_conditions =
                 citation.clauses.iter().any(|clause| clause.span == span && clause.body.len() > 1);
-            let is_main =
-                reason.quoted.is_empty() && (reason.mentioned.is_empty() || has_conditions);
+            let is_main = citation.rule() == Some(span);
+            let replaces_main = reason.quoted.is_empty() && has_conditions;
             let decides =
                 self.claim.is_liveness && deciding_helper.is_some_and(|helper| helper.span == span);
-            let deserves_quote = is_main || decides || self.explanation.in_depth;
+            let deserves_quote = is_main || replaces_main || decides || self.explanation.in_depth;
 
             if deserves_quote && !quoted_rules.contains(&span) {
                 quoted_rules.insert(span);
