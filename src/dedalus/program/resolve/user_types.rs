@@ -274,7 +274,7 @@ impl<'a> UserTypes<'a> {
 
         // Testing the laws runs the clauses, which is safe only if they are valid and terminate.
         let has_failed_type = self.types.values().any(|state| matches!(state, TypeState::Failed));
-        let can_run = problems.is_empty() && !has_failed_type;
+        let can_run = !problems.iter().any(Diagnostic::is_error) && !has_failed_type;
         diagnostics.extend(problems);
         if can_run {
             self.check_joins(&callees, &context.constants.symbols, diagnostics);
