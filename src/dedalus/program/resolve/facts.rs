@@ -52,7 +52,7 @@ impl FactReader<'_> {
             };
             if let Ok(index) = self.nodes.binary_search(&node) {
                 facts.push(fact_at(index, fact));
-            } else if !self.has_symbol_warning(draft) {
+            } else {
                 diagnostics.push(self.outside_network(draft, node));
             }
         }
@@ -192,13 +192,6 @@ impl FactReader<'_> {
         let Argument::Expr(expr) = &draft.atom.columns[column] else { return None };
         let symbol = self.constants.symbols.show(value);
         Some(symbol_in_fact(&symbol, &self.relation(draft).name, expr.span, reason))
-    }
-
-    fn has_symbol_warning(&self, draft: &FactDraft<'_>) -> bool {
-        draft.atom.columns.iter().enumerate().any(|(column, argument)| {
-            let Some(value) = self.constants.argument_value(argument) else { return false };
-            self.symbol_warning(draft, column, value).is_some()
-        })
     }
 
     fn value(&self, argument: &Argument, diagnostics: &mut Vec<Diagnostic>) -> Option<Value> {
