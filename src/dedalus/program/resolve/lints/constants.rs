@@ -54,7 +54,7 @@ pub fn check_unknown_symbols(program: &Program, diagnostics: &mut Vec<Diagnostic
 fn possible_symbols(program: &Program) -> FxHashSet<SymbolId> {
     let given = program.facts.iter().flat_map(|given| given.fact.values.iter());
     let mut possible: FxHashSet<_> =
-        given.chain(&program.nodes).filter_map(|value| value.symbol()).collect();
+        given.chain(&program.nodes).copied().flat_map(symbols_in).collect();
     loop {
         let old_size = possible.len();
         for rule in all_rules(program) {
@@ -115,8 +115,7 @@ fn negated_symbols(rule: &Rule) -> Vec<(SymbolId, Span)> {
     symbols
 }
 
-/// Returns the symbols that are a whole column of the head, or a whole side of a comparison or
-/// an equation. This leaves out those inside tuples, sets and calls.
+/// Returns the symbols in the head and the conditions of a rule.
 fn written_symbols(rule: &Rule) -> Vec<SymbolId> {
     let mut exprs = Vec::new();
     for term in &rule.head.terms {
@@ -126,12 +125,20 @@ fn written_symbols(rule: &Rule) -> Vec<SymbolId> {
     }
     for condition in &rule.conditions {
         match condition {
-            Condition::Bind { value, .. } => exprs.push(value),
+            Condition::Bind { value, .. } | Condition::Member { value, .. } => exprs.push(value),
             Condition::Compare { left, right, .. } => exprs.extend([left, right]),
-            Condition::Member { .. } => {}
         }
     }
-    exprs.into_iter().filter_map(as_constant).filter_map(|value| value.symbol()).collect()
+    let constants = exprs.into_iter().flat_map(Expr::subexpressions).filter_map(as_constant);
+    constants.flat_map(symbols_in).collect()
+}
+
+/// Returns the symbols of a value, including those inside tuples, sets and maps.
+fn symbols_in(value: Value) -> Vec<SymbolId> {
+    match value.compound() {
+        Some(compound) => compound.parts().iter().copied().flat_map(symbols_in).collect(),
+        None => Vec::from_iter(value.symbol()),
+    }
 }
 
 /// Returns the symbols that a rule writes without requiring them.
