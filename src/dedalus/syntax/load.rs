@@ -169,6 +169,22 @@ pub fn load_alone(input: &SourceInput) -> LoadedSources {
     loader.loaded
 }
 
+/// Makes later loads of `inputs` use the texts that an earlier one has read into `sources`, because
+/// standard input can be read only once, and a file may be edited during a long check.
+pub fn pin_sources(inputs: &mut Vec<SourceInput>, sources: &SourceMap) {
+    for (_, file) in sources.files() {
+        let text = file.text.clone();
+        if file.name == "<stdin>"
+            && let Some(stdin) = inputs.iter_mut().find(|input| **input == SourceInput::Stdin)
+        {
+            *stdin = SourceInput::Text { name: file.name.clone(), text };
+        } else {
+            inputs.push(SourceInput::Edited { path: file.name.clone().into(), text });
+        }
+    }
+    inputs.retain(|input| *input != SourceInput::Stdin);
+}
+
 /// Reads one input and returns its name and its text. The text need not be a program.
 ///
 /// # Errors

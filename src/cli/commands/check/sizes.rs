@@ -8,7 +8,7 @@ use crate::session::Session;
 use crate::session::cluster::SearchBackend;
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::source::SourceMap;
-use dedalus::syntax::load::SourceInput;
+use dedalus::syntax::load::{SourceInput, pin_sources};
 use verify::{Scope, restriction, valuations};
 use watershed::Error;
 use watershed::check::sizes::{ConstantRange, SizeSweep, describe};
@@ -125,22 +125,6 @@ fn select_size(request: &mut CheckRequest<'_>, fixed: &[String], sizes: &SizeSwe
     request.checker.inputs.extend(constants.iter().cloned().map(SourceInput::Constant));
     request.program.reading.constants = constants;
     request.sizes = Some(sizes.clone());
-}
-
-/// Makes later sizes use the texts that the first one has read, because standard input can be read
-/// only once, and a file may be edited during a long check.
-fn pin_sources(inputs: &mut Vec<SourceInput>, sources: &SourceMap) {
-    for (_, file) in sources.files() {
-        let text = file.text.clone();
-        if file.name == "<stdin>"
-            && let Some(stdin) = inputs.iter_mut().find(|input| **input == SourceInput::Stdin)
-        {
-            *stdin = SourceInput::Text { name: file.name.clone(), text };
-        } else {
-            inputs.push(SourceInput::Edited { path: file.name.clone().into(), text });
-        }
-    }
-    inputs.retain(|input| *input != SourceInput::Stdin);
 }
 
 /// Removes the warnings that an earlier size had in the same place, and adds the current size to

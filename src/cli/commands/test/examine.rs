@@ -7,7 +7,7 @@ use analysis::Class;
 use dedalus::diagnostic::{Diagnostic, Severity};
 use dedalus::program::{Program, resolve};
 use dedalus::source::{SourceMap, Span};
-use dedalus::syntax::load::SourceInput;
+use dedalus::syntax::load::{SourceInput, pin_sources};
 use semantics::budget::{Bound, Budget};
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -78,7 +78,7 @@ pub fn test_program(
     options: ExhaustiveOptions,
     theorems: bool,
 ) -> TestReport {
-    let loader = ProgramLoader {
+    let mut loader = ProgramLoader {
         inputs: [&[SourceInput::from_argument(path)], includes].concat(),
         limits: CheckerLimits {
             max_models: Some(options.max_models),
@@ -90,6 +90,7 @@ pub fn test_program(
     };
     let no_constants = &[];
     let for_check = loader.load(no_constants, resolve::ResolveOptions::default());
+    pin_sources(&mut loader.inputs, &for_check.sources);
     let main_file = for_check.sources.files().next().map(|(id, _)| id);
     let (expectations, malformed) =
         main_file.map(|id| expectation::read(&for_check.sources, id)).unwrap_or_default();
