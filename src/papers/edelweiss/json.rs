@@ -3,6 +3,7 @@
 use crate::clause::TextAtom;
 use crate::keywords::{KeptReason, ReclaimVerdict};
 use crate::question::{ReclaimChecks, ReclaimedProgram};
+use crate::select::Auxiliary;
 use crate::storage::StorageUse;
 use crate::view::{KeptRelation, ReclaimCase};
 use dedalus::program::{Property, RuleKind};
@@ -175,7 +176,7 @@ fn freed_objects(written: &ReclaimedProgram) -> Vec<FreedObject> {
     let objects = written.plan.freed.iter().map(|(relation, uses)| FreedObject {
         relation: relation.clone(),
         uses: uses.len(),
-        ranges: written.ranges.iter().any(|name| name.starts_with(&format!("{relation}_"))),
+        ranges: written.ranges.iter().any(|name| Auxiliary::Seen.has_name(relation, name)),
     });
     objects.collect()
 }

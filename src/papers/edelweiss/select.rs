@@ -38,6 +38,15 @@ pub enum Auxiliary {
 impl Auxiliary {
     /// Returns its name for `relation`, such as `post_seen`, avoiding the program's own `names`.
     pub fn name(self, relation: &str, names: &UsedNames) -> String {
+        names.fresh(&self.preferred_name(relation))
+    }
+
+    /// Returns whether [`Self::name`] can have chosen `name` for `relation`.
+    pub fn has_name(self, relation: &str, name: &str) -> bool {
+        name.trim_end_matches('_') == self.preferred_name(relation)
+    }
+
+    fn preferred_name(self, relation: &str) -> String {
         let suffix = match self {
             Auxiliary::Needed => "needed",
             Auxiliary::Seen => "seen",
@@ -45,7 +54,7 @@ impl Auxiliary {
             Auxiliary::Ack => "ack",
             Auxiliary::Acked => "acked",
         };
-        names.fresh(&format!("{relation}_{suffix}"))
+        format!("{relation}_{suffix}")
     }
 }
 
