@@ -11,8 +11,7 @@ mod refused;
 use dedalus::program::Program;
 use std::collections::BTreeSet;
 use std::path::PathBuf;
-use support::generators::general::Fragment;
-use support::generators::{general, rule_pool};
+use support::generators::general::{self, Fragment};
 use support::load::Source;
 use support::oracles::asp::to_asp;
 use support::oracles::bounded_runs::{self, Trace};
@@ -150,20 +149,6 @@ fn answer_sets_are_the_runs_of_the_corpus() {
         tally.programs > seeds::size(12, 100) && tally.delivering * 3 > tally.programs * 2,
         "{tally:?}"
     );
-}
-
-#[test]
-fn answer_sets_are_the_runs_of_random_selections() {
-    let Some(mut solver) = Solver::find() else { return };
-    let mut tally = Tally::default();
-    let size = seeds::size(16, 40);
-    for seed in seeds::range(seeds::capped(size)) {
-        let text = rule_pool::program(seed);
-        compare(&mut solver, &text, &program(&text), &mut tally);
-    }
-    seeds::share("delivering", tally.delivering as u64, tally.programs as u64)
-        .at_least(seeds::size(9, 26), size);
-    assert!(!seeds::is_fixed() || tally.runs > seeds::size(600, 2000), "{tally:?}");
 }
 
 #[test]

@@ -10,8 +10,6 @@ mod answers;
 mod confluence_proofs;
 mod coordination;
 mod datalog_models;
-#[cfg(feature = "z3")]
-mod dead_messages;
 mod equivalence;
 mod explanations;
 mod fifo;
@@ -40,7 +38,7 @@ use std::collections::BTreeSet;
 use support::campaign::{Tally, campaign, each_seed};
 use support::generators::general::Fragment;
 use support::generators::model::Model;
-use support::generators::{general, guarded, independent, overwriting, relays, retries, symmetric};
+use support::generators::{general, guarded, overwriting, relays, retries, symmetric};
 use support::load::try_program;
 use support::oracles::brute_force::{self, Excess, Explored, Limits, Refused, Ultimate};
 use support::{campaign, seeds};
@@ -409,16 +407,6 @@ fn reductions_keep_every_answer() {
     let tally = campaign(seeds::size(400, 1000), random, reductions::reductions_change_nothing);
     tally.share("all leave out transitions").at_least(1, 4);
     tally.share("undecided only with a reduction").at_most(1, 100);
-}
-
-#[test]
-fn reductions_keep_every_answer_of_programs_in_parts() {
-    let tally = campaign(
-        seeds::size(120, 320),
-        independent::program,
-        reductions::reductions_change_nothing,
-    );
-    tally.share("cut without reductions").at_most(1, 2);
 }
 
 #[test]

@@ -8,10 +8,8 @@
 
 pub mod edge_cases;
 pub mod event_logs;
-pub mod flags;
 pub mod general;
 pub mod guarded;
-pub mod independent;
 pub mod lattices;
 pub mod liveness;
 pub mod local_steps;
@@ -24,8 +22,6 @@ pub mod relays;
 pub mod replicas;
 pub mod retries;
 pub mod rounds;
-pub mod rule_pool;
 pub mod shrink;
 pub mod stores;
 pub mod symmetric;
-pub mod terms;

@@ -1,9 +1,10 @@
 //! Tests the searches that are attempted beside large searches for fair runs, and states without
 //! snapshots. Their answers must be those of the search without reductions.
 
+use dedalus::program::Program;
 use explorer::reduction::{ReductionBug, Reductions};
 use semantics::budget::{Bound, Budget};
-use support::generators::flags::random_program;
+use support::generators::liveness;
 use support::load::Source;
 use support::seeds;
 use verify::answer::{Basis, ProblemAnswer, Verdict};
@@ -17,11 +18,16 @@ const AT_ONCE: ExhaustiveOptions =
     ExhaustiveOptions { head_start: 1 << 18, ..ExhaustiveOptions::DEFAULT };
 
 fn answer(text: &str, options: ExhaustiveOptions) -> Option<ProblemAnswer> {
-    let (program, analysis) = Source::text(text).read().program?;
+    let (program, _) = Source::text(text).read().program?;
+    answer_of(&program, options)
+}
+
+fn answer_of(program: &Program, options: ExhaustiveOptions) -> Option<ProblemAnswer> {
+    let analysis = analysis::analyze(program);
     let plan =
         Plan::CHECK.searches_only().until(StopCondition::AllDecided).with_search_options(options);
     let budget = Budget { max_transitions: 60_000, ..Budget::default() };
-    verify::decide(&Problem::new(&program, &analysis), plan, &budget, &mut |_| ()).ok()
+    verify::decide(&Problem::new(program, &analysis), plan, &budget, &mut |_| ()).ok()
 }
 
 fn verdict(text: &str, mutation: Option<ReductionBug>) -> Verdict {
@@ -184,10 +190,11 @@ fn random_programs_have_the_answers_of_the_search_without_reductions() {
     let count = seeds::count(150);
     let (mut holding, mut failing, mut open) = (0, 0, 0);
     for seed in seeds::range(count) {
-        let text = random_program(seed);
+        let Some((text, program)) = liveness::program(seed) else { continue };
         let plain =
             ExhaustiveOptions { reductions: Reductions::NONE, ..ExhaustiveOptions::DEFAULT };
-        let [Some(plain), Some(found)] = [plain, AT_ONCE].map(|options| answer(&text, options))
+        let [Some(plain), Some(found)] =
+            [plain, AT_ONCE].map(|options| answer_of(&program, options))
         else {
             continue;
         };

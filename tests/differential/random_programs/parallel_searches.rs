@@ -17,7 +17,7 @@ use std::hash::BuildHasher;
 use std::num::NonZeroUsize;
 use support::campaign::{Tally, campaign};
 use support::generators::model::Model;
-use support::generators::{independent, relays, symmetric};
+use support::generators::{relays, symmetric};
 use support::load::{Source, try_program};
 use support::repository::root;
 use support::seeds;
@@ -129,7 +129,6 @@ fn any_kind(seed: u64) -> Model {
     match seed % 7 {
         0 => symmetric::program(seed),
         1 => relays::program(seed),
-        2 => independent::program(seed),
         _ => random(seed),
     }
 }

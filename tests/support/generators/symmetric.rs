@@ -2,7 +2,7 @@
 //! adds the images under some exchanges of names.
 
 use super::model::{Atom, Constant, Literal, Model, Place, Rule, Term, When};
-use super::{general, independent, relays};
+use super::{general, relays};
 use crate::load::try_program;
 use explorer::reduction::symmetry::classes;
 use rand::rngs::ChaCha8Rng;
@@ -24,7 +24,6 @@ fn closed(seed: u64) -> Model {
     let mut rng = ChaCha8Rng::seed_from_u64(seed);
     let mut model = match rng.random_range(0..4) {
         0 | 1 => relays::program(seed),
-        2 => independent::program(seed),
         _ => general::program(seed, general::Fragment::Dedalus),
     };
     count_something(&mut model, &mut rng);
