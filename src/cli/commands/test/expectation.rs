@@ -10,7 +10,7 @@
 //! - `// expect[faults 4/2/1]: …` is about lost messages and crashes (see [`super::faults`]).
 //! - `// error[CODE]: text` and `// warning[CODE]: text` expect a diagnostic on the same line, with
 //!   `text` in its message. If the comment is alone on its line, it is about the next line that is
-//!   not such a comment.
+//!   neither blank nor a `//` comment.
 //!
 //! Any other comment that looks like an expectation is an error, so that none is ignored.
 
@@ -90,15 +90,22 @@ pub fn read(sources: &SourceMap, file: FileId) -> (Vec<(Expectation, Span)>, Vec
         let span = Span::new(file, offset, offset + line.trim_end().len());
         offset += line.len();
 
-        if let Some(comment) = ExpectComment::find(line) {
-            match comment.parse(span) {
+        let comments = SplitComment::all_in(line);
+        if let Some(comment) = comments.iter().find(|comment| comment.resembles_expect()) {
+            match comment.parse_expect(span) {
                 Ok(expectation) => expectations.push((expectation, span)),
                 Err(error) => errors.push(*error),
             }
             continue;
         }
 
-        pending.extend(parse_expected_diagnostic(line));
+        if let Some(expected) = parse_expected_diagnostic(line) {
+            pending.push(expected);
+        } else if comments.iter().any(SplitComment::resembles_diagnostic) {
+            let message = "expected `// error[CODE]` or `// warning[CODE]`";
+            errors.push(*malformed(span, message, "example: `// error[E0502]: no step 0`"));
+        }
+
         let has_code = !line.trim().is_empty() && !line.trim_start().starts_with("//");
         if has_code {
             for mut expected in pending.drain(..) {
@@ -116,42 +123,48 @@ pub fn read(sources: &SourceMap, file: FileId) -> (Vec<(Expectation, Span)>, Vec
     (expectations, errors)
 }
 
-/// A comment that looks like an expectation, although it may be malformed.
-struct ExpectComment<'a> {
+/// A comment, split around its first word.
+struct SplitComment<'a> {
     /// The line up to and including the comment marker.
     prefix: &'a str,
-    /// The first word of the comment, which should be `expect`.
+    /// The first word of the comment, such as `expect`.
     keyword: &'a str,
     /// The text after the keyword.
     rest: &'a str,
 }
 
-impl<'a> ExpectComment<'a> {
-    /// Finds the first such comment in a line, including near misses such as `/* Expected: … */`.
-    fn find(line: &'a str) -> Option<Self> {
+impl<'a> SplitComment<'a> {
+    /// Returns a comment for each marker in a line: `//`, `/*`, or a leading `*`.
+    fn all_in(line: &'a str) -> Vec<Self> {
+        let mut comments = Vec::new();
         for (offset, _) in line.match_indices(['/', '*']) {
             let (prefix, text) = line.split_at(offset + 1);
-            let text = text.trim_start();
-            let keyword_end = text.find(|c: char| !c.is_ascii_alphabetic()).unwrap_or(text.len());
-            let (keyword, rest) = text.split_at(keyword_end);
-
-            let is_comment =
-                prefix.ends_with("//") || prefix.ends_with("/*") || prefix.trim() == "*";
-            let is_keyword = ["expect", "expects", "expected"]
-                .iter()
-                .any(|spelling| keyword.eq_ignore_ascii_case(spelling));
-            if !is_comment || !is_keyword {
-                continue;
-            }
-
-            // Leave prose alone, such as `// expect nothing of this node`.
-            let has_punctuation = rest.trim_start().starts_with([':', '[', '(', '=']);
-            let only_lacks_colon = keyword == "expect" && parse_answer(rest.trim()).is_some();
-            if has_punctuation || only_lacks_colon {
-                return Some(ExpectComment { prefix, keyword, rest });
+            if prefix.ends_with("//") || prefix.ends_with("/*") || prefix.trim() == "*" {
+                let text = text.trim_start();
+                let end = text.find(|c: char| !c.is_ascii_alphabetic()).unwrap_or(text.len());
+                let (keyword, rest) = text.split_at(end);
+                comments.push(SplitComment { prefix, keyword, rest });
             }
         }
-        None
+        comments
+    }
+
+    fn has_keyword(&self, spellings: &[&str]) -> bool {
+        spellings.iter().any(|spelling| self.keyword.eq_ignore_ascii_case(spelling))
+    }
+
+    /// Returns whether this is `// expect: …`, or a near miss such as `/* Expected: … */`.
+    fn resembles_expect(&self) -> bool {
+        // Leave prose alone, such as `// expect nothing of this node`.
+        let has_punctuation = self.rest.trim_start().starts_with([':', '[', '(', '=']);
+        let only_lacks_colon = self.keyword == "expect" && parse_answer(self.rest.trim()).is_some();
+        self.has_keyword(&["expect", "expects", "expected"])
+            && (has_punctuation || only_lacks_colon)
+    }
+
+    /// Returns whether this expects a diagnostic, or is a near miss such as `//Error[E1`.
+    fn resembles_diagnostic(&self) -> bool {
+        self.has_keyword(&["error", "warning"]) && self.rest.trim_start().starts_with('[')
     }
 
     /// Returns the parts of `// expect[OPTIONS]: ANSWER` or `// expect: ANSWER`, or `None` if the
@@ -167,7 +180,7 @@ impl<'a> ExpectComment<'a> {
         Some((Some(options.trim()), answer.trim()))
     }
 
-    fn parse(&self, span: Span) -> Result<Expectation, Box<Diagnostic>> {
+    fn parse_expect(&self, span: Span) -> Result<Expectation, Box<Diagnostic>> {
         let Some((options, answer)) = self.options_and_answer() else {
             let message = "expected `// expect:` or `// expect[OPTIONS]:` at the start of a line";
             return Err(malformed(span, message, "example: `// expect: confluent`"));
@@ -374,8 +387,19 @@ mod tests {
         };
         assert_eq!(
             expectations,
-            [at("E0202", "no column", 1), at("W0201", "", 4), at("E1", "", 0)]
+            [at("E0202", "no column", 1), at("W0201", "", 4), at("E1", "", NO_LINE)]
         );
+    }
+
+    #[test]
+    fn a_misspelled_expected_diagnostic_is_an_error() {
+        for comment in
+            ["//error[E1]", "// Error[E1]", "// error[E1", "// warning [W1]", "/* error[E1] */"]
+        {
+            let (expectations, errors) = read_text(&format!("p(a); {comment}"));
+            assert_eq!((expectations.len(), errors.len()), (0, 1), "{comment}");
+        }
+        assert_eq!(read_text("// Warning: slow\n// error(X) is an output"), (vec![], vec![]));
     }
 
     #[test]
