@@ -84,6 +84,7 @@ pub fn run(arguments: &CoordinateArguments, session: &mut Session) -> Result<Exi
     let options = limits.search_options();
     let mut progress = session.progress();
     let answered = if arguments.full {
+        // Check only the original program here. The full rewrite follows below.
         coordinate::check_without_plan(program, analysis, &budget, options, &mut progress)
     } else {
         let criteria = coordinate::PlanCriteria { prices, wanted: &aims };
@@ -154,7 +155,9 @@ fn uncoordinated_text(
     trees: &[Ast],
     answered: &CoordinateAnswer,
 ) -> String {
-    let overrides_declarations = options.reading.nodes.is_some() || options.compare.is_some();
+    let overrides_declarations = options.reading.nodes.is_some()
+        || options.compare.is_some()
+        || !options.reading.constants.is_empty();
     let texts: Vec<&String> = model.sources.files().map(|(_, file)| &file.text).collect();
     match texts[..] {
         [text] if !overrides_declarations => text.clone(),
