@@ -191,7 +191,7 @@ fn describe_replicas(
     let states_converge =
         evidence.replica_differences.iter().all(|pair| pair.extra_state.is_none());
     if *label == StreamLabel::Diverge && states_converge {
-        lines.push("the replicas converge in every run here".to_string());
+        lines.push("the replicas converge in these two runs, but may not in others".to_string());
     }
     lines
 }
@@ -210,6 +210,7 @@ fn describe_pair(program: &Program, pair: &ReplicaMismatch) -> String {
         clauses
             .push(format!("replica {replica} keeps {fact} forever, but replica {peer} does not"));
     } else {
+        // `compare_replicas` would have preferred any pair that ends in different states.
         clauses.push("all replicas end with the same facts".to_string());
     }
     clauses.join("; ")
