@@ -92,10 +92,10 @@ pub fn unlimited(
     dependencies: &Dependencies,
     counters: &[Counter],
 ) -> Vec<Counter> {
-    let is_limited = |rule: &Rule| {
+    let offers_limited_input = |rule: &Rule| {
         program.may_rules().any(|input| input.offer == rule.head.relation && input.limit.is_some())
     };
-    let recurrence = Recurrence::with_ending_rules(program, dependencies, is_limited);
+    let recurrence = Recurrence::with_ending_rules(program, dependencies, offers_limited_input);
     let mut unlimited = counters_among(program, dependencies, &recurrence, |rule| {
         recurrence.is_recurrent_rule(rule)
     });
@@ -208,7 +208,7 @@ pub fn limits<'p>(program: &'p Program, dependencies: &Dependencies) -> Vec<(&'p
         }
         let body = &program.rules[counting.rule].positive;
         let is_needed = dependencies.read_by(body.iter().map(|atom| atom.relation));
-        let is_counted =
+        let is_counted_column =
             |relation, column| cycles.component(flows.node(relation, column)) == counting.component;
 
         for (id, rule) in RuleId::enumerate(&program.rules) {
@@ -216,7 +216,7 @@ pub fn limits<'p>(program: &'p Program, dependencies: &Dependencies) -> Vec<(&'p
                 continue;
             }
             let ranges = Ranges::of(program, &without_comparisons[id]);
-            let counted = variables_in_columns(rule, is_counted);
+            let counted = variables_in_columns(rule, is_counted_column);
             for (index, condition) in rule.conditions.iter().enumerate() {
                 if counting.is_stopped_by(condition, &ranges, &counted) {
                     limits.insert((id, index));
@@ -271,7 +271,7 @@ impl CountingRule {
         let Condition::Compare { comparator, left, right, .. } = condition else { return false };
         let stops = |value: &Expr, comparator, limit: &Expr| {
             let is_counted =
-                ranges.linear(value).is_some_and(|value| counted.contains(&value.root));
+                ranges.linear(value).is_some_and(|linear| counted.contains(&linear.root));
             let is_approached = match comparator {
                 Comparator::Lt | Comparator::Le => self.counts_up,
                 Comparator::Gt | Comparator::Ge => !self.counts_up,

@@ -2,8 +2,8 @@
 //! logic).
 //!
 //! A relation *ends* if it holds at only finitely many steps in every fair run of every instance.
-//! This applies to event relations, and to relations that need one of these for each derivation.
-//! All other relations are *recurrent*.
+//! This applies to event relations, and to relations that need an ending relation for each
+//! derivation. All other relations are *recurrent*.
 //!
 //! Components of the dependency graph are processed in order. If a component has no cycle through
 //! `@next` or `@async`, derivations are well-founded within one step, so its recurrent relations
@@ -158,7 +158,7 @@ impl<'a> RecurrenceSearch<'a> {
         }
     }
 
-    /// Takes a relation to be recurrent until each of its rules has a positive atom that ends.
+    /// Assumes that a relation is recurrent until each of its rules has a positive atom that ends.
     fn greatest_fixpoint(&mut self, members: &[RelationId]) {
         for &member in members {
             self.is_recurrent[member] = self.is_given[member] || self.rules_left[member] > 0;

@@ -83,7 +83,13 @@ enum Header {
     /// predicates.
     Attempt { confluence: bool },
     /// The start of a claim: what it states, and by which method it is proved.
-    Claim { number: ClaimIndex, states: Origin, by: Method },
+    Claim {
+        number: ClaimIndex,
+        #[serde(rename = "states")]
+        origin: Origin,
+        #[serde(rename = "by")]
+        method: Method,
+    },
 }
 
 impl Header {
@@ -164,7 +170,7 @@ impl Prover<'_> {
             let evidence =
                 entry.evidence.as_ref().expect("internal error: a claim without a proof");
             let header =
-                Header::Claim { number, states: Origin::new(entry), by: Method::new(evidence) };
+                Header::Claim { number, origin: Origin::new(entry), method: Method::new(evidence) };
 
             let _ = writeln!(text, "\n; ==== Claim {number}: {}", one_line(&self.describe(number)));
             text.push_str(&header.to_line());

@@ -248,7 +248,7 @@ pub struct Prover<'p> {
     /// The number of queries so far.
     pub queries: u64,
     /// The work so far, in the units of [`ProofLimits`].
-    pub work: u64,
+    pub work_spent: u64,
 }
 
 impl<'p> Prover<'p> {
@@ -285,7 +285,7 @@ impl<'p> Prover<'p> {
             held_out_states: None,
             refuted_by_simulation: None,
             queries: 0,
-            work: 0,
+            work_spent: 0,
         };
         prover.add_stated_claims();
         prover
@@ -384,7 +384,7 @@ impl<'p> Prover<'p> {
             let max_work = self.limits.work / 8;
             let (states, work) =
                 samples::sample_states(self.task.program, &self.rules, set, max_work, self.budget);
-            self.work += work;
+            self.work_spent += work;
             states.into()
         });
         Rc::clone(states)
@@ -392,7 +392,7 @@ impl<'p> Prover<'p> {
 
     /// Whether the attempt must stop, because its work or the caller's budget is used up.
     pub fn is_out_of_budget(&self) -> bool {
-        self.work >= self.limits.work || self.budget.check().is_err()
+        self.work_spent >= self.limits.work || self.budget.check().is_err()
     }
 
     /// Returns the most that one query about a goal may spend.
@@ -423,11 +423,11 @@ impl<'p> Prover<'p> {
 
     /// Tries to refute one entry of a portfolio. `effort` is cut down to the work that is left.
     pub fn refute(&mut self, portfolio: Vec<PortfolioEntry>, effort: QueryLimits) -> QueryResult {
-        let work_left = self.limits.work.saturating_sub(self.work);
+        let work_left = self.limits.work.saturating_sub(self.work_spent);
         let effort = QueryLimits { work: effort.work.min(work_left), ..effort };
         let (result, work) = refute(portfolio, effort, self.budget);
         self.queries += 1;
-        self.work += work;
+        self.work_spent += work;
         result
     }
 

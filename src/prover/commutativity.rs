@@ -79,6 +79,8 @@ use std::collections::BTreeSet;
 impl Prover<'_> {
     /// Tries to prove `finally`, `finally never` or the claim `Late` from commuting updates. Each
     /// obligation may spend `work_for_guesses` units of work on guessing invariants.
+    ///
+    /// This may leave `self.limits.work` lowered, so a caller that goes on must restore it.
     pub fn prove_commuting(&mut self, claim: usize, work_for_guesses: u64) {
         if !self.entries[claim].should_try_commuting
             || self.is_proved(claim)
@@ -88,15 +90,17 @@ impl Prover<'_> {
         }
         let work_limit = self.limits.work;
         // The plan for `Growth` comes last, and the others must not use up its work.
-        let reserve_for_growth = (work_limit - self.work) / 4;
+        let reserve_for_growth = (work_limit - self.work_spent) / 4;
         let Some(mut induction) = self.start_induction(Some(claim)) else { return };
         let plans = plans::for_claim(&induction, claim);
 
         let mut best_counterexample = None;
         let mut best_stage = Stage::Started;
+        let mut last_stage = Stage::Started;
         for (index, plan) in plans.iter().enumerate() {
-            // A longer lag helps only if the previous plan did not get past *idle*.
-            if plan.lag > 0 && induction.stage >= Stage::PassedIdle {
+            // Plans that differ only in their lag are adjacent, starting with lag 0. A longer lag
+            // helps only if the shorter one did not get past *idle*.
+            if plan.lag > 0 && last_stage >= Stage::PassedIdle {
                 continue;
             }
 
@@ -115,13 +119,14 @@ impl Prover<'_> {
                 self.entries[claim].reason = Some(reason);
                 return;
             }
+            last_stage = induction.stage;
 
             // Of the most promising plans, the one that came furthest says best what is missing.
             let counterexample = induction.counterexample.take();
-            let explains_more = is_favorite && induction.stage > best_stage;
+            let explains_more = is_favorite && last_stage > best_stage;
             if best_counterexample.is_none() || explains_more {
                 best_counterexample = counterexample;
-                best_stage = induction.stage;
+                best_stage = last_stage;
             }
         }
 
@@ -136,7 +141,10 @@ impl Induction<'_, '_> {
     pub fn follow_plan(&mut self, claim: usize) -> Option<String> {
         let plan = plans::for_claim(self, claim).into_iter().nth(self.outline.plan)?;
         self.stage = Stage::Started;
-        self.aspects = if plan.dissemination == Dissemination::Gossip || plan.ignores_filters {
+        // Gossip reasons about the messages in flight, and ignoring a filter relies on there being
+        // no duplicates among them.
+        let needs_flying = plan.dissemination == Dissemination::Gossip || plan.ignores_filters;
+        self.aspects = if needs_flying {
             &[Aspect::Flying, Aspect::Kept, Aspect::Sent, Aspect::Happened]
         } else {
             &[Aspect::Kept, Aspect::Sent, Aspect::Happened]
@@ -220,14 +228,15 @@ impl Attempt<'_, '_, '_> {
         let work_for_guesses = std::mem::take(&mut self.induction.work_for_guesses);
         let counterexample = self.induction.counterexample.take();
         let dropped = self.induction.dropped.clone();
-        let parts = self.induction.outline.parts.clone();
+        let parts_before = self.induction.outline.parts.clone();
 
         let holds = require(self).is_ok();
 
         self.induction.work_for_guesses = work_for_guesses;
         self.induction.counterexample = counterexample;
         self.induction.dropped = dropped;
-        self.induction.outline.parts.extend(parts);
+        // Put back the parts that the probe dropped from this set, and keep those that it proved.
+        self.induction.outline.parts.extend(parts_before);
         holds
     }
 
@@ -305,15 +314,16 @@ impl Attempt<'_, '_, '_> {
         self.require_equal(name, title, query, sides, predicates)
     }
 
-    /// Requires that the property holds in any snapshot in which the replicas agree on all that it
+    /// Requires that the goal holds in any snapshot in which the replicas agree on all that it
     /// reads.
     fn require_goal_when_equal(&mut self) -> Result<(), Unproved> {
+        let name = "goal";
         let title = "the property holds once the replicas are equal";
         let query = self.any_step_query();
-        self.require_goal("goal", title, query, &self.system.snapshot, &self.plan.observed)
+        self.require_goal(name, title, query, &self.system.snapshot, &self.plan.observed)
     }
 
-    /// Requires that the property holds in a snapshot, if all replicas have the same facts of the
+    /// Requires that the goal holds in a snapshot, if all replicas have the same facts of the
     /// `agreed` predicates in it.
     fn require_goal(
         &mut self,

@@ -302,7 +302,7 @@ impl<'p> Prover<'p> {
         }
 
         // The goals may have used up the limit, so the hints get a new one.
-        self.limits.work = self.work + MAX_WORK;
+        self.limits.work = self.work_spent + MAX_WORK;
         if statuses.contains(&ProofStatus::Open(None))
             && let Some(mut induction) = self.start_induction(None)
         {

@@ -26,7 +26,8 @@
 //! more values here than in programs. This can only prevent a proof.
 //!
 //! A `max` or `min` field can also be ⊥, written `{}`, which `|` ignores although comparisons give
-//! it a place in the order. It is the real constant `bottom`, about which nothing else is known.
+//! it a place in the order. We encode ⊥ as `bottom`, a free variable of sort `Real`, so it need not
+//! be the least value.
 //!
 //! There is no proof for clauses that compute numbers, or for fields of other types. Nor is there a
 //! proof if a clause puts a field into a set: repeated joins could then build `{x}`, `{{x}}` and so

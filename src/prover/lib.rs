@@ -236,7 +236,7 @@ pub fn prove(task: ProofTask<'_>, limits: ProofLimits, budget: &Budget) -> Prove
         };
         if limits.guesses && (goals.iter().any(needs_lemmas) || is_confluence_open) {
             tracing::info!(
-                work = prover.work,
+                work = prover.work_spent,
                 is_confluence_open,
                 "guessing lemmas, because the stated ones leave goals open"
             );

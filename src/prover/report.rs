@@ -199,10 +199,10 @@ impl Prover<'_> {
             claims = self.entries.len(),
             proved = self.proved_claims().count(),
             queries = self.queries,
-            work = self.work,
+            work = self.work_spent,
             "finished a proof attempt"
         );
-        ProverReport { queries: self.queries, work: self.work, ..report }
+        ProverReport { queries: self.queries, work: self.work_spent, ..report }
     }
 
     /// Returns how an open claim might fail, as far as the solver could tell.
@@ -271,7 +271,7 @@ impl Prover<'_> {
             match &mut self.entries[claim].evidence {
                 Some(ClaimEvidence::Query(refutation)) => {
                     if self.limits.certifies {
-                        self.work += refutation.trim(self.limits.query, self.budget);
+                        self.work_spent += refutation.trim(self.limits.query, self.budget);
                     }
                     worklist.extend(used_claims(refutation));
                     sources.extend(refutation.sources());

@@ -590,7 +590,8 @@ impl CoverSearch {
     }
 
     /// Returns as many of the pending candidates as the limit on states has room for. If there is
-    /// no room, it returns all of them, because the search can go on as long as they are covered.
+    /// no room, it returns every pending candidate with `may_add` off, because the search can go on
+    /// as long as stored states cover them.
     fn next_offer(&self, budget: &Budget) -> OfferedBatch<'_> {
         let room = budget.max_states.saturating_sub(self.states());
         let may_add = room > 0;

@@ -69,7 +69,7 @@ pub(crate) struct Family<'f> {
     case_count: usize,
     inconclusive_count: usize,
     /// Whether the remaining cases are left out, because the plan does not need them.
-    is_over: bool,
+    stops_early: bool,
 }
 
 impl<'f> Family<'f> {
@@ -86,7 +86,7 @@ impl<'f> Family<'f> {
             statistics: SearchStatistics::default(),
             case_count: 0,
             inconclusive_count: 0,
-            is_over: false,
+            stops_early: false,
         }
     }
 
@@ -128,7 +128,7 @@ impl<'f> Family<'f> {
     }
 
     /// Returns what the counterexamples of one case say about the family. No goal holds yet, since
-    /// later cases may refute it.
+    /// later cases may refute it, and so there are no restrictions either.
     fn interim_answer(&self, case_answer: &ProblemAnswer) -> ProblemAnswer {
         let mut interim = reopen_goals(case_answer.clone(), self.problem.goals.iter());
         interim.restrictions.clear();
@@ -157,7 +157,7 @@ impl<'f> Family<'f> {
 
         self.update_holding(&answer, unsettled);
         self.update_failing(&answer, text);
-        self.is_over = self.can_stop_after(&answer);
+        self.stops_early = self.can_stop_after(&answer);
 
         let is_best_refutation = match &self.refutation {
             None => verdict.is_negative(),
@@ -217,8 +217,8 @@ impl<'f> Family<'f> {
     }
 
     /// Returns whether no further case is needed.
-    pub fn is_over(&self) -> bool {
-        self.is_over
+    pub fn stops_early(&self) -> bool {
+        self.stops_early
     }
 
     /// Returns the work so far, in transitions. Reading a case, and the runs after a search that
@@ -240,7 +240,7 @@ impl<'f> Family<'f> {
         mut self,
         enumeration_limit: Option<Bound>,
     ) -> (ProblemAnswer, Option<RefutingCase>) {
-        let may_lack_cases = enumeration_limit.is_some() || self.is_over;
+        let may_lack_cases = enumeration_limit.is_some() || self.stops_early;
         if may_lack_cases {
             self.holding.clear();
         }
@@ -266,7 +266,7 @@ impl<'f> Family<'f> {
         match self.bound.or(enumeration_limit) {
             Some(bound) => known.record_stop(StopReason::Bound(bound)),
             // Each case has a verdict of its own, for which errors were ruled out.
-            None => known.error_free = ErrorFree::Observers,
+            None => known.error_free = ErrorFree::NodesAndObservers,
         }
 
         for &goal in &self.holding {

@@ -113,7 +113,7 @@ impl InstanceSearch<'_> {
                 for set in sets {
                     self.check_limits()?;
                     self.check_instance(&universe.instance_text(&set));
-                    if self.family.is_over() {
+                    if self.family.stops_early() {
                         return Ok(());
                     }
                     level.push(set);

@@ -193,7 +193,7 @@ impl CaseSearch<'_> {
 
         let early_end = cases.visit_all(&mut |cases, case| {
             let result = self.add_or_postpone(cases, case, &pass_budget);
-            if result.is_err() || self.family.is_over() { Break(result) } else { Continue(()) }
+            if result.is_err() || self.family.stops_early() { Break(result) } else { Continue(()) }
         });
         early_end.unwrap_or(Ok(()))
     }
@@ -201,7 +201,7 @@ impl CaseSearch<'_> {
     /// Searches the postponed cases with the full budget.
     fn run_second_pass(&mut self, cases: &Cases<'_>) -> Result<(), ValuationsError> {
         for case in std::mem::take(&mut self.postponed) {
-            if self.family.is_over() {
+            if self.family.stops_early() {
                 break;
             }
             // With the full budget, no case is postponed again.

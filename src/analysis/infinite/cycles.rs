@@ -1,5 +1,5 @@
 //! The strongly connected components of the graph of flows, and what can happen to values that go
-//! around in them. Each method that returns a list has an entry for each component.
+//! around in them.
 
 use super::flows::{Column, Flow, ValueFlowGraph};
 use dedalus::lattice::Lattice;
@@ -49,8 +49,8 @@ impl<'g> FlowCycles<'g> {
         self.components.iter().map(|members| self.columns(members).min()).collect()
     }
 
-    /// Returns a column that an inductive rule of the component writes, or else one that an async
-    /// rule writes.
+    /// Returns for each component a column that one of its inductive rules writes, or else one that
+    /// an async rule writes.
     pub fn stored_columns(&self) -> Vec<Option<Column>> {
         let mut stored = vec![None; self.components.len()];
         for kind in [RuleKind::Inductive, RuleKind::Async] {
@@ -63,7 +63,7 @@ impl<'g> FlowCycles<'g> {
         stored
     }
 
-    /// Returns whether the component has an edge of an inductive or async rule.
+    /// Returns for each component whether it has an edge of an inductive or async rule.
     pub fn are_temporal(&self) -> Vec<bool> {
         let mut is_temporal = vec![false; self.components.len()];
         for (component, edge) in self.edges() {
@@ -74,7 +74,7 @@ impl<'g> FlowCycles<'g> {
         is_temporal
     }
 
-    /// Returns whether all columns of the component merge by `min`, or all by `max`.
+    /// Returns for each component whether all its columns merge by `min`, or all by `max`.
     pub fn merge_uniformly(&self, program: &Program) -> Vec<bool> {
         let all_merge_by = |members, lattice: Lattice| {
             self.columns(members).all(|(relation, column)| {
@@ -90,9 +90,9 @@ impl<'g> FlowCycles<'g> {
             .collect()
     }
 
-    /// Returns whether the component has a cycle that adds more levels of nesting than it removes.
-    /// This is the Bellman–Ford test: only such a cycle can still lengthen a path after as many
-    /// rounds as the component has nodes.
+    /// Returns for each component whether it has a cycle that adds more levels of nesting than it
+    /// removes. This is the Bellman–Ford test: only such a cycle can still lengthen a path after as
+    /// many rounds as the component has nodes.
     pub fn nest_forever(&self) -> Vec<bool> {
         let mut nests_forever = vec![false; self.components.len()];
         let edges = Vec::from_iter(self.edges());

@@ -238,7 +238,7 @@ impl Network<'_> {
         ways
     }
 
-    /// Takes a batch of deliveries out of an inbox, and returns the faults that this implies. If
+    /// Removes a batch of deliveries from an inbox, and returns the faults that this implies. If
     /// the batch cannot arrive, `inbox` and `left` stay half updated.
     pub fn receive(
         &mut self,

@@ -2,7 +2,7 @@
 //!
 //! A *shortcut* is a theorem, method, simplification or reduction. Each has a function `supports`,
 //! next to its soundness argument. The function answers for each [`Feature`] in a `match` without a
-//! wildcard. So a new feature does not compile until all of them have answered, and a shortcut is
+//! wildcard. So a new feature does not compile until every shortcut has answered, and a shortcut is
 //! off for a program that has a feature which it does not support.
 
 use super::{DeliveryOrder, Program, PropertyKind};

@@ -4,9 +4,9 @@
 //! certain, but only [real](super::outcomes) ones, which some run of the program has, can show a
 //! difference or be listed.
 //!
-//! A *group* is a set of outcomes that have to agree. Usually that is all of them. But a `choice`
-//! may be decided by a race, and inputs by the environment, so with [`FairSearchOptions::choices`]
-//! a group has only the outcomes with the same choices and inputs.
+//! A *group* is a set of outcomes that have to agree. Usually all outcomes form one group. But a
+//! `choice` may be decided by a race, and inputs by the environment, so with
+//! [`FairSearchOptions::choices`] a group has only the outcomes with the same choices and inputs.
 
 use super::ids::{List, OutcomeId};
 use super::judge::StemCoverage;

@@ -113,9 +113,8 @@ impl FairTables<'_> {
         Ok(Some(sent))
     }
 
-    /// Looks at the cyclic steps of a component that consume a message, or at all of them if no
-    /// message is given. Returns the messages that all these steps send, or `None` if there is no
-    /// such step.
+    /// Returns the messages that every cyclic step of a component sends. If `consumed` is given,
+    /// only the steps that consume this message count. Returns `None` if no step counts.
     pub fn certainly_sent(
         &mut self,
         component: u32,
@@ -166,7 +165,8 @@ impl FairTables<'_> {
     }
 
     /// Returns a configuration without the lasting messages whose copies have all arrived when a
-    /// loop starts: those that do not recur, or all of them if loops start in a quiet state.
+    /// loop starts: those that do not recur, or every lasting message if loops start in a quiet
+    /// state.
     pub fn at_loop_start(&mut self, configuration: ConfigurationId) -> ConfigurationId {
         let cycles = &self.learned.cycles;
         let lasting = if cycles.timers_wait_for_quiet {

@@ -30,7 +30,8 @@ pub enum TransitionKind {
     /// It sends nothing, uses no counter and records no history. See [`super::moves`].
     Silent,
     /// It stages a lasting message. No other node notices that either, but we treat it as a move,
-    /// or else the silent paths of a gossip protocol would pass every subset of the gossip.
+    /// because otherwise the silent paths of a gossip protocol would pass every subset of the
+    /// gossip.
     Staging,
     /// It sends, and leaves its configuration as it is. See [`super::free_steps`].
     Free,

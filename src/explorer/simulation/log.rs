@@ -81,6 +81,7 @@ impl Event {
 #[derive(Clone, Copy)]
 pub(super) struct StepEvents<'l> {
     pub node: NodeId,
+    /// The number by which [`RandomRun::sent`] finds the facts that the step sends.
     sent: u32,
     /// All events of the step, up to and including its [`Event::Step`].
     pub events: &'l [Event],

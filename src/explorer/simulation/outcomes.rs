@@ -27,7 +27,7 @@ pub struct SampledOutcome {
     pub crashed: BTreeSet<NodeId>,
     /// The inputs from `may` rules, as [`Schedule::inputs`] returns them.
     pub inputs: Vec<LocatedFact>,
-    /// Whether all these runs have faults.
+    /// Whether every sampled run with this outcome has faults.
     pub has_faults: bool,
     /// The shortest of these runs, or the shortest without faults if there is one.
     witness: Lasso,

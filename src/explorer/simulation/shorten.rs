@@ -18,8 +18,9 @@ use std::ops::Range;
 /// The maximum work for shortening one run.
 const MAX_WORK: usize = 1 << 22;
 
-/// Takes a run that begins with the given events. If it still has the wanted violation or outcome,
-/// returns the number of events in its stem, which is the whole log of a finite run.
+/// Performs a run that begins with the given events, and leaves it in the log of the [`RandomRun`].
+/// If the run still has the wanted violation or outcome, returns the number of events in its stem,
+/// which is the whole log of a finite run.
 type Reproduce<'f, 'p> = &'f mut dyn FnMut(&mut RandomRun<'p>, &[Event]) -> Option<usize>;
 
 impl<'p> RandomRun<'p> {
@@ -106,6 +107,7 @@ impl Shortener<'_, '_> {
 
     /// Returns where each step of the stem begins in the log, and finally where the last one ends.
     fn step_offsets(&self) -> Vec<usize> {
+        // A step logs its deliveries, inputs and faults first, and ends with `Event::Step`.
         let last_events = self.log[..self.stem_len].iter().positions(Event::is_step);
         std::iter::once(0).chain(last_events.map(|index| index + 1)).collect()
     }

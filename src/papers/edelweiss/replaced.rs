@@ -205,9 +205,9 @@ impl<'a> VersionedLogs<'a> {
             for (position, literal) in rule.body.iter().enumerate() {
                 let Some(atom) = literal.atom() else { continue };
                 let Some(stamp) = self.stamp(atom) else { continue };
-                let harmless = self.harmless_for(rule, position, atom, &stamp);
+                let replacing = self.replacing_logs(rule, position, atom, &stamp);
                 if let Some(logs) = self.covering_logs.get_mut(atom.relation.as_str()) {
-                    logs.retain(|log| harmless.contains(log));
+                    logs.retain(|log| replacing.contains(log));
                 }
             }
         }

@@ -33,9 +33,9 @@ pub enum Switch {
     /// or a crash of the sender.
     Lost(Omission),
     /// Whether the node crashes in this round or earlier.
-    Crashed(Crash),
+    CrashedBy(Crash),
     /// Whether the node crashes exactly in this round.
-    Crashes(Crash),
+    CrashesAt(Crash),
 }
 
 impl Switch {
@@ -43,8 +43,8 @@ impl Switch {
     pub fn is_on(self, faults: &FaultSet) -> bool {
         match self {
             Switch::Lost(lost) => faults.loses(lost.from, lost.to, lost.time),
-            Switch::Crashed(crash) => faults.crashed(crash.node, crash.time),
-            Switch::Crashes(crash) => faults.crashes().any(|other| other == crash),
+            Switch::CrashedBy(crash) => faults.crashed(crash.node, crash.time),
+            Switch::CrashesAt(crash) => faults.crashes().any(|other| other == crash),
         }
     }
 
@@ -52,7 +52,7 @@ impl Switch {
     pub(crate) fn round(self) -> u64 {
         match self {
             Switch::Lost(lost) => lost.time,
-            Switch::Crashed(crash) | Switch::Crashes(crash) => crash.time,
+            Switch::CrashedBy(crash) | Switch::CrashesAt(crash) => crash.time,
         }
     }
 
@@ -60,7 +60,7 @@ impl Switch {
     pub fn node(self) -> NodeId {
         match self {
             Switch::Lost(lost) => lost.from,
-            Switch::Crashed(crash) | Switch::Crashes(crash) => crash.node,
+            Switch::CrashedBy(crash) | Switch::CrashesAt(crash) => crash.node,
         }
     }
 }

@@ -1,9 +1,9 @@
 //! Fault sets that may still be bad. They are the models of clauses that the search learns from the
 //! lineage of good runs.
 //!
-//! A *switch* is an input of the circuit that says whether a message is lost or a node has crashed.
-//! A *support* of a goal is a set of switches whose values in some run suffice to meet the goal.
-//! The clauses say:
+//! A *switch* is an input of the circuit that says whether a message is lost, or whether a node
+//! crashes in, or by, some round. A *support* of a goal is a set of switches whose values in some
+//! run suffice to meet the goal. The clauses say:
 //!
 //! - Some goal is missed.
 //! - If a goal is missed, each known support of it ([`crate::lineage`]) has a switch whose value
@@ -51,12 +51,11 @@ pub enum NextHypothesis {
 }
 
 impl Hypotheses {
-    /// Allows all fault sets of a specification that affect the circuit. `goals` is the number of
-    /// goals.
+    /// Allows all fault sets of a specification that affect the circuit.
     pub fn new(
         circuit: &Circuit,
         specification: &Specification,
-        goals: usize,
+        goal_count: usize,
         budget: &Budget,
     ) -> Self {
         let mut sat = SatSolver::new(budget);
@@ -75,7 +74,7 @@ impl Hypotheses {
             Counting::MayOverestimate,
         );
 
-        let missed: Vec<SatLiteral> = (0..goals).map(|_| sat.new_variable()).collect();
+        let missed: Vec<SatLiteral> = (0..goal_count).map(|_| sat.new_variable()).collect();
         sat.add_clause(missed.iter().copied());
         Hypotheses { sat, faults, switches, missed, more_faults_than }
     }
@@ -241,8 +240,8 @@ impl FaultVariables {
     /// Returns a literal that says whether a switch is on.
     fn encode_switch(&self, switch: Switch, sat: &mut SatSolver) -> SatLiteral {
         match switch {
-            Switch::Crashed(crash) => self.crashed_by[&crash],
-            Switch::Crashes(crash) => self.faults[&RoundFault::Crash(crash)],
+            Switch::CrashedBy(crash) => self.crashed_by[&crash],
+            Switch::CrashesAt(crash) => self.faults[&RoundFault::Crash(crash)],
             Switch::Lost(omission) => {
                 let omitted = self.faults[&RoundFault::Omission(omission)];
                 let sender_crash = Crash { time: omission.time, node: omission.from };

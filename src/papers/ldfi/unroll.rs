@@ -142,13 +142,13 @@ impl Unroller<'_> {
         if !self.builder.crashes_stop_nodes() {
             return None;
         }
-        self.builder.switch(Switch::Crashed(Crash { time, node }))
+        self.builder.switch(Switch::CrashedBy(Crash { time, node }))
     }
 
     /// Returns the gate that says that a node crashes in exactly this round, or `None` if it
     /// cannot.
     fn crash_gate(&mut self, node: NodeId, time: u64) -> Option<GateId> {
-        self.builder.switch(Switch::Crashes(Crash { time, node }))
+        self.builder.switch(Switch::CrashesAt(Crash { time, node }))
     }
 
     /// Creates the table of facts that hold before any rule of a round is applied: given, carried

@@ -95,7 +95,8 @@ fn axioms_with_trace(prover: &Prover<'_>, trace: &RandomRun) -> Vec<Axiom> {
     with_background_axioms(description, &[run], &all_predicates)
 }
 
-/// Returns a fair run that ends with an idle step of each node, or else a prefix of a run.
+/// Simulates a run, and returns a prefix of it. If the run becomes quiescent and the axioms about
+/// fair runs apply, then half of the time it returns the whole fair run instead.
 fn simulate(program: &Program, random: &mut ChaCha8Rng, budget: &Budget) -> Option<RandomRun> {
     // No relation is watched for endless growth, which would prolong the run.
     let mut trace = RandomRun::simulate(
@@ -249,7 +250,8 @@ impl<'e> TraceEncoder<'e> {
             is_contained.implies(holds.clone()),
         ]);
         let name = format!("run.{}", declaration.name);
-        Axiom::new(name, vec![Trigger::Mentioned(holds)], SmtTerm::any(covered), equivalence)
+        let premise = SmtTerm::any(covered);
+        Axiom::new(name, vec![Trigger::Mentioned(holds)], premise, equivalence)
     }
 
     fn observation(&self, relation: RelationId, index: usize) -> Option<Observation<'e>> {
@@ -297,12 +299,8 @@ impl<'e> TraceEncoder<'e> {
 
         let name = format!("snapshot.{}", self.rules.predicates[any_fact.predicate].name);
         let premise = self.is_in_snapshot(&any_fact);
-        Axiom::new(
-            name,
-            vec![Trigger::Present(premise.clone())],
-            premise,
-            SmtTerm::any(alternatives),
-        )
+        let conclusion = SmtTerm::any(alternatives);
+        Axiom::new(name, vec![Trigger::Present(premise.clone())], premise, conclusion)
     }
 
     fn is_in_snapshot(&self, atom: &ClauseAtom) -> SmtTerm {
@@ -343,10 +341,10 @@ impl<'e> TraceEncoder<'e> {
     /// Returns the axiom that there are no other nodes than those of the instance.
     fn describe_network(&mut self) -> Axiom {
         let any_node = SmtTerm::variable("N_", self.rules.node_sort());
-        let is_node = self.run.global("node", [any_node.clone()]);
+        let premise = self.run.global("node", [any_node.clone()]);
         let alternatives = self.program.node_ids().map(|id| self.node(id).equals(any_node.clone()));
-        let triggers = vec![Trigger::Mentioned(is_node.clone())];
-        Axiom::new("run.nodes", triggers, is_node, SmtTerm::any(alternatives))
+        let triggers = vec![Trigger::Mentioned(premise.clone())];
+        Axiom::new("run.nodes", triggers, premise, SmtTerm::any(alternatives))
     }
 
     /// Asserts that the terms for different values differ, and in the sort `Int` have their order.

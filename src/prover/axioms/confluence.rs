@@ -90,7 +90,7 @@ impl Prover<'_> {
     /// Tries a proof from updates that commute, and charges it to [`ProofLimits::commuting`].
     fn try_commuting(&mut self, claim: ClaimIndex) {
         let limits = self.limits;
-        let work_before = self.work;
+        let work_before = self.work_spent;
 
         // For outputs that depend on counting, the axioms about runs are more promising.
         let is_for_output = self.entries[claim].property.is_none();
@@ -104,8 +104,8 @@ impl Prover<'_> {
             ProofLimits { work: work_before + available, query: limits.commuting, ..limits };
         self.prove_commuting(claim, work_for_guesses);
 
-        // `self.work` includes what was spent, so the general limit rises by the same amount.
-        let spent = self.work - work_before;
+        // This work must not count against the general limit, which therefore rises by as much.
+        let spent = self.work_spent - work_before;
         self.limits = ProofLimits {
             work: limits.work + spent,
             commuting: limits.commuting.saturating_sub(spent),
@@ -347,7 +347,7 @@ impl Prover<'_> {
     fn simulation_refutes(&mut self, kind: ClaimKind, predicate: PredicateIndex) -> bool {
         if self.refuted_by_simulation.is_none() && self.limits.simulates {
             let refuted = RefutedClaims::simulate(self.task.program, &self.rules, self.budget);
-            self.work += refuted.work;
+            self.work_spent += refuted.work;
             self.refuted_by_simulation = Some(refuted);
         }
         let Some(refuted) = &self.refuted_by_simulation else { return false };

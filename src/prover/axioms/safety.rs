@@ -79,7 +79,7 @@ impl Prover<'_> {
 
             // An unsatisfiable core may need fewer hypotheses.
             if !self.open_hypotheses(claim, &refutation).is_empty() {
-                self.work += refutation.trim(effort.work, self.budget);
+                self.work_spent += refutation.trim(effort.work, self.budget);
             }
             let needs = self.open_hypotheses(claim, &refutation);
             if needs.is_empty() {
@@ -260,7 +260,7 @@ impl Prover<'_> {
             self.limits.work / 4,
             self.budget,
         );
-        self.work += samples.work;
+        self.work_spent += samples.work;
 
         let mut properties = goals.iter().filter_map(|&goal| self.entries[goal].property);
         if self.limits.simulates

@@ -200,7 +200,8 @@ fn set_literal_axioms(constructor: &FunctionSymbol) -> Vec<Axiom> {
             SmtTerm::any(listed.iter().map(|term| term.clone().equals(element.clone())));
         let name = format!("lists-have-no-others.{}", constructor.name);
         let triggers = vec![Trigger::Present(contains(&element))];
-        axioms.push(Axiom::new(name, triggers, contains(&element), is_listed));
+        let premise = contains(&element);
+        axioms.push(Axiom::new(name, triggers, premise, is_listed));
     }
     axioms
 }

@@ -86,13 +86,13 @@ impl AttemptChecker<'_> {
     fn check(mut self, sections: &[Section<'_>]) -> Result<(), CertificateFlaw> {
         // All claims are declared first, because a proof can use later ones.
         for section in sections {
-            if let Header::Claim { number, states, .. } = &section.header {
-                self.declare_claim(*number, states, section.line)?;
+            if let Header::Claim { number, origin, .. } = &section.header {
+                self.declare_claim(*number, origin, section.line)?;
             }
         }
         for section in sections {
-            if let Header::Claim { number, by, .. } = &section.header {
-                self.check_proof(*number, by, section)?;
+            if let Header::Claim { number, method, .. } = &section.header {
+                self.check_proof(*number, method, section)?;
             }
         }
         self.check_for_cycles()?;

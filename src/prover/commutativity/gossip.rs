@@ -58,7 +58,7 @@ impl Attempt<'_, '_, '_> {
         ))
     }
 
-    /// Requires that the property holds in every quiescent state.
+    /// Requires that the goal holds in every quiescent state.
     fn require_meet(&mut self) -> Result<(), Unproved> {
         let (query, facts) = self.quiescent_query();
 

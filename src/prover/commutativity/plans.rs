@@ -75,7 +75,8 @@ pub(super) struct UpdatePlan {
     pub ignores_filters: bool,
 }
 
-/// Returns the plans for a claim, the most promising first.
+/// Returns the plans for a claim, the most promising first. Those that differ only in their lag are
+/// adjacent, in ascending order.
 pub(super) fn for_claim(induction: &Induction<'_, '_>, claim: usize) -> Vec<UpdatePlan> {
     use Dissemination::*;
     let program = induction.prover.task.program;

@@ -87,7 +87,8 @@ impl CauseTree {
                 continue;
             }
             let Some(node) = Node::new(fact, rules, &mut printer) else { continue };
-            // Helpers have no node, so the parent is the nearest effect that has one.
+            // The parent is the nearest effect that has a node so far. Helpers never get one, and
+            // other effects usually precede their causes in `model.facts`.
             let parent = effects(model, fact).find_map(|effect| node_of_fact[effect]);
             node_of_fact[index] = Some(tree.insert(node, parent.unwrap_or(ROOT)));
         }
@@ -108,11 +109,12 @@ impl CauseTree {
         index
     }
 
-    /// Prints the tree depth first, with as many levels as fit into about [`MAX_LINES`].
+    /// Prints the tree depth first, with one level fewer than would fit into about [`MAX_LINES`],
+    /// but at least one.
     fn lines(&self) -> Vec<CounterexampleLine> {
         let fitting =
-            (1..MAX_LINES).take_while(|&depth| self.estimate_lines(ROOT, depth + 1) <= MAX_LINES);
-        let max_depth = fitting.last().unwrap_or(1);
+            (2..=MAX_LINES).take_while(|&levels| self.estimate_lines(ROOT, levels) <= MAX_LINES);
+        let printed_levels = fitting.last().map_or(1, |levels| levels - 1);
 
         let mut lines = Vec::new();
         let mut stack: Vec<_> =
@@ -121,7 +123,7 @@ impl CauseTree {
             let (mut text, last) = self.follow_chain(node);
             if last.causes.is_empty() {
                 text.push_str(last.ending());
-            } else if depth + 1 < max_depth {
+            } else if depth + 1 < printed_levels {
                 text.push_str(", because");
                 stack.extend(last.causes.iter().rev().map(|&cause| (cause, depth + 1)));
             } else {

@@ -31,6 +31,10 @@ use dedalus::program::RuleKind;
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
+/// The facts of a predicate in one step or state: the number of the query's predicate that has
+/// them, or `None` if there are known to be none.
+pub type PredicateCopy = Option<usize>;
+
 /// A symbolic set of facts, such as a state or a batch of messages. It maps predicates of the
 /// program to their copies, and the other predicates that change are empty.
 pub type EncodedFacts = BTreeMap<usize, usize>;
@@ -59,7 +63,7 @@ pub struct StepEncoding {
 }
 
 /// Gives a predicate a copy in a state, unless that copy is empty.
-pub fn insert_copy(state: &mut EncodedFacts, predicate: usize, copy: Option<usize>) {
+pub fn insert_copy(state: &mut EncodedFacts, predicate: usize, copy: PredicateCopy) {
     if let Some(copy) = copy {
         state.insert(predicate, copy);
     }
@@ -248,7 +252,7 @@ impl StepEncoding {
         original: usize,
         kind: PredicateKind,
         clauses: impl IntoIterator<Item = CopyClause>,
-    ) -> Option<usize> {
+    ) -> PredicateCopy {
         let definition = (kind, simplified_clauses(clauses));
         // Two subsets of the same rows may differ, so they are never shared.
         if kind != PredicateKind::Subset
@@ -275,7 +279,7 @@ impl StepEncoding {
         original: usize,
         row: &[SmtTerm],
         bodies: [Vec<ClauseLiteral>; N],
-    ) -> Option<usize> {
+    ) -> PredicateCopy {
         self.define(original, PredicateKind::Derived, bodies.map(|body| (row.to_vec(), body)))
     }
 
@@ -285,7 +289,7 @@ impl StepEncoding {
         original: usize,
         row: &[SmtTerm],
         body: Vec<ClauseLiteral>,
-    ) -> Option<usize> {
+    ) -> PredicateCopy {
         self.union(original, row, [body])
     }
 
@@ -295,7 +299,7 @@ impl StepEncoding {
         original: usize,
         row: &[SmtTerm],
         body: Vec<ClauseLiteral>,
-    ) -> Option<usize> {
+    ) -> PredicateCopy {
         self.define(original, PredicateKind::Subset, [(row.to_vec(), body)])
     }
 

@@ -174,7 +174,7 @@ fn are_connected(rules: &ClausalProgram, facts: [BadFact<'_>; 3]) -> bool {
 #[derive(Default)]
 struct Selection {
     chosen: Vec<usize>,
-    /// Earlier branches have covered all cubes with one of these.
+    /// The conditions for which earlier branches have covered every cube that has them.
     exhausted: Vec<usize>,
 }
 

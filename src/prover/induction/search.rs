@@ -49,7 +49,7 @@ impl Induction<'_, '_> {
     /// Tries to prove a part, along with all cubes that it turns out to need, and returns whether
     /// that succeeded. If not, [`Self::counterexample`] gets the most helpful counterexample.
     pub(super) fn establish(&mut self, root: ProofPart) -> bool {
-        let work_limit = self.prover.work + self.work_for_guesses;
+        let work_limit = self.prover.work_spent + self.work_for_guesses;
         let mut attempted = BTreeSet::new();
         let mut failure_counts = BTreeMap::<ProofPart, usize>::new();
         let mut failures = Vec::new();
@@ -74,7 +74,8 @@ impl Induction<'_, '_> {
 
             if guess.is_none() {
                 // A search that may not guess at all goes on, with fewer of its initial cubes.
-                let is_out_of_guesses = self.work_for_guesses > 0 && self.prover.work >= work_limit;
+                let is_out_of_guesses =
+                    self.work_for_guesses > 0 && self.prover.work_spent >= work_limit;
                 if is_out_of_guesses {
                     break;
                 }
@@ -112,7 +113,7 @@ impl Induction<'_, '_> {
             };
 
             // Only the cubes in the unsatisfiable core need proofs of their own.
-            self.prover.work += refutation.trim(MAX_WORK, self.prover.budget);
+            self.prover.work_spent += refutation.trim(MAX_WORK, self.prover.budget);
             for source in refutation.sources() {
                 if let AxiomSource::Invariant(index) = source {
                     proof.needs.insert(assumed[index]);
@@ -136,7 +137,7 @@ impl Induction<'_, '_> {
 
     /// Whether to look for a further cube on behalf of a part that has failed this often.
     fn deserves_guess(&mut self, part: ProofPart, failure_count: usize, work_limit: u64) -> bool {
-        if failure_count > MAX_COUNTEREXAMPLES || self.prover.work >= work_limit {
+        if failure_count > MAX_COUNTEREXAMPLES || self.prover.work_spent >= work_limit {
             return false;
         }
         // The initial cubes were not fitted to the simulated states, which may well refute them.
@@ -200,7 +201,7 @@ impl Induction<'_, '_> {
         };
         let mut generalizer = Generalizer::new(&self.system.encoding.program, samples, &is_wanted);
         let cheapest = generalizer.cheapest_cube(&bad_states, max_cost, self.prover.budget);
-        self.prover.work += generalizer.work();
+        self.prover.work_spent += generalizer.work();
         let (cube, excluded) = cheapest?;
 
         let unused_number = self.outline.cubes.keys().last().map_or(0, |last| last + 1);

@@ -15,7 +15,9 @@ mod network;
 mod snapshots;
 
 use super::cubes;
-use super::encoding::{EncodedFacts, EncodedStep, StepEncoding, anywhere, equal, insert_copy};
+use super::encoding::{
+    EncodedFacts, EncodedStep, PredicateCopy, StepEncoding, anywhere, equal, insert_copy,
+};
 use crate::commutativity::{Views, basis};
 use crate::smt::terms::{SmtOperator, SmtTerm};
 use crate::translate::rules::{
@@ -84,7 +86,7 @@ pub struct SymbolicSystem {
     pub guessable: BTreeSet<usize>,
     /// For each version of a table, its *copy*: the predicate of the encoding that has its facts,
     /// or `None` if it is empty.
-    pub tables: BTreeMap<RelationAspect, Versions<Option<usize>>>,
+    pub tables: BTreeMap<RelationAspect, Versions<PredicateCopy>>,
     /// What arrives in the step, including its events.
     pub batch: EncodedFacts,
     /// The timers and messages that arrive in the step, the latter with their *stamps*, which say
@@ -170,11 +172,11 @@ impl SymbolicSystem {
     }
 
     /// Returns a version of a table, or `None` if it is empty. The system must have this table.
-    pub fn copy_of(&self, table: RelationAspect, version: Version) -> Option<usize> {
+    pub fn copy_of(&self, table: RelationAspect, version: Version) -> PredicateCopy {
         self.tables[&table][version]
     }
 
-    fn set_copy(&mut self, table: RelationAspect, version: Version, copy: Option<usize>) {
+    fn set_copy(&mut self, table: RelationAspect, version: Version, copy: PredicateCopy) {
         self.tables.entry(table).or_default()[version] = copy;
     }
 
@@ -250,7 +252,7 @@ impl SymbolicSystem {
     }
 
     /// Returns a copy with the `@1` facts of a predicate.
-    fn initial_facts(&mut self, predicate: usize) -> Option<usize> {
+    fn initial_facts(&mut self, predicate: usize) -> PredicateCopy {
         let rules = &self.encoding.program;
         let clauses: Vec<_> = rules
             .clauses_of(predicate)
@@ -309,7 +311,7 @@ impl SymbolicSystem {
     }
 
     /// Defines a table after the step, like `table' = [table EXCEPT ![actor] = new]` in TLA+.
-    fn update_at_actor(&mut self, table: RelationAspect, new: Option<usize>) {
+    fn update_at_actor(&mut self, table: RelationAspect, new: PredicateCopy) {
         let (_, predicate) = table;
         let after = self.except_at_actor(predicate, self.copy_of(table, Version::Before), new);
         self.set_copy(table, Version::After, after);
@@ -319,9 +321,9 @@ impl SymbolicSystem {
     fn except_at_actor(
         &mut self,
         predicate: usize,
-        old: Option<usize>,
-        new: Option<usize>,
-    ) -> Option<usize> {
+        old: PredicateCopy,
+        new: PredicateCopy,
+    ) -> PredicateCopy {
         let row = self.encoding.row(predicate);
         let is_at_actor = equal(&row[0], &self.actor);
         let unchanged = vec![self.encoding.has(old.as_ref(), &row), !is_at_actor.clone()];
@@ -330,7 +332,7 @@ impl SymbolicSystem {
     }
 
     /// Returns the versions of arbitrary facts, which the step changes only at the actor.
-    fn arbitrary_versions(&mut self, predicate: usize) -> Versions<Option<usize>> {
+    fn arbitrary_versions(&mut self, predicate: usize) -> Versions<PredicateCopy> {
         let before = self.arbitrary_facts(predicate);
         let new = self.arbitrary_facts(predicate);
         let start = self.arbitrary_facts(predicate);
@@ -340,7 +342,7 @@ impl SymbolicSystem {
 
     /// Returns a copy with any facts at nodes. Those of an event are among the ones that the
     /// instance gives at some time.
-    fn arbitrary_facts(&mut self, predicate: usize) -> Option<usize> {
+    fn arbitrary_facts(&mut self, predicate: usize) -> PredicateCopy {
         let row = self.encoding.row(predicate);
         let is_event = self.encoding.program.predicates[predicate].kind == PredicateKind::Input;
         let mut body = if is_event {
@@ -363,7 +365,7 @@ impl SymbolicSystem {
 fn insert_versions(
     states: &mut Versions<EncodedFacts>,
     predicate: usize,
-    copies: Versions<Option<usize>>,
+    copies: Versions<PredicateCopy>,
 ) {
     insert_copy(&mut states.before, predicate, copies.before);
     insert_copy(&mut states.after, predicate, copies.after);

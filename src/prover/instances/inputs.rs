@@ -175,7 +175,7 @@ impl InstanceGenerator {
         Some(InputFact { node, when, fact: Fact { relation: relation.id, values: values.into() } })
     }
 
-    /// Draws one column of an input again, or else its step or its node.
+    /// Draws a random part of an input again: one of its columns, its step or its node.
     pub(super) fn similar_input(
         &self,
         mut input: InputFact,

@@ -14,8 +14,8 @@ use dedalus::program::{InitialFact, Premise, Program, Rule};
 use semantics::assumptions::program_for;
 use semantics::budget::Bound;
 
-/// Asks the oracle every question on which the assumptions depend. If this succeeds, any valuation
-/// of its current case shows whether all of them are allowed.
+/// Asks the oracle every question on which the assumptions depend. If this succeeds, the
+/// assumptions allow either every valuation of the current case or none.
 ///
 /// # Errors
 /// Returns the first question with two possible answers, or the limit that was reached.
@@ -87,7 +87,8 @@ fn compare_pairs(
             let columns = later.fact.values.iter().zip(&earlier.fact.values);
             let pairs: Vec<_> =
                 columns.map(|(&left, &right)| (oracle.term(left), oracle.term(right))).collect();
-            oracle.all_equal(&pairs)?;
+            // Either answer will do, as long as the whole case agrees on it.
+            let _are_equal = oracle.all_equal(&pairs)?;
         }
     }
     Ok(())
@@ -101,7 +102,7 @@ fn compare_with_nodes(
 ) -> Result<(), SymbolicHalt> {
     for given in facts {
         let successor = oracle.term(given.fact.values[0]);
-        oracle.find_node(program, successor)?;
+        let _node = oracle.find_node(program, successor)?;
     }
     Ok(())
 }

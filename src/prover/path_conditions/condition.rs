@@ -58,7 +58,7 @@ pub struct ValueEncoding {
     /// The place of each symbol. `None` if the symbol stands for an unknown.
     places: Vec<Option<i128>>,
     /// The last place plus 1.
-    end: i128,
+    past_last_place: i128,
     /// The declarations of the unknowns in SMT-LIB.
     pub(super) declarations: String,
     /// Assertions that hold in every case: the ranges of the unknowns, and the assumptions of the
@@ -74,7 +74,7 @@ impl ValueEncoding {
             names: unknowns.constants.iter().map(|(name, _)| name.clone()).collect(),
             stand_ins: Vec::new(),
             places: Vec::with_capacity(program.symbols.len()),
-            end: FIRST_SYMBOL_PLACE,
+            past_last_place: FIRST_SYMBOL_PLACE,
             declarations: String::new(),
             base_assertions: Vec::new(),
         };
@@ -110,18 +110,18 @@ impl ValueEncoding {
 
             let symbol = program.symbols.name(id);
             let gap = count_symbols_between(previous, symbol, max_gap);
-            let place = self.end + gap as i128;
+            let place = self.past_last_place + gap as i128;
             self.places.push(Some(place));
-            self.end = place + 1;
+            self.past_last_place = place + 1;
             previous = Some(symbol);
         }
-        self.end += max_gap as i128;
+        self.past_last_place += max_gap as i128;
     }
 
     fn declare_unknowns(&mut self, program: &Program) {
         for (number, is_integer) in self.must_be_integers(program).into_iter().enumerate() {
             let constant = unknown_constant(number);
-            let end = if is_integer { FIRST_SYMBOL_PLACE } else { self.end };
+            let end = if is_integer { FIRST_SYMBOL_PLACE } else { self.past_last_place };
             let _ = write!(self.declarations, "(declare-const {constant} Int)");
             self.base_assertions.push(encode_range(&constant, end));
         }
@@ -133,12 +133,13 @@ impl ValueEncoding {
         self.stand_ins.iter().find(|(stand_in, _)| *stand_in == id).map(|(_, number)| *number)
     }
 
-    /// Returns the place of a known value.
+    /// Returns the place of a known value. Stand-ins and compounds have none, so they get a number
+    /// that no unknown can equal.
     fn place(&self, value: Value) -> i128 {
         match value {
             Value::Int(integer) => i128::from(integer),
-            Value::Symbol(id) => self.places[id].unwrap_or(self.end),
-            Value::Compound(_) => self.end,
+            Value::Symbol(id) => self.places[id].unwrap_or(self.past_last_place),
+            Value::Compound(_) => self.past_last_place,
         }
     }
 

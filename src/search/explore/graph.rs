@@ -109,6 +109,7 @@ impl StateGraph {
     /// The targets of a state's transitions, in the order of its choices. Empty if the state is not
     /// expanded.
     pub fn successors(&self, state: u32) -> &[u32] {
+        // A state without an entry in `starts` begins where `targets` ends.
         let start =
             |state: u32| self.starts.get(state as usize).copied().unwrap_or(self.targets.len());
         &self.targets[start(state)..start(state + 1)]

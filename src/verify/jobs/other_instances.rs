@@ -100,7 +100,7 @@ impl<'d> Job<'d> for RandomInstances<'d> {
         // Other jobs may have decided some goals since the search was created.
         search.problem.goals = problem.goals;
 
-        let work_before = search.work;
+        let work_before = search.work_spent;
         let seen_before = search.seen.len();
         let counterexample = search.advance(request.work).map(Box::new);
         let instances = OtherInstances {
@@ -108,7 +108,7 @@ impl<'d> Job<'d> for RandomInstances<'d> {
             random_count: search.seen.len() - seen_before,
             small: None,
         };
-        JobReport::new(JobResult::Elsewhere(instances), search.work - work_before)
+        JobReport::new(JobResult::Elsewhere(instances), search.work_spent - work_before)
     }
 }
 
@@ -162,7 +162,7 @@ struct RandomSearch<'s> {
     /// The texts of the instances so far.
     seen: BTreeSet<String>,
     /// The estimated work so far, in transitions.
-    work: usize,
+    work_spent: usize,
 }
 
 impl<'s> RandomSearch<'s> {
@@ -192,13 +192,13 @@ impl<'s> RandomSearch<'s> {
             generator,
             seed: 0,
             seen: BTreeSet::new(),
-            work: 0,
+            work_spent: 0,
         }
     }
 
     /// Tries further instances for about as long as `work` transitions would take.
     fn advance(&mut self, work: usize) -> Option<RandomCounterexample> {
-        let max_work = self.work + work;
+        let max_work = self.work_spent + work;
         while self.may_continue(max_work) {
             let Some(instance) = self.generate_unseen() else { continue };
             if !self.try_to_refute(&instance) {
@@ -216,13 +216,13 @@ impl<'s> RandomSearch<'s> {
     }
 
     fn may_continue(&self, max_work: usize) -> bool {
-        self.work < max_work && self.budget.check().is_ok()
+        self.work_spent < max_work && self.budget.check().is_ok()
     }
 
     /// Returns the instance for the next seed, unless there is none or it was tried before.
     fn generate_unseen(&mut self) -> Option<GeneratedInstance> {
         self.seed += 1;
-        self.work += SETUP_WORK;
+        self.work_spent += SETUP_WORK;
         let instance = match self.size {
             Size::Tiny => self.generator.tiny(self.seed)?,
             Size::Any => self.generator.instance(self.seed)?,
@@ -238,13 +238,13 @@ impl<'s> RandomSearch<'s> {
         // An instance with a runtime error has no answer, and refutes nothing.
         let answer = decide(&problem, self.plan, &self.budget, &mut |_| ()).ok();
 
-        self.work += SETUP_WORK;
+        self.work_spent += SETUP_WORK;
         if let Some(answer) = &answer {
-            self.work += answer.known.statistics.transitions;
+            self.work_spent += answer.known.statistics.transitions;
         }
         let search_gave_up = answer.as_ref().is_none_or(|answer| answer.known.bound().is_some());
         if search_gave_up && self.size == Size::Any {
-            self.work += SIMULATION_WORK;
+            self.work_spent += SIMULATION_WORK;
         }
 
         answer.is_some_and(|answer| answer.verdict.is_negative())
@@ -252,7 +252,7 @@ impl<'s> RandomSearch<'s> {
 
     /// Removes nodes and facts as long as some goal still fails.
     fn shrink(&mut self, mut instance: GeneratedInstance) -> GeneratedInstance {
-        let max_work = self.work + MAX_SHRINKING_WORK;
+        let max_work = self.work_spent + MAX_SHRINKING_WORK;
         let mut start = 0;
         loop {
             let smaller: Vec<GeneratedInstance> = self.generator.smaller(&instance).collect();

@@ -16,7 +16,7 @@ pub enum ErrorFree {
     /// The rules that nodes evaluate.
     Nodes,
     /// The history rules too, and the observer rules on every snapshot.
-    Observers,
+    NodesAndObservers,
 }
 
 impl ErrorFree {
@@ -31,14 +31,18 @@ impl ErrorFree {
         } else if are_faultless(program, evaluated_observers(program)) {
             ErrorFree::Nodes
         } else {
-            ErrorFree::Observers
+            ErrorFree::NodesAndObservers
         }
     }
 
     /// Returns what a complete search of a program shows. No simplification or reduction leaves out
     /// a rule that may fail.
     pub(crate) fn after_search(program: &Program) -> Self {
-        if observes_all_snapshots(program) { ErrorFree::Observers } else { ErrorFree::Nodes }
+        if observes_all_snapshots(program) {
+            ErrorFree::NodesAndObservers
+        } else {
+            ErrorFree::Nodes
+        }
     }
 }
 

@@ -321,8 +321,8 @@ pub(super) fn input_declarations(program: &Program, needs_event: impl Fn(&str) -
     text
 }
 
-/// Returns the names of the event relations that also have static facts. The resolver must be told
-/// of these, so that it reads them in the same way in every instance.
+/// Returns the names of the event relations that also have static facts. The resolver needs this
+/// list to read those relations in the same way in every instance.
 pub(super) fn lasting_names(program: &Program) -> Vec<String> {
     program.premises.lasting.iter().map(|&id| program.relation(id).name.clone()).collect()
 }

@@ -21,7 +21,7 @@
 //! | [`firings`] | If it does fire, why is that in vain? |
 //! | [`findings`] | Which of the findings are worth showing? |
 //!
-//! A *guard* is a literal of a rule other than the event to which it reacts. An *obstacle* is a
+//! A *guard* is a literal in the body of a rule. An *obstacle* is a
 //! finding that something goes wrong, such as a guard that fails. A *topic* is a condition, such as
 //! "a has no grant", under which the trace lists reasons.
 
@@ -45,10 +45,11 @@ use dedalus::program::{Fact, Value};
 use findings::{Finding, FindingKind};
 use std::collections::{BTreeMap, BTreeSet};
 
-// What a question adds to the distance, by how likely it is to lead to the cause.
-const LIKELY: usize = 1;
-const POSSIBLE: usize = 3;
-const UNLIKELY: usize = 6;
+// What a question adds to the distance. The less likely it is to lead to the cause, the larger the
+// detour.
+const SMALL_DETOUR: usize = 1;
+const MEDIUM_DETOUR: usize = 3;
+const LARGE_DETOUR: usize = 6;
 
 /// Questions at a greater distance are dropped.
 const MAX_DISTANCE: usize = 24;
@@ -101,10 +102,10 @@ impl Path {
     /// Caps the distance, for a finding that is almost always a mistake however the search got
     /// there.
     fn promoted(self) -> Path {
-        Path { distance: self.distance.min(POSSIBLE), ..self }
+        Path { distance: self.distance.min(MEDIUM_DETOUR), ..self }
     }
 
-    fn plus(self, distance: usize) -> Path {
+    fn demoted_by(self, distance: usize) -> Path {
         Path { distance: self.distance + distance, ..self }
     }
 }
@@ -196,7 +197,7 @@ impl<'a> Search<'a> {
             let path = Path::root(*topic);
             self.ask(path, Question::Has { fact: fact.clone(), moment });
             if !self.is_convergence && !self.clauses.is_replaceable(fact) {
-                self.note_missing_delete(path.plus(POSSIBLE), fact);
+                self.note_missing_delete(path.demoted_by(MEDIUM_DETOUR), fact);
                 self.note_unconditional_persistence(path, fact);
             }
         }
@@ -236,7 +237,7 @@ impl<'a> Search<'a> {
     fn note_anomalies(&mut self) {
         let clauses = self.clauses;
         let first_topic = self.findings.first().map_or(0, |finding| finding.path.topic);
-        let path = Path::root(first_topic).plus(UNLIKELY);
+        let path = Path::root(first_topic).demoted_by(LARGE_DETOUR);
         let rules = clauses.program.rules_and_observers();
         let mut read: Relations = rules.flat_map(|rule| rule.reads()).collect();
         read.extend(clauses.program.properties.iter().map(|property| property.relation));
@@ -256,7 +257,7 @@ impl<'a> Search<'a> {
 
     fn note_faults_of(&mut self, path: Path, step: &Step<'_>) {
         // If a question leads to the same loss or restart, its finding should win.
-        let last_resort = path.plus(MAX_DISTANCE);
+        let last_resort = path.demoted_by(MAX_DISTANCE);
         if let Some(message) = step.lost_messages().next() {
             self.note_loss(last_resort, step, message);
             let window = Window { begin: step.index, end: self.final_moment };
@@ -286,9 +287,12 @@ impl<'a> Search<'a> {
             if support.triggers.iter().any(|trigger| clauses.is_recovery(trigger)) {
                 let read = support.facts.clone();
                 let text = clauses.describe_send(message);
-                let path = self.note_effect(path, FindingKind::Effect, step, &text, support);
+                let path = self.note_effect(path, FindingKind::Circumstance, step, &text, support);
                 for fact in read {
-                    self.ask(path.plus(POSSIBLE), Question::Stays { fact, moment: step.index });
+                    self.ask(
+                        path.demoted_by(MEDIUM_DETOUR),
+                        Question::Stays { fact, moment: step.index },
+                    );
                 }
             }
         }

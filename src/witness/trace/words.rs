@@ -261,28 +261,29 @@ impl Clauses<'_> {
     /// Says briefly what a step fails to do, such as `sends no put`. Values appear only if they are
     /// needed to tell the effect from a similar one that the step does have.
     pub fn describe_omission(&self, step: &Step<'_>, refusal: &Refusal<'_>) -> String {
-        let Refusal { effect_clause: clause, effect, .. } = refusal;
-        let is_similar = |fact: &Fact| fact.relation == clause.target;
+        let Refusal { effect_clause, effect, .. } = refusal;
+        let is_similar = |fact: &Fact| fact.relation == effect_clause.target;
         let has_similar_effect = step.changes().any(is_similar)
             || step.record.sent.iter().any(|message| is_similar(&message.fact))
-            || (clause.action == Action::Derive && step.record.derived.iter().any(is_similar));
+            || (effect_clause.action == Action::Derive
+                && step.record.derived.iter().any(is_similar));
 
         // Only a message is also told apart by its location.
         let columns =
-            if clause.action == Action::Send { &effect.values } else { effect.arguments() };
+            if effect_clause.action == Action::Send { &effect.values } else { effect.arguments() };
         let what = if !has_similar_effect {
-            self.name(clause.target).to_string()
+            self.name(effect_clause.target).to_string()
         } else if columns.iter().all(Option::is_none) {
             format!("other {}", self.show_pattern(effect))
         } else {
             self.show_pattern(effect)
         };
 
-        if clause.action == Action::Send && self.program.is_timer(clause.target) {
+        if effect_clause.action == Action::Send && self.program.is_timer(effect_clause.target) {
             return format!("sets no {what}");
         }
         let destination = if has_similar_effect { effect.location() } else { None };
-        self.negate_action(clause.action, &what, destination)
+        self.negate_action(effect_clause.action, &what, destination)
     }
 
     /// Says that a clause does not have an effect, such as `sends no put(1) to b`.

@@ -55,7 +55,7 @@ pub struct CheckedProgram<'b> {
     /// The errors and warnings from reading and checking the program.
     pub diagnostics: Vec<Diagnostic>,
     budget: &'b Budget,
-    /// `None` before [`Self::decided`], and if the program is invalid.
+    /// `None` before [`Self::run_check`], and if the program is invalid.
     answer: Option<ProblemAnswer>,
     /// If there are unknown inputs, the program with the values that the runs of the answer use.
     instantiated: Option<Program>,
@@ -84,7 +84,7 @@ impl<'b> CheckedProgram<'b> {
     }
 
     /// Runs `check`, and records its answer and diagnostics.
-    pub fn decided(mut self) -> Self {
+    pub fn run_check(mut self) -> Self {
         let Some(subject) = &self.subject else { return self };
         let result = if subject.model.program.nodes.is_empty() {
             Err(Error::from(no_nodes()))

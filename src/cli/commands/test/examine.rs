@@ -100,7 +100,7 @@ pub fn test_program(
     match needed {
         NeededCommands::Check => {
             synchronous_program = None;
-            base = for_check.decided();
+            base = for_check.run_check();
         }
         NeededCommands::Faults => {
             drop(for_check);
@@ -109,7 +109,7 @@ pub fn test_program(
         }
         NeededCommands::Both => {
             synchronous_program = loader.load_for_rounds().closed_program().cloned();
-            base = for_check.decided();
+            base = for_check.run_check();
         }
     }
     // A program that `faults` cannot read is listed with the verdict `error`.
@@ -221,7 +221,7 @@ impl<'a> Variants<'a> {
                 let variant = self.with_options.entry(text).or_insert_with(|| {
                     let (options, constants) = expectation::parse_options(text)
                         .expect("internal error: options that were valid are invalid");
-                    self.loader.load(&constants, options).decided()
+                    self.loader.load(&constants, options).run_check()
                 });
                 variant.check(expected).map_err(|message| format!("with `{text}`: {message}"))
             }
@@ -229,7 +229,7 @@ impl<'a> Variants<'a> {
         }
     }
 
-    /// Returns the errors that no comment expects. `// expect: error` covers all of them.
+    /// Returns the errors that no comment expects. `// expect: error` covers every error.
     fn unexpected_errors(&self, expectations: &[(Expectation, Span)]) -> Vec<TestFailure> {
         if expectations.iter().any(|(expectation, _)| matches!(expectation, Expectation::Error(_)))
         {
@@ -253,8 +253,8 @@ impl<'a> Variants<'a> {
     fn unexpected_warnings(&self, expectations: &[(Expectation, Span)]) -> Vec<Diagnostic> {
         let mut seen = Vec::new();
         let mut warnings = Vec::new();
-        let without_options = (&"", &self.base);
-        for (options, variant) in std::iter::once(without_options).chain(&self.with_options) {
+        let with_options = self.with_options.iter().map(|(text, variant)| (Some(text), variant));
+        for (options, variant) in std::iter::once((None, &self.base)).chain(with_options) {
             for diagnostic in &variant.diagnostics {
                 let is_new_warning =
                     diagnostic.severity() == Severity::Warning && !seen.contains(&diagnostic);
@@ -264,7 +264,7 @@ impl<'a> Variants<'a> {
                 seen.push(diagnostic);
 
                 let mut warning = diagnostic.clone();
-                if !options.is_empty() {
+                if let Some(options) = options {
                     warning.help.push(format!("this is about `expect[{options}]`"));
                 }
                 warnings.push(warning);

@@ -17,7 +17,7 @@ use watershed::Error;
 /// The maximum number of notes that a process prints while it connects.
 const MAX_NOTES: usize = 10;
 
-/// Connects this process to the others. `question` identifies what all of them must search for.
+/// Connects this process to the others. `question` identifies what every process must search for.
 ///
 /// In all processes except process 0, this function returns only when process 0 is finished.
 pub fn join(

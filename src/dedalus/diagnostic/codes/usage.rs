@@ -70,7 +70,8 @@ codes! {
          `// expect[fifo]: …` is short for `--network fifo`.\n\
          `// expect[faults EOT/EFF/CRASHES]: …` is about faults. \
          It accepts `certified`, `vacuous`,\n\
-         `counterexample` and `counterexample N`, where N is the number of faults.\n\n\
+         `counterexample` and `counterexample N`, where N is the number of faults.\n\
+         `// error[CODE]: text` and `// warning[CODE]: text` expect a diagnostic.\n\n\
          wrong: // expect: deadlock\n\
          right: // expect: diffluent runaway(#n1)";
 

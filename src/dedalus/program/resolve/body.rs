@@ -390,7 +390,7 @@ impl<'a> RuleResolver<'_, '_, 'a> {
         self.expr(expr)
     }
 
-    /// Resolves an expression. It goes on after an error in one operand, to report all of them.
+    /// Resolves an expression. It goes on after an error in one operand, to report every error.
     fn expr(&mut self, expr: &'a ast::Expr) -> Option<Expr> {
         match &expr.kind {
             ExprKind::Term(TermKind::Variable(name)) => Some(Expr::Variable(self.variable(name))),

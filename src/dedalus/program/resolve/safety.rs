@@ -56,7 +56,7 @@ impl PendingCondition {
     }
 
     /// Returns whether the condition can be evaluated although `missing` of its variables are
-    /// unbound. An equation can if it binds all of them itself.
+    /// unbound. An equation is ready if it binds all those variables itself.
     fn is_ready(&self, missing: usize, bound: &[bool]) -> bool {
         let is_equation = matches!(self, Self::Compare { comparator: Comparator::Eq, .. });
         missing == 0 || (is_equation && self.newly_bound(bound).len() == missing)
@@ -148,7 +148,7 @@ pub struct ConditionOrder {
 }
 
 impl ConditionOrder {
-    /// Sorts the conditions. `bound` says which variables have a value before all of them.
+    /// Sorts the conditions. `bound` says which variables have a value before the first condition.
     pub fn new(bound: &[bool], pending: &[PendingCondition]) -> Self {
         let mut order = ConditionOrder {
             sorted: Vec::new(),

@@ -342,7 +342,7 @@ impl<'a> UserTypes<'a> {
     }
 
     /// Proves that functions keep their *promise* to be `monotone` or a `morphism` where that is
-    /// easy, and tests all of them on small values.
+    /// easy, and tests every promise on small values, proved or not.
     fn check_functions(
         &self,
         callees: &sizes::Callees<'_>,

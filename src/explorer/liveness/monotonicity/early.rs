@@ -64,11 +64,11 @@ pub fn early_facts_support(feature: Feature) -> bool {
 pub fn timing_sensitive_relations(
     program: &Program,
     polarities: &StepPolarities,
-    can_fail: bool,
+    program_can_fail: bool,
     mutation: Option<ReductionBug>,
 ) -> RelationSubset {
     let sensitive = RelationSubset::empty(program);
-    let mut analysis = Sensitivity { program, polarities, can_fail, mutation, sensitive };
+    let mut analysis = Sensitivity { program, polarities, program_can_fail, mutation, sensitive };
     loop {
         let size_before = analysis.sensitive.len();
         for rule in &program.rules {
@@ -89,7 +89,7 @@ struct Sensitivity<'a> {
     program: &'a Program,
     polarities: &'a StepPolarities,
     /// See [`crate::liveness::FairSearchOptions::can_fail`].
-    can_fail: bool,
+    program_can_fail: bool,
     mutation: Option<ReductionBug>,
     sensitive: RelationSubset,
 }
@@ -144,7 +144,7 @@ impl Sensitivity<'_> {
         }
         let reads_lattice = rule.reads().any(|relation| is_lattice(self.program, relation));
         let may_prevent_match = !self.polarities.body_grows(rule);
-        let may_replace_value = self.can_fail && reads_lattice;
+        let may_replace_value = self.program_can_fail && reads_lattice;
         may_prevent_match || may_replace_value
     }
 }

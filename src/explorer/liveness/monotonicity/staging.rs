@@ -41,8 +41,8 @@ pub fn staging_supports(feature: Feature) -> bool {
         | Duplications => true,
         // Messages to a `serial` node, and those on an ordered channel, are not staged.
         Serial | Fifo => true,
-        // A message is staged only as a relation that survives restarts, and never through a rule
-        // that copies from or into a lattice.
+        // If nodes can restart, a message is staged only as a durable relation. It is never staged
+        // through a rule that copies from or into a lattice.
         Restarts | Crashes | SeenCrashes | Lattices => true,
         // Observer rules count as readers, and `is_staging_invisible` covers their snapshots.
         GlobalNever | Reachable | History => true,
@@ -86,9 +86,9 @@ pub fn staging_targets(
         let Some(target) = targets[relation] else { continue };
         let is_unordered_message =
             program.is_message(relation) && program.connection(relation).is_none();
-        let survives_restarts = program.faults.restarts == 0 || program.is_durable(target);
-        plant_bug!(mutation, ReductionBug::StagedVolatile, survives_restarts = true);
-        if !is_unordered_message || !survives_restarts {
+        let restart_can_undo = program.faults.restarts > 0 && !program.is_durable(target);
+        plant_bug!(mutation, ReductionBug::StagedVolatile, restart_can_undo = false);
+        if !is_unordered_message || restart_can_undo {
             targets[relation] = None;
         }
     }

@@ -3,7 +3,7 @@
 //! ([`SchedulingPolicy::Fifo`]).
 //!
 //! A *channel* is an async rule that sends messages, and *sealing* it lets each node find out when
-//! it has received all of them.
+//! it has received all of the channel's messages.
 
 use crate::coordinate::rewrite::{
     ChannelGraph, CoordinationPlan, QueueSite, RuleChannel, SealMethod, Sealing,

@@ -29,8 +29,9 @@ enum TwinKind {
 }
 
 impl<'a> VersionedLogs<'a> {
-    /// Returns the logs for which the `atom` at `position` in a rule is harmless.
-    pub(super) fn harmless_for(
+    /// Returns the logs whose later entries may replace facts of `atom`, as far as this use of it,
+    /// at `position` in `rule`, is concerned.
+    pub(super) fn replacing_logs(
         &self,
         rule: &'a TextClause,
         position: usize,
@@ -117,8 +118,8 @@ impl<'a> VersionedLogs<'a> {
                 if !runs_wherever(definition, rule) {
                     continue;
                 }
-                for entry in rule.positive().filter(|entry| self.has_stamp(entry, stamp)) {
-                    if let Some(newer) = self.outdating_atom(definition, entry, guard) {
+                for guarded in rule.positive().filter(|atom| self.has_stamp(atom, stamp)) {
+                    if let Some(newer) = self.outdating_atom(definition, guarded, guard) {
                         logs.extend(self.logs_visible_in(newer));
                     }
                 }
@@ -127,12 +128,12 @@ impl<'a> VersionedLogs<'a> {
         logs
     }
 
-    /// If `definition` derives `guard` from `entry` and from any fact with its key and a later
-    /// version, returns the atom of this fact.
+    /// Checks that `definition` derives `guard` whenever the fact that `guarded` matches has a
+    /// later version. If so, returns the atom of `definition` that matches the later version.
     fn outdating_atom(
         &self,
         definition: &'a TextClause,
-        entry: &TextAtom,
+        guarded: &TextAtom,
         guard: &TextAtom,
     ) -> Option<&'a TextAtom> {
         // The body must consist of two atoms and a comparison.
@@ -154,7 +155,7 @@ impl<'a> VersionedLogs<'a> {
             let newer_position =
                 definition.body.iter().position(|literal| literal.positive() == Some(newer))?;
             if is_later_version
-                && derives_guard(&definition.head, older, entry, guard)
+                && derives_guard(&definition.head, older, guarded, guard)
                 && self.accepts_later_facts(definition, newer_position)
             {
                 return Some(newer);
@@ -163,22 +164,22 @@ impl<'a> VersionedLogs<'a> {
         None
     }
 
-    /// Returns the logs whose later entries follow the message that a rule sends for `entry`, and
-    /// replace it at its addressee.
+    /// For a rule that sends the facts of `sent`, returns the logs whose later entries a twin sends
+    /// to the same nodes, where they replace the earlier message.
     fn replacing_at_addressee(
         &self,
         rule: &'a TextClause,
         position: usize,
-        entry: &'a TextAtom,
+        sent: &'a TextAtom,
     ) -> Logs<'a> {
         let mut logs = Logs::new();
         let message = rule.head.relation.as_str();
         let others = rule.body[..position].iter().chain(&rule.body[position + 1..]);
-        let sends_in_every_step = self.is_memory(&entry.relation)
+        let sends_in_every_step = self.is_memory(&sent.relation)
             && others.filter_map(TextLiteral::atom).all(|atom| self.relations.is_constant(atom));
         if self.is_ordered
             || !sends_in_every_step
-            || !self.is_filled_without_waiting(&entry.relation)
+            || !self.is_filled_without_waiting(&sent.relation)
             || !self.is_stored_on_arrival(message)
         {
             return logs;
@@ -220,12 +221,14 @@ impl<'a> VersionedLogs<'a> {
             for rule in self.definitions(relation).filter(|rule| rule.kind != RuleKind::Async) {
                 let varying_atoms =
                     rule.atoms().filter(|atom| !self.relations.is_constant(atom)).count();
+                // Any varying atom besides the one that is copied is a condition to wait for.
+                let may_wait = varying_atoms > 1;
                 for atom in rule.positive() {
                     if !may_be_dropped(&atom.relation) || self.stamp(atom) != self.stamp(&rule.head)
                     {
                         continue;
                     }
-                    if varying_atoms > 1 {
+                    if may_wait {
                         return false;
                     }
                     if seen.insert(&atom.relation) {
@@ -297,8 +300,9 @@ impl<'a> VersionedLogs<'a> {
         let layout = self.layouts.get(atom.relation.as_str())?;
         let stamp = layout.stamp(atom);
 
-        // The hole has the key and the lower bounds of the version, which a later version meets
-        // too. It is written as an atom without a relation name.
+        // The hole is a made-up atom without a name, which starts with the key. For `SameHead`, a
+        // comparison such as `T > Bound` is left out and `Bound` is added to the hole. A later
+        // version passes that comparison too, so the check below must not count it as a use of `T`.
         let mut hole = TextAtom::new("", stamp.key.clone()).with_location(atom.location.clone());
         let mut shape =
             TextClause::new(self.shape_head(rule, &stamp, kind)?, rule.kind, Vec::new());
@@ -367,13 +371,18 @@ fn runs_wherever(definition: &TextClause, rule: &TextClause) -> bool {
     definition.positive().all(TextAtom::matches_any_node) || is_at_same_node
 }
 
-/// Returns whether the body atom `pattern` matches `entry`, and this turns `head` into `guard`.
-fn derives_guard(head: &TextAtom, pattern: &TextAtom, entry: &TextAtom, guard: &TextAtom) -> bool {
-    if pattern.relation != entry.relation || !matches_every_fact(pattern) || head.is_computed() {
+/// Returns whether the body atom `pattern` matches `guarded`, and this turns `head` into `guard`.
+fn derives_guard(
+    head: &TextAtom,
+    pattern: &TextAtom,
+    guarded: &TextAtom,
+    guard: &TextAtom,
+) -> bool {
+    if pattern.relation != guarded.relation || !matches_every_fact(pattern) || head.is_computed() {
         return false;
     }
     let mut substitution = BTreeMap::new();
-    for (column, value) in pattern.columns.iter().zip(&entry.columns) {
+    for (column, value) in pattern.columns.iter().zip(&guarded.columns) {
         if let Column::Variable(name) = column {
             substitution.insert(name, value);
         }

@@ -99,15 +99,13 @@ impl CircuitBuilder {
     fn canonical(&self, switch: Switch) -> Switch {
         let Specification { eot, eff, .. } = self.specification;
         // No node crashes in the last round (EOT), so a node that is down by then was down before.
-        let down_by = |node, time: u64| Switch::Crashed(Crash { time: time.min(eot - 1), node });
+        let down_by = |node, time: u64| Switch::CrashedBy(Crash { time: time.min(eot - 1), node });
         match switch {
             // From round EFF on, messages are lost only if their sender is down.
             Switch::Lost(Omission { time, from, .. }) if time >= eff => down_by(from, time),
             Switch::Lost(_) => switch,
-            // The node crashes in this round or earlier.
-            Switch::Crashed(Crash { time, node }) => down_by(node, time),
-            // The node crashes in exactly this round.
-            Switch::Crashes(_) => switch,
+            Switch::CrashedBy(Crash { time, node }) => down_by(node, time),
+            Switch::CrashesAt(_) => switch,
         }
     }
 

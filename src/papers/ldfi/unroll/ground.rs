@@ -184,7 +184,7 @@ impl Unroller<'_> {
         }
 
         let mut consequences = Vec::new();
-        for (key, members) in self.ground_groups(rule, &aggregates, table)? {
+        for (plain_columns, members) in self.ground_groups(rule, &aggregates, table)? {
             let functions = aggregates.iter().map(|aggregate| aggregate.function);
             let group: Vec<_> = functions.zip(members).collect();
             for row in possible_rows(&group)? {
@@ -192,7 +192,7 @@ impl Unroller<'_> {
                 let gate = self.builder.add(CircuitGate::Row(row.conditions));
                 self.pending.push(gate);
                 if let Some(results) = row.values {
-                    let fact = aggregated_head(rule, &key, &results);
+                    let fact = aggregated_head(rule, &plain_columns, &results);
                     consequences.push((fact, vec![GateLiteral::positive(gate)]));
                 } else {
                     self.error_gates.push(gate);
@@ -202,7 +202,8 @@ impl Unroller<'_> {
         Ok(consequences)
     }
 
-    /// Returns the groups of a rule by their keys, with the possible members for each aggregate.
+    /// Returns the groups of a rule by the plain columns of its head, with the possible members for
+    /// each aggregate.
     fn ground_groups(
         &mut self,
         rule: &Rule,
@@ -217,6 +218,7 @@ impl Unroller<'_> {
                 .entry(ground.head)
                 .or_insert_with(|| vec![GatedMembers::new(); aggregates.len()]);
             for (members, aggregate) in group.iter_mut().zip(aggregates) {
+                // `aggregate.keys` tell apart members of one group that have the same value.
                 let variables = std::iter::once(&aggregate.variable).chain(&aggregate.keys);
                 let tuple =
                     variables.map(|&variable| value_of(&ground.binding, variable)).collect();
@@ -293,12 +295,13 @@ impl Unroller<'_> {
     }
 }
 
-/// Interleaves the key of a group with the results of its aggregates, in the order of the head.
-fn aggregated_head(rule: &Rule, key: &[Value], results: &[Value]) -> Fact {
-    let mut key = key.iter();
+/// Interleaves the plain columns of a group with the results of its aggregates, in the order of the
+/// head.
+fn aggregated_head(rule: &Rule, plain_columns: &[Value], results: &[Value]) -> Fact {
+    let mut plain_columns = plain_columns.iter();
     let mut results = results.iter();
     let columns = rule.head.terms.iter().filter_map(|term| match term {
-        HeadTerm::Expr(_) => key.next(),
+        HeadTerm::Expr(_) => plain_columns.next(),
         HeadTerm::Aggregate(_) => results.next(),
     });
     Fact { relation: rule.head.relation, values: columns.copied().collect() }
@@ -350,10 +353,11 @@ fn negated_matches(
         }
     }
 
-    let columns = ColumnSet::new(wanted.iter().map(|&(column, _)| column));
-    // An index covers only the first 64 columns, so `retain` below compares all of them again.
-    let key: Vec<Value> = wanted[..columns.count()].iter().map(|&(_, value)| value).collect();
-    let mut entries = table.matching(atom.relation, columns, &key);
+    // A `ColumnSet` drops columns beyond the first 64, so the lookup may use only a prefix of
+    // `wanted`, and `retain` compares all of it.
+    let indexed = ColumnSet::new(wanted.iter().map(|&(column, _)| column));
+    let key: Vec<Value> = wanted[..indexed.count()].iter().map(|&(_, value)| value).collect();
+    let mut entries = table.matching(atom.relation, indexed, &key);
     entries.retain(|&id| {
         let entry = table.entry(id);
         let values = &entry.fact.values;

@@ -90,7 +90,7 @@ impl ReferenceRunner<'_> {
         self.step(facts, state, &BTreeSet::new())?.remove(&Effect::Holds)
     }
 
-    /// Takes a step of the actor with these rules alone.
+    /// Evaluates a step of the actor with these rules alone.
     fn step(
         &mut self,
         rules: Vec<Rule>,

@@ -266,7 +266,7 @@ impl<'c> BodyConstraints<'c> {
                 checked::Term::Constant(value) => SymbolicValue::constant(value),
                 checked::Term::Anonymous => self.fresh_in_column(atom.relation, from_end),
                 checked::Term::Variable(variable) => {
-                    let known = self.variables[variable].take();
+                    let known = self.variables[variable].clone();
                     let value =
                         known.unwrap_or_else(|| self.fresh_in_column(atom.relation, from_end));
                     self.variables[variable] = Some(value.clone());

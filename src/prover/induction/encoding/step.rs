@@ -4,7 +4,8 @@
 //! *parameters*, give a separate step for each of their values ([`super`]).
 
 use super::{
-    CopyClause, EncodedFacts, StepEncoding, equal, guarded, insert_copy, simplified_clauses,
+    CopyClause, EncodedFacts, PredicateCopy, StepEncoding, equal, guarded, insert_copy,
+    simplified_clauses,
 };
 use crate::smt::terms::SmtTerm;
 use crate::translate::rules::{ClauseAtom, ClauseLiteral, NormalClause, PredicateKind};
@@ -83,7 +84,7 @@ impl StepEncoding {
         history: usize,
         actor: &SmtTerm,
         facts: &EncodedFacts,
-    ) -> Option<usize> {
+    ) -> PredicateCopy {
         let row = self.row(history);
         let was_recorded = self.has(facts.get(&history), &row);
         let mut clauses = vec![(row, vec![was_recorded])];
@@ -167,7 +168,7 @@ impl StepEncoder<'_> {
     }
 
     /// Defines the facts during the step, for a predicate that is not recursive.
-    fn define_deduced(&mut self, predicate: usize) -> Option<usize> {
+    fn define_deduced(&mut self, predicate: usize) -> PredicateCopy {
         let predicates = &self.encoding.program.predicates;
         let PredicateKind::Aggregate(function, members) = predicates[predicate].kind else {
             return self.define_at_node(predicate, self.deductive_clauses(predicate));
@@ -183,7 +184,7 @@ impl StepEncoder<'_> {
         )
     }
 
-    fn define_carried(&mut self, predicate: usize) -> Option<usize> {
+    fn define_carried(&mut self, predicate: usize) -> PredicateCopy {
         let mut clauses = Vec::new();
         if self.encoding.program.predicates[predicate].is_kept {
             clauses.extend(self.import_clause(predicate, &self.facts));
@@ -192,7 +193,7 @@ impl StepEncoder<'_> {
         self.define_at_node(predicate, clauses)
     }
 
-    fn define_sent(&mut self, predicate: usize) -> Option<usize> {
+    fn define_sent(&mut self, predicate: usize) -> PredicateCopy {
         let mut clauses = self.rule_clauses(predicate, RuleKind::Async);
         for (row, body) in &mut clauses {
             let addressee = &row[0];
@@ -228,7 +229,7 @@ impl StepEncoder<'_> {
 
     /// Defines a copy of which only the facts at the node matter. If it would merely repeat another
     /// predicate there, that predicate serves as the copy.
-    fn define_at_node(&mut self, predicate: usize, clauses: Vec<CopyClause>) -> Option<usize> {
+    fn define_at_node(&mut self, predicate: usize, clauses: Vec<CopyClause>) -> PredicateCopy {
         let clauses = simplified_clauses(clauses);
         if let [only_clause] = &clauses[..]
             && let Some(repeated) = self.repeated_predicate(only_clause)
@@ -261,7 +262,7 @@ impl StepEncoder<'_> {
         &mut self,
         predicate: usize,
         mut clauses: Vec<CopyClause>,
-    ) -> Option<usize> {
+    ) -> PredicateCopy {
         // A copy has all parameters or none, so it is enough to look for the first one.
         let reads_parameters = self.guard.arguments.get(1).is_some_and(|parameter| {
             let mut atoms =

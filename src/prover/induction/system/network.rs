@@ -9,7 +9,9 @@
 
 use super::{SymbolicSystem, Version};
 use crate::axioms::now;
-use crate::induction::encoding::{CopyClause, EncodedFacts, anywhere, equal, insert_copy};
+use crate::induction::encoding::{
+    CopyClause, EncodedFacts, PredicateCopy, anywhere, equal, insert_copy,
+};
 use crate::smt::terms::{AxiomSource, SmtTerm, Sort};
 use crate::translate::rules::{
     ArrivalKind, ClauseLiteral, NormalClause, PredicateKind, TimeDomain,
@@ -128,7 +130,7 @@ impl SymbolicSystem {
     }
 
     /// Returns a copy with at most one input, which the actor's idle step enables.
-    fn choose_input(&mut self, predicate: usize) -> Option<usize> {
+    fn choose_input(&mut self, predicate: usize) -> PredicateCopy {
         let row = self.encoding.row(predicate);
         let mut body =
             vec![equal(&row[0], &self.actor), takes_input(), self.is_only_arrival(predicate, &row)];
@@ -140,7 +142,7 @@ impl SymbolicSystem {
 
     /// Lets any past messages or timers be in flight, and any of those arrive at the actor. Returns
     /// a copy with the latter, without their stamps.
-    fn choose_deliveries(&mut self, predicate: usize) -> Option<usize> {
+    fn choose_deliveries(&mut self, predicate: usize) -> PredicateCopy {
         let row = self.encoding.row(predicate);
         let stamped = self.stamped_row(predicate, "X");
 

@@ -1,14 +1,17 @@
 //! What observers see in each state of the transition system (semantics §3, *Snapshots*).
 //!
-//! A snapshot shows a mix of each node's latest step and its next idle step, which the state
-//! derives from what the node keeps. What else it depends on is left open, and changes only when
-//! the node takes a step: the events of its next step, whether it has just started, and which facts
-//! an arrival has changed. The real snapshot results from one of these choices, and a goal must
-//! hold for all of them.
+//! A snapshot shows a mix of each node's latest step and its next idle step. The idle step is
+//! computed from what the node keeps. The snapshot also depends on the events of the node's next
+//! step, on whether the node has just started, and on which facts an arrival has changed. These
+//! three are arbitrary, and change only when the node takes a step. One choice for them gives the
+//! real snapshot, and a goal must hold for every choice.
+//!
+//! A *copy* ([`PredicateCopy`]) is the predicate of the encoding that has the facts of a table, or
+//! `None` if the table is empty.
 
 use super::{SymbolicSystem, Version, Versions, insert_versions};
 use crate::axioms::snapshots::SnapshotStep;
-use crate::induction::encoding::{EncodedFacts, insert_copy};
+use crate::induction::encoding::{EncodedFacts, PredicateCopy, insert_copy};
 use dedalus::program::cube::Aspect;
 use std::collections::BTreeSet;
 
@@ -35,7 +38,8 @@ impl SymbolicSystem {
         }
         self.add_observers(Version::Before, &before, history);
 
-        // History rules read the facts of the step, and the history before it.
+        // History rules read the facts of the step, and the history before it, which
+        // `add_observers` has just stored in the `Plain` tables.
         let mut facts = self.state(Aspect::Plain, Version::Before);
         facts.retain(|predicate, _| !self.local.contains(predicate));
         facts.extend(&self.step.facts);
@@ -98,9 +102,9 @@ impl SymbolicSystem {
     fn idle_or_latest(
         &mut self,
         predicate: usize,
-        selector: Versions<Option<usize>>,
+        selector: Versions<PredicateCopy>,
         key_width: usize,
-    ) -> Versions<Option<usize>> {
+    ) -> Versions<PredicateCopy> {
         let idle = self.tables[&self.idle_table(predicate)];
         let latest = self.tables[&(Aspect::Latest, predicate)];
         let encoding = &mut self.encoding;

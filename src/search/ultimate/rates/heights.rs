@@ -27,8 +27,8 @@ use std::collections::VecDeque;
 pub enum HeightsResult {
     /// A height for each state of the quotient, such that (1) holds.
     Heights(Vec<i64>),
-    /// The gain of a cycle, as one number per message. At the given prices, its value is greater
-    /// than 0.
+    /// For each message, the copies that a cycle sends minus those that it delivers. Their total
+    /// price is positive.
     PositiveCycle(Vec<i128>),
     /// Some numbers may not fit into 64 bits.
     Overflow,
@@ -83,8 +83,8 @@ pub fn search(
 /// twice. So we leave room for this multiple of that bound.
 const OVERFLOW_MARGIN: u64 = 8;
 
-/// Returns the *weight* of each gain, which is its value at these prices, or `None` if heights may
-/// overflow.
+/// Returns the *weight* of each entry of [`Quotient::gains`], which is the total price of its
+/// copies, or `None` if heights may overflow.
 fn priced_gains(quotient: &Quotient, prices: &[i64]) -> Option<Vec<i64>> {
     let mut weights = Vec::with_capacity(quotient.gains.len());
     for gain in &quotient.gains {

@@ -124,16 +124,16 @@ impl Quotient {
     }
 }
 
-/// Takes a shortest path from state 0 to the source of each arc, and adds to `uses` how many of
+/// Chooses a shortest path from state 0 to the source of each arc, and adds to `uses` how many of
 /// these paths use each arc.
-fn add_paths_to_sources(states: usize, arcs: &[QuotientArc], uses: &mut [u64]) {
-    let mut outgoing: Vec<Vec<u32>> = vec![Vec::new(); states];
+fn add_paths_to_sources(state_count: usize, arcs: &[QuotientArc], uses: &mut [u64]) {
+    let mut outgoing: Vec<Vec<u32>> = vec![Vec::new(); state_count];
     for (index, arc) in (0u32..).zip(arcs) {
         outgoing[arc.from as usize].push(index);
     }
 
     // Build a breadth-first tree, with `order` as the queue.
-    let mut parent_arcs: Vec<Option<u32>> = vec![None; states];
+    let mut parent_arcs: Vec<Option<u32>> = vec![None; state_count];
     let mut order = vec![0];
     let mut expanded = 0;
     while let Some(&state) = order.get(expanded) {

@@ -161,15 +161,15 @@ fn simple_cycles(part: &GraphComponent) -> Vec<Vec<usize>> {
     cycles
 }
 
-/// Whether some λ ≥ 0 satisfies λ·gain ≤ 0 for all `gains` and λ·lost < 0, which can be scaled to
-/// λ·lost ≤ −1. By Farkas' lemma, this is true exactly if no balanced circulation contains the
-/// cycle `lost`.
-fn cannot_be_balanced(gains: &[Vec<i128>], lost: &[i128]) -> bool {
+/// Whether some λ ≥ 0 satisfies λ·gain ≤ 0 for all `gains` and λ·tested < 0, which can be scaled to
+/// λ·tested ≤ −1. By Farkas' lemma, this is true exactly if no balanced circulation contains the
+/// cycle whose gain is `tested`.
+fn cannot_be_balanced(gains: &[Vec<i128>], tested: &[i128]) -> bool {
     let mut system = BTreeSet::new();
     for gain in gains {
         system.insert(Inequality { row: gain.clone(), bound: 0 });
     }
-    system.insert(Inequality { row: lost.to_vec(), bound: -1 });
+    system.insert(Inequality { row: tested.to_vec(), bound: -1 });
     for message in 0..MESSAGES {
         let mut row = vec![0; MESSAGES];
         row[message] = -1;
@@ -274,6 +274,9 @@ fn every_second_step() -> Vec<Step> {
     vec![step(0, 1, NONE, A), step(1, 0, NONE, NONE), step(0, 1, A, A), step(1, 0, A, NONE)]
 }
 
+/// A certificate is valid if no price is negative, and each step has price × (sent − delivered) ≤
+/// height(to) − height(from). `tight` returns for each step whether the two sides are equal, or
+/// `None` if the certificate is invalid.
 #[test]
 fn planted_certificates_are_refused() {
     let mut message_sets = SetInterner::default();
@@ -293,10 +296,10 @@ fn planted_certificates_are_refused() {
     assert_eq!(tight(&[], &[0, 1]), None);
     assert_eq!(tight(&[], &[0, 0]), Some(vec![true; 4]));
 
-    let without_pause: Vec<Step> = every_second_step().into_iter().skip(2).collect();
-    let part = component(2, &without_pause, &mut message_sets);
-    let right = Certificate { prices: vec![(0, 1)], heights: vec![0, 0] };
-    assert_eq!(right.tight(&part, &message_sets), Some(vec![true, false]));
+    let always_delivering: Vec<Step> = every_second_step().into_iter().skip(2).collect();
+    let part = component(2, &always_delivering, &mut message_sets);
+    let valid = Certificate { prices: vec![(0, 1)], heights: vec![0, 0] };
+    assert_eq!(valid.tight(&part, &message_sets), Some(vec![true, false]));
 }
 
 /// Returns a cycle that delivers `lost` in its first `losses` steps, and then sends `gained` in
@@ -350,7 +353,8 @@ fn prices_other_than_one_are_found() {
 }
 
 /// A long ring sends `A` once at its end, and delivers it at every second step. It is balanced only
-/// if each of those steps has an alternative that sends `A` again.
+/// if each of those steps has an alternative that sends `A` again. `B` never runs short, because
+/// each step that delivers it also sends it.
 #[test]
 fn a_long_ring_is_decided() {
     let length = 200_000u32;
@@ -366,6 +370,7 @@ fn a_long_ring_is_decided() {
         for from in (0..length).step_by(2) {
             steps.push(step(from, from + 1, A, resent));
         }
+        // This one gains no more than the other closing step, so it does not affect the balance.
         steps.push(step(length, 0, NONE, resent));
 
         let mut message_sets = SetInterner::default();

@@ -2,11 +2,11 @@
 //! no rule makes up for that.
 //!
 //! To *note* something is to record a finding, which may become a reason in the trace.
-//! `path.plus(…)` marks a question or finding as less likely to be the cause. A `moment` is the
-//! index of a step, or `final_moment` for the final state.
+//! `path.demoted_by(…)` marks a question or finding as less likely to be the cause. A `moment` is
+//! the index of a step, or `final_moment` for the final state.
 
 use super::findings::FindingKind;
-use super::{LIKELY, Path, Question, Search, UNLIKELY, Window};
+use super::{LARGE_DETOUR, Path, Question, SMALL_DETOUR, Search, Window};
 use crate::provenance::FactPattern;
 use crate::trace::clauses::Action;
 use crate::trace::facts::{Located, first_match, matching};
@@ -37,7 +37,7 @@ impl<'a> Search<'a> {
         }
 
         let mut window = Window { begin: 0, end: moment };
-        let mut to_rules = path;
+        let mut rules_path = path;
         if clauses.is_stored(pattern.relation) {
             if let Some(step) = self.note_removal(path, pattern, moment) {
                 window.begin = step.index + 1;
@@ -45,12 +45,12 @@ impl<'a> Search<'a> {
                 // damage.
                 let is_undone_by_message = !step.received.is_empty() && !step.restarts();
                 if self.is_about_disagreement(path) && is_undone_by_message {
-                    to_rules = path.plus(UNLIKELY);
+                    rules_path = path.demoted_by(LARGE_DETOUR);
                 }
             }
             self.ask_about_rival(path, pattern, moment);
         }
-        self.explain_missing_event(to_rules, pattern, window);
+        self.explain_missing_event(rules_path, pattern, window);
     }
 
     /// Whether a question comes straight from a disagreement of replicas, with no finding in
@@ -76,9 +76,12 @@ impl<'a> Search<'a> {
             .any(|step| step.before.contains(rival) && !step.after.contains(rival));
         let is_outdated =
             self.is_about_disagreement(path) && self.was_shared(rival) && !has_come_back;
-        let to_writer = if is_outdated { path.plus(UNLIKELY) } else { path };
-        self.ask(to_writer, Question::Wrote { fact: rival.clone(), moment });
-        self.ask(path.plus(UNLIKELY + LIKELY), Question::Stays { fact: rival.clone(), moment });
+        let writer_path = if is_outdated { path.demoted_by(LARGE_DETOUR) } else { path };
+        self.ask(writer_path, Question::Wrote { fact: rival.clone(), moment });
+        self.ask(
+            path.demoted_by(LARGE_DETOUR + SMALL_DETOUR),
+            Question::Stays { fact: rival.clone(), moment },
+        );
         if moment == self.final_moment {
             self.slots_being_explained.push(clauses.slot(rival));
         }
@@ -133,20 +136,20 @@ impl<'a> Search<'a> {
         // It is normal for a `must` action to use up the row that enables it.
         let is_must = step.takes_obligation(clauses.program);
         let is_consumed = is_must && self.enables_input(step, fact);
-        let path = if is_consumed { path.plus(FindingKind::Link.penalty()) } else { path };
+        let path = if is_consumed { path.demoted_by(FindingKind::Link.penalty()) } else { path };
 
         // If the rules of the step kept the fact, only a restart can have removed it.
         if step.after_writes.contains(fact) {
             self.note_restart(path, step);
         } else if let Some(support) = self.support(step, fact, &[Action::Delete]) {
             let is_requested = step.takes_input() && !is_must;
-            let kind = if is_requested { FindingKind::Effect } else { FindingKind::Obstacle };
+            let kind = if is_requested { FindingKind::Circumstance } else { FindingKind::Obstacle };
             let text = format!("deletes {}", clauses.show_pattern(&slot));
             self.note_effect(path, kind, step, &text, support);
         } else if let Some(new) = first_match(&step.after_writes, &slot) {
             let support = self.support(step, new, &[Action::Write, Action::Derive])?;
             let counts_up = self.is_counter(fact) && new > fact;
-            let kind = if counts_up { FindingKind::Effect } else { FindingKind::Obstacle };
+            let kind = if counts_up { FindingKind::Circumstance } else { FindingKind::Obstacle };
             self.note_effect(path, kind, step, &clauses.describe_replacement(fact, new), support);
         } else {
             let carrying = clauses.carrying_clause(fact);
@@ -182,7 +185,7 @@ impl<'a> Search<'a> {
                 step.cancelled_timers.iter().chain(&step.erased_timers).find(is_missed)
             {
                 self.note_cancellation(path, step, timer);
-                path = path.plus(UNLIKELY);
+                path = path.demoted_by(LARGE_DETOUR);
                 break;
             }
             arrive_later.extend(step.triggers.iter().filter(|fact| wanted.matches(fact)));
@@ -215,7 +218,7 @@ impl<'a> Search<'a> {
             {
                 let text = clauses.describe_send(timer) + &clauses.on_triggers(&support.triggers);
                 let rules = self.rules_to_cite(support.chain);
-                self.note(path, FindingKind::Effect, Some(step), text, rules);
+                self.note(path, FindingKind::Circumstance, Some(step), text, rules);
                 return;
             }
         }

@@ -5,7 +5,7 @@
 //! trace. A finding's penalty grows with its *distance*, which estimates how unlikely the questions
 //! that led to it are to reach the cause.
 
-use super::{Path, Search, UNLIKELY};
+use super::{LARGE_DETOUR, Path, Search};
 use crate::trace::clauses::Clause;
 use crate::trace::preference::move_to_front;
 use crate::trace::reasons::{Citation, MAX_REASONS};
@@ -15,21 +15,22 @@ use dedalus::program::Fact;
 use std::collections::BTreeMap;
 
 /// The penalty for each reason that already cites the same rule.
-const REPETITION: usize = 10;
+const REPETITION_PENALTY: usize = 10;
 
 /// The bonus for the write or the message that directly explains a reason.
-const CONTINUATION: usize = 2;
+const CONTINUATION_BONUS: usize = 2;
 
 /// A finding whose penalty exceeds that of the nearest obstacle by more than this is left out,
 /// except with `--why`.
 const MAX_EXCESS: usize = 11;
 
+/// The part that a finding plays in an explanation, from the most telling to the least.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum FindingKind {
     /// Something goes wrong: a guard fails, a needed row is deleted, or a message goes astray.
     Obstacle,
-    /// A step writes or sends something.
-    Effect,
+    /// Something that is normal in itself but may contribute, such as a write or a message.
+    Circumstance,
     /// It only connects other findings.
     Link,
 }
@@ -38,7 +39,7 @@ impl FindingKind {
     pub fn penalty(self) -> usize {
         match self {
             FindingKind::Obstacle => 0,
-            FindingKind::Effect => 4,
+            FindingKind::Circumstance => 4,
             FindingKind::Link => 12,
         }
     }
@@ -56,7 +57,7 @@ pub(super) struct Finding<'a> {
 impl Finding<'_> {
     fn penalty(&self) -> usize {
         // The step that wrote an offending fact is where a reader starts.
-        if self.path.distance == 0 && self.kind == FindingKind::Effect {
+        if self.path.distance == 0 && self.kind == FindingKind::Circumstance {
             return 0;
         }
         self.path.distance + self.kind.penalty()
@@ -82,7 +83,7 @@ impl Finding<'_> {
         }
         let makes_same_point = self.refusal.is_some() == chosen.refusal.is_some()
             && self.path.topic == chosen.path.topic;
-        if makes_same_point { REPETITION } else { REPETITION / 2 }
+        if makes_same_point { REPETITION_PENALTY } else { REPETITION_PENALTY / 2 }
     }
 }
 
@@ -147,7 +148,7 @@ impl<'a> Search<'a> {
     }
 
     pub(super) fn has_near_obstacle(&self) -> bool {
-        self.obstacles().any(|obstacle| obstacle.path.distance <= UNLIKELY)
+        self.obstacles().any(|obstacle| obstacle.path.distance <= LARGE_DETOUR)
     }
 
     /// Iterates over the index of a finding and those of its ancestors.
@@ -164,7 +165,7 @@ impl<'a> Search<'a> {
     /// Returns the indices of the findings to show, each followed by those that explain it.
     pub(super) fn select(&self, in_depth: bool) -> Vec<usize> {
         let nearest_obstacle = self.obstacles().map(Finding::penalty).min();
-        let max_penalty = nearest_obstacle.unwrap_or(UNLIKELY) + MAX_EXCESS;
+        let max_penalty = nearest_obstacle.unwrap_or(LARGE_DETOUR) + MAX_EXCESS;
 
         let mut chosen = Vec::new();
         let mut penalties: BTreeMap<usize, usize> =
@@ -208,8 +209,8 @@ impl<'a> Search<'a> {
         let mut adjusted = BTreeMap::new();
         for (index, mut penalty) in penalties {
             let finding = &self.findings[index];
-            if finding.path.parent == Some(chosen) && finding.kind == FindingKind::Effect {
-                penalty = penalty.saturating_sub(CONTINUATION);
+            if finding.path.parent == Some(chosen) && finding.kind == FindingKind::Circumstance {
+                penalty = penalty.saturating_sub(CONTINUATION_BONUS);
             }
             if !finding.duplicates(&self.findings[chosen]) {
                 let extra = finding.repetition_penalty(&self.findings[chosen]);

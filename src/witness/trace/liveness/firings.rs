@@ -1,11 +1,11 @@
 //! Rules that fire in vain: too early, without a retry, or with another value or addressee.
 //!
 //! To *note* something is to record a finding, which may become a reason in the trace.
-//! `path.plus(…)` marks a finding as less likely to be the cause, and `path.promoted()` as more
-//! likely. The *support* of a firing is the messages, inputs and state on which it rests.
+//! `path.demoted_by(…)` marks a finding as less likely to be the cause, and `path.promoted()` as
+//! more likely. The *support* of a firing is the messages, inputs and state on which it rests.
 
 use super::findings::FindingKind;
-use super::{LIKELY, POSSIBLE, Path, Question, Search, UNLIKELY, Window};
+use super::{LARGE_DETOUR, MEDIUM_DETOUR, Path, Question, SMALL_DETOUR, Search, Window};
 use crate::provenance::FactPattern;
 use crate::trace::clauses::{Action, Clause};
 use crate::trace::facts::{Located, has_match, matching};
@@ -78,7 +78,7 @@ impl<'a> Search<'a> {
         let Search { clauses, run, .. } = *self;
         let heads = clauses.heads(run.scope(step.index), clause);
         let Some(head) = heads.into_iter().find(|head| head.overlaps(wanted)) else {
-            return path.plus(UNLIKELY);
+            return path.demoted_by(LARGE_DETOUR);
         };
 
         let what = clauses.show_pattern(&head);
@@ -95,13 +95,13 @@ impl<'a> Search<'a> {
             }
             Action::Write if !is_early && existed && !is_changed => {
                 let text = format!("only rewrites {what}");
-                let path = path.plus(LIKELY);
+                let path = path.demoted_by(SMALL_DETOUR);
                 let path =
                     self.note_effect(path, FindingKind::Obstacle, step, &text, firing.support);
-                path.plus(POSSIBLE)
+                path.demoted_by(MEDIUM_DETOUR)
             }
             Action::Write if !is_written => self.note_discarded_write(path, firing),
-            Action::Write | Action::Delete => path.plus(UNLIKELY),
+            Action::Write | Action::Delete => path.demoted_by(LARGE_DETOUR),
             Action::Send => self.note_last_send(path, firing, wanted, window),
             Action::Derive => path,
         }
@@ -157,7 +157,7 @@ impl<'a> Search<'a> {
         let is_repeated =
             run.steps[step.index + 1..].iter().any(|later| later.outgoing().contains(message));
         if step.in_loop || is_repeated || step.index >= window.begin {
-            return path.plus(POSSIBLE);
+            return path.demoted_by(MEDIUM_DETOUR);
         }
 
         // If we got here from a lost message or a failed guard, this send should have been retried.
@@ -165,12 +165,12 @@ impl<'a> Search<'a> {
         let has_retry =
             clauses.acts_as_timer(clause.target) && clauses.with_head(clause.target).count() > 1;
         let needs_retry = self.follows_obstacle(path) && !has_retry;
-        let kind = if needs_retry { FindingKind::Effect } else { FindingKind::Link };
+        let kind = if needs_retry { FindingKind::Circumstance } else { FindingKind::Link };
         let on = clauses.on_triggers(&support.triggers);
         let text = format!("{} for the last time{on}", clauses.describe_send(message));
-        let noted = self.note(path.plus(POSSIBLE), kind, Some(step), text, vec![clause]);
+        let noted = self.note(path.demoted_by(MEDIUM_DETOUR), kind, Some(step), text, vec![clause]);
         // Why there is no retry is more likely to be the cause than this send itself.
-        Path { parent: noted.parent, ..path.plus(LIKELY) }
+        Path { parent: noted.parent, ..path.demoted_by(SMALL_DETOUR) }
     }
 
     /// Notes where a rule has almost the wanted effect, but with another destination or value. This
@@ -251,13 +251,16 @@ impl<'a> Search<'a> {
             // Unlike `note_effect` below, this does not ask about the causes of the message.
             let text = text + &clauses.on_triggers(&support.triggers);
             let rules = self.rules_to_cite(support.chain);
-            self.note(path.plus(POSSIBLE), FindingKind::Link, Some(step), text, rules);
+            self.note(path.demoted_by(MEDIUM_DETOUR), FindingKind::Link, Some(step), text, rules);
             return;
         }
 
         let is_misaddressed = miss.is_only_in_location() && !miss.is_derivable && goes_astray;
-        let path =
-            if is_misaddressed || garbles_update { path.promoted() } else { path.plus(POSSIBLE) };
+        let path = if is_misaddressed || garbles_update {
+            path.promoted()
+        } else {
+            path.demoted_by(MEDIUM_DETOUR)
+        };
         let wrong_value = message.values[miss.columns[0]];
         let source =
             support.facts.iter().find(|fact| fact.arguments().contains(&wrong_value)).cloned();
@@ -317,7 +320,7 @@ impl<'a> Search<'a> {
             if is_write || !miss.is_derivable { FindingKind::Obstacle } else { FindingKind::Link };
         let actual = format!("{verb} {}", clauses.show_pattern(&head));
         let text = contrast(&actual, &clauses.show_pattern(miss.wanted), &support);
-        self.note_effect(path.plus(LIKELY), kind, step, &text, support);
+        self.note_effect(path.demoted_by(SMALL_DETOUR), kind, step, &text, support);
     }
 
     /// Whether a message returns to its sender, or has no effect wherever it arrives.

@@ -1,13 +1,13 @@
 //! Which guard of a rule fails, and why. Most guards that fail only do their job, so this also
 //! judges how suspicious one is.
 //!
-//! A *guard* is a literal of a rule other than its *trigger*, the event to which it reacts, and a
-//! *refusal* describes a guard that fails. The more normal a failure is, the greater its
-//! *distance*, and the less likely the trace is to show it. A `moment` is the index of a step, or
-//! `final_moment` for the final state.
+//! A *guard* is a literal in the body of a rule, and a *refusal* describes the first one that
+//! fails. If the rule has a *trigger*, an event to which it reacts, the body starts with that. The
+//! more normal a failure is, the greater its *distance*, and the less likely the trace is to show
+//! it. A `moment` is the index of a step, or `final_moment` for the final state.
 
 use super::findings::FindingKind;
-use super::{LIKELY, MAX_DISTANCE, POSSIBLE, Path, Question, Search, UNLIKELY};
+use super::{LARGE_DETOUR, MAX_DISTANCE, MEDIUM_DETOUR, Path, Question, SMALL_DETOUR, Search};
 use crate::provenance::FactPattern;
 use crate::trace::clauses::{Action, BodyFailure, Clause, Literal};
 use crate::trace::facts::{Located, first_match, ground_fact, has_match, matching};
@@ -36,7 +36,8 @@ fn fails_at_first_atom(refusal: &Refusal<'_>) -> bool {
 }
 
 impl<'a> Search<'a> {
-    /// Returns the ways in which the body of a clause fails at some moment.
+    /// Returns the ways in which the body of a clause fails at some moment. This does not descend
+    /// into helpers, so `clause` and `effect_clause` of each refusal are the same.
     pub(super) fn refusals(
         &self,
         clause: &'a Clause,
@@ -81,16 +82,16 @@ impl<'a> Search<'a> {
         refusal: &Refusal<'a>,
     ) -> Path {
         let Search { clauses, run, .. } = *self;
-        let Refusal { effect_clause: clause, effect, .. } = refusal;
+        let Refusal { clause, effect, .. } = refusal;
         if self.may_have_effect(clause, effect, moment) {
-            return path.plus(POSSIBLE);
+            return path.demoted_by(MEDIUM_DETOUR);
         }
 
         if let Some(node) = node
             && !clauses.is_generated(clause.target)
         {
             let Some(distance) = self.distance_to_refusal(refusal, node, moment) else {
-                return path.plus(MAX_DISTANCE);
+                return path.demoted_by(MAX_DISTANCE);
             };
             let step = run.steps.get(moment);
             let is_handler = self.trigger(clause).is_some();
@@ -101,7 +102,7 @@ impl<'a> Search<'a> {
 
             let text = format!("{omission}: {}", clauses.describe_failed_guard(refusal, step));
             let kind = self.kind_of_refusal(path, refusal);
-            path = self.note_at(path.plus(distance), kind, moment, node, text, clause);
+            path = self.note_at(path.demoted_by(distance), kind, moment, node, text, clause);
             if is_handler {
                 self.latest_finding().refusal = Some(refusal.clone());
             }
@@ -112,17 +113,19 @@ impl<'a> Search<'a> {
         path
     }
 
+    /// A failed guard is an obstacle, unless it only passes the question on: the rule fails at its
+    /// very first atom, or lacks an event.
     fn kind_of_refusal(&self, path: Path, refusal: &Refusal<'_>) -> FindingKind {
-        let clause = refusal.effect_clause;
+        let clause = refusal.clause;
         if fails_at_first_atom(refusal) {
             let is_view = clause.action == Action::Derive && !self.clauses.is_offer(clause);
             if is_view && self.follows_obstacle(path) {
-                FindingKind::Effect
+                FindingKind::Circumstance
             } else {
                 FindingKind::Link
             }
         } else if refusal.guard().needs(&self.clauses.events) {
-            FindingKind::Effect
+            FindingKind::Circumstance
         } else {
             FindingKind::Obstacle
         }
@@ -133,17 +136,17 @@ impl<'a> Search<'a> {
         let Search { clauses, run, .. } = *self;
         let Some(pattern) = refusal.guard().pattern(&refusal.binding) else { return };
         let asked_moment = self.moment_to_ask(moment, &pattern);
+        let stays_until_end = asked_moment == self.final_moment;
 
         // If the obstacle goes away later, it matters more why there is no second attempt.
-        let is_lasting = asked_moment == self.final_moment
-            || clauses.is_event(pattern.relation)
-            || run.steps[moment].in_loop;
+        let is_lasting =
+            stays_until_end || clauses.is_event(pattern.relation) || run.steps[moment].in_loop;
         let path = if fails_at_first_atom(refusal) {
             path
         } else if is_lasting {
-            path.plus(LIKELY)
+            path.demoted_by(SMALL_DETOUR)
         } else {
-            path.plus(UNLIKELY)
+            path.demoted_by(LARGE_DETOUR)
         };
 
         if let Some(blocker) = first_match(run.scope_at(moment).facts, &pattern) {
@@ -162,32 +165,36 @@ impl<'a> Search<'a> {
         let Search { clauses, run, .. } = *self;
         let guard = refusal.guard();
         let tested = guard.variables();
-        let to_operand = path.plus(if guard.is_test() { LIKELY } else { POSSIBLE });
+        let operand_path =
+            path.demoted_by(if guard.is_test() { SMALL_DETOUR } else { MEDIUM_DETOUR });
 
         let mut writes = Vec::new();
         for atom in refusal.passed() {
             let Some(pattern) = atom.pattern(&refusal.binding) else { continue };
             let Some(fact) = first_match(run.scope_at(moment).facts, &pattern) else { continue };
-            let moment = self.moment_to_ask(moment, &pattern);
-            let why_present = Question::Has { fact: fact.clone(), moment };
+            let asked_moment = self.moment_to_ask(moment, &pattern);
+            let why_present = Question::Has { fact: fact.clone(), moment: asked_moment };
 
             if !atom.mentions_any(&tested) {
                 if atom.needs(&clauses.events) {
-                    self.ask(to_operand.plus(POSSIBLE), why_present);
+                    self.ask(operand_path.demoted_by(MEDIUM_DETOUR), why_present);
                 }
             } else if let Some(group) = clauses.aggregate_group(fact)
                 && self.is_too_low(refusal, atom)
             {
-                self.ask(to_operand, Question::Lacks { pattern: group, moment });
+                self.ask(operand_path, Question::Lacks { pattern: group, moment: asked_moment });
             } else {
-                self.ask(to_operand, why_present);
+                self.ask(operand_path, why_present);
                 let has_key = clauses.key_count(fact.relation).is_some_and(|keys| keys > 0);
                 if has_key && clauses.is_offer(refusal.clause) {
                     // Another row might have passed the test.
                     let pattern = clauses.wildcard(fact.relation, Some(fact.location()));
-                    self.ask(to_operand.plus(LIKELY), Question::Lacks { pattern, moment });
+                    self.ask(
+                        operand_path.demoted_by(SMALL_DETOUR),
+                        Question::Lacks { pattern, moment: asked_moment },
+                    );
                 }
-                if let Some(writer) = run.writer(fact, moment) {
+                if let Some(writer) = run.writer(fact, asked_moment) {
                     writes.push((writer.index, fact));
                 }
             }
@@ -224,7 +231,7 @@ impl<'a> Search<'a> {
         moment: usize,
     ) -> Option<usize> {
         let Search { clauses, run, .. } = *self;
-        let Refusal { effect_clause: clause, effect, .. } = refusal;
+        let Refusal { clause, effect, .. } = refusal;
         let scope = Scope { node: Some(node), ..run.scope_at(moment) };
         let missing = refusal.missing_fact();
 
@@ -245,7 +252,7 @@ impl<'a> Search<'a> {
             let ignores_duplicate =
                 self.repeats_handled_message(step) && !self.owes_reply(clause, step);
             if sends_other_values || ignores_duplicate {
-                return Some(UNLIKELY);
+                return Some(LARGE_DETOUR);
             }
         }
 
@@ -258,9 +265,9 @@ impl<'a> Search<'a> {
             && self.never_has(node, &missing)
             && !clauses.heads(scope, clause).is_empty();
         if is_circular {
-            Some(POSSIBLE)
+            Some(MEDIUM_DETOUR)
         } else if is_hypothetical {
-            Some(UNLIKELY)
+            Some(LARGE_DETOUR)
         } else {
             Some(0)
         }
@@ -277,9 +284,9 @@ impl<'a> Search<'a> {
             !is_computed && self.never_has(node, &self.clauses.wildcard(role.relation, None))
         });
         if lacks_role || refusal.guard().is_binding_test() {
-            Some(2 * UNLIKELY)
+            Some(2 * LARGE_DETOUR)
         } else {
-            Some(POSSIBLE + LIKELY)
+            Some(MEDIUM_DETOUR + SMALL_DETOUR)
         }
     }
 
@@ -321,7 +328,7 @@ impl<'a> Search<'a> {
     /// Whether a comparison keeps a message from setting a counter back.
     pub(super) fn is_stale(&self, refusal: &Refusal<'_>, step: &Step<'_>) -> bool {
         let Some(refused) = ground_fact(&refusal.effect) else { return false };
-        refusal.effect_clause.action == Action::Write
+        refusal.clause.action == Action::Write
             && refusal.guard().is_test()
             && !step.received.is_empty()
             && self.is_counter(&refused)
@@ -357,7 +364,7 @@ impl<'a> Search<'a> {
     /// Whether the refused effect is a message from a node to itself, or an action in which it
     /// picks itself as the peer.
     fn is_to_itself(&self, refusal: &Refusal<'_>, node: Value) -> bool {
-        let Refusal { effect_clause: clause, effect, .. } = refusal;
+        let Refusal { clause, effect, .. } = refusal;
         if self.clauses.is_offer(clause) {
             return refusal.guard().is_test() && effect.arguments().contains(&Some(node));
         }

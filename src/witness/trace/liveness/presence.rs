@@ -1,12 +1,12 @@
 //! Why a node has a fact or gets a message: what brought it about, and why nothing has removed it.
 //!
 //! A *stored* fact is carried from step to step, an *event* holds only in a step that handles a
-//! message, timer or input, and a *view* follows from stored facts. `path.plus(…)` marks a question
-//! as less likely to lead to the cause. A `moment` is the index of a step, or `final_moment` for
-//! the final state.
+//! message, timer or input, and a *view* follows from stored facts. `path.demoted_by(…)` marks a
+//! question as less likely to lead to the cause. A `moment` is the index of a step, or
+//! `final_moment` for the final state.
 
 use super::findings::FindingKind;
-use super::{LIKELY, POSSIBLE, Path, Question, Search, UNLIKELY, Window};
+use super::{LARGE_DETOUR, MEDIUM_DETOUR, Path, Question, SMALL_DETOUR, Search, Window};
 use crate::provenance::FactPattern;
 use crate::trace::clauses::Action;
 use crate::trace::facts::{Located, first_match, has_match};
@@ -45,7 +45,8 @@ impl<'a> Search<'a> {
         let Some(Derivation { clause, bindings }) = clauses.deduction(scope, fact) else { return };
         let is_forall = clauses.is_generated(fact.relation);
         if !is_forall && !clause.observes() {
-            let kind = if clause.has_test() { FindingKind::Effect } else { FindingKind::Link };
+            let kind =
+                if clause.has_test() { FindingKind::Circumstance } else { FindingKind::Link };
             let text = format!("derives {}", clauses.show_fact(fact));
             path = self.note_at(path, kind, moment, fact.location(), text, clause);
         }
@@ -57,7 +58,7 @@ impl<'a> Search<'a> {
                     self.ask(path, Question::Lacks { pattern, moment });
                 } else if let Some(read) = first_match(scope.facts, &pattern) {
                     // The positive atoms of a `forall` only give its range.
-                    let path = if is_forall { path.plus(UNLIKELY) } else { path };
+                    let path = if is_forall { path.demoted_by(LARGE_DETOUR) } else { path };
                     self.ask(path, Question::Has { fact: read.clone(), moment });
                 }
             }
@@ -108,7 +109,7 @@ impl<'a> Search<'a> {
                 && clauses.dependencies(absent.relation).contains(&fact.relation)
         });
         let text = format!("{verb} {}", clauses.show_fact(fact));
-        let path = self.note_effect(path, FindingKind::Effect, step, &text, support);
+        let path = self.note_effect(path, FindingKind::Circumstance, step, &text, support);
 
         // A guard such as `notin stale(K)` no longer keeps older writes out once the row is
         // deleted.
@@ -145,8 +146,14 @@ impl<'a> Search<'a> {
             for literal in clause.body.iter().filter(|literal| !literal.is_positive()) {
                 let Some(pattern) = literal.pattern(&bindings[0]) else { continue };
                 let text = format!("keeps {}", clauses.show_fact(fact));
-                let path =
-                    self.note_at(path, FindingKind::Effect, moment, fact.location(), text, clause);
+                let path = self.note_at(
+                    path,
+                    FindingKind::Circumstance,
+                    moment,
+                    fact.location(),
+                    text,
+                    clause,
+                );
                 if clauses.is_event(pattern.relation) {
                     self.ask(path, Question::Misses { event: pattern, window });
                 } else {
@@ -180,7 +187,7 @@ impl<'a> Search<'a> {
             && clauses.with_head(row.relation).all(|clause| clause.action != Action::Delete)
         {
             let text = format!("no rule deletes from the table {}", clauses.name(row.relation));
-            self.note(path, FindingKind::Effect, None, text, Vec::new());
+            self.note(path, FindingKind::Circumstance, None, text, Vec::new());
         }
     }
 
@@ -204,7 +211,7 @@ impl<'a> Search<'a> {
         for clause in &clauses.cancellations {
             if clause.target == message.relation {
                 self.explain_not_firing(
-                    path.plus(POSSIBLE),
+                    path.demoted_by(MEDIUM_DETOUR),
                     clause,
                     &FactPattern::from_fact(message),
                     window,
@@ -215,9 +222,15 @@ impl<'a> Search<'a> {
         let text = clauses.describe_send(message);
         let has_other_trigger = !support.triggers.is_empty() && !support.triggers.contains(message);
         if !clauses.acts_as_timer(message.relation) {
-            self.note_effect(path, FindingKind::Effect, sender, &text, support);
+            self.note_effect(path, FindingKind::Circumstance, sender, &text, support);
         } else if has_other_trigger {
-            self.note_effect(path.plus(POSSIBLE), FindingKind::Link, sender, &text, support);
+            self.note_effect(
+                path.demoted_by(MEDIUM_DETOUR),
+                FindingKind::Link,
+                sender,
+                &text,
+                support,
+            );
         }
     }
 
@@ -238,20 +251,25 @@ impl<'a> Search<'a> {
         let text = format!("{text}{}", self.clauses.on_triggers(&support.triggers));
         let path = self.note(path, kind, Some(step), text, rules);
 
-        let to_sender = if suspects_trigger || step.in_loop { LIKELY } else { POSSIBLE };
+        let sender_distance =
+            if suspects_trigger || step.in_loop { SMALL_DETOUR } else { MEDIUM_DETOUR };
         for message in support.triggers {
-            self.ask(path.plus(to_sender), Question::Receives { message, step: step.index });
+            self.ask(
+                path.demoted_by(sender_distance),
+                Question::Receives { message, step: step.index },
+            );
         }
         for fact in support.facts {
-            let path = path.plus(self.distance_to_read(step, &fact));
+            let path = path.demoted_by(self.distance_to_read(step, &fact));
             let moment = self.moment_of_read(step, &FactPattern::from_fact(&fact));
             self.ask(path, Question::Wrote { fact: fact.clone(), moment });
-            self.ask(path.plus(POSSIBLE), Question::Has { fact, moment });
+            self.ask(path.demoted_by(MEDIUM_DETOUR), Question::Has { fact, moment });
         }
-        let to_absent = if step.in_loop { LIKELY + POSSIBLE } else { UNLIKELY + POSSIBLE };
+        let absence_distance =
+            if step.in_loop { SMALL_DETOUR + MEDIUM_DETOUR } else { LARGE_DETOUR + MEDIUM_DETOUR };
         for pattern in support.absent {
             let moment = self.moment_of_read(step, &pattern);
-            self.ask(path.plus(to_absent), Question::Lacks { pattern, moment });
+            self.ask(path.demoted_by(absence_distance), Question::Lacks { pattern, moment });
         }
         path
     }
@@ -261,14 +279,14 @@ impl<'a> Search<'a> {
         let is_overwritten = step.before.contains(fact) && !step.after_writes.contains(fact);
         if step.in_loop {
             // A step that repeats forever does so because of the state that it reads.
-            LIKELY
+            SMALL_DETOUR
         } else if self.enables_input(step, fact) {
-            2 * UNLIKELY
+            2 * LARGE_DETOUR
         } else if is_overwritten && self.is_counter(fact) {
             // A counter owes its value to the earlier updates too.
-            POSSIBLE
+            MEDIUM_DETOUR
         } else {
-            UNLIKELY
+            LARGE_DETOUR
         }
     }
 

@@ -6,7 +6,7 @@
 //! its answer is to be shown.
 
 use super::findings::FindingKind;
-use super::{LIKELY, POSSIBLE, Path, Question, Search, UNLIKELY};
+use super::{LARGE_DETOUR, MEDIUM_DETOUR, Path, Question, SMALL_DETOUR, Search};
 use crate::provenance::FactPattern;
 use crate::trace::claim::{Claim, ONLY_RUN, UnwantedFact};
 use crate::trace::clauses::Action;
@@ -73,7 +73,7 @@ impl<'a> Search<'a> {
             let first_topic = explanation.topics.len();
             let peer_topics = [first_topic + 1, first_topic];
             for ((node, peer), peer_topic) in sides.into_iter().zip(peer_topics) {
-                let path = Path::root(explanation.topics.len()).plus(rank * POSSIBLE);
+                let path = Path::root(explanation.topics.len()).demoted_by(rank * MEDIUM_DETOUR);
                 let is_ahead = self.is_ahead(slot, node, peer);
                 if is_ahead {
                     self.ask_about_leading(explanation, path, slot, node);
@@ -215,15 +215,15 @@ impl<'a> Search<'a> {
     /// row without a message.
     fn distance_to_doubt(&self, slot: &FactPattern, node: Value, peer: Value) -> usize {
         let nodes = &self.clauses.program.nodes;
-        let copies =
+        let agreeing_nodes =
             |node| nodes.iter().filter(|&&replica| self.agree(slot, replica, node)).count();
-        if self.is_ahead(slot, peer, node) || copies(node) < copies(peer) {
+        if self.is_ahead(slot, peer, node) || agreeing_nodes(node) < agreeing_nodes(peer) {
             return 0;
         }
-        if copies(node) > copies(peer) && self.final_fact(slot, node).is_some() {
-            return UNLIKELY;
+        if agreeing_nodes(node) > agreeing_nodes(peer) && self.final_fact(slot, node).is_some() {
+            return LARGE_DETOUR;
         }
-        if self.is_origin(slot, node) && !self.is_origin(slot, peer) { POSSIBLE } else { 0 }
+        if self.is_origin(slot, node) && !self.is_origin(slot, peer) { MEDIUM_DETOUR } else { 0 }
     }
 
     /// Cites the views that a claim compares, in case they read rows on which replicas are meant to
@@ -235,11 +235,11 @@ impl<'a> Search<'a> {
                 && let Some(Derivation { clause, .. }) = clauses.deduction(run.snapshot(), fact)
                 && !clause.observes()
             {
-                let path = Path::root(*topic).plus(UNLIKELY);
+                let path = Path::root(*topic).demoted_by(LARGE_DETOUR);
                 let text = format!("derives {}", clauses.show_fact(fact));
                 self.note_at(
                     path,
-                    FindingKind::Effect,
+                    FindingKind::Circumstance,
                     self.final_moment,
                     fact.location(),
                     text,
@@ -281,7 +281,7 @@ impl<'a> Search<'a> {
     fn note_spared_in(&mut self, step: &Step<'_>, differing: &DifferingRow, change: &Fact) -> bool {
         let Search { clauses, run, .. } = *self;
         let row = &differing.fact;
-        let path = differing.path.plus(LIKELY);
+        let path = differing.path.demoted_by(SMALL_DETOUR);
         let has_handler = clauses.reacts_to(row.relation, &step.triggers);
         let cause = self.support(step, change, &[Action::Write, Action::Derive, Action::Delete]);
         let rules = self.rules_to_cite(cause.unwrap_or_default().chain);
@@ -290,7 +290,10 @@ impl<'a> Search<'a> {
             let message = step.triggers[0].clone();
             let text = clauses.describe_missing_handler(row, &message);
             let path = self.note(path, FindingKind::Obstacle, Some(step), text, rules);
-            self.ask(path.plus(LIKELY), Question::Receives { message, step: step.index });
+            self.ask(
+                path.demoted_by(SMALL_DETOUR),
+                Question::Receives { message, step: step.index },
+            );
             return true;
         }
         if self.has_near_refusal(step, row.relation) {
@@ -304,7 +307,7 @@ impl<'a> Search<'a> {
             let Some(refusal) = clauses.closest_refusal(run.scope(step.index), writes) else {
                 return false;
             };
-            self.note(path, FindingKind::Effect, Some(step), text, vec![refusal.clause]);
+            self.note(path, FindingKind::Circumstance, Some(step), text, vec![refusal.clause]);
             self.latest_finding().refusal = Some(refusal);
         } else {
             self.note(path, FindingKind::Obstacle, Some(step), text, rules);
@@ -317,7 +320,7 @@ impl<'a> Search<'a> {
         self.findings
             .iter()
             .filter(|finding| finding.citation.step == Some(step.index))
-            .filter(|finding| finding.path.distance <= UNLIKELY)
+            .filter(|finding| finding.path.distance <= LARGE_DETOUR)
             .filter_map(|finding| finding.refusal.as_ref())
             .any(|refusal| refusal.clause.target == table)
     }
@@ -332,8 +335,9 @@ impl<'a> Search<'a> {
     ) {
         let clauses = self.clauses;
         let name = clauses.program.show_value(node);
-        let distance = if self.is_origin(slot, node) { UNLIKELY + LIKELY } else { LIKELY };
-        let path = path.plus(distance);
+        let distance =
+            if self.is_origin(slot, node) { LARGE_DETOUR + SMALL_DETOUR } else { SMALL_DETOUR };
+        let path = path.demoted_by(distance);
         self.slots_being_explained.push(at_node(slot, node));
 
         if let Some(fact) = self.final_fact(slot, node) {
@@ -360,7 +364,7 @@ impl<'a> Search<'a> {
         let Search { clauses, final_moment: moment, .. } = *self;
         let name = clauses.program.show_value(node);
         let peer_name = clauses.program.show_value(peer);
-        let path = path.plus(self.distance_to_doubt(slot, node, peer));
+        let path = path.demoted_by(self.distance_to_doubt(slot, node, peer));
         let ours = self.final_fact(slot, node);
 
         if let Some(theirs) = self.final_fact(slot, peer) {

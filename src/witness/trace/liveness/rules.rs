@@ -3,12 +3,12 @@
 //! looks at the state.
 //!
 //! A *trigger* is the message, timer or input to which a rule reacts, and a *refusal* describes
-//! another literal of the rule that fails. The greater the *distance* of a question, the less
+//! the first literal of the rule that fails. The greater the *distance* of a question, the less
 //! likely it is to lead to the cause. A `moment` is the index of a step, or `final_moment` for the
 //! final state.
 
 use super::findings::FindingKind;
-use super::{LIKELY, POSSIBLE, Path, Question, Search, UNLIKELY, Window};
+use super::{LARGE_DETOUR, MEDIUM_DETOUR, Path, Question, SMALL_DETOUR, Search, Window};
 use crate::provenance::FactPattern;
 use crate::trace::clauses::{Action, Clause, Literal};
 use crate::trace::facts::{Facts, Located, has_match, matching};
@@ -65,7 +65,13 @@ impl<'a> Search<'a> {
             let line = clauses.show_line(clause);
             let missing = clauses.name(missing);
             let text = format!("{line} needs {missing}, which no rule sends or derives");
-            self.note(path.plus(LIKELY), FindingKind::Obstacle, None, text, vec![clause]);
+            self.note(
+                path.demoted_by(SMALL_DETOUR),
+                FindingKind::Obstacle,
+                None,
+                text,
+                vec![clause],
+            );
             return;
         }
 
@@ -116,34 +122,40 @@ impl<'a> Search<'a> {
         window: Window,
     ) {
         let attempts = self.best_attempts(clause, wanted, event, window);
-        let to_trigger = self.distance_to_trigger(clause, wanted, event, window);
-        let to_trigger = self.adjust_for_attempts(to_trigger, event, &attempts);
+        let trigger_distance = self.distance_to_trigger(clause, wanted, event, window);
+        let trigger_distance = self.adjust_for_attempts(trigger_distance, event, &attempts);
 
         // Why is each attempt in vain, and why is it not repeated?
         for (rank, attempt) in attempts.iter().enumerate() {
-            let path = self.note_attempt(path.plus(rank * LIKELY), attempt, clause, wanted, window);
+            let path = self.note_attempt(
+                path.demoted_by(rank * SMALL_DETOUR),
+                attempt,
+                clause,
+                wanted,
+                window,
+            );
             if !attempt.step.in_loop {
                 let event = FactPattern::from_fact(attempt.trigger);
                 let window = Window { begin: attempt.step.index + 1, ..window };
-                self.ask(path.plus(to_trigger), Question::Misses { event, window });
+                self.ask(path.demoted_by(trigger_distance), Question::Misses { event, window });
             }
         }
 
         // Why is there no attempt with the trigger that the node is waiting for?
-        let event =
+        let awaited =
             self.awaited_trigger(clause, wanted, window.end).unwrap_or_else(|| event.clone());
         let is_tried = attempts
             .iter()
-            .any(|attempt| attempt.step.index >= window.begin && event.matches(attempt.trigger));
-        let path = path.plus(to_trigger);
+            .any(|attempt| attempt.step.index >= window.begin && awaited.matches(attempt.trigger));
+        let path = path.demoted_by(trigger_distance);
         if !is_tried {
             self.note_other_trigger(path, clause, wanted, window);
-            self.note_silent_update(path, clause, wanted, &event);
-            let path = self.note_waiting(path, clause, &event, window);
-            self.ask(path, Question::Misses { event, window });
-        } else if event.values.contains(&None) {
+            self.note_silent_update(path, clause, wanted, &awaited);
+            let path = self.note_waiting(path, clause, &awaited, window);
+            self.ask(path, Question::Misses { event: awaited, window });
+        } else if awaited.values.contains(&None) {
             // The trigger has a wildcard, so an event with other values might still succeed.
-            self.ask(path.plus(LIKELY), Question::Misses { event, window });
+            self.ask(path.demoted_by(SMALL_DETOUR), Question::Misses { event: awaited, window });
         }
     }
 
@@ -161,9 +173,9 @@ impl<'a> Search<'a> {
             return self.note_firing(path, step, clause, wanted, window);
         };
         if wanted.values.contains(&None) && self.is_stale(first, step) {
-            path = path.plus(2 * UNLIKELY);
+            path = path.demoted_by(2 * LARGE_DETOUR);
         } else if step.index < window.begin {
-            path = path.plus(POSSIBLE);
+            path = path.demoted_by(MEDIUM_DETOUR);
         }
 
         let after_first = self.note_refusal(path, step.index, Some(step.node), first);
@@ -190,11 +202,11 @@ impl<'a> Search<'a> {
         };
         if is_timer && attempts.iter().all(is_futile) {
             // It would not help if the timer fired again.
-            distance.max(UNLIKELY + POSSIBLE)
+            distance.max(LARGE_DETOUR + MEDIUM_DETOUR)
         } else if !is_timer && attempts.iter().all(Attempt::succeeds) {
             // Each such message has done its job, so it is only a guess that there should be
             // another.
-            distance + POSSIBLE
+            distance + MEDIUM_DETOUR
         } else {
             distance
         }
@@ -213,10 +225,10 @@ impl<'a> Search<'a> {
         let Search { clauses, run, .. } = *self;
         let is_arriving = clauses.is_arriving(event.relation);
         if window.end < self.final_moment {
-            return if is_arriving { UNLIKELY } else { 0 };
+            return if is_arriving { LARGE_DETOUR } else { 0 };
         }
 
-        let Some(start) = clause.unify_head(wanted, None) else { return UNLIKELY };
+        let Some(start) = clause.unify_head(wanted, None) else { return LARGE_DETOUR };
         let would_fail = |guard: &Literal| {
             let Some(pattern) = guard.pattern(&start) else { return false };
             if pattern.location().is_none() || clauses.is_event(pattern.relation) {
@@ -227,9 +239,9 @@ impl<'a> Search<'a> {
             if guard.is_positive() { !is_there } else { is_there && is_bound }
         };
         if clause.body.iter().any(would_fail) {
-            UNLIKELY + POSSIBLE
+            LARGE_DETOUR + MEDIUM_DETOUR
         } else if is_arriving {
-            LIKELY
+            SMALL_DETOUR
         } else {
             0
         }
@@ -257,6 +269,7 @@ impl<'a> Search<'a> {
         // The step just before the window counts too.
         let steps = self.steps_back_from(window.end);
         for step in steps.take_while(|step| step.index + 1 >= window.begin) {
+            // The wanted trigger, with wildcards in place of the constants of the rule.
             let Some(mut similar) = self.trigger_for(clause, wanted, step.node) else { continue };
             for (value, constant) in similar.values.iter_mut().zip(&expected.values) {
                 if constant.is_some() {
@@ -414,7 +427,14 @@ impl<'a> Search<'a> {
             } else if is_may_rule && let Some(node) = node {
                 let input = clauses.show_pattern(wanted);
                 let text = format!("need not take {input}, because it is a `may` step");
-                self.note_at(path.plus(POSSIBLE), FindingKind::Effect, moment, node, text, clause);
+                self.note_at(
+                    path.demoted_by(MEDIUM_DETOUR),
+                    FindingKind::Circumstance,
+                    moment,
+                    node,
+                    text,
+                    clause,
+                );
             } else {
                 self.ask_for_other_values(path, clause, &start, moment);
             }
@@ -424,7 +444,8 @@ impl<'a> Search<'a> {
             return;
         }
 
-        let path = if self.has_closer_rule(clause, wanted) { path.plus(UNLIKELY) } else { path };
+        let path =
+            if self.has_closer_rule(clause, wanted) { path.demoted_by(LARGE_DETOUR) } else { path };
         for failure in failures.iter().min_set_by_key(|failure| failure.implausibility) {
             for refusal in &failure.refusals {
                 self.note_refusal(path, moment, failure.node, refusal);
@@ -482,7 +503,10 @@ impl<'a> Search<'a> {
         let patterns = atoms.filter_map(|atom| atom.pattern(start));
         for pattern in patterns.filter(|pattern| pattern.values.contains(&None)) {
             for fact in matching(run.scope_at(moment).facts, &pattern).cloned() {
-                self.ask(path.plus(UNLIKELY + POSSIBLE), Question::Has { fact, moment });
+                self.ask(
+                    path.demoted_by(LARGE_DETOUR + MEDIUM_DETOUR),
+                    Question::Has { fact, moment },
+                );
             }
 
             // With its whole key fixed, a table cannot contribute a further row to an aggregate.

@@ -4,7 +4,7 @@
 
 use super::findings::FindingKind;
 use super::replicas::DifferingRow;
-use super::{LIKELY, Path, Question, Search};
+use super::{Path, Question, SMALL_DETOUR, Search};
 use crate::provenance::FactPattern;
 use crate::trace::clauses::{Action, Clause};
 use crate::trace::facts::{Located, Relations, has_match};
@@ -108,8 +108,8 @@ impl<'a> Search<'a> {
                     let text =
                         format!("uses {} for a second {update}", clauses.show_fact(&counter));
                     self.note(
-                        path.plus(LIKELY),
-                        FindingKind::Effect,
+                        path.demoted_by(SMALL_DETOUR),
+                        FindingKind::Circumstance,
                         Some(step),
                         text,
                         vec![advance],

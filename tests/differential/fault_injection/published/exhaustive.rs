@@ -69,8 +69,8 @@ impl Lanes<'_> {
                 all(self.crashes.crashed(lost.from, lost.time))
                     | self.with(RoundFault::Omission(lost))
             }
-            Switch::Crashed(crash) => all(self.crashes.crashed(crash.node, crash.time)),
-            Switch::Crashes(crash) => all(self.crashes.crashes().any(|other| other == crash)),
+            Switch::CrashedBy(crash) => all(self.crashes.crashed(crash.node, crash.time)),
+            Switch::CrashesAt(crash) => all(self.crashes.crashes().any(|other| other == crash)),
         }
     }
 

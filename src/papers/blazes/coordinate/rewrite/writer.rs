@@ -177,6 +177,7 @@ impl<'p> CoordinationWriter<'p> {
             let _ = writeln!(self.text, "durable {};", self.stored.iter().join(", "));
         }
 
+        // Put these definitions before the text that has been written so far.
         let coordination = std::mem::take(&mut self.text);
         if needs_everyone {
             self.define_everyone(&everyone);

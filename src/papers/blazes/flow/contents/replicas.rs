@@ -21,7 +21,8 @@ pub struct ReplicaMismatch {
     /// A fact that the first replica puts on the stream in this run, and the other replica never
     /// does. Includes its addressee.
     pub extra_output: Option<LocatedFact>,
-    /// A fact that the first replica keeps forever, and the other replica does not.
+    /// A fact that the first replica keeps forever, and the other replica does not. In a result of
+    /// [`compare_replicas`], `None` means that all replicas end this run in the same state.
     pub extra_state: Option<Fact>,
 }
 
