@@ -474,8 +474,9 @@ fn reductions_keep_every_answer_of_programs_with_values_alike() {
 /// search without symmetry must not reach it.
 #[test]
 fn what_is_pumped_among_nodes_alike_is_noticed() {
-    reductions::reductions_change_nothing(
-        &symmetric::program(5284),
+    let text = include_str!("random_programs/pumped-among-symmetric-nodes.ded");
+    reductions::reductions_change_nothing_in(
+        &try_program(text).expect("a valid program"),
         &mut campaign::Tally::default(),
     )
     .expect("no search is cut");

@@ -45,8 +45,8 @@
 //! 3. Test it. For the subjects 02 to 05 and 18, and for syntax errors, this crate's tests already
 //!    check that the first example gets the code and the second does not. Other codes need a test
 //!    of their own.
-//! 4. Update the list of codes in `docs/reference.md`, which a test compares with
-//!    [`TABLE`].
+//! 4. Regenerate the list of codes in `docs/reference.md` from [`TABLE`], with
+//!    `WATERSHED_BLESS=1 cargo test --test system the_book_lists`.
 //!
 //! A new subject also needs a `mod`, a `pub use`, and a line in [`SUBJECTS`].
 

@@ -138,7 +138,10 @@ pub fn examine<'p>(
     if !counts_firings {
         rules.retain(|rule| !is_allowed_to_be_dead(case, rule));
     }
-    tracing::debug!(rules = rules.len(), "looking for rules that never fire");
+    tracing::info!(
+        rules = rules.len(),
+        "the verdict stands; further searches look for rules that never fire"
+    );
     let sampling = if counts_firings { SamplingGoal::Counts } else { SamplingGoal::FirstHits };
     let (probed, dead) = dead_rules::find(&prober, &rules, sampling);
     if counts_firings {

@@ -2,15 +2,16 @@
 //!
 //! # Adding a warning
 //!
-//! 1. Give it a code in `src/dedalus/diagnostic/codes.rs`, with an explanation that ends in a
-//!    `wrong:` and a `right:` program.
+//! 1. Give it a code in a file of `src/dedalus/diagnostic/codes/`, with an explanation that ends in
+//!    a `wrong:` and a `right:` program. [`crate::diagnostic::codes`] shows how, and how to update
+//!    the book's list of codes.
 //! 2. Write a function `check(&Program, &mut Vec<Diagnostic>)` in a new file of `lints/`.
 //!    [`static_state`] is a good one to copy.
 //! 3. Declare the module below, and add a line to [`check_program`].
 //!
 //! For codes from `W02…` to `W05…`, the two programs are already a test:
-//! `examples_show_what_they_say` checks that only the wrong one gets the warning. Further cases go
-//! beside `a_static_fact_is_no_state`. `watershed explain` and `// allow:` need no change.
+//! `cargo test -p dedalus examples_show` checks that only the wrong one gets the warning. Further
+//! cases go into `src/dedalus/tests/resolve/`. `watershed explain` and `// allow:` need no change.
 //!
 //! A warning that depends on the result of a search belongs in `src/watershed/check/warnings.rs`.
 

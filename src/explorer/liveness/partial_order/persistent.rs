@@ -7,7 +7,8 @@
 //!
 //! 1. one of its nodes [must move](crate::liveness::rest) in every fair run, and
 //! 2. while its nodes stand still, the others can send them only dead messages, which they will
-//!    always ignore, or lasting ones whose copies we do not count.
+//!    always ignore, or messages that are already lasting at the receiver, provided that the search
+//!    does not count their copies.
 //!
 //! # Example
 //!
@@ -29,8 +30,8 @@
 //!
 //! By the first condition, the stem of a fair run contains a move of a node in the set. Take the
 //! first such move. By the second condition, it needs nothing that the moves before it have sent.
-//! Nor does it disable them, since reordering does not change how often a run restarts or takes a
-//! limited input. So it can go first.
+//! Nor does it disable them, since reordering does not change how often a run has each kind of
+//! fault or takes a limited input. So it can go first.
 
 use super::look_ahead::LookAhead;
 use crate::Inline;
