@@ -33,7 +33,6 @@ use explorer::eval::store::{FactId, FactTable};
 use facts::{BodyMatch, IndexedFacts};
 use groups::AggregateGroup;
 use rustc_hash::FxHashMap;
-use search::sorting::InsertAll;
 use semantics::budget::Budget;
 use semantics::eval::naive::{self, Addressee, GroupKey, GroupMembers};
 use semantics::eval::{EvalError, RuntimeError};
@@ -246,7 +245,7 @@ impl<'p> IncrementalEvaluator<'p> {
         let mut readers = vec![Vec::new(); program.relations.len()];
         for (id, rule) in selection.select(rules) {
             let head = rule.head.relation.index();
-            let body: BTreeSet<_> = rule.reads().insert_all();
+            let body: BTreeSet<_> = rule.reads().collect();
             for relation in body {
                 readers[relation].push(id);
                 let is_on_cycle = components[relation].number == components[head].number;

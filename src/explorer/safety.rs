@@ -52,7 +52,6 @@ use node_states::{NodeStates, RUNTIME_ERROR};
 use search::checkpoint::{CheckpointReader, CheckpointWriter};
 use search::cover::{CoverSearch, StateStore};
 use search::explore::SearchProgress;
-use search::sorting::InsertAll;
 use search::system::{System as _, TransitionError};
 use semantics::budget::{Bound, Budget};
 use std::collections::BTreeMap;
@@ -269,7 +268,7 @@ impl<'p> SafetySearch<'p> {
         }
         let fetched = self.cover.fetch(store, states)?;
         let words_by_state = fetched.words.chunks_exact(self.system().width()).map(<[u32]>::to_vec);
-        Ok(states.iter().copied().zip(words_by_state).insert_all())
+        Ok(states.iter().copied().zip(words_by_state).collect())
     }
 }
 

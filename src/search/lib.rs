@@ -12,12 +12,10 @@
 //! | [`cover`] | the coverability search, which skips subsumed states and stores no graph |
 //! | [`checkpoint`] | the file from which an interrupted search resumes |
 //! | [`words`] | interning of slices and sets |
-//! | [`sorting`] | sorts that are cheap to compile |
 
 pub mod checkpoint;
 pub mod cover;
 pub mod explore;
-pub mod sorting;
 pub mod system;
 pub mod ultimate;
 pub mod words;

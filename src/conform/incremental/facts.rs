@@ -8,7 +8,6 @@ use dedalus::program::{
 use explorer::eval::store::{FactId, FactTable, hash_row};
 use itertools::Itertools;
 use rustc_hash::FxHashMap;
-use search::sorting::SharedSort;
 use semantics::budget::Budget;
 use semantics::eval::naive::{match_atom, matches_term};
 use semantics::eval::{EvalError, RuntimeError};
@@ -137,7 +136,7 @@ impl IndexedFacts {
         }
 
         // A match is found once for each atom that fits the fact, but must be counted only once.
-        matches.shared_sort_by(|a, b| a.premises.cmp(&b.premises));
+        matches.sort_by(|a, b| a.premises.cmp(&b.premises));
         matches.dedup_by(|a, b| a.premises == b.premises);
         Ok(matches)
     }

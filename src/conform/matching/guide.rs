@@ -51,7 +51,6 @@ use crate::best_first::{Expanded, Frontier, Guide, INITIAL_STATE, StateNumber};
 use dedalus::program::{NodeId, Value};
 use itertools::Itertools;
 use rustc_hash::FxHashMap;
-use search::sorting::{InsertAll, SharedSort};
 use semantics::budget::{Bound, Budget};
 use semantics::eval::EvalError;
 use semantics::log::LoggedFault;
@@ -257,7 +256,7 @@ impl<'a> LogGuide<'a> {
             let prefix = self.explained_prefix(state);
             enabled.retain(|&line| lines[line].required_prefix <= prefix);
         }
-        enabled.shared_sort_by_key(|&line| lines[line].rank);
+        enabled.sort_by_key(|&line| lines[line].rank);
         enabled
     }
 
@@ -371,13 +370,13 @@ impl<'a> LogGuide<'a> {
             Some(index) => {
                 let line = &self.system.lines[index];
                 let sent = line.sent.iter().map(|(_, fact)| fact);
-                sent.chain(&line.holds).flat_map(|&fact| &facts.get(fact).values).insert_all()
+                sent.chain(&line.holds).flat_map(|&fact| &facts.get(fact).values).collect()
             }
             None => BTreeSet::new(),
         };
 
         let mut timers = self.system.unlogged_timers(state, step.node);
-        timers.shared_sort_by_key(|timer| {
+        timers.sort_by_key(|timer| {
             let values = &facts.get(timer.fact).values;
             let fits_line = values.iter().all(|value| logged_values.contains(value));
             Reverse((fits_line, timer.fact))

@@ -27,7 +27,6 @@
 use crate::maps::{MapId, MapTable};
 use dedalus::program::{NodeId, Program};
 use explorer::eval::store::{FactId, FactTable};
-use search::sorting::{InsertAll, SharedSort};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Stands for any number of copies of a message, like ω in a coverability graph.
@@ -193,7 +192,7 @@ impl Network<'_> {
 
             if !packet.is_lossy {
                 let connections: BTreeSet<_> =
-                    packet.originals.iter().map(|&fact| self.connection(fact)).insert_all();
+                    packet.originals.iter().map(|&fact| self.connection(fact)).collect();
                 for connection in connections {
                     *packets_ahead.entry((packet.from, connection)).or_default() += 1;
                 }
@@ -375,7 +374,7 @@ impl Network<'_> {
         self.drop_unreceivable(inbox, left);
 
         // The sort is stable, so each channel keeps its order.
-        inbox.packets.shared_sort_by_key(|packet| {
+        inbox.packets.sort_by_key(|packet| {
             if self.has_ordered_messages(packet) {
                 PacketKey::Ordered { sender: packet.from }
             } else {

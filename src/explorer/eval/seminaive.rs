@@ -27,7 +27,6 @@ use super::store::{FactId, FactTable};
 use dedalus::program::{Fact, LocatedFact, NodeId, Program, RelationId, Rule, RuleId, RuleKind};
 use machine::StepMachine;
 use petgraph::graph::{DiGraph, NodeIndex};
-use search::sorting::InsertAll;
 use semantics::budget::Budget;
 use semantics::eval::{EvalError, LocalStep, StepResult};
 use std::collections::BTreeSet;
@@ -141,9 +140,9 @@ impl LocalStep for SemiNaive {
         let to_fact = |id: FactId| self.facts().get(id).clone();
         let to_message = |(node, id)| LocatedFact { node, fact: to_fact(id) };
         Ok(StepResult {
-            derived: derived.into_iter().map(to_fact).insert_all(),
-            next: next.into_iter().map(to_fact).insert_all(),
-            sent: sent.into_iter().map(to_message).insert_all(),
+            derived: derived.into_iter().map(to_fact).collect(),
+            next: next.into_iter().map(to_fact).collect(),
+            sent: sent.into_iter().map(to_message).collect(),
         })
     }
 }

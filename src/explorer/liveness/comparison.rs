@@ -16,7 +16,6 @@ use crate::eval::store::FactId;
 use bytemuck::cast_slice;
 use dedalus::program::{LocatedFact, NodeId, RelationId};
 use dedalus::schedule::Schedule;
-use search::sorting::SharedSort;
 use search::words::SliceInterner;
 use semantics::budget::Bound;
 
@@ -351,7 +350,7 @@ impl OutcomeReplayer<'_, '_> {
     /// Looks up interned facts, and sorts them.
     fn resolve_facts(&self, facts: &[LocatedFactId]) -> Vec<LocatedFact> {
         let mut resolved: Vec<_> = facts.iter().map(|fact| fact.resolve(self.tables)).collect();
-        resolved.shared_sort();
+        resolved.sort();
         resolved
     }
 }

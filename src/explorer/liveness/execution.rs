@@ -23,7 +23,6 @@ use super::steps::{StepAction, Steps};
 use super::tables::FairTables;
 use dedalus::program::{AffectedMessages, Fault, LocatedFact, NodeId};
 use dedalus::schedule::{Delivered, Schedule, ScheduledStep};
-use search::sorting::SharedSort;
 
 /// Beyond this many steps, clearing a channel checks the limits. A shorter run is finished even
 /// after a timeout, because it may be the answer.
@@ -274,7 +273,7 @@ impl<'t, 'p> PlanExecution<'t, 'p> {
             .rfind(|step| step.node == node)
             .ok_or(PlanError::Infeasible)?;
         latest.faults.push(Fault::Restart);
-        latest.faults.shared_sort();
+        latest.faults.sort();
         latest.faults.dedup();
         Ok(())
     }
@@ -297,7 +296,7 @@ fn describe_faults(steps: &Steps<'_>, step: StepId, variant: FaultVariant) -> Ve
         let affected = describe_affected(steps, step, variant.duplicated, Some(to));
         faults.push(Fault::Duplication(to, affected));
     }
-    faults.shared_sort();
+    faults.sort();
     faults.dedup();
     faults
 }
@@ -322,6 +321,6 @@ fn describe_affected(
     let mut facts: Vec<LocatedFact> = relevant(affected)
         .map(|message| LocatedFact { node: message.to, fact: steps.fact(message.fact).clone() })
         .collect();
-    facts.shared_sort();
+    facts.sort();
     AffectedMessages::Only(facts)
 }

@@ -19,7 +19,6 @@ use crate::system::asynchronous::adversary::{
 };
 use crate::system::network::AddressedFact;
 use bytemuck::{Pod, Zeroable};
-use search::sorting::SharedSort;
 use semantics::budget::Bound;
 
 /// The faults that strike a step, and what the step then does to the rest of the system.
@@ -168,7 +167,7 @@ impl FairTables<'_> {
             .map(|&message| steps.message(message).addressed())
             .filter(|sent| sent.to != node && !adversary.has_crashed(adversary_state, sent.to))
             .collect();
-        exposed.shared_sort_by_key(|message| message.to);
+        exposed.sort_by_key(|message| message.to);
         let faulty = adversary
             .with_faults(adversary_state, node, &faultless, &exposed)
             .map_err(error_to_bound)?;

@@ -36,7 +36,6 @@ use super::transitions::{Transition, TransitionKind};
 use crate::reduction::ReductionBug;
 use bytemuck::{Pod, Zeroable};
 use dedalus::plant_bug;
-use search::sorting::SharedSort;
 use semantics::budget::Bound;
 
 /// A silent closure can be infinite, so it is cut off at this depth and this number of
@@ -108,7 +107,7 @@ impl FairTables<'_> {
 
         // So far, `moves` has only transitions that no other node notices, so one for each target
         // is enough.
-        moves.shared_sort_by_key(|&transition| self.transition(transition).to);
+        moves.sort_by_key(|&transition| self.transition(transition).to);
         moves.dedup_by_key(|transition| self.transition(*transition).to);
         self.add_unless_redundant(&visible, &mut moves)?;
 

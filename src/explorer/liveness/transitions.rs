@@ -16,7 +16,6 @@ use super::steps::{StepAction, StepInfo};
 use super::tables::FairTables;
 use crate::reduction::ReductionBug;
 use dedalus::plant_bug;
-use search::sorting::SharedSort;
 use search::words::number;
 use semantics::budget::Bound;
 use serde::{Deserialize, Serialize};
@@ -176,7 +175,7 @@ impl FairTables<'_> {
         if copies.len() > Subset::CAPACITY {
             return Err(needs_reference_search("too many messages are in flight to one node"));
         }
-        copies.shared_sort_by_key(|copy| copy.rank);
+        copies.sort_by_key(|copy| copy.rank);
 
         // Each copy in turn extends the subsets that already have all its prerequisites.
         let mut subsets = vec![Subset::EMPTY];

@@ -6,7 +6,6 @@
 use crate::reduction::symmetry::renamed;
 use dedalus::program::{AffectedMessages, Fact, Fault, LocatedFact, NodeId, Program, Value};
 use dedalus::schedule::{Delivered, ScheduledStep};
-use search::sorting::SharedSort;
 use std::collections::BTreeMap;
 
 /// A permutation of values that maps nodes to nodes.
@@ -65,7 +64,7 @@ impl ValuePermutation<'_> {
                     .iter()
                     .map(|message| self.located(message.node, &message.fact))
                     .collect();
-                images.shared_sort();
+                images.sort();
                 AffectedMessages::Only(images)
             }
         }
@@ -80,7 +79,7 @@ impl ValuePermutation<'_> {
         });
         let mut faults: Vec<Fault> =
             step.faults.into_iter().map(|fault| self.fault(fault)).collect();
-        faults.shared_sort();
+        faults.sort();
         let input = step.input.map(|offer| self.fact(&offer));
         ScheduledStep::new(self.node(step.node), deliver).with_input(input).with_faults(faults)
     }

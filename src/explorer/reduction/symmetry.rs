@@ -60,7 +60,6 @@ use dedalus::program::{Feature, InitialFact, Program, Value};
 use dedalus::source::Span;
 use dedalus::value::CompoundShape;
 use flow::AsymmetricUse;
-use search::sorting::SharedSort;
 use std::cmp::Reverse;
 
 /// Returns whether symmetry detection is sound for programs with a feature.
@@ -164,7 +163,7 @@ pub fn renamed(value: Value, image: &impl Fn(Value) -> Value) -> Value {
         CompoundShape::Map => {
             let mut entries: Vec<(Value, Value)> =
                 parts.chunks_exact(2).map(|entry| (entry[0], entry[1])).collect();
-            entries.shared_sort();
+            entries.sort();
             Value::map(entries)
         }
     };
@@ -221,7 +220,7 @@ fn analyze(program: &Program, mutation: Option<ReductionBug>) -> Symmetries {
     candidates.retain(|class| class.len() > 1);
 
     // If there are too many classes, prefer those of nodes, and then the large ones.
-    candidates.shared_sort_by_key(|class| Reverse((has_nodes(class), class.len())));
+    candidates.sort_by_key(|class| Reverse((has_nodes(class), class.len())));
     candidates.truncate(abstract_value::MAX_CLASSES);
 
     // Condition 3 removes whole classes.
@@ -237,7 +236,7 @@ fn analyze(program: &Program, mutation: Option<ReductionBug>) -> Symmetries {
             Some(_) => {}
         }
     }
-    classes.shared_sort();
+    classes.sort();
     Symmetries { classes, obstacles }
 }
 

@@ -20,7 +20,6 @@ use crate::system::asynchronous::buffer;
 use dedalus::program::{LocatedFact, NodeId};
 use dedalus::schedule::{Delivered, Schedule, ScheduledStep};
 use search::cover::{CoverSearch, MonotoneSystem as _};
-use search::sorting::InsertAll;
 use search::system::{OMEGA, TransitionChoice, TransitionError};
 use semantics::budget::Bound;
 use std::collections::BTreeMap;
@@ -304,7 +303,7 @@ impl<'b> RunBuilder<'b, '_> {
     ) -> Result<(), TransitionError> {
         let visits = self.move_system.node_states.walk_silent_paths(start)?;
         let incoming: BTreeMap<NodeStateId, Option<NodeStep>> =
-            visits.into_iter().map(|visit| (visit.node_state, visit.incoming)).insert_all();
+            visits.into_iter().map(|visit| (visit.node_state, visit.incoming)).collect();
 
         let mut current = end;
         while let Some(step) = incoming[&current] {

@@ -52,7 +52,6 @@ use crate::reduction::observed::ObserverPolarities;
 use dedalus::plant_bug;
 use dedalus::program::Program;
 use rustc_hash::{FxHashMap, FxHashSet};
-use search::sorting::SharedSort;
 use search::system::TransitionError;
 use search::words::number;
 use serde::{Deserialize, Serialize};
@@ -243,7 +242,7 @@ impl NodeStates<'_> {
             }
         }
 
-        visible_steps.shared_sort_by_key(|step| step.sent);
+        visible_steps.sort_by_key(|step| step.sent);
         for same_messages in visible_steps.chunk_by(|left, right| left.sent == right.sent) {
             moves.extend(self.without_redundant_moves(same_messages)?);
         }

@@ -9,7 +9,6 @@ use crate::system::local::StepKey;
 use crate::system::network::AddressedFact;
 use dedalus::program::{AffectedMessages, Fault, LocatedFact, NodeId};
 use dedalus::schedule::{Delivered, Schedule, ScheduledStep};
-use search::sorting::SharedSort;
 use search::system::TransitionError;
 
 /// Selects some of the facts that a step sends. Bit i stands for those whose index is i modulo 32.
@@ -198,7 +197,7 @@ impl RandomRun<'_> {
             }
         }
 
-        faults.shared_sort();
+        faults.sort();
         ScheduledStep::new(step.node, deliveries).with_input(input).with_faults(faults)
     }
 
@@ -227,7 +226,7 @@ impl RandomRun<'_> {
         if selects_all {
             return AffectedMessages::All;
         }
-        selected.shared_sort();
+        selected.sort();
         AffectedMessages::Only(selected)
     }
 }

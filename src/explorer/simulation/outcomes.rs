@@ -11,7 +11,6 @@ use crate::system::network::AddressedFact;
 use dedalus::program::{LocatedFact, NodeId};
 use dedalus::schedule::Schedule;
 use rustc_hash::FxHashMap;
-use search::sorting::SharedSort;
 use search::system::TransitionError;
 use std::collections::BTreeSet;
 
@@ -158,7 +157,7 @@ fn optional_inputs(run: &mut RandomRun<'_>) -> Vec<AddressedFact> {
                 .push(AddressedFact { to: step.node, fact: run.system.steps.intern_fact(&input) });
         }
     }
-    inputs.shared_sort_by_key(|input| input.to);
+    inputs.sort_by_key(|input| input.to);
     inputs
 }
 

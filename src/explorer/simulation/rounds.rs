@@ -28,7 +28,6 @@ use super::run::RandomRun;
 use crate::system::network::AddressedFact;
 use dedalus::program::{Feature, NodeId};
 use rustc_hash::FxHashMap;
-use search::sorting::SharedSort;
 use search::system::{SystemOutcomes as _, TransitionError};
 use semantics::budget::Bound;
 
@@ -154,7 +153,7 @@ impl RoundRobin<'_, '_> {
             |envelope: &Envelope| envelope.channel().map(|channel| (channel, envelope.stamp));
         let run = &mut *self.run;
         let mut envelopes: Vec<&Envelope> = run.envelopes.iter().collect();
-        envelopes.shared_sort_by_key(|envelope| (group_of(envelope), envelope.to, envelope.fact));
+        envelopes.sort_by_key(|envelope| (group_of(envelope), envelope.to, envelope.fact));
 
         let mut key = run.state.clone();
         let mut previous_group = None;

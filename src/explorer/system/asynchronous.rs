@@ -48,7 +48,6 @@ use history::{EMPTY_HISTORY, HistoryTable};
 use numbering::PairNumbering;
 use rustc_hash::FxHashSet;
 use search::checkpoint::{CheckpointReader, CheckpointWriter};
-use search::sorting::SharedSort;
 use search::system::{
     Explorable, MessageKey, System, SystemTables, TransitionChoice, TransitionError,
 };
@@ -274,7 +273,7 @@ impl System for AsynchronousSystem<'_> {
             let mut next = Vec::new();
             self.step(state, choice, &mut next)?;
             violated.extend(self.observed_violations(&next)?);
-            violated.shared_sort();
+            violated.sort();
         }
         Ok(violated)
     }

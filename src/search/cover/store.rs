@@ -9,7 +9,6 @@
 use super::index::{NO_BITS, SignatureTree};
 use super::nth_state;
 use super::order::{CoverOrder, StateDigest};
-use crate::sorting::SharedSort;
 use crate::words::{growth_of, map_growth, number};
 use rustc_hash::FxHashMap;
 use semantics::budget::{Bound, Budget};
@@ -265,7 +264,7 @@ impl StateStore for ShardedStore {
         for shard in &mut self.shards {
             accepted.append(&mut shard.accepted);
         }
-        accepted.shared_sort_by_key(|state| state.index);
+        accepted.sort_by_key(|state| state.index);
         Ok(accepted)
     }
 

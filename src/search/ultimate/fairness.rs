@@ -35,7 +35,6 @@ use super::rates::{self, Pruning};
 use super::timely::WaitingParts;
 use crate::explore::StateGraph;
 use crate::explore::components::components;
-use crate::sorting::SharedSort;
 use crate::system::{
     CopyCount, Explorable, MessageNumber, NodeId, OMEGA, OutputSet, TransitionChoice,
     TransitionEffect, TransitionError,
@@ -195,7 +194,7 @@ impl<'a> GraphRegion<'a> {
             let waiting = WaitingParts::for_component(self, &component)?;
             early.retain(|edge| waiting.loop_starts(self, component.source(edge), edge).is_some());
             component.edges.append(&mut early);
-            component.edges.shared_sort_by_key(|edge| edge.from);
+            component.edges.sort_by_key(|edge| edge.from);
         }
         Ok(component)
     }
@@ -294,7 +293,7 @@ impl<'a> GraphRegion<'a> {
             }
         }
 
-        fair.shared_sort_by(|a, b| a.states.cmp(&b.states));
+        fair.sort_by(|a, b| a.states.cmp(&b.states));
         Ok(fair)
     }
 
@@ -314,7 +313,7 @@ impl<'a> GraphRegion<'a> {
         }
 
         let mut in_flight: Vec<_> = presences.into_iter().collect();
-        in_flight.shared_sort_by_key(|&(message, _)| message);
+        in_flight.sort_by_key(|&(message, _)| message);
         in_flight
     }
 

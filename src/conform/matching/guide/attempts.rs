@@ -10,7 +10,6 @@ use crate::matching::lines::LineIndex;
 use crate::matching::network::Delivery;
 use crate::matching::system::{State, Step};
 use itertools::Itertools;
-use search::sorting::SharedSort;
 use semantics::budget::Bound;
 
 const MAX_ATTEMPTS: usize = 3;
@@ -55,7 +54,7 @@ impl LogGuide<'_> {
             attempts.extend(self.attempts_from(frontier.state(number), number, line)?);
         }
 
-        attempts.shared_sort_by_key(|attempt| (attempt.mismatches, attempt.state));
+        attempts.sort_by_key(|attempt| (attempt.mismatches, attempt.state));
         let distinct = attempts.into_iter().unique_by(|attempt| attempt.signature);
         Ok(distinct.take(MAX_ATTEMPTS).map(|attempt| (attempt.state, attempt.step)).collect())
     }

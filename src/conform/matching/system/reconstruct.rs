@@ -10,7 +10,6 @@ use crate::matching::{MatchedRun, MatchedStep};
 use dedalus::program::{AffectedMessages, Fault, LocatedFact, NodeId};
 use dedalus::schedule::{Delivered, ScheduledStep};
 use explorer::eval::store::FactId;
-use search::sorting::{InsertAll, SharedSort};
 use semantics::budget::Bound;
 use semantics::log::LoggedFault;
 use std::collections::BTreeSet;
@@ -51,15 +50,14 @@ impl LogSystem<'_> {
             }
 
             let sent = successor.local.sent.iter().map(|&(to, fact)| self.located(to, fact));
-            run.steps.push(self.matched_step(&state, step, sent.insert_all()));
+            run.steps.push(self.matched_step(&state, step, sent.collect()));
             state = successor.state;
         }
 
         if let RunEnd::Rejected(step) = end {
             run.rejected = Some(self.matched_step(&state, step, BTreeSet::new()));
             let stored = state.nodes[step.node].stored;
-            run.carried =
-                stored.iter().flat_map(|&set| self.store.members(set)).cloned().insert_all();
+            run.carried = stored.iter().flat_map(|&set| self.store.members(set)).cloned().collect();
             if let Ok(faults) = self.receive(&mut state, step) {
                 message_faults.extend(faults);
             }
@@ -131,5 +129,5 @@ fn add_fault(faults: &mut Vec<Fault>, message: LocatedFact, fate: Fate) {
         Fate::Lost => Fault::Omission(to, affected),
         Fate::Duplicated => Fault::Duplication(to, affected),
     });
-    faults.shared_sort();
+    faults.sort();
 }

@@ -7,7 +7,6 @@ use super::conditions::BodyConditions;
 use super::{JoinInstruction, JoinOperation, JoinPlan, KeyOperand, Probe, ScanRange};
 use crate::eval::store::step::StepFacts;
 use dedalus::program::{Destination, Head, HeadTerm, Program, Rule, Term, VariableId};
-use search::sorting::InsertAll;
 use std::cmp::Reverse;
 use std::collections::{BTreeSet, VecDeque};
 
@@ -216,9 +215,8 @@ impl DraftPlan {
                 unbound_reads[condition] += 1;
             }
         }
-        let ready = (0..unbound_reads.len())
-            .filter(|&condition| unbound_reads[condition] == 0)
-            .insert_all();
+        let ready =
+            (0..unbound_reads.len()).filter(|&condition| unbound_reads[condition] == 0).collect();
 
         DraftPlan {
             instructions: Vec::new(),

@@ -11,7 +11,6 @@ use crate::reduction::names::ValuePermutation;
 use dedalus::program::{Program, Value};
 use dedalus::schedule::Schedule;
 use rustc_hash::FxHashSet;
-use search::sorting::InsertAll;
 use semantics::budget::Bound;
 use semantics::simulate::Simulation;
 
@@ -90,7 +89,7 @@ impl<'a, 'p> OutcomeReplayer<'a, 'p> {
             |value: Value| swaps.iter().fold(value, |value, &swap| renaming.value(swap, value));
         let names = ValuePermutation {
             program: self.tables.steps.program,
-            images: renaming.values().iter().map(|&value| (value, image(value))).insert_all(),
+            images: renaming.values().iter().map(|&value| (value, image(value))).collect(),
         };
         for step in run.stem.iter_mut().chain(&mut run.cycle) {
             *step = names.step(step.clone());

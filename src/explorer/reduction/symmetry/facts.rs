@@ -14,7 +14,6 @@ use super::{SymbolDifference, exchange, for_each_symbol, located_values, renamed
 use dedalus::plant_bug;
 use dedalus::program::{Program, RelationId, Value, When};
 use rustc_hash::{FxBuildHasher, FxHashMap, FxHashSet};
-use search::sorting::InsertAll;
 use std::collections::BTreeMap;
 use std::hash::BuildHasher;
 
@@ -101,7 +100,7 @@ impl<'p> Instance<'p> {
             program,
             overlooked,
             facts: facts.collect(),
-            occurrences: symbolic_nodes.map(|&node| (node, Occurrences::default())).insert_all(),
+            occurrences: symbolic_nodes.map(|&node| (node, Occurrences::default())).collect(),
             fact_sizes: vec![0; program.facts.len()],
             remaining_work: 0,
         };

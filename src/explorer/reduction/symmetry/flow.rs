@@ -34,7 +34,6 @@ use dedalus::program::{
 use dedalus::source::Span;
 use dedalus::value::CompoundShape;
 use rustc_hash::FxHashMap;
-use search::sorting::InsertAll;
 use std::collections::BTreeSet;
 
 /// An operation that can tell the members of a class apart.
@@ -124,7 +123,7 @@ impl Dataflow {
             }
         }
 
-        let mut worklist: BTreeSet<usize> = (0..rules.len()).insert_all();
+        let mut worklist: BTreeSet<usize> = (0..rules.len()).collect();
         while !worklist.is_empty() {
             for index in std::mem::take(&mut worklist) {
                 let (rule, locations) = rules[index];

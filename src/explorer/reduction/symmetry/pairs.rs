@@ -20,7 +20,6 @@ use dedalus::program::{
     Value, VariableId,
 };
 use itertools::Itertools;
-use search::sorting::SharedSort;
 
 /// The maximum number of positive atoms in a rule that is recognized, since all pairs are tried.
 const MAX_ATOMS: usize = 16;
@@ -186,6 +185,6 @@ fn normal_form(rule: &Rule, permutation: &VariablePermutation) -> Option<Vec<Rul
         });
     }
 
-    parts.shared_sort();
+    parts.sort();
     Some(parts)
 }

@@ -19,7 +19,6 @@ use crate::system::cache::DirectMappedCache;
 use crate::system::network::AddressedFact;
 use bytemuck::{Pod, Zeroable, cast, cast_slice, cast_slice_mut};
 use dedalus::program::{FaultLimits, NodeId, Program};
-use search::sorting::SharedSort;
 use search::words::SliceInterner;
 use std::ops::Range;
 
@@ -343,7 +342,7 @@ impl Adversary {
             *input = AddressedFact { to: node_images[input.to], fact: fact_image(input.fact) };
         }
         // The sort is stable, so each node's inputs stay in their order.
-        log.shared_sort_by_key(|input| input.to);
+        log.sort_by_key(|input| input.to);
 
         self.states.intern(&words)
     }

@@ -10,7 +10,6 @@ use crate::system::network::deliveries::BufferDelivery;
 use crate::system::network::traffic::TakenCopies;
 use crate::system::network::{AddressedFact, EMPTY_BUFFER};
 use dedalus::program::{AffectedMessages, Fact, Fault, LocatedFact, NodeId};
-use search::sorting::SharedSort;
 use search::system::{TransitionChoice, TransitionError};
 
 impl AsynchronousSystem<'_> {
@@ -95,7 +94,7 @@ impl AsynchronousSystem<'_> {
                 faults.push(Fault::Duplication(addressee, affected));
             }
         }
-        faults.shared_sort();
+        faults.sort();
 
         let offer = injections.input.map(|input| self.steps.fact(input.offer).clone());
         (offer, faults)
@@ -112,7 +111,7 @@ impl AsynchronousSystem<'_> {
         }
         let mut facts: Vec<LocatedFact> =
             messages.iter().map(|message| self.located(message.to, message.fact)).collect();
-        facts.shared_sort();
+        facts.sort();
         AffectedMessages::Only(facts)
     }
 

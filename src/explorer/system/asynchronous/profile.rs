@@ -9,7 +9,6 @@ use super::{AsynchronousSystem, buffer, local};
 use crate::eval::store::FactId;
 use crate::system::local::{LocalId, LocalSteps};
 use dedalus::program::{NodeId, Program, RelationId, RuleKind, Value};
-use search::sorting::{InsertAll, SharedSort};
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -148,7 +147,7 @@ impl<'a> Profiler<'a> {
         let inductive_rules = program.rules.iter().filter(|rule| rule.kind == RuleKind::Inductive);
         Profiler {
             steps,
-            carried_relations: inductive_rules.map(|rule| rule.head.relation).insert_all(),
+            carried_relations: inductive_rules.map(|rule| rule.head.relation).collect(),
             sample_count: 0,
             facts_left: MAX_FACTS,
             locals: vec![BTreeSet::new(); program.nodes.len()],
@@ -260,7 +259,7 @@ struct Variants {
 
 impl Variants {
     fn add(&mut self, mut facts: Vec<SampledFact>) {
-        facts.shared_sort();
+        facts.sort();
         self.nonempty.insert(facts);
         self.states_with_facts += 1;
     }
@@ -282,6 +281,6 @@ fn latest_extreme(first_seen: &BTreeMap<Value, usize>) -> usize {
 /// Drops whatever does not vary, and sorts the rest by descending count.
 fn ranked<T>(counts: impl Iterator<Item = (T, usize)>) -> Vec<(T, usize)> {
     let mut counts: Vec<(T, usize)> = counts.filter(|&(_, count)| count > 1).collect();
-    counts.shared_sort_by_key(|&(_, count)| Reverse(count));
+    counts.sort_by_key(|&(_, count)| Reverse(count));
     counts
 }

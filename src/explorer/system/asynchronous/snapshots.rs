@@ -13,7 +13,6 @@ use super::layout::adversary_index;
 use crate::system::local::{EMPTY_SNAPSHOT, UNDEFINED_SNAPSHOT};
 use dedalus::program::{Fact, Feature, NodeId, Program, PropertyKind};
 use rustc_hash::FxHashMap;
-use search::sorting::InsertAll;
 use search::system::{SystemOutcomes as _, TransitionError};
 use search::words::equal;
 use semantics::eval::naive::Naive;
@@ -208,7 +207,7 @@ impl AsynchronousSystem<'_> {
         if !self.has_snapshots {
             return BTreeSet::new();
         }
-        self.contradiction_memo.positions.keys().filter_map(|key| self.decode_key(key)).insert_all()
+        self.contradiction_memo.positions.keys().filter_map(|key| self.decode_key(key)).collect()
     }
 
     /// Returns a member of [`Self::tested_snapshots`], or `None` if the snapshot is undefined.

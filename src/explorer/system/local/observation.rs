@@ -20,7 +20,6 @@ use super::{EvaluatedStep, LocalId, LocalSteps};
 use crate::eval::store::FactId;
 use dedalus::lattice::Lattice;
 use dedalus::program::{Fact, NodeId, Program, RelationId, Rule, RuleKind, Visibility};
-use search::sorting::InsertAll;
 use search::system::TransitionError;
 use semantics::budget::Bound;
 use std::collections::BTreeSet;
@@ -121,7 +120,7 @@ impl LocalSteps {
 
     /// Returns facts in the form that the reference evaluator needs.
     pub fn to_fact_set(&self, facts: &[FactId]) -> BTreeSet<Fact> {
-        facts.iter().map(|&fact| self.fact(fact).clone()).insert_all()
+        facts.iter().map(|&fact| self.fact(fact).clone()).collect()
     }
 
     /// Returns the snapshot word for the facts of an idle step from a local state. A node shows

@@ -11,7 +11,6 @@ use bytemuck::cast_slice;
 use dedalus::lattice::Lattice;
 use dedalus::program::{Fact, NodeId, Program, RelationId, Value};
 use rustc_hash::FxHashMap;
-use search::sorting::InsertAll;
 use search::system::{OutputBounds, OutputSet, TransitionError};
 use search::words::SetInterner;
 use std::collections::{BTreeMap, BTreeSet};
@@ -172,7 +171,7 @@ impl LocalSteps {
             }
 
             let parts: BTreeSet<Value> =
-                values.into_iter().flat_map(|value| lattice.decompose(value)).insert_all();
+                values.into_iter().flat_map(|value| lattice.decompose(value)).collect();
             for part in parts {
                 let is_in_meet = meet.is_some_and(|meet| lattice.is_below(part, meet));
                 if !is_in_meet {

@@ -58,7 +58,6 @@ use bytemuck::{Pod, Zeroable, cast_slice};
 use dedalus::program::NodeId;
 use rustc_hash::FxHashSet;
 use search::checkpoint::{CheckpointReader, CheckpointWriter};
-use search::sorting::SharedSort;
 use search::system::{BufferId, CopyCount, OMEGA};
 use search::words::{ListInterner, SliceInterner};
 use semantics::budget::Budget;
@@ -187,7 +186,7 @@ impl FifoBuffers {
                 let facts = self.sets.get(set);
                 messages.extend(facts.iter().map(|&fact| LaneMessage { lane, fact, copies }));
             }
-            messages[channel_start..].shared_sort();
+            messages[channel_start..].sort();
         }
 
         // Add up the copies of a fact that occurs in several segments.
@@ -321,7 +320,7 @@ impl FifoBuffers {
                 surplus.extend(self.sets.get(set).iter().map(|&fact| (channel.lane, fact)));
             }
         }
-        surplus.shared_sort();
+        surplus.sort();
         surplus.dedup();
         Some(surplus)
     }

@@ -10,7 +10,6 @@ use super::unordered::UnorderedBuffers;
 use crate::eval::store::FactId;
 use dedalus::program::NodeId;
 use search::checkpoint::{CheckpointReader, CheckpointWriter};
-use search::sorting::SharedSort;
 use search::system::{BufferId, CopyCount, TransitionError};
 use std::collections::BTreeMap;
 use std::io;
@@ -309,7 +308,7 @@ impl Traffic {
     /// entry must come first.
     fn intern_entries(&mut self, mut entries: Vec<BufferEntry>) -> BufferId {
         // Group the entries by lane with a stable sort, and merge neighbors with the same facts.
-        entries.shared_sort_by_key(|entry| entry.lane);
+        entries.sort_by_key(|entry| entry.lane);
         entries.dedup_by(|later, earlier| {
             let is_same = later.lane == earlier.lane && later.facts == earlier.facts;
             if is_same {

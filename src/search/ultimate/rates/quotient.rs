@@ -16,7 +16,6 @@
 //!    Transitions from a state to itself that gain nothing are removed.
 
 use crate::explore::components::components;
-use crate::sorting::SharedSort;
 use crate::system::MessageNumber;
 use crate::ultimate::adjacency::EdgeOffsets;
 use crate::ultimate::fairness::{ComponentEdge, GraphComponent};
@@ -88,7 +87,7 @@ impl Quotient {
                 arcs.push(QuotientArc { from, to, gain_index });
             }
         }
-        arcs.shared_sort();
+        arcs.sort();
         arcs.dedup();
 
         let messages = scarce.iter().map(|&message| omega[message]).collect();
