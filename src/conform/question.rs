@@ -15,9 +15,7 @@ pub use answer::{
     ConformAnswer, ConformFailure, Conformance, ExplainingRun, LogViolation, NearMiss,
 };
 
-use crate::matching::{
-    DeliveryStrategy, LogSearch, MatchSettings, MatchedRun, SearchEnd,
-};
+use crate::matching::{DeliveryStrategy, LogSearch, MatchSettings, MatchedRun, SearchEnd};
 use dedalus::program::{Program, Property};
 use replay::LogProblem;
 use search::explore::SearchProgress;

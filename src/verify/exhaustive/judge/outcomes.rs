@@ -5,9 +5,9 @@
 
 use super::{FairRuns, Judge};
 use crate::knowledge::{DivergentRuns, Evidence, KnownStatus, RunEnding, UltimateModel};
-use explorer::liveness::WantedRun;
 use dedalus::program::LocatedFact;
 use dedalus::schedule::Schedule;
+use explorer::liveness::WantedRun;
 use search::system::{OutputNumber, SystemOutcomes as _};
 use search::ultimate::{FairRunAnalysis, UltimateModels};
 
