@@ -6,7 +6,7 @@
 //!
 //! | Simplification | What it does |
 //! |---|---|
-//! | [`slice`] | drops the rules outside the cone of influence of the `never` properties |
+//! | [`mod@slice`] | drops the rules outside the cone of influence of the `never` properties |
 //! | [`needed_faults`] | drops message loss and crashes, which `never` cannot tell from delays |
 //! | [`invariants`] | gives safety and liveness separate searches |
 //! | [`relaxation`] | over-approximates the runs, for example by ignoring the order of channels |
