@@ -235,7 +235,9 @@ impl<'a> Explanation<'a> {
 
         self.current_topic = topic;
         if self.is_full() {
-            self.citations.pop();
+            // The last reason may be the fault of the other run.
+            let last_other = self.citations.iter().rposition(|citation| !citation.is_fault);
+            self.citations.remove(last_other.unwrap_or(self.citations.len() - 1));
         }
         if let Some(fact) = step.first_loss() {
             self.cite_loss(step, fact);
