@@ -125,6 +125,8 @@ fn written_symbols(rule: &Rule) -> Vec<SymbolId> {
     }
     for condition in &rule.conditions {
         match condition {
+            // A mere test of membership takes no symbol out of the set.
+            Condition::Member { pattern, .. } if pattern.binds().is_empty() => {}
             Condition::Bind { value, .. } | Condition::Member { value, .. } => exprs.push(value),
             Condition::Compare { left, right, .. } => exprs.extend([left, right]),
         }
