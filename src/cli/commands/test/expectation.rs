@@ -140,7 +140,7 @@ impl<'a> SplitComment<'a> {
         for (offset, _) in line.match_indices(['/', '*']) {
             let (prefix, text) = line.split_at(offset + 1);
             if prefix.ends_with("//") || prefix.ends_with("/*") || prefix.trim() == "*" {
-                let text = text.trim_start();
+                let text = text.trim_start_matches('!').trim_start();
                 let end = text.find(|c: char| !c.is_ascii_alphabetic()).unwrap_or(text.len());
                 let (keyword, rest) = text.split_at(end);
                 comments.push(SplitComment { prefix, keyword, rest });
@@ -164,7 +164,10 @@ impl<'a> SplitComment<'a> {
 
     /// Returns whether this expects a diagnostic, or is a near miss such as `//Error[E1`.
     fn resembles_diagnostic(&self) -> bool {
-        self.has_keyword(&["error", "warning"]) && self.rest.trim_start().starts_with('[')
+        // Leave prose alone, such as `// Warning [1]: slow`.
+        let Some(code) = self.rest.trim_start().strip_prefix('[') else { return false };
+        let is_footnote = code.split_once(']').is_some_and(|(text, _)| text.parse::<u8>().is_ok());
+        self.has_keyword(&["error", "warning"]) && !is_footnote
     }
 
     /// Returns the parts of `// expect[OPTIONS]: ANSWER` or `// expect: ANSWER`, or `None` if the
@@ -393,13 +396,19 @@ mod tests {
 
     #[test]
     fn a_misspelled_expected_diagnostic_is_an_error() {
-        for comment in
-            ["//error[E1]", "// Error[E1]", "// error[E1", "// warning [W1]", "/* error[E1] */"]
-        {
+        for comment in [
+            "//error[E1]",
+            "// Error[E1]",
+            "// error[E1",
+            "// warning [W1]",
+            "/* error[E1] */",
+            "//! error[E1]",
+        ] {
             let (expectations, errors) = read_text(&format!("p(a); {comment}"));
             assert_eq!((expectations.len(), errors.len()), (0, 1), "{comment}");
         }
         assert_eq!(read_text("// Warning: slow\n// error(X) is an output"), (vec![], vec![]));
+        assert_eq!(read_text("// Warning [1]: slow"), (vec![], vec![]));
     }
 
     #[test]
