@@ -201,9 +201,7 @@ impl ProblemAnswer {
 fn restrictions_of(problem: &Problem<'_>, known: &Evidence, scope: Scope) -> BTreeSet<Restriction> {
     if scope == Scope::AllInstances || problem.inputs == InputDomain::Any {
         restriction::of_proved_goals(&problem.program, &problem.goals, known)
-    } else if problem.goals.iter().any(|goal| known.status(goal).holds()) {
-        restriction::of_instance(&problem.program)
     } else {
-        BTreeSet::new()
+        restriction::of_searched_goals(&problem.program, &problem.goals, known)
     }
 }

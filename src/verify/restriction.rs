@@ -20,6 +20,8 @@ pub enum Restriction {
     Drift(u32),
     /// Timeouts are eventually long enough.
     Timely,
+    /// Confluence ignores the runs whose inputs no run without faults can get (semantics §3).
+    FaultFreeInputs,
     /// The unknown inputs have these values, given as a text for `--valuation`.
     Valuation(String),
     /// The unknown constants satisfy this comparison.
@@ -45,7 +47,8 @@ impl Restriction {
     pub fn excludes_runs(&self) -> bool {
         use Restriction::*;
         match self {
-            Assumed(_) | Drift(_) | Timely | Valuation(_) | Comparison(_) => true,
+            Assumed(_) | Drift(_) | Timely | FaultFreeInputs => true,
+            Valuation(_) | Comparison(_) => true,
             IntegerUnknown(_) | IntegerInputs(_) | NoRuntimeError => true,
             Constants | GivenFacts | TestedLaws => false,
         }
@@ -61,6 +64,24 @@ pub fn of_instance(program: &Program) -> BTreeSet<Restriction> {
     }
     if let Some(valuation) = &program.premises.valuation {
         restrictions.insert(Restriction::Valuation(valuation.text.clone()));
+    }
+    restrictions
+}
+
+/// Returns the restrictions of those goals that hold for one instance.
+pub fn of_searched_goals(
+    program: &Program,
+    goals: &Goals,
+    known: &Evidence,
+) -> BTreeSet<Restriction> {
+    let holding: Vec<Goal> = goals.iter().filter(|&goal| known.status(goal).holds()).collect();
+    if holding.is_empty() {
+        return BTreeSet::new();
+    }
+
+    let mut restrictions = of_instance(program);
+    if holding.contains(&Goal::Outcome) && program.compares_inputs() && program.faults.allow_any() {
+        restrictions.insert(Restriction::FaultFreeInputs);
     }
     restrictions
 }

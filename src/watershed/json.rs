@@ -43,6 +43,7 @@ use crate::keywords::{ClassName, Network, RefusalScope, RefusalVerdict};
 use crate::view::{self, advice, scope};
 use analysis::Theorem;
 use dedalus::program::Program;
+use dedalus::source::SourceMap;
 use report::words::{show_facts, show_models};
 use schemars::JsonSchema;
 use semantics::budget::Bound;
@@ -333,6 +334,11 @@ pub fn nodes(program: &Program) -> Vec<String> {
 /// Returns the names of the output relations.
 pub fn outputs(program: &Program) -> Vec<String> {
     program.outputs.iter().map(|&relation| program.relation(relation).name.clone()).collect()
+}
+
+/// Returns a sentence for each restriction on the runs of this instance, such as `drift 2`.
+pub fn instance_assumptions(program: &Program, sources: &SourceMap) -> Vec<String> {
+    scope::sentences(program, sources, &verify::restriction::of_instance(program))
 }
 
 fn theorem(case: &CheckCase<'_>) -> Option<TheoremObject> {

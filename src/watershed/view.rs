@@ -51,15 +51,7 @@ pub fn network(program: &Program) -> Option<LabeledRow> {
 /// Returns the rows about how messages arrive and nodes take steps, and about faults. Nothing is
 /// said about defaults.
 pub fn environment(program: &Program) -> Vec<LabeledRow> {
-    let mut rows = channel_rows(program);
-    rows.extend(serial_row(program));
-    if let Some(drift) = program.delivery.drift {
-        let steps = counted(u64::from(drift), "step");
-        rows.push(LabeledRow::new(
-            "drift",
-            format!("no node gets more than {steps} ahead of another"),
-        ));
-    }
+    let mut rows = delivery(program);
     if program.environment.timely {
         rows.push(LabeledRow::new(
             "timely",
@@ -69,6 +61,20 @@ pub fn environment(program: &Program) -> Vec<LabeledRow> {
     rows.extend(may_row(program));
     rows.extend(must_row(program));
     rows.extend(faults_row(program));
+    rows
+}
+
+/// Returns the rows about `fifo`, `serial` and `--drift`.
+pub fn delivery(program: &Program) -> Vec<LabeledRow> {
+    let mut rows = channel_rows(program);
+    rows.extend(serial_row(program));
+    if let Some(drift) = program.delivery.drift {
+        let steps = counted(u64::from(drift), "step");
+        rows.push(LabeledRow::new(
+            "drift",
+            format!("no node gets more than {steps} ahead of another"),
+        ));
+    }
     rows
 }
 

@@ -10,7 +10,8 @@
 //! may become impossible.
 //!
 //! Correctness does not depend on this analysis. Each variation is simulated from the start, and an
-//! impossible one is discarded.
+//! impossible one is discarded. Variations take no inputs, so they are of no use for programs with
+//! `may` or `must`.
 
 mod closest;
 

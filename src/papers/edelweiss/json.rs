@@ -10,7 +10,9 @@ use dedalus::program::{Property, RuleKind};
 use schemars::JsonSchema;
 use serde::Serialize;
 use std::collections::BTreeMap;
-use watershed::json::{DiagnosticObject, SpanObject, Statistics, nodes, outputs};
+use watershed::json::{
+    DiagnosticObject, SpanObject, Statistics, instance_assumptions, nodes, outputs,
+};
 
 /// The answer of `reclaim`.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
@@ -26,6 +28,8 @@ pub struct ReclaimObject {
     pub nodes: Vec<String>,
     /// The relations whose permanently true facts are compared.
     pub outputs: Vec<String>,
+    /// The restrictions on the runs that were considered, such as `drift 2`.
+    pub assumptions: Vec<String>,
     /// Warnings.
     pub diagnostics: Vec<DiagnosticObject>,
     /// The costs of the answer.
@@ -157,6 +161,7 @@ impl ReclaimObject {
             basis: answer.bound.map(|bound| format!("bound:{bound}")),
             nodes: nodes(case.program),
             outputs: outputs(case.program),
+            assumptions: instance_assumptions(case.program, case.sources),
             diagnostics,
             statistics,
             text: answer.text(),

@@ -237,7 +237,7 @@ pub fn document<'a>(case: &'a ReclaimCase<'a>) -> Document<'a> {
         rows.push(LabeledRow::new("storage", describe_storage(before, after)));
     }
     if let Some(checks) = &answer.checks {
-        rows.extend(check_rows(checks));
+        rows.extend(check_rows(case.program, checks));
     }
     if !answer.written.grows.is_empty() && !answer.written.plan.freed.is_empty() {
         rows.push(LabeledRow::new("grows", listed(&answer.written.grows, 8)));
@@ -262,10 +262,17 @@ pub fn document<'a>(case: &'a ReclaimCase<'a>) -> Document<'a> {
     Document { headline: headline(case), parts, ..Document::default() }
 }
 
-fn check_rows(checks: &ReclaimChecks) -> Vec<LabeledRow> {
-    let outputs =
-        describe_comparison(&checks.outputs, "the same outputs", "under every message order");
+fn check_rows(program: &Program, checks: &ReclaimChecks) -> Vec<LabeledRow> {
+    let restrictions = view::delivery(program);
+    let orders = if restrictions.is_empty() {
+        "under every message order"
+    } else {
+        "under every allowed message order"
+    };
+    let outputs = describe_comparison(&checks.outputs, "the same outputs", orders);
     let mut rows = vec![LabeledRow::new("checked", outputs)];
+    rows.extend(restrictions);
+
     for (faults, compared) in &checks.faults {
         let omissions = counted(u64::from(faults.omissions), "omission");
         let duplications = counted(u64::from(faults.duplications), "duplication");

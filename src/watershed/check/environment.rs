@@ -55,34 +55,51 @@ fn pile_up_warning(case: &CheckCase<'_>) -> Option<Diagnostic> {
     Some(warning.help("let it apply when a timer fires, and not in every step; or remove `timely`"))
 }
 
-/// Warns if the body of a `may` rule depends on a message, a timer or a `must` step. A race may
-/// then decide which inputs a run gets, and confluence compares only runs with the same inputs.
+/// Warns if the body of a `may` rule depends on a message, a timer, a `must` step or `restarted`.
+/// These may then decide which inputs a run gets, and confluence compares only runs with the same
+/// inputs.
 fn racing_input_warning(program: &Program, input: &InputRule) -> Option<Diagnostic> {
-    let name = &program.relation(async_dependency(program, input.offer)?).name;
-    let message = format!("whether this input is enabled depends on when `{name}` arrives");
+    let dependencies = dependencies(program, input.offer);
+    let received = dependencies.iter().find(|&&relation| is_received(program, relation));
+    let cause = if let Some(&relation) = received {
+        format!("when `{}` arrives", program.relation(relation).name)
+    } else if program.faults.restarts > 0
+        && let Some(restarted) = program.environment.restarted
+        && dependencies.contains(&restarted)
+    {
+        "a restart".to_string()
+    } else {
+        return None;
+    };
+
+    let message = format!("whether this input is enabled depends on {cause}");
     let help = "runs with different inputs are not compared; test the condition in the rule that \
         reads the input";
     Some(Diagnostic::at(codes::RACING_INPUT, input.span, message, "can hide a race").help(help))
 }
 
-/// Returns a relation on which `start` depends, and that an async rule other than `may` derives.
-fn async_dependency(program: &Program, start: RelationId) -> Option<RelationId> {
+/// Returns `start` and the relations on which it depends, depth first.
+fn dependencies(program: &Program, start: RelationId) -> Vec<RelationId> {
+    let mut found = Vec::new();
     let mut stack = vec![start];
-    let mut visited = BTreeSet::new();
+    let mut visited = BTreeSet::from([start]);
     while let Some(relation) = stack.pop() {
-        let is_input = program.may_rules().any(|input| input.offer == relation);
-        for rule in program.rules.iter().filter(|rule| rule.head.relation == relation) {
-            if rule.kind == RuleKind::Async && !is_input {
-                return Some(relation);
-            }
-            for read in rule.reads() {
-                if visited.insert(read) {
-                    stack.push(read);
-                }
+        found.push(relation);
+        let rules = program.rules.iter().filter(|rule| rule.head.relation == relation);
+        for read in rules.flat_map(Rule::reads) {
+            if visited.insert(read) {
+                stack.push(read);
             }
         }
     }
-    None
+    found
+}
+
+/// Returns whether an async rule other than `may` derives a relation.
+fn is_received(program: &Program, relation: RelationId) -> bool {
+    let is_input = program.may_rules().any(|input| input.offer == relation);
+    let sends = |rule: &Rule| rule.head.relation == relation && rule.kind == RuleKind::Async;
+    !is_input && program.rules.iter().any(sends)
 }
 
 /// Returns whether a violated property would hold if the program declared `timely`. It is not

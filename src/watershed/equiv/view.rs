@@ -2,12 +2,13 @@
 
 use crate::equiv::EquivCase;
 use crate::equiv::question::{DistinguishingRun, OutcomeComparison};
-use crate::json::{Statistics, outputs};
+use crate::json::{Statistics, instance_assumptions, outputs};
 use crate::keywords::EquivVerdict;
 use crate::view;
 use crate::view::advice;
 use dedalus::escape;
-use report::document::{Document, DocumentPart, Headline, LabeledRow};
+use itertools::Itertools;
+use report::document::{Document, DocumentPart, Headline, LabeledRow, Text};
 use report::style::Tone;
 use report::words::{counted, show_facts};
 use witness::trace::{RecordedRun, TraceSubject};
@@ -62,7 +63,25 @@ fn comparison_rows(case: &EquivCase) -> Vec<LabeledRow> {
         LabeledRow::new("compared", format!("the facts of {outputs}")),
     ];
     rows.extend(case.sides.iter().find_map(|side| view::network(&side.program)));
+    rows.extend(assumption_rows(case));
     rows
+}
+
+/// Lists the restrictions on the runs of the programs, such as `fifo` or a valuation.
+fn assumption_rows(case: &EquivCase) -> impl Iterator<Item = LabeledRow> {
+    let [first, second] =
+        case.sides.each_ref().map(|side| instance_assumptions(&side.program, &side.sources));
+
+    let mut sentences = Vec::new();
+    for sentence in first.iter().chain(&second).unique() {
+        let remark = match (first.contains(sentence), second.contains(sentence)) {
+            (true, true) => "",
+            (true, false) => " (first program only)",
+            (false, _) => " (second program only)",
+        };
+        sentences.push(Text::from(format!("{sentence}{remark}")));
+    }
+    view::labeled("assumes", sentences)
 }
 
 /// Shows the run that tells the programs apart, its outcome, and how to replay it.

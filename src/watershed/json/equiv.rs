@@ -2,7 +2,7 @@
 
 use crate::equiv::EquivCase;
 use crate::equiv::question::{DistinguishingRun, OutcomeComparison};
-use crate::json::{DiagnosticObject, Statistics, nodes, outputs};
+use crate::json::{DiagnosticObject, Statistics, instance_assumptions, nodes, outputs};
 use crate::keywords::{EquivSide, EquivVerdict};
 use report::words::show_facts;
 use schemars::JsonSchema;
@@ -28,6 +28,8 @@ pub struct EquivObject {
     pub nodes: Vec<String>,
     /// The relations whose permanently true facts are compared.
     pub outputs: Vec<String>,
+    /// For each program, the restrictions on the runs that were considered, such as `drift 2`.
+    pub assumptions: [Vec<String>; 2],
     /// Warnings.
     pub diagnostics: Vec<DiagnosticObject>,
     /// The costs for both programs together.
@@ -101,6 +103,10 @@ impl EquivObject {
             basis,
             nodes: nodes(&case.sides[0].program),
             outputs: outputs(&case.sides[0].program),
+            assumptions: case
+                .sides
+                .each_ref()
+                .map(|side| instance_assumptions(&side.program, &side.sources)),
             diagnostics,
             statistics,
             models: case.compared.models,

@@ -124,6 +124,9 @@ fn describe(program: &Program, sources: &SourceMap, restriction: &Restriction) -
         Restriction::Assumed(assumption) => describe_assumption(program, sources, assumption),
         Restriction::Drift(steps) => format!("drift {steps}"),
         Restriction::Timely => "timely".to_string(),
+        Restriction::FaultFreeInputs => {
+            "outcomes are compared only for inputs that can also come without faults".to_string()
+        }
         Restriction::Valuation(text) => format!("the unknown inputs are exactly {text}"),
         Restriction::Comparison(text) => text.clone(),
         Restriction::IntegerUnknown(name) => {
@@ -192,7 +195,13 @@ fn describe_assumption(
             let nodes = nodes.iter().map(|&node| program.show_value(node));
             format!("serial {}", roles.chain(nodes).join(", ")).trim_end().to_string()
         }
-        ProofAssumption::Fifo => "fifo, as in the program".to_string(),
+        ProofAssumption::Fifo if program.delivery.connections.is_empty() => "fifo".to_string(),
+        ProofAssumption::Fifo => {
+            let declaration = |relations: &Vec<RelationId>| {
+                format!("fifo {}", relations.iter().copied().map(name).join(", "))
+            };
+            program.delivery.connections.iter().map(declaration).join("; ")
+        }
         ProofAssumption::InputLimit(index) => {
             let rule = &program.environment.inputs[*index];
             let limit = rule.limit.expect("internal error: the limit of a rule that has none");

@@ -101,7 +101,11 @@ pub fn run(
         if !has_next_size {
             // Even if this size has a proof for every network, the others may not.
             decided.answer.scope = Scope::ThisInstance;
-            decided.answer.restrictions = restriction::of_instance(&decided.model.program);
+            decided.answer.restrictions = restriction::of_searched_goals(
+                &decided.model.program,
+                &decided.answer.goals,
+                &decided.answer.known,
+            );
             if let Some(open) = &subject.open {
                 valuations::cover_all_values(&mut decided.answer, open);
             }

@@ -131,7 +131,8 @@ codes! {
          If the order of messages decides which inputs\n\
          may come, runs with different orders can have different inputs, \
          and are not compared. To find such a race,\n\
-         let the input come at any time, and test the condition in the rule that reads it.";
+         let the input come at any time, and test the condition in the rule that reads it.\n\
+         The same goes for inputs that only a restart enables.";
 
     HELPER_STAYS_LOCAL = "W2117", "a helper of a property that keeps its location",
         "A relation such as `won() :- leader(#N);` is about the whole \

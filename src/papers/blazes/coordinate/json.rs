@@ -3,9 +3,12 @@
 use crate::coordinate::answer::{CoordinateCase, loss_warning, plan_name};
 use crate::coordinate::{Aim, Coordinated, MeasuredRun, PlanAttempt, Price};
 use crate::keywords::CoordinateVerdict;
+use itertools::Itertools;
 use schemars::JsonSchema;
 use serde::Serialize;
-use watershed::json::{DiagnosticObject, SpanObject, Statistics, nodes, outputs};
+use watershed::json::{
+    DiagnosticObject, SpanObject, Statistics, instance_assumptions, nodes, outputs,
+};
 
 /// The answer of `coordinate`.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
@@ -19,6 +22,9 @@ pub struct CoordinateObject {
     pub nodes: Vec<String>,
     /// The relations whose permanently true facts are compared.
     pub outputs: Vec<String>,
+    /// The restrictions on the runs that were considered, such as `drift 2`, and what the proof of
+    /// the plan takes for granted.
+    pub assumptions: Vec<String>,
     /// Warnings.
     pub diagnostics: Vec<DiagnosticObject>,
     /// The costs of checking the original program.
@@ -129,11 +135,15 @@ impl CoordinateObject {
         statistics: Statistics,
     ) -> Self {
         let plan = |coordinated: &Coordinated| plan_object(case, coordinated);
+        let mut assumptions = instance_assumptions(case.program, case.sources);
+        assumptions.extend_from_slice(&case.robustness.assumptions);
+
         CoordinateObject {
             program: case.files.to_vec(),
             verdict: case.verdict(),
             nodes: nodes(case.program),
             outputs: outputs(case.program),
+            assumptions: assumptions.into_iter().unique().collect(),
             diagnostics,
             statistics,
             before: case.before().name(),

@@ -5,9 +5,11 @@ use crate::coordinate::trial::{PlanCheck, read_like};
 use dedalus::program::{FaultLimits, Program, PropertyKind};
 use semantics::budget::Budget;
 use verify::plan::{StopCondition, WorkClock};
+use verify::restriction::Restriction;
 use verify::scheduler::decide_by_rules;
 use verify::ultimate_models::ExhaustiveOptions;
 use verify::{Goal, GoalStatus, Plan, Problem, ProblemAnswer, decide};
+use watershed::view::scope;
 
 /// A search with a lost message may have this many states, plus [`STATE_GROWTH`] for each state in
 /// the check of the plan.
@@ -20,6 +22,8 @@ const TRANSITIONS_PER_STATE: usize = 32;
 pub struct PlanRobustness {
     /// Whether it is proved for every network and every input.
     pub is_proved: bool,
+    /// What that proof takes for granted, such as an `assume never`. Each one is a sentence.
+    pub assumptions: Vec<String>,
     /// What a lost message breaks with the plan, but is not known to break without it.
     pub loss: Option<LossRegression>,
 }
@@ -42,25 +46,30 @@ pub fn check_robustness(
     budget: &Budget,
     options: ExhaustiveOptions,
 ) -> PlanRobustness {
-    let Some((program, analysis)) = read_like(&trial.text, original).program else {
+    let read = read_like(&trial.text, original);
+    let Some((program, analysis)) = read.program else {
         return PlanRobustness::default();
     };
     let problem = Problem::new(&program, &analysis).with_single_outcome().for_any_inputs();
-    let is_proved = decide_by_rules(
+    let proof = decide_by_rules(
         &problem,
         Plan::RECHECK,
         WorkClock::default(),
         &budget.with_half_the_time(),
-    )
-    .is_some();
+    );
+    let is_proved = proof.is_some();
+    let mut restrictions = proof.map(|proof| proof.restrictions).unwrap_or_default();
+    restrictions.retain(Restriction::excludes_runs);
+    let assumptions = scope::sentences(&program, &read.sources, &restrictions);
     if original.faults.allow_any() || original.nodes.len() < 2 {
-        return PlanRobustness { is_proved, loss: None };
+        return PlanRobustness { is_proved, assumptions, loss: None };
     }
 
     let max_states = budget.max_states.min(BASE_STATES + STATE_GROWTH * trial.search.states);
     let max_transitions = budget.max_transitions.min(TRANSITIONS_PER_STATE * max_states);
     let budget = Budget { max_states, max_transitions, ..budget.with_half_the_time() };
-    PlanRobustness { is_proved, loss: find_regression(original, &program, &budget, options) }
+    let loss = find_regression(original, &program, &budget, options);
+    PlanRobustness { is_proved, assumptions, loss }
 }
 
 /// Returns a goal that a lost message breaks in `coordinated`, but is not known to break in

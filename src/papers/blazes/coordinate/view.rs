@@ -101,6 +101,8 @@ fn rows(case: &CoordinateCase<'_>) -> Vec<LabeledRow> {
     if let Some(chosen) = case.chosen() {
         rows.extend(check_rows(case, chosen));
         rows.extend(effect_rows(case, chosen));
+    } else {
+        rows.extend(view::environment(case.program));
     }
     if !case.wants_full
         && let Some(full) = case.full
@@ -122,17 +124,14 @@ fn check_rows(case: &CoordinateCase<'_>, chosen: &Coordinated) -> Vec<LabeledRow
     };
 
     let mut rows = vec![LabeledRow::new("after", after), LabeledRow::new("holds for", scope)];
+    let assumptions = case.robustness.assumptions.iter().cloned().map(Text::from);
+    rows.extend(view::labeled("assumes", assumptions));
     if !program.properties.is_empty() {
         let properties =
             program.properties.iter().map(|property| program.show_property(property)).join(", ");
         rows.push(LabeledRow::new("satisfies", properties));
     }
-    if program.faults.allow_any() {
-        rows.push(LabeledRow::new(
-            "faults",
-            format!("at most {}", view::fault_limits(&program.faults)),
-        ));
-    }
+    rows.extend(view::environment(program));
     if let Some(loss) = loss_warning(case) {
         let warning = format!("{loss}; `--omissions 1` looks for a plan that survives it");
         rows.push(LabeledRow::new("warning", warning));

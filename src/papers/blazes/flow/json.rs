@@ -52,6 +52,8 @@ pub struct FlowObject {
     /// The contents are all facts that it ever carries. `null` if the graph is described by
     /// annotations.
     pub contents: Option<BTreeMap<String, ContentsObject>>,
+    /// The restrictions on the runs that `contents` is about, such as `fifo`.
+    pub assumptions: Vec<String>,
 }
 
 /// The name of a label.
@@ -153,6 +155,7 @@ impl FlowObject {
             rules: program_files(described),
             replicated: replicated.map(|component| component.name.clone()).collect(),
             contents: contents_by_stream(described, examined),
+            assumptions: described.assumptions(sources),
         }
     }
 }

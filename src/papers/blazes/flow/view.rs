@@ -76,6 +76,12 @@ pub fn document<'a>(
 
     let evidence = contents::evidence_view(described, sources, examined, verbose);
     parts.extend(evidence.parts);
+    let assumptions = described.assumptions(sources);
+    if !assumptions.is_empty() {
+        let rows = view::labeled("assumes", assumptions.into_iter().map(Text::from));
+        parts.push(view::rows("assumptions", rows.collect()));
+    }
+
     let no_next_steps = &[];
     parts.push(view::next(evidence.replay_commands, no_next_steps));
     Document { headline: headline(graph, examined), parts, ..Document::default() }

@@ -11,6 +11,7 @@ use report::words::{conjoined, counted, listed};
 use std::collections::BTreeSet;
 use verify::knowledge::HoldsBy;
 use verify::problem::Goals;
+use verify::restriction::{self, Restriction};
 use verify::{Goal, GoalStatus, Problem, Verdict};
 
 /// Returns the rows that are shown without `--verbose`.
@@ -178,6 +179,9 @@ fn own_instance_rows(proof: &ProveCase<'_>) -> Vec<LabeledRow> {
             None => "not explored completely",
         };
         rows.push(LabeledRow::new("this input", answer));
+        if proof.instance_confluence() == Some(true) {
+            rows.extend(search_restriction_rows(proof));
+        }
     }
     if let Some(values) = proof.valuation {
         rows.push(LabeledRow::new("values", values));
@@ -186,6 +190,18 @@ fn own_instance_rows(proof: &ProveCase<'_>) -> Vec<LabeledRow> {
         rows.push(LabeledRow::new("this input", "left out, because its facts break a `key`"));
     }
     rows
+}
+
+/// Says what the search of the program's own instance took for granted.
+fn search_restriction_rows(proof: &ProveCase<'_>) -> Vec<LabeledRow> {
+    let answer = &proof.found.own_answer;
+    let mut restrictions =
+        restriction::of_searched_goals(proof.program, &answer.goals, &answer.known);
+    // The values of unknown inputs have a row of their own.
+    restrictions.retain(|restriction| !matches!(restriction, Restriction::Valuation(_)));
+
+    let sentences = scope::sentences(proof.program, proof.sources, &restrictions);
+    sentences.iter().map(|sentence| LabeledRow::new("", format!("assumes: {sentence}"))).collect()
 }
 
 /// Describes the random instances that were searched, and then the enumerated small ones.

@@ -45,6 +45,16 @@ pub struct WhiteBox {
 }
 
 impl DescribedGraph {
+    /// Returns a sentence for each restriction on the runs of the program, such as `fifo`.
+    pub fn assumptions(&self, sources: &SourceMap) -> Vec<String> {
+        match self {
+            DescribedGraph::Annotated(_) => Vec::new(),
+            DescribedGraph::Derived(white_box) => {
+                watershed::json::instance_assumptions(&white_box.program, sources)
+            }
+        }
+    }
+
     /// Returns the graph.
     pub fn graph(&self) -> &FlowGraph {
         match self {
