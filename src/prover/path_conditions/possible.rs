@@ -129,6 +129,8 @@ pub fn relevant_relations(program: &Program) -> Vec<bool> {
     let mut pending: Vec<RelationId> = Vec::new();
     pending.extend(&program.outputs);
     pending.extend(&program.choices);
+    // Even an input that no rule reads decides which runs confluence compares.
+    pending.extend(program.may_rules().map(|input| input.offer));
     pending.extend(program.properties.iter().map(|property| property.relation));
     pending.extend(rules().filter(|rule| rule.can_err).map(|rule| rule.head.relation));
 
