@@ -132,8 +132,8 @@ pub(super) struct Cases<'a> {
     pub counts: OracleStatistics,
     /// The first limit that left something undecided.
     pub bound: Option<Bound>,
-    /// The error for an assumption that fails with a runtime error under some valuation. The
-    /// enumeration stops at this error.
+    /// The error for an assumption that fails with a runtime error under some valuation, or for a
+    /// valuation that makes the program invalid. The enumeration stops at this error.
     pub assumption_error: Option<Diagnostic>,
     /// The error to report if there is no case, which names the first valuation that an assumption
     /// about facts excluded.
@@ -251,14 +251,21 @@ impl<'a> Cases<'a> {
         self.bound = self.bound.or(bound);
     }
 
-    /// Calls `action` with a new evaluation in which exactly these `maybe` facts are given.
+    /// Calls `action` with a new evaluation in which exactly these `maybe` facts are given. If the
+    /// program is invalid with these, records the error instead.
     fn with_evaluation<T>(
         &mut self,
         given: &[bool],
-        action: impl FnOnce(&mut Self, &mut Evaluation<'_>) -> T,
-    ) -> T {
+        action: impl FnOnce(&mut Self, &mut Evaluation<'_>) -> Option<T>,
+    ) -> Option<T> {
         let stand_ins = Valuation { is_present: given.to_vec(), ..self.stand_ins.clone() };
         let read = self.instantiate(&stand_ins);
+        if let Some(error) = read.diagnostics.first() {
+            let help = "this happens if some `maybe` facts are absent";
+            self.assumption_error = Some(error.clone().help(help));
+            return None;
+        }
+
         let (program, _) = expect_program(&read, &self.unknowns.show(&stand_ins));
         let encoding = ValueEncoding::new(program, &self.unknowns, &stand_ins);
         let oracle = CaseOracle::new(&encoding, self.budget);
