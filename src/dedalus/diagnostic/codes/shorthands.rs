@@ -70,7 +70,9 @@ codes! {
          properties can range over locations, history and `crashed`, \
          because a node sees nothing but its own facts. In\n\
          a recursive rule, each variable that the `forall` shares with \
-         the body needs an atom outside the recursion.\n\n\
+         the body needs an atom outside the recursion.\n\
+         If the rule reads several nodes, no `maybe` fact may decide whether one of its atoms is \
+         an event.\n\n\
          wrong: peer(#a, b); acked(#b); done()@next :- forall (peer(M) => acked(#M));\n\
          right: peer(#a, b); acked(#a, b); done()@next :- forall (peer(M) => acked(M));";
 }

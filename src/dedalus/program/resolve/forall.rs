@@ -20,7 +20,7 @@ mod writer;
 use super::drafts::location_arguments;
 use super::{ResolveOptions, resolve};
 use crate::diagnostic::Diagnostic;
-use crate::program::Spelling;
+use crate::program::{Program, RelationId, Spelling};
 use crate::source::{SourceMap, Span};
 use crate::syntax::ast::{
     Argument, Ast, Atom, Comparator, Expr, ExprKind, Item, ItemKind, Literal, LiteralKind, Rule,
@@ -63,11 +63,24 @@ pub fn write_out(
         return;
     };
 
-    let errors = ForallWriter::new(&program, trees).write(trees);
+    let uncertain_events = uncertain_events(&program, &unknowns.facts);
+    let errors = ForallWriter::new(&program, uncertain_events, trees).write(trees);
     if !errors.is_empty() {
         *trees = outline;
         diagnostics.extend(errors);
     }
+}
+
+/// Returns the derived relations that are event relations only if some `maybe` facts are absent.
+/// `program` has all of these facts.
+fn uncertain_events(program: &Program, maybe_facts: &[Atom]) -> Vec<RelationId> {
+    if maybe_facts.is_empty() {
+        return Vec::new();
+    }
+    let maybe_spans: BTreeSet<Span> = maybe_facts.iter().map(|fact| fact.span).collect();
+    let mut without = program.clone();
+    without.premises.facts.retain(|given| !maybe_spans.contains(&given.span));
+    without.find_events().difference(&program.find_events()).copied().collect()
 }
 
 fn spelling_of(relations: &RelationCatalog) -> Spelling {

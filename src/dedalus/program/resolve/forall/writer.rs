@@ -52,6 +52,8 @@ struct Scope {
 pub struct ForallWriter<'p> {
     /// The resolved outline of the program.
     outline: &'p Program,
+    /// The relations that are event relations in some valuations, but not in the outline.
+    uncertain_events: Vec<RelationId>,
     /// The relations of the outline, by name.
     ids: BTreeMap<&'p str, RelationId>,
     /// The source of fresh names for relations.
@@ -61,13 +63,14 @@ pub struct ForallWriter<'p> {
 }
 
 impl<'p> ForallWriter<'p> {
-    pub fn new(outline: &'p Program, trees: &[Ast]) -> Self {
+    pub fn new(outline: &'p Program, uncertain_events: Vec<RelationId>, trees: &[Ast]) -> Self {
         let ids = RelationId::enumerate(&outline.relations)
             .filter(|(_, relation)| !relation.builtin)
             .map(|(id, relation)| (relation.name.as_str(), id))
             .collect();
         ForallWriter {
             outline,
+            uncertain_events,
             ids,
             relations: RelationCatalog::collect(trees),
             generated: Vec::new(),
@@ -111,6 +114,9 @@ impl<'p> ForallWriter<'p> {
         let first_forall = rule.body.iter().find(|literal| is_forall(literal));
         let span = first_forall.map_or(rule.head.span, |literal| literal.span);
         let outermost = self.outermost_scope(rule, span)?;
+        if !outermost.is_local {
+            self.check_events_are_certain(rule, span)?;
+        }
         let mut scope = self.enter(&outermost, &mut rule.body);
 
         let inside = variables(rule.body.iter().filter(|literal| is_forall(literal)));
@@ -129,6 +135,22 @@ impl<'p> ForallWriter<'p> {
         self.replace_quantifiers(&scope, &mut rule.body)?;
         self.preserve_moments(&scope, &mut rule.body, span);
         Ok(())
+    }
+
+    /// The expansion of an observer rule depends on which of its atoms are events. All valuations
+    /// share one expansion, so they must agree on that.
+    fn check_events_are_certain(&self, rule: &Rule, span: Span) -> Fallible<()> {
+        let mut atoms = rule.body.iter().flat_map(Literal::atoms);
+        let Some(atom) = atoms.find(|atom| self.is_among(atom, &self.uncertain_events)) else {
+            return Ok(());
+        };
+        let message = format!(
+            "a `maybe` fact decides whether `{}` is an event, and so at which moment this `forall` \
+             is read",
+            atom.name
+        );
+        let help = "give the `maybe` fact a step, such as `@1`, or check with and without the fact";
+        Err(misplaced_forall(span, &message, help))
     }
 
     /// Removes from `scope.context` the literals that helpers must not repeat. The rule negates its
