@@ -314,6 +314,9 @@ fn cause_of_choices(program: &Program) -> String {
     let mut causes = Vec::new();
     if program.compares_inputs() {
         causes.push("the inputs".to_string());
+        if program.faults.allow_any() {
+            causes.push("a race after an input that only a fault enables".to_string());
+        }
     }
     if !program.choices.is_empty() {
         let names = program.choices.iter().map(|&id| &program.relation(id).name).join(", ");

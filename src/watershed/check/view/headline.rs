@@ -10,6 +10,7 @@ use itertools::Itertools;
 use report::document::Headline;
 use report::style::Tone;
 use report::words::{counted, listed};
+use verify::restriction::Restriction;
 use verify::{Basis, GoalStatus, Scope, Verdict};
 
 /// Returns the first line of the answer.
@@ -44,6 +45,9 @@ fn confluence(case: &CheckCase<'_>) -> String {
     let mut text = String::new();
     if program.compares_inputs() {
         text += "for the same inputs, ";
+    }
+    if answer.restrictions.contains(&Restriction::FaultFreeInputs) {
+        text += "unless only a fault enables them, ";
     }
 
     // A race may decide the `choice` relations. For a range of sizes we have only the last answer,
