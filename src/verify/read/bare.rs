@@ -105,6 +105,7 @@ impl BareProgram {
         definitions.apply(&mut tree);
         let mut diagnostics: Vec<Diagnostic> =
             tree.items.iter().filter_map(|item| self.check_item(item)).collect();
+        diagnostics.extend(self.check_spelling(&tree, Span::new(file, 0, text.len())));
         if any_error(&diagnostics) {
             return ReadResult::failed(sources, diagnostics);
         }
@@ -119,6 +120,28 @@ impl BareProgram {
             diagnostics.extend(empty_role_warnings(program));
         }
         ReadResult { diagnostics, ..read }
+    }
+
+    /// Returns an error if an instance would change how the rules are read, by bringing the first
+    /// `#` into the program or by leaving it without any (semantics §1, *Location*).
+    fn check_spelling(&self, instance: &Ast, span: Span) -> Option<Diagnostic> {
+        let uses_hash = self.needs_location_marker || self.trees.iter().any(Ast::marks_locations);
+        let names_a_node = instance.marks_locations() || first_node(instance).is_some();
+
+        let (message, help) = if instance.marks_locations() && !uses_hash {
+            (
+                "the instance writes a location with `#`, but the program does not",
+                "write the location as the first column, as the program does",
+            )
+        } else if self.needs_location_marker && !names_a_node {
+            (
+                "the instance has neither `nodes` nor a location with `#`",
+                "declare its network, such as `nodes a, b;`",
+            )
+        } else {
+            return None;
+        };
+        Some(Diagnostic::at(codes::NOT_AN_INSTANCE, span, message, "in this instance").help(help))
     }
 
     /// Returns a diagnostic if an item cannot be part of an instance.

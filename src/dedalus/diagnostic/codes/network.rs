@@ -67,7 +67,8 @@ codes! {
          declarations, or facts of relations that rules derive. \
          Facts of unknown relations have no effect (W0509).\n\
          It must not give events (`@k`) to an input that is static \
-         in the program: declare it with `event`.\n\n\
+         in the program: declare it with `event`.\n\
+         It must write locations as the program does, with or without `#`.\n\n\
          wrong: watershed check p.ded --instance 'nodes a; total(#a, 3) :- true();'\n\
          right: watershed check p.ded --instance 'nodes a; deposit(#a, 3);'";
 
