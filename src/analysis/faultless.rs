@@ -339,6 +339,8 @@ impl<'p> Columns<'p> {
     fn is_head_safe(&self, rule: &Rule) -> bool {
         let are_terms_safe = rule.head.terms.iter().all(|term| match term {
             HeadTerm::Expr(expr) => self.is_safe(rule, expr),
+            // Path conditions rely on searches treating a logged operator as one that may fail.
+            HeadTerm::Aggregate(aggregate) if aggregate.log.is_some() => false,
             HeadTerm::Aggregate(aggregate) => {
                 aggregate.function.behavior() != AggregateBehavior::Arithmetic
                     || self.of_variable(rule, aggregate.variable).is_integer()

@@ -24,6 +24,7 @@ mod fact;
 mod faults;
 pub mod feature;
 mod names;
+pub mod operand_log;
 mod order;
 pub mod premises;
 mod property;
@@ -207,8 +208,7 @@ impl Program {
         self.relations.iter().any(|relation| relation.lattice.is_some())
     }
 
-    /// Returns where the program first has a column that merges, a tuple, a set or a map. Some
-    /// commands do not support these.
+    /// Returns where the program first has a column that merges, a tuple, a set or a map.
     pub fn first_compound(&self) -> Option<Span> {
         if let Some(relation) = self.relations.iter().find(|relation| relation.lattice.is_some()) {
             return Some(relation.span);

@@ -71,7 +71,7 @@ pub fn prove(program: &Program, diagnostics: &mut Vec<Diagnostic>) {
 
 fn join_clauses(lattice: &UserLattice) -> Option<&[Rule]> {
     let join: &dyn Any = &*lattice.join;
-    let FunctionClauses(clauses) = join.downcast_ref()?;
+    let FunctionClauses { written: clauses, .. } = join.downcast_ref()?;
     clauses.get().map(Vec::as_slice)
 }
 

@@ -5,8 +5,8 @@
 //!
 //! - [`prove`] shows properties and confluence for every network and every input that the
 //!   assumptions of a program allow.
-//! - [`path_conditions`] splits the values of symbolic inputs into cases, so that a search of one
-//!   instance covers a whole case.
+//! - [`path_conditions`] finds the values of symbolic inputs for which the search of one instance
+//!   stands.
 //! - [`lattice_laws`] proves that a declared join is associative, commutative and idempotent.
 //!
 //! Only [`smt`] calls a solver. No proof rests on a search or on a simulated run, so proofs and

@@ -1,14 +1,10 @@
-//! Symbolic execution, which splits the values of unknown inputs into cases, so that exploring one
-//! instance of each case is enough.
+//! Path conditions by concolic execution: a search with concrete values logs what the rules do with
+//! them, and the log tells for which other values the same search stands.
 //!
-//! A *case* is defined by a path condition, as in King, *Symbolic Execution and Program Testing*
-//! (CACM 1976, <https://doi.org/10.1145/360248.360252>). Here, one path condition covers all
-//! interleavings instead of a single execution.
-//!
-//! A program with symbolic inputs (unknown constants) has one instance for each *valuation*, which
-//! gives each unknown a value. Most of these instances have the same runs. A run depends on values
-//! only through the questions that local steps ask. These are which of two values is less, whether
-//! two values or facts are equal, and what arithmetic returns.
+//! The idea is that of Godefroid, Klarlund and Sen, *DART: Directed Automated Random Testing* (PLDI
+//! 2005, <https://doi.org/10.1145/1065010.1065036>). Here, one path condition covers all
+//! interleavings instead of a single execution. A *valuation* gives each unknown constant a value,
+//! and the valuations that satisfy a path condition are a *case*.
 //!
 //! # Example
 //!
@@ -16,77 +12,103 @@
 //! nodes a, b;
 //! bid(#a, ?x)@1;
 //! limit(#b, ?y);
-//! offer(#b, X)@async :- bid(X);
-//! high() :- offer(X), limit(Y), Y < X;
+//! offer(#b, X + 1)@async :- bid(X);
+//! high() :- offer(X), limit(Y), X > Y;
 //! never high;
 //! ```
 //!
-//! Node a sends `offer(?x)` without looking at the value. Node b then asks whether `?y < ?x`, and
-//! both answers are possible. No rule asks anything else, so there are two cases. For `?y < ?x`,
-//! the explorer gets a valuation such as `?x == 1, ?y == 0`, and finds a violation. For `?y >= ?x`
-//! it finds none, and that result holds for all valuations of the case.
+//! A search with `?x == 1, ?y == 2` logs `1 + 1` and `2 > 2`, and finds no violation. The 2 on the
+//! left came from `?x + 1` and the other from `?y`, so the result stands whenever `?x + 1 <= ?y`.
+//! Z3 then proposes values outside this case, and their search finds the violation.
 //!
 //! # Method
 //!
-//! Rules are evaluated over terms instead of values. If the conditions of the current
-//! case answer a question, the evaluation goes on ([`oracle`]). Otherwise the case is split in two.
-//! A case without open questions is *settled*. The evaluation covers at least what runs do, in one
-//! of two ways:
+//! | Module | What it does |
+//! |---|---|
+//! | [`walk`], [`sorts`] | Group the places whose values can be tested for equality into *sorts*. |
+//! | [`domain`], [`symbols`] | Say which values an unknown can have, and encode them as integers. |
+//! | [`tracer`] | Adds a log to each operator that reads or writes a *symbolic* sort. |
+//! | [`derivation`] | Turns the logs into a [`condition`], by giving each value a [`term`]. |
+//! | [`solver`] | Asks Z3 for small values outside the cases so far. |
+//! | [`widening`] | Finds a short condition for several cases. |
 //!
-//! - [`possible`] applies all rules to all facts at once, and ignores steps.
-//! - [`reach`] takes the steps of all runs. It is needed if the first way does not terminate.
+//! A sort is symbolic if it can hold an unknown, or something that was computed from one.
 //!
-//! # Soundness
+//! # Why one search stands for its case
 //!
-//! **Claim.** Any two valuations of a settled case have the same runs, except for the values in the
-//! facts. So it is enough to explore one instance of the case.
+//! Let u be the valuation that was searched. Each integer or symbol in a symbolic sort is an
+//! unknown, a constant, or the result of a logged operator, and so has a term. The condition says:
 //!
-//! *Proof.* A *row* consists of a relation, a node and a list of terms. Let R be the set of rows
-//! that the evaluation has found. Let u and v be two valuations of the case. Let h map the fact
-//! that a row becomes under u to the fact that it becomes under v. Two rows of the same relation
-//! and node either have the same terms, or the evaluation asked whether they are equal. So h is a
-//! function, and it is injective.
+//! 1. Terms with the same value in a sort are equal, and those with different values differ.
+//! 2. Each logged comparison, minimum and maximum has the same result as under u.
+//! 3. Each logged operator fails exactly if it fails under u, apart from overflows.
+//! 4. In a sort that a lattice merges by order, all terms are ordered as under u.
 //!
-//! Take a run under u, and replace each fact by its image under h. The result is a run under v, and
-//! all facts of both runs are rows of R. This follows by induction on the transitions:
+//! Take another valuation v of the case, and let h map each value of each sort to the value of its
+//! term under v. Extend h to tuples, sets and maps, whose parts have sorts of their own. By 1, h is
+//! injective in each sort, and fixes its constants, among which are the nodes if it has addresses.
+//! So h preserves joins, negation, patterns, keys, unions, counts and addressees, none of which
+//! needs a log. By 1 to 4, it also commutes with each logged operation, and with merges.
 //!
-//! 1. The initial facts are rows.
-//! 2. Consider a local step whose input consists of rows. A binding of a rule's positive atoms
-//!    joins rows. The evaluation applied the rules to all of R, or to exactly this step. So it
-//!    asked about all joins, conditions, matches of negated atoms, divisions by zero and overflows,
-//!    with these terms. Therefore the binding satisfies the body under u iff it does so under v,
-//!    and the derived fact is a row of R.
-//! 3. An aggregate ranges over the same rows. The evaluation asked which of their tuples are
-//!    distinct, and for `min` and `max` also how they are ordered. So the value is the same term,
-//!    and for `count` the same number.
-//! 4. The evaluation compared the destination with each node. So messages go to the same nodes.
-//! 5. Therefore the facts of the step, the carried facts and the sent messages correspond to each
-//!    other.
+//! Hence, if all operations of a step under u are logged, its image is a step under v. If that goes
+//! for all reachable steps, h is a bijection between the runs under u and those under v. Timers,
+//! inputs, faults, channels and fairness only test facts for equality, so it preserves verdicts.
 //!
-//! So a run is fair iff its image is. A fact is permanently true iff its image is. A `never`
-//! relation holds at some time in both runs or in neither. Snapshots correspond too, because the
-//! idle steps that define them are steps of other runs. ∎
+//! # Why a reduced search logs enough
 //!
-//! **Rules that are ignored.** A rule matters only if an output, a declared property, a declared
-//! race or a possible runtime error depends on it. Bindings whose expressions have no value are
-//! also ignored. There, a rule fails with a runtime error, or an integer exceeds 64 bits. This is
-//! the same in all instances of the case, so the instance that is explored shows it.
+//! Reductions skip most steps, and a theorem skips all of them. But none may hide a runtime error
+//! (semantics §1), and they all take a log for a function that may fail. Suppose that some reachable
+//! step applies an operator to operands that are missing from its log. Imagine a log that fails on
+//! just these operands. The search would go exactly as before, and would answer that the goals
+//! hold for a program with a reachable error. So **a search that rules out runtime errors has a
+//! complete log**, and no reduction needs an argument of its own. Entries from steps that no run
+//! takes only make the case smaller.
 //!
-//! # Cost
+//! A declared join logs inside its clauses, and a search merges the values of a cell in one order
+//! only. That is enough because the result does not depend on the order, by the laws of a join.
 //!
-//! Each question that some step may ask splits a case, even if both parts have the same
-//! outcome. Three writers with unknown stamps and values have 23 cases, although their values can
-//! be ordered in 9,617 ways.
-#![expect(
-    clippy::disallowed_fields,
-    clippy::disallowed_methods,
-    reason = "this module is about the values of one instance"
-)]
+//! A search that stops at a counterexample has an incomplete log. It has replayed that run, though,
+//! so the image of the run is a counterexample for every valuation of the case.
+//!
+//! Terms stand for unbounded integers, so a case includes the valuations for which only an overflow
+//! makes a difference (semantics §1, *Values*).
+#![expect(clippy::disallowed_fields, reason = "this module is about the values of one instance")]
 
-pub mod assumptions;
 pub mod condition;
-pub mod oracle;
-pub mod possible;
-pub mod reach;
+mod derivation;
+pub mod domain;
+pub mod solver;
+mod sorts;
+mod symbols;
 mod term;
-pub mod values;
+pub mod tracer;
+mod walk;
+pub mod widening;
+
+/// Something that a test leaves out of path conditions, to show that it would notice. Release builds
+/// ignore it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum ConditionBug {
+    /// The logs of `<`, `<=`, `>` and `>=`.
+    NoComparisons,
+    /// The logs of arithmetic operators.
+    NoArithmetic,
+    /// The logs of `min` and `max`.
+    NoExtrema,
+    /// The logs of `sum`.
+    NoSums,
+    /// The logs of `count` and `size`.
+    NoCounts,
+    /// The logs inside declared joins and functions.
+    NoClauses,
+    /// The order of the values that lattices merge.
+    NoMerges,
+    /// That terms with the same value are equal.
+    NoEqualities,
+    /// That terms with different values differ.
+    NoDistinctness,
+    /// That divisors are not zero.
+    NoDivisors,
+    /// That operands are integers.
+    NoKinds,
+}

@@ -54,6 +54,9 @@ pub enum Bound {
     /// There are more ultimate models than `--max-models`, and the question needs each of them.
     #[error("models")]
     Models,
+    /// The values of unknown constants have more cases than `--max-cases`.
+    #[error("cases")]
+    Cases,
     /// The solver could not decide a condition.
     #[error("solver")]
     Solver,
@@ -77,6 +80,9 @@ pub struct Budget {
     pub max_transitions: usize,
     /// The maximum number of facts that hold in one local step.
     pub max_facts: usize,
+    /// The maximum number of cases of unknown constants, for each choice of the `maybe` facts. With
+    /// `None`, a default applies if the cases may never end.
+    pub max_cases: Option<usize>,
     /// The maximum number of bytes in use, as counted by [`Budget::memory`].
     pub max_memory: usize,
     /// The time at which the computation stops.
@@ -95,6 +101,7 @@ impl Default for Budget {
             max_states: usize::MAX,
             max_transitions: usize::MAX,
             max_facts: 1_000_000,
+            max_cases: None,
             max_memory: usize::MAX,
             deadline: None,
             interrupted: Arc::new(AtomicBool::new(false)),

@@ -99,9 +99,25 @@ impl<'f> Family<'f> {
         budget: &Budget,
         watcher: &mut dyn CaseWatcher,
     ) -> Result<ProblemAnswer, FailedCase> {
+        self.decide_logged_case(text, read, None, budget, watcher)
+    }
+
+    /// Like [`Self::decide_case`], but evaluates `logging` if it is given, which is the same program
+    /// with the logs for [`prover::path_conditions`].
+    pub fn decide_logged_case(
+        &self,
+        text: &str,
+        read: &ReadResult,
+        logging: Option<&Program>,
+        budget: &Budget,
+        watcher: &mut dyn CaseWatcher,
+    ) -> Result<ProblemAnswer, FailedCase> {
         let _span = info_span!("case", text).entered();
         let (program, analysis) = expect_program(read, text);
-        let problem = self.problem.for_instance(program, analysis);
+        let problem = self.problem.for_instance(logging.unwrap_or(program), analysis);
+        // The prover and its audit run other instances, whose values must not get into the logs.
+        let plan = if logging.is_some() { self.plan.without_proofs() } else { self.plan };
+        let earlier = self.progress();
 
         // Both callbacks need the watcher.
         let watcher = RefCell::new(watcher);
@@ -109,7 +125,9 @@ impl<'f> Family<'f> {
         let context = SchedulerContext {
             budget,
             storage: Storage::Memory,
-            watch: &mut |progress| watcher.borrow_mut().progress(progress),
+            watch: &mut |progress| {
+                watcher.borrow_mut().progress(progress.after(earlier.states, earlier.transitions))
+            },
             on_interim: Some(&mut |answer| {
                 if !answer.violations.is_empty() {
                     watcher.borrow_mut().counterexample(&self.interim_answer(answer), text, read);
@@ -117,14 +135,30 @@ impl<'f> Family<'f> {
                 }
             }),
         };
-        let result = decide_in(&problem, self.plan, context);
+        let result = decide_in(&problem, plan, context);
         let (answer, _) = result.map_err(|failure| FailedCase { failure, earlier_violation })?;
         info!(verdict = answer.verdict.name(), "finished a case");
 
-        if self.refutation.is_none() && answer.verdict.is_negative() {
-            watcher.borrow_mut().counterexample(&self.interim_answer(&answer), text, read);
-        }
+        self.announce(&answer, text, read, watcher.into_inner());
         Ok(answer)
+    }
+
+    /// Passes the answer for a case to the watcher, if it has the first counterexample.
+    pub fn announce(
+        &self,
+        answer: &ProblemAnswer,
+        text: &str,
+        read: &ReadResult,
+        watcher: &mut dyn CaseWatcher,
+    ) {
+        if self.refutation.is_none() && answer.verdict.is_negative() {
+            watcher.counterexample(&self.interim_answer(answer), text, read);
+        }
+    }
+
+    /// Returns the size of all searches so far.
+    pub fn progress(&self) -> SearchProgress {
+        SearchProgress::default().after(self.statistics.states, self.statistics.transitions)
     }
 
     /// Returns what the counterexamples of one case say about the family. No goal holds yet, since
@@ -136,18 +170,8 @@ impl<'f> Family<'f> {
         interim
     }
 
-    /// Adds the answer for one case, and returns the verdict on that case.
-    ///
-    /// A case can stand for many valuations, of which one is searched. If a limit kept us from
-    /// showing that the others behave alike, `unsettled` is that limit. Then only the
-    /// counterexamples of `answer` count.
-    pub fn add_case(
-        &mut self,
-        text: &str,
-        read: ReadResult,
-        answer: ProblemAnswer,
-        unsettled: Option<Bound>,
-    ) -> Verdict {
+    /// Adds the answer for one case.
+    pub fn add_case(&mut self, text: &str, read: ReadResult, answer: ProblemAnswer) {
         let verdict = answer.verdict;
         self.statistics.add(&answer.known.statistics);
         self.case_count += 1;
@@ -155,7 +179,7 @@ impl<'f> Family<'f> {
             self.inconclusive_count += 1;
         }
 
-        self.update_holding(&answer, unsettled);
+        self.update_holding(&answer);
         self.update_failing(&answer, text);
         self.stops_early = self.can_stop_after(&answer);
 
@@ -166,12 +190,10 @@ impl<'f> Family<'f> {
         if is_best_refutation {
             self.refutation = Some((answer, RefutingCase { text: text.to_string(), read }));
         }
-
-        if verdict.is_positive() && unsettled.is_some() { Verdict::Inconclusive } else { verdict }
     }
 
     /// Keeps only the goals that also hold in a new case, and records the limit that it reached.
-    fn update_holding(&mut self, answer: &ProblemAnswer, unsettled: Option<Bound>) {
+    fn update_holding(&mut self, answer: &ProblemAnswer) {
         self.holding.retain(|&goal| matches!(answer.goal_status(goal), GoalStatus::Holds(_)));
 
         if let Basis::Bound(bound) = answer.basis {
@@ -182,9 +204,6 @@ impl<'f> Family<'f> {
             if !answer.goals.iter().any(is_open) {
                 self.holding.clear();
             }
-        }
-        if let Some(bound) = unsettled {
-            self.leave_open(bound);
         }
     }
 
@@ -204,8 +223,7 @@ impl<'f> Family<'f> {
         }
         let all_goals_fail = self.failing.len() == answer.goals.count();
         match self.plan.until {
-            StopCondition::Refuted => !self.failing.is_empty(),
-            StopCondition::Violated => answer.verdict == Verdict::Violated || all_goals_fail,
+            StopCondition::Refuted | StopCondition::Violated => !self.failing.is_empty(),
             StopCondition::AllDecided | StopCondition::AllContested => all_goals_fail,
         }
     }

@@ -19,6 +19,7 @@ use dedalus::syntax::ast::{Ast, Declaration, Item, ItemKind};
 use dedalus::syntax::load::{LoadedSources, SourceInput, load};
 use dedalus::syntax::unknowns::Unknowns;
 use prover::lattice_laws;
+use prover::path_conditions::domain::Domain;
 use rustc_hash::FxHashMap;
 use semantics::assumptions;
 
@@ -163,11 +164,26 @@ fn read_open(
         return read;
     }
 
-    read.diagnostics.push(values_needed_error(&unknowns));
-    let options = options.clone();
-    read.open =
-        Some(Box::new(OpenProgram { loaded, options, unknowns, stand_ins, program, analysis }));
-    read
+    let trees = stand_ins.apply(&loaded.trees);
+    let bodies = match computed_facts::deferred_bodies(&loaded.sources, &trees, options) {
+        Ok(bodies) => Vec::from_iter(bodies.into_iter().map(|body| body.program)),
+        Err(errors) => return ReadResult::failed(read.sources, errors),
+    };
+    let open = OpenProgram {
+        domain: Domain::new(&program, &bodies, &unknowns, &stand_ins),
+        distinct: unknowns.distinct(),
+        options: options.clone(),
+        loaded,
+        unknowns,
+        stand_ins,
+        program,
+        analysis,
+    };
+
+    let spurious = open.warnings_about_deferred_facts();
+    read.diagnostics.retain(|diagnostic| !spurious.contains(diagnostic));
+    read.diagnostics.push(values_needed_error(&open.unknowns));
+    ReadResult { open: Some(Box::new(open)), ..read }
 }
 
 /// Returns an error if the inferred network has a tuple, a set or a map as a node. No declaration

@@ -26,8 +26,8 @@ pub enum Restriction {
     Valuation(String),
     /// The unknown constants satisfy this comparison.
     Comparison(String),
-    /// The unknown constant with this name is an integer, because rules compute with it.
-    IntegerUnknown(String),
+    /// The unknown constants with these names are inferred to be integers.
+    IntegerUnknowns(Vec<String>),
     /// These input relations have integers wherever rules compute with their values.
     IntegerInputs(Vec<RelationId>),
     /// The [constants in rules](dedalus::program::Premises::constants) keep their values, although
@@ -49,7 +49,7 @@ impl Restriction {
         match self {
             Assumed(_) | Drift(_) | Timely | FaultFreeInputs => true,
             Valuation(_) | Comparison(_) => true,
-            IntegerUnknown(_) | IntegerInputs(_) | NoRuntimeError => true,
+            IntegerUnknowns(_) | IntegerInputs(_) | NoRuntimeError => true,
             Constants | GivenFacts | TestedLaws => false,
         }
     }

@@ -146,7 +146,6 @@ impl InstanceSearch<'_> {
                 return;
             }
         };
-        let unsettled = None;
-        self.family.add_case(text, read, answer, unsettled);
+        self.family.add_case(text, read, answer);
     }
 }

@@ -1,16 +1,29 @@
 //! Decides a problem for all values of its unknown inputs.
 //!
-//! As in symbolic execution, [`prover::path_conditions`] divides the values into *cases*, such that
-//! runs cannot distinguish the values of one case. It is then enough to search one *valuation* (one
-//! choice of values) for each case.
+//! We search the program for one *valuation* (one choice of values), and [`prover::path_conditions`]
+//! tells for which others that search stands. These form a *case*. Then we take a valuation outside
+//! all cases so far, until there is none.
 //!
 //! For example, let node `a` send `bid(?v)` to `b`, which has the rule `high() :- bid(X), X > 10;`.
-//! There are two cases, `?v > 10` and `?v <= 10`, and a search with `?v == 11` shows that the first
-//! one violates `never high`.
+//! A search with `?v == 1` shows `never high` for the case `?v <= 10`. The next valuation is
+//! `?v == 11`, which violates it.
+//!
+//! | Module | What it does |
+//! |---|---|
+//! | [`facts`] | Enumerates the choices of the `maybe` facts. |
+//! | [`sampler`] | Chooses valuations, and keeps track of what their cases cover. |
+//! | [`instance`] | Reads the program for a valuation, and adds the logs. |
+//! | [`mod@search`] | Searches these programs, in parallel. |
+//! | [`summary`] | Merges and simplifies the conditions for the answer. |
 
-mod cases;
+mod facts;
+mod instance;
+mod sampler;
+mod search;
+mod summary;
 
-use crate::answer::{ProblemAnswer, RuntimeFailure, Verdict};
+use self::search::{CaseSearch, SampleSearcher};
+use crate::answer::{ProblemAnswer, RuntimeFailure, Scope, Verdict};
 use crate::family::{CaseWatcher, Family};
 use crate::plan::{Plan, StopCondition, WorkClock};
 use crate::problem::{Goals, InputDomain, Problem};
@@ -18,31 +31,50 @@ use crate::read::ReadResult;
 use crate::read::open::OpenProgram;
 use crate::restriction::Restriction;
 use crate::scheduler::decide_by_rules;
-use cases::{Case, Cases, ValuationStatus};
-use dedalus::diagnostic::Diagnostic;
-use dedalus::program::Program;
+use dedalus::diagnostic::{Diagnostic, codes};
+use dedalus::program::{Program, Value};
+use facts::FactChoices;
+pub use instance::Sample;
+use instance::{Admission, TracedInstance};
 use prover::ProofAssumption;
-use prover::path_conditions::condition::ValueEncoding;
-use prover::path_conditions::oracle::OracleStatistics;
+use prover::path_conditions::condition::PathCondition;
+use sampler::Sampler;
 use semantics::budget::{Bound, Budget};
-use std::collections::BTreeSet;
-use std::ops::ControlFlow::{Break, Continue};
-use tracing::info;
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Instant;
+use summary::Summary;
 
-/// A case that needs more transitions than this is postponed until the others are decided, because
-/// one of them may have a counterexample that is found at once.
-const FIRST_PASS_TRANSITIONS: usize = 1 << 16;
+/// The maximum number of excluded cases that [`first_allowed`] skips, since it delays the answer of
+/// a theorem.
+const MAX_SKIPPED: usize = 1 << 10;
 
 /// A case and its result.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct DecidedCase {
-    /// The conditions that define the case, in addition to the program's assumptions. Conditions
-    /// about which facts are given come first.
-    pub conditions: Vec<String>,
-    /// The text of the valuation that was searched.
+    /// The valuation that was searched. The whole case has its choice of `maybe` facts.
+    pub sample: Sample,
+    /// The text of this valuation.
     pub valuation: String,
+    /// The condition on the unknown constants, in addition to the program's assumptions.
+    pub condition: PathCondition,
     /// The result for the case.
     pub verdict: Verdict,
+    /// The size of its search.
+    pub transitions: usize,
+}
+
+/// Cases with the same verdict, as an answer lists them. Groups can overlap.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct CaseGroup {
+    /// The conditions that define the group, in addition to the program's assumptions. Conditions
+    /// about which facts are given come first.
+    pub conditions: Vec<String>,
+    /// The text of the first valuation that was searched.
+    pub valuation: String,
+    /// The result for all values of the group.
+    pub verdict: Verdict,
+    /// The number of cases that were merged.
+    pub size: usize,
 }
 
 /// The cases that were searched.
@@ -54,12 +86,17 @@ pub struct SearchedCases {
     pub has_assumptions: bool,
     /// The decided cases, in the order of the search.
     pub cases: Vec<DecidedCase>,
+    /// The same cases, merged.
+    pub groups: Vec<CaseGroup>,
     /// The index of the case whose runs the answer shows. `None` if the answer is about all cases.
     pub answered: Option<usize>,
+    /// Conditions that are true of that case's valuation, and under which the goals that it refutes
+    /// always fail. They can also fail under others.
+    pub cause: Vec<String>,
     /// The limit because of which some cases may be missing.
     pub bound: Option<Bound>,
-    /// Statistics about the questions that the search asked about unknown values.
-    pub counts: OracleStatistics,
+    /// The number of queries to the solver.
+    pub queries: u64,
 }
 
 impl SearchedCases {
@@ -68,12 +105,14 @@ impl SearchedCases {
         let has_assumptions =
             !open.unknowns.assumptions.is_empty() || !open.program.premises.assumptions.is_empty();
         SearchedCases {
-            unknowns: open.unknowns.distinct().to_string(),
+            unknowns: open.distinct.to_string(),
             has_assumptions,
             cases: Vec::new(),
+            groups: Vec::new(),
             answered: None,
+            cause: Vec::new(),
             bound: None,
-            counts: OracleStatistics::default(),
+            queries: 0,
         }
     }
 
@@ -102,13 +141,43 @@ pub struct ValuationsAnswer {
 /// Why there is no answer.
 #[derive(Debug)]
 pub enum ValuationsError {
-    /// No values satisfy the comparisons after `assume`.
-    Contradictory,
-    /// The assumptions about facts allow no valuation, or one of them fails with a runtime error.
-    Assumption(Box<Diagnostic>),
+    /// No values satisfy the assumptions.
+    Contradictory(Box<Diagnostic>),
+    /// Some valuation makes the program invalid, for example because an assumption or the body of a
+    /// fact divides by zero.
+    Invalid(Box<Diagnostic>),
     /// A rule fails with a runtime error in a reachable step. Contains the program and the
     /// valuation for which it does.
     RuntimeError(Box<RuntimeFailure>, Box<ReadResult>, String),
+}
+
+impl ValuationsError {
+    fn invalid_for(valuation: &str, error: Diagnostic) -> Self {
+        Self::Invalid(Box::new(error.help(format!("this happens for `{valuation}`"))))
+    }
+
+    /// `exclusion` says why an assumption about facts excluded a valuation. If there is none, the
+    /// comparisons after `assume` are to blame.
+    fn without_valuations(open: &OpenProgram, exclusion: Option<Box<Diagnostic>>) -> Self {
+        if let Some(error) = exclusion {
+            return Self::Contradictory(error);
+        }
+
+        let message = "the assumptions contradict each other: no values of the unknown constants \
+                       satisfy all of them";
+        let mut error = match open.unknowns.assumptions.last() {
+            Some(last) => {
+                let span = last.left.span.to(last.right.span);
+                Diagnostic::at(codes::CONTRADICTORY, span, message, "one of the assumptions")
+            }
+            None => Diagnostic::new(codes::CONTRADICTORY, message),
+        };
+        let integers = Vec::from_iter(open.domain.integers().map(|name| format!("?{name}")));
+        if !integers.is_empty() {
+            error = error.help(format!("only integers count for {}", integers.join(", ")));
+        }
+        Self::Contradictory(Box::new(error.help("remove or change an `assume` declaration")))
+    }
 }
 
 /// Decides `goals` in the cases of `open` that its assumptions allow, until the plan needs no other
@@ -131,211 +200,151 @@ pub fn search(
     budget: &Budget,
     watcher: &mut dyn CaseWatcher,
 ) -> Result<ValuationsAnswer, ValuationsError> {
-    let problem = Problem {
-        goals,
-        inputs: InputDomain::Unknown,
-        ..Problem::new(&open.program, &open.analysis)
-    };
-    let mut cases = Cases::new(open, budget);
-    let has_no_valuation = cases.probe_for_contradiction();
-    if has_no_valuation || cases.assumption_error.is_some() {
-        return Err(explain_missing_cases(cases));
+    let program = with_typed_stand_ins(open);
+    let problem =
+        Problem { goals, inputs: InputDomain::Unknown, ..Problem::new(&program, &open.analysis) };
+    if let Some(answer) = decide_without_cases(open, &problem, plan, WorkClock::default(), budget) {
+        // Without any valuation, the answer would be vacuous.
+        first_allowed(open, |_| true, budget)?;
+        return Ok(answer);
     }
 
-    let searched = SearchedCases::new(open);
-    if let Some(answer) = decide_by_rules(&problem, plan, WorkClock::default(), budget) {
-        return Ok(ValuationsAnswer { answer, refuting: None, searched });
+    let mut search = CaseSearch::new(open, admits, &problem, plan, budget, watcher);
+    let mut large_case = search.decide_small_cases()?;
+
+    // A search with logs cannot use the prover, so that gets its turn before the large cases do.
+    let after_search = WorkClock { work: 0, has_ended: true };
+    if large_case.is_some()
+        && problem.goals.properties.is_empty()
+        && open.derived_relation_with_unknowns().is_none()
+        && let Some(answer) = decide_without_cases(open, &problem, plan, after_search, budget)
+    {
+        return Ok(answer);
     }
 
-    let mut search = CaseSearch {
-        family: Family::new(&problem, plan, budget),
-        searched,
-        postponed: Vec::new(),
-        admits,
-        until: plan.until,
-        budget,
-        watcher,
-    };
-    search.run_first_pass(&mut cases)?;
-    let are_all_excluded = !cases.has_allowed_valuation && cases.bound.is_none();
-    if are_all_excluded || cases.assumption_error.is_some() {
-        return Err(explain_missing_cases(cases));
+    while let Some(sample) = large_case {
+        search.decide_large_case(sample)?;
+        large_case = search.decide_small_cases()?;
     }
-    search.run_second_pass(&cases)?;
-    Ok(search.finish(&cases, open))
+    if search.cases.is_empty() && search.sampler.bound.is_none() {
+        return Err(ValuationsError::without_valuations(open, search.first_exclusion));
+    }
+    Ok(conclude(open, search, &problem, plan, budget))
 }
 
-/// The result of searching the valuation of a case.
-enum CaseAttempt {
-    Answered(Box<ProblemAnswer>),
-    /// The first pass has run out of transitions without finding a violation.
-    NeedsFullBudget,
+/// Returns the program with a negative number for each unknown integer, and a new symbol for the
+/// other unknowns. These are the worst cases for [`analysis::faultless`], which only distinguishes
+/// natural numbers, integers and anything else.
+fn with_typed_stand_ins(open: &OpenProgram) -> Program {
+    let mut program = open.program.clone();
+    let stand_in = |name| open.program.value(&open.stand_ins.constants[name]);
+    let integers: Vec<Value> = open.domain.integers().filter_map(stand_in).collect();
+    for value in program.facts.iter_mut().flat_map(|given| &mut given.fact.values) {
+        if let Some(number) = integers.iter().position(|stand_in| stand_in == value) {
+            *value = Value::Int(-1 - number as i64);
+        }
+    }
+    program.facts.sort_unstable();
+    program
 }
 
-/// Decides one case after another.
-struct CaseSearch<'s> {
-    family: Family<'s>,
-    searched: SearchedCases,
-    /// The cases that were too large for the first pass.
-    postponed: Vec<Case>,
-    admits: fn(&Program) -> bool,
-    until: StopCondition,
-    /// The user's limits, which apply to each case.
-    budget: &'s Budget,
-    watcher: &'s mut dyn CaseWatcher,
+/// Returns the answer of a theorem or a proof that is due at `clock`, and needs no assumptions.
+fn decide_without_cases(
+    open: &OpenProgram,
+    problem: &Problem<'_>,
+    plan: Plan,
+    clock: WorkClock,
+    budget: &Budget,
+) -> Option<ValuationsAnswer> {
+    // Runtime errors cannot be ruled out while some facts are missing.
+    if open.deferred_facts().next().is_some() {
+        return None;
+    }
+    let mut answer = decide_by_rules(problem, plan, clock, budget)?;
+    if answer.scope != Scope::AllInstances {
+        return None;
+    }
+    if answer.restrictions.contains(&Restriction::NoRuntimeError) {
+        answer.restrictions.extend(integer_restriction(open));
+    }
+    Some(ValuationsAnswer { answer, refuting: None, searched: SearchedCases::new(open) })
 }
 
-impl CaseSearch<'_> {
-    /// Gives each case a short search, until no further case is needed.
-    fn run_first_pass(&mut self, cases: &mut Cases<'_>) -> Result<(), ValuationsError> {
-        let max_transitions = FIRST_PASS_TRANSITIONS.min(self.budget.max_transitions);
-        let pass_budget = Budget { max_transitions, ..self.budget.clone() };
-
-        let early_end = cases.visit_all(&mut |cases, case| {
-            let result = self.add_or_postpone(cases, case, &pass_budget);
-            if result.is_err() || self.family.stops_early() { Break(result) } else { Continue(()) }
-        });
-        early_end.unwrap_or(Ok(()))
+fn conclude<'s>(
+    open: &'s OpenProgram,
+    search: CaseSearch<'s>,
+    problem: &Problem<'_>,
+    plan: Plan,
+    budget: &Budget,
+) -> ValuationsAnswer {
+    let CaseSearch { family, mut sampler, cases, excluded, .. } = search;
+    let mut searched = SearchedCases::new(open);
+    searched.bound = family.bound().or(sampler.bound);
+    let (mut answer, refuting) = family.finish(sampler.bound);
+    cover_all_values(&mut answer, open);
+    if let Some(refuting) = &refuting {
+        searched.answered = cases.iter().position(|case| case.valuation == refuting.text);
     }
 
-    /// Searches the postponed cases with the full budget.
-    fn run_second_pass(&mut self, cases: &Cases<'_>) -> Result<(), ValuationsError> {
-        for case in std::mem::take(&mut self.postponed) {
-            if self.family.stops_early() {
-                break;
-            }
-            // With the full budget, no case is postponed again.
-            self.add_or_postpone(cases, &case, self.budget)?;
+    // After a timeout, it is worth another moment to say what was covered.
+    if budget.check().is_err() {
+        sampler.solver.budget =
+            Budget { deadline: Some(Instant::now()), ..budget.clone() }.with_grace_period();
+    }
+    let mut summary =
+        Summary { open, cases: &cases, excluded: BTreeMap::new(), sampler: &mut sampler };
+    for (is_present, condition) in excluded {
+        summary.excluded.entry(is_present).or_default().push(condition);
+    }
+    // `prove`, whose plan stops earliest, only wants values.
+    if plan.until > StopCondition::Refuted {
+        if let Some(index) = searched.answered {
+            let family = Family::new(problem, plan.searches_only(), budget);
+            let searcher = SampleSearcher { open, family: &family, admits: |_| true };
+            searched.cause = summary.cause(&cases[index], &answer, &searcher);
         }
-        Ok(())
+        searched.groups = summary.groups();
     }
 
-    /// Decides a case and records its verdict, or postpones it if `pass_budget` is not enough.
-    fn add_or_postpone(
-        &mut self,
-        cases: &Cases<'_>,
-        case: &Case,
-        pass_budget: &Budget,
-    ) -> Result<(), ValuationsError> {
-        let valuation = cases.unknowns.show(&case.valuation);
-        let read = cases.instantiate(&case.valuation);
-        if let Some((program, _)) = &read.program
-            && !(self.admits)(program)
-        {
-            return Ok(());
-        }
-
-        let result = match self.decide(case, &valuation, &read, pass_budget) {
-            Ok(CaseAttempt::Answered(answer)) => Ok(*answer),
-            Err(failure) => Err(failure),
-            Ok(CaseAttempt::NeedsFullBudget) => {
-                info!(%valuation, "postponing a large case, whose search will start over");
-                self.postponed.push(case.clone());
-                return Ok(());
-            }
-        };
-
-        let verdict = match (result, case.status) {
-            (Ok(answer), ValuationStatus::Allowed) => {
-                self.family.add_case(&valuation, read, answer, case.unsettled)
-            }
-            (Err(failure), ValuationStatus::Allowed) => {
-                return Err(ValuationsError::RuntimeError(failure, Box::new(read), valuation));
-            }
-            // The assumptions do not allow this valuation, but may allow others of its case. A
-            // positive answer can speak for those too, whereas a counterexample needs allowed
-            // values.
-            (Ok(answer), ValuationStatus::Excluded { .. }) if answer.verdict.is_positive() => {
-                self.family.add_case(&valuation, read, answer, case.unsettled)
-            }
-            (_, ValuationStatus::Excluded { limit }) => {
-                info!(%valuation, %limit, "leaving a case open, for lack of an allowed valuation");
-                self.family.leave_open(limit);
-                Verdict::Inconclusive
-            }
-        };
-
-        let conditions = case.conditions.clone();
-        self.searched.cases.push(DecidedCase { conditions, valuation, verdict });
-        Ok(())
-    }
-
-    /// Searches the valuation of a case.
-    fn decide(
-        &mut self,
-        case: &Case,
-        valuation: &str,
-        read: &ReadResult,
-        pass_budget: &Budget,
-    ) -> Result<CaseAttempt, Box<RuntimeFailure>> {
-        // The user must not be shown a counterexample that the assumptions exclude.
-        let watcher: &mut dyn CaseWatcher = match case.status {
-            ValuationStatus::Allowed => self.watcher,
-            ValuationStatus::Excluded { .. } => &mut |_| (),
-        };
-        let mut decide_within = |budget| {
-            self.family.decide_case(valuation, read, budget, watcher).map_err(|case| case.failure)
-        };
-
-        let answer = decide_within(pass_budget)?;
-        let full_budget_may_help = answer.known.bound() == Some(Bound::Transitions)
-            && pass_budget.max_transitions < self.budget.max_transitions;
-        if !full_budget_may_help {
-            return Ok(CaseAttempt::Answered(Box::new(answer)));
-        }
-        if !answer.known.has_violation() {
-            return Ok(CaseAttempt::NeedsFullBudget);
-        }
-        // These plans stop at the first violation, so the goals that are still open do not matter.
-        if self.until <= StopCondition::Violated {
-            return Ok(CaseAttempt::Answered(Box::new(answer)));
-        }
-
-        // The second search may run out of time before it finds all violations of the first.
-        info!(valuation, "restarting a violated case with the full budget, for its other goals");
-        let second_answer = decide_within(self.budget)?;
-        let has_lost_violations = second_answer.violations.len() < answer.violations.len();
-        let better = if has_lost_violations { answer } else { second_answer };
-        Ok(CaseAttempt::Answered(Box::new(better)))
-    }
-
-    fn finish(self, cases: &Cases<'_>, open: &OpenProgram) -> ValuationsAnswer {
-        let CaseSearch { family, mut searched, .. } = self;
-        searched.counts = cases.counts;
-        searched.bound = family.bound().or(cases.bound);
-
-        let (mut answer, refuting) = family.finish(cases.bound);
-        answer.known.count_solver_calls(searched.counts.solved);
-        cover_all_values(&mut answer, open);
-        if let Some(refuting) = &refuting {
-            searched.answered =
-                searched.cases.iter().position(|case| case.valuation == refuting.text);
-        }
-        ValuationsAnswer { answer, refuting: refuting.map(|case| case.read), searched }
-    }
+    searched.cases = cases;
+    searched.queries = sampler.solver.queries;
+    answer.known.count_solver_calls(searched.queries);
+    ValuationsAnswer { answer, refuting: refuting.map(|case| case.read), searched }
 }
 
 /// Returns the text of some valuation that the assumptions allow and that `admits` accepts, without
-/// searching any runs.
-pub fn sample(open: &OpenProgram, admits: fn(&Program) -> bool, budget: &Budget) -> Option<String> {
-    let mut cases = Cases::for_sampling(open, budget);
-    cases.visit_all(&mut |cases, case| {
-        let read = cases.instantiate(&case.valuation);
-        let is_admitted = read.program.is_some_and(|(program, _)| admits(&program));
-        if case.status == ValuationStatus::Allowed && is_admitted {
-            Break(cases.unknowns.show(&case.valuation))
-        } else {
-            Continue(())
+/// searching any runs. Returns `None` if a limit comes first.
+///
+/// # Errors
+/// Returns an error if there is no such valuation, or if an assumption fails.
+pub fn first_allowed(
+    open: &OpenProgram,
+    admits: fn(&Program) -> bool,
+    budget: &Budget,
+) -> Result<Option<String>, ValuationsError> {
+    let mut sampler = Sampler::new(open, FactChoices::for_assumptions(open), budget);
+    let mut first_exclusion = None;
+    let mut skipped = 0;
+    while skipped < MAX_SKIPPED {
+        let batch = sampler.next_batch();
+        match (batch.is_empty(), sampler.bound) {
+            (true, None) => return Err(ValuationsError::without_valuations(open, first_exclusion)),
+            (true, Some(_)) => break,
+            (false, _) => skipped += batch.len(),
         }
-    })
-}
 
-/// Explains why the assumptions leave no cases to answer for.
-fn explain_missing_cases(cases: Cases<'_>) -> ValuationsError {
-    match cases.assumption_error.or(cases.contradiction_error) {
-        Some(error) => ValuationsError::Assumption(Box::new(error)),
-        None => ValuationsError::Contradictory,
+        for sample in batch {
+            let instance = TracedInstance::new(open, sample)?;
+            sampler.close(&instance, instance.condition(budget));
+            match instance.admission {
+                Admission::Allowed if admits(&instance.program) => return Ok(Some(instance.text)),
+                Admission::Allowed => {}
+                Admission::Excluded(reason) => first_exclusion = first_exclusion.or(Some(reason)),
+                Admission::Undecided(limit) => sampler.bound = Some(limit),
+            }
+        }
     }
+    Ok(None)
 }
 
 /// Restates the restrictions of an answer for one valuation as those of an answer for all values.
@@ -349,18 +358,16 @@ pub fn cover_all_values(answer: &mut ProblemAnswer, open: &OpenProgram) {
 
 /// Returns what limits the values of the unknown inputs.
 fn restrictions_on_values(open: &OpenProgram) -> BTreeSet<Restriction> {
-    let OpenProgram { program, unknowns, stand_ins, .. } = open;
-    let declared = (0..program.premises.assumptions.len()).map(ProofAssumption::Declared);
+    let declared = (0..open.program.premises.assumptions.len()).map(ProofAssumption::Declared);
     let mut restrictions: BTreeSet<Restriction> = declared.map(Restriction::Assumed).collect();
-    for comparison in &unknowns.assumptions {
+    for comparison in &open.unknowns.assumptions {
         restrictions.insert(Restriction::Comparison(comparison.to_string()));
     }
-
-    let are_integers = ValueEncoding::new(program, unknowns, stand_ins).must_be_integers(program);
-    for ((name, _), is_integer) in unknowns.constants.iter().zip(are_integers) {
-        if is_integer {
-            restrictions.insert(Restriction::IntegerUnknown(name.clone()));
-        }
-    }
+    restrictions.extend(integer_restriction(open));
     restrictions
+}
+
+fn integer_restriction(open: &OpenProgram) -> Option<Restriction> {
+    let names: Vec<String> = open.domain.integers().cloned().collect();
+    if names.is_empty() { None } else { Some(Restriction::IntegerUnknowns(names)) }
 }

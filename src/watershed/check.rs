@@ -20,6 +20,7 @@ use analysis::Analysis;
 use dedalus::program::{Program, Property};
 use dedalus::source::SourceMap;
 use verify::answer::ReplayedViolation;
+use verify::read::open::OpenProgram;
 use verify::small_instances::SearchedInstances;
 use verify::valuations::SearchedCases as Cases;
 use verify::{Goal, GoalStatus, ProblemAnswer, Verdict};
@@ -83,6 +84,8 @@ pub struct CheckCase<'a> {
     /// The cases of the unknown inputs. `program` and `answer` are about the case that was found,
     /// if there is one.
     pub valuations: Option<&'a Cases>,
+    /// The program with its unknown inputs, from which the programs of those cases are read.
+    pub open: Option<&'a OpenProgram>,
     /// The last size that was tried, if `--const` has a range. `program` and `answer` are about
     /// this size.
     pub sizes: Option<&'a SizeSweep>,
@@ -114,6 +117,7 @@ impl<'a> CheckCase<'a> {
             instances: None,
             instance: None,
             valuations: None,
+            open: None,
             sizes: None,
         }
     }

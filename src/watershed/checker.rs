@@ -215,6 +215,13 @@ impl Checker {
         self
     }
 
+    /// Limits the number of cases of unknown constants, for each choice of the `maybe` facts. The
+    /// default is 1000 if they meet computed integers, because their cases may then never end.
+    pub fn max_cases(mut self, count: usize) -> Self {
+        self.limits.max_cases = Some(count);
+        self
+    }
+
     /// Limits the number of transitions to explore.
     pub fn max_transitions(mut self, count: usize) -> Self {
         self.limits.max_transitions = Some(count);
@@ -339,16 +346,9 @@ impl Checker {
         let decided = self.decide(&subject, plan, &budget, &mut SilentHost)?;
         let mut case = decided.case(command, &[], &[]);
 
-        // With unknown inputs, the model has only one of many valuations. Its runs can explain why
-        // a `reachable` property fails. Otherwise we do not look for vacuity, because a rule that
-        // never fires with this valuation may fire with another.
-        let has_unknowns = subject.open.is_some();
-        let vacuity;
-        if !has_unknowns || !vacuous::unreached(case.program, case.answer).is_empty() {
-            let is_verbose = false;
-            vacuity = vacuous::examine(&case, self.limits.reductions, is_verbose, &budget);
-            case.vacuity = Some(&vacuity);
-        }
+        let is_verbose = false;
+        let vacuity = vacuous::examine(&case, self.limits.reductions, is_verbose, &budget);
+        case.vacuity = Some(&vacuity);
 
         let no_reported_codes = &[];
         let warnings = [subject.warnings.clone(), warnings(&case, no_reported_codes)].concat();

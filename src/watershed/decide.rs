@@ -10,7 +10,7 @@ use crate::prove::question::{ProveResult, prove};
 use crate::{Checker, Error};
 use analysis::Analysis;
 use dedalus::diagnostic::{Diagnostic, codes};
-use dedalus::program::{Program, unsupported};
+use dedalus::program::Program;
 use dedalus::source::SourceMap;
 use itertools::Itertools;
 use search::explore::SearchProgress;
@@ -56,6 +56,8 @@ pub struct DecidedInstance<'m> {
     pub answer: ProblemAnswer,
     /// The cases into which the search has split the unknown inputs, if the program has any.
     pub valuations: Option<valuations::SearchedCases>,
+    /// The program with its unknown inputs, if it has any.
+    pub open: Option<&'m OpenProgram>,
 }
 
 impl<'m> DecidedInstance<'m> {
@@ -77,7 +79,7 @@ impl<'m> DecidedInstance<'m> {
         if answer.basis == Basis::Bound(Bound::Law) {
             return Err(Error::new(&model.sources, model.program.broken_law().as_slice()));
         }
-        Ok(DecidedInstance { model, answer, valuations: None })
+        Ok(DecidedInstance { model, answer, valuations: None, open: None })
     }
 
     /// Returns the answer in the form that views take, with the given [`CheckCase::files`] and
@@ -91,6 +93,7 @@ impl<'m> DecidedInstance<'m> {
         let Model { sources, program, analysis } = &*self.model;
         CheckCase {
             valuations: self.valuations.as_ref(),
+            open: self.open,
             ..CheckCase::new(command, files, shell_words, sources, program, analysis, &self.answer)
         }
     }
@@ -172,12 +175,16 @@ impl Checker {
         let plan = self.plan(plan);
 
         if let Some(open) = &subject.open {
-            check_unknowns(open, &model.sources)?;
+            check_unknowns(open)?;
             tracing::info!("the program has unknown inputs, so they are searched case by case");
             let result = valuations::search(open, |_| true, problem.goals, plan, budget, host)
                 .map_err(|why| valuation_error(why, &model.sources))?;
             let decided = DecidedInstance::new(model, result.refuting, result.answer)?;
-            return Ok(DecidedInstance { valuations: Some(result.searched), ..decided });
+            return Ok(DecidedInstance {
+                valuations: Some(result.searched),
+                open: Some(open),
+                ..decided
+            });
         }
 
         let answer = if model.program.nodes.is_empty() {
@@ -229,20 +236,12 @@ fn no_such_property(program: &Program, name: &str) -> Diagnostic {
 }
 
 /// Refuses a program whose unknown inputs cannot be searched.
-fn check_unknowns(open: &OpenProgram, sources: &SourceMap) -> Result<(), Error> {
-    if !cfg!(feature = "z3") {
+fn check_unknowns(open: &OpenProgram) -> Result<(), Error> {
+    if !cfg!(feature = "z3") && !open.unknowns.constants.is_empty() {
         return Err(no_solver().into());
     }
     if open.program.nodes.is_empty() {
         return Err(no_nodes().into());
-    }
-    if let Some(refusal) = unsupported::UNKNOWN_INPUTS.refusal(&open.program) {
-        return Err(Error::new(sources, [refusal]));
-    }
-    if !open.unknowns.constants.is_empty()
-        && let Some(refusal) = unsupported::UNKNOWN_CONSTANTS.refusal(&open.program)
-    {
-        return Err(Error::new(sources, [refusal]));
     }
     Ok(())
 }
@@ -250,13 +249,8 @@ fn check_unknowns(open: &OpenProgram, sources: &SourceMap) -> Result<(), Error> 
 /// Explains why a search of unknown inputs has no answer.
 fn valuation_error(why: ValuationsError, sources: &SourceMap) -> Error {
     match why {
-        ValuationsError::Assumption(finding) => Error::new(sources, [*finding]),
-        ValuationsError::Contradictory => {
-            let message = "the assumptions contradict each other: no values of the unknown \
-                constants satisfy all of them";
-            Diagnostic::new(codes::CONTRADICTORY, message)
-                .help("remove or change an `assume` declaration")
-                .into()
+        ValuationsError::Contradictory(error) | ValuationsError::Invalid(error) => {
+            Error::new(sources, [*error])
         }
         ValuationsError::RuntimeError(failure, read, valuation) => {
             let (program, _) = expect_program(&read, &valuation);

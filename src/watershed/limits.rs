@@ -24,6 +24,8 @@ pub struct CheckerLimits {
     pub max_transitions: Option<usize>,
     /// The number of facts that one step of a node may have.
     pub max_facts: Option<usize>,
+    /// The number of cases into which unknown constants may be divided.
+    pub max_cases: Option<usize>,
     /// The number of bytes that may be allocated.
     pub max_memory: Option<usize>,
     /// Counts the bytes that `max_memory` limits.
@@ -46,6 +48,7 @@ impl CheckerLimits {
             max_states: self.max_states.unwrap_or(default.max_states),
             max_transitions: self.max_transitions.unwrap_or(default.max_transitions),
             max_facts: self.max_facts.unwrap_or(default.max_facts),
+            max_cases: self.max_cases,
             max_memory: self.max_memory.unwrap_or(default.max_memory),
             memory: self.allocated.unwrap_or(default.memory),
             // A time that the clock cannot represent is no limit.

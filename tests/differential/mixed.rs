@@ -202,16 +202,18 @@ fn compare(
 ) -> Result<bool, String> {
     let (given, expected) = (&answer["verdict"], verdict(program, truth));
     let is_certain = !truth.is_cut || expected == "violated" && given != "diffluent";
-    // A divergence ends `check` if only the keys of tables are open. An answer that calls such a
-    // key valid fails below.
-    let skips_keys = command[0] == "check"
+    // A divergence ends `check` if there are unknown inputs, or if only the keys of tables are open.
+    // An answer that calls a skipped property valid fails below.
+    let has_unknowns = program.valuations().len() > 1;
+    let is_table = |&id: &usize| program.relations[id].storage == Storage::Table;
+    let skips_properties = command[0] == "check"
         && !command.contains(&"--all")
         && given == "diffluent"
         && answer["invariants"]
             .as_array()
             .is_some_and(|all| all.iter().any(|one| one["holds"].is_null()))
-        && truth.violated.iter().all(|&id| program.relations[id].storage == Storage::Table);
-    if is_certain && given != expected && given != "inconclusive" && !skips_keys {
+        && (has_unknowns || truth.violated.iter().all(is_table));
+    if is_certain && given != expected && given != "inconclusive" && !skips_properties {
         return Err(format!("the verdict is {given}, but must be {expected}"));
     }
     if has_undefined_rows(program, truth) {
@@ -255,9 +257,11 @@ fn compare(
         return Err(format!("the answer on {name} is {given:?}, but must be {right:?}"));
     }
     compare_models(program, truth, answer)?;
+    if has_unknowns && skips_properties {
+        return Ok(false);
+    }
     // A violation ends `check`, and it ends the search for values of unknown inputs.
-    let may_stop =
-        command[0] == "check" && !command.contains(&"--all") || program.valuations().len() > 1;
+    let may_stop = command[0] == "check" && !command.contains(&"--all") || has_unknowns;
     let stopped = may_stop && given == "violated";
     Ok(!truth.is_cut
         && (given != expected

@@ -2,6 +2,8 @@
 //! and checks typical programs.
 #![cfg(feature = "z3")]
 
+mod random;
+
 use dedalus::syntax::ast::TermKind;
 use dedalus::syntax::unknowns::Valuation;
 use semantics::budget::Budget;
@@ -127,17 +129,9 @@ fn cases_say_what_the_order_types_of_three_writers_say() {
             outcome.searched.cases.iter().map(|case| case.verdict).collect();
         assert_eq!(found, verdicts.iter().copied().collect(), "{file}");
         let (enumerated, types) = by_enumeration(&open);
-        let counts = outcome.searched.counts;
-        println!(
-            "{file}: {} cases, {} conditions solved, {} cut, {} answered from the case; {types} order types",
-            outcome.searched.cases.len(),
-            counts.solved,
-            counts.cut,
-            counts.cached
-        );
+        println!("{file}: {} cases, {types} order types", outcome.searched.cases.len());
         assert_eq!(enumerated, found, "{file}");
         assert!(outcome.searched.cases.len() * 50 < types);
-        assert!(counts.cut > 0 && counts.cached > counts.solved);
     }
 }
 
@@ -211,7 +205,7 @@ fn assumptions_that_nothing_meets_are_no_proof() {
         &Budget::default(),
         &mut |_| (),
     );
-    assert!(matches!(outcome, Err(ValuationsError::Contradictory)));
+    assert!(matches!(outcome, Err(ValuationsError::Contradictory(_))));
     let open = open_text(
         r#"nodes a; output p; p(X)@next :- q(X), notin p(X); q(#a, ?x); assume ?x > s, ?x < "s\u{0}"; q(#a, s);"#,
     );
@@ -223,26 +217,20 @@ fn assumptions_that_nothing_meets_are_no_proof() {
         &Budget::default(),
         &mut |_| (),
     );
-    assert!(matches!(outcome, Err(ValuationsError::Contradictory)), "no symbol lies between");
+    assert!(matches!(outcome, Err(ValuationsError::Contradictory(_))), "no symbol lies between");
 }
 
 #[test]
-fn an_integer_that_may_be_too_great_is_a_bound() {
+fn only_a_case_in_which_all_values_overflow_is_a_bound() {
     let text = |assumed: &str| {
         format!(
             "nodes a, b, r; output kept; m(#r, X + 1)@async :- put(X); some() :- kept(_); kept(X)@next :- m(X), notin some();
              kept(X)@next :- kept(X); put(#a, ?x)@1; {assumed}"
         )
     };
-    let outcome = answer(&open_text(&text("")), true);
+    let outcome = answer(&open_text(&text("assume ?x > 9223372036854775806;")), true);
     assert_eq!(outcome.answer.basis.to_string(), "bound:integer");
-    assert!(
-        outcome
-            .searched
-            .cases
-            .iter()
-            .any(|case| case.conditions == ["?x + 1 does not fit in 64 bits"])
-    );
+    assert_eq!(verdict_of(&text("")), (Verdict::Confluent, 1));
     assert_eq!(verdict_of(&text("assume ?x < 100;")), (Verdict::Confluent, 1));
 }
 
@@ -344,12 +332,11 @@ fn observers_see_nothing_until_each_node_has_taken_a_step() {
 }
 
 #[test]
-fn violations_are_found_after_divergence() {
+fn check_stops_at_a_divergence_and_explore_goes_on_to_a_violation() {
     let text = "nodes a, b, r; output kept; never bad; m(#r, X)@async :- put(X); some() :- kept(_); kept(X)@next :- m(X), notin some();
         kept(X)@next :- kept(X); bad() :- kept(X), X >= 5; put(#a, ?x)@1; put(#b, ?y)@1; assume ?x > 0, ?y > 0;";
-    for every in [false, true] {
-        assert_eq!(answer(&open_text(text), every).answer.verdict, Verdict::Violated);
-    }
+    assert_eq!(answer(&open_text(text), false).answer.verdict, Verdict::Diffluent);
+    assert_eq!(answer(&open_text(text), true).answer.verdict, Verdict::Violated);
     let cases = answer(&open_text(text), true).searched.cases;
     assert!(cases.iter().any(|case| case.verdict == Verdict::Diffluent));
 }
@@ -428,7 +415,7 @@ fn assumptions_exclude_exactly_the_valuations_that_break_them() {
                         }
                         Some(found.answer.verdict)
                     }
-                    Err(ValuationsError::Assumption(_)) => None,
+                    Err(ValuationsError::Contradictory(_)) => None,
                     Err(other) => panic!("{text}: {other:?}"),
                 };
             assert_eq!(verdict, verdict_by_enumeration(&open), "{text}");

@@ -237,6 +237,7 @@ fn paged((sources, program, analysis): (&SourceMap, &Program, &Analysis), answer
         instances: None,
         instance: None,
         valuations: None,
+        open: None,
     };
     let page = page::write(
         &view::document(&case, &Statistics::default()),
@@ -267,6 +268,7 @@ fn bound_name(bound: semantics::budget::Bound) -> &'static str {
         Bound::Copies => "copies",
         Bound::Timely => "timely",
         Bound::Models => "models",
+        Bound::Cases => "cases",
         Bound::Solver => "solver",
         Bound::Proof => "proof",
         Bound::Process => "process",

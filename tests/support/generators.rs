@@ -25,3 +25,4 @@ pub mod rounds;
 pub mod shrink;
 pub mod stores;
 pub mod symmetric;
+pub mod unknowns;

@@ -97,20 +97,26 @@ fn the_interface_lists_each_gap_with_its_reason() {
     write_table("docs/interface.md", header, &rows.collect::<String>());
 }
 
-/// Each construct, with rules that use it.
-const USES: [(Construct, &str); 9] = [
-    (Construct::Word(EnvironmentKeyword::Timer), "timer t; t(#a)@async :- go(_); got(9) :- t();"),
-    (Construct::Word(EnvironmentKeyword::May), "may 1 more(2) :- got(1); got(X) :- more(X);"),
-    (Construct::Word(EnvironmentKeyword::Must), "must more(2) :- got(1); got(X) :- more(X);"),
+/// Each construct, with rules that use it. `None` is for lattices, which all commands support.
+const USES: [(Option<Construct>, &str); 9] = [
     (
-        Construct::Word(EnvironmentKeyword::History),
+        Some(Construct::Word(EnvironmentKeyword::Timer)),
+        "timer t; t(#a)@async :- go(_); got(9) :- t();",
+    ),
+    (Some(Construct::Word(EnvironmentKeyword::May)), "may 1 more(2) :- got(1); got(X) :- more(X);"),
+    (Some(Construct::Word(EnvironmentKeyword::Must)), "must more(2) :- got(1); got(X) :- more(X);"),
+    (
+        Some(Construct::Word(EnvironmentKeyword::History)),
         "history was; was(X) :- got(#b, X); never odd; odd() :- was(7);",
     ),
-    (Construct::Word(EnvironmentKeyword::Reachable), "reachable got;"),
-    (Construct::Word(EnvironmentKeyword::Restarted), "got(8) :- restarted();"),
-    (Construct::Word(EnvironmentKeyword::Crashed), "never odd; odd() :- got(#b, 7), crashed(#a);"),
-    (Construct::Compounds, "lattice top(V: max); top(X) :- got(X);"),
-    (Construct::Serial, "serial;"),
+    (Some(Construct::Word(EnvironmentKeyword::Reachable)), "reachable got;"),
+    (Some(Construct::Word(EnvironmentKeyword::Restarted)), "got(8) :- restarted();"),
+    (
+        Some(Construct::Word(EnvironmentKeyword::Crashed)),
+        "never odd; odd() :- got(#b, 7), crashed(#a);",
+    ),
+    (None, "lattice top(V: max); top(X) :- got(X);"),
+    (Some(Construct::Serial), "serial;"),
 ];
 
 #[test]
@@ -129,11 +135,7 @@ fn each_command_refuses_exactly_its_gaps() {
         ("equiv P -- P", "", &[&unsupported::EQUIV]),
         ("flow GRAPH", "", &[&unsupported::FLOW]),
         ("run P --semantics stratified", "", &[&unsupported::STRATIFIED]),
-        (
-            "check P",
-            "go(#a, ?v)@1;",
-            &[&unsupported::UNKNOWN_INPUTS, &unsupported::UNKNOWN_CONSTANTS],
-        ),
+        ("check P", "go(#a, ?v)@1;", &[]),
     ];
     let directory = directory();
     let written = |name, text: &str| file(directory.path(), name, text).display().to_string();
@@ -158,7 +160,9 @@ fn each_command_refuses_exactly_its_gaps() {
                 .replace(" P", &format!(" {program}"));
             let output = watershed(&Vec::from_iter(line.split(' ')));
             let mut lacks = gaps.iter().flat_map(|gap| gap.constructs);
-            let is_right = match lacks.find(|(constructs, _)| constructs.contains(&construct)) {
+            let is_right = match lacks
+                .find(|(constructs, _)| constructs.iter().any(|&one| Some(one) == construct))
+            {
                 Some((_, reason)) => output.code == Some(2) && output.stderr.contains(reason),
                 // The graph has no components, and the stratified model needs a program in
                 // DedalusS.

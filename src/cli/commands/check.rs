@@ -15,7 +15,7 @@ use crate::session::checkpoint::{CheckpointOptions, try_resume};
 use crate::session::cluster::{ClusterOptions, ProcessRole, SearchBackend, Topology, join};
 use crate::session::console::Verbosity;
 use crate::session::format::{Format, PageOptions};
-use crate::session::limits::LimitOptions;
+use crate::session::limits::CaseLimitOptions;
 use crate::session::options::{FaultArguments, ProgramOptions};
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::source::SourceMap;
@@ -76,7 +76,7 @@ pub struct QuestionOptions {
     #[command(flatten)]
     pub(super) faults: FaultArguments,
     #[command(flatten)]
-    limits: LimitOptions,
+    limits: CaseLimitOptions,
     #[command(flatten)]
     cluster: ClusterOptions,
     #[command(flatten)]

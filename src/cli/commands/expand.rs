@@ -62,6 +62,7 @@ fn plain_items(program: &Program, trees: &[Ast]) -> Vec<Item> {
         |name: &str| program.relation_named(name).is_some_and(|id| program.relation(id).is_edb());
     let mut items = Vec::from_iter(output_declaration(program, trees));
     items.extend(promises::desugared_items(trees, is_input));
+    items.extend(trees.iter().flat_map(|tree| tree.deferred_facts.clone()));
     items.retain(|item| !matches!(item.kind, ItemKind::Include(_)));
 
     // A key keeps a deduced relation local to each node. The plain program lacks that key, so the

@@ -12,7 +12,7 @@ mod faults;
 use crate::commands::Exit;
 use crate::session::Session;
 use crate::session::format::Format;
-use crate::session::limits::LimitOptions;
+use crate::session::limits::CaseLimitOptions;
 use answer::TestAnswer;
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::files;
@@ -38,7 +38,7 @@ pub struct TestArguments {
     #[arg(long, default_value = "text", value_parser = Format::parser([Format::Sarif]))]
     format: Format,
     #[command(flatten)]
-    limits: LimitOptions,
+    limits: CaseLimitOptions,
     /// Search the state space even if a theorem applies
     #[arg(long, help_heading = "Search")]
     no_theorems: bool,

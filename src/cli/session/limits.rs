@@ -132,6 +132,30 @@ pub struct LimitOptions {
     pub reduce: Option<String>,
 }
 
+/// Options that limit the searches of a program, which may have unknown inputs.
+#[derive(Debug, Clone, Args)]
+#[command(next_help_heading = "Limits")]
+pub struct CaseLimitOptions {
+    #[command(flatten)]
+    searches: LimitOptions,
+    /// Maximum number of cases of unknown constants [default: 1000 if they may never end]
+    #[arg(long, value_name = "N", allow_hyphen_values = true)]
+    max_cases: Option<String>,
+}
+
+impl CaseLimitOptions {
+    /// Parses the options.
+    ///
+    /// # Errors
+    /// Returns one diagnostic for each invalid option.
+    pub fn limits(&self) -> Result<CheckerLimits, Vec<Diagnostic>> {
+        collect_errors(|errors| CheckerLimits {
+            max_cases: parse_count("--max-cases", &self.max_cases, errors),
+            ..self.searches.parse(errors)
+        })
+    }
+}
+
 /// Options that limit a search in synchronous rounds, which has no transitions, threads or
 /// reductions.
 #[derive(Debug, Clone, Args)]

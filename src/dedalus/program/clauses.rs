@@ -10,14 +10,20 @@ use super::{Rule, Term, Value, scalar};
 use crate::function::{Callable, RuntimeError};
 use std::sync::OnceLock;
 
-/// The clauses of a declared join or function. They are filled in once all types and functions
-/// exist, because clauses can refer to those.
+/// The clauses of a declared join or function.
 #[derive(Debug, Default)]
-pub struct FunctionClauses(pub OnceLock<Vec<Rule>>);
+pub struct FunctionClauses {
+    /// The clauses as the program writes them. They are filled in once all types and functions
+    /// exist, because clauses can refer to those.
+    pub written: OnceLock<Vec<Rule>>,
+    /// The same clauses with [operand logs](super::operand_log). Once set, calls evaluate these.
+    pub instrumented: OnceLock<Vec<Rule>>,
+}
 
 impl Callable for FunctionClauses {
     fn call(&self, arguments: &[Value]) -> Result<Value, RuntimeError> {
-        for clause in self.0.get().into_iter().flatten() {
+        let clauses = self.instrumented.get().or(self.written.get());
+        for clause in clauses.into_iter().flatten() {
             if let Some(result) = apply(clause, arguments)? {
                 return Ok(result);
             }

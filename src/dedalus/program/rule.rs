@@ -4,6 +4,7 @@
 //! atoms, and then the expressions of the head. Within each group, the order of the vectors
 //! applies.
 
+use super::operand_log::OperandLog;
 use super::{RelationId, Value};
 pub use crate::aggregate::{AggregateBehavior, AggregateFunction};
 use crate::function::{Function, Monotonicity};
@@ -11,6 +12,7 @@ use crate::lattice::Lattice;
 use crate::source::Span;
 pub use crate::syntax::ast::{BinaryOperator, Comparator};
 use serde::{Deserialize, Serialize};
+use std::sync::Arc;
 
 crate::define_id! {
     /// Identifies a rule: its index in a list of rules, such as [`super::Program::rules`].
@@ -104,6 +106,9 @@ pub struct Aggregate {
     pub variable: VariableId,
     /// The variables that distinguish tuples with the same value of `variable`. Often empty.
     pub keys: Vec<VariableId>,
+    /// Where [`super::scalar::aggregate_group`] records each group, if path conditions need that.
+    #[serde(skip)]
+    pub log: Option<Arc<OperandLog>>,
 }
 
 impl Head {
@@ -175,17 +180,6 @@ pub enum Expr {
     Binary(BinaryOperator, Box<Expr>, Box<Expr>),
     /// A function of several values.
     Apply(Function, Box<[Expr]>),
-}
-
-/// Marks code that only a tuple, a set or a map could reach, in a command that has already
-/// [rejected](super::unsupported) programs with such values.
-///
-/// # Panics
-/// Always.
-pub fn unreachable_compound() -> ! {
-    unreachable!(
-        "internal error: a command that supports only plain values met a tuple, a set or a map"
-    )
 }
 
 impl Expr {

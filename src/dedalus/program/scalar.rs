@@ -4,7 +4,7 @@
 //! All evaluators use these functions, so they always agree on values and errors.
 
 use super::rule::{AggregateBehavior, AggregateFunction, BinaryOperator, Comparator};
-use super::{Expr, Pattern, Value, VariableId};
+use super::{Aggregate, Expr, Pattern, Value, VariableId};
 use crate::aggregate::AggregateTotals;
 pub use crate::function::RuntimeError;
 use crate::function::members;
@@ -160,6 +160,26 @@ pub fn aggregate(
             Ok(Some(Value::Int(result)))
         }
     }
+}
+
+/// Like [`aggregate`], but also fills the log of the aggregate, if it has one. A `count` logs only
+/// its result.
+///
+/// # Errors
+/// Fails like [`aggregate`].
+pub fn aggregate_group(
+    term: &Aggregate,
+    distinct: impl ExactSizeIterator<Item = Value> + Clone,
+) -> Result<Option<Value>, RuntimeError> {
+    if let Some(log) = &term.log {
+        match term.function.behavior() {
+            AggregateBehavior::Count => log.record(&[Value::Int(distinct.len() as i64)]),
+            AggregateBehavior::Best(_) | AggregateBehavior::Arithmetic => {
+                log.record(&Vec::from_iter(distinct.clone()));
+            }
+        }
+    }
+    aggregate(term.function, distinct)
 }
 
 #[cfg(test)]

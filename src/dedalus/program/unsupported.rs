@@ -14,8 +14,6 @@ use crate::source::Span;
 pub enum Construct {
     /// A word such as `timer`.
     Word(EnvironmentKeyword),
-    /// Columns that merge, tuples, sets and maps.
-    Compounds,
     /// `serial`, or `--delivery one`.
     Serial,
 }
@@ -25,7 +23,6 @@ impl Construct {
     pub fn name(self) -> String {
         match self {
             Construct::Word(word) => format!("`{}`", word.name()),
-            Construct::Compounds => "lattice columns, tuples, sets and maps".to_string(),
             Construct::Serial => "`serial`".to_string(),
         }
     }
@@ -34,7 +31,6 @@ impl Construct {
     pub fn code(self) -> codes::Code {
         match self {
             Construct::Word(_) => codes::UNSUPPORTED_WORD,
-            Construct::Compounds => codes::NO_LATTICES,
             Construct::Serial => codes::FAULT_PARAMETERS,
         }
     }
@@ -74,9 +70,6 @@ impl Unsupported {
 /// Lists the constructs that a program uses, with their positions where those are known.
 fn used_constructs(program: &Program) -> Vec<(Construct, Option<Span>)> {
     let mut constructs = Vec::new();
-    if let Some(span) = program.first_compound() {
-        constructs.push((Construct::Compounds, Some(span)));
-    }
     for &(word, span) in &program.environment.words {
         constructs.push((Construct::Word(word), Some(span)));
     }
@@ -168,31 +161,5 @@ pub const STRATIFIED: Unsupported = Unsupported {
     instead: "run the program without `--semantics`",
 };
 
-/// What a search over all values of unknown inputs rejects.
-pub const UNKNOWN_INPUTS: Unsupported = Unsupported {
-    subject: "a search with unknown inputs",
-    constructs: &[(&[Construct::Compounds], "the solver has only integers and symbols")],
-    instead: "give values with `--valuation`",
-};
-
-/// What a search over all values of unknown constants rejects.
-pub const UNKNOWN_CONSTANTS: Unsupported = Unsupported {
-    subject: "a search with unknown constants",
-    constructs: &[(
-        &[TIMER, MAY, MUST, HISTORY, RESTARTED, CRASHED],
-        "the cases of a constant are derived from plain rules only",
-    )],
-    instead: "give values with `--valuation`, or use `maybe`",
-};
-
 /// The lists of all commands and options that have one. The others support every construct.
-pub const ALL: &[&Unsupported] = &[
-    &ROUNDS,
-    &COORDINATE,
-    &RECLAIM,
-    &EQUIV,
-    &FLOW,
-    &STRATIFIED,
-    &UNKNOWN_INPUTS,
-    &UNKNOWN_CONSTANTS,
-];
+pub const ALL: &[&Unsupported] = &[&ROUNDS, &COORDINATE, &RECLAIM, &EQUIV, &FLOW, &STRATIFIED];

@@ -59,6 +59,9 @@ pub struct Ast {
     /// The [facts with a body](Item::fact_with_body), once plain facts have replaced them in
     /// `items`.
     pub facts_with_body: Vec<Rule>,
+    /// The facts with a body that reads unknown inputs. They were removed from `items`, and are
+    /// evaluated anew for each valuation.
+    pub deferred_facts: Vec<Item>,
     /// The `maybe` facts that a valuation, which decides the unknown inputs, has removed.
     pub absent_facts: Vec<Atom>,
     /// The `converge` declarations of the program, after they were desugared. Only its first tree

@@ -299,25 +299,27 @@ impl Valuation {
                     }
                 }
                 if !matches!(item.kind, ItemKind::Declaration(Declaration::Assume(_))) {
-                    self.substitute(&mut item);
+                    change::parts([&mut item], |part| self.substitute(part));
                 }
                 remaining.push(item);
             }
             tree.items = remaining;
+
+            for rule in &mut tree.facts_with_body {
+                change::Visitor(|part| self.substitute(part)).atom(&mut rule.head);
+            }
         }
         trees
     }
 
-    /// Replaces the unknown constants in an item by their values.
-    fn substitute(&self, item: &mut Item) {
-        change::parts([item], |part| {
-            if let change::Part::Term(term, _) = part
-                && let TermKind::Unknown(name) = term
-                && let Some(value) = self.constants.get(name)
-            {
-                *term = value.clone();
-            }
-        });
+    /// Replaces a part of an item by its value, if it is an unknown constant.
+    fn substitute(&self, part: change::Part<'_>) {
+        if let change::Part::Term(term, _) = part
+            && let TermKind::Unknown(name) = term
+            && let Some(value) = self.constants.get(name)
+        {
+            *term = value.clone();
+        }
     }
 }
 
@@ -447,9 +449,10 @@ impl Collector {
     }
 
     fn report(&mut self, span: Span, message: &str, label: &str) {
-        self.diagnostics.push(Diagnostic::at(codes::MISPLACED_UNKNOWN, span, message, label).help(
-            "an unknown `?v` is a whole column of a fact; restrict its value with `assume ?v > 0;`",
-        ));
+        let help = "make each unknown a whole column of a fact, such as `limit(?v);`, which rules \
+                    read as `limit(V)`, and restrict it with `assume ?v > 0;`";
+        let error = Diagnostic::at(codes::MISPLACED_UNKNOWN, span, message, label);
+        self.diagnostics.push(error.help(help));
     }
 }
 

@@ -1,340 +1,343 @@
-//! Conditions on unknown constants, and their translation to SMT-LIB.
+//! Path conditions, as conjunctions of bounds on linear sums.
 //!
-//! The solver sees only integers, so each value gets a *place* on the number line, in the order of
-//! the language (semantics §1). An integer is its own place, and symbols follow from 2⁶³ on, in the
-//! order of their bytes.
-//!
-//! An unknown can also be a symbol that the program does not mention, so there are gaps around the
-//! symbols that it does mention. A gap has one place for each unknown, which is enough for any
-//! order among them, or fewer if fewer symbols exist there. With one unknown and the symbols `a`
-//! and `b`, the places from 2⁶³ on are: a free one, `a`, a free one, `b`, and a free one.
+//! A search logs thousands of comparisons, but few of them are about different sums. For example, a
+//! loop that tests `0 < ?n`, `1 < ?n` and so on leaves only its tightest bounds on `?n`.
 
-use crate::path_conditions::term::{SymbolicTerm, TermId, TermTable};
+use super::domain::{Domain, FIRST_SYMBOL_PLACE, encode_integer};
+use super::term::{Factor, LinearSum, Term};
 use dedalus::program::rule::{BinaryOperator, Comparator};
-use dedalus::program::{Program, SymbolId, Value};
-use dedalus::syntax::ast;
-use dedalus::syntax::ast::{Assumption, ExprKind, TermKind};
-use dedalus::syntax::unknowns::{Unknowns, Valuation};
-use std::fmt::Write as _;
+use num_integer::Integer;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
-/// The place of the first symbol: the greatest integer plus 1.
-pub const FIRST_SYMBOL_PLACE: i128 = 1 << 63;
-
-/// A question about terms with the answer yes or no.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum ValueQuestion {
-    /// Is the first term less than the second one?
-    Less(TermId, TermId),
-    /// Are the terms equal? [`Self::equal`] puts them in a canonical order.
-    Equal(TermId, TermId),
-    /// Is the term an integer?
-    Integer(TermId),
-    /// Does the result of arithmetic fit in 64 bits?
-    Fits(TermId),
+/// How a sum relates to its bound.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum BoundKind {
+    AtLeast,
+    AtMost,
+    Except,
 }
 
-impl ValueQuestion {
-    /// Returns the same [`Self::Equal`] for both orders of the terms.
-    pub(super) fn equal(left: TermId, right: TermId) -> Self {
-        Self::Equal(left.min(right), left.max(right))
-    }
+use BoundKind::{AtLeast, AtMost, Except};
+
+/// One conjunct of a path condition. An equation consists of two.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Constraint {
+    /// Its first coefficient is positive, and its coefficients have no common divisor.
+    pub sum: LinearSum,
+    pub kind: BoundKind,
+    pub bound: i128,
 }
 
-/// A question with its answer, which is one conjunct of a path condition.
-#[derive(Debug, Clone, Copy)]
-pub struct BranchCondition {
-    pub(super) question: ValueQuestion,
-    pub(super) answer: bool,
-}
-
-/// The encoding of values as integers: a constant for each unknown, and a place for each symbol.
-#[derive(Debug, Clone)]
-pub struct ValueEncoding {
-    /// The names of the unknowns, without the question mark. The number of an unknown is its index
-    /// here.
-    pub names: Vec<String>,
-    /// The symbols that stand for unknowns in the program, with the number of the unknown.
-    stand_ins: Vec<(SymbolId, usize)>,
-    /// The place of each symbol. `None` if the symbol stands for an unknown.
-    places: Vec<Option<i128>>,
-    /// The last place plus 1.
-    past_last_place: i128,
-    /// The declarations of the unknowns in SMT-LIB.
-    pub(super) declarations: String,
-    /// Assertions that hold in every case: the ranges of the unknowns, and the assumptions of the
-    /// program.
-    pub(super) base_assertions: Vec<String>,
-}
-
-impl ValueEncoding {
-    /// Assigns places to the symbols of `program`. `stand_ins` contains the symbols that stand for
-    /// `unknowns`.
-    pub fn new(program: &Program, unknowns: &Unknowns, stand_ins: &Valuation) -> Self {
-        let mut encoding = ValueEncoding {
-            names: unknowns.constants.iter().map(|(name, _)| name.clone()).collect(),
-            stand_ins: Vec::new(),
-            places: Vec::with_capacity(program.symbols.len()),
-            past_last_place: FIRST_SYMBOL_PLACE,
-            declarations: String::new(),
-            base_assertions: Vec::new(),
+impl Constraint {
+    /// Returns the constraints that say `left comparator right`, which must be satisfiable.
+    pub fn comparing(left: &Term, comparator: Comparator, right: &Term) -> Vec<Constraint> {
+        let Term { sum, offset } = Term::apply(BinaryOperator::Subtract, left, right);
+        let bounds: &[_] = match comparator {
+            Comparator::Eq => &[(AtLeast, -offset), (AtMost, -offset)],
+            Comparator::Ne => &[(Except, -offset)],
+            Comparator::Lt => &[(AtMost, -offset - 1)],
+            Comparator::Le => &[(AtMost, -offset)],
+            Comparator::Gt => &[(AtLeast, -offset + 1)],
+            Comparator::Ge => &[(AtLeast, -offset)],
         };
-        encoding.find_stand_ins(program, stand_ins);
-        encoding.assign_places(program);
-        encoding.declare_unknowns(program);
-
-        for assumption in &unknowns.assumptions {
-            let assertion = encoding.encode_assumption(program, assumption);
-            encoding.base_assertions.push(assertion);
-        }
-        encoding
+        bounds.iter().filter_map(|&(kind, bound)| Self::normalized(&sum, kind, bound)).collect()
     }
 
-    fn find_stand_ins(&mut self, program: &Program, stand_ins: &Valuation) {
-        for (number, name) in self.names.iter().enumerate() {
-            if let Some(symbol) = stand_ins.constants.get(name).and_then(TermKind::symbol)
-                && let Some(id) = program.symbols.get(symbol)
-            {
-                self.stand_ins.push((id, number));
+    /// Returns the constraint in its normal form, or `None` if it is always true.
+    fn normalized(sum: &LinearSum, kind: BoundKind, bound: i128) -> Option<Constraint> {
+        let sign = sum.0.values().next()?.signum();
+        let divisor = sign * sum.0.values().fold(0, |divisor, next| next.gcd(&divisor));
+        let kind = match kind {
+            AtLeast if sign < 0 => AtMost,
+            AtMost if sign < 0 => AtLeast,
+            _ => kind,
+        };
+        let bound = match kind {
+            AtLeast => Integer::div_ceil(&bound, &divisor),
+            AtMost => Integer::div_floor(&bound, &divisor),
+            Except if bound % divisor == 0 => bound / divisor,
+            Except => return None,
+        };
+
+        let mut sum = sum.clone();
+        for coefficient in sum.0.values_mut() {
+            *coefficient /= divisor;
+        }
+        Some(Constraint { sum, kind, bound })
+    }
+
+    /// Says that the unknown with this number is an integer.
+    pub fn integer(unknown: usize) -> Constraint {
+        Constraint { sum: Term::unknown(unknown).sum, kind: AtMost, bound: FIRST_SYMBOL_PLACE - 1 }
+    }
+
+    /// Returns the constraints that together say the opposite.
+    pub fn negated(&self) -> Vec<Constraint> {
+        let with = |kind, bound| Constraint { sum: self.sum.clone(), kind, bound };
+        match self.kind {
+            AtLeast => vec![with(AtMost, self.bound - 1)],
+            AtMost => vec![with(AtLeast, self.bound + 1)],
+            Except => vec![with(AtLeast, self.bound), with(AtMost, self.bound)],
+        }
+    }
+
+    pub fn holds_at(&self, point: &[i128]) -> bool {
+        self.sum.evaluate(point).is_some_and(|value| match self.kind {
+            AtLeast => value >= self.bound,
+            AtMost => value <= self.bound,
+            Except => value != self.bound,
+        })
+    }
+
+    /// Returns whether this compares an unknown with a constant or with another unknown, which
+    /// makes sense for symbols too.
+    fn is_free_of_arithmetic(&self) -> bool {
+        match Vec::from_iter(&self.sum.0)[..] {
+            [(Factor::Unknown(_), 1)] => true,
+            [(Factor::Unknown(_), 1), (Factor::Unknown(_), -1)] => {
+                matches!((self.kind, self.bound), (_, 0) | (AtLeast, 1) | (AtMost, -1))
+            }
+            _ => false,
+        }
+    }
+
+    /// Returns what must be true for the text of the constraint to have a value: it computes only
+    /// with integers, and does not divide by zero.
+    pub fn guards(&self, domain: &Domain) -> Vec<Constraint> {
+        let mut guards = Vec::new();
+        if self.is_free_of_arithmetic() {
+            return guards;
+        }
+        for factor in self.sum.all_factors() {
+            match factor {
+                Factor::Unknown(number) if !domain.is_integer[*number] => {
+                    guards.push(Constraint::integer(*number));
+                }
+                Factor::Operation(BinaryOperator::Divide | BinaryOperator::Remainder, _, by) => {
+                    guards.extend(Constraint::comparing(by, Comparator::Ne, &Term::constant(0)));
+                }
+                Factor::Unknown(_) | Factor::Operation(..) => {}
             }
         }
+        guards
     }
 
-    fn assign_places(&mut self, program: &Program) {
-        let max_gap = self.names.len().max(1);
-        let mut previous = None;
-        for id in (0..program.symbols.len() as u32).map(SymbolId) {
-            if self.unknown(Value::Symbol(id)).is_some() {
-                self.places.push(None);
-                continue;
+    pub fn encode(&self) -> String {
+        let operator = match self.kind {
+            AtLeast => ">=",
+            AtMost => "<=",
+            Except => "distinct",
+        };
+        format!("({operator} {} {})", self.sum.encode(), encode_integer(self.bound))
+    }
+}
+
+/// The values that the constraints on one sum allow.
+#[derive(Default)]
+struct Range {
+    least: Option<i128>,
+    greatest: Option<i128>,
+    holes: BTreeSet<i128>,
+}
+
+impl Range {
+    /// Returns the fewest bounds that describe the range.
+    fn into_bounds(mut self) -> Vec<(BoundKind, i128)> {
+        let mut bounds = Vec::new();
+        if let Some(mut least) = self.least {
+            while self.holes.contains(&least) {
+                least += 1;
             }
-
-            let symbol = program.symbols.name(id);
-            let gap = count_symbols_between(previous, symbol, max_gap);
-            let place = self.past_last_place + gap as i128;
-            self.places.push(Some(place));
-            self.past_last_place = place + 1;
-            previous = Some(symbol);
+            self.holes.retain(|&hole| hole > least);
+            bounds.push((AtLeast, least));
         }
-        self.past_last_place += max_gap as i128;
-    }
-
-    fn declare_unknowns(&mut self, program: &Program) {
-        for (number, is_integer) in self.must_be_integers(program).into_iter().enumerate() {
-            let constant = unknown_constant(number);
-            let end = if is_integer { FIRST_SYMBOL_PLACE } else { self.past_last_place };
-            let _ = write!(self.declarations, "(declare-const {constant} Int)");
-            self.base_assertions.push(encode_range(&constant, end));
+        if let Some(mut greatest) = self.greatest {
+            while self.holes.contains(&greatest) {
+                greatest -= 1;
+            }
+            self.holes.retain(|&hole| hole < greatest);
+            bounds.push((AtMost, greatest));
         }
+        bounds.extend(self.holes.into_iter().map(|hole| (Except, hole)));
+        bounds
     }
+}
 
-    /// Returns the number of the unknown that a value stands for.
-    pub fn unknown(&self, value: Value) -> Option<usize> {
-        let id = value.symbol()?;
-        self.stand_ins.iter().find(|(stand_in, _)| *stand_in == id).map(|(_, number)| *number)
-    }
+/// Collects constraints, and keeps only the tightest ones for each sum.
+#[derive(Default)]
+pub(super) struct ConditionBuilder(BTreeMap<LinearSum, Range>);
 
-    /// Returns the place of a known value. Stand-ins and compounds have none, so they get a number
-    /// that no unknown can equal.
-    fn place(&self, value: Value) -> i128 {
-        match value {
-            Value::Int(integer) => i128::from(integer),
-            Value::Symbol(id) => self.places[id].unwrap_or(self.past_last_place),
-            Value::Compound(_) => self.past_last_place,
-        }
-    }
-
-    /// Returns the symbols of the program with their places, in ascending order.
-    pub fn symbols(&self) -> impl Iterator<Item = (SymbolId, i128)> {
-        SymbolId::enumerate(&self.places).filter_map(|(id, place)| Some((id, (*place)?)))
-    }
-
-    /// Returns for each unknown whether rules expect an integer in a column that contains it.
-    pub fn must_be_integers(&self, program: &Program) -> Vec<bool> {
-        let mut integers = vec![false; self.names.len()];
-        for given in &program.facts {
-            for (column, &value) in given.fact.values.iter().enumerate() {
-                if let Some(number) = self.unknown(value)
-                    && program.integers[given.fact.relation][column]
-                {
-                    integers[number] = true;
+impl ConditionBuilder {
+    pub fn extend(&mut self, constraints: impl IntoIterator<Item = Constraint>) {
+        for Constraint { sum, kind, bound } in constraints {
+            let range = self.0.entry(sum).or_default();
+            match kind {
+                AtLeast => range.least = Some(range.least.unwrap_or(bound).max(bound)),
+                AtMost => range.greatest = Some(range.greatest.unwrap_or(bound).min(bound)),
+                Except => {
+                    range.holes.insert(bound);
                 }
             }
         }
-        integers
     }
 
-    /// Translates an assumption. It is false if it computes with symbols or divides by zero.
-    fn encode_assumption(&self, program: &Program, assumption: &Assumption) -> String {
-        let mut conjuncts = Vec::new();
-        let mut left = self.encode_expr(program, &assumption.left, &mut conjuncts);
-        let mut right = self.encode_expr(program, &assumption.right, &mut conjuncts);
-
-        // A computed integer is below every symbol, even if it is so large that it has the place of
-        // one. So if the other side is a symbol, 0 replaces the computed integer, because 0 is
-        // below the places of all symbols.
-        match (is_computed(&assumption.left), is_computed(&assumption.right)) {
-            (true, false) => left = format!("(ite {} {left} 0)", encode_is_integer(&right)),
-            (false, true) => right = format!("(ite {} {right} 0)", encode_is_integer(&left)),
-            _ => {}
-        }
-
-        conjuncts.push(encode_comparison(assumption.comparator, &left, &right));
-        format!("(and {})", conjuncts.join(" "))
-    }
-
-    /// Translates an expression, and appends the conditions under which it has a value to `guards`.
-    fn encode_expr(&self, program: &Program, expr: &ast::Expr, guards: &mut Vec<String>) -> String {
-        match &expr.kind {
-            ExprKind::Term(term) => self.encode_leaf(program, term),
-            ExprKind::Apply(..) => dedalus::program::rule::unreachable_compound(),
-            ExprKind::Negate(inner) => {
-                format!("(- {})", self.encode_operand(program, inner, guards))
-            }
-            ExprKind::Binary(operator, left, right) => {
-                let left = self.encode_operand(program, left, guards);
-                let right = self.encode_operand(program, right, guards);
-                if matches!(operator, BinaryOperator::Divide | BinaryOperator::Remainder) {
-                    guards.push(format!("(not (= {right} 0))"));
-                }
-                encode_arithmetic(*operator, &left, &right)
+    pub fn build(self) -> PathCondition {
+        let mut constraints = Vec::new();
+        for (sum, range) in self.0 {
+            for (kind, bound) in range.into_bounds() {
+                constraints.push(Constraint { sum: sum.clone(), kind, bound });
             }
         }
+        PathCondition(constraints.into())
+    }
+}
+
+/// A condition on the unknown constants. The default is true of all values, and clones are cheap.
+#[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub struct PathCondition(pub(super) Arc<[Constraint]>);
+
+impl PathCondition {
+    pub(super) fn new(constraints: impl IntoIterator<Item = Constraint>) -> Self {
+        let mut builder = ConditionBuilder::default();
+        builder.extend(constraints);
+        builder.build()
     }
 
-    /// Like [`Self::encode_expr`], for an expression that must be an integer.
-    fn encode_operand(
-        &self,
-        program: &Program,
-        expr: &ast::Expr,
-        guards: &mut Vec<String>,
-    ) -> String {
-        let text = self.encode_expr(program, expr, guards);
-        if !is_computed(expr) {
-            guards.push(encode_is_integer(&text));
+    /// Adds that the [place](super::domain) of an unknown is from `least` to `greatest`.
+    #[must_use]
+    pub fn with_range(&self, unknown: usize, least: i128, greatest: i128) -> Self {
+        let limit = |kind, bound| Constraint { sum: Term::unknown(unknown).sum, kind, bound };
+        Self::new(self.0.iter().cloned().chain([limit(AtLeast, least), limit(AtMost, greatest)]))
+    }
+
+    /// Guesses the case of a point that lies in none of `cases`, before it is searched: the values
+    /// that are outside each of them for the same reason.
+    pub fn guess(point: &[i128], cases: &[PathCondition]) -> Self {
+        let mut reasons = BTreeSet::new();
+        for case in cases {
+            reasons.extend(case.0.iter().find(|constraint| !constraint.holds_at(point)));
         }
-        text
+        Self::new(reasons.into_iter().flat_map(Constraint::negated))
     }
 
-    fn encode_leaf(&self, program: &Program, term: &TermKind) -> String {
-        if let TermKind::Unknown(name) = term {
-            let Some(number) = self.names.iter().position(|known| known == name) else {
-                panic!("internal error: an assumption about an unknown that stands in no fact")
+    /// Returns whether the condition has no conjuncts.
+    pub fn is_trivial(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    /// Returns whether the condition is true of these [places](super::domain) of the unknowns. The
+    /// answer is `false` if a sum exceeds 128 bits.
+    pub fn holds_at(&self, point: &[i128]) -> bool {
+        self.0.iter().all(|constraint| constraint.holds_at(point))
+    }
+
+    /// Returns the conjuncts for users, such as `?x + ?y > ?b`.
+    pub fn show(&self, domain: &Domain) -> Vec<String> {
+        let mut texts = Vec::new();
+        for group in self.0.chunk_by(|a, b| a.sum == b.sum && a.bound == b.bound) {
+            let comparator = match group[0].kind {
+                _ if group.len() > 1 => Comparator::Eq,
+                AtLeast => Comparator::Ge,
+                AtMost => Comparator::Le,
+                Except => Comparator::Ne,
             };
-            return unknown_constant(number);
+            let Constraint { sum, bound, .. } = &group[0];
+            let about_symbols = show_with_symbols(sum, comparator, *bound, domain);
+            texts.push(about_symbols.unwrap_or_else(|| show_sum(sum, comparator, *bound, domain)));
         }
+        texts
+    }
+}
 
-        let value = term
-            .constant()
-            .and_then(|constant| program.symbols.value(constant))
-            .expect("internal error: an assumption about a variable or a foreign symbol");
-        encode_integer(self.place(value))
+/// Describes a bound that is about symbols, or returns `None` if it is about integers.
+fn show_with_symbols(
+    sum: &LinearSum,
+    comparator: Comparator,
+    bound: i128,
+    domain: &Domain,
+) -> Option<String> {
+    let name = &domain.names[sum.as_unknown()?];
+    if let Some(symbol) = domain.symbols.show(bound) {
+        return Some(format!("?{name} {comparator} {symbol}"));
     }
 
-    fn encode_term(&self, terms: &TermTable, id: TermId) -> String {
-        let encode = |id| self.encode_term(terms, id);
-        match terms.get(id) {
-            SymbolicTerm::Known(value) => encode_integer(self.place(value)),
-            SymbolicTerm::Unknown(number) => unknown_constant(number),
-            SymbolicTerm::Negate(inner) => format!("(- {})", encode(inner)),
-            SymbolicTerm::Binary(operator, left, right) => {
-                encode_arithmetic(operator, &encode(left), &encode(right))
+    let at_least = || match bound {
+        FIRST_SYMBOL_PLACE => Some(format!("?{name} is a symbol")),
+        _ => Some(format!("?{name} > {}", domain.symbols.show(bound - 1)?)),
+    };
+    let at_most = || match bound + 1 {
+        FIRST_SYMBOL_PLACE => Some(format!("?{name} is an integer")),
+        next => Some(format!("?{name} < {}", domain.symbols.show(next)?)),
+    };
+    match comparator {
+        Comparator::Ge => at_least(),
+        Comparator::Le => at_most(),
+        // The gap between two symbols has a single place.
+        Comparator::Eq => Some(format!("{}, {}", at_least()?, at_most()?)),
+        _ => None,
+    }
+}
+
+/// Describes a bound without subtractions, and with the longer side on the left.
+fn show_sum(sum: &LinearSum, comparator: Comparator, bound: i128, domain: &Domain) -> String {
+    let (comparator, bound) = match (comparator, bound) {
+        (Comparator::Ge, 1) => (Comparator::Gt, 0),
+        (Comparator::Le, -1) => (Comparator::Lt, 0),
+        other => other,
+    };
+
+    let (mut left, mut right) = sum.show_summands(&domain.names);
+    let is_right_longer = right.len() > left.len();
+    if bound > 0 || right.is_empty() {
+        right.push(bound.to_string());
+    } else if bound < 0 {
+        left.push(bound.abs().to_string());
+    }
+
+    let [left, right] = [left, right].map(|side| side.join(" + "));
+    if is_right_longer {
+        format!("{right} {} {left}", mirrored(comparator))
+    } else {
+        format!("{left} {comparator} {right}")
+    }
+}
+
+fn mirrored(comparator: Comparator) -> Comparator {
+    match comparator {
+        Comparator::Lt => Comparator::Gt,
+        Comparator::Le => Comparator::Ge,
+        Comparator::Gt => Comparator::Lt,
+        Comparator::Ge => Comparator::Le,
+        Comparator::Eq | Comparator::Ne => comparator,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use Comparator::*;
+    use dedalus::program::{Value, scalar};
+    use itertools::iproduct;
+
+    #[test]
+    fn normal_forms_keep_the_meaning_of_a_comparison() {
+        for (scale, bound) in iproduct!([-3, -1, 1, 2], -7..=7) {
+            let scaled = Term::constant(i128::from(scale));
+            let left = Term::apply(BinaryOperator::Multiply, &scaled, &Term::unknown(0));
+            let right = Term::constant(i128::from(bound));
+
+            for (comparator, value) in iproduct!([Eq, Ne, Lt, Le, Gt, Ge], -9..=9_i64) {
+                let condition =
+                    PathCondition::new(Constraint::comparing(&left, comparator, &right));
+                let expected = scalar::compare(
+                    comparator,
+                    Value::Int(scale * value),
+                    Value::Int(bound),
+                    false,
+                );
+                assert_eq!(Ok(condition.holds_at(&[value.into()])), expected, "{condition:?}");
             }
         }
-    }
-
-    /// Translates a condition to SMT-LIB.
-    pub(super) fn encode_condition(&self, terms: &TermTable, condition: BranchCondition) -> String {
-        let encode = |id| self.encode_term(terms, id);
-        let formula = match condition.question {
-            ValueQuestion::Less(left, right) => format!("(< {} {})", encode(left), encode(right)),
-            ValueQuestion::Equal(left, right) => format!("(= {} {})", encode(left), encode(right)),
-            ValueQuestion::Integer(term) => encode_is_integer(&encode(term)),
-            ValueQuestion::Fits(term) => encode_range(&encode(term), FIRST_SYMBOL_PLACE),
-        };
-        if condition.answer { formula } else { format!("(not {formula})") }
-    }
-}
-
-/// Describes a condition for users, such as `?y >= ?x`. `names` has the names of the unknowns.
-pub fn show_condition(
-    condition: BranchCondition,
-    terms: &TermTable,
-    program: &Program,
-    names: &[String],
-) -> String {
-    let term = |id: TermId| terms.show(id, program, names);
-    match (condition.question, condition.answer) {
-        (ValueQuestion::Less(left, right), true) => format!("{} < {}", term(left), term(right)),
-        (ValueQuestion::Less(left, right), false) => format!("{} >= {}", term(left), term(right)),
-        (ValueQuestion::Equal(left, right), true) => format!("{} == {}", term(left), term(right)),
-        (ValueQuestion::Equal(left, right), false) => format!("{} != {}", term(left), term(right)),
-        (ValueQuestion::Integer(id), true) => format!("{} is an integer", term(id)),
-        (ValueQuestion::Integer(id), false) => format!("{} is a symbol", term(id)),
-        (ValueQuestion::Fits(id), true) => format!("{} fits in 64 bits", term(id)),
-        (ValueQuestion::Fits(id), false) => format!("{} does not fit in 64 bits", term(id)),
-    }
-}
-
-/// Returns how many symbols lie strictly between two symbols, or below `upper` if there is no
-/// `lower`. It stops counting at `max`.
-///
-/// The successor of `s` is `s` with a zero byte appended. So the number is finite only if `upper`
-/// is `lower` followed by zero bytes.
-fn count_symbols_between(lower: Option<&str>, upper: &str, max: usize) -> usize {
-    let is_all_zeros = |text: &str| text.bytes().all(|byte| byte == 0);
-    match lower {
-        None if is_all_zeros(upper) => upper.len().min(max),
-        Some(lower) if upper.strip_prefix(lower).is_some_and(is_all_zeros) => {
-            (upper.len() - lower.len() - 1).min(max)
-        }
-        _ => max,
-    }
-}
-
-fn is_computed(expr: &ast::Expr) -> bool {
-    !matches!(expr.kind, ExprKind::Term(_))
-}
-
-/// Returns the name under which the solver knows an unknown.
-pub(super) fn unknown_constant(number: usize) -> String {
-    format!("u{number}")
-}
-
-fn encode_is_integer(term: &str) -> String {
-    format!("(< {term} {FIRST_SYMBOL_PLACE})")
-}
-
-/// Returns the formula `i64::MIN <= term < end`.
-fn encode_range(term: &str, end: i128) -> String {
-    format!("(and (<= {} {term}) (< {term} {end}))", encode_integer(i64::MIN.into()))
-}
-
-/// Returns an integer in SMT-LIB, which has no negative literals.
-pub(super) fn encode_integer(value: i128) -> String {
-    if value < 0 { format!("(- {})", value.unsigned_abs()) } else { value.to_string() }
-}
-
-fn encode_comparison(comparator: Comparator, left: &str, right: &str) -> String {
-    match comparator {
-        Comparator::Eq => format!("(= {left} {right})"),
-        Comparator::Ne => format!("(not (= {left} {right}))"),
-        Comparator::Lt => format!("(< {left} {right})"),
-        Comparator::Le => format!("(<= {left} {right})"),
-        Comparator::Gt => format!("(> {left} {right})"),
-        Comparator::Ge => format!("(>= {left} {right})"),
-    }
-}
-
-/// Translates an arithmetic operation. Division in Dedalus truncates toward zero, whereas `div` in
-/// SMT-LIB is Euclidean. They agree unless the dividend is negative, so that case is mirrored.
-fn encode_arithmetic(operator: BinaryOperator, left: &str, right: &str) -> String {
-    let quotient =
-        || format!("(ite (>= {left} 0) (div {left} {right}) (- (div (- {left}) {right})))");
-    match operator {
-        BinaryOperator::Add => format!("(+ {left} {right})"),
-        BinaryOperator::Subtract => format!("(- {left} {right})"),
-        BinaryOperator::Multiply => format!("(* {left} {right})"),
-        BinaryOperator::Divide => quotient(),
-        BinaryOperator::Remainder => format!("(- {left} (* {right} {}))", quotient()),
     }
 }

@@ -1,25 +1,20 @@
 //! Replaces `stack.rs` in builds without Z3. Every answer is unknown.
 
-use crate::smt::answer::Satisfiability;
-use semantics::budget::Budget;
+use semantics::budget::{Bound, Budget};
 
 /// A solver that decides nothing.
-#[derive(Debug)]
 pub struct StackSolver;
 
 impl StackSolver {
-    /// Ignores the declarations.
-    pub fn new(_declarations: String) -> Self {
+    pub fn new(_constants: Vec<String>, _assertions: &[String]) -> Self {
         StackSolver
     }
 
-    /// Returns [`Satisfiability::Unknown`], because there is no solver.
-    pub fn check(&self, _assertions: &[String], _budget: &Budget) -> Satisfiability {
-        Satisfiability::Unknown
-    }
+    pub fn push_negation(&mut self, _conjuncts: &[String]) {}
 
-    /// Returns `None`, because there is no solver.
-    pub fn value(&self, _assertions: &[String], _constant: &str, _budget: &Budget) -> Option<i128> {
-        None
+    pub fn pop(&mut self, _count: usize) {}
+
+    pub fn solve(&mut self, _: &[String], _: &Budget) -> Result<Option<Vec<i128>>, Bound> {
+        Err(Bound::Solver)
     }
 }

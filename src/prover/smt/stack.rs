@@ -1,141 +1,116 @@
-//! Decides a series of queries about integers that share most of their assertions, as the path
-//! conditions of neighboring cases do.
+//! Decides a series of queries about integers that share most of their assertions, as the queries
+//! for new cases of unknown constants do.
 //!
-//! Each thread has one Z3 solver for these queries, with a `push` scope for each assertion. A query
-//! keeps the prefix that it has in common with the previous one, and pops the rest.
+//! All formulas are Boolean terms in SMT-LIB. Parsing takes longer than most queries, so callers
+//! pass conjunctions as lists, and each conjunct is parsed once.
 
-use crate::smt::answer::Satisfiability;
-use crate::smt::script::{DEFAULT_WORK_LIMIT, query_params};
+use crate::smt::script::query_params;
 use rustc_hash::FxHashMap;
-use semantics::budget::Budget;
-use std::cell::RefCell;
+use semantics::budget::{Bound, Budget};
+use std::time::{Duration, Instant};
 use z3::ast::{Bool, Int};
 use z3::{SatResult, Solver};
 
-thread_local! {
-    static STACK: RefCell<AssertionStack> = RefCell::new(AssertionStack::new());
-}
+/// The maximum [work](super) for one query.
+const WORK_LIMIT: u32 = 10_000_000;
 
-/// Decides queries about a fixed set of integer constants.
-#[derive(Debug)]
+/// Setting Z3's timeout is slow, so it is renewed only this often. A query can overrun the deadline
+/// by that much.
+const TIMEOUT_PRECISION: Duration = Duration::from_millis(50);
+
+/// A solver for a fixed list of integer constants, with a stack of assertions.
 pub struct StackSolver {
-    declarations: String,
-}
-
-impl StackSolver {
-    /// Creates a solver for the constants that `declarations` declares in SMT-LIB.
-    pub fn new(declarations: String) -> Self {
-        StackSolver { declarations }
-    }
-
-    /// Decides whether the assertions, which are Boolean terms in SMT-LIB, are satisfiable.
-    ///
-    /// # Panics
-    /// Panics if Z3 cannot parse an assertion, which is an internal error because we generate them.
-    pub fn check(&self, assertions: &[String], budget: &Budget) -> Satisfiability {
-        STACK.with_borrow_mut(|stack| stack.check(&self.declarations, assertions, budget))
-    }
-
-    /// Returns the value of a constant in a model of the assertions, if Z3 finds a model.
-    ///
-    /// # Panics
-    /// Panics like [`Self::check`].
-    pub fn value(&self, assertions: &[String], constant: &str, budget: &Budget) -> Option<i128> {
-        STACK.with_borrow_mut(|stack| {
-            if stack.check(&self.declarations, assertions, budget) != Satisfiability::Sat {
-                return None;
-            }
-            let model_completion = true;
-            let value =
-                stack.solver.get_model()?.eval(&Int::new_const(constant), model_completion)?;
-            parse_integer(&value.to_string())
-        })
-    }
-}
-
-/// Parses an integer in SMT-LIB, where a negative one is written as `(- 5)`.
-fn parse_integer(text: &str) -> Option<i128> {
-    match text.strip_prefix("(- ").and_then(|rest| rest.strip_suffix(')')) {
-        Some(digits) => digits.parse::<i128>().ok().map(|magnitude| -magnitude),
-        None => text.parse().ok(),
-    }
-}
-
-/// The solver of a thread, with the declarations and assertions of its latest query.
-struct AssertionStack {
     solver: Solver,
     /// A second solver that only parses. It works around a bug in Z3 5.4, where a solver with
     /// scopes ignores every second text that it is given.
     parser: Solver,
-    declarations: String,
-    assertions: Vec<String>,
-    /// The assertions that were parsed under the current declarations, by their text.
+    constants: Vec<String>,
     parsed: FxHashMap<String, Bool>,
+    timeout_set_at: Option<Instant>,
 }
 
-impl AssertionStack {
-    fn new() -> Self {
-        AssertionStack {
+impl StackSolver {
+    /// Creates a solver for the constants with these names, with assertions that all queries share.
+    pub fn new(constants: Vec<String>, assertions: &[String]) -> Self {
+        let mut stack = StackSolver {
             solver: Solver::new(),
             parser: Solver::new(),
-            declarations: String::new(),
-            assertions: Vec::new(),
+            constants,
             parsed: FxHashMap::default(),
+            timeout_set_at: None,
+        };
+        let shared = stack.conjunction(assertions);
+        stack.solver.assert(shared);
+        stack
+    }
+
+    /// Asserts that one of these formulas is false, until [`Self::pop`] takes that back.
+    pub fn push_negation(&mut self, conjuncts: &[String]) {
+        let negation = self.conjunction(conjuncts).not();
+        self.solver.push();
+        self.solver.assert(negation);
+    }
+
+    /// Takes back the latest `count` negations.
+    pub fn pop(&mut self, count: usize) {
+        if count > 0 {
+            self.solver.pop(count as u32);
         }
     }
 
-    fn check(
+    /// Returns values of the constants that satisfy the assertions and `conjuncts`, or `None` if
+    /// there are none. An error is the limit that left this open.
+    pub fn solve(
         &mut self,
-        declarations: &str,
-        assertions: &[String],
+        conjuncts: &[String],
         budget: &Budget,
-    ) -> Satisfiability {
-        let Some(params) = query_params(DEFAULT_WORK_LIMIT, budget) else {
-            return Satisfiability::Unknown;
+    ) -> Result<Option<Vec<i128>>, Bound> {
+        let limit = || budget.check().err().unwrap_or(Bound::Solver);
+        if self.timeout_set_at.is_none_or(|time| time.elapsed() > TIMEOUT_PRECISION) {
+            self.solver.set_params(&query_params(WORK_LIMIT, budget).ok_or_else(limit)?);
+            self.timeout_set_at = Some(Instant::now());
+        }
+
+        let conjunction = self.conjunction(conjuncts);
+        self.solver.push();
+        self.solver.assert(conjunction);
+        let result = match self.solver.check() {
+            SatResult::Sat => self.values().map(Some).ok_or_else(limit),
+            SatResult::Unsat => Ok(None),
+            SatResult::Unknown => Err(limit()),
         };
-        if self.declarations != declarations {
-            self.solver.reset();
-            self.assertions.clear();
-            self.parsed.clear();
-            self.declarations = declarations.to_string();
-        }
-        self.solver.set_params(&params);
-        self.replace_assertions(assertions);
-
-        match self.solver.check() {
-            SatResult::Sat => Satisfiability::Sat,
-            SatResult::Unsat => Satisfiability::Unsat,
-            SatResult::Unknown => Satisfiability::Unknown,
-        }
+        self.solver.pop(1);
+        result
     }
 
-    fn replace_assertions(&mut self, assertions: &[String]) {
-        let pairs = self.assertions.iter().zip(assertions);
-        let common_prefix = pairs.take_while(|(old, new)| old == new).count();
-        let stale_scopes = self.assertions.len() - common_prefix;
-        self.solver.pop(u32::try_from(stale_scopes).unwrap_or(u32::MAX));
-        self.assertions.truncate(common_prefix);
-
-        for assertion in &assertions[common_prefix..] {
-            let formula = self.parse(assertion);
-            self.solver.push();
-            self.solver.assert(&formula);
-            self.assertions.push(assertion.clone());
-        }
+    fn values(&self) -> Option<Vec<i128>> {
+        let model = self.solver.get_model()?;
+        let value_of = |name: &String| {
+            let model_completion = true;
+            let value = model.eval(&Int::new_const(name.as_str()), model_completion)?;
+            value.as_i64().map(i128::from).or_else(|| value.as_u64().map(i128::from))
+        };
+        self.constants.iter().map(value_of).collect()
     }
 
-    fn parse(&mut self, text: &str) -> Bool {
-        if let Some(formula) = self.parsed.get(text) {
-            return formula.clone();
+    fn conjunction(&mut self, conjuncts: &[String]) -> Bool {
+        let new: Vec<&String> =
+            conjuncts.iter().filter(|&text| !self.parsed.contains_key(text)).collect();
+        if !new.is_empty() {
+            self.parse(&new);
         }
+        Bool::and(&Vec::from_iter(conjuncts.iter().map(|text| self.parsed[text].clone())))
+    }
 
+    fn parse(&mut self, texts: &[&String]) {
+        let declarations = self.constants.iter().map(|name| format!("(declare-const {name} Int)"));
+        let assertions = texts.iter().map(|text| format!("(assert {text})"));
         self.parser.reset();
-        self.parser.from_string(format!("{}(assert {text})", self.declarations));
-        let [formula] = &self.parser.get_assertions()[..] else {
-            panic!("internal error: Z3 does not read `{text}`")
-        };
-        self.parsed.insert(text.to_string(), formula.clone());
-        formula.clone()
+        self.parser.from_string(String::from_iter(declarations.chain(assertions)));
+
+        let formulas = self.parser.get_assertions();
+        assert_eq!(formulas.len(), texts.len(), "internal error: Z3 does not read {texts:?}");
+        self.parsed.extend(texts.iter().map(ToString::to_string).zip(formulas));
     }
 }
 
@@ -148,38 +123,17 @@ mod tests {
     }
 
     #[test]
-    fn queries_share_what_they_have_in_common_and_nothing_else() {
+    fn queries_share_the_stack_and_nothing_else() {
         let budget = Budget::default();
-        let with_a_and_b =
-            StackSolver::new("(declare-const a Int)(declare-const b Int)".to_string());
-        let with_a = StackSolver::new("(declare-const a Int)".to_string());
-        for _ in 0..2 {
-            assert_eq!(
-                with_a_and_b.check(&texts(&["(< a b)", "(< b a)"]), &budget),
-                Satisfiability::Unsat
-            );
-            assert_eq!(
-                with_a_and_b.check(&texts(&["(< a b)", "(> b 3)"]), &budget),
-                Satisfiability::Sat
-            );
-            assert_eq!(
-                with_a_and_b.value(
-                    &texts(&["(< a b)", "(= b (- 7))", "(> a (- 9))"]),
-                    "a",
-                    &budget
-                ),
-                Some(-8)
-            );
-            assert_eq!(
-                with_a.check(&texts(&["(< a 0)", "(> a 0)"]), &budget),
-                Satisfiability::Unsat
-            );
-            assert_eq!(with_a.check(&[], &budget), Satisfiability::Sat);
-            assert_eq!(
-                with_a.value(&texts(&["(= a 9223372036854775809)"]), "a", &budget),
-                Some(9_223_372_036_854_775_809)
-            );
-            assert_eq!(with_a.value(&texts(&["(< a a)"]), "a", &budget), None);
-        }
+        let mut solver = StackSolver::new(texts(&["a", "b"]), &texts(&["(= (+ a 1) b)"]));
+        let small = texts(&["(= b (- 7))"]);
+        let large = texts(&["(= b 9223372036854775809)"]);
+
+        solver.push_negation(&texts(&["(< a 0)", "(< b 0)"]));
+        assert_eq!(solver.solve(&small, &budget), Ok(None));
+        assert_eq!(solver.solve(&large, &budget), Ok(Some(vec![1 << 63, (1 << 63) + 1])));
+
+        solver.pop(1);
+        assert_eq!(solver.solve(&small, &budget), Ok(Some(vec![-8, -7])));
     }
 }

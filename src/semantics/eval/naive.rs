@@ -567,7 +567,7 @@ pub fn row_of_group(
                 // A tuple starts with the aggregated value. The rest only keeps equal values apart.
                 let tuples = members.next().into_iter().flatten();
                 let operands: Vec<Value> = tuples.map(|tuple| tuple[0]).collect();
-                match scalar::aggregate(aggregate.function, operands.into_iter()) {
+                match scalar::aggregate_group(aggregate, operands.into_iter()) {
                     Ok(value) => values.extend(value),
                     Err(error) => {
                         errors.insert(error);

@@ -298,8 +298,7 @@ impl<'s> RandomSearch<'s> {
         let budget = Budget { max_transitions, ..self.budget.clone() };
         let mut family = Family::new(&self.problem, self.plan, &self.budget);
         let answer = family.decide_case(&text, &read, &budget, &mut |_| ()).ok()?;
-        let unsettled = None;
-        family.add_case(&text, read, answer, unsettled);
+        family.add_case(&text, read, answer);
         let enumeration_limit = None;
         let (answer, refuting) = family.finish(enumeration_limit);
         Some(RandomCounterexample {

@@ -11,10 +11,13 @@
 //! off the theorems, which take the facts of derived relations as fixed. The prover reads the item
 //! itself. An item with `maybe` stands for the unknown facts of this instance, and no proof covers
 //! unknown facts of a derived relation.
+//!
+//! A body that reads unknown inputs is *deferred*: it is only checked here, and [`deferred_bodies`]
+//! prepares it anew for each valuation.
 
 use crate::read::LOCATION_MARKER;
 use dedalus::diagnostic::{Diagnostic, any_error, codes};
-use dedalus::program::{NodeId, Program, RelationId, Value, resolve};
+use dedalus::program::{NodeId, Program, Spelling, Value, resolve};
 use dedalus::source::{SourceMap, Span};
 use dedalus::syntax::ast::{
     Argument, Ast, Atom, Declaration, Expr, ExprKind, Fact, Item, ItemKind, Literal, LiteralKind,
@@ -45,48 +48,145 @@ pub fn expand(
         return;
     }
 
-    // Each body is evaluated against the original trees, so nothing is replaced until all are done.
+    // The items with `maybe` come first, because the others can read their facts.
     let uses_hash = trees.iter().any(Ast::marks_locations);
-    let expander = Expander { sources, trees, options, uses_hash };
     let has_errors = any_error(diagnostics);
-    let mut replacements = Vec::new();
-    for item in expander.items() {
-        let Some(rule) = item.fact_with_body() else { continue };
-        if has_errors {
-            replacements.push(expander.placeholders(&rule.head));
-            continue;
+    for with_maybe in [true, false] {
+        // Each body is evaluated against the same trees, so nothing is replaced until all are done.
+        let expander = Expander { sources, trees, options, uses_hash };
+        let mut replacements = BTreeMap::new();
+        for (index, item) in expander.items().enumerate() {
+            let Some(rule) = item.fact_with_body() else { continue };
+            if is_maybe(rule) != with_maybe {
+                continue;
+            }
+            if has_errors {
+                replacements.insert(index, expander.without_facts(&rule.head));
+                continue;
+            }
+
+            let mut new_diagnostics = Vec::new();
+            replacements.insert(index, expander.expand_item(rule, item.span, &mut new_diagnostics));
+            new_diagnostics.retain(|diagnostic| !diagnostics.contains(diagnostic));
+            diagnostics.extend(new_diagnostics);
         }
-
-        let mut new_diagnostics = Vec::new();
-        replacements.push(expander.expand_item(rule, item.span, &mut new_diagnostics));
-        new_diagnostics.retain(|diagnostic| !diagnostics.contains(diagnostic));
-        diagnostics.extend(new_diagnostics);
+        replace_items(trees, replacements);
     }
-
-    replace_items(trees, replacements);
 }
 
-/// Replaces the facts with a body, in their order, each by one entry of `replacements`.
-fn replace_items(trees: &mut [Ast], replacements: Vec<Vec<ItemKind>>) {
-    let mut replacements = replacements.into_iter();
+/// Resolves the deferred bodies of `trees`, whose unknown inputs must have values by now.
+///
+/// # Errors
+/// Returns the errors of the first body that is invalid with these values.
+pub fn deferred_bodies(
+    sources: &SourceMap,
+    trees: &[Ast],
+    options: &resolve::ResolveOptions,
+) -> Result<Vec<FactBody>, Vec<Diagnostic>> {
+    let uses_hash = trees.iter().any(Ast::marks_locations);
+    let expander = Expander { sources, trees, options, uses_hash };
+    let mut bodies = Vec::new();
+    for item in trees.iter().flat_map(|tree| &tree.deferred_facts) {
+        let Some(rule) = item.fact_with_body() else { continue };
+        let mut diagnostics = Vec::new();
+        let small_program = [expander.small_program(rule, item.span)];
+        let body = expander.resolve_body(&small_program, rule, item.span, &mut diagnostics);
+        bodies.push(body.ok_or(diagnostics)?);
+    }
+    Ok(bodies)
+}
+
+/// What takes the place of a fact with a body.
+struct Replacement {
+    items: Vec<ItemKind>,
+    is_deferred: bool,
+}
+
+/// Replaces facts with a body. The keys of `replacements` count the items of all trees.
+fn replace_items(trees: &mut [Ast], mut replacements: BTreeMap<usize, Replacement>) {
+    let mut indices = 0..;
     for tree in trees {
-        for item in std::mem::take(&mut tree.items) {
-            let Some(rule) = item.fact_with_body() else {
+        for (item, index) in std::mem::take(&mut tree.items).into_iter().zip(&mut indices) {
+            let (Some(rule), Some(replacement)) =
+                (item.fact_with_body(), replacements.remove(&index))
+            else {
                 tree.items.push(item);
                 continue;
             };
             if !is_maybe(rule) {
                 tree.facts_with_body.push(rule.clone());
             }
+            if replacement.is_deferred {
+                tree.deferred_facts.push(plain_item(item.kind.clone(), item.span));
+            }
 
             // The first new item inherits the comments and the spacing.
             let span = item.span;
-            let mut kinds = replacements.next().unwrap_or_default().into_iter();
+            let mut kinds = replacement.items.into_iter();
             if let Some(kind) = kinds.next() {
                 tree.items.push(Item { kind, ..item });
             }
             tree.items.extend(kinds.map(|kind| plain_item(kind, span)));
         }
+    }
+}
+
+/// A fact with a body, ready to be evaluated.
+#[derive(Debug)]
+pub struct FactBody {
+    /// The small program, whose only rule derives the facts.
+    pub program: Program,
+    head: Atom,
+    maybe: bool,
+    span: Span,
+}
+
+impl FactBody {
+    /// Takes one step of each node, and returns the plain facts that the item stands for.
+    pub fn facts(&self) -> Result<Vec<Item>, Box<Diagnostic>> {
+        let atoms = self.evaluate().map_err(|error| evaluation_error(error, self.span))?;
+        let item = |atom| plain_item(ItemKind::Fact(Fact { maybe: self.maybe, atom }), self.span);
+        Ok(atoms.into_iter().map(item).collect())
+    }
+
+    fn evaluate(&self) -> Result<Vec<Atom>, EvalError> {
+        let program = &self.program;
+        let relation = program.rules[0].head.relation;
+        let mut facts = Vec::new();
+        for node in program.node_ids() {
+            let input: BTreeSet<_> = program.static_facts(node).into_iter().collect();
+            let step = Naive::new(program, input.len() + MAX_FACTS).step(node, &input)?;
+            for derived in step.derived.iter().filter(|derived| derived.relation == relation) {
+                facts.push(self.ground_atom(node, &derived.values));
+            }
+            if facts.len() > MAX_FACTS {
+                return Err(EvalError::TooManyFacts { limit: MAX_FACTS });
+            }
+        }
+        Ok(facts)
+    }
+
+    /// Returns the head at this node and with these values. Its unknown constants stay.
+    fn ground_atom(&self, node: NodeId, values: &[Value]) -> Atom {
+        let FactBody { program, head, .. } = self;
+        let span = head.span;
+        let constant = |value: Value| TermKind::Constant(program.constant(value));
+        let argument = |value| Argument::Expr(Expr { kind: ExprKind::Term(constant(value)), span });
+
+        let mut atom = Atom { location: None, arguments: Vec::new(), ..head.clone() };
+        let location = program.node_value(node);
+        match program.spelling {
+            Spelling::Hash => atom.location = Some(Term { kind: constant(location), span }),
+            Spelling::FirstColumn => atom.arguments.push(argument(location)),
+        }
+        atom.arguments.extend(values.iter().copied().map(argument));
+
+        for (computed, written) in atom.arguments.iter_mut().zip(&head.arguments) {
+            if is_unknown(written) {
+                computed.clone_from(written);
+            }
+        }
+        atom
     }
 }
 
@@ -140,23 +240,44 @@ impl Expander<'_> {
         })
     }
 
-    /// Returns the items that replace one fact with a body.
     fn expand_item(
         &self,
         rule: &Rule,
         span: Span,
         diagnostics: &mut Vec<Diagnostic>,
-    ) -> Vec<ItemKind> {
-        let Some(facts) = self.compute_facts(rule, span, diagnostics) else {
-            return self.placeholders(&rule.head);
-        };
-        if facts.is_empty() {
-            diagnostics.push(self.no_facts_diagnostic(rule, span));
-            return self.placeholders(&rule.head);
+    ) -> Replacement {
+        self.try_to_expand(rule, span, diagnostics)
+            .unwrap_or_else(|| self.without_facts(&rule.head))
+    }
+
+    /// Returns `None` if the item is invalid or gives no facts, and then adds a diagnostic.
+    fn try_to_expand(
+        &self,
+        rule: &Rule,
+        span: Span,
+        diagnostics: &mut Vec<Diagnostic>,
+    ) -> Option<Replacement> {
+        let trees = [self.small_program(rule, span)];
+        let (unknowns, mut errors) = Unknowns::collect(&trees);
+        errors.extend(self.check_body(rule, span, &unknowns));
+        if !errors.is_empty() {
+            diagnostics.extend(errors);
+            return None;
         }
 
-        let maybe = is_maybe(rule);
-        facts.into_iter().map(|atom| ItemKind::Fact(Fact { maybe, atom })).collect()
+        let trees = unknowns.placeholder_valuation(&trees).apply(&trees);
+        let body = self.resolve_body(&trees, rule, span, diagnostics)?;
+        if !unknowns.is_empty() {
+            return Some(Replacement { is_deferred: true, ..self.without_facts(&rule.head) });
+        }
+
+        let facts = body.facts().map_err(|error| diagnostics.push(*error)).ok()?;
+        if facts.is_empty() {
+            diagnostics.push(self.no_facts_diagnostic(rule, span));
+            return None;
+        }
+        let items = facts.into_iter().map(|item| item.kind).collect();
+        Some(Replacement { items, is_deferred: false })
     }
 
     fn no_facts_diagnostic(&self, rule: &Rule, span: Span) -> Diagnostic {
@@ -172,26 +293,21 @@ impl Expander<'_> {
             .help("the body must be true at the node of the head")
     }
 
-    /// Returns the facts that an item stands for, or `None` after an error.
-    fn compute_facts(
+    /// Resolves the small program of an item, or returns `None` after an error.
+    fn resolve_body(
         &self,
+        small_program: &[Ast],
         rule: &Rule,
         span: Span,
         diagnostics: &mut Vec<Diagnostic>,
-    ) -> Option<Vec<Atom>> {
-        let trees = [self.small_program(rule, span)];
-        let errors = self.check_body(rule, span, &trees);
-        if !errors.is_empty() {
-            diagnostics.extend(errors);
-            return None;
-        }
-
+    ) -> Option<FactBody> {
         // Warnings about the other items will come when the whole program is resolved.
         let options = resolve::ResolveOptions {
             nodes: self.options.nodes.clone(),
             ..resolve::ResolveOptions::default()
         };
-        let (program, resolver_diagnostics) = resolve::resolve(self.sources, &trees, &options);
+        let (program, resolver_diagnostics) =
+            resolve::resolve(self.sources, small_program, &options);
         for diagnostic in resolver_diagnostics {
             if diagnostic.is_error() || points_into(&diagnostic, span) {
                 diagnostics.push(diagnostic);
@@ -200,34 +316,19 @@ impl Expander<'_> {
         let program = program?;
 
         // The rule is missing if the resolver took it for an observer rule.
-        let Some(resolved_rule) = program.rules.first() else {
+        if program.rules.is_empty() {
             diagnostics.push(self.other_node_error(span));
             return None;
-        };
-        match self.evaluate(&program, resolved_rule.head.relation, &rule.head) {
-            Ok(facts) => Some(facts),
-            Err(error) => {
-                diagnostics.push(evaluation_error(error, span));
-                None
-            }
         }
+        Some(FactBody { program, head: rule.head.clone(), maybe: is_maybe(rule), span })
     }
 
-    /// Returns the reasons why a body cannot be evaluated before any run.
-    fn check_body(&self, rule: &Rule, span: Span, small_program: &[Ast]) -> Vec<Diagnostic> {
-        let (unknowns, mut errors) = Unknowns::collect(small_program);
-        let first_error = self
-            .check_network_is_declared(span)
+    /// Returns why a body cannot be evaluated before any run. It reads these unknown inputs.
+    fn check_body(&self, rule: &Rule, span: Span, unknowns: &Unknowns) -> Option<Diagnostic> {
+        self.check_network_is_declared(span)
             .or_else(|| self.check_single_location(rule))
-            .or_else(|| self.check_reads_static_relations(rule));
-        errors.extend(first_error);
-
-        if errors.is_empty() && !unknowns.is_empty() {
-            let message = "the body of a fact reads unknown inputs";
-            let error = Diagnostic::at(codes::NOT_STATIC, span, message, "expected known facts");
-            errors.push(error.help("write the facts without a body, or derive them with a rule"));
-        }
-        errors
+            .or_else(|| self.check_reads_static_relations(rule))
+            .or_else(|| check_unknowns_are_independent(rule, span, unknowns))
     }
 
     fn check_network_is_declared(&self, span: Span) -> Option<Diagnostic> {
@@ -325,6 +426,11 @@ impl Expander<'_> {
         let mut items = self.items_needed_by(rule);
         let mut deductive = Rule { shorthand: None, ..rule.clone() };
         deductive.head.time = None;
+        // Any value will do, because `ground_atom` puts the unknown constants back.
+        for argument in deductive.head.arguments.iter_mut().filter(|argument| is_unknown(argument))
+        {
+            *argument = Argument::Expr(Expr { kind: ExprKind::Term(0.into()), span });
+        }
 
         // If the body names no location, we put it at the node of the head, by adding an atom that
         // holds at every node. The spaces in its name avoid a clash with the program's relations.
@@ -365,48 +471,10 @@ impl Expander<'_> {
         items
     }
 
-    /// Takes one step of each node, and returns the facts of `relation` in the form of `head`.
-    fn evaluate(
-        &self,
-        program: &Program,
-        relation: RelationId,
-        head: &Atom,
-    ) -> Result<Vec<Atom>, EvalError> {
-        let mut facts = Vec::new();
-        for node in program.node_ids() {
-            let input: BTreeSet<_> = program.static_facts(node).into_iter().collect();
-            let step = Naive::new(program, input.len() + MAX_FACTS).step(node, &input)?;
-            for derived in step.derived.iter().filter(|derived| derived.relation == relation) {
-                facts.push(self.ground_atom(program, head, node, &derived.values));
-            }
-            if facts.len() > MAX_FACTS {
-                return Err(EvalError::TooManyFacts { limit: MAX_FACTS });
-            }
-        }
-        Ok(facts)
-    }
-
-    /// Returns `head` at this node and with these values.
-    fn ground_atom(&self, program: &Program, head: &Atom, node: NodeId, values: &[Value]) -> Atom {
-        let span = head.span;
-        let constant = |value: Value| TermKind::Constant(program.constant(value));
-        let argument = |value| Argument::Expr(Expr { kind: ExprKind::Term(constant(value)), span });
-
-        let mut atom = Atom { location: None, arguments: Vec::new(), ..head.clone() };
-        let location = program.node_value(node);
-        if self.uses_hash {
-            atom.location = Some(Term { kind: constant(location), span });
-        } else {
-            atom.arguments.push(argument(location));
-        }
-        atom.arguments.extend(values.iter().copied().map(argument));
-        atom
-    }
-
     /// Returns the replacement for an item that gives no facts. The replacement tells the resolver
     /// what it would have learned from facts of `head`: that there is such an input, and how the
     /// program writes locations.
-    fn placeholders(&self, head: &Atom) -> Vec<ItemKind> {
+    fn without_facts(&self, head: &Atom) -> Replacement {
         let mut items = Vec::new();
         if !self.is_derived(head) {
             let column = |number| Name { text: format!("c{number}"), span: head.span };
@@ -426,8 +494,23 @@ impl Expander<'_> {
             let marker = Atom { location: first_node, ..plain_atom(LOCATION_MARKER, head.span) };
             items.push(plain_fact(marker));
         }
-        items
+        Replacement { items, is_deferred: false }
     }
+}
+
+/// Returns an error if it would depend on the valuation which unknown inputs there are.
+fn check_unknowns_are_independent(rule: &Rule, span: Span, read: &Unknowns) -> Option<Diagnostic> {
+    let gives_unknowns = is_maybe(rule) || rule.head.arguments.iter().any(is_unknown);
+    if read.is_empty() || !gives_unknowns {
+        return None;
+    }
+    let message = "the body of an unknown fact reads other unknown inputs";
+    let help = "give the unknown facts to a relation of their own, and read both in a second fact";
+    Some(Diagnostic::at(codes::NOT_STATIC, span, message, "expected known facts").help(help))
+}
+
+fn is_unknown(argument: &Argument) -> bool {
+    matches!(argument, Argument::Expr(Expr { kind: ExprKind::Term(TermKind::Unknown(_)), .. }))
 }
 
 /// Returns the location of the head, or `_` if it has none or the body does not mention its
@@ -456,7 +539,7 @@ fn not_static_error(atom: &Atom, cause: Option<(Span, NotStatic)>) -> Diagnostic
     }
 
     let help = if let Some((_, NotStatic::Unknown)) = cause {
-        "a `maybe` fact differs between runs: remove `@1` to derive a view of it instead"
+        "one `maybe` fact cannot depend on another: read both in a fact without `maybe`"
     } else {
         "read only `node`, roles, and relations that have facts without `@` and no rules"
     };

@@ -5,19 +5,23 @@
 //! which of these facts are given (semantics §1, *Symbolic inputs*).
 
 use crate::read::bare::{input_declarations, lasting_names};
+use crate::read::computed_facts::{FactBody, deferred_bodies};
 use crate::read::{LOCATION_MARKER, ReadResult};
 use analysis::{Analysis, analyze};
 use dedalus::diagnostic::{Diagnostic, codes};
+use dedalus::lattice::Lattice;
 use dedalus::program::premises::AppliedValuation;
-use dedalus::program::{Program, Spelling, resolve};
+use dedalus::program::{Constant, Program, Spelling, resolve};
 use dedalus::source::SourceMap;
-use dedalus::syntax::ast::{Item, ItemKind, TermKind};
+use dedalus::syntax::ast::{Ast, Item, ItemKind, Rule, TermKind};
 use dedalus::syntax::expand::ConstDefinitions;
 use dedalus::syntax::load::LoadedSources;
 use dedalus::syntax::parser;
 use dedalus::syntax::unknowns::{Unknowns, Valuation};
 use dedalus::syntax::visit::change::Visitor;
 use dedalus::syntax::visit::read;
+use prover::path_conditions::domain::Domain;
+use std::collections::BTreeSet;
 
 /// A program with unknown inputs.
 #[derive(Debug, Clone)]
@@ -27,9 +31,13 @@ pub struct OpenProgram {
     pub(super) options: resolve::ResolveOptions,
     /// The unknown inputs.
     pub unknowns: Unknowns,
+    /// The same inputs, in which a `maybe` fact that is written twice occurs once.
+    pub distinct: Unknowns,
+    /// The values that the unknown constants can have.
+    pub domain: Domain,
     /// A valuation with a new symbol for each unknown constant, in which all facts are given.
     pub stand_ins: Valuation,
-    /// The program with this valuation.
+    /// The program with this valuation, but without the facts whose bodies read unknown inputs.
     pub program: Program,
     /// The analysis of this program. Results that depend on facts do not apply to other valuations.
     pub analysis: Analysis,
@@ -39,6 +47,21 @@ impl OpenProgram {
     /// Returns the program with the values of a valuation. Its network and the kinds of its
     /// relations are the same as if all facts were given.
     pub fn with_valuation(&self, valuation: &Valuation) -> ReadResult {
+        self.with_valuation_and_bodies(valuation).0
+    }
+
+    /// Like [`Self::with_valuation`], but also returns the bodies that gave it some of its facts.
+    pub(crate) fn with_valuation_and_bodies(
+        &self,
+        valuation: &Valuation,
+    ) -> (ReadResult, Vec<FactBody>) {
+        let (mut read, bodies) = self.read_with_warnings(valuation);
+        // Warnings about the program were reported when it was read.
+        read.diagnostics.retain(Diagnostic::is_error);
+        (read, bodies)
+    }
+
+    fn read_with_warnings(&self, valuation: &Valuation) -> (ReadResult, Vec<FactBody>) {
         let mut sources = self.loaded.sources.clone();
         let mut trees = valuation.apply(&self.loaded.trees);
         let declarations = self.declarations_for_absent_facts();
@@ -47,22 +70,78 @@ impl OpenProgram {
             let (tree, _) = parser::parse(&sources, file);
             trees.push(tree);
         }
+        let bodies = match self.add_deferred_facts(&sources, &mut trees) {
+            Ok(bodies) => bodies,
+            Err(errors) => return (ReadResult::failed(sources, errors), Vec::new()),
+        };
 
         let nodes = self.program.nodes.iter().map(|&node| self.program.show_value(node)).collect();
         let lasting = lasting_names(&self.program);
         let options =
             resolve::ResolveOptions { nodes: Some(nodes), lasting, ..self.options.clone() };
-        let (program, mut diagnostics) = resolve::resolve(&sources, &trees, &options);
-        // Warnings about the program were reported when it was read.
-        diagnostics.retain(Diagnostic::is_error);
-        let Some(mut program) = program else { return ReadResult::failed(sources, diagnostics) };
+        let (program, diagnostics) = resolve::resolve(&sources, &trees, &options);
+        let Some(mut program) = program else {
+            return (ReadResult::failed(sources, diagnostics), bodies);
+        };
 
         program.premises.valuation = Some(AppliedValuation {
             text: self.unknowns.show(valuation),
             fixes_derived_facts: self.derived_relation_with_unknowns().is_some(),
         });
+        copy_proved_laws(&self.program, &program);
         let analysis = analyze(&program);
-        ReadResult { sources, program: Some((program, analysis)), diagnostics, open: None }
+        let program = Some((program, analysis));
+        (ReadResult { sources, program, diagnostics, open: None }, bodies)
+    }
+
+    fn add_deferred_facts(
+        &self,
+        sources: &SourceMap,
+        trees: &mut Vec<Ast>,
+    ) -> Result<Vec<FactBody>, Vec<Diagnostic>> {
+        let bodies = deferred_bodies(sources, trees, &self.options)?;
+        for body in &bodies {
+            let items = body.facts().map_err(|error| vec![*error])?;
+            trees.push(Ast { items, ..Ast::default() });
+        }
+        Ok(bodies)
+    }
+
+    /// Iterates over the facts whose bodies read unknown inputs.
+    pub(crate) fn deferred_facts(&self) -> impl Iterator<Item = &Rule> {
+        let items = self.loaded.trees.iter().flat_map(|tree| &tree.deferred_facts);
+        items.filter_map(Item::fact_with_body)
+    }
+
+    /// Returns the warnings about [`Self::program`] that go away once it has its deferred facts.
+    pub(super) fn warnings_about_deferred_facts(&self) -> Vec<Diagnostic> {
+        if self.deferred_facts().next().is_none() {
+            return Vec::new();
+        }
+        let trees = self.stand_ins.apply(&self.loaded.trees);
+        let (_, mut warnings) = resolve::resolve(&self.loaded.sources, &trees, &self.options);
+
+        let constants = self.domain.values_at(&vec![1; self.domain.names.len()]);
+        let (complete, _) =
+            self.read_with_warnings(&Valuation { constants, ..self.stand_ins.clone() });
+        warnings.retain(|warning| {
+            complete.program.is_some() && !complete.diagnostics.contains(warning)
+        });
+        warnings
+    }
+
+    /// Returns for each unknown constant whether it is in a fact that is present in a valuation.
+    pub(crate) fn used_constants(&self, valuation: &Valuation) -> Vec<bool> {
+        let mut presence = valuation.is_present.iter();
+        let mut used = BTreeSet::new();
+        for item in self.loaded.trees.iter().flat_map(|tree| &tree.items) {
+            let ItemKind::Fact(fact) = &item.kind else { continue };
+            let is_absent = fact.maybe && presence.next() == Some(&false);
+            if !is_absent {
+                used.extend(unknown_constants(item));
+            }
+        }
+        self.domain.names.iter().map(|name| used.contains(name.as_str())).collect()
     }
 
     /// Returns the name of a derived relation that has an unknown fact, or a fact with an unknown
@@ -70,7 +149,7 @@ impl OpenProgram {
     pub fn derived_relation_with_unknowns(&self) -> Option<&str> {
         for item in self.loaded.trees.iter().flat_map(|tree| &tree.items) {
             let ItemKind::Fact(fact) = &item.kind else { continue };
-            if !fact.maybe && !has_unknown_constant(item) {
+            if !fact.maybe && unknown_constants(item).is_empty() {
                 continue;
             }
 
@@ -123,6 +202,14 @@ impl OpenProgram {
 
         let valuation =
             self.unknowns.read_valuation(&literals).map_err(|reason| bad_valuation(&reason))?;
+        for name in self.domain.integers() {
+            let value = &valuation.constants[name];
+            if value.constant().and_then(Constant::integer).is_none() {
+                let reason =
+                    format!("expected an integer as the value of `?{name}`, found `{value}`");
+                return Err(bad_valuation(&reason));
+            }
+        }
         if let Some(assumption) = self.unknowns.violated_assumption(&valuation) {
             let reason = format!("these values do not satisfy the assumption `{assumption}`");
             return Err(bad_valuation(&reason));
@@ -135,12 +222,26 @@ fn bad_valuation(reason: &str) -> Vec<Diagnostic> {
     vec![Diagnostic::new(codes::BAD_VALUATION, format!("`--valuation`: {reason}"))]
 }
 
-fn has_unknown_constant(item: &Item) -> bool {
-    let mut has_unknown = false;
+fn unknown_constants(item: &Item) -> Vec<&str> {
+    let mut names = Vec::new();
     read::parts([item], |part| {
-        if let read::Part::Term(TermKind::Unknown(_), _) = part {
-            has_unknown = true;
+        if let read::Part::Term(TermKind::Unknown(name), _) = part {
+            names.push(name.as_str());
         }
     });
-    has_unknown
+    names
+}
+
+/// Marks the declared joins of `program` whose laws were proved for `template`, which has the same
+/// declarations.
+fn copy_proved_laws(template: &Program, program: &Program) {
+    let [proved, new] = [template, program].map(|program| {
+        let lattices = program.relations.iter().filter_map(|relation| relation.lattice.as_ref());
+        Vec::from_iter(lattices.flat_map(Lattice::declared_joins))
+    });
+    for join in new {
+        if proved.iter().any(|&other| other == join && other.definition.proved.get().is_some()) {
+            join.definition.proved.get_or_init(|| ());
+        }
+    }
 }

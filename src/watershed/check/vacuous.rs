@@ -9,10 +9,13 @@
 //! - properties that read a relation at the wrong node ([`wrong_node`]), and
 //! - guards such as `Round < 3` that may end a livelock ([`counter_limits`]).
 //!
+//! With unknown inputs, we look only for rules that are dead in [`all_cases`].
+//!
 //! A rule *fires*, or *applies*, in a step if its body is true there. To *probe* a body is to ask
 //! whether it is true in some reachable step ([`verify::probe`]). Everything that is reported is
 //! known exactly, and what would take too much work to find out is not reported.
 
+mod all_cases;
 mod counter_limits;
 mod dead_rules;
 mod false_literals;
@@ -127,6 +130,14 @@ pub fn examine<'p>(
     }
 
     let properties = possibly_vacuous(program, answer);
+    if let (Some(open), Some(searched)) = (case.open, case.valuations) {
+        if !properties.is_empty() {
+            vacuity.dead = all_cases::dead_rules(case, open, &searched.cases, &prober);
+            vacuity.put_causes_first();
+        }
+        return vacuity;
+    }
+
     let counts_firings = is_verbose && case.is_verified() && statistics.searches > 0;
     let needs_probing = !properties.is_empty() || counts_firings;
     if program.nodes.is_empty() || !needs_probing {
@@ -178,14 +189,9 @@ impl<'p> Vacuity<'p> {
         for variant in &variants {
             self.dead = dead_rules::not_seen_firing(variant, &self.dead);
         }
-        // A rule that waits for the head of a dead rule is only an effect, so it goes last.
-        let dead_heads: BTreeSet<RelationId> =
-            self.dead.iter().map(|dead| dead.rule.head.relation).collect();
-        let is_effect =
-            |dead: &DeadRule<'_>| dead.lacking.is_some_and(|read| dead_heads.contains(&read));
-        let (effects, causes): (Vec<_>, Vec<_>) = self.dead.drain(..).partition(is_effect);
-        self.dead = [causes, effects].concat();
+        self.put_causes_first();
 
+        let dead_heads = self.dead_heads();
         for (property, rule) in rules::violating_joins(case.program, properties) {
             if !sources.allows(codes::CANNOT_FAIL, rule.span) {
                 let literal = false_literals::find(property, rule, prober, &variants, &dead_heads);
@@ -205,6 +211,18 @@ impl<'p> Vacuity<'p> {
             self.limits = counter_limits::reached_limits(case.analysis, prober);
             self.limits.retain(|&limit| !sources.allows(codes::LIMIT_ENDS_RUN, limit));
         }
+    }
+
+    fn dead_heads(&self) -> BTreeSet<RelationId> {
+        self.dead.iter().map(|dead| dead.rule.head.relation).collect()
+    }
+
+    /// A rule that waits for the head of a dead rule is only an effect, so it goes last.
+    fn put_causes_first(&mut self) {
+        let dead_heads = self.dead_heads();
+        let is_effect =
+            |dead: &DeadRule<'_>| dead.lacking.is_some_and(|read| dead_heads.contains(&read));
+        self.dead.sort_by_key(is_effect);
     }
 
     fn reports_literal(&self, span: Span) -> bool {

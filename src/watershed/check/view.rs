@@ -213,7 +213,7 @@ pub fn rows(case: &CheckCase<'_>) -> Vec<LabeledRow> {
     rows.extend(view::environment(case.program));
     if let Some(searched) = case.valuations {
         rows.extend(valuations::summary_rows(searched));
-        if case.command == CheckCommand::Explore {
+        if case.command == CheckCommand::Explore || case.answer.verdict == Verdict::Inconclusive {
             rows.extend(valuations::case_rows(searched));
         }
     }

@@ -72,6 +72,7 @@ fn cause_of_limit(case: &CheckCase<'_>, bound: Bound) -> Option<Diagnostic> {
         Bound::Interrupt
         | Bound::Timely
         | Bound::Law
+        | Bound::Cases
         | Bound::Solver
         | Bound::Proof
         | Bound::Process => Vec::new(),

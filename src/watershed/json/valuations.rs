@@ -3,7 +3,7 @@
 use schemars::JsonSchema;
 use serde::Serialize;
 use verify::Verdict;
-use verify::valuations::{DecidedCase, SearchedCases};
+use verify::valuations::{CaseGroup, SearchedCases};
 
 /// The unknown inputs of a program, and the cases into which their values are divided.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
@@ -13,46 +13,44 @@ pub struct ValuationsObject {
     /// The values for which the answer was found, as a text for `--valuation`. `null` if the answer
     /// covers all values.
     pub valuation: Option<String>,
-    /// The cases, in the order in which they were decided. If a case is not confluent, the search
-    /// may end there.
+    /// Conditions that these values satisfy, and under which the same goals always fail. `null` if
+    /// the answer covers all values.
+    pub conditions: Option<Vec<String>>,
+    /// The cases, merged where one condition describes several with the same verdict. `check` stops
+    /// at the first counterexample, so they need not cover all values.
     pub cases: Vec<CaseObject>,
-    /// The number of path conditions that the solver checked.
+    /// The number of queries to the solver.
     pub solved: u64,
-    /// The number of these path conditions that are unsatisfiable, so that their branches were cut.
-    pub cut: u64,
-    /// The number of questions that the conditions of their case answered, without the solver.
-    pub cached: u64,
-    /// The number of times that a case was split in two.
-    pub split: u64,
 }
 
-/// A set of valuations with the same runs, except for the values in the facts.
+/// A set of valuations with the same verdict.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct CaseObject {
     /// The conditions of the case, in addition to the assumptions of the program.
     pub conditions: Vec<String>,
-    /// The values that were explored.
+    /// The first values that were explored.
     pub valuation: String,
     /// The verdict on the case.
     pub verdict: Verdict,
+    /// The number of valuations that were explored to decide it.
+    pub searched: usize,
 }
 
 impl ValuationsObject {
     /// Converts the results of a search.
     pub fn new(searched: &SearchedCases) -> Self {
-        let case = |decided: &DecidedCase| CaseObject {
-            conditions: decided.conditions.clone(),
-            valuation: decided.valuation.clone(),
-            verdict: decided.verdict,
+        let case = |group: &CaseGroup| CaseObject {
+            conditions: group.conditions.clone(),
+            valuation: group.valuation.clone(),
+            verdict: group.verdict,
+            searched: group.size,
         };
         ValuationsObject {
             unknowns: searched.unknowns.clone(),
             valuation: searched.valuation().map(str::to_string),
-            cases: searched.cases.iter().map(case).collect(),
-            solved: searched.counts.solved,
-            cut: searched.counts.cut,
-            cached: searched.counts.cached,
-            split: searched.counts.split,
+            conditions: searched.answered.map(|_| searched.cause.clone()),
+            cases: searched.groups.iter().map(case).collect(),
+            solved: searched.queries,
         }
     }
 }

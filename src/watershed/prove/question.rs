@@ -25,6 +25,9 @@ pub const MAX_STATES: usize = 200_000;
 /// The maximum number of transitions for each case of unknown inputs.
 const MAX_TRANSITIONS_PER_CASE: usize = 1 << 17;
 
+/// The maximum number of cases of unknown constants in which a counterexample is sought.
+const MAX_CASES: usize = 200;
+
 /// The result of `prove`.
 #[derive(Debug)]
 pub struct ProveResult {
@@ -165,6 +168,7 @@ fn search_valuation(
 ) -> Result<Option<String>, Box<Diagnostic>> {
     let brief = Budget {
         max_transitions: budget.max_transitions.min(MAX_TRANSITIONS_PER_CASE),
+        max_cases: Some(MAX_CASES),
         ..budget.with_half_the_time()
     };
     let plan = Plan::PROVE.without_theorems();
@@ -172,13 +176,19 @@ fn search_valuation(
     let searched = match valuations::search(open, admits, goals, plan, &brief, &mut |_| ()) {
         Ok(ValuationsAnswer { searched, .. }) => searched,
         Err(ValuationsError::RuntimeError(_, _, valuation)) => return Ok(Some(valuation)),
-        Err(ValuationsError::Contradictory) => return Ok(None),
-        Err(ValuationsError::Assumption(error)) => return Err(error),
+        Err(ValuationsError::Invalid(error)) => return Err(error),
+        Err(ValuationsError::Contradictory(_)) => {
+            // That is no error of the assumptions if only the key of an input excludes all values.
+            return match valuations::first_allowed(open, |_| true, budget) {
+                Err(ValuationsError::Contradictory(error)) => Err(error),
+                _ => Ok(None),
+            };
+        }
     };
 
     if let Some(case) = searched.answered().or(searched.cases.first()) {
         return Ok(Some(case.valuation.clone()));
     }
     tracing::info!("sampling the unknown inputs, because their search ended without a case");
-    Ok(valuations::sample(open, admits, &budget.with_grace_period()))
+    Ok(valuations::first_allowed(open, admits, &budget.with_grace_period()).unwrap_or(None))
 }

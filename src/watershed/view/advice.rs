@@ -26,6 +26,7 @@ pub fn meaning(bound: Bound) -> &'static str {
         Bound::Models => {
             "there are more outcomes than `--max-models` allows, and each has to be examined"
         }
+        Bound::Cases => "the unknown constants have more cases than `--max-cases` allows",
         Bound::Solver => "the solver could not decide a condition on unknown inputs",
         Bound::Proof => "no proof was found",
         Bound::Process => "another process of the search was lost",
@@ -172,6 +173,10 @@ fn remedy(program: &Program, bound: Bound, search: &SearchStatistics) -> String 
         }
         Bound::Timely => "send when a timer fires or a message arrives, instead of in every step",
         Bound::Models => "raise `--max-models`",
+        Bound::Cases => {
+            "bound the unknowns that decide how often something repeats, as in \
+             `assume ?n <= 10;`, or raise `--max-cases`"
+        }
         Bound::Solver => {
             "restrict the unknown inputs with `assume`, or choose their values with `--valuation`"
         }

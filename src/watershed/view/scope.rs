@@ -76,10 +76,17 @@ fn limited_inputs(restrictions: &BTreeSet<Restriction>) -> impl Iterator<Item = 
 fn about_unknowns(restrictions: &BTreeSet<Restriction>) -> Vec<String> {
     let phrase = |restriction: &Restriction| match restriction {
         Restriction::Valuation(text) => Some(format!("given exactly `{text}`")),
-        Restriction::IntegerUnknown(name) => Some(format!("`?{name}` is an integer")),
+        Restriction::IntegerUnknowns(names) => Some(are_integers(names, "`")),
         _ => None,
     };
     restrictions.iter().filter_map(phrase).collect()
+}
+
+/// Says that some unknown constants are integers, with `quote` around each name.
+fn are_integers(names: &[String], quote: &str) -> String {
+    let names: Vec<String> = names.iter().map(|name| format!("{quote}?{name}{quote}")).collect();
+    let predicate = if names.len() == 1 { "is an integer" } else { "are integers" };
+    format!("{} {predicate}", conjoined(&names, usize::MAX))
 }
 
 /// Returns a row for each restriction, under the label `assumes`.
@@ -129,8 +136,8 @@ fn describe(program: &Program, sources: &SourceMap, restriction: &Restriction) -
         }
         Restriction::Valuation(text) => format!("the unknown inputs are exactly {text}"),
         Restriction::Comparison(text) => text.clone(),
-        Restriction::IntegerUnknown(name) => {
-            format!("?{name} is an integer, because rules compute with it")
+        Restriction::IntegerUnknowns(names) => {
+            format!("{}, as inferred from the program", are_integers(names, ""))
         }
         Restriction::IntegerInputs(relations) => {
             let names: Vec<&str> =

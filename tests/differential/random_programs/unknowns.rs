@@ -84,20 +84,8 @@ fn candidates(open: &OpenProgram) -> (Vec<TermKind>, Vec<TermKind>) {
     )
 }
 
-/// Returns the unknown constants in columns with integers.
 fn integral(open: &OpenProgram) -> BTreeSet<String> {
-    let mut found = BTreeSet::new();
-    for given in &open.program.facts {
-        for (column, &value) in given.fact.values.iter().enumerate() {
-            if let Value::Symbol(id) = value
-                && let Some(name) = open.program.symbols.name(id).strip_prefix('?')
-                && open.program.integers[given.fact.relation.0 as usize][column]
-            {
-                found.insert(name.to_string());
-            }
-        }
-    }
-    found
+    open.domain.integers().cloned().collect()
 }
 
 /// Reads a program. Returns `None` unless it is valid and has unknown inputs.
@@ -118,7 +106,12 @@ pub fn no_values_are_missed(model: &Model, tally: &mut Tally) -> Result<(), Stri
     let text = text + &assumed;
     let Some(open) = read_open(&text) else { return Err(text) };
     // The limits skip the few programs that take long, because they test nothing more.
-    let budget = Budget { max_states: 1_000, max_transitions: 10_000, ..answers::budget() };
+    let budget = Budget {
+        max_states: 1_000,
+        max_transitions: 10_000,
+        max_cases: Some(100),
+        ..answers::budget()
+    };
     let options = Plan::CHECK.without_theorems();
     // If this instance is too large, the others are too, and the search would take long without an
     // answer.
@@ -147,7 +140,7 @@ pub fn no_values_are_missed(model: &Model, tally: &mut Tally) -> Result<(), Stri
             tally.count("a rule errs");
             return Ok(());
         }
-        Err(ValuationsError::Contradictory | ValuationsError::Assumption(_)) => {
+        Err(ValuationsError::Contradictory(_) | ValuationsError::Invalid(_)) => {
             return Err(format!("{text}: no values"));
         }
     };
@@ -155,7 +148,7 @@ pub fn no_values_are_missed(model: &Model, tally: &mut Tally) -> Result<(), Stri
     let verdicts: BTreeSet<Verdict> = cases.iter().map(|case| case.verdict).collect();
     if verdicts.is_empty()
         || verdicts.contains(&Verdict::Inconclusive)
-        || outcome.answer.verdict == Verdict::Inconclusive
+        || outcome.searched.bound.is_some()
     {
         tally.count("inconclusive");
         return Ok(());

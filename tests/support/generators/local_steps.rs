@@ -301,7 +301,7 @@ impl RuleMaker<'_, '_> {
             let function = all[self.choices.below(all.len())];
             let variable = self.variable();
             let keys = (0..self.choices.below(3)).map(|_| self.variable()).collect();
-            return HeadTerm::Aggregate(Aggregate { function, variable, keys });
+            return HeadTerm::Aggregate(Aggregate { function, variable, keys, log: None });
         }
         HeadTerm::Expr(self.expr())
     }

@@ -11,8 +11,8 @@ mod shorthands;
 mod snapshots;
 
 use crate::oracles::mixed::program::{
-    Atom, CRASHED, Comparison, Faults, Given, HERE, LAST_EVENT, Literal, NODE, Node, Program,
-    Property, RESTARTED, Relation, RelationId, Rule, RuleKind, Storage, Term, VARIABLES,
+    Atom, Comparison, Faults, Given, HERE, LAST_EVENT, Literal, NODE, Node, Program, Property,
+    Relation, RelationId, Rule, RuleKind, Storage, Term, VARIABLES,
 };
 use rand::rngs::ChaCha8Rng;
 use rand::seq::{IndexedRandom, SliceRandom};
@@ -581,22 +581,7 @@ impl Generator {
             // enumeration does not try.
             self.program.excludes_symbols = self.has(Feature::Forall);
         }
-        // Lattices §7: a program with tuples or columns that merge needs values for its unknown
-        // inputs. So does a program with `?v` and one of the words for the environment.
-        let program = &self.program;
-        let has_word = [
-            Feature::Timers,
-            Feature::Timely,
-            Feature::History,
-            Feature::May,
-            Feature::Must,
-            Feature::Reachable,
-        ]
-        .iter()
-        .any(|&feature| self.has(feature))
-            || [RESTARTED, CRASHED].iter().any(|&relation| program.reads(relation, |_| true));
-        let has_word = has_word || program.has_storage(Storage::History);
-        if program.has_lattice() || program.has_tuple() || constant && has_word {
+        if self.chance(20) {
             self.program.valuation = Some(self.pick(&self.program.valuations()));
         }
     }

@@ -97,9 +97,8 @@ fn needs_vacuity_check(case: &CheckCase<'_>, is_verbose: bool) -> bool {
     if !unreached(case.program, case.answer).is_empty() {
         return true;
     }
-    let is_single_instance = case.valuations.is_none();
     let may_hold_vacuously = !possibly_vacuous(case.program, case.answer).is_empty();
-    is_single_instance && (is_verbose || may_hold_vacuously)
+    is_verbose || may_hold_vacuously
 }
 
 /// Hands an answer to the watchdog, which prints it if it has to end the command.

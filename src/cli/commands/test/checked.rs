@@ -99,19 +99,18 @@ impl<'b> CheckedProgram<'b> {
             }
         };
 
-        let has_unknown_inputs = subject.open.is_some();
-        if has_unknown_inputs {
+        // We only want the warnings, so the case needs neither file names nor arguments for
+        // commands.
+        let case = decided.case(CheckCommand::Test, &[], &[]);
+        let is_verbose = false;
+        let vacuity =
+            vacuous::examine(&case, self.checker.limits.reductions, is_verbose, self.budget);
+        let case = CheckCase { vacuity: Some(&vacuity), ..case };
+        let already_reported = &[];
+        self.diagnostics.extend(warnings(&case, already_reported));
+
+        if subject.open.is_some() {
             self.instantiated = Some(decided.model.into_owned().program);
-        } else {
-            // We only want the warnings, so the case needs neither file names nor arguments for
-            // commands.
-            let case = decided.case(CheckCommand::Test, &[], &[]);
-            let is_verbose = false;
-            let vacuity =
-                vacuous::examine(&case, self.checker.limits.reductions, is_verbose, self.budget);
-            let case = CheckCase { vacuity: Some(&vacuity), ..case };
-            let already_reported = &[];
-            self.diagnostics.extend(warnings(&case, already_reported));
         }
         self.answer = Some(decided.answer);
         self

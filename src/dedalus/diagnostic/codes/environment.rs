@@ -83,9 +83,11 @@ codes! {
         "A fact with `@1` can have a body, which is evaluated once before any run, \
          at the node of the head, and can read\n\
          only comparisons, `node`, roles, and relations that have \
-         known facts without `@` and no rules. For example,\n\
+         facts without `@` and no rules. For example,\n\
          `term(#R, 0)@1 :- replica(R);` gives each replica an initial term. \
-         To react to an event, use a rule without `@1`.";
+         To react to an event, use a rule without `@1`.\n\
+         The body can read unknown inputs, unless the fact itself has `maybe` \
+         or an unknown constant.";
 
     BODY_WITHOUT_NETWORK = "E2125", "a fact with a body in a network that is not declared",
         "The body of a fact is evaluated at each node. \

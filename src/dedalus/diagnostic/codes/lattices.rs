@@ -65,13 +65,6 @@ codes! {
          wrong: lattice votes(Who: set);         votes(n1, {ann});\n\
          right: lattice votes(Node, Who: set);   votes(n1, {ann});";
 
-    NO_LATTICES = "E1709", "a command that does not support lattice columns",
-        "A search with unknown inputs (`?x`) supports neither lattice \
-         columns nor tuples, sets and maps, because\n\
-         its solver has only integers and symbols.\n\n\
-         wrong: watershed check votes.ded\n\
-         right: watershed check --valuation '?x == 1' votes.ded";
-
     TOO_LARGE = "E1710", "a type or a function that is too large",
         "The size of a declaration is measured with everything that it uses inlined. \
          A type can have 256 parts. A\n\

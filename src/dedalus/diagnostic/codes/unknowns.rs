@@ -25,10 +25,10 @@ codes! {
          and says for each `maybe` fact whether it is given. It\n\
          is written like the body of a rule: `?v == 1, ?t == paper, p(#a), notin q(#a)`. \
          The values must satisfy\n\
-         the assumptions of the program.";
+         the assumptions of the program, and be integers where it infers that.";
 
     NO_SOLVER = "E1204", "a question that needs a solver, in a build without one",
-        "Answers for all values of unknown inputs need the solver Z3, \
+        "Answers for all values of unknown constants need the solver Z3, \
          but this program was built without the\n\
          feature `z3`. Run `make setup` and build with default features, \
          or choose values with `--valuation`.";

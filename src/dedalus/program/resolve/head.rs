@@ -66,6 +66,7 @@ impl<'a> RuleResolver<'_, '_, 'a> {
                     .iter()
                     .map(|key| self.bound_variable(&key.text, key.span))
                     .collect(),
+                log: None,
             })),
         }
     }

@@ -266,7 +266,7 @@ impl<'a> UserTypes<'a> {
         let mut callees = sizes::Callees::new();
         for (&callee, clauses) in &self.clauses {
             if let Some(rules) = self.resolve_clauses(callee, context, &mut problems) {
-                let rules = self.bodies[&callee].0.get_or_init(|| rules);
+                let rules = self.bodies[&callee].written.get_or_init(|| rules);
                 callees.insert(callee, CalleeBody { span: clauses[0].name.span, clauses: rules });
             }
         }

@@ -105,7 +105,7 @@ fn consume_group(
     *tuples = rest;
 
     let aggregated_values = group.chunks_exact(width).map(|tuple| tuple[key.len()]);
-    scalar::aggregate(aggregate.function, aggregated_values)
+    scalar::aggregate_group(aggregate, aggregated_values)
 }
 
 fn tuple_width(key_len: usize, aggregate: &Aggregate) -> usize {

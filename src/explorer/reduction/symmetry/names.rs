@@ -8,6 +8,7 @@ use super::for_each_symbol;
 use dedalus::function::{Callable, Function};
 use dedalus::lattice::Lattice;
 use dedalus::program::clauses::FunctionClauses;
+use dedalus::program::operand_log::OperandLog;
 use dedalus::program::{Expr, Program, Rule, Term, Value};
 use dedalus::source::Span;
 use rustc_hash::{FxHashMap, FxHashSet};
@@ -102,10 +103,15 @@ impl<'p> SymbolCollector<'p> {
 
     /// Enqueues the clauses that define a declared join or function.
     fn enqueue_definition(&mut self, call: &'p dyn Callable) {
-        let clauses = (call as &dyn Any).downcast_ref::<FunctionClauses>();
+        let call: &dyn Any = call;
+        // A log has no clauses, and names no symbols.
+        if call.is::<OperandLog>() {
+            return;
+        }
+        let clauses = call.downcast_ref::<FunctionClauses>();
         let clauses = clauses.expect("internal error: a declared function without clauses");
         let is_new = self.seen_definitions.insert(clauses);
-        if is_new && let Some(rules) = clauses.0.get() {
+        if is_new && let Some(rules) = clauses.written.get() {
             self.pending_clauses.extend(rules);
         }
     }

@@ -8,6 +8,7 @@ use super::DeadRule;
 use super::rules::{contributing_rules, isolate_atom, written_rules};
 use dedalus::program::{Condition, Program, RelationId, Rule};
 use dedalus::source::Span;
+use std::collections::BTreeSet;
 use verify::probe::{BodyTruth, Prober, SampledProbes, SamplingGoal};
 
 /// A possible explanation for a dead rule, which is right if the body of `probe` is never true.
@@ -88,6 +89,24 @@ pub fn root_cause<'p>(
         cause = Some(nearest);
     }
     cause
+}
+
+/// Combines the explanations that several instances give for one dead rule into one that is true of
+/// all. That is the literal which is evaluated last, since a longer body is false whenever a shorter
+/// one is. Each explanation is a literal, and whether it is never true even by itself.
+pub fn common_explanation<'p>(
+    program: &Program,
+    rule: &'p Rule,
+    explanations: &BTreeSet<(Span, bool)>,
+) -> Option<DeadRule<'p>> {
+    let is_blamed = |dead: &DeadRule<'_>| {
+        if explanations.len() == 1 {
+            explanations.contains(&(dead.literal, dead.lacking.is_some()))
+        } else {
+            explanations.iter().any(|&(literal, _)| literal == dead.literal)
+        }
+    };
+    hypotheses(program, rule).into_iter().map(|hypothesis| hypothesis.explanation).rfind(is_blamed)
 }
 
 /// Returns the possible explanations for a dead rule, the best one first.

@@ -3,11 +3,12 @@
 
 use report::document::LabeledRow;
 use report::words::counted;
+use std::cmp::Reverse;
 use verify::Verdict::{Confluent, Diffluent, Holds, Inconclusive, Violated};
-use verify::valuations::{DecidedCase, SearchedCases};
+use verify::valuations::SearchedCases;
 
-/// The maximum number of cases that are listed.
-const MAX_CASES: usize = 12;
+/// The maximum number of merged cases that are listed.
+const MAX_CASES: usize = 20;
 
 /// Returns the start of a positive verdict, which says for which values it holds. It is empty
 /// without unknown inputs.
@@ -25,8 +26,8 @@ pub fn scope(searched: Option<&SearchedCases>) -> &'static str {
 pub fn summary_rows(searched: &SearchedCases) -> Vec<LabeledRow> {
     let mut rows = vec![LabeledRow::new("unknown", searched.unknowns.as_str())];
     if let Some(case) = searched.answered() {
-        rows.push(LabeledRow::new("case", conditions(case)));
         rows.push(LabeledRow::new("values", case.valuation.as_str()));
+        rows.push(LabeledRow::new("fails for", conjunction(&searched.cause)));
     }
     if !searched.cases.is_empty() {
         rows.push(LabeledRow::new("cases", count_by_verdict(searched)));
@@ -40,7 +41,8 @@ fn count_by_verdict(searched: &SearchedCases) -> String {
     for verdict in [Confluent, Holds, Diffluent, Violated, Inconclusive] {
         let cases = searched.cases.iter().filter(|case| case.verdict == verdict).count();
         if cases > 0 {
-            text += &format!(", {cases} {}", verdict.name());
+            let word = if verdict == Holds && cases > 1 { "hold" } else { verdict.name() };
+            text += &format!(", {cases} {word}");
         }
     }
     if let Some(bound) = searched.bound {
@@ -49,19 +51,26 @@ fn count_by_verdict(searched: &SearchedCases) -> String {
     text
 }
 
-/// Lists the first cases with their verdicts.
+/// Lists the merged cases with their verdicts.
 pub fn case_rows(searched: &SearchedCases) -> Vec<LabeledRow> {
+    // The largest groups say the most.
+    let mut groups = Vec::from_iter(&searched.groups);
+    groups.sort_by_key(|group| Reverse(group.size));
+    groups.truncate(MAX_CASES);
+    groups.sort_by_key(|group| group.verdict);
+
     let mut rows = Vec::new();
-    for case in searched.cases.iter().take(MAX_CASES) {
-        rows.push(LabeledRow::new("", format!("{}: {}", case.verdict.name(), conditions(case))));
+    for group in groups {
+        let text = format!("{}: {}", group.verdict.name(), conjunction(&group.conditions));
+        rows.push(LabeledRow::new("", text));
     }
-    let omitted = searched.cases.len().saturating_sub(MAX_CASES);
+    let omitted = searched.groups.len().saturating_sub(MAX_CASES);
     if omitted > 0 {
         rows.push(LabeledRow::new("", format!("and {omitted} more (`--format json` lists them)")));
     }
     rows
 }
 
-fn conditions(case: &DecidedCase) -> String {
-    if case.conditions.is_empty() { "all values".to_string() } else { case.conditions.join(", ") }
+fn conjunction(conditions: &[String]) -> String {
+    if conditions.is_empty() { "all values".to_string() } else { conditions.join(", ") }
 }

@@ -97,7 +97,7 @@ impl Writer<'_> {
 
     fn condition(&mut self, condition: &Condition) -> Result<(), Unsupported> {
         match condition {
-            Condition::Member { .. } => dedalus::program::rule::unreachable_compound(),
+            Condition::Member { .. } => unreachable!("programs with compound values are refused"),
             Condition::Bind { variable, value, .. } => {
                 let value = self.operand(value)?.term;
                 self.body.push(format!("{} = {value}", variable_name(self.rule, *variable)));
@@ -168,7 +168,7 @@ impl Writer<'_> {
             Expr::Variable(variable) => {
                 Ok(Operand { term: variable_name(self.rule, *variable), integer: false })
             }
-            Expr::Apply(..) => dedalus::program::rule::unreachable_compound(),
+            Expr::Apply(..) => unreachable!("programs with compound values are refused"),
             Expr::Negate(operand) => {
                 let operand = self.operand(operand)?;
                 self.must_be_integer(&operand);

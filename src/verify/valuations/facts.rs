@@ -1,0 +1,92 @@
+//! Enumerates which of the `maybe` facts are present.
+
+use crate::read::open::OpenProgram;
+use dedalus::program::{Feature, Program, RelationId};
+use dedalus::syntax::ast::Literal;
+use itertools::Itertools;
+use std::collections::BTreeSet;
+
+/// The choices of `maybe` facts. Facts that cannot matter are always absent. The others are counted
+/// up like a binary number.
+pub(super) struct FactChoices {
+    /// The indices of the facts that can matter.
+    pub varying: Vec<usize>,
+    next: Option<Vec<bool>>,
+}
+
+impl FactChoices {
+    /// Varies the facts on which the assumptions depend.
+    pub fn for_assumptions(open: &OpenProgram) -> Self {
+        Self::new(open, Vec::new())
+    }
+
+    /// Also varies the facts on which a verdict can depend.
+    pub fn for_runs(open: &OpenProgram) -> Self {
+        Self::new(open, decisive_relations(&open.program))
+    }
+
+    fn new(open: &OpenProgram, wanted: Vec<RelationId>) -> Self {
+        let program = &open.program;
+        let assumed = program.premises.assumptions.iter().flat_map(|(premise, _)| premise.reads());
+        let is_needed = program.cone_of_influence(assumed.chain(wanted));
+
+        let atoms = open.deferred_facts().flat_map(|rule| &rule.body).flat_map(Literal::atoms);
+        let read_by_facts: BTreeSet<&str> = atoms.map(|atom| atom.name.text.as_str()).collect();
+        let can_matter = |name: &str| {
+            read_by_facts.contains(name)
+                || program.relation_named(name).is_none_or(|relation| is_needed[relation])
+        };
+
+        let facts = &open.distinct.facts;
+        let varying = facts.iter().positions(|fact| can_matter(&fact.name.text)).collect();
+        FactChoices { varying, next: Some(vec![false; facts.len()]) }
+    }
+
+    pub fn has_several(&self) -> bool {
+        !self.varying.is_empty()
+    }
+
+    /// Adds one to the binary number. Returns `None` if it overflows.
+    fn increment(&self, mut given: Vec<bool>) -> Option<Vec<bool>> {
+        for &fact in &self.varying {
+            if !given[fact] {
+                given[fact] = true;
+                return Some(given);
+            }
+            given[fact] = false;
+        }
+        None
+    }
+}
+
+impl Iterator for FactChoices {
+    type Item = Vec<bool>;
+
+    fn next(&mut self) -> Option<Vec<bool>> {
+        let given = self.next.take()?;
+        self.next = self.increment(given.clone());
+        Some(given)
+    }
+}
+
+/// Returns the relations that a verdict reads, or that can cause a runtime error.
+fn decisive_relations(program: &Program) -> Vec<RelationId> {
+    // With these features, even a relation that nothing reads affects the schedule. With `timely`,
+    // any rule can keep the system busy. With `serial`, any message takes up a step, and so does
+    // any `must` rule.
+    let all = RelationId::range(program.relations.len());
+    if program.is_timely() || program.has(Feature::Serial) || program.has(Feature::Must) {
+        return all.collect();
+    }
+
+    let mut relations = [&program.outputs[..], &program.choices].concat();
+    relations.extend(program.properties.iter().map(|property| property.relation));
+    // Even an input that no rule reads decides which runs confluence compares.
+    relations.extend(program.may_rules().map(|input| input.offer));
+
+    let fallible = program.rules_and_observers().filter(|rule| rule.can_err);
+    relations.extend(fallible.map(|rule| rule.head.relation));
+    // A declared join can fail without any rule.
+    relations.extend(all.filter(|&id| program.relation(id).lattice.is_some()));
+    relations
+}

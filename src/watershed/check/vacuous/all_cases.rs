@@ -1,0 +1,55 @@
+//! Finds the rules that fire for no values of the unknown inputs.
+//!
+//! All valuations of a case have the same runs, apart from their values, so one is enough for each.
+//! Their programs number symbols and relations differently, which is why we identify rules and
+//! literals by their positions.
+
+use super::dead_rules::{common_explanation, find, not_seen_firing};
+use super::rules::protocol_rules;
+use super::{DeadRule, is_allowed_to_be_dead, variant_programs};
+use crate::check::CheckCase;
+use dedalus::program::Rule;
+use dedalus::source::Span;
+use std::collections::{BTreeMap, BTreeSet};
+use verify::probe::{Prober, SMALL_SEARCH, SamplingGoal};
+use verify::read::open::OpenProgram;
+use verify::valuations::DecidedCase;
+
+/// Returns the rules of `check.program` that are dead in each of these cases.
+pub fn dead_rules<'p>(
+    check: &CheckCase<'p>,
+    open: &OpenProgram,
+    cases: &[DecidedCase],
+    prober: &Prober<'_>,
+) -> Vec<DeadRule<'p>> {
+    let mut suspects = protocol_rules(check.program);
+    suspects.retain(|rule| !is_allowed_to_be_dead(check, rule));
+    let mut explanations: BTreeMap<Span, BTreeSet<(Span, bool)>> = BTreeMap::new();
+
+    // Later cases have fewer coincidences and more facts, so they let more rules fire.
+    for case in cases.iter().rev() {
+        if suspects.is_empty() {
+            break;
+        }
+        let read = open.with_valuation(&case.sample.valuation(open));
+        let Some((program, _)) = &read.program else { return Vec::new() };
+        let prober = Prober { program, transitions: case.transitions, ..*prober };
+
+        let mut rules = protocol_rules(program);
+        rules.retain(|rule| suspects.iter().any(|suspect| suspect.span == rule.span));
+        let (_, mut dead) = find(&prober, &rules, SamplingGoal::FirstHits);
+        for program in &variant_programs(&CheckCase { program, ..*check }) {
+            let transitions = case.transitions.min(SMALL_SEARCH / 4);
+            dead = not_seen_firing(&Prober { program, transitions, ..prober }, &dead);
+        }
+
+        suspects.retain(|suspect| dead.iter().any(|dead| dead.rule.span == suspect.span));
+        for DeadRule { rule, literal, lacking } in dead {
+            explanations.entry(rule.span).or_default().insert((literal, lacking.is_some()));
+        }
+    }
+
+    let explain =
+        |rule: &'p Rule| common_explanation(check.program, rule, explanations.get(&rule.span)?);
+    suspects.into_iter().filter_map(explain).collect()
+}
