@@ -64,11 +64,15 @@
 //! complete log**, and no reduction needs an argument of its own. Entries from steps that no run
 //! takes only make the case smaller.
 //!
-//! A declared join logs inside its clauses, and a search merges the values of a cell in one order
-//! only. That is enough because the result does not depend on the order, by the laws of a join.
+//! A declared join is the exception. It logs inside its clauses, a search merges the values of a cell
+//! in one order only, and it may skip merges if the join is proved never to fail. Both shortcuts
+//! follow from the rules and the laws of a join, so they are just as valid under v. Laws without a
+//! proof are tested only on the valuations that are searched.
 //!
 //! A search that stops at a counterexample has an incomplete log. It has replayed that run, though,
-//! so the image of the run is a counterexample for every valuation of the case.
+//! so the image of the run is a counterexample for every valuation of the case. If such an answer
+//! says that another goal holds, that rests on a complete search for this goal, on the replayed
+//! example of a `reachable` property, or on a theorem for all values.
 //!
 //! Terms stand for unbounded integers, so a case includes the valuations for which only an overflow
 //! makes a difference (semantics §1, *Values*).

@@ -8,6 +8,10 @@
 use std::num::NonZeroUsize;
 use std::sync::{Arc, LazyLock, Mutex, MutexGuard, OnceLock, PoisonError};
 
+/// The stack of a thread that we start. It is as large as that of a main thread, so that it does not
+/// matter which of them gets some work.
+pub const STACK_BYTES: usize = 8 << 20;
+
 /// Locks a mutex, even if another thread panicked while it held the lock. That panic reaches the
 /// caller anyway.
 pub fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
@@ -76,7 +80,10 @@ impl Threads {
         if self.count() == 1 {
             return work(0);
         }
-        let start = || rayon::ThreadPoolBuilder::new().num_threads(self.count() - 1).build().ok();
+        let start = || {
+            let builder = rayon::ThreadPoolBuilder::new().stack_size(STACK_BYTES);
+            builder.num_threads(self.count() - 1).build().ok()
+        };
         let Some(pool) = self.pool.get_or_init(start) else { return work(0) };
         pool.in_place_scope(|scope| {
             scope.spawn_broadcast(|_, thread| work(thread.index() + 1));

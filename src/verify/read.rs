@@ -6,7 +6,7 @@
 //! that is [`bare`] lacks its instance, and one that is [`open`] has unknown inputs.
 
 pub mod bare;
-mod computed_facts;
+pub(crate) mod computed_facts;
 pub mod open;
 
 use crate::read::bare::BareProgram;

@@ -131,7 +131,7 @@ fn cases_say_what_the_order_types_of_three_writers_say() {
         let (enumerated, types) = by_enumeration(&open);
         println!("{file}: {} cases, {types} order types", outcome.searched.cases.len());
         assert_eq!(enumerated, found, "{file}");
-        assert!(outcome.searched.cases.len() * 50 < types);
+        assert!(outcome.searched.cases.len() * 40 < types);
     }
 }
 

@@ -107,7 +107,8 @@ impl Unknowns {
     /// which does not occur in `trees`.
     pub fn placeholder_valuation(&self, trees: &[Ast]) -> Valuation {
         let mut taken = BTreeSet::new();
-        read::parts(all_items(trees), |part| {
+        let deferred = trees.iter().flat_map(|tree| &tree.deferred_facts);
+        read::parts(all_items(trees).chain(deferred), |part| {
             if let read::Part::Term(TermKind::Constant(constant), _) = part {
                 constant.each_symbol(&mut |symbol| {
                     taken.insert(symbol);

@@ -92,12 +92,32 @@ impl Domain {
     }
 
     fn infer_integers_from_rules(&mut self, flow: &ValueFlow) {
-        let only_integers = &numeric_slots(flow) - &slots_with_symbols(flow);
-        for &(slot, number) in &flow.unknowns {
-            if !flow.sorts.downstream([slot]).is_disjoint(&only_integers) {
-                self.is_integer[number] = true;
-            }
+        let with_symbols = slots_with_symbols(flow);
+        let need_integers = &integer_operands(flow) - &with_symbols;
+        let computed = flow.sorts.downstream(flow.sites.iter().filter_map(|site| site.result));
+
+        for number in 0..self.names.len() {
+            let origins = flow.unknowns.iter().filter(|&&(_, unknown)| unknown == number);
+            let reached = flow.sorts.downstream(origins.map(|&(slot, _)| slot));
+
+            // A column such as that of a log can hold anything, so sharing it with computed integers
+            // is only a hint, which any mention of a symbol outweighs.
+            let meets_symbol =
+                !reached.is_disjoint(&with_symbols) || self.is_compared_with_symbol(number);
+            let is_among_integers = !reached.is_disjoint(&computed) && !meets_symbol;
+            self.is_integer[number] = is_among_integers || !reached.is_disjoint(&need_integers);
         }
+    }
+
+    /// Returns whether an assumption compares an unknown with a symbol.
+    fn is_compared_with_symbol(&self, number: usize) -> bool {
+        let is_symbol =
+            |side: &Expr| matches!(&side.kind, ExprKind::Term(term) if term.symbol().is_some());
+        self.assumptions.iter().any(|Assumption { left, right, .. }| {
+            let is_about_unknown =
+                [left, right].iter().any(|side| self.unknowns_in(side) == [number]);
+            is_about_unknown && (is_symbol(left) || is_symbol(right))
+        })
     }
 
     /// Marks the unknowns with which an assumption computes, or which it orders against an integer.
@@ -218,9 +238,9 @@ impl Domain {
     }
 }
 
-/// Returns the slots that hold computed integers, or in which a symbol would make an operator fail.
-fn numeric_slots(flow: &ValueFlow) -> BTreeSet<Slot> {
-    let mut slots = flow.sorts.downstream(flow.sites.iter().filter_map(|site| site.result));
+/// Returns the slots in which a symbol would make an operator fail.
+fn integer_operands(flow: &ValueFlow) -> BTreeSet<Slot> {
+    let mut slots = BTreeSet::new();
     for site in &flow.sites {
         match site.operator {
             Operator::Order { checked: false, .. } | Operator::Extremum(_) | Operator::Count => {}

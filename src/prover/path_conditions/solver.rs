@@ -19,6 +19,9 @@ const NATURAL_RADIUS: i128 = 8;
 /// If Z3 gives up on a nonlinear query, it gets another try within this much more radius.
 const FALLBACK_RADIUS: i128 = 64;
 
+/// We stop asking after Z3 has given up this often, because each time takes it seconds.
+const MAX_FAILURES: usize = 4;
+
 fn radius_of(place: i128) -> i128 {
     match place {
         1.. => place,
@@ -45,6 +48,8 @@ pub struct CaseSolver<'d> {
     pub budget: Budget,
     /// The number of queries to Z3 so far.
     pub queries: u64,
+    /// How many of them were left open.
+    failures: usize,
     /// It starts with the first query, because `maybe` facts alone need no solver.
     solver: Option<StackSolver>,
     /// The cases that the scopes of `solver` exclude.
@@ -54,7 +59,7 @@ pub struct CaseSolver<'d> {
 impl<'d> CaseSolver<'d> {
     /// Creates a solver that knows the types and the assumptions of `domain`.
     pub fn new(domain: &'d Domain, budget: Budget) -> Self {
-        CaseSolver { domain, budget, queries: 0, solver: None, excluded: Vec::new() }
+        CaseSolver { domain, budget, queries: 0, failures: 0, solver: None, excluded: Vec::new() }
     }
 
     /// Returns a point that satisfies `inside` and none of `outside`, or `None` if there is none.
@@ -74,9 +79,13 @@ impl<'d> CaseSolver<'d> {
             return Ok(Some(Point::new()));
         }
 
+        if self.failures >= MAX_FAILURES {
+            return Err(Bound::Solver);
+        }
+
         let solver = self.solver.get_or_insert_with(|| {
             let constants = (0..self.domain.names.len()).map(unknown_constant).collect();
-            StackSolver::new(constants, &self.domain.assertions())
+            StackSolver::new(constants, self.domain.assertions())
         });
         let encode = |case: &PathCondition| Vec::from_iter(case.0.iter().map(Constraint::encode));
 
@@ -85,13 +94,18 @@ impl<'d> CaseSolver<'d> {
         solver.pop(self.excluded.len() - common_prefix);
         self.excluded.truncate(common_prefix);
         for case in &outside[common_prefix..] {
-            self.budget.check()?;
-            solver.push_negation(&encode(case));
+            solver.push_negation(encode(case));
             self.excluded.push(case.clone());
         }
 
         self.queries += 1;
-        solver.solve(&encode(inside), &self.budget)
+        let solution = solver.solve(encode(inside), &self.budget);
+        if solution.is_err() {
+            self.failures += 1;
+            self.solver = None;
+            self.excluded.clear();
+        }
+        solution
     }
 
     /// Like [`Self::any_point`], for a point with the least radius, or any radius up to `start`.

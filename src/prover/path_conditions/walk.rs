@@ -8,7 +8,7 @@
 //! The same walk adds the logs. A first pass only finds out which sites need one.
 
 use super::sorts::{Part, Slot, Sorts};
-use dedalus::function::{Callable, Function};
+use dedalus::function::{Callable, Function, UserFunction};
 use dedalus::lattice::Lattice;
 use dedalus::program::clauses::FunctionClauses;
 use dedalus::program::environment::NOWHERE;
@@ -285,7 +285,9 @@ impl Walker<'_> {
         match &mut rule.head.destination {
             Destination::At(addressee) => {
                 let slot = self.expr(addressee);
-                self.address(slot);
+                let nodes = self.new_slot();
+                self.address(nodes);
+                self.test_equality(slot, nodes);
             }
             Destination::Here | Destination::Everywhere => {}
         }
@@ -305,7 +307,13 @@ impl Walker<'_> {
         for (term, &slot) in terms.iter().zip(slots) {
             match *term {
                 Term::Constant(value) => self.constant(slot, value),
-                Term::Variable(variable) => self.copy(slot, self.variables[variable]),
+                Term::Variable(variable) => {
+                    let variable = self.variables[variable];
+                    if let Some(&joined) = self.flow.sorts.sources(variable).first() {
+                        self.test_equality(slot, joined);
+                    }
+                    self.copy(slot, variable);
+                }
                 Term::Anonymous => {}
             }
         }
@@ -318,7 +326,7 @@ impl Walker<'_> {
                 NegatedTerm::Expr(Expr::Constant(value)) => self.constant(slot, *value),
                 NegatedTerm::Expr(expr) => {
                     let wanted = self.expr(expr);
-                    self.flow.sorts.unite(wanted, slot);
+                    self.test_equality(wanted, slot);
                 }
                 NegatedTerm::Existential(number) => {
                     let first = *existentials.entry(*number).or_insert(slot);
@@ -467,7 +475,19 @@ impl Walker<'_> {
                 self.constant(result, Value::Int(1));
             }
             Function::UserDefined(declared) => {
-                self.call(&*declared.definition.body, &slots, result)
+                self.call(&*declared.definition.body, &slots, result);
+                // After a search, such a law is tested by joining arguments and results.
+                if function.has_unproved_law() {
+                    let UserFunction { parameters, result: result_type, .. } =
+                        &*declared.definition;
+                    for (lattice, slot) in
+                        parameters.iter().zip(slots).chain([(result_type, result)])
+                    {
+                        if let Some(lattice) = lattice {
+                            self.merge(lattice, slot);
+                        }
+                    }
+                }
             }
             Function::Size | Function::Min | Function::Max => {
                 unreachable!("internal error: `expr` handles this function")

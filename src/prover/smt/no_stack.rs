@@ -6,15 +6,15 @@ use semantics::budget::{Bound, Budget};
 pub struct StackSolver;
 
 impl StackSolver {
-    pub fn new(_constants: Vec<String>, _assertions: &[String]) -> Self {
+    pub fn new(_constants: Vec<String>, _assertions: Vec<String>) -> Self {
         StackSolver
     }
 
-    pub fn push_negation(&mut self, _conjuncts: &[String]) {}
+    pub fn push_negation(&mut self, _conjuncts: Vec<String>) {}
 
     pub fn pop(&mut self, _count: usize) {}
 
-    pub fn solve(&mut self, _: &[String], _: &Budget) -> Result<Option<Vec<i128>>, Bound> {
+    pub fn solve(&mut self, _: Vec<String>, _: &Budget) -> Result<Option<Vec<i128>>, Bound> {
         Err(Bound::Solver)
     }
 }

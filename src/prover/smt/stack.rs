@@ -3,10 +3,16 @@
 //!
 //! All formulas are Boolean terms in SMT-LIB. Parsing takes longer than most queries, so callers
 //! pass conjunctions as lists, and each conjunct is parsed once.
+//!
+//! The models that Z3 finds depend on all that its context has seen, and the crate `z3` ties contexts
+//! to threads. So each solver has a thread of its own, and the same queries get the same answers.
 
 use crate::smt::script::query_params;
 use rustc_hash::FxHashMap;
 use semantics::budget::{Bound, Budget};
+use semantics::threads::STACK_BYTES;
+use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
+use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 use z3::ast::{Bool, Int};
 use z3::{SatResult, Solver};
@@ -18,8 +24,87 @@ const WORK_LIMIT: u32 = 10_000_000;
 /// by that much.
 const TIMEOUT_PRECISION: Duration = Duration::from_millis(50);
 
+/// How often a caller checks its budget while it waits for an answer.
+const POLLING_INTERVAL: Duration = Duration::from_millis(100);
+
+/// Values for the constants, or `None` if there are none. An error is the limit that left this open.
+type Solution = Result<Option<Vec<i128>>, Bound>;
+
+enum Request {
+    PushNegation(Vec<String>),
+    Pop(usize),
+    Solve(Vec<String>, Budget),
+    Quit,
+}
+
 /// A solver for a fixed list of integer constants, with a stack of assertions.
 pub struct StackSolver {
+    /// The requests that go out with the next query, so that the thread wakes only once for it.
+    pending: Vec<Request>,
+    requests: Sender<Vec<Request>>,
+    solutions: Receiver<Solution>,
+    /// `None` if the operating system provides no thread, or if we have given up waiting for it.
+    thread: Option<JoinHandle<()>>,
+}
+
+impl StackSolver {
+    /// Creates a solver for the constants with these names, with assertions that all queries share.
+    pub fn new(constants: Vec<String>, assertions: Vec<String>) -> Self {
+        let (requests, incoming) = channel();
+        let (outgoing, solutions) = channel();
+        let serve = move || AssertionStack::new(constants, &assertions).serve(&incoming, &outgoing);
+        let thread = std::thread::Builder::new().stack_size(STACK_BYTES).spawn(serve).ok();
+        StackSolver { pending: Vec::new(), requests, solutions, thread }
+    }
+
+    /// Asserts that one of these formulas is false, until [`Self::pop`] takes that back.
+    pub fn push_negation(&mut self, conjuncts: Vec<String>) {
+        self.pending.push(Request::PushNegation(conjuncts));
+    }
+
+    /// Takes back the latest `count` negations.
+    pub fn pop(&mut self, count: usize) {
+        self.pending.push(Request::Pop(count));
+    }
+
+    /// Looks for values that satisfy the assertions and `conjuncts`. After an error, the solver may
+    /// leave all further queries open.
+    pub fn solve(&mut self, conjuncts: Vec<String>, budget: &Budget) -> Solution {
+        if self.thread.is_none() {
+            return Err(Bound::Solver);
+        }
+        self.pending.push(Request::Solve(conjuncts, budget.clone()));
+        self.requests.send(std::mem::take(&mut self.pending)).map_err(|_| Bound::Solver)?;
+        loop {
+            let limit = budget.check();
+            match (self.solutions.recv_timeout(POLLING_INTERVAL), limit) {
+                (Ok(solution), _) => return solution,
+                (Err(RecvTimeoutError::Timeout), Ok(())) => {}
+                // Z3 knows nothing of Ctrl-C, and can overrun its timeout on huge numbers.
+                (Err(RecvTimeoutError::Timeout), Err(limit)) => {
+                    self.thread = None;
+                    return Err(limit);
+                }
+                (Err(RecvTimeoutError::Disconnected), _) => {
+                    panic!("internal error: the thread of the solver has panicked")
+                }
+            }
+        }
+    }
+}
+
+/// Waits for the thread, because the process must not unload Z3 while it is in use.
+impl Drop for StackSolver {
+    fn drop(&mut self) {
+        let _ = self.requests.send(vec![Request::Quit]);
+        if let Some(thread) = self.thread.take() {
+            let _ = thread.join();
+        }
+    }
+}
+
+/// The state of the solver's thread.
+struct AssertionStack {
     solver: Solver,
     /// A second solver that only parses. It works around a bug in Z3 5.4, where a solver with
     /// scopes ignores every second text that it is given.
@@ -29,10 +114,9 @@ pub struct StackSolver {
     timeout_set_at: Option<Instant>,
 }
 
-impl StackSolver {
-    /// Creates a solver for the constants with these names, with assertions that all queries share.
-    pub fn new(constants: Vec<String>, assertions: &[String]) -> Self {
-        let mut stack = StackSolver {
+impl AssertionStack {
+    fn new(constants: Vec<String>, assertions: &[String]) -> Self {
+        let mut stack = AssertionStack {
             solver: Solver::new(),
             parser: Solver::new(),
             constants,
@@ -44,27 +128,24 @@ impl StackSolver {
         stack
     }
 
-    /// Asserts that one of these formulas is false, until [`Self::pop`] takes that back.
-    pub fn push_negation(&mut self, conjuncts: &[String]) {
-        let negation = self.conjunction(conjuncts).not();
-        self.solver.push();
-        self.solver.assert(negation);
-    }
-
-    /// Takes back the latest `count` negations.
-    pub fn pop(&mut self, count: usize) {
-        if count > 0 {
-            self.solver.pop(count as u32);
+    fn serve(mut self, requests: &Receiver<Vec<Request>>, solutions: &Sender<Solution>) {
+        for request in requests.iter().flatten() {
+            match request {
+                Request::PushNegation(conjuncts) => {
+                    let negation = self.conjunction(&conjuncts).not();
+                    self.solver.push();
+                    self.solver.assert(negation);
+                }
+                Request::Pop(count) => self.solver.pop(count as u32),
+                Request::Solve(conjuncts, budget) => {
+                    let _ = solutions.send(self.solve(&conjuncts, &budget));
+                }
+                Request::Quit => return,
+            }
         }
     }
 
-    /// Returns values of the constants that satisfy the assertions and `conjuncts`, or `None` if
-    /// there are none. An error is the limit that left this open.
-    pub fn solve(
-        &mut self,
-        conjuncts: &[String],
-        budget: &Budget,
-    ) -> Result<Option<Vec<i128>>, Bound> {
+    fn solve(&mut self, conjuncts: &[String], budget: &Budget) -> Solution {
         let limit = || budget.check().err().unwrap_or(Bound::Solver);
         if self.timeout_set_at.is_none_or(|time| time.elapsed() > TIMEOUT_PRECISION) {
             self.solver.set_params(&query_params(WORK_LIMIT, budget).ok_or_else(limit)?);
@@ -125,15 +206,15 @@ mod tests {
     #[test]
     fn queries_share_the_stack_and_nothing_else() {
         let budget = Budget::default();
-        let mut solver = StackSolver::new(texts(&["a", "b"]), &texts(&["(= (+ a 1) b)"]));
+        let mut solver = StackSolver::new(texts(&["a", "b"]), texts(&["(= (+ a 1) b)"]));
         let small = texts(&["(= b (- 7))"]);
         let large = texts(&["(= b 9223372036854775809)"]);
 
-        solver.push_negation(&texts(&["(< a 0)", "(< b 0)"]));
-        assert_eq!(solver.solve(&small, &budget), Ok(None));
-        assert_eq!(solver.solve(&large, &budget), Ok(Some(vec![1 << 63, (1 << 63) + 1])));
+        solver.push_negation(texts(&["(< a 0)", "(< b 0)"]));
+        assert_eq!(solver.solve(small.clone(), &budget), Ok(None));
+        assert_eq!(solver.solve(large, &budget), Ok(Some(vec![1 << 63, (1 << 63) + 1])));
 
         solver.pop(1);
-        assert_eq!(solver.solve(&small, &budget), Ok(Some(vec![-8, -7])));
+        assert_eq!(solver.solve(small, &budget), Ok(Some(vec![-8, -7])));
     }
 }

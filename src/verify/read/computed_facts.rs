@@ -113,7 +113,11 @@ fn replace_items(trees: &mut [Ast], mut replacements: BTreeMap<usize, Replacemen
                 tree.items.push(item);
                 continue;
             };
-            if !is_maybe(rule) {
+            // An unknown constant that is in no fact gets no value. For a derived relation, an error
+            // has said so, and for an input, nothing needs the rule.
+            let has_unknown = |kind: &ItemKind| matches!(kind, ItemKind::Fact(fact) if fact.atom.arguments.iter().any(is_unknown));
+            let lacks_value = is_unknown_fact(rule) && !replacement.items.iter().any(has_unknown);
+            if !is_maybe(rule) && !lacks_value {
                 tree.facts_with_body.push(rule.clone());
             }
             if replacement.is_deferred {
@@ -147,6 +151,22 @@ impl FactBody {
         let atoms = self.evaluate().map_err(|error| evaluation_error(error, self.span))?;
         let item = |atom| plain_item(ItemKind::Fact(Fact { maybe: self.maybe, atom }), self.span);
         Ok(atoms.into_iter().map(item).collect())
+    }
+
+    /// Does again what reading `program` did with this item, so that it shows up in operand logs.
+    /// Apart from the body, that is the normalization of lattice values, which can call a join.
+    pub fn repeat_for_logs(&self, program: &Program) {
+        let relation = program.relation_named(&self.head.name.text);
+        let lattice = relation.and_then(|id| program.relation(id).lattice.as_ref());
+        for atom in self.evaluate().expect("internal error: a body fails only the second time") {
+            if let Some(lattice) = lattice
+                && let Some(Argument::Expr(last)) = atom.arguments.last()
+                && let ExprKind::Term(term) = &last.kind
+                && let Some(value) = program.value(term)
+            {
+                let _already_checked = lattice.normalize(value);
+            }
+        }
     }
 
     fn evaluate(&self) -> Result<Vec<Atom>, EvalError> {
@@ -283,7 +303,7 @@ impl Expander<'_> {
     fn no_facts_diagnostic(&self, rule: &Rule, span: Span) -> Diagnostic {
         // An unknown fact of a derived relation rules out proofs. If this instance has none, a
         // proof would overlook that other instances do, so that case has to be an error.
-        let code = if is_maybe(rule) && self.is_derived(&rule.head) {
+        let code = if is_unknown_fact(rule) && self.is_derived(&rule.head) {
             codes::MISPLACED_SHORTHAND
         } else {
             codes::NO_INITIAL_FACTS
@@ -500,13 +520,16 @@ impl Expander<'_> {
 
 /// Returns an error if it would depend on the valuation which unknown inputs there are.
 fn check_unknowns_are_independent(rule: &Rule, span: Span, read: &Unknowns) -> Option<Diagnostic> {
-    let gives_unknowns = is_maybe(rule) || rule.head.arguments.iter().any(is_unknown);
-    if read.is_empty() || !gives_unknowns {
+    if read.is_empty() || !is_unknown_fact(rule) {
         return None;
     }
     let message = "the body of an unknown fact reads other unknown inputs";
     let help = "give the unknown facts to a relation of their own, and read both in a second fact";
     Some(Diagnostic::at(codes::NOT_STATIC, span, message, "expected known facts").help(help))
+}
+
+fn is_unknown_fact(rule: &Rule) -> bool {
+    is_maybe(rule) || rule.head.arguments.iter().any(is_unknown)
 }
 
 fn is_unknown(argument: &Argument) -> bool {

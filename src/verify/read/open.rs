@@ -113,6 +113,27 @@ impl OpenProgram {
         items.filter_map(Item::fact_with_body)
     }
 
+    /// Returns the program for a valuation without its deferred facts, and with only the assumptions
+    /// that do not depend on them.
+    pub(crate) fn before_deferred_facts(&self, valuation: &Valuation) -> ReadResult {
+        let mut open = self.clone();
+        for tree in &mut open.loaded.trees {
+            tree.deferred_facts.clear();
+        }
+
+        let mut read = open.with_valuation(valuation);
+        if let Some((program, _)) = &mut read.program {
+            let mut assumptions = std::mem::take(&mut program.premises.assumptions);
+            assumptions.retain(|(premise, _)| {
+                let is_read = program.cone_of_influence(premise.reads().into_iter());
+                let heads = self.deferred_facts().map(|rule| &rule.head.name.text);
+                !heads.filter_map(|name| program.relation_named(name)).any(|id| is_read[id])
+            });
+            program.premises.assumptions = assumptions;
+        }
+        read
+    }
+
     /// Returns the warnings about [`Self::program`] that go away once it has its deferred facts.
     pub(super) fn warnings_about_deferred_facts(&self) -> Vec<Diagnostic> {
         if self.deferred_facts().next().is_none() {

@@ -3,6 +3,7 @@
 use super::ValuationsError;
 use crate::family::expect_program;
 use crate::read::ReadResult;
+use crate::read::computed_facts::FactBody;
 use crate::read::open::OpenProgram;
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::Program;
@@ -65,22 +66,38 @@ pub(super) struct TracedInstance<'o> {
 impl<'o> TracedInstance<'o> {
     /// Reads the program for a sample, and logs what happens before its first step.
     pub fn new(open: &'o OpenProgram, sample: Sample) -> Result<Self, ValuationsError> {
-        let text = sample.show(open);
         let valuation = sample.valuation(open);
-        let (read, mut bodies) = open.with_valuation_and_bodies(&valuation);
-        if let Some(error) = read.diagnostics.first() {
-            return Err(ValuationsError::invalid_for(&text, error.clone()));
-        }
+        let (read, bodies) = open.with_valuation_and_bodies(&valuation);
+        let Some(error) = read.diagnostics.first() else {
+            return Self::trace(open, sample, read, bodies);
+        };
 
+        // It does not matter that the body of a fact fails if an assumption excludes these values.
+        let error = ValuationsError::invalid_for(&sample.show(open), error.clone());
+        let partial = open.before_deferred_facts(&valuation);
+        if partial.program.is_none() {
+            return Err(error);
+        }
+        let instance = Self::trace(open, sample, partial, Vec::new())?;
+        if instance.is_excluded() { Ok(instance) } else { Err(error) }
+    }
+
+    fn trace(
+        open: &'o OpenProgram,
+        sample: Sample,
+        read: ReadResult,
+        mut bodies: Vec<FactBody>,
+    ) -> Result<Self, ValuationsError> {
+        let text = sample.show(open);
         let mut program = expect_program(&read, &text).0.clone();
         let mut programs = vec![&mut program];
         programs.extend(bodies.iter_mut().map(|body| &mut body.program));
-        let is_used = open.used_constants(&valuation);
+        let is_used = open.used_constants(&sample.valuation(open));
         let tracer = Tracer::attach(&mut programs, &open.program, &open.domain, &is_used);
 
         // The bodies had no logs yet when they gave the program its facts.
         for body in &bodies {
-            body.facts().map_err(|error| ValuationsError::invalid_for(&text, *error))?;
+            body.repeat_for_logs(&program);
         }
         let admission = test_assumptions(&program, &text)?;
         Ok(TracedInstance { open, sample, text, read, program, tracer, admission })

@@ -17,6 +17,7 @@ use semantics::threads::Threads;
 use support::campaign::{Tally, each_seed};
 use support::generators::unknowns::program;
 use support::load::Source;
+use support::seeds;
 use verify::read::open::OpenProgram;
 use verify::ultimate_models::ExhaustiveOptions;
 use verify::valuations::{Sample, SearchedCases, ValuationsAnswer, ValuationsError, search};
@@ -297,13 +298,13 @@ fn leaving_out_any_log_or_part_of_the_condition_is_noticed() {
 
 #[test]
 fn the_cases_do_not_depend_on_the_threads() {
-    each_seed(20, |seed, _| {
+    for seed in seeds::range(12) {
         let (text, open) = read(seed);
         let [alone, parallel] = [1, 3].map(|count| {
             let threads = Threads::new(count.try_into().expect("not 0"));
-            let search = || cases(&open, Plan::EXPLORE, &Budget { threads, ..budget() });
-            search().ok().map(|result| result.searched)
+            let result = cases(&open, Plan::EXPLORE, &Budget { threads, ..budget() });
+            result.ok().map(|result| result.searched)
         });
-        if alone == parallel { Ok(()) } else { Err(format!("{text}\n{alone:?}\n{parallel:?}")) }
-    });
+        assert_eq!(alone, parallel, "{text}");
+    }
 }

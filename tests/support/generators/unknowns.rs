@@ -87,7 +87,7 @@ const VIEWS: &[&str] = &[
     "v(X) :- s(X), p(P), {X, $K} $C {P, $K};",
     "v(X) :- s(X), X != none, X + 0 $C $K;",
     "v(6 / X) :- s(X), X $C $K;",
-    "v(some({X, P})) :- s(X), p(P); function some(S) = X :- X in S;",
+    "v(rank(X, P)) :- s(X), p(P); function rank(A, A) = 0; function rank(A, B) = size({A, B, 2});",
     "v(X) :- s(X), notin node(X);",
     "v(X) :- s(X); v(P) :- restarted(), p(P);",
 ];

@@ -86,10 +86,16 @@ impl<'b> CheckedProgram<'b> {
     /// Runs `check`, and records its answer and diagnostics.
     pub fn run_check(mut self) -> Self {
         let Some(subject) = &self.subject else { return self };
-        let result = if subject.model.program.nodes.is_empty() {
+        let program = &subject.model.program;
+
+        // An expectation must not depend on whether a divergent case comes before a violated one.
+        let has_both_goals = program.properties_declared && program.asks_for_confluence();
+        let needs_all_cases = subject.open.is_some() && has_both_goals;
+        let plan = if needs_all_cases { PLAN.until(StopCondition::AllDecided) } else { PLAN };
+        let result = if program.nodes.is_empty() {
             Err(Error::from(no_nodes()))
         } else {
-            self.checker.decide(subject, PLAN, self.budget, &mut SilentHost)
+            self.checker.decide(subject, plan, self.budget, &mut SilentHost)
         };
         let decided = match result {
             Ok(decided) => decided,

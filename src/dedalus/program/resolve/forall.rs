@@ -72,7 +72,8 @@ pub fn write_out(
 }
 
 /// Returns the derived relations that are event relations only if some `maybe` facts are absent.
-/// `program` has all of these facts.
+/// `program` has all of these facts. An absent fact can only make more relations events, so it is
+/// enough to compare with the program that has none.
 fn uncertain_events(program: &Program, maybe_facts: &[Atom]) -> Vec<RelationId> {
     if maybe_facts.is_empty() {
         return Vec::new();

@@ -8,7 +8,7 @@ use super::dead_rules::{common_explanation, find, not_seen_firing};
 use super::rules::protocol_rules;
 use super::{DeadRule, is_allowed_to_be_dead, variant_programs};
 use crate::check::CheckCase;
-use dedalus::program::Rule;
+use dedalus::program::{RelationId, Rule};
 use dedalus::source::Span;
 use std::collections::{BTreeMap, BTreeSet};
 use verify::probe::{Prober, SMALL_SEARCH, SamplingGoal};
@@ -24,6 +24,9 @@ pub fn dead_rules<'p>(
 ) -> Vec<DeadRule<'p>> {
     let mut suspects = protocol_rules(check.program);
     suspects.retain(|rule| !is_allowed_to_be_dead(check, rule));
+    for relation in never_given(open, cases) {
+        suspects.retain(|rule| !check.program.cone_of_influence(rule.reads())[relation]);
+    }
     let mut explanations: BTreeMap<Span, BTreeSet<(Span, bool)>> = BTreeMap::new();
 
     // Later cases have fewer coincidences and more facts, so they let more rules fire.
@@ -52,4 +55,15 @@ pub fn dead_rules<'p>(
     let explain =
         |rule: &'p Rule| common_explanation(check.program, rule, explanations.get(&rule.span)?);
     suspects.into_iter().filter_map(explain).collect()
+}
+
+/// Returns the relations with a `maybe` fact that no case has, as happens if no goal depends on it.
+fn never_given(open: &OpenProgram, cases: &[DecidedCase]) -> BTreeSet<RelationId> {
+    let mut relations = BTreeSet::new();
+    for (index, fact) in open.distinct.facts.iter().enumerate() {
+        if !cases.iter().any(|case| case.sample.is_present[index]) {
+            relations.extend(open.program.relation_named(&fact.name.text));
+        }
+    }
+    relations
 }

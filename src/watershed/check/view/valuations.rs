@@ -27,7 +27,8 @@ pub fn summary_rows(searched: &SearchedCases) -> Vec<LabeledRow> {
     let mut rows = vec![LabeledRow::new("unknown", searched.unknowns.as_str())];
     if let Some(case) = searched.answered() {
         rows.push(LabeledRow::new("values", case.valuation.as_str()));
-        rows.push(LabeledRow::new("fails for", conjunction(&searched.cause)));
+        let proviso = if searched.has_assumptions { " (given the assumptions)" } else { "" };
+        rows.push(LabeledRow::new("fails for", conjunction(&searched.cause) + proviso));
     }
     if !searched.cases.is_empty() {
         rows.push(LabeledRow::new("cases", count_by_verdict(searched)));

@@ -7,6 +7,7 @@ use crate::program::resolve::drafts::{Drafts, LocationTerm};
 use crate::program::resolve::nearest;
 use crate::program::resolve::rules::RulesByRole;
 use crate::program::{RelationId, Spelling, Symbols, Term, Value};
+use crate::syntax::unknowns::is_stand_in;
 use itertools::Itertools;
 use rustc_hash::FxHashSet;
 
@@ -92,6 +93,21 @@ pub fn similar_node<'s>(
 
 /// The warning about messages to an address outside a declared network.
 pub fn lost_messages(address: &OutsideAddress, nodes: &[Value], symbols: &Symbols) -> Diagnostic {
+    let text = symbols.text(address.value);
+    if is_stand_in(&text) {
+        let message = format!("a rule can send to `{text}`, which need not be in the network");
+        let help = "to try only nodes, write an assumption such as \
+                    `assume never leader(L), notin node(L);`";
+        return Diagnostic::at(
+            codes::RULE_OUTSIDE,
+            address.sender,
+            message,
+            "messages may be lost",
+        )
+        .with_label(address.origin, "the address comes from here")
+        .help(help);
+    }
+
     let name = LocationTerm::Constant(address.value).show(symbols);
     let message = format!("a rule can send to {name}, which is not in the network");
     let mut warning =
