@@ -25,7 +25,7 @@ mod summary;
 use self::search::{CaseSearch, SampleSearcher};
 use crate::answer::{ProblemAnswer, RuntimeFailure, Scope, Verdict};
 use crate::family::{CaseWatcher, Family};
-use crate::plan::{Plan, StopCondition, WorkClock};
+use crate::plan::{JobMethod, Plan, StopCondition, WorkClock};
 use crate::problem::{Goals, InputDomain, Problem};
 use crate::read::ReadResult;
 use crate::read::open::OpenProgram;
@@ -216,7 +216,6 @@ pub fn search(
     let after_search = WorkClock { work: 0, has_ended: true };
     if large_case.is_some()
         && problem.goals.properties.is_empty()
-        && open.derived_relation_with_unknowns().is_none()
         && let Some(answer) = decide_without_cases(open, &problem, plan, after_search, budget)
     {
         return Ok(answer);
@@ -252,7 +251,7 @@ fn with_typed_stand_ins(open: &OpenProgram) -> Program {
 fn decide_without_cases(
     open: &OpenProgram,
     problem: &Problem<'_>,
-    plan: Plan,
+    mut plan: Plan,
     clock: WorkClock,
     budget: &Budget,
 ) -> Option<ValuationsAnswer> {
@@ -260,6 +259,11 @@ fn decide_without_cases(
     if open.deferred_facts().next().is_some() {
         return None;
     }
+    // The prover varies only the inputs, so it would take other stand-ins at face value.
+    if open.derived_relation_with_unknowns().is_some() {
+        plan.max_method = plan.max_method.min(JobMethod::Theorem);
+    }
+
     let mut answer = decide_by_rules(problem, plan, clock, budget)?;
     if answer.scope != Scope::AllInstances {
         return None;

@@ -4,7 +4,7 @@
 //! which programs they reject.
 
 use crate::check::{CheckCase, CheckCommand};
-use crate::error::{no_nodes, no_solver, runtime_error_diagnostic};
+use crate::error::{no_nodes, no_solver};
 use crate::load::LoadedProgram;
 use crate::prove::question::{ProveResult, prove};
 use crate::{Checker, Error};
@@ -254,8 +254,7 @@ fn valuation_error(why: ValuationsError, sources: &SourceMap) -> Error {
         }
         ValuationsError::RuntimeError(failure, read, valuation) => {
             let (program, _) = expect_program(&read, &valuation);
-            let help = format!("it fails for `{valuation}`; exclude such values with `assume`");
-            Error::new(&read.sources, [runtime_error_diagnostic(program, &failure).help(help)])
+            Error::failing_rule(&read.sources, program, &failure)
         }
     }
 }

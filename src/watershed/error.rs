@@ -163,11 +163,15 @@ pub fn runtime_error_diagnostic(program: &Program, failure: &RuntimeFailure) -> 
     let rule = replayed_rule.or(program.rules.get(rule_id.index()));
 
     let diagnostic = rule_failure(error, rule.map(|rule| rule.span), "in a reachable step");
-    if failure.schedule.steps().next().is_none() {
-        return diagnostic.help("it fails in the initial state, before any node takes a step");
-    }
-    let schedule = failure.schedule.show(program);
-    diagnostic.help(format!("it fails in the last step of this schedule: {schedule}"))
+    let diagnostic = if failure.schedule.steps().next().is_none() {
+        diagnostic.help("it fails in the initial state, before any node takes a step")
+    } else {
+        let schedule = failure.schedule.show(program);
+        diagnostic.help(format!("it fails in the last step of this schedule: {schedule}"))
+    };
+
+    let Some(valuation) = &program.premises.valuation else { return diagnostic };
+    diagnostic.help(format!("it fails for `{}`; exclude such values with `assume`", valuation.text))
 }
 
 /// Returns the diagnostic for a runtime error in a rule. `when` ends the message, as in

@@ -37,6 +37,7 @@ const SLOW: &[&str] = &[
     "side-conditions/cell-grows-forever.out",
     "side-conditions/history-counter.out",
     "side-conditions/unknown-duplicated.out",
+    "unknowns/proof-before-large-cases.out",
     "verdicts/stamped-writers.out",
 ];
 

@@ -58,7 +58,12 @@ impl Job<'_> for ConfluenceProofJob {
         is_wanted
             && problem.program.choices.is_empty()
             && problem.analysis.theorem.is_none()
-            && (problem.inputs == InputDomain::Any || proofs_cover_instance(problem))
+            && match problem.inputs {
+                InputDomain::Any => true,
+                InputDomain::Given => proofs_cover_instance(problem),
+                // This proof uses no assumptions, so it does not matter which values they allow.
+                InputDomain::Unknown => is_faultless(&problem.program),
+            }
     }
 
     fn advance(&mut self, request: &JobRequest<'_, '_>, _: &mut Resources<'_>) -> JobReport {

@@ -17,7 +17,7 @@
 
 use crate::read::LOCATION_MARKER;
 use dedalus::diagnostic::{Diagnostic, any_error, codes};
-use dedalus::program::{NodeId, Program, Spelling, Value, resolve};
+use dedalus::program::{NodeId, Program, RelationId, Spelling, Value, resolve};
 use dedalus::source::{SourceMap, Span};
 use dedalus::syntax::ast::{
     Argument, Ast, Atom, Declaration, Expr, ExprKind, Fact, Item, ItemKind, Literal, LiteralKind,
@@ -140,12 +140,18 @@ fn replace_items(trees: &mut [Ast], mut replacements: BTreeMap<usize, Replacemen
 pub struct FactBody {
     /// The small program, whose only rule derives the facts.
     pub program: Program,
+    /// The position of the item.
+    pub span: Span,
     head: Atom,
     maybe: bool,
-    span: Span,
 }
 
 impl FactBody {
+    /// Returns the relation of the facts in the whole program.
+    pub fn relation_in(&self, program: &Program) -> Option<RelationId> {
+        program.relation_named(&self.head.name.text)
+    }
+
     /// Takes one step of each node, and returns the plain facts that the item stands for.
     pub fn facts(&self) -> Result<Vec<Item>, Box<Diagnostic>> {
         let atoms = self.evaluate().map_err(|error| evaluation_error(error, self.span))?;
@@ -156,7 +162,7 @@ impl FactBody {
     /// Does again what reading `program` did with this item, so that it shows up in operand logs.
     /// Apart from the body, that is the normalization of lattice values, which can call a join.
     pub fn repeat_for_logs(&self, program: &Program) {
-        let relation = program.relation_named(&self.head.name.text);
+        let relation = self.relation_in(program);
         let lattice = relation.and_then(|id| program.relation(id).lattice.as_ref());
         for atom in self.evaluate().expect("internal error: a body fails only the second time") {
             if let Some(lattice) = lattice

@@ -61,7 +61,8 @@ impl OpenProgram {
         (read, bodies)
     }
 
-    fn read_with_warnings(&self, valuation: &Valuation) -> (ReadResult, Vec<FactBody>) {
+    /// Returns the texts and trees for a valuation, which still lack the deferred facts.
+    fn trees_for(&self, valuation: &Valuation) -> (SourceMap, Vec<Ast>) {
         let mut sources = self.loaded.sources.clone();
         let mut trees = valuation.apply(&self.loaded.trees);
         let declarations = self.declarations_for_absent_facts();
@@ -70,6 +71,11 @@ impl OpenProgram {
             let (tree, _) = parser::parse(&sources, file);
             trees.push(tree);
         }
+        (sources, trees)
+    }
+
+    fn read_with_warnings(&self, valuation: &Valuation) -> (ReadResult, Vec<FactBody>) {
+        let (sources, mut trees) = self.trees_for(valuation);
         let bodies = match self.add_deferred_facts(&sources, &mut trees) {
             Ok(bodies) => bodies,
             Err(errors) => return (ReadResult::failed(sources, errors), Vec::new()),
@@ -113,25 +119,31 @@ impl OpenProgram {
         items.filter_map(Item::fact_with_body)
     }
 
-    /// Returns the program for a valuation without its deferred facts, and with only the assumptions
-    /// that do not depend on them.
-    pub(crate) fn before_deferred_facts(&self, valuation: &Valuation) -> ReadResult {
+    /// Like [`Self::with_valuation_and_bodies`], but leaves out the facts whose bodies fail, and the
+    /// assumptions that depend on those.
+    pub(crate) fn without_failing_bodies(
+        &self,
+        valuation: &Valuation,
+    ) -> (ReadResult, Vec<FactBody>) {
+        let (sources, trees) = self.trees_for(valuation);
+        let mut failing = deferred_bodies(&sources, &trees, &self.options).unwrap_or_default();
+        failing.retain(|body| body.facts().is_err());
+
         let mut open = self.clone();
         for tree in &mut open.loaded.trees {
-            tree.deferred_facts.clear();
+            tree.deferred_facts.retain(|item| failing.iter().all(|body| body.span != item.span));
         }
+        let (mut read, bodies) = open.with_valuation_and_bodies(valuation);
 
-        let mut read = open.with_valuation(valuation);
         if let Some((program, _)) = &mut read.program {
             let mut assumptions = std::mem::take(&mut program.premises.assumptions);
             assumptions.retain(|(premise, _)| {
                 let is_read = program.cone_of_influence(premise.reads().into_iter());
-                let heads = self.deferred_facts().map(|rule| &rule.head.name.text);
-                !heads.filter_map(|name| program.relation_named(name)).any(|id| is_read[id])
+                !failing.iter().filter_map(|body| body.relation_in(program)).any(|id| is_read[id])
             });
             program.premises.assumptions = assumptions;
         }
-        read
+        (read, bodies)
     }
 
     /// Returns the warnings about [`Self::program`] that go away once it has its deferred facts.

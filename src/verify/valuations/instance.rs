@@ -74,11 +74,11 @@ impl<'o> TracedInstance<'o> {
 
         // It does not matter that the body of a fact fails if an assumption excludes these values.
         let error = ValuationsError::invalid_for(&sample.show(open), error.clone());
-        let partial = open.before_deferred_facts(&valuation);
+        let (partial, bodies) = open.without_failing_bodies(&valuation);
         if partial.program.is_none() {
             return Err(error);
         }
-        let instance = Self::trace(open, sample, partial, Vec::new())?;
+        let instance = Self::trace(open, sample, partial, bodies)?;
         if instance.is_excluded() { Ok(instance) } else { Err(error) }
     }
 

@@ -39,7 +39,8 @@ fn an_answer_for_all_values_has_its_cases() {
     let file = corpus("unknown/writers-unique.ded");
     let json = watershed(&["check", &file, "--format", "json"]).json();
     assert_eq!((&json["verdict"], &json["basis"]), (&"confluent".into(), &"explored".into()));
-    assert_eq!(json["valuations"]["cases"].as_array().map(Vec::len), Some(6));
+    assert_eq!(json["valuations"]["cases"].as_array().map(Vec::len), Some(1));
+    assert_eq!(json["valuations"]["cases"][0]["searched"], 90);
     assert!(json["valuations"]["valuation"].is_null() && json["witness"].is_null());
     let text = watershed(&["explore", &corpus("unknown/ballots-exact.ded")]).stdout;
     assert!(

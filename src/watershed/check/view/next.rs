@@ -76,7 +76,9 @@ fn advice_on_verdict(case: &CheckCase<'_>) -> Option<&'static str> {
 }
 
 fn coordinate_may_help(case: &CheckCase<'_>) -> bool {
-    !divergence_has_faults(case) && unsupported::COORDINATE.refusal(case.program).is_none()
+    case.open.is_none()
+        && !divergence_has_faults(case)
+        && unsupported::COORDINATE.refusal(case.program).is_none()
 }
 
 /// Returns whether a run violates a key, and has a step that receives several messages.

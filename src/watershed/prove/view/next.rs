@@ -45,6 +45,12 @@ fn steps_toward_proof(proof: &ProveCase<'_>) -> Vec<String> {
         let name = &program.relation(relation).name;
         steps.push(format!("the first relation on which runs may differ is `{name}`"));
     }
+    let has_unknown_constants = proof.valuation.is_some_and(|text| text.starts_with('?'));
+    if has_unknown_constants {
+        let step = "proofs do not use comparisons such as `assume ?n > 0`, so state what is needed \
+            about the facts, as in `assume never limit(N), N <= 0;`";
+        steps.push(step.to_string());
+    }
     if let Some(span) = needed_sum(proof) {
         steps.push(format!(
             "the prover does no arithmetic on the `sum` at {}, so if the property depends on its \
