@@ -14,8 +14,8 @@ use dedalus::function::Function;
 use dedalus::lattice::Lattice;
 use dedalus::program::rule::{AggregateBehavior, BinaryOperator};
 use dedalus::program::{
-    Condition, Destination, Expr, HeadTerm, NegatedTerm, Pattern, Program, Rule, Term, Value,
-    VariableId,
+    Condition, Destination, Expr, HeadTerm, NegatedTerm, Pattern, Program, RelationId, Rule, Term,
+    Value, VariableId,
 };
 
 /// Maximum number of passes. If the fixpoint is not reached by then, the result is unknown.
@@ -93,7 +93,18 @@ pub fn is_faultless(program: &Program) -> bool {
     // Setting a timer at another node is a runtime error that involves no expression.
     let misplaces_timer =
         program.environment.timers.iter().any(|&timer| program.misplacing_rule(timer).is_some());
-    !misplaces_timer && are_faultless(program, program.rules_and_observers())
+    !misplaces_timer
+        && relations_with_fallible_facts(program).next().is_none()
+        && are_faultless(program, program.rules_and_observers())
+}
+
+/// Iterates, with repetitions, over the relations whose given facts are merged by a join without a
+/// proof. Such a merge can fail although no rule is involved.
+pub fn relations_with_fallible_facts(program: &Program) -> impl Iterator<Item = RelationId> {
+    let relations = program.facts.iter().map(|given| given.fact.relation);
+    relations.filter(|&relation| {
+        program.relation(relation).lattice.as_ref().is_some_and(|lattice| !lattice.is_proved())
+    })
 }
 
 /// Like [`is_faultless`], but only for the expressions in some rules of the program.

@@ -57,17 +57,17 @@
 //! # Why a reduced search logs enough
 //!
 //! Reductions skip most steps, and a theorem skips all of them. But none may hide a runtime error
-//! (semantics §1), and they all take a log for a function that may fail. Suppose that some reachable
-//! step applies an operator to operands that are missing from its log. Imagine a log that fails on
-//! just these operands. The search would go exactly as before, and would answer that the goals
-//! hold for a program with a reachable error. So **a search that rules out runtime errors has a
-//! complete log**, and no reduction needs an argument of its own. Entries from steps that no run
+//! (semantics §1), and they all take a log for a function that may fail. Suppose that some
+//! reachable step applies an operator to operands that are missing from its log. Imagine a log that
+//! fails on just these operands. The search would go exactly as before, and would answer that the
+//! goals hold for a program with a reachable error. So **a search that rules out runtime errors has
+//! a complete log**, and no reduction needs an argument of its own. Entries from steps that no run
 //! takes only make the case smaller.
 //!
-//! A declared join is the exception. It logs inside its clauses, a search merges the values of a cell
-//! in one order only, and it may skip merges if the join is proved never to fail. Both shortcuts
-//! follow from the rules and the laws of a join, so they are just as valid under v. Laws without a
-//! proof are tested only on the valuations that are searched.
+//! A declared join is the exception. It logs inside its clauses, a search merges the values of a
+//! cell in one order only, and it may skip merges if the join is proved never to fail. Both
+//! shortcuts follow from the rules and the laws of a join, so they are just as valid under v. Laws
+//! without a proof are tested only on the valuations that are searched.
 //!
 //! A search that stops at a counterexample has an incomplete log. It has replayed that run, though,
 //! so the image of the run is a counterexample for every valuation of the case. If such an answer
@@ -89,8 +89,8 @@ pub mod tracer;
 mod walk;
 pub mod widening;
 
-/// Something that a test leaves out of path conditions, to show that it would notice. Release builds
-/// ignore it.
+/// Something that a test leaves out of path conditions, to show that it would notice. Release
+/// builds ignore it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ConditionBug {
     /// The logs of `<`, `<=`, `>` and `>=`.

@@ -8,8 +8,8 @@
 use std::num::NonZeroUsize;
 use std::sync::{Arc, LazyLock, Mutex, MutexGuard, OnceLock, PoisonError};
 
-/// The stack of a thread that we start. It is as large as that of a main thread, so that it does not
-/// matter which of them gets some work.
+/// The stack of a thread that we start. It is as large as that of a main thread, so that it does
+/// not matter which of them gets some work.
 pub const STACK_BYTES: usize = 8 << 20;
 
 /// Locks a mutex, even if another thread panicked while it held the lock. That panic reaches the

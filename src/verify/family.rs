@@ -102,8 +102,8 @@ impl<'f> Family<'f> {
         self.decide_logged_case(text, read, None, budget, watcher)
     }
 
-    /// Like [`Self::decide_case`], but evaluates `logging` if it is given, which is the same program
-    /// with the logs for [`prover::path_conditions`].
+    /// Like [`Self::decide_case`], but evaluates `logging` if it is given, which is the same
+    /// program with the logs for [`prover::path_conditions`].
     pub fn decide_logged_case(
         &self,
         text: &str,

@@ -21,7 +21,8 @@ pub enum StopCondition {
     Refuted,
     /// Like `Refuted`, but after two different outcomes, the work on the properties goes on. The
     /// exception is when the user wrote none of the open properties, because they only say that a
-    /// `table` has one row for each key. Of many cases, the first with a counterexample is the last.
+    /// `table` has one row for each key. Of many cases, the first with a counterexample is the
+    /// last.
     Violated,
     /// All goals are decided.
     AllDecided,

@@ -1,8 +1,8 @@
 //! Decides a problem for all values of its unknown inputs.
 //!
-//! We search the program for one *valuation* (one choice of values), and [`prover::path_conditions`]
-//! tells for which others that search stands. These form a *case*. Then we take a valuation outside
-//! all cases so far, until there is none.
+//! We search the program for one *valuation* (one choice of values), and
+//! [`prover::path_conditions`] tells for which others that search stands. These form a *case*. Then
+//! we take a valuation outside all cases so far, until there is none.
 //!
 //! For example, let node `a` send `bid(?v)` to `b`, which has the rule `high() :- bid(X), X > 10;`.
 //! A search with `?v == 1` shows `never high` for the case `?v <= 10`. The next valuation is

@@ -202,8 +202,8 @@ fn compare(
 ) -> Result<bool, String> {
     let (given, expected) = (&answer["verdict"], verdict(program, truth));
     let is_certain = !truth.is_cut || expected == "violated" && given != "diffluent";
-    // A divergence ends `check` if there are unknown inputs, or if only the keys of tables are open.
-    // An answer that calls a skipped property valid fails below.
+    // A divergence ends `check` if there are unknown inputs, or if only the keys of tables are
+    // open. An answer that calls a skipped property valid fails below.
     let has_unknowns = program.valuations().len() > 1;
     let is_table = |&id: &usize| program.relations[id].storage == Storage::Table;
     let skips_properties = command[0] == "check"

@@ -265,8 +265,8 @@ impl<'t> Derivation<'t> {
         }
     }
 
-    /// Returns the unbounded result of an operator on integers, or `None` if it fails. Requires that
-    /// this stays so.
+    /// Returns the unbounded result of an operator on integers, or `None` if it fails. Requires
+    /// that this stays so.
     fn result(&mut self, operator: Operator, operands: &[Scalar]) -> Option<Scalar> {
         let zero = Scalar::constant(0);
         match operator {

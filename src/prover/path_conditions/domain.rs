@@ -100,8 +100,8 @@ impl Domain {
             let origins = flow.unknowns.iter().filter(|&&(_, unknown)| unknown == number);
             let reached = flow.sorts.downstream(origins.map(|&(slot, _)| slot));
 
-            // A column such as that of a log can hold anything, so sharing it with computed integers
-            // is only a hint, which any mention of a symbol outweighs.
+            // A column such as that of a log can hold anything, so sharing it with computed
+            // integers is only a hint, which any mention of a symbol outweighs.
             let meets_symbol =
                 !reached.is_disjoint(&with_symbols) || self.is_compared_with_symbol(number);
             let is_among_integers = !reached.is_disjoint(&computed) && !meets_symbol;

@@ -1,12 +1,13 @@
 //! Sorts: the classes of slots whose values can be tested for equality.
 //!
 //! A *slot* is a place that holds values, such as a column, a variable, or the first field of the
-//! tuples in another slot. Sorts are found by unification, as in Steensgaard, *Points-to analysis in
-//! almost linear time* (POPL 1996, <https://doi.org/10.1145/237721.237727>). Uniting too much is
+//! tuples in another slot. Sorts are found by unification, as in Steensgaard, *Points-to analysis
+//! in almost linear time* (POPL 1996, <https://doi.org/10.1145/237721.237727>). Uniting too much is
 //! sound, and only costs cases.
 //!
-//! We also remember in which direction values flow, because types need that: if `reply` holds either
-//! a balance or `refused`, the two columns have one sort, but the balance is still an integer.
+//! We also remember in which direction values flow, because types need that: if `reply` holds
+//! either a balance or `refused`, the two columns have one sort, but the balance is still an
+//! integer.
 
 use petgraph::unionfind::UnionFind;
 use std::collections::{BTreeMap, BTreeSet};

@@ -1,9 +1,9 @@
 //! Gives symbols their [places](super::domain), and turns places back into values.
 //!
 //! An unknown can be a symbol that the program does not mention, so there are gaps around the
-//! symbols that it does mention. A gap has one place for each unknown, which is enough for any order
-//! among them, or fewer if fewer symbols exist there. With one unknown and the symbols `x` and `y`,
-//! the places are: a free one, `x`, a free one such as `xa`, `y`, and a free one.
+//! symbols that it does mention. A gap has one place for each unknown, which is enough for any
+//! order among them, or fewer if fewer symbols exist there. With one unknown and the symbols `x`
+//! and `y`, the places are: a free one, `x`, a free one such as `xa`, `y`, and a free one.
 
 use super::domain::FIRST_SYMBOL_PLACE;
 use dedalus::program::Constant;

@@ -21,8 +21,8 @@ pub struct Tracer {
 
 impl Tracer {
     /// Adds logs to `programs`, which must be newly resolved, because clones share their declared
-    /// functions. They are the program with the values of a valuation, and the programs that compute
-    /// some of its facts.
+    /// functions. They are the program with the values of a valuation, and the programs that
+    /// compute some of its facts.
     ///
     /// `template` has the other facts, with stand-ins for the unknowns. `is_used` says for each
     /// unknown whether a fact with it is present.

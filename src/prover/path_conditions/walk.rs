@@ -1,9 +1,9 @@
 //! Walks over programs, and records everything that they do with values.
 //!
 //! **A value that enters a [sort](super::sorts), or a test that this walk overlooks, can make a
-//! verdict wrong.** So the matches here have no wildcards. A use of a value is one of four things: a
-//! copy or a test for equality, which unites slots; a constant; a merge, which orders a slot; or an
-//! operator, which becomes a [`Site`].
+//! verdict wrong.** So the matches here have no wildcards. A use of a value is one of four things:
+//! a copy or a test for equality, which unites slots; a constant; a merge, which orders a slot; or
+//! an operator, which becomes a [`Site`].
 //!
 //! The same walk adds the logs. A first pass only finds out which sites need one.
 

@@ -53,8 +53,8 @@ impl Borders {
         PathCondition::new(case.0.iter().cloned().chain(added))
     }
 
-    /// Returns a wide condition around the case of a point. `is_covered` says whether all values that
-    /// satisfy a condition are known to have the verdict of that case.
+    /// Returns a wide condition around the case of a point. `is_covered` says whether all values
+    /// that satisfy a condition are known to have the verdict of that case.
     pub fn widen(
         &self,
         case: &PathCondition,

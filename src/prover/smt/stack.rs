@@ -4,8 +4,9 @@
 //! All formulas are Boolean terms in SMT-LIB. Parsing takes longer than most queries, so callers
 //! pass conjunctions as lists, and each conjunct is parsed once.
 //!
-//! The models that Z3 finds depend on all that its context has seen, and the crate `z3` ties contexts
-//! to threads. So each solver has a thread of its own, and the same queries get the same answers.
+//! The models that Z3 finds depend on all that its context has seen, and the crate `z3` ties
+//! contexts to threads. So each solver has a thread of its own, and the same queries get the same
+//! answers.
 
 use crate::smt::script::query_params;
 use rustc_hash::FxHashMap;
@@ -27,7 +28,8 @@ const TIMEOUT_PRECISION: Duration = Duration::from_millis(50);
 /// How often a caller checks its budget while it waits for an answer.
 const POLLING_INTERVAL: Duration = Duration::from_millis(100);
 
-/// Values for the constants, or `None` if there are none. An error is the limit that left this open.
+/// Values for the constants, or `None` if there are none. An error is the limit that left this
+/// open.
 type Solution = Result<Option<Vec<i128>>, Bound>;
 
 enum Request {

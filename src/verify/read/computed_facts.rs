@@ -113,9 +113,8 @@ fn replace_items(trees: &mut [Ast], mut replacements: BTreeMap<usize, Replacemen
                 tree.items.push(item);
                 continue;
             };
-            // An unknown constant that is in no fact gets no value. For a derived relation, an error
-            // has said so, and for an input, nothing needs the rule.
-            let has_unknown = |kind: &ItemKind| matches!(kind, ItemKind::Fact(fact) if fact.atom.arguments.iter().any(is_unknown));
+            // An unknown constant that is in no fact gets no value. For a derived relation, an
+            // error has said so, and for an input, nothing needs the rule.
             let lacks_value = is_unknown_fact(rule) && !replacement.items.iter().any(has_unknown);
             if !is_maybe(rule) && !lacks_value {
                 tree.facts_with_body.push(rule.clone());
@@ -536,6 +535,10 @@ fn check_unknowns_are_independent(rule: &Rule, span: Span, read: &Unknowns) -> O
 
 fn is_unknown_fact(rule: &Rule) -> bool {
     is_maybe(rule) || rule.head.arguments.iter().any(is_unknown)
+}
+
+fn has_unknown(item: &ItemKind) -> bool {
+    matches!(item, ItemKind::Fact(fact) if fact.atom.arguments.iter().any(is_unknown))
 }
 
 fn is_unknown(argument: &Argument) -> bool {

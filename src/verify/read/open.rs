@@ -119,8 +119,8 @@ impl OpenProgram {
         items.filter_map(Item::fact_with_body)
     }
 
-    /// Like [`Self::with_valuation_and_bodies`], but leaves out the facts whose bodies fail, and the
-    /// assumptions that depend on those.
+    /// Like [`Self::with_valuation_and_bodies`], but leaves out the facts whose bodies fail, and
+    /// the assumptions that depend on those.
     pub(crate) fn without_failing_bodies(
         &self,
         valuation: &Valuation,

@@ -28,9 +28,9 @@
 //! Confluence and `finally` are about fair runs, which deliver all messages, so a program with such
 //! a goal is not reduced.
 //!
-//! Rules that can fail remain, because a program with an error has no answer.
+//! Rules and merges that can fail remain, because a program with an error has no answer.
 
-use analysis::faultless::is_faultless;
+use analysis::faultless::{is_faultless, relations_with_fallible_facts};
 use dedalus::program::{Feature, Program, RelationId};
 
 pub(crate) const NAME: &str = "relevant rules";
@@ -67,6 +67,7 @@ pub fn slice_for(program: &Program, wanted: impl Iterator<Item = RelationId>) ->
     if !is_faultless(program) {
         let rules = program.rules_and_observers();
         roots.extend(rules.filter(|rule| rule.can_err).map(|rule| rule.head.relation));
+        roots.extend(relations_with_fallible_facts(program));
     }
     let cone = program.cone_of_influence(roots.into_iter());
     let is_needed = |relation: RelationId| cone[relation];

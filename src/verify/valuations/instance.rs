@@ -112,8 +112,8 @@ impl<'o> TracedInstance<'o> {
         if self.tracer.has_logs() { Some(&self.program) } else { None }
     }
 
-    /// Returns the condition under which all evaluations so far go the same way. If a limit keeps us
-    /// from deriving it, the case consists of the sample alone.
+    /// Returns the condition under which all evaluations so far go the same way. If a limit keeps
+    /// us from deriving it, the case consists of the sample alone.
     pub fn condition(&self, budget: &Budget) -> PathCondition {
         let point = &self.sample.point;
         self.tracer.condition(&self.open.domain, point, budget).unwrap_or_else(|_limit| {

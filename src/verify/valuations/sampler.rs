@@ -3,9 +3,9 @@
 //! Each choice of the `maybe` facts has cases of its own. The choices take turns, because the cases
 //! of one may never end while another has a counterexample.
 //!
-//! Samples come in *batches*, so that they can be searched in parallel. Their cases are not known by
-//! then, so we guess them in order to spread the samples out. A wrong guess only wastes a sample,
-//! and a batch does not depend on the number of threads.
+//! Samples come in *batches*, so that they can be searched in parallel. Their cases are not known
+//! by then, so we guess them in order to spread the samples out. A wrong guess only wastes a
+//! sample, and a batch does not depend on the number of threads.
 
 use super::facts::FactChoices;
 use super::instance::{Sample, TracedInstance};

@@ -1,8 +1,9 @@
 //! Searches one sample after another, and adds their cases to the answer.
 //!
 //! Each sample first gets a short search, in parallel with the others of its batch. The results are
-//! then accepted in the order of the batch, as if there were one thread. A case that needs more work
-//! is postponed until the small ones are decided, because one of them may have a counterexample.
+//! then accepted in the order of the batch, as if there were one thread. A case that needs more
+//! work is postponed until the small ones are decided, because one of them may have a
+//! counterexample.
 
 use super::facts::FactChoices;
 use super::instance::{Admission, Sample, TracedInstance};

@@ -17,7 +17,8 @@ use std::collections::BTreeMap;
 /// The maximum number of queries to the solver for each summary.
 const MAX_QUERIES: u64 = 4000;
 
-/// The maximum number of further cases that are searched to widen the condition of a counterexample.
+/// The maximum number of further cases that are searched to widen the condition of a
+/// counterexample.
 const MAX_NEIGHBORS: usize = 48;
 
 /// The maximum number of transitions of all these searches.
@@ -141,7 +142,8 @@ impl Summary<'_, '_> {
         merged.into_values().collect()
     }
 
-    /// Returns conditions under which the goals that `answer` refutes for a case are certain to fail.
+    /// Returns conditions under which the goals that `answer` refutes for a case are certain to
+    /// fail.
     pub fn cause(
         &mut self,
         case: &DecidedCase,
@@ -286,7 +288,8 @@ impl Neighborhood<'_, '_> {
     }
 
     /// Returns the path condition of the counterexamples alone, without the rest of their search.
-    /// Returns `None` unless each goal is refuted by one run, which `reachable` is not, for example.
+    /// Returns `None` unless each goal is refuted by one run, which `reachable` is not, for
+    /// example.
     fn condition_of_runs(&self, sample: &Sample, answer: &ProblemAnswer) -> Option<PathCondition> {
         if sample.point.is_empty() {
             return None;

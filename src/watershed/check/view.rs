@@ -336,7 +336,8 @@ pub fn background_rows(case: &CheckCase<'_>) -> Vec<LabeledRow> {
             0 => "permanently true in every fair run",
             _ => "permanently true in every fair run in which its node does not crash",
         };
-        rows.push(LabeledRow::new("certain", view::facts(show_facts(program, certain), what)));
+        let what = format!("{what}{}", valuations::of_one_valuation(case.valuations));
+        rows.push(LabeledRow::new("certain", view::facts(show_facts(program, certain), &what)));
     } else if case.answer.verdict == Verdict::Confluent && is_single_instance {
         rows.push(LabeledRow::new(
             "certain",
@@ -370,7 +371,8 @@ fn models<'a>(case: &CheckCase<'_>) -> Option<DocumentPart<'a>> {
     if omitted > 0 {
         items.push(format!("and {omitted} more").into());
     }
-    Some(DocumentPart::new("ultimate models", vec![Block::List(items)]).heading("Ultimate models"))
+    let heading = format!("Ultimate models{}", valuations::of_one_valuation(case.valuations));
+    Some(DocumentPart::new("ultimate models", vec![Block::List(items)]).heading(heading))
 }
 
 /// Says what the verdict rests on.

@@ -1,7 +1,7 @@
 //! Compares the cases of random programs with the reference search on single valuations.
 //!
-//! It is not enough that the overall verdict agrees. Each small valuation must lie in some case, and
-//! have the verdict of each case and each printed condition that includes it.
+//! It is not enough that the overall verdict agrees. Each small valuation must lie in some case,
+//! and have the verdict of each case and each printed condition that includes it.
 
 use dedalus::syntax::ast::TermKind;
 use dedalus::syntax::unknowns::{Unknowns, Valuation};

@@ -1,8 +1,8 @@
 //! Random programs that mix unknown inputs with all other features.
 //!
 //! Two clients send values to a server, which stores them, derives a view of its store, and tests
-//! the view. Each of these stages is drawn from a list, so every operator meets every way in which a
-//! value can arrive, and a verdict usually depends on the values.
+//! the view. Each of these stages is drawn from a list, so every operator meets every way in which
+//! a value can arrive, and a verdict usually depends on the values.
 
 use dedalus::program::resolve::{FaultOptions, ResolveOptions};
 use rand::rngs::ChaCha8Rng;
@@ -42,7 +42,8 @@ const CLIENTS: &[&str] = &[
     "own(#a, ?x); own(#b, $V); put($E)@1 :- own(X), p(P);",
     "own(#a, ?x); maybe own(#b, $V); put(X)@1 :- own(X), X $C $K;",
     "timer put; go(#a, ?x)@1; go(#b, $V)@1; put(X)@async :- go(X);",
-    "timer put; go(#a, ?x)@1; stop(#a, $V)@2; put(X)@async :- go(X); delete put(X)@next :- stop(X);",
+    "timer put; go(#a, ?x)@1; stop(#a, $V)@2; put(X)@async :- go(X);
+     delete put(X)@next :- stop(X);",
 ];
 
 /// Each derives `s(X)` from the messages `m(X, N)`, where `N` is the sender.
@@ -68,7 +69,8 @@ const STORES: &[&str] = &[
      s(X) :- exact l(D), X in values(D);",
     "lattice pair = (High: max, Low: min); lattice l(V: pair); keep l; l((X, X)) :- m(X, _);
      s(H - L) :- exact l(T), (H, L) == T;",
-    "lattice lww = (T, N); join lww((T, N), (U, M)) = (T, N) :- (T, N) >= (U, M); join lww(_, B) = B;
+    "lattice lww = (T, N);
+     join lww((T, N), (U, M)) = (T, N) :- (T, N) >= (U, M); join lww(_, B) = B;
      lattice l(V: lww); keep l; l((X, N)) :- m(X, N); s(X) :- exact l(T), (X, a) == T;",
 ];
 

@@ -92,8 +92,8 @@ pub fn root_cause<'p>(
 }
 
 /// Combines the explanations that several instances give for one dead rule into one that is true of
-/// all. That is the literal which is evaluated last, since a longer body is false whenever a shorter
-/// one is. Each explanation is a literal, and whether it is never true even by itself.
+/// all. That is the literal which is evaluated last, since a longer body is false whenever a
+/// shorter one is. Each explanation is a literal, and whether it is never true even by itself.
 pub fn common_explanation<'p>(
     program: &Program,
     rule: &'p Rule,

@@ -133,6 +133,11 @@ fn useful_options(case: &CheckCase<'_>) -> Vec<String> {
     {
         steps.push("`--all` checks the remaining questions".to_string());
     }
+
+    let has_condition = case.valuations.is_some_and(|searched| !searched.cause.is_empty());
+    if has_condition && case.command == CheckCommand::Check {
+        steps.push("other values may fail too, and `watershed explore` lists them".to_string());
+    }
     steps
 }
 

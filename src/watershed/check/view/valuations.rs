@@ -52,6 +52,15 @@ fn count_by_verdict(searched: &SearchedCases) -> String {
     text
 }
 
+/// Returns the end of a statement that is true only of the valuation whose runs the answer shows.
+/// It is empty if there is none.
+pub fn of_one_valuation(searched: Option<&SearchedCases>) -> String {
+    match searched.and_then(SearchedCases::valuation) {
+        Some(valuation) => format!(" for {valuation}"),
+        None => String::new(),
+    }
+}
+
 /// Lists the merged cases with their verdicts.
 pub fn case_rows(searched: &SearchedCases) -> Vec<LabeledRow> {
     // The largest groups say the most.
