@@ -64,6 +64,9 @@
 //! a complete log**, and no reduction needs an argument of its own. Entries from steps that no run
 //! takes only make the case smaller.
 //!
+//! Symmetry is no exception, although our imagined log could tell two nodes apart. It never renames
+//! an integer, or a symbol that can reach a function of which it knows nothing.
+//!
 //! A declared join is the exception. It logs inside its clauses, a search merges the values of a
 //! cell in one order only, and it may skip merges if the join is proved never to fail. Both
 //! shortcuts follow from the rules and the laws of a join, so they are just as valid under v. Laws

@@ -272,17 +272,17 @@ fn leaving_out_any_log_or_part_of_the_condition_is_noticed() {
     use ConditionBug::*;
     // Each bug comes with the first seed that shows it, which saves the time for the others.
     for (bug, first_seed) in [
-        (NoComparisons, 0),
-        (NoArithmetic, 0),
-        (NoExtrema, 0),
-        (NoSums, 0),
-        (NoCounts, 0),
-        (NoClauses, 0),
-        (NoMerges, 0),
-        (NoEqualities, 0),
-        (NoDistinctness, 0),
-        (NoDivisors, 0),
-        (NoKinds, 0),
+        (NoComparisons, 6),
+        (NoArithmetic, 10),
+        (NoExtrema, 10),
+        (NoSums, 11),
+        (NoCounts, 48),
+        (NoClauses, 147),
+        (NoMerges, 2),
+        (NoEqualities, 2),
+        (NoDistinctness, 12),
+        (NoDivisors, 154),
+        (NoKinds, 101),
     ] {
         let shows_bug = |&seed: &u64| {
             let (_, mut open) = read(seed);
