@@ -221,6 +221,21 @@ impl PathCondition {
         Self::new(reasons.into_iter().flat_map(Constraint::negated))
     }
 
+    /// Returns the union with a condition that differs only in the range of one sum, if that range
+    /// begins right after ours, as `?n >= 4` does after `?n == 3`.
+    pub fn union_with_next(&self, next: &Self) -> Option<Self> {
+        let mut ends = self.0.iter().filter(|constraint| constraint.kind == AtMost);
+        let end = ends.find(|end| next.0.contains(&end.negated()[0]))?;
+        let is_other = |constraint: &&Constraint| constraint.sum != end.sum;
+        if !self.0.iter().filter(is_other).eq(next.0.iter().filter(is_other)) {
+            return None;
+        }
+
+        let border = [end.clone(), end.negated().remove(0)];
+        let all = self.0.iter().chain(next.0.iter());
+        Some(Self::new(all.filter(|constraint| !border.contains(constraint)).cloned()))
+    }
+
     /// Returns whether the condition has no conjuncts.
     pub fn is_trivial(&self) -> bool {
         self.0.is_empty()
@@ -319,6 +334,14 @@ mod tests {
     use Comparator::*;
     use dedalus::program::{Value, scalar};
     use itertools::iproduct;
+
+    #[test]
+    fn only_ranges_that_touch_are_united() {
+        let range = |least, greatest| PathCondition::default().with_range(0, least, greatest);
+        assert_eq!(range(1, 3).union_with_next(&range(4, 4)), Some(range(1, 4)));
+        assert_eq!(range(1, 3).union_with_next(&range(5, 6)), None);
+        assert_eq!(range(1, 3).union_with_next(&range(4, 4).with_range(1, 0, 9)), None);
+    }
 
     #[test]
     fn normal_forms_keep_the_meaning_of_a_comparison() {

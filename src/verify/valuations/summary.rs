@@ -82,43 +82,59 @@ impl Summary<'_, '_> {
             size,
         };
 
-        let mut by_verdict: BTreeMap<Verdict, Vec<usize>> = BTreeMap::new();
+        let mut by_verdict: BTreeMap<Verdict, Vec<Group>> = BTreeMap::new();
         for &index in indices {
-            by_verdict.entry(cases[index].verdict).or_default().push(index);
+            let DecidedCase { verdict, condition, .. } = &cases[index];
+            by_verdict.entry(*verdict).or_default().push(group(index, 1, condition.clone()));
         }
         if by_verdict.len() == 1 && self.sampler.is_complete(choice) {
             return vec![group(indices[0], indices.len(), PathCondition::default())];
         }
 
         let borders = Borders::new(indices.iter().map(|&index| &cases[index].condition));
-        let solver = &mut self.sampler.solver;
-        let mut implies = |inner: &PathCondition, outer: &[PathCondition]| {
-            solver.queries < last_query && solver.any_point(inner, outer) == Ok(None)
-        };
-
         let mut groups = Vec::new();
-        for mut remaining in by_verdict.into_values() {
-            let mut alike = self.excluded.get(choice).cloned().unwrap_or_default();
-            alike.extend(remaining.iter().map(|&index| cases[index].condition.clone()));
-
-            while let Some(&first) = remaining.first() {
-                let DecidedCase { sample, condition, .. } = &cases[first];
-                let is_covered = &mut |wider: &PathCondition| implies(wider, &alike);
-                let wide = [borders.widen(condition, &sample.point, &self.open.domain, is_covered)];
-                let mut includes = |case: &DecidedCase| {
-                    wide[0].holds_at(&case.sample.point) && implies(&case.condition, &wide)
-                };
-
-                let size_before = remaining.len();
-                remaining.remove(0);
-                if includes(&cases[first]) {
-                    remaining.retain(|&index| !includes(&cases[index]));
-                    groups.push(group(first, size_before - remaining.len(), wide[0].clone()));
-                } else {
-                    groups.push(group(first, 1, condition.clone()));
-                }
-            }
+        for singles in by_verdict.into_values() {
+            groups.extend(self.widen_groups(unite_ranges(singles), &borders, last_query));
         }
+        groups
+    }
+
+    /// Widens each group, which then absorbs the later ones that it includes. All must have the
+    /// same verdict and `maybe` facts. Once the budget is spent, the rest stay as they are.
+    fn widen_groups(
+        &mut self,
+        mut remaining: Vec<Group>,
+        borders: &Borders,
+        last_query: u64,
+    ) -> Vec<Group> {
+        let sample_of = |group: &Group| &self.cases[group.first].sample;
+        let choice = &sample_of(&remaining[0]).is_present;
+        let mut alike = self.excluded.get(choice).cloned().unwrap_or_default();
+        alike.extend(remaining.iter().map(|group| group.condition.clone()));
+
+        let solver = &mut self.sampler.solver;
+        let mut groups = Vec::new();
+        while !remaining.is_empty() && solver.queries < last_query && solver.budget.check().is_ok()
+        {
+            let mut implies = |inner: &PathCondition, outer: &[PathCondition]| {
+                solver.queries < last_query && solver.any_point(inner, outer) == Ok(None)
+            };
+            let mut group = remaining.remove(0);
+            let point = &sample_of(&group).point;
+            let is_covered = &mut |wider: &PathCondition| implies(wider, &alike);
+            let wide = [borders.widen(&group.condition, point, &self.open.domain, is_covered)];
+
+            let mut includes = |other: &mut Group| {
+                wide[0].holds_at(&sample_of(other).point) && implies(&other.condition, &wide)
+            };
+            if includes(&mut group) {
+                let absorbed = remaining.extract_if(.., includes);
+                group.size += absorbed.map(|other| other.size).sum::<usize>();
+                group.condition = wide[0].clone();
+            }
+            groups.push(group);
+        }
+        groups.extend(remaining);
         groups
     }
 
@@ -206,6 +222,26 @@ impl Summary<'_, '_> {
         texts.extend(condition.show(&self.open.domain));
         texts
     }
+}
+
+/// Unites groups such as `?n == 1`, `?n == 2` and so on. Endless cases mostly look like this, and
+/// after a timeout, there is no time to ask the solver about each.
+fn unite_ranges(mut groups: Vec<Group>) -> Vec<Group> {
+    groups.sort_by(|a, b| a.condition.cmp(&b.condition));
+    let mut united: Vec<Group> = Vec::new();
+    for group in groups {
+        if let Some(last) = united.last_mut()
+            && let Some(union) = last.condition.union_with_next(&group.condition)
+        {
+            last.condition = union;
+            last.first = last.first.min(group.first);
+            last.size += group.size;
+        } else {
+            united.push(group);
+        }
+    }
+    united.sort_by_key(|group| group.first);
+    united
 }
 
 /// The cases around a counterexample, which are searched on demand.
