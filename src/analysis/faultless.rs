@@ -100,6 +100,7 @@ pub fn is_faultless(program: &Program) -> bool {
 
 /// Iterates, with repetitions, over the relations whose given facts are merged by a join without a
 /// proof. Such a merge can fail although no rule is involved.
+#[expect(clippy::disallowed_fields, reason = "the analysis is about one instance")]
 pub fn relations_with_fallible_facts(program: &Program) -> impl Iterator<Item = RelationId> {
     let relations = program.facts.iter().map(|given| given.fact.relation);
     relations.filter(|&relation| {
