@@ -129,6 +129,7 @@
 (declare-fun sent-at (Row Int) Int)
 (declare-fun cancels (Row Int) Bool)        ; A `delete` rule matches the timer in this step.
 (declare-fun is-serial (Node) Bool)
+(declare-fun restarts (Node Int) Bool)      ; The node restarts after this step.
 (declare-fun takes-input (Node Int) Bool)
 (declare-fun only-relation (Node Int) Int)  ; The number of the relation and the row, if a step takes a single fact.
 (declare-fun only-row (Node Int) Row)
@@ -156,6 +157,9 @@
   (! (=> (and (received x t) (is-serial (at x))) (and (= (only-relation (at x) t) number) (= (only-row (at x) t) x)))
   :pattern ((asked (received x t))))) :named serial-steps-take-one-message))
 
+(assert (! (forall ((x Row) (t Time)) (! (=> (and (received x t) (is-serial (at x))) (not (restarts (at x) (- t 1))))
+  :pattern ((asked (received x t))))) :named recovery-steps-take-nothing))
+
 (assert (! (forall ((x Row) (t Time)) (! (=> (received x t) (not (takes-input (at x) t)))
   :pattern ((asked (received x t))))) :named messages-exclude-inputs))
 
@@ -178,7 +182,6 @@
 (declare-fun now () Int)
 (declare-fun next (Node Int) Int)           ; The first step of a node after a position.
 (declare-fun during (Node Int) Int)         ; The step whose events a snapshot shows.
-(declare-fun restarts (Node Int) Bool)      ; The node restarts after this step.
 (declare-fun shown (Row Int) Bool)
 (declare-fun is-monotonic () Bool)          ; No arrival can make a fact of the relation false within its step.
 (declare-fun is-disturbed (Node Int) Bool)  ; The run is fair, and the step receives something that can change the relation.

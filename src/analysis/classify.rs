@@ -6,6 +6,10 @@
 //! asynchrony*, which means that each message is persisted once it arrives
 //! ([`crate::persistence`]). The class depends only on the form of the operational rules and facts,
 //! and not on observer rules or on what we can prove.
+//!
+//! A comprehension counts as an aggregate over the body of the rule that collects its elements,
+//! although it is written out with a lattice, `exact` and negation. This is sound for Dedalus⁺: if
+//! that body reads only inputs, the collected sets never change, and so are as good as inputs.
 
 use crate::dependency::{CycleFinder, Dependencies, Dependency, Sign};
 use crate::persistence;
@@ -128,7 +132,7 @@ pub fn classify(program: &Program, dependencies: &Dependencies) -> Classificatio
 fn lattice_reasons(program: &Program) -> Vec<Exclusion> {
     let mut reasons = Vec::new();
     for (id, relation) in RelationId::enumerate(&program.relations) {
-        if relation.lattice.is_none() {
+        if relation.lattice.is_none() || program.collects_elements(id) {
             continue;
         }
         let name = &relation.name;
@@ -286,7 +290,16 @@ fn nonmonotonic_reasons(program: &Program, dependencies: &Dependencies) -> Vec<E
     let mut cycles = CycleFinder::new(dependencies);
     let mut reasons = Vec::new();
     for (relation, head, &Dependency { sign, rule, span, .. }) in dependencies.edges() {
-        let is_allowed = sign == Sign::Positive || program.relation(relation).is_edb();
+        let is_collected = program.collects_elements(head);
+        let sign = if is_collected { Sign::Aggregated } else { sign };
+        // The helper that holds at every node reads nothing, so it is as good as an input.
+        let is_constant_helper = is_collected
+            && program.helpers.contains(&relation)
+            && dependencies.edges_into(relation).next().is_none();
+        let is_allowed = sign == Sign::Positive
+            || program.relation(relation).is_edb()
+            || program.collects_elements(relation)
+            || is_constant_helper;
         if is_allowed || program.is_hidden(head) {
             continue;
         }

@@ -229,6 +229,7 @@ impl<'p> Columns<'p> {
                 }
                 Function::Tuple
                 | Function::Entries
+                | Function::ToMap
                 | Function::Versions(_)
                 | Function::Values
                 | Function::UserDefined(_) => Anything,
@@ -404,7 +405,7 @@ impl<'p> Columns<'p> {
             Function::Tuple | Function::Set | Function::Min | Function::Max => true,
             // With more than one entry, two keys could be equal.
             Function::Map => arguments.len() <= 2,
-            Function::Merge | Function::UserDefined(_) => false,
+            Function::ToMap | Function::Merge | Function::UserDefined(_) => false,
             Function::Versions(_) | Function::Values => matches!(lattice, Some(Lattice::Dom(_))),
             Function::Size => is_collection,
             Function::Sum => {

@@ -82,20 +82,20 @@ pub fn points_of_order(program: &Program, dependencies: &Dependencies) -> Vec<Po
         let channels = channels[relation].clone();
         let name = program.source_name(relation);
         let what = match dependency.sign {
-            _ if program.table_written_by(relation).is_some() => "updating the table",
-            Sign::Negated => "this negation of",
-            Sign::Exact => "this read of",
-            Sign::Positive | Sign::Aggregated => "this aggregate over",
+            _ if program.collects_elements(relation) => "this comprehension".to_string(),
+            _ if program.table_written_by(relation).is_some() => {
+                format!("updating the table `{name}`")
+            }
+            Sign::Negated => format!("this negation of `{name}`"),
+            Sign::Exact => format!("this read of `{name}`"),
+            Sign::Positive | Sign::Aggregated => format!("this aggregate over `{name}`"),
         };
         points.push(PointOfOrder {
             rule: dependency.rule,
             span: dependency.span,
             relation,
             sign: dependency.sign,
-            message: format!(
-                "{what} `{name}` depends on the arrival order of {}",
-                channels.names(program)
-            ),
+            message: format!("{what} depends on the arrival order of {}", channels.names(program)),
             channels,
         });
     }

@@ -46,7 +46,7 @@ use dedalus::program::{Feature, Program};
 pub fn supports(feature: Feature) -> bool {
     use Feature::*;
     match feature {
-        Serial | Fifo | Drift => true,
+        Serial | Fifo | SortedSends | Causal | Durations | Drift => true,
         Outcome | Choice | LocalNever | GlobalNever | Finally | Lattices => true,
         // The arguments need every message to arrive, and every node to keep its facts and to
         // continue.

@@ -139,7 +139,7 @@ fn collect_symbols(fact: &str, symbols: &mut BTreeSet<String>) {
                 }
             }
             ExprKind::Apply(_, parts) => pending.extend(parts),
-            ExprKind::Negate(_) | ExprKind::Binary(..) => {}
+            ExprKind::Negate(_) | ExprKind::Binary(..) | ExprKind::Comprehension(_) => {}
         }
     }
 }

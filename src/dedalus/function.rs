@@ -49,6 +49,9 @@ pub enum RuntimeError {
     /// A map gives two values to one key.
     #[error("gives two values to one key of a map")]
     KeyTwice,
+    /// `to_map(S)` reads an element that is not a pair.
+    #[error("makes a map from an element that is not a pair")]
+    NotAPair,
     /// No clause of a declared join or function applies.
     #[error("applies a function to values for which it is not defined")]
     NoClause,
@@ -204,6 +207,9 @@ pub enum Function {
     /// The pairs of keys and values of a map, as a set. `at(M, k)` is the `X` of
     /// `(k, X) in entries(M)`.
     Entries,
+    /// `to_map(S)`: the map whose entries are the pairs in a set. It is the inverse of
+    /// [`Function::Entries`], and builds the value of a comprehension with keys.
+    ToMap,
     /// For the arguments a and b, 1 if b ⊑ a in this lattice, and 0 otherwise.
     Above(Lattice),
     /// The join (least upper bound) of the arguments in this lattice.
@@ -243,13 +249,14 @@ impl Function {
     /// The functions that programs can call by name, with their names and the number of their
     /// arguments. `at(M, k)` is not among them, because it may have no value; the resolver replaces
     /// it.
-    const NAMED: [(&'static str, Function, usize); 6] = [
+    const NAMED: [(&'static str, Function, usize); 7] = [
         ("size", Function::Size, 1),
         ("sum", Function::Sum, 1),
         ("min", Function::Min, 2),
         ("max", Function::Max, 2),
         ("versions", Function::Versions(None), 1),
         ("values", Function::Values, 1),
+        ("to_map", Function::ToMap, 1),
     ];
 
     /// The names that programs can call.
@@ -342,6 +349,7 @@ impl Function {
             (Function::Min, &[a, b]) => Ok(a.min(b)),
             (Function::Max, &[a, b]) => Ok(a.max(b)),
             (Function::Entries, &[map]) => set_of_entries(map),
+            (Function::ToMap, &[pairs]) => map_of_pairs(pairs),
             (Function::Above(lattice), &[a, b]) => {
                 Ok(Value::Int(if is_above(lattice, a, b)? { 1 } else { 0 }))
             }
@@ -389,6 +397,16 @@ fn set_of_entries(map: Value) -> Result<Value, RuntimeError> {
         pairs.push(Value::tuple(vec![key, value])?);
     }
     Ok(Value::set(pairs)?)
+}
+
+/// Turns `{(a, 1), (b, 2)}` into `{a: 1, b: 2}`.
+fn map_of_pairs(pairs: Value) -> Result<Value, RuntimeError> {
+    let mut keys_and_values = Vec::new();
+    for pair in pairs.elements().ok_or(RuntimeError::NotASet)? {
+        let Some(&[key, value]) = pair.fields() else { return Err(RuntimeError::NotAPair) };
+        keys_and_values.extend([key, value]);
+    }
+    build_map(&keys_and_values)
 }
 
 /// Returns whether `b` ⊑ `a`, where either may be ⊥.
@@ -465,6 +483,11 @@ mod tests {
         assert_eq!(Function::Size.apply(&[Value::Int(3)]), Err(RuntimeError::NotASet));
         let twice = [Value::Int(7), Value::Int(1), Value::Int(7), Value::Int(2)];
         assert_eq!(Function::Map.apply(&twice), Err(RuntimeError::KeyTwice));
+        let pairs = Function::Entries.apply(&[map]).expect("a map");
+        assert_eq!(Function::ToMap.apply(&[pairs]), Ok(map));
+        assert_eq!(Function::ToMap.apply(&[set(&[])]), Ok(set(&[])));
+        assert_eq!(Function::ToMap.apply(&[set(&[1])]), Err(RuntimeError::NotAPair));
+        assert_eq!(Function::ToMap.apply(&[map]), Err(RuntimeError::NotASet));
         assert_eq!(
             Function::Above(Lattice::Set).apply(&[set(&[1, 2]), set(&[2])]),
             Ok(Value::Int(1))

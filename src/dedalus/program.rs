@@ -17,6 +17,7 @@
 pub mod binding;
 pub mod clauses;
 pub mod columns;
+mod comprehension;
 pub mod cube;
 mod delivery;
 pub mod environment;
@@ -39,7 +40,8 @@ use crate::diagnostic::{Diagnostic, codes};
 use crate::source::Span;
 pub use crate::syntax::expand::Convergence;
 pub use crate::value::{Constant, SymbolId, Symbols, Value};
-pub use delivery::Delivery;
+pub use comprehension::ComprehensionHelpers;
+pub use delivery::{Delivery, SendKey, SortedSends};
 pub use environment::Environment;
 pub use fact::{Fact, InitialFact, LocatedFact, NodeId, When};
 pub use faults::{AffectedMessages, Fault, FaultKind, FaultLimits};
@@ -147,6 +149,9 @@ pub struct Program {
     /// The `converge` declarations. Each is among the properties, as `finally never` of a generated
     /// relation.
     pub convergences: Vec<Convergence>,
+    /// The relations that stand for comprehensions. They are among the `helpers`, and matter only
+    /// for what the user is told.
+    pub comprehensions: Vec<ComprehensionHelpers>,
     /// The stratum of each relation for the operational deductive rules, indexed by [`RelationId`].
     /// The lowest stratum is 0.
     pub strata: Vec<usize>,

@@ -32,7 +32,7 @@ impl Span {
     }
 
     /// Returns whether this range starts inside `outer`.
-    pub(crate) fn starts_within(self, outer: Span) -> bool {
+    pub fn starts_within(self, outer: Span) -> bool {
         self.file == outer.file && (outer.start..outer.end).contains(&self.start)
     }
 

@@ -387,13 +387,16 @@ impl Display for Constant {
     }
 }
 
+/// The word for the node that evaluates a rule. The symbol of that name needs quotes.
+pub const OWN_NODE: &str = "self";
+
 /// Returns a symbol in Dedalus syntax: a plain lower-case identifier as it is, other symbols in
 /// quotes with escapes.
 pub fn quote(symbol: &str) -> String {
     let mut chars = symbol.chars();
     let is_identifier = chars.next().is_some_and(|c| c.is_ascii_lowercase())
         && chars.all(|c| c.is_ascii_alphanumeric() || c == '_');
-    let is_keyword = matches!(symbol, "not" | "notin");
+    let is_keyword = matches!(symbol, "not" | "notin" | OWN_NODE);
     if is_identifier && !is_keyword { symbol.to_string() } else { in_quotes(symbol) }
 }
 

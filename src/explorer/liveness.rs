@@ -129,6 +129,10 @@ pub fn supports(feature: Feature) -> bool {
         | Crashes => true,
         // Whether a node may step depends on the step counts of the others, so no step is silent.
         Drift => false,
+        // The messages of a step get successive ranks, if `FairSearch::new` finds that this fits.
+        SortedSends => true,
+        // What a node can receive depends on the others, but a configuration is about one node.
+        Causal | Durations => false,
     }
 }
 
@@ -279,6 +283,11 @@ impl<'p> FairSearch<'p> {
     pub fn new(program: &'p Program, budget: &Budget, options: FairSearchOptions) -> Option<Self> {
         if program.nodes.is_empty() || !program.is_supported_by(supports) {
             tracing::info!("no search for fair runs: an unsupported feature, or no nodes");
+            return None;
+        }
+
+        if program.has_partly_sorted_connection() {
+            tracing::info!("no search for fair runs: a connection sorts only some of its messages");
             return None;
         }
 

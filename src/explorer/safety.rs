@@ -67,7 +67,10 @@ pub fn supports(feature: Feature) -> bool {
         Outcome | Choice | Finally | Timely => false,
         // The steps of a node state are those of the program, with their restrictions, timers,
         // inputs and faults.
-        Serial | Fifo | Timers | Omissions | Duplications | Restarts => true,
+        Serial | Fifo | SortedSends | Timers | Omissions | Duplications | Restarts => true,
+        // A state covers only those with the same precedence, a step that reads or changes it is
+        // not silent, and nothing that it tracks is dropped as dead.
+        Causal | Durations => true,
         // A step that changes the history or the adversary is not silent.
         Drift | Crashes | SeenCrashes | Inputs | Must | History => true,
     }

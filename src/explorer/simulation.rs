@@ -8,9 +8,10 @@
 //!    ([`rounds`]).
 //! 4. If it is a counterexample, it is shortened ([`shorten`]).
 //!
-//! [`run`] executes the steps, [`envelopes`] keeps the messages in flight, and [`log`] records what
-//! has happened. The runs count all copies exactly and use no reduction, so whatever they find is
-//! real. If they find nothing, that proves nothing.
+//! [`run`] executes the steps, [`envelopes`] keeps the messages in flight, [`precedence`] holds
+//! back those that must wait, and [`log`] records what has happened. The runs count all copies
+//! exactly and use no reduction, so whatever they find is real. If they find nothing, that proves
+//! nothing.
 //!
 //! *Work* is counted instead of timed, so the same program always gets the same runs. A unit of
 //! work takes about as long as a transition of a fast search, and the amounts that these modules
@@ -21,6 +22,7 @@ mod corpus;
 mod envelopes;
 mod log;
 mod outcomes;
+mod precedence;
 mod random;
 mod rounds;
 mod run;
@@ -46,6 +48,7 @@ use semantics::budget::{Bound, Budget};
 pub fn supports(feature: Feature) -> bool {
     use Feature::*;
     match feature {
+        SortedSends | Causal | Durations => true,
         Serial | Fifo | Drift | Omissions | Crashes | Restarts | Duplications => true,
         Outcome | Choice | LocalNever | GlobalNever | Finally | Lattices => true,
         Timers | Timely | Inputs | Must | History | SeenCrashes | Reachable => true,

@@ -55,14 +55,20 @@ pub fn items(
         CursorContext::Item => [keywords(&ITEM_KEYWORDS), relations(files)].concat(),
         CursorContext::Literal => {
             let functions = suggest(CompletionItemKind::Function, Function::names());
-            [relations(files), keywords(&["notin", "exact", "forall"]), functions, variables]
-                .concat()
+            [
+                relations(files),
+                keywords(&["notin", "exact", "forall", "self"]),
+                functions,
+                variables,
+            ]
+            .concat()
         }
         CursorContext::Argument => {
             let symbols = names(files, NameKind::Symbol).into_keys().map(|name| quote(&name));
             let aggregates = AggregateFunction::ALL.map(|function| function.name());
             [
                 variables,
+                keywords(&["self"]),
                 suggest(CompletionItemKind::Constant, symbols),
                 suggest(CompletionItemKind::Function, aggregates),
             ]
@@ -107,21 +113,37 @@ fn context_after(text: &str) -> CursorContext {
         _ => {}
     }
 
-    let mut depth = 0;
+    // For each open parenthesis or brace, whether it contains literals instead of arguments.
+    let mut has_literals = Vec::new();
+    let mut braces = 0;
     let mut context = CursorContext::Item;
     for token in tokens {
+        let word = &text[token.start as usize..token.end as usize];
         let follows_forall = || text[..token.start as usize].trim_end().ends_with("forall");
         match token.kind {
-            // The parentheses of `forall` contain literals, and not arguments.
-            TokenKind::LeftParen if follows_forall() => {}
-            TokenKind::LeftParen | TokenKind::LeftBrace => depth += 1,
-            TokenKind::RightParen | TokenKind::RightBrace if depth > 0 => depth -= 1,
+            TokenKind::LeftParen => has_literals.push(follows_forall()),
+            TokenKind::LeftBrace => {
+                has_literals.push(false);
+                braces += 1;
+            }
+            TokenKind::RightParen => {
+                has_literals.pop();
+            }
+            TokenKind::RightBrace if braces > 0 => {
+                has_literals.pop();
+                braces -= 1;
+            }
+            TokenKind::Identifier if braces > 0 && word == "for" => {
+                has_literals.pop();
+                has_literals.push(true);
+            }
             _ => {}
         }
+        let is_argument = has_literals.last() == Some(&false);
         context = match token.kind {
-            TokenKind::Semicolon | TokenKind::Dot if depth == 0 => CursorContext::Item,
+            TokenKind::Semicolon | TokenKind::Dot if !is_argument => CursorContext::Item,
             TokenKind::At => CursorContext::Suffix,
-            _ if depth > 0 => CursorContext::Argument,
+            _ if is_argument => CursorContext::Argument,
             _ => CursorContext::Literal,
         };
     }

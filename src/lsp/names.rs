@@ -209,15 +209,17 @@ impl NameCollector<'_> {
                 self.add_all(NameKind::Relation, Used, role.as_slice());
             }
             Declaration::Timely(_) => {}
-            Declaration::Event(relations)
-            | Declaration::Timer(relations)
-            | Declaration::History(relations) => {
+            Declaration::Timer(chains) => {
+                self.add_all(NameKind::Relation, Declared, &chains.concat())
+            }
+            Declaration::Event(relations) | Declaration::History(relations) => {
                 self.add_all(NameKind::Relation, Declared, relations)
             }
             Declaration::Output(relations)
             | Declaration::Choice(relations)
             | Declaration::Durable(relations)
-            | Declaration::Fifo(relations)
+            | Declaration::Fifo(relations, _)
+            | Declaration::Causal(relations)
             | Declaration::Keep(relations)
             | Declaration::Premise(Premise::Shared(relations) | Premise::Once(relations))
             | Declaration::Property(_, relations) => {
@@ -340,13 +342,21 @@ impl NameCollector<'_> {
             TermKind::Constant(constant) if constant.symbol().is_some() => {
                 self.add(NameKind::Symbol, NameRole::Used, span)
             }
-            TermKind::Constant(_) | TermKind::Anonymous => {}
+            TermKind::Constant(_) | TermKind::Anonymous | TermKind::OwnNode => {}
         }
     }
 
     fn visit_expr(&mut self, expr: &Expr, role: NameRole) {
         match &expr.kind {
             ExprKind::Term(term) => self.visit_atom_term(term, role, expr.span),
+            ExprKind::Comprehension(comprehension) => {
+                for result in comprehension.exprs() {
+                    self.visit_expr(result, NameRole::Used);
+                }
+                for literal in &comprehension.body {
+                    self.visit_literal(literal);
+                }
+            }
             ExprKind::Negate(inner) => self.visit_expr(inner, NameRole::Used),
             ExprKind::Binary(_, left, right) => {
                 self.visit_expr(left, NameRole::Used);

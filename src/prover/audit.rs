@@ -194,7 +194,7 @@ impl Auditor<'_> {
             }
             // Only the axioms use `fifo` and `serial`, so any other proof must hold without them.
             if self.translation.is_none() {
-                instance.program.order = DeliveryOrder::Any;
+                instance.program.replace_order(DeliveryOrder::Any);
                 instance.program.delivery.serial.fill(false);
             }
             if let Some(traces) = self.simulate(&instance.program, seed) {

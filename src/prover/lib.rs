@@ -128,6 +128,8 @@ pub const THEOREM: Theorem = Theorem {
 pub fn supports(feature: Feature) -> bool {
     use Feature::*;
     match feature {
+        // These only remove runs, and proofs use no more of them than the order of each channel.
+        SortedSends | Causal | Durations => true,
         Serial | Fifo | Drift | Timers | Inputs | History | Lattices => true,
         Outcome | Choice | LocalNever | GlobalNever | Finally | Reachable => true,
         // With these, confluence is not proved ([`covers_fair_runs`]).

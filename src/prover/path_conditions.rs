@@ -42,7 +42,8 @@
 //! 1. Terms with the same value in a sort are equal, and those with different values differ.
 //! 2. Each logged comparison, minimum and maximum has the same result as under u.
 //! 3. Each logged operator fails exactly if it fails under u, apart from overflows.
-//! 4. In a sort that a lattice merges by order, all terms are ordered as under u.
+//! 4. In a sort that a lattice merges by order, or by which `fifo … by` sorts messages, all terms
+//!    are ordered as under u.
 //!
 //! Take another valuation v of the case, and let h map each value of each sort to the value of its
 //! term under v. Extend h to tuples, sets and maps, whose parts have sorts of their own. By 1, h is
@@ -52,7 +53,8 @@
 //!
 //! Hence, if all operations of a step under u are logged, its image is a step under v. If that goes
 //! for all reachable steps, h is a bijection between the runs under u and those under v. Timers,
-//! inputs, faults, channels and fairness only test facts for equality, so it preserves verdicts.
+//! inputs, faults, channels and fairness only test facts for equality, apart from the order in 4,
+//! so it preserves verdicts.
 //!
 //! # Why a reduced search logs enough
 //!

@@ -1,21 +1,30 @@
-//! The messages in flight on ordered channels, for replaying (interface, *FIFO channels*).
+//! The messages in flight on ordered channels (semantics §2, *Restrictions*).
 //!
-//! Each copy is stored with its sender and the sender's local step. A delivery is valid if no older
-//! copy from the same sender to the same addressee stays in flight. This simple definition serves
-//! as the reference for the search.
+//! Each copy is stored with its sender and the sender's local step. A causal one also has the
+//! vector clock of that step (Mattern, *Virtual time and global states of distributed systems*,
+//! 1989). A delivery is valid if no copy that is [ahead](MessageCopy::order_ahead_of) of a
+//! delivered one stays in flight. This simple definition serves as the reference for the searches.
 
 use crate::simulate::StepError;
-use dedalus::program::{Fact, LocatedFact, NodeId};
+use dedalus::program::{Fact, LocatedFact, NodeId, Program, SendKey};
 use dedalus::schedule::{Delivered, ScheduledStep};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// One copy of a message in flight.
+/// For each node, the latest of its local steps that precedes some step, or is that step. Only
+/// causal messages carry this order from one node to another.
+type VectorClock = BTreeMap<NodeId, u64>;
+
+/// One copy of a message in flight on an ordered channel.
 #[derive(Debug, Clone, PartialEq, Eq)]
-struct MessageCopy {
+pub struct MessageCopy {
     from: NodeId,
     to: NodeId,
     connection: u32,
     position: Position,
+    /// Its place among the messages of its step.
+    key: Option<SendKey>,
+    /// The clock of the sending step, if the message is causal.
+    clock: Option<VectorClock>,
     fact: Fact,
 }
 
@@ -28,67 +37,134 @@ struct Position {
     is_duplicate: bool,
 }
 
+/// The reason why one copy must not arrive before another.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum MessageOrder {
+    /// The other one was sent earlier on the same channel.
+    Fifo,
+    /// One step has sent both, and the other one has a lesser value in the column after `by`.
+    Sorted,
+    /// The other one was sent causally earlier.
+    Causal,
+}
+
 impl MessageCopy {
     fn channel(&self) -> Channel {
         (self.from, self.to, self.connection)
     }
 
-    fn is_ahead_of(&self, other: &MessageCopy) -> bool {
-        self.channel() == other.channel() && self.position < other.position
+    /// Returns why `other` must not arrive in an earlier step than this copy, or `None` if it may.
+    pub fn order_ahead_of(&self, other: &MessageCopy) -> Option<MessageOrder> {
+        if self.to != other.to {
+            return None;
+        }
+        if self.clock.is_some()
+            && let Some(clock) = &other.clock
+        {
+            let is_causally_earlier = if self.from == other.from {
+                self.position < other.position
+            } else {
+                clock.get(&self.from).is_some_and(|&step| self.position.step <= step)
+            };
+            if is_causally_earlier {
+                return Some(MessageOrder::Causal);
+            }
+        }
+
+        if self.channel() != other.channel() {
+            None
+        } else if self.position < other.position {
+            Some(MessageOrder::Fifo)
+        } else if self.position == other.position && SendKey::is_before(self.key, other.key) {
+            Some(MessageOrder::Sorted)
+        } else {
+            None
+        }
     }
 
-    fn delivery(&self) -> Delivered {
+    /// Returns the delivery of this copy.
+    pub fn delivery(&self) -> Delivered {
         Delivered { fact: self.fact.clone(), from: Some(self.from), copies: 1 }
     }
 }
 
 /// An ordered channel: the sender, the addressee, and the number of the connection
 /// ([`Program::connection`]).
-///
-/// [`Program::connection`]: dedalus::program::Program::connection
 pub type Channel = (NodeId, NodeId, u32);
 
-/// All copies in flight, in the order of sending.
+/// All copies in flight on ordered channels.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Channels {
+    /// In the order of sending, so each comes after those that are ahead of it.
     copies: Vec<MessageCopy>,
+    /// For each node, the maximum of the clocks that it has received.
+    clocks: BTreeMap<NodeId, VectorClock>,
 }
 
 /// The messages in flight by channel: one set for each step that sent something, the oldest first.
 /// There are no empty channels.
 pub type ChannelContents = BTreeMap<Channel, Vec<BTreeSet<Fact>>>;
 
+/// What causal order remembers about a run, in a form that does not depend on the numbers of steps.
+///
+/// It describes a clock by a *past*: for each node, how many of its steps with causal copies in
+/// flight the clock includes. Two states with equal channels and pasts allow the same deliveries.
+#[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct CausalPasts {
+    of_nodes: Vec<Vec<usize>>,
+    /// Each causal copy by its sender, past, whether it is a duplicate, and message.
+    of_copies: BTreeSet<(NodeId, Vec<usize>, bool, LocatedFact)>,
+}
+
 impl Channels {
-    /// Adds copies of a message that `from` sends in a local step: one, or two if a fault
-    /// duplicates it.
+    /// Adds what `from` sends in a local step. Each message has one copy, or two if a fault
+    /// duplicates it, and is left out if it is unordered.
     pub fn send(
         &mut self,
+        program: &Program,
         from: NodeId,
         step: u64,
-        connection: u32,
-        message: &LocatedFact,
-        copies: u64,
+        messages: &[(&LocatedFact, u64)],
     ) {
-        for copy in 0..copies {
-            self.copies.push(MessageCopy {
-                from,
-                to: message.node,
-                connection,
-                position: Position { step, is_duplicate: copy > 0 },
-                fact: message.fact.clone(),
-            });
+        let mut clock = self.clocks.get(&from).cloned().unwrap_or_default();
+        clock.insert(from, step);
+
+        let first_new = self.copies.len();
+        for &(LocatedFact { node, fact }, copies) in messages {
+            let Some(connection) = program.connection(fact.relation) else { continue };
+            for copy in 0..copies {
+                self.copies.push(MessageCopy {
+                    from,
+                    to: *node,
+                    connection,
+                    position: Position { step, is_duplicate: copy > 0 },
+                    key: program.send_key(fact),
+                    clock: if program.is_causal(fact.relation) {
+                        Some(clock.clone())
+                    } else {
+                        None
+                    },
+                    fact: fact.clone(),
+                });
+            }
         }
+        self.copies[first_new..].sort_by_key(|copy| (copy.position, copy.key));
     }
 
-    /// Removes all messages in flight to a node.
+    /// Removes all messages in flight to a node that has crashed, and its clock.
     pub fn forget(&mut self, node: NodeId) {
         self.copies.retain(|copy| copy.to != node);
+        self.clocks.remove(&node);
+    }
+
+    /// Iterates over the copies in flight to a node, in an order in which they can arrive.
+    pub fn queue(&self, node: NodeId) -> impl Iterator<Item = &MessageCopy> {
+        self.copies.iter().filter(move |copy| copy.to == node)
     }
 
     /// Returns all messages in flight to a node, by fact and sender.
     pub fn in_flight_to(&self, node: NodeId) -> Vec<Delivered> {
-        let copies = self.copies.iter().filter(|copy| copy.to == node);
-        ScheduledStep::new(node, copies.map(MessageCopy::delivery)).deliver
+        ScheduledStep::new(node, self.queue(node).map(MessageCopy::delivery)).deliver
     }
 
     /// Returns the messages that stay in flight after `step`, and its deliveries with all senders
@@ -121,18 +197,23 @@ impl Channels {
             }
         }
 
+        let mut clocks = self.clocks.clone();
         for copy in &taken {
-            if let Some(overtaken) = remaining.iter().find(|other| other.is_ahead_of(copy)) {
-                return Err(StepError::OutOfOrder {
-                    fact: copy.fact.clone(),
-                    earlier: overtaken.fact.clone(),
-                    from: copy.from,
-                });
+            for other in &remaining {
+                if let Some(order) = other.order_ahead_of(copy) {
+                    let (fact, earlier) = (copy.fact.clone(), other.fact.clone());
+                    return Err(StepError::OutOfOrder { fact, earlier, from: other.from, order });
+                }
+            }
+            for (&node, &latest) in copy.clock.iter().flatten() {
+                let known = clocks.entry(step.node).or_default().entry(node).or_default();
+                *known = latest.max(*known);
             }
         }
 
         let deliveries = taken.into_iter().map(MessageCopy::delivery);
-        Ok((Channels { copies: remaining }, ScheduledStep::new(step.node, deliveries).deliver))
+        let after = Channels { copies: remaining, clocks };
+        Ok((after, ScheduledStep::new(step.node, deliveries).deliver))
     }
 
     /// Returns the indices of the copies that a delivery to `node` takes, among those that are
@@ -164,6 +245,39 @@ impl Channels {
 
         indices.truncate(wanted as usize);
         Ok(indices)
+    }
+
+    /// Returns the pasts of the nodes and of the causal copies in flight.
+    pub fn causal_pasts(&self, program: &Program) -> CausalPasts {
+        let mut sending_steps = vec![BTreeSet::new(); program.nodes.len()];
+        for copy in self.copies.iter().filter(|copy| copy.clock.is_some()) {
+            sending_steps[copy.from].insert(copy.position.step);
+        }
+        if sending_steps.iter().all(BTreeSet::is_empty) {
+            return CausalPasts::default();
+        }
+        let past_of = |clock: &VectorClock| {
+            let included = |node| {
+                let latest = clock.get(&node).copied().unwrap_or(0);
+                sending_steps[node].range(..=latest).count()
+            };
+            Vec::from_iter(program.node_ids().map(included))
+        };
+
+        let mut pasts = CausalPasts::default();
+        for node in program.node_ids() {
+            // All earlier steps of a node precede its next one.
+            let mut clock = self.clocks.get(&node).cloned().unwrap_or_default();
+            clock.insert(node, u64::MAX);
+            pasts.of_nodes.push(past_of(&clock));
+        }
+        for copy in &self.copies {
+            let Some(clock) = &copy.clock else { continue };
+            let message = LocatedFact { node: copy.to, fact: copy.fact.clone() };
+            let is_duplicate = copy.position.is_duplicate;
+            pasts.of_copies.insert((copy.from, past_of(clock), is_duplicate, message));
+        }
+        pasts
     }
 
     /// Returns the messages in flight by channel.

@@ -16,7 +16,8 @@
 //!
 //! A restart or a crash is the end of a step. If a line reports only such a fault, the fault may
 //! end the step that the node's previous line describes, or any later step of the node. The faults
-//! of the log do not count for the limits on faults.
+//! of the log do not count for the limits on faults. The step in which a `serial` node recovers
+//! from a restart receives nothing, so the log can leave it out under any guarantee.
 
 use crate::StepRecord;
 use dedalus::program::{Fact, Fault, LocatedFact, NodeId, Program};

@@ -79,12 +79,18 @@
 //!   at most k + 1 iterations.
 //! - If it does not, the first copy in the channel is never delivered.
 //! - If a channel is empty at the end of the loop, all its copies were delivered.
+//!
+//! # Durations and causal order
+//!
+//! The same timers and causal copies must wait for each other at the start and at the end of the
+//! loop ([`Precedence`]), so that each iteration is allowed for the same reasons as the first. The
+//! exception above therefore never applies to causal messages.
 
 mod errors;
 
 use crate::budget::Budget;
 use crate::channels::{Channel, ChannelContents};
-use crate::simulate::{Buffer, Simulation, StepError, StepRecord};
+use crate::simulate::{Buffer, Precedence, Simulation, StepError, StepRecord};
 use dedalus::program::{Fact, LocatedFact, NodeId, Program};
 use dedalus::schedule::{Delivered, Schedule, ScheduledStep};
 pub use errors::{ClaimError, ImpossibleStep, LassoError};
@@ -336,6 +342,7 @@ struct Boundary {
     timers: Vec<BTreeSet<Fact>>,
     buffer: Buffer,
     channels: ChannelContents,
+    precedence: Precedence,
     inputs_taken: Vec<u32>,
 }
 
@@ -347,6 +354,7 @@ impl Boundary {
             timers: nodes().map(|node| simulation.timers(node)).collect(),
             buffer: simulation.buffer().clone(),
             channels: simulation.channels(),
+            precedence: simulation.precedence(),
             inputs_taken: simulation.inputs_taken().to_vec(),
         }
     }
@@ -388,7 +396,11 @@ fn check_repetition(
             });
         }
     }
-    check_channels_repeat(program, &start.channels, &end.channels, repeated)
+    check_channels_repeat(program, &start.channels, &end.channels, repeated)?;
+    if start.precedence != end.precedence {
+        return Err(LassoError::Changes("which timers or causal messages wait for others"));
+    }
+    Ok(())
 }
 
 /// Checks that each running node takes a step in the loop, and with `drift`, equally many.

@@ -12,14 +12,16 @@
 //! ([`crate::channels`]). The simulation uses no abstraction: local steps and copies are counted
 //! exactly.
 
+mod durations;
 mod environment;
 
 use crate::budget::{Bound, Budget};
-use crate::channels::{ChannelContents, Channels};
+use crate::channels::{CausalPasts, ChannelContents, Channels, MessageCopy, MessageOrder};
 use crate::eval::naive::Naive;
 use crate::eval::{EvalError, LocalStep, StepResult};
 use dedalus::program::{DeliveryOrder, Fact, Fault, LocatedFact, NodeId, Program, When};
 use dedalus::schedule::{Delivered, ScheduledStep};
+use durations::TimerWaits;
 use environment::AsyncEffects;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -105,15 +107,24 @@ pub enum StepError {
         /// The number of copies in flight to the node.
         in_flight: u64,
     },
-    /// The step delivers a message before another one that the same sender sent in an earlier step.
-    /// Only with ordered channels.
+    /// The step delivers a message before another one that is ahead of it. Only with ordered
+    /// channels.
     OutOfOrder {
         /// The message that is delivered too early.
         fact: Fact,
         /// The message that must be delivered first.
         earlier: Fact,
-        /// The sender of both messages.
+        /// The sender of `earlier`.
         from: NodeId,
+        /// Why `earlier` is ahead.
+        order: MessageOrder,
+    },
+    /// The step fires a timer that still waits for a shorter one.
+    TimerWaits {
+        /// The timer that fires too early.
+        timer: Fact,
+        /// The timer that has to end first.
+        shorter: LocatedFact,
     },
     /// The step does not say which sender a message is from. Only with ordered channels, if several
     /// senders have copies in flight and not all of them are delivered.
@@ -132,6 +143,9 @@ pub enum StepError {
     FaultBesideCrash,
     /// The step delivers several messages to a node that receives one at a time.
     SeveralMessages,
+    /// The step receives a message or timer or takes an input, although its node
+    /// [is recovering](Simulation::is_recovering).
+    Recovering,
     /// The node would be too many steps ahead of another one.
     TooFarAhead {
         /// The maximum number of steps.
@@ -167,7 +181,7 @@ struct NodeState {
     previous: Option<Arc<NodeState>>,
     /// The facts of the node that properties see in a snapshot. They are computed on first use.
     shown: Option<Arc<BTreeSet<Fact>>>,
-    /// Whether the next step is the first one after a restart, and has facts because of that.
+    /// See [`Simulation::boots`].
     boots: bool,
     crashed: bool,
 }
@@ -185,12 +199,22 @@ struct Past {
     history: BTreeSet<Fact>,
     /// How often each `may` rule was applied. Rules without a limit are not counted.
     inputs_taken: Vec<u32>,
+    timer_waits: TimerWaits,
 }
 
 impl Past {
     fn new(program: &Program) -> Past {
-        Past { history: BTreeSet::new(), inputs_taken: vec![0; program.environment.inputs.len()] }
+        let inputs_taken = vec![0; program.environment.inputs.len()];
+        Past { history: BTreeSet::new(), inputs_taken, timer_waits: TimerWaits::new() }
     }
+}
+
+/// Which timers and causal messages have to wait for which others. Along with the messages in
+/// flight and their channels, this decides what can arrive.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct Precedence {
+    timer_waits: TimerWaits,
+    causal_pasts: CausalPasts,
 }
 
 /// A global state after the last event. It determines which steps can follow.
@@ -199,6 +223,7 @@ pub struct SettledState {
     carried: Vec<BTreeSet<Fact>>,
     buffer: Buffer,
     channels: ChannelContents,
+    causal_pasts: CausalPasts,
     past: Past,
 }
 
@@ -365,6 +390,7 @@ impl<'p> Simulation<'p> {
 
     /// Checks that the network can deliver the messages of a step.
     fn arrivals(&self, step: &ScheduledStep) -> Result<Arrivals, StepError> {
+        self.check_durations(step)?;
         if self.program.order == DeliveryOrder::Any {
             let delivered = self.unordered_deliveries(step)?;
             return Ok(Arrivals { delivered, channels_after: Channels::default() });
@@ -437,6 +463,7 @@ impl<'p> Simulation<'p> {
             waiting_loops: step.waiting_loops.clone(),
         };
         self.update_network(&record);
+        self.update_timer_waits(&record);
         self.count_input(&record);
         self.update_node(&record);
         record
@@ -464,15 +491,17 @@ impl<'p> Simulation<'p> {
             self.buffer.remove(&LocatedFact { node, fact: timer.clone() });
         }
 
+        let mut surviving = Vec::new();
         for message in &record.sent {
             let copies = record.copies(message);
             if copies == 0 || self.has_crashed(message.node) {
                 continue;
             }
             *self.buffer.entry(message.clone()).or_insert(0) += copies;
-            if let Some(connection) = self.program.connection(message.fact.relation) {
-                self.channels.send(node, record.step, connection, message, copies);
-            }
+            surviving.push((message, copies));
+        }
+        if self.program.order != DeliveryOrder::Any {
+            self.channels.send(self.program, node, record.step, &surviving);
         }
 
         if record.crashes() {
@@ -504,7 +533,7 @@ impl<'p> Simulation<'p> {
             carried: record.carried.clone(),
             latest: Some(record.derived.clone()),
             previous: if restarts { None } else { Some(Arc::new(previous)) },
-            boots: restarts && !self.program.boot_facts(node).is_empty(),
+            boots: restarts && self.program.has_boot_step(node),
             crashed: record.crashes(),
             shown: None,
         };
@@ -527,6 +556,9 @@ impl<'p> Simulation<'p> {
         if copies > 1 && self.program.is_serial(step.node) {
             return Err(StepError::SeveralMessages);
         }
+        if (copies > 0 || step.input.is_some()) && self.is_recovering(step.node) {
+            return Err(StepError::Recovering);
+        }
 
         let live = self.nodes.iter().filter(|state| !state.crashed);
         let slowest = live.map(|state| state.steps).min().unwrap_or(0);
@@ -538,8 +570,7 @@ impl<'p> Simulation<'p> {
         }
     }
 
-    /// Returns whether no further step of a node has an event, or the facts that hold after a
-    /// restart.
+    /// Returns whether no further step of a node has an event, or [boots](Self::boots) it.
     pub fn is_past_events(&self, node: NodeId) -> bool {
         self.steps_taken(node) >= self.last_event(node) && !self.boots(node)
     }
@@ -549,10 +580,16 @@ impl<'p> Simulation<'p> {
         self.nodes[node].crashed
     }
 
-    /// Returns whether the next step of a node has facts because it is the first one after a
-    /// restart.
+    /// Returns whether the next step of a node is the first one after a restart, and differs from
+    /// other steps because of that ([`Program::has_boot_step`]).
     pub fn boots(&self, node: NodeId) -> bool {
         self.nodes[node].boots
+    }
+
+    /// Returns whether a `serial` node has restarted in its latest step. Its next step is then a
+    /// *recovery step*, which receives no message or timer and takes no input (semantics §5).
+    pub fn is_recovering(&self, node: NodeId) -> bool {
+        self.boots(node) && self.program.is_serial(node)
     }
 
     /// Returns the deliveries of a step, sorted and combined, if all copies are in flight.
@@ -614,6 +651,26 @@ impl<'p> Simulation<'p> {
         messages
     }
 
+    /// Returns those of [`Self::in_flight_to`] that can arrive together in the next step of a node
+    /// that is not `serial`. These are all but the timers that wait for shorter ones.
+    pub fn receivable(&self, node: NodeId) -> Vec<Delivered> {
+        let mut messages = self.in_flight_to(node);
+        messages.retain(|message| self.awaited_timer(node, &message.fact).is_none());
+        messages
+    }
+
+    /// Returns the copies on the ordered channels to a node, in an order in which they can arrive
+    /// one by one.
+    pub fn queue(&self, node: NodeId) -> Vec<&MessageCopy> {
+        self.channels.queue(node).collect()
+    }
+
+    /// Returns which timers and causal messages have to wait for which others.
+    pub fn precedence(&self) -> Precedence {
+        let causal_pasts = self.channels.causal_pasts(self.program);
+        Precedence { timer_waits: self.past.timer_waits.clone(), causal_pasts }
+    }
+
     /// Returns the messages in flight by channel. Empty unless channels are ordered.
     pub fn channels(&self) -> ChannelContents {
         self.channels.contents()
@@ -636,6 +693,7 @@ impl<'p> Simulation<'p> {
             carried: self.nodes.iter().map(|state| state.carried.clone()).collect(),
             buffer: self.buffer.clone(),
             channels: self.channels.contents(),
+            causal_pasts: self.channels.causal_pasts(self.program),
             past: self.past.clone(),
         })
     }

@@ -48,6 +48,10 @@ pub fn ultimate_model(
     if class != Class::DedalusPlus {
         return None;
     }
+    // A comprehension reads only inputs here, but its elements must be complete before its value.
+    if !program.comprehensions.is_empty() {
+        return stratified_model(program, budget);
+    }
     let one_stratum = vec![0; program.relations.len()];
     Some(compute_model(program, one_stratum, budget))
 }

@@ -115,8 +115,8 @@ pub fn read_with_instance(
     ReadResult { diagnostics, ..replaced }
 }
 
-/// Replaces the facts that have a body by plain facts, and each `forall` by plain rules. The
-/// resolver accepts only these.
+/// Replaces the facts that have a body by plain facts, and each `forall` and comprehension by plain
+/// rules. The resolver accepts only these.
 pub fn expand_facts_and_foralls(
     mut loaded: LoadedSources,
     options: &resolve::ResolveOptions,

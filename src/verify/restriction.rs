@@ -16,6 +16,13 @@ pub enum Restriction {
     /// Something that the program declares, such as `assume never`, `serial`, or the limit of a
     /// `may` rule.
     Assumed(ProofAssumption),
+    /// The messages of a step are queued by a column. This is an index into
+    /// [`Delivery::sorted_sends`](dedalus::program::Delivery::sorted_sends).
+    SortedSends(usize),
+    /// The messages after `causal` arrive in causal order.
+    Causal,
+    /// The first timer is shorter than the second.
+    Shorter(RelationId, RelationId),
     /// No node gets more than this many steps ahead of another.
     Drift(u32),
     /// Timeouts are eventually long enough.
@@ -48,6 +55,7 @@ impl Restriction {
         use Restriction::*;
         match self {
             Assumed(_) | Drift(_) | Timely | FaultFreeInputs => true,
+            SortedSends(_) | Causal | Shorter(..) => true,
             Valuation(_) | Comparison(_) => true,
             IntegerUnknowns(_) | IntegerInputs(_) | NoRuntimeError => true,
             Constants | GivenFacts | TestedLaws => false,
@@ -97,6 +105,14 @@ fn of_feature(program: &Program, feature: Feature) -> Vec<Restriction> {
             vec![Restriction::Assumed(ProofAssumption::Serial(roles, nodes))]
         }
         Fifo => vec![Restriction::Assumed(ProofAssumption::Fifo)],
+        SortedSends => {
+            (0..program.delivery.sorted_sends.len()).map(Restriction::SortedSends).collect()
+        }
+        Causal => vec![Restriction::Causal],
+        Durations => {
+            let pairs = program.delivery.durations.iter();
+            pairs.map(|&(short, long)| Restriction::Shorter(short, long)).collect()
+        }
         Drift => Vec::from_iter(program.delivery.drift.map(Restriction::Drift)),
         Timely => vec![Restriction::Timely],
         Inputs => {

@@ -185,6 +185,7 @@ pub fn rule_failure(error: RuntimeError, rule: Option<Span>, when: &str) -> Diag
         RuntimeError::NotASet
         | RuntimeError::NegativeElement
         | RuntimeError::KeyTwice
+        | RuntimeError::NotAPair
         | RuntimeError::NoClause
         | RuntimeError::OtherType => codes::WRONG_VALUE,
         RuntimeError::IntegerBeyond64Bits | RuntimeError::ValueTooLarge => {

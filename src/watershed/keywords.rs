@@ -60,7 +60,7 @@ keywords! {
     }
 
     /// The order in which the network delivers messages.
-    Network from dedalus::program::DeliveryOrder { Any = "any", Fifo = "fifo" }
+    Network from dedalus::program::DeliveryOrder { Any = "any", Fifo = "fifo", Causal = "causal" }
 
     /// The severity of a diagnostic.
     Level from dedalus::diagnostic::Severity { Error = "error", Warning = "warning" }

@@ -9,13 +9,13 @@
 
 pub mod names;
 
-use dedalus::program::{Delivery, Program, resolve};
+use dedalus::program::{Delivery, Program, SortedSends, resolve};
 use dedalus::source::{FileId, SourceMap, Span};
 use dedalus::syntax::ast::{
     Argument, Ast, Comment, Declaration, Expr, ExprKind, Item, ItemKind, Literal, Name, Rule,
     Spacing, Term, TermKind, Time,
 };
-use dedalus::syntax::expand::locate_head;
+use dedalus::syntax::expand::{locate_head, own_node};
 use dedalus::syntax::parser;
 use dedalus::syntax::print::print;
 use dedalus::syntax::singletons::singletons;
@@ -71,12 +71,12 @@ pub fn anonymize_singletons(items: &mut [Item]) {
 /// Returns the options with which to read a rewrite of `program`, so that it keeps the restrictions
 /// on delivery that the command line may have set.
 pub fn options_like(program: &Program) -> resolve::ResolveOptions {
-    let Delivery { serial, drift, connections, .. } = &program.delivery;
+    let Delivery { serial, drift, connections, causal, .. } = &program.delivery;
     let mut options =
         resolve::ResolveOptions { drift: *drift, ..resolve::ResolveOptions::default() };
     // Options apply to the whole network. Restrictions on single relations or nodes come from
     // declarations, which the rewrite keeps.
-    if connections.is_empty() {
+    if connections.is_empty() && causal.is_empty() {
         options.order = Some(program.order);
     }
     if serial.iter().all_equal() {
@@ -100,8 +100,8 @@ pub fn merged_items(program: &Program, trees: &[Ast]) -> Vec<Item> {
     let mut kept = copy_except(&written, |item| match &item.kind {
         ItemKind::Include(_) => true,
         // A rewrite renames messages and adds columns to them, so the names of their columns would
-        // no longer fit.
-        ItemKind::Declaration(Declaration::Message(..)) => true,
+        // no longer fit. But `fifo … by` needs them, so see `drop_stale_sorting`.
+        ItemKind::Declaration(Declaration::Message(name, _)) => !is_sorted(program, name),
         ItemKind::Rule(rule) => is_duplicate(program, &resolved_heads, rule),
         _ if declares_nodes(program, item) => replaces_network,
         _ if declares_outputs(item) => replaces_outputs,
@@ -122,12 +122,54 @@ pub fn merged_items(program: &Program, trees: &[Ast]) -> Vec<Item> {
     }
     items.extend(kept);
 
+    // A rewrite may copy a column into the rule of another node, where `self` would mean that node.
+    own_node::spell_out(&mut items);
     locate_heads(program, &mut items);
+    drop_stale_sorting(&mut items);
     for item in &mut items {
         // The expectations for `watershed test` describe the original program.
         item.leading.retain(|comment| !is_expectation(comment));
     }
     items
+}
+
+/// Returns whether `fifo … by` sorts the messages with this name.
+fn is_sorted(program: &Program, message: &Name) -> bool {
+    let mut sorted = program.delivery.sorted_sends.iter().flat_map(SortedSends::relations);
+    sorted.any(|relation| program.relation(relation).name == message.text)
+}
+
+/// Removes the `message` declarations of the messages that a rewrite has replaced, and the `by` of
+/// each `fifo` declaration that is left without the names of columns.
+pub fn drop_stale_sorting(items: &mut Vec<Item>) {
+    let mut sent = BTreeSet::new();
+    for item in &*items {
+        if let ItemKind::Rule(rule) = &item.kind
+            && matches!(rule.head.time, Some((Time::Async, _)))
+        {
+            sent.insert((rule.head.name.text.clone(), rule.head.arguments.len()));
+        }
+    }
+
+    let mut declared = BTreeSet::new();
+    items.retain(|item| {
+        let ItemKind::Declaration(Declaration::Message(name, columns)) = &item.kind else {
+            return true;
+        };
+        let still_fits = sent.contains(&(name.text.clone(), columns.len()));
+        if still_fits {
+            declared.insert(name.text.clone());
+        }
+        still_fits
+    });
+
+    for item in items {
+        if let ItemKind::Declaration(Declaration::Fifo(names, column)) = &mut item.kind
+            && !names.iter().all(|name| declared.contains(&name.text))
+        {
+            *column = None;
+        }
+    }
 }
 
 /// Copies the items that are not left out. Comments above an omitted item move to the next item.

@@ -16,7 +16,7 @@ use analysis::Theorem;
 use analysis::theorem::TheoremGround;
 use dedalus::escape;
 use dedalus::program::{
-    DeliveryOrder, FaultKind, FaultLimits, Program, Promise, Property, RelationId,
+    DeliveryOrder, FaultKind, FaultLimits, Feature, Program, Promise, Property, RelationId,
 };
 use explorer::reduction::Savings;
 use itertools::Itertools;
@@ -64,9 +64,11 @@ pub fn environment(program: &Program) -> Vec<LabeledRow> {
     rows
 }
 
-/// Returns the rows about `fifo`, `serial` and `--drift`.
+/// Returns the rows about `fifo`, `causal`, the durations of timers, `serial` and `--drift`.
 pub fn delivery(program: &Program) -> Vec<LabeledRow> {
     let mut rows = channel_rows(program);
+    rows.extend(causal_row(program));
+    rows.extend(duration_row(program));
     rows.extend(serial_row(program));
     if let Some(drift) = program.delivery.drift {
         let steps = counted(u64::from(drift), "step");
@@ -78,19 +80,60 @@ pub fn delivery(program: &Program) -> Vec<LabeledRow> {
     rows
 }
 
+/// Lists the names of relations as a declaration does.
+pub(crate) fn relation_names(program: &Program, relations: &[RelationId]) -> String {
+    relations.iter().map(|&id| &program.relation(id).name).join(", ")
+}
+
 fn channel_rows(program: &Program) -> Vec<LabeledRow> {
     const IN_ORDER: &str = "from one node to another arrive in the order sent";
-    let connection_row = |relations: &Vec<RelationId>| {
-        let names = relations.iter().map(|&id| &program.relation(id).name).join(", ");
-        LabeledRow::new("channels", format!("fifo: messages of {names} {IN_ORDER}"))
-    };
-    match (program.order, &program.delivery.connections[..]) {
-        (DeliveryOrder::Any, _) => Vec::new(),
-        (DeliveryOrder::Fifo, []) => {
-            vec![LabeledRow::new("channels", format!("fifo: messages {IN_ORDER}"))]
-        }
-        (DeliveryOrder::Fifo, connections) => connections.iter().map(connection_row).collect(),
+    if program.order == DeliveryOrder::Any {
+        return Vec::new();
     }
+
+    // The order of a causal connection goes without saying.
+    let mut texts = Vec::new();
+    let connections = &program.delivery.connections;
+    if connections.is_empty() && !program.is_causal_connection(0) {
+        texts.push(format!("fifo: messages {IN_ORDER}"));
+    }
+    for (connection, relations) in (0..).zip(connections) {
+        if !program.is_causal_connection(connection) {
+            let names = relation_names(program, relations);
+            texts.push(format!("fifo: messages of {names} {IN_ORDER}"));
+        }
+    }
+    for sorted in &program.delivery.sorted_sends {
+        let names = relation_names(program, &sorted.relations());
+        texts.push(format!("fifo: each step sends {names} in increasing order of {}", sorted.name));
+    }
+    texts.into_iter().map(|text| LabeledRow::new("channels", text)).collect()
+}
+
+fn causal_row(program: &Program) -> Option<LabeledRow> {
+    if program.order != DeliveryOrder::Causal {
+        return None;
+    }
+    let messages = match &program.delivery.causal[..] {
+        [] => "messages".to_string(),
+        relations => format!("messages of {}", relation_names(program, relations)),
+    };
+    Some(LabeledRow::new("channels", format!("causal: {messages} arrive in causal order")))
+}
+
+fn duration_row(program: &Program) -> Option<LabeledRow> {
+    let name = |timer| &program.relation(timer).name;
+    let mut pairs = Vec::new();
+    for &(short, long) in &program.delivery.durations {
+        let mut timers = program.environment.timers.iter();
+        let is_implied = timers.any(|&between| {
+            program.is_shorter(short, between) && program.is_shorter(between, long)
+        });
+        if !is_implied {
+            pairs.push(format!("{} is shorter than {}", name(short), name(long)));
+        }
+    }
+    if pairs.is_empty() { None } else { Some(LabeledRow::new("timers", pairs.join(", "))) }
 }
 
 /// Returns the names of the nodes that receive at most one message per step.
@@ -109,7 +152,8 @@ fn serial_row(program: &Program) -> Option<LabeledRow> {
     } else {
         listed(&serial, MAX_NAMES)
     };
-    Some(LabeledRow::new("serial", format!("{nodes}: at most one message per step")))
+    let recovery = if program.has(Feature::Restarts) { ", and none during recovery" } else { "" };
+    Some(LabeledRow::new("serial", format!("{nodes}: at most one message per step{recovery}")))
 }
 
 fn may_row(program: &Program) -> Option<LabeledRow> {

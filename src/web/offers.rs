@@ -6,43 +6,46 @@ use dedalus::schedule::{Delivered, ScheduledStep};
 use semantics::{Simulation, StepRecord};
 use std::collections::BTreeSet;
 use std::mem::discriminant;
-use std::ops::Range;
 
 /// A message that can be delivered. On an ordered channel, each copy is an offer of its own.
 #[derive(Debug)]
 pub struct StepOffer {
     /// The message, with the number of its copies in flight.
     pub message: Delivered,
-    /// The indexes of the offers that are ahead of this one on its channel.
-    pub ahead: Range<usize>,
+    /// The indexes of the offers that must not arrive after this one.
+    pub ahead: BTreeSet<usize>,
     /// Whether the fact is an input that a `may` rule allows, and not a message. A step that takes
     /// it receives nothing else.
     pub is_input: bool,
 }
 
 /// Returns the messages in flight to a node. Each comes after the messages that are ahead of it.
-/// The inputs come last.
+/// A timer that waits for a shorter one is left out, and the inputs come last. A node that is
+/// recovering from a restart has no offers.
 pub fn offers(simulation: &mut Simulation<'_>, node: NodeId) -> Vec<StepOffer> {
-    let unordered =
-        simulation.in_flight_to(node).into_iter().filter(|message| message.from.is_none());
-    let mut offers: Vec<StepOffer> =
-        unordered.map(|message| StepOffer { message, ahead: 0..0, is_input: false }).collect();
+    if simulation.is_recovering(node) {
+        return Vec::new();
+    }
 
-    // An ordered channel is a queue of batches. Messages within a batch have no order.
-    for ((from, to, _), batches) in simulation.channels() {
-        if to != node {
-            continue;
+    let unordered =
+        simulation.receivable(node).into_iter().filter(|message| message.from.is_none());
+    let mut offers: Vec<StepOffer> = unordered
+        .map(|message| StepOffer { message, ahead: BTreeSet::new(), is_input: false })
+        .collect();
+
+    let first_ordered = offers.len();
+    let queue = simulation.queue(node);
+    for (position, copy) in queue.iter().enumerate() {
+        // What is ahead of an earlier copy is ahead of this one too.
+        let mut ahead = BTreeSet::new();
+        for (earlier_position, earlier) in queue[..position].iter().enumerate().rev() {
+            let index = first_ordered + earlier_position;
+            if !ahead.contains(&index) && earlier.order_ahead_of(copy).is_some() {
+                ahead.insert(index);
+                ahead.extend(&offers[index].ahead);
+            }
         }
-        let first = offers.len();
-        for batch in batches {
-            let ahead = first..offers.len();
-            let offer = |fact| StepOffer {
-                message: Delivered { fact, from: Some(from), copies: 1 },
-                ahead: ahead.clone(),
-                is_input: false,
-            };
-            offers.extend(batch.into_iter().map(offer));
-        }
+        offers.push(StepOffer { message: copy.delivery(), ahead, is_input: false });
     }
 
     // Finding the inputs evaluates a step without messages. If that fails, the user sees the error
@@ -50,7 +53,7 @@ pub fn offers(simulation: &mut Simulation<'_>, node: NodeId) -> Vec<StepOffer> {
     let inputs = simulation.offers(node).unwrap_or_default().into_iter();
     offers.extend(inputs.map(|fact| StepOffer {
         message: Delivered { fact, from: None, copies: 1 },
-        ahead: 0..0,
+        ahead: BTreeSet::new(),
         is_input: true,
     }));
     offers
@@ -65,8 +68,10 @@ pub fn step_receiving(node: NodeId, offers: &[StepOffer], chosen: &[usize]) -> S
     if let Some(input) = chosen.iter().map(|&index| &offers[index]).find(|offer| offer.is_input) {
         return ScheduledStep::new(node, []).with_input(Some(input.message.fact.clone()));
     }
-    let delivered: BTreeSet<usize> =
-        chosen.iter().flat_map(|&index| offers[index].ahead.clone().chain([index])).collect();
+    let delivered: BTreeSet<usize> = chosen
+        .iter()
+        .flat_map(|&index| offers[index].ahead.iter().copied().chain([index]))
+        .collect();
     ScheduledStep::new(
         node,
         delivered.into_iter().map(|index| Delivered { copies: 1, ..offers[index].message.clone() }),

@@ -30,7 +30,7 @@ use rand::{RngExt as _, SeedableRng as _};
 use semantics::budget::{Bound, Budget};
 use semantics::channels::ChannelContents;
 use semantics::eval::EvalError;
-use semantics::simulate::{Buffer, SavedState};
+use semantics::simulate::{Buffer, Precedence, SavedState};
 use semantics::snapshot::{VisibleNodes, located};
 use semantics::{Simulation, StepError};
 use std::collections::{HashMap, HashSet, VecDeque};
@@ -180,7 +180,7 @@ pub fn reach(
 #[derive(Default)]
 struct Seen {
     facts: HashMap<Vec<Fact>, u64>,
-    networks: HashMap<(Buffer, ChannelContents), u64>,
+    networks: HashMap<(Buffer, ChannelContents, Precedence), u64>,
     states: HashSet<Vec<u64>>,
 }
 
@@ -239,7 +239,7 @@ impl Candidate {
 
         let first = chosen.last().map_or(0, |last| last + 1);
         for (index, offer) in offers.iter().enumerate().skip(first) {
-            let is_in_order = offer.ahead.clone().all(|ahead| chosen.contains(&ahead));
+            let is_in_order = offer.ahead.iter().all(|ahead| chosen.contains(ahead));
             let can_join = chosen.is_empty() || !must_be_alone(index);
             if is_in_order && can_join {
                 let chosen = [&chosen[..], &[index]].concat();
@@ -346,8 +346,8 @@ impl GoalSearch<'_, '_> {
             program.node_ids().filter(|&node| !simulation.has_crashed(node)).collect();
         let fewest_steps = live.iter().map(|&node| simulation.steps_taken(node)).min().unwrap_or(0);
 
-        let mut state =
-            vec![intern(&mut seen.networks, (simulation.buffer().clone(), simulation.channels()))];
+        let network = (simulation.buffer().clone(), simulation.channels(), simulation.precedence());
+        let mut state = vec![intern(&mut seen.networks, network)];
         state.push(intern(&mut seen.facts, simulation.history().iter().cloned().collect()));
         state.extend(simulation.inputs_taken().iter().copied().map(u64::from));
 

@@ -136,6 +136,8 @@ fn step_buttons(simulation: &mut Simulation<'_>, records: &[StepRecord], node: N
     let faults = faults(program, records, node);
     let can_batch =
         offers.iter().filter(|offer| !offer.is_input).count() > 1 && !program.is_serial(node);
+    let idle_label =
+        if simulation.is_recovering(node) { "Recover" } else { "Step without messages" };
     html! {
         ul .offers {
             @for (index, offer) in offers.iter().enumerate().take(MAX_LISTED) {
@@ -159,11 +161,14 @@ fn step_buttons(simulation: &mut Simulation<'_>, records: &[StepRecord], node: N
             @if offers.len() > MAX_LISTED {
                 li .note { "and " (offers.len() - MAX_LISTED) " more messages" }
             }
+            @if simulation.is_recovering(node) {
+                li .note { "Messages, timers and inputs wait until the node has recovered." }
+            }
             @if can_batch {
                 li { button value="selected" disabled { "Deliver the selected messages together" } }
             }
             li {
-                button value="none" { "Step without messages" }
+                button value="none" { (idle_label) }
                 span .effect { (preview(simulation, &ScheduledStep::new(node, []))) }
             }
             @if !faults.is_empty() { li { (fault_menu(program, &faults)) } }

@@ -11,10 +11,10 @@ use dedalus::program::{DeliveryOrder, Fact, NodeId, Program};
 use dedalus::schedule::{Delivered, Schedule, ScheduledStep};
 use random::RandomChooser;
 use semantics::budget::{Bound, Budget};
+use semantics::channels::MessageCopy;
 use semantics::eval::EvalError;
 use semantics::replay::LassoRun;
 use semantics::simulate::{REFERENCE, Simulation, Simulator, StepError, StepRecord};
-use std::collections::BTreeSet;
 
 /// How the steps before the rounds are chosen.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -54,35 +54,35 @@ pub enum SimulationEnd {
 pub struct NodeChoices {
     /// The node.
     pub node: NodeId,
-    /// The messages in flight to the node, with the number of copies.
+    /// The messages in flight to the node, with the number of copies, and the timers that can fire.
     pub in_flight: Vec<Delivered>,
-    /// The messages on ordered channels, by sender and connection. Each channel has one set for
-    /// each step that sent something, the oldest first.
-    pub channels: Vec<(NodeId, Vec<BTreeSet<Fact>>)>,
+    /// The copies on ordered channels, in an order in which they can arrive one by one.
+    pub queue: Vec<MessageCopy>,
     /// The inputs that the node can take instead of messages, as offers of `may` rules.
     pub inputs: Vec<Fact>,
     /// Whether the node receives at most one message in each step.
     pub serial: bool,
+    /// Whether the node is serial and has just restarted, so that its next step receives nothing.
+    pub recovering: bool,
     /// Whether the node has crashed.
     pub crashed: bool,
 }
 
 impl NodeChoices {
     /// Returns one step that delivers everything, or one step for each copy if the node is serial.
+    /// A node that is recovering only takes its idle step.
     fn deliver_together(&self) -> Vec<ScheduledStep> {
         if self.crashed {
             return Vec::new();
+        }
+        if self.recovering {
+            return vec![ScheduledStep::new(self.node, [])];
         }
         if !self.serial || self.in_flight.is_empty() {
             return vec![ScheduledStep::new(self.node, self.in_flight.clone())];
         }
 
-        let mut copies = Vec::new();
-        for (sender, batches) in &self.channels {
-            for fact in batches.iter().flatten() {
-                copies.push(Delivered { fact: fact.clone(), from: Some(*sender), copies: 1 });
-            }
-        }
+        let mut copies = Vec::from_iter(self.queue.iter().map(MessageCopy::delivery));
         for message in self.unordered() {
             for _ in 0..message.copies {
                 copies.push(Delivered { copies: 1, ..message.clone() });
@@ -231,18 +231,13 @@ impl<'p> Runner<'p> {
     }
 
     fn choices_without_inputs(&self, node: NodeId) -> NodeChoices {
-        let mut channels = Vec::new();
-        for ((sender, receiver, _connection), batches) in self.simulation.channels() {
-            if receiver == node {
-                channels.push((sender, batches));
-            }
-        }
         NodeChoices {
             node,
-            in_flight: self.simulation.in_flight_to(node),
-            channels,
+            in_flight: self.simulation.receivable(node),
+            queue: self.simulation.queue(node).into_iter().cloned().collect(),
             inputs: Vec::new(),
             serial: self.simulation.program().is_serial(node),
+            recovering: self.simulation.is_recovering(node),
             crashed: self.simulation.has_crashed(node),
         }
     }

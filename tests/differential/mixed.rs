@@ -58,12 +58,18 @@ fn features(program: &Program, truth: &Truth) -> Vec<(&'static str, bool)> {
                 .flat_map(|rule| &rule.body)
                 .any(|one| matches!(one, Literal::Forall(..))),
         ),
+        ("comprehension", program.text().contains(" for ")),
+        ("self", program.text().contains("self")),
         ("maybe with a body", program.maybe_rule.is_some() || !cfg!(feature = "z3")),
         ("converge", program.properties().any(|(_, property)| *property == Property::Converge)),
+        ("causal", program.causal.is_some()),
+        ("durations", !program.timer_chains.is_empty()),
+        ("fifo by", !program.sorted.is_empty()),
         ("omissions", program.faults.omissions > 0),
         ("crashes", program.faults.crashes > 0),
         ("restarts", program.faults.restarts > 0),
         ("duplications", program.faults.duplications > 0),
+        ("restarts of serial nodes", program.faults.restarts > 0 && !program.serial.is_empty()),
         ("restarted()", program.reads(RESTARTED, |_| true)),
         ("crashed(#N)", program.reads(CRASHED, |_| true)),
         (
@@ -72,6 +78,19 @@ fn features(program: &Program, truth: &Truth) -> Vec<(&'static str, bool)> {
         ),
         ("fair run that never rests", truth.is_lively),
     ]
+}
+
+/// Returns whether some answer would be different without `causal`, `by` and the durations.
+fn order_matters(program: &Program, truth: &Truth) -> bool {
+    if program.causal.is_none() && program.sorted.is_empty() && program.timer_chains.is_empty() {
+        return false;
+    }
+    let mut plain = program.clone();
+    plain.causal = None;
+    plain.sorted.clear();
+    plain.timer_chains.clear();
+    judge::truth(&plain, MAX_TRANSITIONS / 2)
+        .is_some_and(|other| other.violated != truth.violated || other.models != truth.models)
 }
 
 /// Returns the cases that enough programs must have.
@@ -121,6 +140,7 @@ fn cases(program: &Program, truth: &Truth) -> Vec<(String, bool)> {
         ),
         ("serial", !program.serial.is_empty()),
         ("fifo", !program.connections.is_empty()),
+        ("an order decides an answer", order_matters(program, truth)),
         ("drift", program.drift.is_some()),
         ("durable", program.relations.iter().any(|relation| relation.durable)),
         ("--faulty", program.faulty.is_some()),
@@ -303,12 +323,11 @@ fn commands(seed: u64) -> [Vec<&'static str>; 2] {
 }
 
 /// Checks the program of a seed. Returns `None` if it is too large for the enumeration.
-fn check(seed: u64, focus: Option<Feature>) -> Option<Report> {
-    let program = mixed::program(seed, focus);
-    let truth = judge::truth(&program, MAX_TRANSITIONS)?;
+fn check(seed: u64, program: &Program) -> Option<Report> {
+    let truth = judge::truth(program, MAX_TRANSITIONS)?;
     let mut report = Report {
-        cases: cases(&program, &truth),
-        verdict_only: has_undefined_rows(&program, &truth),
+        cases: cases(program, &truth),
+        verdict_only: has_undefined_rows(program, &truth),
         is_cut: truth.is_cut,
         ..Report::default()
     };
@@ -319,7 +338,7 @@ fn check(seed: u64, focus: Option<Feature>) -> Option<Report> {
         command.extend(options.iter().map(String::as_str));
         let output = with_input(&command, &text);
         let compared = match output.code {
-            Some(0 | 1 | 3) => compare(&program, &truth, &command, &output.json()),
+            Some(0 | 1 | 3) => compare(program, &truth, &command, &output.json()),
             code => Err(format!("the exit code is {code:?}: {}", output.stderr)),
         };
         let command = command.join("' '");
@@ -340,12 +359,11 @@ fn check(seed: u64, focus: Option<Feature>) -> Option<Report> {
 #[test]
 fn answers_are_those_of_a_plain_enumeration() {
     let count = seeds::count(seeds::size(60, 2000));
-    let focus = std::env::var("WATERSHED_FOCUS").ok().map(|name| {
-        let is_named = |feature: &Feature| format!("{feature:?}").eq_ignore_ascii_case(&name);
-        Feature::ALL.into_iter().find(is_named).expect("a feature")
-    });
-    let reports: Vec<Report> =
-        seeds::range(count).into_par_iter().filter_map(|seed| check(seed, focus)).collect();
+    let focus = mixed::focus();
+    let reports: Vec<Report> = seeds::range(count)
+        .into_par_iter()
+        .filter_map(|seed| check(seed, &mixed::program(seed, focus)))
+        .collect();
     let (compared, skipped) = (reports.len(), count as usize - reports.len());
     let open = reports.iter().filter(|report| report.open).count();
     println!("{compared} programs compared, {skipped} too large, {open} with an open question");
@@ -379,4 +397,15 @@ fn answers_are_those_of_a_plain_enumeration() {
         seeds::share("cut", cut as u64, compared as u64).at_most(1, 5);
         seeds::share("an open question", open as u64, compared as u64).at_most(1, 50);
     }
+}
+
+#[test]
+fn the_comparison_notices_if_recovery_is_no_step_of_its_own() {
+    // About one program in eight gets another answer.
+    let is_noticed = |seed| {
+        let program = mixed::program(seed, Some(Feature::Recovery));
+        let report = check(seed, &Program { skips_recovery: true, ..program });
+        report.is_some_and(|report| !report.failures.is_empty())
+    };
+    assert!((0..60).any(is_noticed), "no answer depends on the recovery step");
 }

@@ -11,6 +11,7 @@ mod values;
 mod withdrawal;
 
 use analysis::{Analysis, analyze};
+use dedalus::program::resolve::FaultOptions;
 use dedalus::program::{FaultLimits, Program};
 use prover::instances::InstanceGenerator;
 use prover::theory::RUNS;
@@ -277,23 +278,40 @@ fn no_search_refutes_what_is_proved_of_replicas() {
     seeds::share("by commuting updates", commuting, results.len() as u64).at_least(1, 8);
 }
 
+/// Asserts that runs and searches of a sample both show the mistake if `wrong` replaces `right` in
+/// the axioms.
+fn assert_detected(sample: &Sample, right: &str, wrong: &str) {
+    assert_eq!(RUNS.matches(right).count(), 1, "{right}");
+    let theory = RUNS.replace(right, wrong);
+    let contradicts = |theory: &str, seed: u64| {
+        matches!(audit::check_run(task(sample, theory), seed, 4 * RUN_WORK), Some(Err(_)))
+    };
+    let shown = (0..24).find(|&seed| contradicts(&theory, seed));
+    let shown = shown.unwrap_or_else(|| panic!("runs do not show {wrong}"));
+    // The true axioms must at least allow the run that shows the mistake.
+    let mut allowed = seeds::size(shown..shown + 1, 0..24);
+    assert!(!allowed.any(|seed| contradicts(RUNS, seed)), "a run contradicts {right}");
+    let is_wrong = |theory: &str| compare(sample, theory, limits(10 * PROOF_WORK)).is_err();
+    assert!(is_wrong(&theory) && !is_wrong(RUNS), "searches do not show {wrong}");
+}
+
 #[test]
 fn both_tests_detect_mistakes_in_the_axioms() {
     MISTAKES.par_iter().for_each(|&(right, wrong, text)| {
-        assert_eq!(RUNS.matches(right).count(), 1, "{right}");
-        let (sample, theory) = (
-            Sample::read(text.to_string(), Default::default()).expect("a program"),
-            RUNS.replace(right, wrong),
-        );
-        let contradicts = |theory: &str, seed: u64| {
-            matches!(audit::check_run(task(&sample, theory), seed, 4 * RUN_WORK), Some(Err(_)))
-        };
-        let shown = (0..24).find(|&seed| contradicts(&theory, seed));
-        let shown = shown.unwrap_or_else(|| panic!("runs do not show {wrong}"));
-        // The true axioms must at least allow the run that shows the mistake.
-        let mut allowed = seeds::size(shown..shown + 1, 0..24);
-        assert!(!allowed.any(|seed| contradicts(RUNS, seed)), "a run contradicts {right}");
-        let is_wrong = |theory: &str| compare(&sample, theory, limits(10 * PROOF_WORK)).is_err();
-        assert!(is_wrong(&theory) && !is_wrong(RUNS), "searches do not show {wrong}");
+        let sample = Sample::read(text.to_string(), Default::default()).expect("a program");
+        assert_detected(&sample, right, wrong);
     });
+}
+
+#[test]
+fn both_tests_detect_a_recovery_in_the_wrong_step() {
+    // A node can receive a message in the step before its restart, although not in the one after.
+    let text = "nodes a, b, c; serial; never interrupted; durable handled;
+        on(#a); on(#b); on(#c);
+        ping(#N)@async :- on(#N);
+        handled()@next :- ping();
+        interrupted() :- restarted(), handled();";
+    let faults = FaultOptions { restarts: 1, ..FaultOptions::default() };
+    let sample = Sample::read(text.to_string(), faults).expect("a program");
+    assert_detected(&sample, "(restarts (at x) (- t 1))", "(restarts (at x) t)");
 }

@@ -119,9 +119,11 @@ fn by_enumeration(open: &OpenProgram) -> (BTreeSet<Verdict>, usize) {
 
 #[test]
 fn cases_say_what_the_order_types_of_three_writers_say() {
-    for (file, verdicts) in [
-        ("writers.ded", &[Verdict::Confluent, Verdict::Diffluent][..]),
-        ("writers-unique.ded", &[Verdict::Confluent]),
+    // The rules compare the stamps, which have 13 weak orders or 6 strict ones. The three values and
+    // the initial one share a column, so only the 15 ways in which they can be equal matter.
+    for (file, verdicts, cases) in [
+        ("writers.ded", &[Verdict::Confluent, Verdict::Diffluent][..], 13 * 15),
+        ("writers-unique.ded", &[Verdict::Confluent], 6 * 15),
     ] {
         let open = open_file(file);
         let outcome = answer(&open, true);
@@ -131,7 +133,7 @@ fn cases_say_what_the_order_types_of_three_writers_say() {
         let (enumerated, types) = by_enumeration(&open);
         println!("{file}: {} cases, {types} order types", outcome.searched.cases.len());
         assert_eq!(enumerated, found, "{file}");
-        assert!(outcome.searched.cases.len() * 40 < types);
+        assert_eq!(outcome.searched.cases.len(), cases, "{file}");
     }
 }
 

@@ -283,6 +283,9 @@ fn completion_fits_the_place() {
         ("seen(V) :- ", "write", "output"),
         ("seen(V) :- wr", "notin", "next"),
         ("seen(V) :- write(", "V", "write"),
+        ("seen(V) :- write(", "self", "notin"),
+        ("seen({V for ", "write", "output"),
+        ("seen({V for write(", "V", "write"),
         ("seen(#", "reg", "value"),
         ("seen(V)@", "async", "V"),
     ] {

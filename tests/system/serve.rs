@@ -206,6 +206,30 @@ fn abandoned_requests_make_room() {
 }
 
 #[test]
+fn a_serial_node_recovers_before_it_receives() {
+    let served = Served::new(&["--timeout=600"]);
+    let text = "nodes a, b; serial; output got; keep got; go(#a)@1;
+        m(#b)@async :- go(); got() :- m();";
+    let view = |walk: Value| {
+        let mut request = request(text, walk);
+        request["options"] = json!({ "restarts": "1" });
+        served.ask(&request)["view"].clone()
+    };
+
+    let recovering = view(json!({ "schedule": "a ; b restart" }))["state"].to_string();
+    assert!(recovering.contains(">Recover<") && !recovering.contains("Deliver"), "{recovering}");
+    let recovered = view(json!({ "schedule": "a ; b restart ; b" }))["state"].to_string();
+    assert!(!recovered.contains(">Recover<") && recovered.contains("Deliver"), "{recovered}");
+
+    for action in [json!("finish"), json!({ "reach": "got(#b)" })] {
+        let continued = view(json!({ "schedule": "a ; b restart", "action": action }));
+        let schedule = continued["schedule"].to_string();
+        assert!(schedule.contains("b{m(#b)}"), "{schedule}");
+        assert!(!continued["notes"].to_string().contains("error"), "{continued}");
+    }
+}
+
+#[test]
 fn mistakes_have_codes() {
     let served = Served::new(&["--timeout=600"]);
     let text = "nodes a, b; p(#a, 0)@1; m(#b, X)@async :- p(X); q(1 / X) :- m(X);";

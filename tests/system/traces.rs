@@ -37,7 +37,7 @@ const TARGETS: [(&str, usize, &[&str]); 25] = [
     ("10-tree-moves.ded", 45, &["line 27 needs notin above(X, Y)", "line 27: edge("]),
     (
         "11-stuck-leaving.ded --restarts 2",
-        55,
+        75,
         &["not durable: clock", "line 32 needs T > U, but has T = 1, U = 1", "line 32: news("],
     ),
     (

@@ -4,7 +4,7 @@ hljs.registerLanguage("dedalus", () => ({
         hljs.C_LINE_COMMENT_MODE,
         hljs.QUOTE_STRING_MODE,
         // A line that starts with a word is a declaration, unless arguments follow.
-        { className: "keyword", begin: /^[a-z]+(?=[ ;])|\b(notin|forall|exact|among)\b/ },
+        { className: "keyword", begin: /^[a-z]+(?=[ ;])|\b(notin|forall|for|exact|among|by|self)\b/ },
         { className: "meta", begin: /@\w+/ },
         { className: "title", begin: /#\w+/ },
     ],

@@ -313,7 +313,7 @@ fn sources_of_function(ranges: &Ranges, function: &Function, arguments: &[Expr])
         // Only the proof of its laws shows that a declared join creates no new values.
         Function::Join(lattice) if !lattice.is_proved() => Effect::Unknown,
         Function::Versions(Some(lattice)) if !lattice.is_proved() => Effect::Unknown,
-        Function::Versions(_) | Function::Values => Effect::Recombines,
+        Function::Versions(_) | Function::Values | Function::ToMap => Effect::Recombines,
         Function::Min | Function::Max | Function::Join(_) | Function::Merge => Effect::Recombines,
         Function::UserDefined(_) => Effect::Unknown,
     };

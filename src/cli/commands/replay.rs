@@ -177,8 +177,7 @@ fn adopt_restrictions(
     if let Some(order) = options.network.or_else(|| restrictions.order())
         && order != program.order
     {
-        program.order = order;
-        program.delivery.connections.clear();
+        program.replace_order(order);
     }
 }
 
@@ -198,7 +197,8 @@ fn dropped_restrictions_warning(
         .map(|name| match *name {
             "serial" => "`--delivery one`",
             "drift" => "`--drift N`",
-            _ => "`--network fifo`",
+            "fifo" => "`--network fifo`",
+            _ => "`--network causal`",
         })
         .join(" ");
     let message = format!("this file has runs without {names}, which the program declares");

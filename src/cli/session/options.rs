@@ -67,8 +67,8 @@ pub struct ReadingOptions {
     /// directory of the first file and `.ded` files below the current directory. Can be repeated
     #[arg(long, value_name = "DIR")]
     pub include: Vec<PathBuf>,
-    /// Deliver messages in `any` order, or in `fifo` order: messages from one node to another
-    /// arrive in the order in which they were sent [default: as the program declares, or any]
+    /// Deliver messages in `any` order, in the order in which each node has sent them (`fifo`), or
+    /// in `causal` order [default: as the program declares, or any]
     #[arg(long, value_name = "ORDER", value_parser = order_parser())]
     pub network: Option<DeliveryOrder>,
     /// Deliver `any` number of messages in a step, or `one` message at most [default: as the

@@ -5,7 +5,8 @@
 //!
 //! - Stage 0 delivers a message that is not *awaited* (no unexplained line receives it), because
 //!   the line for its arrival is probably missing from the log. If there is none, or with
-//!   [`DeliveryStrategy::Late`], it does the same as stage 1.
+//!   [`DeliveryStrategy::Late`], it does the same as stage 1. In any case, it lets `serial` nodes
+//!   recover from a restart, because a log need not list that step.
 //! - Stage 1 takes the next line as logged, without any other step before it.
 //! - Stage 2 + n tries all steps with n deliveries that the log does not mention.
 //!
@@ -38,8 +39,9 @@
 //! or fewer lines are left, and induction does the rest. With `--ordered`, all lines that must
 //! precede this one are already explained, so the order is respected too.
 //!
-//! This reduction is off where steps cannot be moved: with `drift`, while global snapshots are
-//! checked, or if the step receives an ordered message, which another sender might send too.
+//! This reduction is off where steps cannot be moved: with `drift` or timers that wait for each
+//! other, while global snapshots are checked, or if the step receives an ordered message, which
+//! another sender might send too.
 
 mod attempts;
 
@@ -48,7 +50,7 @@ use super::lines::LineIndex;
 use super::network::Delivery;
 use super::system::{LogSystem, State, Step};
 use crate::best_first::{Expanded, Frontier, Guide, INITIAL_STATE, StateNumber};
-use dedalus::program::{NodeId, Value};
+use dedalus::program::{Feature, NodeId, Value};
 use itertools::Itertools;
 use rustc_hash::FxHashMap;
 use semantics::budget::{Bound, Budget};
@@ -193,6 +195,9 @@ impl Guide for LogGuide<'_> {
 
         let delivers_early =
             self.settings.strategy == DeliveryStrategy::Early && !self.system.guarantees.complete;
+        if stage == 0 {
+            self.try_recovery_steps(from)?;
+        }
         if stage == 0 && delivers_early {
             let has_delivered = self.deliver_unawaited(from)?;
             if has_delivered {
@@ -268,6 +273,16 @@ impl<'a> LogGuide<'a> {
     fn lines_left(&self, state: &State) -> u32 {
         let explained: u32 = state.nodes.iter().map(|node| node.explained).sum();
         self.system.lines.len() as u32 - explained
+    }
+
+    /// Tries the unlogged recovery step of each `serial` node that has just restarted.
+    fn try_recovery_steps(&mut self, from: &mut Expansion<'_, 'a>) -> Result<(), Bound> {
+        for node in self.system.program.node_ids() {
+            if self.system.is_recovering(&from.state, node) {
+                self.try_step(from, Step::idle(node), Likelihood::Likely)?;
+            }
+        }
+        Ok(())
     }
 
     /// Tries to deliver each message that is not awaited, until one leads to a new state without a
@@ -350,11 +365,12 @@ impl<'a> LogGuide<'a> {
     /// Returns whether a [`Tried::Free`] logged step meets the other conditions of partial-order
     /// reduction.
     fn can_move_to_front(&self, step: &Step) -> bool {
-        let has_drift = self.system.program.delivery.drift.is_some();
+        let program = self.system.program;
+        let nodes_wait = program.has(Feature::Drift) || program.has(Feature::Durations);
         let checks_snapshots = self.settings.avoids_violations && self.system.has_global_invariants;
         // Only ordered messages and duplicates have a slot in a packet.
         let receives_from_packet = step.deliveries.iter().any(|delivery| delivery.slot.is_some());
-        self.system.guarantees.complete && !has_drift && !checks_snapshots && !receives_from_packet
+        self.system.guarantees.complete && !nodes_wait && !checks_snapshots && !receives_from_packet
     }
 
     /// Returns the unlogged timers that may fire in a step, starting with those whose values all
@@ -472,11 +488,14 @@ impl<'a> LogGuide<'a> {
             return endings;
         }
 
-        // An unlogged crash is only tried if it can free the other nodes from waiting, or if a
-        // property can see it.
+        // An unlogged crash is only tried if a property can see it, or if it can free the other
+        // nodes from waiting: for a step of this node, for its timer, or for a message that it
+        // loses.
         let program = self.system.program;
         let is_crash_observed = self.settings.avoids_violations && program.watches_crashes();
-        let crash_matters = program.delivery.drift.is_some() || is_crash_observed;
+        let waiting = [Feature::Drift, Feature::Durations, Feature::Causal, Feature::SortedSends];
+        let crash_matters =
+            is_crash_observed || waiting.iter().any(|&feature| program.has(feature));
 
         let logged = self.ending_in_next_line(state, step);
         for ending in [LoggedFault::Restart, LoggedFault::Crash] {

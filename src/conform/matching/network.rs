@@ -16,6 +16,8 @@
 //! flight. One fault covers all that a step sends to a node, so these messages stay together as a
 //! [`Packet`]. A run with the faults at the sending steps has the same deliveries.
 //!
+//! The same goes for a message that is ahead because of `causal` or `fifo … by`.
+//!
 //! # Complete logs
 //!
 //! A complete log says which messages will still arrive, so we drop the others, much as a
@@ -39,6 +41,8 @@ pub(super) struct Packet {
     /// The index of the sending step in its run. During a search it is 0, so that it does not
     /// distinguish states.
     pub sending_step: u32,
+    /// The steps that precede the sending step. Empty if the packet has no causal message.
+    pub past: CausalPast,
     /// Whether an omission or the sender's crash already affects the packet, so that losing more of
     /// it is free.
     pub is_lossy: bool,
@@ -50,6 +54,22 @@ pub(super) struct Packet {
     pub duplicates: Vec<FactId>,
 }
 
+impl Packet {
+    /// With causal messages, returns how many steps of the same sender come before its own.
+    pub fn causal_rank(&self) -> Option<u32> {
+        self.past.get(self.from.index()).copied()
+    }
+
+    /// Returns whether its sending step is in a past.
+    fn is_in(&self, past: &CausalPast) -> bool {
+        let included = past.get(self.from.index());
+        self.causal_rank().zip(included).is_some_and(|(rank, &included)| rank < included)
+    }
+}
+
+/// A vector clock that counts only the steps whose causal messages can still arrive.
+pub(super) type CausalPast = Vec<u32>;
+
 /// Everything that can still arrive at a node.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Hash)]
 pub(super) struct Inbox {
@@ -59,6 +79,8 @@ pub(super) struct Inbox {
     pub unordered: MapId,
     /// Each sender's packets with ordered messages are in the order of sending.
     pub packets: Vec<Packet>,
+    /// The steps that precede the node's next one. Empty without causal messages, or after a crash.
+    pub past: CausalPast,
 }
 
 /// A timer or one copy of a message that a step receives.
@@ -140,6 +162,10 @@ impl Network<'_> {
 
     fn is_ordered(&self, fact: FactId) -> bool {
         self.connection(fact).is_some()
+    }
+
+    fn is_causal(&self, fact: FactId) -> bool {
+        self.program.is_causal(self.facts.get(fact).relation)
     }
 
     fn is_timer(&self, fact: FactId) -> bool {
@@ -254,6 +280,7 @@ impl Network<'_> {
         // Only now that the whole batch is out can we tell what it has overtaken.
         for &delivery in batch {
             self.lose_overtaken(inbox, left, delivery, batch, &mut faults)?;
+            self.learn_past(inbox, delivery);
         }
         // This includes unordered duplicates, which `take_from_packet` has just put in flight.
         for delivery in batch {
@@ -297,7 +324,39 @@ impl Network<'_> {
         Ok(())
     }
 
-    /// If a delivery is ordered, loses everything ahead of it on its channel.
+    /// If a delivery is causal, adds its sending step to the past of the node.
+    fn learn_past(&self, inbox: &mut Inbox, delivery: Delivery) {
+        let Some(slot) = delivery.slot else { return };
+        if !self.is_causal(delivery.fact) {
+            return;
+        }
+        let packet = &inbox.packets[slot.packet];
+        for (node, count) in inbox.past.iter_mut().enumerate() {
+            let included = packet.past[node] + u32::from(node == packet.from.index());
+            *count = included.max(*count);
+        }
+    }
+
+    /// Returns whether the copy of `fact` in `slot` must not arrive after an ordered `delivery`.
+    fn is_ahead(&self, inbox: &Inbox, fact: FactId, slot: PacketSlot, delivery: Delivery) -> bool {
+        let Some(later_slot) = delivery.slot else { return false };
+        let packet = &inbox.packets[slot.packet];
+        let later_packet = &inbox.packets[later_slot.packet];
+        let are_causal = self.is_causal(fact) && self.is_causal(delivery.fact);
+        if packet.from != later_packet.from {
+            return are_causal && packet.is_in(&later_packet.past);
+        }
+
+        // The slots of one sender are in the order of sending, with originals before duplicates.
+        if slot == later_slot {
+            self.program.is_queued_before(self.facts.get(fact), self.facts.get(delivery.fact))
+        } else {
+            let share_channel = self.connection(fact) == self.connection(delivery.fact);
+            slot < later_slot && (share_channel || are_causal)
+        }
+    }
+
+    /// If a delivery is ordered, loses everything that is ahead of it.
     fn lose_overtaken(
         &self,
         inbox: &mut Inbox,
@@ -306,32 +365,31 @@ impl Network<'_> {
         batch: &[Delivery],
         faults: &mut Vec<MessageFault>,
     ) -> Result<(), Impossible> {
-        let Some(slot) = delivery.slot else { return Ok(()) };
-        let Some(connection) = self.connection(delivery.fact) else { return Ok(()) };
-        let is_on_connection = |fact: FactId| self.connection(fact) == Some(connection);
-        let sender = inbox.packets[slot.packet].from;
+        if !self.is_ordered(delivery.fact) {
+            return Ok(());
+        }
 
-        // A duplicate also travels behind the originals of its own packet.
-        let packets_ahead = if slot.is_duplicate { slot.packet + 1 } else { slot.packet };
-        for index in (0..packets_ahead).rev() {
-            let packet = &mut inbox.packets[index];
-            if packet.from != sender {
-                continue;
-            }
-            let lost: Vec<FactId> =
-                packet.originals.extract_if(.., |fact| is_on_connection(*fact)).collect();
+        for index in (0..inbox.packets.len()).rev() {
+            let overtaken_among = |facts: &[FactId], is_duplicate| {
+                let slot = PacketSlot { packet: index, is_duplicate };
+                let is_ahead = |&fact: &FactId| self.is_ahead(inbox, fact, slot, delivery);
+                Vec::from_iter(facts.iter().copied().filter(is_ahead))
+            };
+            let lost = overtaken_among(&inbox.packets[index].originals, false);
+            let never_duplicated = overtaken_among(&inbox.packets[index].duplicates, true);
 
             // A lost message has no duplicate.
             if lost.iter().any(|&fact| batch.contains(&Delivery::duplicate(fact, index))) {
                 return Err(Impossible);
             }
-            packet.duplicates.retain(|&fact| {
-                let is_overtaken = index != slot.packet && is_on_connection(fact);
-                !is_overtaken && !lost.contains(&fact)
-            });
+            let packet = &mut inbox.packets[index];
+            packet.originals.retain(|fact| !lost.contains(fact));
+            packet
+                .duplicates
+                .retain(|fact| !never_duplicated.contains(fact) && !lost.contains(fact));
 
             if !lost.is_empty() && !packet.is_lossy {
-                if !self.program.faults.can_lose(sender, self.node) {
+                if !self.program.faults.can_lose(packet.from, self.node) {
                     return Err(Impossible);
                 }
                 left.omissions = left.omissions.checked_sub(1).ok_or(Impossible)?;
@@ -407,7 +465,9 @@ impl Network<'_> {
             let is_blocked = |fact| {
                 fronts.get(&(sender, self.connection(fact))).is_some_and(|front| front.is_blocked)
             };
-            packet.originals.retain(|&fact| !is_blocked(fact));
+            packet
+                .originals
+                .retain(|&fact| !is_blocked(fact) || self.holds_up_more_than_front(fact));
 
             let can_duplicate = packet.is_duplicated || left.duplications > 0;
             let is_needed =
@@ -421,6 +481,20 @@ impl Network<'_> {
         inbox
             .packets
             .retain(|packet| !packet.originals.is_empty() || !packet.duplicates.is_empty());
+
+        for packet in &mut inbox.packets {
+            if !packet.originals.iter().chain(&packet.duplicates).any(|&fact| self.is_causal(fact))
+            {
+                packet.past.clear();
+            }
+        }
+    }
+
+    /// Returns whether a message can hold up one that the front of its channel does not. That is so
+    /// if it is causal, and others on its connection are not.
+    fn holds_up_more_than_front(&self, fact: FactId) -> bool {
+        let is_mixed = |connection| !self.program.is_causal_connection(connection);
+        self.is_causal(fact) && self.connection(fact).is_some_and(is_mixed)
     }
 
     /// Adds a packet to the fronts of its channels, and blocks those that now take more omissions

@@ -17,15 +17,16 @@ use crate::incremental::{
     DerivedSets, EvaluatedRules, FactSetStore, IncrementalEvaluator, StoredFacts,
 };
 use crate::maps::MapId;
-use dedalus::program::{FaultLimits, NodeId, Program, When};
+use dedalus::program::{FaultLimits, Feature, NodeId, Program, When};
 use explorer::eval::store::FactId;
 use explorer::system::local::ObservedRelations;
+use explorer::system::network::durations::TimerOrder;
 use observe::ObservedStep;
 use rustc_hash::FxHashMap;
 use semantics::budget::Budget;
 use semantics::eval::{EvalError, RuntimeError};
 use semantics::log::{LogGuarantees, LoggedFault, LoggedStep};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
@@ -34,6 +35,8 @@ pub(super) struct State {
     pub faults_left: FaultsLeft,
     /// For each input rule, how often it was applied. This stays 0 for a rule without a limit.
     pub inputs_taken: Box<[u32]>,
+    /// Which timers wait for shorter ones.
+    timer_order: TimerOrder,
     /// The facts of the history relations.
     history: MapId,
 }
@@ -48,6 +51,24 @@ impl State {
             node.lead -= slowest;
         }
     }
+
+    /// Renumbers all causal pasts, so that they count only the steps whose messages can still
+    /// arrive.
+    fn normalize_pasts(&mut self) {
+        let mut ranks = vec![BTreeSet::new(); self.nodes.len()];
+        for packet in self.nodes.iter().flat_map(|node| &node.inbox.packets) {
+            ranks[packet.from].extend(packet.causal_rank());
+        }
+
+        for NodeState { inbox, .. } in &mut self.nodes {
+            let pasts_of_packets = inbox.packets.iter_mut().map(|packet| &mut packet.past);
+            for past in pasts_of_packets.chain([&mut inbox.past]) {
+                for (count, ranks) in past.iter_mut().zip(&ranks) {
+                    *count = ranks.range(..*count).count() as u32;
+                }
+            }
+        }
+    }
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Hash)]
@@ -58,7 +79,7 @@ pub(super) struct NodeState {
     clock: u64,
     /// How many more steps it has taken than the slowest running node. It is 0 without `drift`.
     pub lead: u32,
-    /// Whether the next step gets the boot facts, because the node has just restarted.
+    /// Whether the node has just restarted, and that matters ([`Program::has_boot_step`]).
     is_booting: bool,
     pub has_crashed: bool,
     pub inbox: Inbox,
@@ -89,6 +110,11 @@ impl Step {
     /// An unlogged step in which nothing arrives.
     pub fn idle(node: NodeId) -> Step {
         Step { node, ..Step::default() }
+    }
+
+    /// Returns whether the step receives no message or timer, and takes no offer.
+    pub fn receives_nothing(&self) -> bool {
+        self.deliveries.is_empty() && self.offer.is_none()
     }
 
     /// Returns this step with further deliveries.
@@ -233,14 +259,20 @@ impl<'a> LogSystem<'a> {
 
     pub fn initial_state(&self) -> State {
         let FaultLimits { omissions, crashes, restarts, duplications, .. } = self.program.faults;
-        let nodes = self
-            .given
-            .iter()
-            .map(|given| NodeState { snapshot: given.initial_snapshot, ..NodeState::default() });
+        let mut inbox = Inbox::default();
+        if self.program.has(Feature::Causal) {
+            inbox.past = vec![0; self.program.nodes.len()];
+        }
+        let nodes = self.given.iter().map(|given| NodeState {
+            inbox: inbox.clone(),
+            snapshot: given.initial_snapshot,
+            ..NodeState::default()
+        });
         State {
             nodes: nodes.collect(),
             faults_left: FaultsLeft { omissions, duplications, restarts, crashes },
             inputs_taken: vec![0; self.program.environment.inputs.len()].into(),
+            timer_order: TimerOrder::default(),
             history: MapId::default(),
         }
     }
@@ -266,6 +298,11 @@ impl<'a> LogSystem<'a> {
         };
         let FactSetStore { facts, maps } = &mut self.store;
         work(&mut Network { program: self.program, facts, maps, node, max_receipts })
+    }
+
+    /// Returns whether a `serial` node has just restarted, so that its next step receives nothing.
+    pub fn is_recovering(&self, state: &State, node: NodeId) -> bool {
+        state.nodes[node].is_booting && self.program.is_serial(node)
     }
 
     /// Returns the timers that may fire although no line says so.
@@ -467,8 +504,18 @@ impl<'a> LogSystem<'a> {
         let program = self.program;
         let node = &from.nodes[step.node];
         let is_too_far_ahead = program.delivery.drift.is_some_and(|drift| node.lead >= drift);
-        let receives_too_many = step.deliveries.len() > 1 && program.is_serial(step.node);
+        let receives_too_many = if self.is_recovering(from, step.node) {
+            !step.receives_nothing()
+        } else {
+            step.deliveries.len() > 1 && program.is_serial(step.node)
+        };
         if node.has_crashed || is_too_far_ahead || receives_too_many {
+            return Ok(None);
+        }
+
+        let is_waiting =
+            |delivery: &Delivery| from.timer_order.is_waiting(step.node, delivery.fact);
+        if step.deliveries.iter().any(is_waiting) {
             return Ok(None);
         }
 
@@ -498,6 +545,12 @@ impl<'a> LogSystem<'a> {
         self.send_messages(&mut state, step, step_index, &local);
         self.update_node(&mut state.nodes[step.node], step, &local);
         state.normalize_leads();
+        if program.has(Feature::Causal) {
+            state.normalize_pasts();
+        }
+        if program.has(Feature::Durations) {
+            self.update_timer_order(&mut state, step);
+        }
         Ok(Some(Successor { state, local, message_faults }))
     }
 
@@ -568,6 +621,17 @@ impl<'a> LogSystem<'a> {
         }
     }
 
+    /// Notes which ordered timers a step has started and ended. The node must be up to date.
+    fn update_timer_order(&self, state: &mut State, step: &Step) {
+        let relation_of = |fact| self.store.relation_of(fact);
+        let timers = self.store.maps.keys(state.nodes[step.node].inbox.timers).map(FactId);
+        let set = timers.filter(|&timer| self.program.is_ordered_timer(relation_of(timer)));
+        let received = Vec::from_iter(step.deliveries.iter().map(|delivery| delivery.fact));
+        let is_shorter =
+            |short, long| self.program.is_shorter(relation_of(short), relation_of(long));
+        state.timer_order.update(step.node, &received, &Vec::from_iter(set), is_shorter);
+    }
+
     fn send_messages(
         &mut self,
         state: &mut State,
@@ -581,6 +645,11 @@ impl<'a> LogSystem<'a> {
             state.faults_left.duplications > 0 && self.program.faults.allow_at(from) && !crashes;
         // There are only finitely many logged steps, so their messages can be counted exactly.
         let cap = if step.line.is_some() { UNBOUNDED } else { self.cap };
+
+        let past = state.nodes[from].inbox.past.clone();
+        if let Some(own_steps) = state.nodes[from].inbox.past.get_mut(from.index()) {
+            *own_steps += 1;
+        }
 
         for (to, addressee) in NodeId::enumerate(&mut state.nodes) {
             let originals: Vec<FactId> =
@@ -597,6 +666,7 @@ impl<'a> LogSystem<'a> {
             let packet = Packet {
                 from,
                 sending_step: step_index,
+                past: past.clone(),
                 is_lossy: crashes,
                 is_duplicated: false,
                 originals,
@@ -619,7 +689,8 @@ impl<'a> LogSystem<'a> {
             node.lead += 1;
         }
 
-        node.is_booting = step.ending == Some(LoggedFault::Restart) && !given.boot.is_empty();
+        node.is_booting =
+            step.ending == Some(LoggedFault::Restart) && self.program.has_boot_step(step.node);
         match step.ending {
             Some(LoggedFault::Restart) => node.stored.volatile = MapId::default(),
             Some(LoggedFault::Crash) => {

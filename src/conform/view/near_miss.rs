@@ -5,6 +5,7 @@ use crate::question::NearMiss;
 use dedalus::program::{Fact, LocatedFact, Program, Value};
 use report::document::{LabeledRow, Text};
 use report::words::counted;
+use semantics::channels::MessageOrder;
 use semantics::log::LoggedStep;
 use semantics::{StepError, StepRecord};
 use std::collections::{BTreeMap, BTreeSet};
@@ -53,12 +54,26 @@ impl Comparison<'_> {
             StepError::SeveralMessages => format!(
                 "{node} gets one message at a time (`serial`), but the log has more in this step"
             ),
-            StepError::OutOfOrder { fact, earlier, from } => {
+            StepError::Recovering => format!(
+                "{node} recovers from its restart in a step of its own (`serial`), \
+                 but the log has a message, timer or input in this step"
+            ),
+            StepError::OutOfOrder { fact, earlier, from, order } => {
                 let fact = self.show_fact(fact);
                 let earlier = self.show_fact(earlier);
                 let from = self.program.show_node(*from);
-                format!("{fact} cannot arrive before {earlier}, which {from} sent earlier (`fifo`)")
+                let when = match order {
+                    MessageOrder::Fifo => "earlier (`fifo`)",
+                    MessageOrder::Sorted => "ahead of it (`fifo … by`)",
+                    MessageOrder::Causal => "causally earlier (`causal`)",
+                };
+                format!("{fact} cannot arrive before {earlier}, which {from} sent {when}")
             }
+            StepError::TimerWaits { timer, shorter } => format!(
+                "{} cannot fire before the shorter timer {}",
+                self.show_fact(timer),
+                self.program.show_fact(shorter.node, &shorter.fact)
+            ),
             StepError::NotOffered { fact } => format!(
                 "no `may` or `must` rule allows {} here: \
                  its body is false, or a message arrives too",

@@ -280,6 +280,13 @@ impl Program {
         facts
     }
 
+    /// Returns whether the first step of a node after a restart differs from its other steps,
+    /// because it has [boot facts](Self::boot_facts) or because the node is `serial`, and so
+    /// receives nothing in it. If not, a state need not remember that the node has just restarted.
+    pub fn has_boot_step(&self, node: NodeId) -> bool {
+        self.is_serial(node) || !self.boot_facts(node).is_empty()
+    }
+
     /// Returns the static facts of a node, including those of the built-in `node`.
     pub fn static_facts(&self, node: NodeId) -> Vec<Fact> {
         let mut facts = self.join_cells(self.facts_given_at(node, When::Always));

@@ -10,10 +10,17 @@ use super::{DeliveryOrder, Program, PropertyKind};
 /// A restriction, a kind of fault, a kind of question, or a kind of value.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Feature {
-    /// Some node receives at most one message in a step.
+    /// Some node receives at most one message in a step, and nothing in its first after a restart.
     Serial,
     /// Some messages arrive in the order in which they were sent.
     Fifo,
+    /// Some messages of one step are queued in the order of a column (`fifo … by`). This implies
+    /// [`Feature::Fifo`].
+    SortedSends,
+    /// Some messages arrive in causal order. This implies [`Feature::Fifo`].
+    Causal,
+    /// Some timers are shorter than others.
+    Durations,
     /// A node can take only a limited number of steps more than another.
     Drift,
     /// Messages can be lost.
@@ -70,6 +77,9 @@ impl Feature {
     pub const ALL: &[Feature] = all_features![
         Serial,
         Fifo,
+        SortedSends,
+        Causal,
+        Durations,
         Drift,
         Omissions,
         Crashes,
@@ -99,7 +109,10 @@ impl Program {
 
         match feature {
             Feature::Serial => self.delivery.serial.contains(&true),
-            Feature::Fifo => self.order == DeliveryOrder::Fifo,
+            Feature::Fifo => self.order != DeliveryOrder::Any,
+            Feature::SortedSends => !self.delivery.sorted_sends.is_empty(),
+            Feature::Causal => self.order == DeliveryOrder::Causal,
+            Feature::Durations => !self.delivery.durations.is_empty(),
             Feature::Drift => self.delivery.drift.is_some(),
             Feature::Omissions => can_fail(self.faults.omissions),
             Feature::Crashes => can_fail(self.faults.crashes),

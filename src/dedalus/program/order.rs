@@ -2,7 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 
-/// What the network guarantees about the order of deliveries (interface, *FIFO channels*).
+/// What the network guarantees about the order of deliveries (semantics §2, *Restrictions*),
+/// from the weakest guarantee to the strongest. A program can limit it to some relations.
 #[derive(
     Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Serialize, Deserialize,
 )]
@@ -13,17 +14,21 @@ pub enum DeliveryOrder {
     /// Messages from one node to another arrive in the order in which they were sent. Messages of
     /// the same step have no order.
     Fifo,
+    /// A message also waits for those that were sent causally before it, by any node.
+    Causal,
 }
 
 impl DeliveryOrder {
     /// All variants.
-    pub const ALL: [DeliveryOrder; 2] = [DeliveryOrder::Any, DeliveryOrder::Fifo];
+    pub const ALL: [DeliveryOrder; 3] =
+        [DeliveryOrder::Any, DeliveryOrder::Fifo, DeliveryOrder::Causal];
 
     /// Returns the name that `--network` and reports use.
     pub fn name(self) -> &'static str {
         match self {
             DeliveryOrder::Any => "any",
             DeliveryOrder::Fifo => "fifo",
+            DeliveryOrder::Causal => "causal",
         }
     }
 

@@ -153,6 +153,9 @@ pub fn resolve(
     if !any_error(&diagnostics) {
         super::columns::read(&mut program, trees, &mut diagnostics);
     }
+    if !any_error(&diagnostics) {
+        deliveries::read_sorted_sends(&mut program, trees, &mut diagnostics);
+    }
     if !options.synchronous && !any_error(&diagnostics) {
         lints::impossible_inputs::check(&program, &mut diagnostics);
         hints::read(&mut program, trees, &mut diagnostics);
@@ -263,11 +266,14 @@ fn build_program(
         resolve_rules(&mut drafts, &mut environment, &constants, &types, options, diagnostics);
     let integers = IntegerColumns::infer(&relations, &rules);
     let seen = premises::lemma_helpers(&drafts, expanded.premises);
-    rules.check_values(&relations, &seen, &integers, diagnostics);
+    let comprehensions = forall::comprehension_helpers(trees, &drafts);
+    rules.check_values(&relations, &seen, &comprehensions, &integers, diagnostics);
     environment::adjust_rules(&environment, &mut rules.operational);
     let protocol = rules.operational.iter().chain(&rules.synchronous);
-    let strata = strata::stratify(&drafts.relations, protocol, diagnostics);
-    let observer_strata = strata::stratify(&drafts.relations, &rules.observers, diagnostics);
+    let outlined = trees.first().map_or(&[][..], |tree| &tree.outlined_comprehensions);
+    let strata = strata::stratify(&drafts.relations, protocol, outlined, diagnostics);
+    let observer_strata =
+        strata::stratify(&drafts.relations, &rules.observers, outlined, diagnostics);
 
     // The instance: network and facts.
     let reader = network::NetworkReader { drafts: &drafts, constants: &constants, rules: &rules };
@@ -331,6 +337,7 @@ fn build_program(
         columns: Default::default(),
         table_writes: Default::default(),
         convergences: trees.iter().flat_map(|tree| tree.convergences.clone()).collect(),
+        comprehensions,
         strata,
         observer_strata,
         integers: integers.columns(),

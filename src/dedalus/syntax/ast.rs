@@ -69,6 +69,20 @@ pub struct Ast {
     pub convergences: Vec<Convergence>,
     /// The `table` declarations of this file, after they were desugared.
     pub tables: Vec<DesugaredTable>,
+    /// The comprehensions of the program, after they were desugared. Only its first tree has them.
+    pub comprehensions: Vec<DesugaredComprehension>,
+    /// The positions of the comprehensions whose atoms appear as negations, because this is the
+    /// first tree of an [outline](crate::program::resolve::forall).
+    pub outlined_comprehensions: Vec<Span>,
+}
+
+/// The names of the two helper relations that have replaced a comprehension.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct DesugaredComprehension {
+    /// The relation that merges the elements into a set.
+    pub elements: String,
+    /// The relation whose last column is the value of the comprehension.
+    pub value: String,
 }
 
 /// A `table` declaration that rules have replaced.
@@ -125,8 +139,8 @@ impl Item {
         match &self.kind {
             ItemKind::Fact(fact) => fact.atom.location.is_some(),
             ItemKind::Rule(rule) => {
-                let mut body = rule.body.iter().flat_map(Literal::atoms);
-                rule.head.location.is_some() || body.any(|atom| atom.location.is_some())
+                rule.head.location.is_some()
+                    || rule.atoms_read().iter().any(|atom| atom.location.is_some())
             }
             ItemKind::Include(_) | ItemKind::Declaration(_) => false,
         }
@@ -190,12 +204,16 @@ pub enum Declaration {
     /// each step.
     Serial(Vec<Term>),
     /// `fifo;` or `fifo r, s;`: all messages, or those of these relations, travel on an ordered
-    /// connection.
-    Fifo(Vec<Name>),
+    /// connection. In `fifo r, s by index;`, a column orders the messages of one step.
+    Fifo(Vec<Name>, Option<Name>),
+    /// `causal;` or `causal r, s;`: all messages, or those of these relations, arrive in causal
+    /// order.
+    Causal(Vec<Name>),
     /// `drift 2;`: no node gets more than this many steps ahead of another.
     Drift(Term),
-    /// `timer r, s;`: messages of a node to itself that do not use the network.
-    Timer(Vec<Name>),
+    /// `timer r, s < t;`: messages of a node to itself that do not use the network. Each element
+    /// is a chain of one or more timers, from the shortest to the longest.
+    Timer(Vec<Vec<Name>>),
     /// `timely;`: timeouts are eventually long enough. Contains the position of the word.
     Timely(Span),
     /// `history r, s;`: relations that remember what has happened.
@@ -433,6 +451,18 @@ pub struct Rule {
     pub closing_comments: Vec<Comment>,
 }
 
+impl Rule {
+    /// Returns the atoms of the body, and then those of the comprehensions in the head.
+    pub fn atoms_read(&self) -> Vec<&Atom> {
+        let mut atoms: Vec<&Atom> = self.body.iter().flat_map(Literal::atoms).collect();
+        atoms.extend(self.head.arguments.iter().flat_map(Argument::atoms));
+        if let Some(Shorthand::Change(changes)) = &self.shorthand {
+            atoms.extend(changes.iter().flat_map(|(_, value)| value.atoms()));
+        }
+        atoms
+    }
+}
+
 /// A literal of a body, with the comments before it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Literal {
@@ -445,21 +475,30 @@ pub struct Literal {
 }
 
 impl Literal {
-    /// Returns the atom of the literal, or all atoms inside a `forall`.
+    /// Returns the atom of the literal, and all atoms inside its `forall`s and comprehensions.
     pub fn atoms(&self) -> Vec<&Atom> {
         match &self.kind {
-            LiteralKind::Positive(atom) | LiteralKind::Negative(atom) => vec![atom],
-            LiteralKind::Comparison(..) | LiteralKind::Member(..) => Vec::new(),
+            LiteralKind::Positive(atom) | LiteralKind::Negative(atom) => {
+                let nested = atom.arguments.iter().flat_map(Argument::atoms);
+                std::iter::once(atom).chain(nested).collect()
+            }
+            LiteralKind::Comparison(left, _, right) | LiteralKind::Member(left, right) => {
+                [left.atoms(), right.atoms()].concat()
+            }
             LiteralKind::Forall(left, right) => {
                 left.iter().chain(right).flat_map(Literal::atoms).collect()
             }
         }
     }
 
-    /// Like [`Literal::atoms`], but the atoms can be changed.
+    /// Like [`Literal::atoms`], but the atoms can be changed. The atoms of a comprehension are
+    /// included only if it is the right side of a comparison, which is where desugaring moves it.
     pub fn atoms_mut(&mut self) -> Vec<&mut Atom> {
         match &mut self.kind {
             LiteralKind::Positive(atom) | LiteralKind::Negative(atom) => vec![atom],
+            LiteralKind::Comparison(_, _, Expr { kind: ExprKind::Comprehension(inner), .. }) => {
+                inner.body.iter_mut().flat_map(Literal::atoms_mut).collect()
+            }
             LiteralKind::Comparison(..) | LiteralKind::Member(..) => Vec::new(),
             LiteralKind::Forall(left, right) => {
                 left.iter_mut().chain(right).flat_map(Literal::atoms_mut).collect()
@@ -545,6 +584,16 @@ pub enum Argument {
     Aggregate(Box<Aggregate>),
 }
 
+impl Argument {
+    /// Returns the atoms of the comprehensions in the argument.
+    fn atoms(&self) -> Vec<&Atom> {
+        match self {
+            Argument::Expr(expr) => expr.atoms(),
+            Argument::Aggregate(_) => Vec::new(),
+        }
+    }
+}
+
 /// An aggregate, such as `count<X; K1, K2>`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Aggregate {
@@ -579,6 +628,9 @@ pub enum TermKind {
     /// An unknown constant `?v`, without its question mark. The resolver checks that it is in a
     /// fact or an assumption.
     Unknown(String),
+    /// `self` without quotes: the node that evaluates the rule. In a program without `#`,
+    /// [desugaring](super::expand) replaces it by a symbol.
+    OwnNode,
 }
 
 impl<C: Into<Constant>> From<C> for TermKind {
@@ -625,6 +677,20 @@ impl Expr {
             _ => Some(self.span),
         }
     }
+
+    /// Returns the atoms of the comprehensions in the expression.
+    pub fn atoms(&self) -> Vec<&Atom> {
+        match &self.kind {
+            ExprKind::Term(_) => Vec::new(),
+            ExprKind::Negate(operand) => operand.atoms(),
+            ExprKind::Binary(_, left, right) => [left.atoms(), right.atoms()].concat(),
+            ExprKind::Apply(_, parts) => parts.iter().flat_map(Expr::atoms).collect(),
+            ExprKind::Comprehension(comprehension) => {
+                let body = comprehension.body.iter().flat_map(Literal::atoms);
+                body.chain(comprehension.exprs().flat_map(Expr::atoms)).collect()
+            }
+        }
+    }
 }
 
 /// The kinds of expression. The tree has no parentheses; the printer writes those that are needed.
@@ -639,6 +705,26 @@ pub enum ExprKind {
     /// A function call, a tuple, a set or a map. The parts of a map are alternating keys and
     /// values.
     Apply(Function, Vec<Expr>),
+    /// A set or a map with an element for each match of a body.
+    Comprehension(Box<Comprehension>),
+}
+
+/// `{X for member(X)}` or `{R: C for clock(R, C)}`.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Comprehension {
+    /// The element of a set, or the key of a map.
+    pub element: Expr,
+    /// For a map, the value of the key.
+    pub value: Option<Expr>,
+    /// The literals after `for`. They have no comments.
+    pub body: Vec<Literal>,
+}
+
+impl Comprehension {
+    /// Iterates over the expressions before `for`.
+    pub fn exprs(&self) -> impl Iterator<Item = &Expr> {
+        std::iter::once(&self.element).chain(&self.value)
+    }
 }
 
 /// The function or constructor that an expression applies to its operands.

@@ -14,6 +14,7 @@ mod converge;
 pub(crate) mod environment;
 mod names;
 mod once;
+pub mod own_node;
 pub(crate) mod premises;
 pub mod promises;
 mod roles;
@@ -51,6 +52,10 @@ pub fn expand(
     overrides: &[&str],
 ) -> Vec<Diagnostic> {
     let mut diagnostics = Vec::new();
+    let uses_hash = trees.iter().any(Ast::marks_locations);
+    for tree in trees.iter_mut() {
+        diagnostics.extend(own_node::confine_to_rules(tree, uses_hash));
+    }
     if overrides.is_empty() && !all_items(trees).any(is_shorthand) {
         return diagnostics;
     }
@@ -183,8 +188,8 @@ impl Expander<'_> {
 fn timers(trees: &[Ast]) -> BTreeSet<String> {
     let mut timers = BTreeSet::new();
     for item in all_items(trees) {
-        if let ItemKind::Declaration(Declaration::Timer(names)) = &item.kind {
-            timers.extend(names.iter().map(|name| name.text.clone()));
+        if let ItemKind::Declaration(Declaration::Timer(chains)) = &item.kind {
+            timers.extend(chains.iter().flatten().map(|name| name.text.clone()));
         }
     }
     timers
@@ -315,13 +320,14 @@ pub(crate) fn as_term(argument: &Argument) -> Option<&TermKind> {
 
 /// Gives a head without `#` the location that its body names, if any. The body must be at one node.
 pub fn locate_head(rule: &mut Rule) {
-    if rule.head.location.is_some() {
+    if own_node::named_location(&rule.head).is_some() {
         return;
     }
     let mut variables = VariableNames::of_rule(rule);
     for literal in &mut rule.body {
         if let LiteralKind::Positive(atom) | LiteralKind::Negative(atom) = &mut literal.kind
             && let Some(location) = &mut atom.location
+            && location.kind != TermKind::OwnNode
         {
             if location.kind == TermKind::Anonymous {
                 location.kind = TermKind::Variable(variables.fresh("Node"));

@@ -51,7 +51,7 @@ pub const MAX_NESTING: usize = 256;
 /// # Panics
 /// Panics if `file` is not in `sources`.
 pub fn parse(sources: &SourceMap, file: FileId) -> (Ast, Vec<Diagnostic>) {
-    let mut parser = Parser::new(sources, file);
+    let mut parser = Parser { is_program: true, ..Parser::new(sources, file) };
     let ast = parser.program();
     (ast, parser.finish())
 }
@@ -115,6 +115,10 @@ struct Parser<'a> {
     nesting: usize,
     /// The functions that this file declares.
     functions: BTreeSet<&'a str>,
+    /// The height of the tallest expression so far in the body of the innermost comprehension.
+    tallest: usize,
+    /// Whether the text is a program. In a schedule or a lone fact, `self` is just a symbol.
+    is_program: bool,
 }
 
 impl<'a> Parser<'a> {
@@ -132,6 +136,8 @@ impl<'a> Parser<'a> {
             diagnostics: lexed.diagnostics,
             nesting: 0,
             functions,
+            tallest: 0,
+            is_program: false,
         }
     }
 

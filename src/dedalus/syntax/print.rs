@@ -13,7 +13,7 @@ use super::ast::{
     Declaration, Expr, ExprKind, Function, Item, ItemKind, Lattice, Literal, LiteralKind,
     MergeType, Name, NetworkMember, Premise, Rule, Shorthand, Spacing, Table, Term, TermKind, Time,
 };
-use crate::value::{Constant, in_quotes};
+use crate::value::{Constant, OWN_NODE, in_quotes};
 use itertools::Itertools;
 use std::fmt::{self, Display, Formatter, Write as _};
 
@@ -136,13 +136,20 @@ impl Display for Declaration {
             Declaration::Event(names) => write!(f, "event {}", commas(names)),
             Declaration::Choice(names) => write!(f, "choice {}", commas(names)),
             Declaration::Durable(names) => write!(f, "durable {}", commas(names)),
-            Declaration::Timer(names) => write!(f, "timer {}", commas(names)),
+            Declaration::Timer(chains) => {
+                write!(f, "timer {}", commas(chains.iter().map(|chain| chain.iter().format(" < "))))
+            }
             Declaration::Timely(_) => f.write_str("timely"),
             Declaration::History(names) => write!(f, "history {}", commas(names)),
             Declaration::Serial(nodes) if nodes.is_empty() => f.write_str("serial"),
             Declaration::Serial(nodes) => write!(f, "serial {}", commas(nodes)),
-            Declaration::Fifo(names) if names.is_empty() => f.write_str("fifo"),
-            Declaration::Fifo(names) => write!(f, "fifo {}", commas(names)),
+            Declaration::Fifo(names, _) if names.is_empty() => f.write_str("fifo"),
+            Declaration::Fifo(names, None) => write!(f, "fifo {}", commas(names)),
+            Declaration::Fifo(names, Some(column)) => {
+                write!(f, "fifo {} by {column}", commas(names))
+            }
+            Declaration::Causal(names) if names.is_empty() => f.write_str("causal"),
+            Declaration::Causal(names) => write!(f, "causal {}", commas(names)),
             Declaration::Drift(steps) => write!(f, "drift {steps}"),
             Declaration::Property(kind, names) => write!(f, "{} {}", kind.name(), commas(names)),
             Declaration::Converge(names, None) => write!(f, "converge {}", commas(names)),
@@ -415,6 +422,7 @@ impl Display for TermKind {
             TermKind::Anonymous => f.write_str("_"),
             TermKind::Constant(constant) => constant.fmt(f),
             TermKind::Unknown(name) => write!(f, "?{name}"),
+            TermKind::OwnNode => f.write_str(OWN_NODE),
         }
     }
 }
@@ -447,7 +455,7 @@ fn precedence(expr: &Expr) -> Precedence {
         ExprKind::Binary(BinaryOperator::Add | BinaryOperator::Subtract, ..) => Precedence::Sum,
         ExprKind::Binary(..) => Precedence::Product,
         ExprKind::Negate(_) => Precedence::Negation,
-        ExprKind::Term(_) | ExprKind::Apply(..) => Precedence::Primary,
+        ExprKind::Term(_) | ExprKind::Apply(..) | ExprKind::Comprehension(_) => Precedence::Primary,
     }
 }
 
@@ -478,6 +486,10 @@ impl Display for Expr {
                     write!(f, "{{{}}}", commas(entries))
                 }
             },
+            ExprKind::Comprehension(comprehension) => {
+                let element = comprehension.exprs().format(": ");
+                write!(f, "{{{element} for {}}}", commas(&comprehension.body))
+            }
         }
     }
 }

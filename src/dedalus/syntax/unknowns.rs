@@ -263,7 +263,7 @@ impl Valuation {
                 return self.constants.get(name)?.constant().map(Scalar::from);
             }
             ExprKind::Term(term) => return term.constant().map(Scalar::from),
-            ExprKind::Apply(..) => return None,
+            ExprKind::Apply(..) | ExprKind::Comprehension(_) => return None,
             ExprKind::Negate(inner) => integer(inner)?.checked_neg()?,
             ExprKind::Binary(operator, left, right) => {
                 let left = integer(left)?;
@@ -435,7 +435,7 @@ impl Collector {
                 self.report(expr.span, "an assumption about a variable", "not a constant");
             }
             ExprKind::Negate(inner) => self.check_operand(inner),
-            ExprKind::Apply(..) => {
+            ExprKind::Apply(..) | ExprKind::Comprehension(_) => {
                 self.report(
                     expr.span,
                     "an assumption about a tuple, a set or a map",
@@ -458,12 +458,12 @@ impl Collector {
 }
 
 fn has_unknown(expr: &Expr) -> bool {
-    match &expr.kind {
-        ExprKind::Term(kind) => matches!(kind, TermKind::Unknown(_)),
-        ExprKind::Negate(inner) => has_unknown(inner),
-        ExprKind::Apply(_, parts) => parts.iter().any(has_unknown),
-        ExprKind::Binary(_, left, right) => has_unknown(left) || has_unknown(right),
-    }
+    let mut found = false;
+    let mut visitor = read::Visitor(|part: read::Part<'_>| {
+        found |= matches!(part, read::Part::Term(TermKind::Unknown(_), _));
+    });
+    visitor.expr(expr);
+    found
 }
 
 /// Lists the unknown constants and the `maybe` facts as the program writes them, without values.

@@ -7,9 +7,9 @@
 //! interning of symbols, and the choice of fresh names.
 
 use super::ast::{
-    Aggregate, Argument, Assumption, Ast, Atom, Clause, Comment, Declaration, Expr, ExprKind, Fact,
-    Function, Item, ItemKind, Lattice, Literal, LiteralKind, MergeType, Name, NetworkMember,
-    Premise, Rule, Shorthand, StringLiteral, Table, Term, TermKind, Time,
+    Aggregate, Argument, Assumption, Ast, Atom, Clause, Comment, Comprehension, Declaration, Expr,
+    ExprKind, Fact, Function, Item, ItemKind, Lattice, Literal, LiteralKind, MergeType, Name,
+    NetworkMember, Premise, Rule, Shorthand, StringLiteral, Table, Term, TermKind, Time,
 };
 use crate::source::{FileId, Span};
 
@@ -151,16 +151,24 @@ macro_rules! traversal {
                         Declaration::Output(relations)
                         | Declaration::Choice(relations)
                         | Declaration::Durable(relations)
-                        | Declaration::Fifo(relations)
+                        | Declaration::Causal(relations)
                         | Declaration::Event(relations)
                         | Declaration::Keep(relations)
-                        | Declaration::Timer(relations)
                         | Declaration::History(relations)
                         | Declaration::Premise(
                             Premise::Shared(relations) | Premise::Once(relations),
                         )
                         | Declaration::Property(_, relations) => {
                             self.visit_all(relations, Self::relation)
+                        }
+                        Declaration::Fifo(relations, column) => {
+                            self.visit_all(relations, Self::relation);
+                            self.visit_all(column, Self::name);
+                        }
+                        Declaration::Timer(chains) => {
+                            for chain in chains {
+                                self.visit_all(chain, Self::relation);
+                            }
                         }
                         Declaration::Converge(relations, role) => {
                             self.visit_all(relations, Self::relation);
@@ -264,7 +272,8 @@ macro_rules! traversal {
                     }
                 }
 
-                fn expr(&mut self, Expr { kind, span }: &'a $($mutable)? Expr) {
+                /// Visits an expression.
+                pub fn expr(&mut self, Expr { kind, span }: &'a $($mutable)? Expr) {
                     match kind {
                         ExprKind::Term(term) => (self.0)(Part::Term(term, *span)),
                         ExprKind::Negate(inner) => self.expr(inner),
@@ -281,6 +290,13 @@ macro_rules! traversal {
                                 | Function::Join => {}
                             }
                             self.visit_all(parts, Self::expr);
+                        }
+                        ExprKind::Comprehension(comprehension) => {
+                            let Comprehension { element, value, body } =
+                                &$($mutable)? **comprehension;
+                            self.expr(element);
+                            self.visit_all(value, Self::expr);
+                            self.literals(body);
                         }
                     }
                     self.span(span);

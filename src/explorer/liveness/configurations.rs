@@ -106,7 +106,7 @@ pub struct ConfigurationEntry {
 pub struct MessageCopy {
     pub message: MessageId,
     /// Its position on its ordered channel, counted from 0 at the front. Messages that were sent in
-    /// the same step share a rank, and unordered ones have rank 0.
+    /// the same step share a rank unless `fifo … by` sorts them, and unordered ones have rank 0.
     pub rank: u32,
 }
 
@@ -308,7 +308,7 @@ impl FairTables<'_> {
 
         let mut base = self[configuration];
         let mut buffer = self.buffer(configuration);
-        for message in messages {
+        for &message in &messages {
             if self.steps.message(message).is_early {
                 let staging = self.steps.receiving_step(base.local, message)?;
                 if !self.steps.fails(staging) {
@@ -318,7 +318,8 @@ impl FairTables<'_> {
                 }
             }
             if !self.is_dead(base.local, base.counters, message)? {
-                self.enqueue(configuration, &mut buffer, message, sending);
+                let ahead = self.steps.count_queued_before(message, &messages);
+                self.enqueue(configuration, &mut buffer, message, ahead, sending);
             }
         }
 
@@ -331,12 +332,14 @@ impl FairTables<'_> {
         self.intern_without_dead(base, buffer)
     }
 
-    /// Adds a message to `buffer`. `before` is the configuration before the step that sends it.
+    /// Adds a message to `buffer`. `before` is the configuration before the step that sends it, and
+    /// `ahead` is the number of messages that this step queues before it.
     fn enqueue(
         &mut self,
         before: ConfigurationId,
         buffer: &mut BufferDraft,
         id: MessageId,
+        ahead: u32,
         sending: SendMode,
     ) {
         let message = *self.steps.message(id);
@@ -359,7 +362,8 @@ impl FairTables<'_> {
                 self.cache.newly_lasting = Some(relation);
             }
         } else {
-            buffer.due.push(MessageCopy { message: id, rank: self.rank_at_back(before, id) });
+            let rank = self.rank_at_back(before, id) + ahead;
+            buffer.due.push(MessageCopy { message: id, rank });
             self.steps.table.messages[id].max_copies = message.max_copies.max(earlier_copies + 1);
         }
     }

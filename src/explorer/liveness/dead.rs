@@ -30,7 +30,8 @@
 //! # Why it is sound
 //!
 //! Take a run that delivers a dropped copy, and replace that delivery by an idle step. This changes
-//! no fact that anything can notice, and leaves the run fair.
+//! no fact that anything can notice, and leaves the run fair. A node that recovers from a restart
+//! receives nothing, so testing a message in that local state too can only keep it alive.
 //!
 //! A step that becomes known later can *revive* a message, by leading to a local state that does
 //! not ignore it. So each drop is a guess until [`DeadGuesses::find_revived`] has tested it against

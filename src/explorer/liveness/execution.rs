@@ -23,6 +23,7 @@ use super::steps::{StepAction, Steps};
 use super::tables::FairTables;
 use dedalus::program::{AffectedMessages, Fault, LocatedFact, NodeId};
 use dedalus::schedule::{Delivered, Schedule, ScheduledStep};
+use std::iter::repeat;
 
 /// Beyond this many steps, clearing a channel checks the limits. A shorter run is finished even
 /// after a timeout, because it may be the answer.
@@ -35,12 +36,13 @@ struct InFlight {
     sent_at: SendTime,
 }
 
-/// Orders the copies on a channel. The messages of one step are unordered among themselves, and
-/// their duplicates come after them.
+/// Orders the copies on a channel. The duplicates of a step come after all its messages.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct SendTime {
     step: usize,
     is_duplicate: bool,
+    /// With `fifo … by`, how many messages of the step are ahead. Otherwise, they are unordered.
+    ahead: u32,
 }
 
 /// A run that is being built. Its methods fail with [`PlanError::Infeasible`] if a step needs a
@@ -241,16 +243,17 @@ impl<'t, 'p> PlanExecution<'t, 'p> {
                 && !steps.contains(steps[step].effect.timers, copy.message)
         });
 
-        let sent_at = SendTime { step: self.schedule.len(), is_duplicate: false };
-        for message in steps.sent_and_timers(step) {
-            if !steps.contains(variant.lost, message) {
-                self.in_flight.push(InFlight { message, sent_at });
-            }
-        }
-        let sent_at = SendTime { is_duplicate: true, ..sent_at };
-        for &message in steps.list(variant.duplicated) {
+        let first_new = self.in_flight.len();
+        let sent = Vec::from_iter(steps.sent_and_timers(step));
+        let originals = sent.iter().filter(|&&message| !steps.contains(variant.lost, message));
+        let duplicates = steps.list(variant.duplicated).iter();
+        let copies = originals.zip(repeat(false)).chain(duplicates.zip(repeat(true)));
+        for (&message, is_duplicate) in copies {
+            let ahead = steps.count_queued_before(message, &sent);
+            let sent_at = SendTime { step: self.schedule.len(), is_duplicate, ahead };
             self.in_flight.push(InFlight { message, sent_at });
         }
+        self.in_flight[first_new..].sort_by_key(|copy| copy.sent_at);
 
         self.in_flight.retain(|copy| {
             let addressee = steps.message(copy.message).to;

@@ -120,6 +120,10 @@ impl FairTables<'_> {
     /// the step can set again), and lasting messages that are not staged.
     fn repeatable_messages(&mut self, from: ConfigurationId) -> Result<Vec<MessageId>, Bound> {
         let local = self[from].local;
+        if self.steps.is_recovering(local) {
+            return Ok(Vec::new());
+        }
+
         let mut messages = self.steps.offers(local, CounterSet::EMPTY)?;
         let steps = &self.steps;
         messages.extend(self.due_messages(from).filter(|&id| steps.message(id).is_timer()));

@@ -10,7 +10,8 @@ use super::steps::Steps;
 use crate::eval::store::FactId;
 use crate::system::network::AddressedFact;
 use bytemuck::{Pod, Zeroable};
-use dedalus::program::{Fact, NodeId, Program, RelationId};
+use dedalus::program::{Fact, NodeId, Program, RelationId, SendKey};
+use search::words::number;
 use serde::{Deserialize, Serialize};
 
 /// How a fact reaches a node.
@@ -101,6 +102,18 @@ impl Steps<'_> {
 
     pub fn relation_of(&self, message: MessageId) -> RelationId {
         self.fact(self.message(message).fact).relation
+    }
+
+    /// Returns how many of the messages that one step sends are queued before one of them, because
+    /// `fifo … by` sorts them.
+    pub fn count_queued_before(&self, message: MessageId, sent: &[MessageId]) -> u32 {
+        let key_of = |id: MessageId| self.program.send_key(self.fact(self.message(id).fact));
+        let Some(key) = key_of(message) else { return 0 };
+        let is_ahead = |&&other: &&MessageId| {
+            self.message(other).to == self.message(message).to
+                && SendKey::is_before(key_of(other), Some(key))
+        };
+        number(sent.iter().filter(is_ahead).count())
     }
 
     /// Returns the identifier of a message. The sender matters only on an ordered channel.

@@ -71,7 +71,7 @@ impl FairTables<'_> {
         adversary: u32,
     ) -> Vec<u32> {
         let word = |part| match part {
-            StatePart::Local(_) | StatePart::Buffer(_) => 0,
+            StatePart::Local(_) | StatePart::Buffer(_) | StatePart::Precedence => 0,
             StatePart::Snapshot(node) => snapshots[node],
             StatePart::History => history,
             StatePart::Adversary => adversary,

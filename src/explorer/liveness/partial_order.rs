@@ -76,12 +76,12 @@ use dedalus::program::Feature;
 pub fn supports(feature: Feature) -> bool {
     use Feature::*;
     match feature {
-        Serial | Fifo | Omissions | Crashes | Restarts | Duplications | Timers | Timely
-        | Inputs | Must => true,
+        Serial | Fifo | SortedSends | Omissions | Crashes | Restarts | Duplications | Timers
+        | Timely | Inputs | Must => true,
         // `needs_every_snapshot` is tested separately.
         Outcome | Choice | LocalNever | GlobalNever | Reachable | Finally | Lattices
         | SeenCrashes => true,
         // These depend on the order of steps at different nodes.
-        Drift | History => false,
+        Drift | History | Causal | Durations => false,
     }
 }

@@ -269,6 +269,12 @@ impl Steps<'_> {
         self.program.is_serial(self.local(local).node)
     }
 
+    /// Returns whether a `serial` node has just restarted, so that it can only take its idle step.
+    pub fn is_recovering(&self, local: LocalRef) -> bool {
+        let &LocalStateInfo { node, id, .. } = self.local(local);
+        id != CRASHED && self.system.steps.is_recovering(node, id)
+    }
+
     /// Returns whether a message can be judged without looking at batches: if it has no effect when
     /// it arrives alone, then it has none in any step from the same local state.
     pub fn acts_alone(&self, local: LocalRef, message: MessageId) -> bool {
@@ -281,6 +287,10 @@ impl Steps<'_> {
         local: LocalRef,
         counters: CounterSet,
     ) -> Result<Vec<MessageId>, Bound> {
+        if self.is_recovering(local) {
+            return Ok(Vec::new());
+        }
+
         let idle = self.idle_step(local)?;
         let is_allowed = |&offer: &MessageId| match self.message(offer).source {
             MessageSource::MayRule(needed) => counters.includes(needed),

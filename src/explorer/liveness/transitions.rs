@@ -120,7 +120,9 @@ impl FairTables<'_> {
         let idle = self.steps.idle_step(local)?;
         let no_copies = &[];
         self.add_transition(from, idle, no_copies)?;
-        self.add_deliveries(from)?;
+        if !self.steps.is_recovering(local) {
+            self.add_deliveries(from)?;
+        }
 
         for offer in self.steps.offers(local, counters)? {
             let step = self.steps.receiving_step(local, offer)?;

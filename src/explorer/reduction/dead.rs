@@ -36,12 +36,19 @@
 //! the idle step, which has the same result, and can have the same faults. In both cases, it has
 //! seen the step. So the messages that were dead before the step are dead after it.
 //!
+//! A node that recovers from a restart receives nothing, but we test its messages in that local
+//! state all the same. This can only keep a message alive, and it makes for better guesses while
+//! the local states after the recovery are still unknown.
+//!
 //! **No search adds a finite run**, confirmed or not, because the program can take the same steps
 //! and leave the dropped messages in flight.
 //!
 //! **Ordered channels** are the exception, because a dead message holds up those behind it, so the
 //! program must deliver it. A confirmed search still misses nothing. But one of its runs is real
 //! only if steps that deliver the dropped messages can be inserted, which the caller must test.
+//!
+//! **Causal messages and ordered timers** are never dead, because their arrival affects what can
+//! happen at other nodes.
 
 use super::ReductionBug;
 use crate::eval::store::FactId;
@@ -49,7 +56,7 @@ use crate::system::local::{LocalId, LocalSteps};
 use crate::system::network::EMPTY_BUFFER;
 use crate::system::network::traffic::Traffic;
 use dedalus::plant_bug;
-use dedalus::program::{NodeId, Program};
+use dedalus::program::{NodeId, Program, RelationId};
 use rustc_hash::{FxHashMap, FxHashSet};
 use search::system::BufferId;
 use semantics::budget::{Bound, Budget};
@@ -102,6 +109,8 @@ struct Frame {
 pub struct DeadMessages {
     /// For each node, whether its dead messages are dropped.
     may_drop: Vec<bool>,
+    /// For each relation, the result of [`Program::has_precedence`].
+    has_precedence: Vec<bool>,
     /// For each node and local state, the other local states that follow it after one step.
     successors: Vec<Vec<Vec<LocalId>>>,
     /// The same graph as a set.
@@ -133,7 +142,9 @@ impl DeadMessages {
             return None;
         }
 
+        let relations = RelationId::range(program.relations.len());
         Some(DeadMessages {
+            has_precedence: relations.map(|relation| program.has_precedence(relation)).collect(),
             successors: vec![Vec::new(); may_drop.len()],
             may_drop,
             edges: FxHashSet::default(),
@@ -197,7 +208,7 @@ impl DeadMessages {
         let mut dead = Vec::new();
         for fact in traffic.facts(buffer) {
             let message = PendingMessage { node, local, fact };
-            if self.is_dead(steps, message)? {
+            if !self.has_precedence[steps.relation_of(fact)] && self.is_dead(steps, message)? {
                 dead.push(fact);
                 if self.dropped_set.insert(message) {
                     self.dropped.push(message);

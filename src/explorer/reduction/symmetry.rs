@@ -69,7 +69,9 @@ pub fn supports(feature: Feature) -> bool {
         // These belong to nodes or channels, which condition 1 compares.
         Serial | Omissions | Crashes | Restarts | Duplications | SeenCrashes => true,
         // These belong to relations or rules, and treat all nodes alike.
-        Fifo | Drift | Timers | Timely | Inputs | Must | History => true,
+        Fifo | Causal | Durations | Drift | Timers | Timely | Inputs | Must | History => true,
+        // This orders the values of a column, which condition 3 covers.
+        SortedSends => true,
         Outcome | Choice | LocalNever | GlobalNever | Finally | Reachable | Lattices => true,
     }
 }
@@ -87,7 +89,7 @@ pub enum SymbolDifference {
     Faulty,
     /// A rule, a type or a declared function names one of them.
     Named,
-    /// `<`, `<=`, `>` or `>=` compares them.
+    /// `<`, `<=`, `>`, `>=` or `fifo … by` compares them.
     Compared,
     /// The aggregate `min` or `max` selects one of them.
     Selected,

@@ -19,6 +19,9 @@
 //! faults and inputs. No step needs a message or a timer to be absent, and no message has to be
 //! delivered. So the covering state can take the same local steps, to states that again cover.
 //!
+//! The exception is an ordered timer, since a longer one may have to wait for it. Such timers are
+//! part of the *precedence*, along with causal messages, and that must be equal too.
+//!
 //! **Acceleration.** A loop that adds copies of a message adds them each time that it is taken. If
 //! symmetry reduction renames the state along the loop, some number of repetitions restores the
 //! names, and adds these copies and their images. A timer has at most one copy, so it never gets ω.
@@ -62,7 +65,7 @@ impl MonotoneSystem for MoveSystem<'_> {
     fn words(&self) -> Vec<WordOrder> {
         let system = &self.node_states.system;
         let comparison = |part: StatePart| match part {
-            StatePart::Local(_) | StatePart::History => WordOrder::Equal,
+            StatePart::Local(_) | StatePart::Precedence | StatePart::History => WordOrder::Equal,
             StatePart::Buffer(_) if system.is_ordered() => WordOrder::Equal,
             StatePart::Buffer(_) => WordOrder::More(BUFFER),
             StatePart::Snapshot(_) => WordOrder::More(SNAPSHOT),

@@ -5,8 +5,9 @@
 //!
 //! A step is *silent* if it sends nothing to other nodes, changes neither the history nor the
 //! adversary (which tracks faults, inputs and `drift`), and would add nothing to the history even
-//! if it were taken later. A *silent path* is a sequence of silent steps of one node, and a *move*
-//! is a silent path followed by one other step of that node.
+//! if it were taken later. Nor may it start or end an ordered timer, or send or receive a causal
+//! message. A *silent path* is a sequence of silent steps of one node, and a *move* is a silent
+//! path followed by one other step of that node.
 //!
 //! # Example
 //!

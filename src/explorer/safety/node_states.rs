@@ -1,9 +1,10 @@
 //! The table of node states and of the steps between them, which is filled on demand.
 //!
 //! A *node state* is the part of a global state on which the steps of one node depend: its local
-//! state, its buffer of incoming messages, the `history` relations, and the *adversary*, which
-//! keeps track of faults, inputs and `drift`. Many global states share a node state, so its steps
-//! are listed only once. [`super::moves`] then merges them into the transitions of the search.
+//! state, its buffer of incoming messages, the `history` relations, the *precedence* among timers
+//! and causal messages, and the *adversary*, which keeps track of faults, inputs and `drift`. Many
+//! global states share a node state, so its steps are listed only once. [`super::moves`] then
+//! merges them into the transitions of the search.
 
 use super::NEEDS_FALLBACK;
 use super::moves::{MoveSummary, MoveTable};
@@ -57,6 +58,8 @@ pub struct NodeState {
     node: NodeId,
     local: LocalId,
     buffer: BufferId,
+    /// Always 0 if the program has neither causal messages nor ordered timers.
+    precedence: u32,
     /// Always 0 if the program has no history.
     history: u32,
     /// Always 0 if the program has no adversary.
@@ -84,7 +87,7 @@ pub enum NodeStepKind {
     /// The step would be silent, but copies of a message pile up in the node's own buffer. It is
     /// not merged, so that the search can see and accelerate its loop.
     Growing,
-    /// The step sends to another node, or affects the history or the adversary.
+    /// The step sends to another node, or affects the precedence, the history or the adversary.
     Visible,
 }
 
@@ -125,6 +128,7 @@ pub struct NodeStateEntry {
 /// The indices of the optional words of a global state.
 #[derive(Debug)]
 pub struct OptionalWords {
+    precedence: Option<usize>,
     history: Option<usize>,
     adversary: Option<usize>,
     /// The snapshot of the first node, which those of the other nodes follow.
@@ -170,6 +174,7 @@ impl<'p> NodeStates<'p> {
         let parts = system.parts();
         let index_of = |wanted: StatePart| parts.iter().position(|&part| part == wanted);
         let layout = OptionalWords {
+            precedence: index_of(StatePart::Precedence),
             history: index_of(StatePart::History),
             adversary: index_of(StatePart::Adversary),
             first_snapshot: index_of(StatePart::Snapshot(NodeId(0))),
@@ -266,6 +271,7 @@ impl<'p> NodeStates<'p> {
             node,
             local: local(state, node),
             buffer: buffer(state, node),
+            precedence: self.layout.precedence.map_or(0, |index| state[index]),
             history: self.layout.history.map_or(0, |index| state[index]),
             adversary: self.layout.adversary.map_or(0, |index| state[index]),
         }
@@ -274,9 +280,13 @@ impl<'p> NodeStates<'p> {
     /// Writes a node state into a global state.
     #[inline]
     pub fn write(&self, id: NodeStateId, state: &mut [u32]) {
-        let NodeState { node, local, buffer, history, adversary } = self.entries[id].node_state;
+        let NodeState { node, local, buffer, precedence, history, adversary } =
+            self.entries[id].node_state;
         set_local(state, node, local);
         set_buffer(state, node, buffer);
+        if let Some(index) = self.layout.precedence {
+            state[index] = precedence;
+        }
         if let Some(index) = self.layout.history {
             state[index] = history;
         }
@@ -458,8 +468,8 @@ impl<'p> NodeStates<'p> {
         }
     }
 
-    /// Whether a step changes the adversary or the history, or might change the history if it were
-    /// taken later.
+    /// Whether a step changes the adversary, the precedence or the history, or might change one of
+    /// them if it were taken later.
     fn affects_shared_state(
         &mut self,
         before: NodeState,
@@ -468,6 +478,11 @@ impl<'p> NodeStates<'p> {
         choice: TransitionChoice,
     ) -> Result<bool, TransitionError> {
         if after.history != before.history || after.adversary != before.adversary {
+            return Ok(true);
+        }
+        // A timer that fires and is set again may look the same now, but not after other nodes have
+        // set theirs.
+        if after.precedence != before.precedence || self.system.receives_with_precedence(choice) {
             return Ok(true);
         }
         plant_bug!(self.mutation, ReductionBug::SilentHistory, return Ok(false));

@@ -3,9 +3,9 @@
 //!
 //! A state is a slice of words, as in
 //! [`AsynchronousSystem`](crate::system::asynchronous::AsynchronousSystem): a local state and a
-//! buffer for each node, and then, if the program needs them, a snapshot for each node, the history
-//! and the adversary. A node has [`NO_SNAPSHOT`] if it is enough to test the snapshots along its
-//! silent paths.
+//! buffer for each node, and then, if the program needs them, the precedence, a snapshot for each
+//! node, the history and the adversary. A node has [`NO_SNAPSHOT`] if it is enough to test the
+//! snapshots along its silent paths.
 //!
 //! Several threads expand states at once, so the methods for this only read the tables, and return
 //! a [`TableMiss`] if an entry is absent. A single thread then fills it in and tries again
@@ -236,9 +236,10 @@ impl<'p> MoveSystem<'p> {
         Ok(())
     }
 
-    /// The indices of the snapshots in a state that has them. They follow two words for each node.
+    /// The indices of the snapshots in a state that has them.
     fn snapshot_words(&self) -> Range<usize> {
-        2 * self.node_count..3 * self.node_count
+        let first = self.node_states.layout.first_snapshot.expect("internal error: no snapshots");
+        first..first + self.node_count
     }
 
     /// Returns the *view* of a state, which is all that properties across nodes depend on.

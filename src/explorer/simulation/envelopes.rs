@@ -55,13 +55,13 @@ impl Stamp {
     }
 
     /// The stamp of the duplicates that this step sends.
-    fn of_duplicates(clock: u32) -> Self {
+    pub fn of_duplicates(clock: u32) -> Self {
         Stamp(2 * clock + 1)
     }
 }
 
 /// A `fifo` connection from one node to another.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(super) struct OrderedChannel {
     to: NodeId,
     from: NodeId,
@@ -80,7 +80,7 @@ pub(super) struct Envelope {
     pub copies: u32,
     /// When the first copy was sent, or when a copy was last delivered.
     pub stamp: Stamp,
-    /// Whether an older message is ahead of it on its ordered channel.
+    /// Whether it has to wait for another message, or for a shorter timer.
     pub is_blocked: bool,
     /// How likely the [random walk](super::walk) is to deliver it next, or [`UNDRAWN_WEIGHT`].
     pub weight: u64,
@@ -125,6 +125,9 @@ impl RandomRun<'_> {
         message: AddressedFact,
         sender: Option<NodeId>,
     ) -> Option<usize> {
+        if self.is_recovering(message.to) {
+            return None;
+        }
         self.envelopes.iter().position(|envelope| {
             envelope.message() == message
                 && !envelope.is_blocked
@@ -148,6 +151,7 @@ impl RandomRun<'_> {
             let removed = self.envelopes.remove(index);
             if let Some(channel) = removed.channel() {
                 self.unblock_oldest(channel);
+                self.receive_in_order(&removed);
             }
             self.scheduling_work += self.envelopes.len() / 16;
         }

@@ -16,8 +16,8 @@
 //!
 //! - At its start and at its end, the words of the state are equal. So the nodes are past their
 //!   given events, and carry the same facts.
-//! - The ordered channels and the timers are the same. So are the other messages in flight, of
-//!   which the end has at least as many copies, or exactly as many with `timely`.
+//! - The ordered channels, the timers and their precedence are the same. So are the other messages
+//!   in flight, of which the end has at least as many copies, or exactly as many with `timely`.
 //! - Each *envelope* (a message in flight or a set timer) at the end has a *stamp* from the loop:
 //!   it was sent there, or had a copy delivered there. So the loop has delivered or cancelled
 //!   whatever was in flight at its start.
@@ -25,6 +25,7 @@
 use super::envelopes::{ALL_COPIES, Envelope, Stamp};
 use super::log::Event;
 use super::run::RandomRun;
+use crate::system::asynchronous::precedence::Precedence;
 use crate::system::network::AddressedFact;
 use dedalus::program::{Feature, NodeId};
 use rustc_hash::FxHashMap;
@@ -70,8 +71,8 @@ impl RandomRun<'_> {
 }
 
 /// Everything that must be equal at both ends of a loop: the words of the state, followed by an
-/// encoding of the envelopes without their counts.
-type LoopKey = Vec<u32>;
+/// encoding of the envelopes without their counts, and which of them wait for which.
+type LoopKey = (Vec<u32>, Option<Precedence>);
 
 /// The point between two rounds.
 struct Boundary {
@@ -167,7 +168,10 @@ impl RoundRobin<'_, '_> {
 
         let copies = envelopes.iter().map(|envelope| envelope.copies).collect();
         run.scheduling_work += 4 + run.envelopes.len() / 2;
-        (key, Boundary { log_len: run.log.len(), clock: run.clock, copies })
+        (
+            (key, run.precedence.clone()),
+            Boundary { log_len: run.log.len(), clock: run.clock, copies },
+        )
     }
 
     /// Whether the steps between two boundaries with the same key leave enough copies to repeat.
@@ -195,6 +199,7 @@ impl RoundRobin<'_, '_> {
     fn find_overdue_timer(&self, since: u32) -> Option<usize> {
         self.run.envelopes.iter().position(|envelope| {
             self.run.is_timer(envelope)
+                && !envelope.is_blocked
                 && envelope.stamp < Stamp::of_step(since)
                 && self.run.may_step(envelope.to)
         })
@@ -221,8 +226,8 @@ impl RoundRobin<'_, '_> {
         let obligations = self.obligations()?;
         let may_fire_timer =
             self.is_timely && obligations.is_empty() && self.waits_only_for_timers()?;
-        let timely_timer =
-            if may_fire_timer { self.run.envelopes.first().map(Envelope::message) } else { None };
+        let oldest_ready = self.run.envelopes.iter().find(|envelope| !envelope.is_blocked);
+        let timely_timer = if may_fire_timer { oldest_ready.map(Envelope::message) } else { None };
         Ok(Agenda { start: Stamp::of_step(self.run.clock), obligations, timely_timer })
     }
 
@@ -311,6 +316,10 @@ impl RoundRobin<'_, '_> {
 
     /// Fills the inbox with as many due messages as the next step of a node may receive.
     fn receive_due_messages(&mut self, node: NodeId, agenda: &Agenda) {
+        if self.run.is_recovering(node) {
+            return;
+        }
+
         let is_serial = self.run.system.program.is_serial(node);
         let max_copies = if is_serial { 1 } else { ALL_COPIES };
         while let Some(index) = self.find_due(node, agenda) {

@@ -15,6 +15,7 @@ use super::log::Event;
 use super::walk::DeliveryEffect;
 use crate::eval::store::FactId;
 use crate::system::asynchronous::adversary::{Adversary, InjectedInput, Injections, NO_INJECTIONS};
+use crate::system::asynchronous::precedence::Precedence;
 use crate::system::asynchronous::{AsynchronousSystem, CopyCounting, local};
 use crate::system::cache::DirectMappedCache;
 use crate::system::local::{LocalId, LocalTransition, NOTHING_SENT, StepKey};
@@ -87,6 +88,8 @@ pub(super) struct RandomRun<'p> {
     /// Working memory for the successor of `state`.
     next_state: Vec<u32>,
     pub envelopes: Vec<Envelope>,
+    /// `None` if the program has neither causal messages nor ordered timers.
+    pub precedence: Option<Precedence>,
     /// The facts that the next step receives.
     pub inbox: Vec<FactId>,
     pub log: Vec<Event>,
@@ -136,6 +139,7 @@ impl<'p> RandomRun<'p> {
             state: Vec::new(),
             next_state: Vec::new(),
             envelopes: Vec::new(),
+            precedence: None,
             inbox: Vec::new(),
             log: Vec::new(),
             clock: 0,
@@ -161,6 +165,7 @@ impl<'p> RandomRun<'p> {
     pub fn reset(&mut self) {
         self.system.initial(&mut self.state);
         self.envelopes.clear();
+        self.precedence = Precedence::initial(self.system.program);
         self.inbox.clear();
         self.log.clear();
         self.clock = 0;
@@ -231,6 +236,11 @@ impl<'p> RandomRun<'p> {
         !self.crashed[node]
     }
 
+    /// Whether a `serial` node has just restarted, so that its next step must be idle.
+    pub fn is_recovering(&self, node: NodeId) -> bool {
+        self.system.is_recovering(&self.state, node)
+    }
+
     fn step_key(&self, node: NodeId, inbox: InboxKey) -> StepKey {
         StepKey { node, local: local(&self.state, node), inbox: inbox.encode() }
     }
@@ -291,6 +301,10 @@ impl<'p> RandomRun<'p> {
 
     /// Returns the inputs that `may` and `must` rules offer to a node for its next step.
     pub fn offers(&mut self, node: NodeId) -> Result<Vec<FactId>, TransitionError> {
+        if self.is_recovering(node) {
+            return Ok(Vec::new());
+        }
+
         let idle = self.preview_idle(node)?;
         let Some((adversary, word)) = self.adversary() else { return Ok(Vec::new()) };
 
@@ -364,6 +378,7 @@ impl<'p> RandomRun<'p> {
                 run.is_timer(envelope) && !run.system.program.is_durable(envelope.relation)
             });
         }
+        self.step_in_order(node);
         self.update_state(step, injections)?;
 
         self.inbox.clear();

@@ -230,9 +230,15 @@ impl RandomWalk<'_, '_> {
 
     /// Delivers a copy from an envelope, perhaps in a batch, or defers it if it would have no
     /// effect.
+    ///
+    /// If the addressee has yet to recover from a restart, it takes that step instead. Otherwise a
+    /// bias against its idle steps would hold up all its messages.
     fn try_delivery(&mut self, index: usize) -> Result<(), TransitionError> {
         let message = self.run.envelopes[index].message();
         let node = message.to;
+        if self.run.is_recovering(node) {
+            return self.take_step(node);
+        }
 
         let allows_batches = !self.run.system.program.is_serial(node);
         if allows_batches && self.random.one_in(self.bias.batch_odds) {
@@ -307,7 +313,7 @@ impl RandomWalk<'_, '_> {
 
     /// Whether an envelope should stay in flight until the local state of its addressee changes.
     fn should_defer(&self, index: usize, effect: DeliveryEffect) -> bool {
-        if !effect.is_no_op {
+        if !effect.is_no_op || self.run.has_precedence(&self.run.envelopes[index]) {
             return false;
         }
         let Some(channel) = self.run.envelopes[index].channel() else {

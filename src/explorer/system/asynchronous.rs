@@ -11,6 +11,7 @@
 //! | [`transitions`] | the choices in a state, and the state after each |
 //! | [`adversary`], [`injections`] | faults, `may` and `must` rules, and `drift` |
 //! | [`timers`] | setting and canceling timers, and `timely` |
+//! | [`precedence`] | causal order, and timers that wait for shorter ones |
 //! | [`snapshots`], [`history`] | properties of all nodes at once |
 //! | [`outcomes`], [`numbering`] | what a search needs to judge fairness and outcomes |
 //! | [`pumping`] | messages whose copies pile up |
@@ -26,6 +27,7 @@ mod layout;
 mod numbering;
 mod outcomes;
 pub(crate) mod parts;
+pub(crate) mod precedence;
 pub mod profile;
 mod pumping;
 mod snapshots;
@@ -46,6 +48,7 @@ use adversary::{Adversary, INITIAL_ADVERSARY_STATE};
 use dedalus::program::{DeliveryOrder, NodeId, Program};
 use history::{EMPTY_HISTORY, HistoryTable};
 use numbering::PairNumbering;
+use precedence::{INITIAL_PRECEDENCE, Precedence, PrecedenceTable};
 use rustc_hash::FxHashSet;
 use search::checkpoint::{CheckpointReader, CheckpointWriter};
 use search::system::{
@@ -94,6 +97,9 @@ pub struct AsynchronousSystem<'p> {
     traffic: Traffic,
     /// The messages whose copies pile up, and are therefore counted only up to a cap.
     pumped: FxHashSet<MessageKey>,
+    has_pumped_causal_messages: bool,
+    /// `None` if the program has neither causal messages nor ordered timers.
+    precedences: Option<PrecedenceTable>,
     /// `None` if the program has no faults, `may` or `must` rules, or `drift`.
     pub(crate) adversary: Option<Adversary>,
     caches: TransitionCaches,
@@ -137,7 +143,7 @@ impl<'p> AsynchronousSystem<'p> {
             DeliveryOrder::Any => {
                 Traffic::Unordered(UnorderedBuffers::new(counting.cap, is_serial, budget))
             }
-            DeliveryOrder::Fifo => {
+            DeliveryOrder::Fifo | DeliveryOrder::Causal => {
                 let pumped = pumped_on_lanes.iter().copied().collect();
                 Traffic::Fifo(FifoBuffers::new(counting.cap, pumped, is_serial, budget), lanes)
             }
@@ -146,6 +152,9 @@ impl<'p> AsynchronousSystem<'p> {
             .into_iter()
             .map(|(lane, addressee, fact)| (traffic.link(addressee, |_| lane), fact))
             .collect();
+        let mut pumped_relations = counting.pumped.iter().map(|(_, message)| message.fact.relation);
+        let has_pumped_causal_messages =
+            pumped_relations.any(|relation| program.is_causal(relation));
 
         let is_observed = program.properties.iter().any(|property| program.is_global(property));
         let has_history = is_observed && !program.environment.history.is_empty();
@@ -154,6 +163,8 @@ impl<'p> AsynchronousSystem<'p> {
             steps,
             traffic,
             pumped,
+            has_pumped_causal_messages,
+            precedences: PrecedenceTable::new(program),
             adversary: Adversary::new(program),
             caches: TransitionCaches::default(),
             message_numbers: PairNumbering::default(),
@@ -213,6 +224,9 @@ impl System for AsynchronousSystem<'_> {
         state.clear();
         for node in self.program.node_ids() {
             state.extend([self.steps.initial(node).0, EMPTY_BUFFER.0]);
+        }
+        if self.precedences.is_some() {
+            state.push(INITIAL_PRECEDENCE);
         }
         if self.has_snapshots {
             for node in self.program.node_ids() {
@@ -287,12 +301,16 @@ impl SystemTables for AsynchronousSystem<'_> {
 
     fn growth(&self) -> usize {
         let histories = self.histories.as_ref().map_or(0, |histories| histories.encoded.growth());
-        self.steps.growth() + self.traffic.growth() + histories
+        let precedences = self.precedences.as_ref().map_or(0, PrecedenceTable::growth);
+        self.steps.growth() + self.traffic.growth() + histories + precedences
     }
 
     fn save(&self, writer: &mut CheckpointWriter) -> io::Result<()> {
         self.steps.save(writer)?;
         self.traffic.save(writer)?;
+        if let Some(precedences) = &self.precedences {
+            writer.put(&Vec::from_iter(&precedences.all))?;
+        }
         if let Some(histories) = &self.histories {
             writer.put(&histories.encoded)?;
         }
@@ -305,6 +323,10 @@ impl SystemTables for AsynchronousSystem<'_> {
     fn restore(&mut self, reader: &mut CheckpointReader) -> io::Result<()> {
         self.steps.restore(reader)?;
         self.traffic.restore(reader)?;
+        if let Some(precedences) = &mut self.precedences {
+            let saved: Vec<Precedence> = reader.get()?;
+            precedences.all = saved.into_iter().collect();
+        }
         if let Some(histories) = &mut self.histories {
             histories.encoded = reader.get()?;
         }

@@ -13,8 +13,12 @@
 //! - [`fifo`] has the same for ordered channels, and [`lanes`] assigns messages to these channels.
 //! - [`traffic`] puts both kinds of buffers behind one interface.
 //! - [`deliveries`] has what both need to list deliveries.
+//! - [`causal`] and [`durations`] remember the orders that reach across the buffers of several
+//!   nodes.
 
+pub(crate) mod causal;
 pub(super) mod deliveries;
+pub mod durations;
 pub(crate) mod fifo;
 pub(super) mod lanes;
 pub(crate) mod traffic;
@@ -24,6 +28,7 @@ use crate::eval::store::FactId;
 use bytemuck::{Pod, Zeroable};
 use dedalus::program::NodeId;
 use search::system::BufferId;
+use serde::{Deserialize, Serialize};
 
 /// The maximum number of deliveries to list for one buffer. If a buffer allows more, the search
 /// ends with [`semantics::budget::Bound::Transitions`].
@@ -36,7 +41,21 @@ pub(crate) const EMPTY_BUFFER: BufferId = BufferId(0);
 pub(crate) const EMPTY_INBOX: u32 = 0;
 
 /// An interned fact with its addressee. Sorting a list of these groups it by addressee.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Pod, Zeroable)]
+#[derive(
+    Debug,
+    Clone,
+    Copy,
+    Default,
+    PartialEq,
+    Eq,
+    PartialOrd,
+    Ord,
+    Hash,
+    Pod,
+    Zeroable,
+    Serialize,
+    Deserialize,
+)]
 #[repr(C)]
 pub struct AddressedFact {
     /// The node that gets the fact.

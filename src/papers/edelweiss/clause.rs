@@ -8,6 +8,7 @@ use dedalus::program::{RuleKind, Spelling};
 use dedalus::syntax::ast::{
     self, Argument, Comparator, Expr, ExprKind, LiteralKind, TermKind, Time,
 };
+use dedalus::syntax::expand::own_node::named_location;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A column of an atom, or its location.
@@ -70,6 +71,8 @@ impl Column {
             TermKind::Anonymous => Column::Any,
             TermKind::Variable(name) => Column::Variable(name.clone()),
             TermKind::Constant(_) | TermKind::Unknown(_) => Column::Constant(kind.to_string()),
+            // This is no constant, because it differs between nodes.
+            TermKind::OwnNode => Column::Computed { text: kind.to_string(), variables: Vec::new() },
         }
     }
 
@@ -97,6 +100,9 @@ fn variables(expr: &Expr) -> Vec<String> {
         ExprKind::Negate(operand) => variables(operand),
         ExprKind::Binary(_, left, right) => [variables(left), variables(right)].concat(),
         ExprKind::Apply(_, parts) => parts.iter().flat_map(variables).collect(),
+        ExprKind::Comprehension(_) => {
+            unreachable!("internal error: a comprehension is not written out")
+        }
     }
 }
 
@@ -123,7 +129,7 @@ impl TextAtom {
     pub fn read(atom: &ast::Atom, spelling: Spelling) -> Self {
         let mut columns: Vec<Column> = atom.arguments.iter().map(Column::from_argument).collect();
         let location = match spelling {
-            Spelling::Hash => atom.location.as_ref().map(|term| Column::from_term(&term.kind)),
+            Spelling::Hash => named_location(atom).map(|term| Column::from_term(&term.kind)),
             Spelling::FirstColumn if columns.is_empty() => None,
             Spelling::FirstColumn => Some(columns.remove(0)),
         };

@@ -20,6 +20,7 @@ use analysis::Analysis;
 use dedalus::plant_bug;
 use dedalus::program::{Program, resolve};
 use dedalus::syntax::ast::{Ast, Declaration, Item, ItemKind};
+use dedalus::syntax::expand::own_node;
 use dedalus::syntax::load::SourceInput;
 use dedalus::syntax::print::print;
 use itertools::Itertools;
@@ -166,6 +167,13 @@ pub fn write(
     trees: &[Ast],
     mutation: Option<ReclaimMutation>,
 ) -> ReclaimedProgram {
+    // The analysis must see the same rules as the rewrite, which has no `self`.
+    let mut trees = trees.to_vec();
+    for tree in &mut trees {
+        own_node::spell_out(&mut tree.items);
+    }
+    let trees = &trees[..];
+
     let mut relations = RelationTable::read(program, trees);
     plant_bug!(mutation, ReclaimMutation::IgnoreKeys, relations.identify_by_last_columns());
     let names = UsedNames::of(program, trees);

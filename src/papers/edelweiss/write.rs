@@ -245,9 +245,7 @@ impl<'a> LogRewriter<'a> {
         mut rule: TextClause,
         acknowledged: Option<&Acknowledged>,
     ) -> TextClause {
-        let sender = rule
-            .named_location()
-            .unwrap_or_else(|| Column::Variable(fresh_variable("S", &rule.all_variables())));
+        let sender = rule.named_location().unwrap_or_else(|| self.name_for_sender(&rule));
         for literal in &mut rule.body {
             if let TextLiteral::Positive(atom) | TextLiteral::Negative(atom) = literal
                 && !self.relations.relation(&atom.relation).is_builtin
@@ -264,6 +262,19 @@ impl<'a> LogRewriter<'a> {
         rule.head.relation = Auxiliary::From.name(&rule.head.relation, self.names);
         rule.head.columns.insert(0, sender);
         rule
+    }
+
+    /// Returns a new variable for the node of a rule, or `self` if no atom could bind a variable.
+    fn name_for_sender(&self, rule: &TextClause) -> Column {
+        let can_bind = |literal: &TextLiteral| match literal {
+            TextLiteral::Positive(atom) => !self.relations.relation(&atom.relation).is_builtin,
+            _ => false,
+        };
+        if rule.body.iter().any(can_bind) {
+            Column::Variable(fresh_variable("S", &rule.all_variables()))
+        } else {
+            Column::Constant("self".to_string())
+        }
     }
 
     /// Returns the rules that unwrap the messages of a relation and acknowledge them.

@@ -45,7 +45,8 @@ const LATE_MARGIN: i64 = 3;
 /// Returns a script in SMT-LIB with the instances of axioms that contradict the run.
 pub fn check_run(task: ProofTask<'_>, seed: u64, work: u64) -> Option<Result<(), String>> {
     let budget = Budget { max_facts: MAX_FACTS, ..Budget::default() };
-    let program = Program { order: DeliveryOrder::Any, ..task.program.clone() };
+    let mut program = task.program.clone();
+    program.replace_order(DeliveryOrder::Any);
     let trace = simulate(&program, &mut ChaCha8Rng::seed_from_u64(seed), &budget)?;
 
     let fact_count: usize = trace.steps.iter().map(|record| record.derived.len()).sum();

@@ -356,9 +356,15 @@ impl SymbolicRun<'_> {
     }
 
     fn serial_axioms(&self, cone: &BTreeSet<PredicateIndex>) -> Vec<Axiom> {
+        let rules = self.setting.rules;
+        let sees_restarts = rules.restarted.is_some_and(|restarted| cone.contains(&restarted));
+
         let mut axioms = Vec::new();
         for &index in cone {
-            let predicate = &self.setting.rules.predicates[index];
+            let predicate = &rules.predicates[index];
+            if sees_restarts && predicate.arrival.is_some() {
+                axioms.extend(self.instantiate_for(index, &["recovery-steps-take-nothing"]));
+            }
             // One message of a lattice relation can be translated to several facts, such as the
             // elements of a set, so even a serial step may receive more than one of these.
             if predicate.is_message_or_timer() && !predicate.is_part {

@@ -38,7 +38,7 @@ impl Dissemination {
     fn supports(self, feature: Feature) -> bool {
         use Feature::*;
         match feature {
-            Serial | Fifo | Drift | Timely => true,
+            Serial | Fifo | SortedSends | Causal | Durations | Drift | Timely => true,
             Timers | Inputs | Must | Lattices | History | Restarts | Duplications => true,
             Outcome | Choice | LocalNever | GlobalNever | Finally | Reachable => true,
             Omissions => self == Dissemination::Gossip,

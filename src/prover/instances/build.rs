@@ -47,7 +47,7 @@ impl InstanceGenerator {
         let mut program = Program {
             nodes: nodes.iter().copied().collect(),
             facts: Vec::new(),
-            delivery: Delivery::default(),
+            delivery: Delivery { drift: None, ..self.program.delivery.clone() },
             ..self.program.clone()
         };
 

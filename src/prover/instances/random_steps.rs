@@ -68,19 +68,21 @@ fn random_faults(program: &Program, node: NodeId, random: &mut ChaCha8Rng) -> Ve
     faults
 }
 
-/// Returns the messages in flight to a node, without those that wait behind another one on an
-/// ordered channel.
+/// Returns the timers and the messages in flight to a node that do not have to wait for another.
+/// A node that is recovering from a restart can receive none.
 pub(super) fn deliverable(simulation: &Simulation<'_>, node: NodeId) -> Vec<Delivered> {
+    if simulation.is_recovering(node) {
+        return Vec::new();
+    }
+
     // Only the messages on ordered channels name their sender.
-    let mut messages = simulation.in_flight_to(node);
+    let mut messages = simulation.receivable(node);
     messages.retain(|message| message.from.is_none());
 
-    for ((sender, addressee, _), mut by_sending_step) in simulation.channels() {
-        if addressee == node {
-            let oldest = by_sending_step.swap_remove(0);
-            for fact in oldest {
-                messages.push(Delivered { fact, from: Some(sender), copies: 1 });
-            }
+    let queue = simulation.queue(node);
+    for (index, copy) in queue.iter().enumerate() {
+        if queue[..index].iter().all(|earlier| earlier.order_ahead_of(copy).is_none()) {
+            messages.push(copy.delivery());
         }
     }
     messages

@@ -194,9 +194,12 @@ impl RandomRun {
     /// at a time if it is serial. Returns `None` if a step fails.
     fn take_round(&mut self, simulation: &mut Simulation<'_>, max_work: usize) -> Option<RoundEnd> {
         for node in simulation.program().node_ids() {
+            if simulation.is_recovering(node) {
+                self.take_step(simulation, &ScheduledStep::new(node, []))?;
+            }
             self.take_must_steps(simulation, node)?;
 
-            let waiting = simulation.in_flight_to(node);
+            let waiting = simulation.receivable(node);
             if waiting.is_empty() || !simulation.program().is_serial(node) {
                 self.take_step(simulation, &ScheduledStep::new(node, waiting))?;
                 continue;
@@ -269,20 +272,18 @@ fn random_node(program: &Program, random: &mut ChaCha8Rng) -> NodeId {
     NodeId(random.random_range(..program.nodes.len() as u32))
 }
 
-/// Returns one copy of the message to deliver next. That is `message` itself, unless its channel is
-/// ordered, in which case it is the oldest message on that channel. Returns `None` if `message` is
-/// a timer that an earlier step of the round has cancelled.
+/// Returns one copy of the message to deliver next. That is `message` itself, unless it is ordered,
+/// in which case it is the oldest ordered message. Returns `None` if `message` is a timer that an
+/// earlier step of the round has cancelled.
 fn next_in_place_of(
     simulation: &Simulation<'_>,
     node: NodeId,
     message: &Delivered,
 ) -> Option<Delivered> {
-    let connection = |message: &Delivered| simulation.program().connection(message.fact.relation);
-    let is_ordered = message.from.is_some();
-    let next = deliverable(simulation, node).into_iter().find(|next| {
-        let is_same_channel = next.from == message.from && connection(next) == connection(message);
-        is_same_channel && (is_ordered || next.fact == message.fact)
-    })?;
+    if message.from.is_some() {
+        return simulation.queue(node).first().map(|oldest| oldest.delivery());
+    }
+    let next = deliverable(simulation, node).into_iter().find(|next| next.fact == message.fact)?;
     Some(Delivered { copies: 1, ..next })
 }
 

@@ -155,7 +155,7 @@ impl Domain {
     fn unknowns_in(&self, expr: &Expr) -> Vec<usize> {
         match &expr.kind {
             ExprKind::Term(TermKind::Unknown(name)) => vec![self.number(name)],
-            ExprKind::Term(_) | ExprKind::Apply(..) => Vec::new(),
+            ExprKind::Term(_) | ExprKind::Apply(..) | ExprKind::Comprehension(_) => Vec::new(),
             ExprKind::Negate(inner) => self.unknowns_in(inner),
             ExprKind::Binary(_, left, right) => {
                 [self.unknowns_in(left), self.unknowns_in(right)].concat()
@@ -204,7 +204,9 @@ impl Domain {
     fn encode_expr(&self, expr: &Expr, guards: &mut Vec<String>) -> String {
         match &expr.kind {
             ExprKind::Term(term) => self.encode_leaf(term),
-            ExprKind::Apply(..) => unreachable!("internal error: a function in an assumption"),
+            ExprKind::Apply(..) | ExprKind::Comprehension(_) => {
+                unreachable!("internal error: a function in an assumption")
+            }
             ExprKind::Negate(inner) => {
                 format!("(- {})", self.encode_operand(inner, guards))
             }

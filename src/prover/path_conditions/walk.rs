@@ -219,6 +219,16 @@ impl Walker<'_> {
             }
         }
 
+        // `fifo r, s by index;` orders the values of these columns, also across the relations.
+        for sorted in &program.delivery.sorted_sends {
+            let (first_relation, first_column) = sorted.columns[0];
+            let first = self.columns[first_relation][1 + first_column];
+            for &(relation, column) in &sorted.columns[1..] {
+                self.test_equality(first, self.columns[relation][1 + column]);
+            }
+            self.flow.ordered.push(first);
+        }
+
         for rule in &program.environment.cancellations {
             for (index, column) in rule.columns.iter().enumerate() {
                 let canceled = self.columns[rule.helper][1 + index];
@@ -451,6 +461,12 @@ impl Walker<'_> {
                 let fields = [Part::Member, Part::Value].map(|part| self.part(slots[0], part));
                 let entry = self.part(result, Part::Member);
                 self.build(CompoundShape::Tuple, &fields, entry);
+            }
+            // Like `Function::Map`, this only tests values of the same slot for equality.
+            Function::ToMap => {
+                let pair = self.part(slots[0], Part::Member);
+                let fields = [0, 1].map(|index| self.part(pair, Part::Field(index)));
+                self.build(CompoundShape::Map, &fields, result);
             }
             Function::Values => {
                 let value = self.part(slots[0], Part::Value);

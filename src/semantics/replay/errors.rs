@@ -1,6 +1,7 @@
 //! Why a schedule is no run, no fair run, or does not show what is claimed about it.
 
 use crate::budget::Bound;
+use crate::channels::MessageOrder;
 use crate::eval::EvalError;
 use crate::simulate::StepError;
 use dedalus::diagnostic::{Diagnostic, codes};
@@ -43,12 +44,22 @@ impl ImpossibleStep {
                     if *in_flight == 0 { "none is".into() } else { format!("only {in_flight}") };
                 format!("{place} delivers {} of {fact}, but {there} in flight", copies(*wanted))
             }
-            StepError::OutOfOrder { fact, earlier, from } => {
+            StepError::OutOfOrder { fact, earlier, from, order } => {
                 let [fact, earlier] =
                     [fact, earlier].map(|fact| program.show_fact(self.node, fact));
                 let from = program.show_node(*from);
+                let when = match order {
+                    MessageOrder::Fifo => "in an earlier step",
+                    MessageOrder::Sorted => "ahead of it in the same step (`fifo … by`)",
+                    MessageOrder::Causal => "causally earlier (`causal`)",
+                };
+                format!("{place} delivers {fact} before {earlier}, which {from} sent {when}")
+            }
+            StepError::TimerWaits { timer, shorter } => {
                 format!(
-                    "{place} delivers {fact} before {earlier}, which {from} sent in an earlier step"
+                    "{place} fires {}, which waits for the shorter timer {}",
+                    program.show_fact(self.node, timer),
+                    program.show_fact(shorter.node, &shorter.fact)
                 )
             }
             StepError::SeveralSenders { fact } => {
@@ -72,6 +83,12 @@ impl ImpossibleStep {
                 format!(
                     "{place} delivers several messages, but the node receives one at a time \
                      (`serial`)"
+                )
+            }
+            StepError::Recovering => {
+                format!(
+                    "{place} cannot receive anything, because the node has just restarted and \
+                     recovers in a step of its own (`serial`)"
                 )
             }
             StepError::TooFarAhead { drift } => {
@@ -119,6 +136,8 @@ impl ImpossibleStep {
             StepError::OutOfOrder { .. } => error(codes::OVERTAKING_DELIVERY).help(
                 "deliver the earlier message first, or use `--network any`, which allows any order",
             ),
+            StepError::TimerWaits { .. } => error(codes::IMPOSSIBLE_STEP)
+                .help("fire or cancel the shorter timer in an earlier step"),
             StepError::SeveralSenders { .. } => error(codes::SENDER_NOT_NAMED).help(
                 "name the sender: `s{m(#s, a) from n1}`; in a witness file `\"from\": [\"n1\"]`",
             ),
@@ -126,6 +145,10 @@ impl ImpossibleStep {
                 "move the other fault to an earlier step; `crash{m(#b)}` says which messages the \
                  crash loses",
             ),
+            StepError::Recovering => error(codes::IMPOSSIBLE_STEP).help(format!(
+                "insert the step `{}`, without a message, timer or input, before this one",
+                program.show_node(self.node)
+            )),
             StepError::NotOffered { .. }
             | StepError::Crashed
             | StepError::SeveralMessages

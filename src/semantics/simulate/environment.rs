@@ -103,7 +103,8 @@ impl Simulation<'_> {
     /// Fails if the idle step of the node fails.
     pub fn offers(&mut self, node: NodeId) -> Result<Vec<Fact>, EvalError> {
         let program = self.program;
-        if program.environment.inputs.is_empty() || self.has_crashed(node) {
+        let takes_no_input = self.has_crashed(node) || self.is_recovering(node);
+        if program.environment.inputs.is_empty() || takes_no_input {
             return Ok(Vec::new());
         }
 

@@ -22,6 +22,7 @@
 
 use super::judge::Judge;
 use crate::knowledge::{Evidence, KnownStatus, StopReason};
+use crate::simplify::relaxation;
 use crate::statistics::SearchStatistics;
 use crate::task::Task;
 use dedalus::program::Program;
@@ -69,7 +70,7 @@ pub struct ReferenceSearches<'d> {
 /// The result of [`ReferenceSearches::step`].
 pub enum ReferenceStep {
     Continues,
-    /// The search with the first cap has left the outcome undecided. Before the next step, it is
+    /// The search with the first cap has left a goal undecided. Before the next step, it is
     /// worth trying a relaxed program, which has fewer restrictions or rules.
     WantsRelaxation,
     Ended(Box<Evidence>),
@@ -222,8 +223,11 @@ impl<'d> ReferenceSearches<'d> {
             !evidence.undecided.is_empty() || (is_limited_by_cap && may_be_confluent);
         let is_property_undecided = is_complete && evidence.has_open_property();
         let greater_cap_may_help = is_outcome_undecided || is_property_undecided;
+        // With a precedence, the liveness search has not had its turn at the properties yet.
+        let is_worth_relaxing = is_outcome_undecided
+            || (is_property_undecided && relaxation::has_precedence(task.program));
         let relaxation_may_help =
-            (is_complete || is_limited_by_cap) && is_outcome_undecided && may_be_confluent;
+            (is_complete || is_limited_by_cap) && is_worth_relaxing && may_be_confluent;
 
         self.statistics = evidence.statistics;
         self.best = Some(evidence);

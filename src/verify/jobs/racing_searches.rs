@@ -11,7 +11,7 @@ use crate::plan::JobKind;
 use crate::plan::job::{Job, JobReport, JobRequest, JobResult, Resources};
 use crate::simplify::relaxation;
 use crate::task::{Algorithm, ProgramArena, Task};
-use dedalus::program::{Feature, Program};
+use dedalus::program::Program;
 use explorer::driver::Storage;
 use semantics::budget::{Bound, Budget};
 use tracing::info;
@@ -150,12 +150,7 @@ impl<'d> RacingSearch<'d> {
 /// Returns the relaxed programs that are worth trying for a task.
 fn relaxed_programs(task: &Task<'_>) -> Vec<Program> {
     match task.algorithm {
-        // The safety search skips a state if another has the same messages in flight and more. That
-        // does not work for ordered channels, so it is often smaller without the order.
-        Algorithm::Safety if task.program.has(Feature::Fifo) => {
-            vec![relaxation::unordered(task.program)]
-        }
-        Algorithm::Safety => Vec::new(),
+        Algorithm::Safety => relaxation::candidates_for_safety(task.program),
         // A run of a relaxed program need not be a run of the original.
         _ if task.wanted_run.is_some() => Vec::new(),
         _ => relaxation::promising_candidates(task.program, task.options.reductions),

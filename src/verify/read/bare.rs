@@ -12,7 +12,7 @@ use dedalus::program::{
 };
 use dedalus::source::{SourceMap, Span};
 use dedalus::syntax::ast::{Ast, Atom, Declaration, Item, ItemKind, Time};
-use dedalus::syntax::expand::ConstDefinitions;
+use dedalus::syntax::expand::{ConstDefinitions, own_node};
 use dedalus::syntax::load::LoadedSources;
 use dedalus::syntax::parser;
 use dedalus::syntax::unknowns::Unknowns;
@@ -122,13 +122,16 @@ impl BareProgram {
         ReadResult { diagnostics, ..read }
     }
 
+    fn uses_hash(&self) -> bool {
+        self.needs_location_marker || self.trees.iter().any(Ast::marks_locations)
+    }
+
     /// Returns an error if an instance would change how the rules are read, by bringing the first
     /// `#` into the program or by leaving it without any (semantics §1, *Location*).
     fn check_spelling(&self, instance: &Ast, span: Span) -> Option<Diagnostic> {
-        let uses_hash = self.needs_location_marker || self.trees.iter().any(Ast::marks_locations);
         let names_a_node = instance.marks_locations() || first_node(instance).is_some();
 
-        let (message, help) = if instance.marks_locations() && !uses_hash {
+        let (message, help) = if instance.marks_locations() && !self.uses_hash() {
             (
                 "the instance writes a location with `#`, but the program does not",
                 "write the location as the first column, as the program does",
@@ -235,7 +238,8 @@ impl BareProgram {
         let mut trees = self.trees.clone();
 
         let file = sources.add(FILE_NAME, format!("{text}\n{}", self.input_declarations));
-        let (mut instance, diagnostics) = parser::parse(&sources, file);
+        let (mut instance, mut diagnostics) = parser::parse(&sources, file);
+        diagnostics.extend(own_node::confine_to_rules(&mut instance, self.uses_hash()));
         definitions.apply(&mut instance);
         let first_node = first_node(&instance);
         trees.push(instance);

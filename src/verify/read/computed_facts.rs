@@ -23,6 +23,7 @@ use dedalus::syntax::ast::{
     Argument, Ast, Atom, Declaration, Expr, ExprKind, Fact, Item, ItemKind, Literal, LiteralKind,
     Name, Rule, Term, TermKind,
 };
+use dedalus::syntax::expand::own_node::named_location;
 use dedalus::syntax::unknowns::Unknowns;
 use dedalus::syntax::visit::read::{Part, Visitor};
 use semantics::eval::naive::Naive;
@@ -379,7 +380,7 @@ impl Expander<'_> {
     /// Returns the location that an atom names, as text and with its position.
     fn location(&self, atom: &Atom) -> Option<(String, Span)> {
         if self.uses_hash {
-            atom.location.as_ref().map(|term| (term.to_string(), term.span))
+            named_location(atom).map(|term| (term.to_string(), term.span))
         } else {
             atom.arguments.first().map(|first| (first.to_string(), atom.span))
         }
@@ -459,7 +460,7 @@ impl Expander<'_> {
 
         // If the body names no location, we put it at the node of the head, by adding an atom that
         // holds at every node. The spaces in its name avoid a clash with the program's relations.
-        if self.uses_hash && body_atoms(rule).all(|atom| atom.location.is_none()) {
+        if self.uses_hash && body_atoms(rule).all(|atom| named_location(atom).is_none()) {
             let everywhere = plain_atom("at a node", span);
             let location = Some(location_for_body(rule, span));
             let kind = LiteralKind::Positive(Atom { location, ..everywhere.clone() });

@@ -49,6 +49,7 @@ const MAX_MODELS: usize = 1 << 16;
 pub(super) fn supports(feature: Feature) -> bool {
     use Feature::*;
     match feature {
+        SortedSends | Causal | Durations => true,
         Serial | Fifo | Drift | Omissions | Crashes | Restarts | Duplications => true,
         Outcome | Choice | LocalNever | GlobalNever | Finally | Lattices => true,
         Timers | Timely | Inputs | Must | History | SeenCrashes | Reachable => true,

@@ -35,6 +35,7 @@ pub(crate) const NAME: &str = "invariants first";
 pub(super) fn supports(feature: Feature) -> bool {
     use Feature::*;
     match feature {
+        SortedSends | Causal | Durations => true,
         Serial | Fifo | Drift | Omissions | Crashes | Restarts | Duplications => true,
         Outcome | Choice | LocalNever | GlobalNever | Finally | Lattices => true,
         Timers | Timely | Inputs | Must | History | SeenCrashes | Reachable => true,

@@ -12,6 +12,9 @@
 //! in its last step. Let each lost message stay in flight, and let each crashed node wait after its
 //! last step. This is a run without these faults, all nodes have taken the same steps, and so the
 //! last step violates the property too. All results carry over.
+//!
+//! Crashes stay if some timers are shorter than others. A crash ends the timers of its node,
+//! whereas those of a node that waits would hold up longer ones.
 
 use dedalus::program::{FaultLimits, Feature, Program};
 
@@ -27,7 +30,9 @@ pub(super) fn supports(feature: Feature) -> bool {
         Outcome | Choice | Finally => false,
         // A message that stays in flight blocks later ones, and a node that waits blocks the
         // others.
-        Fifo | Drift => false,
+        Fifo | SortedSends | Causal | Drift => false,
+        // Only omissions are left out.
+        Durations => true,
         // A timer may stay set in a finite run, and history rules see the same steps.
         Timers | Timely | Inputs | Must | History | Reachable => true,
         // A rule that reads `crashed` can tell a crashed node from one that waits.
@@ -37,10 +42,10 @@ pub(super) fn supports(feature: Feature) -> bool {
 
 /// Returns the program without omissions and crashes, if it has some and they make no difference.
 pub fn without_needless_faults(program: &Program) -> Option<Program> {
-    let has_such_faults = program.faults.omissions + program.faults.crashes > 0;
-    if !has_such_faults || !program.is_supported_by(supports) {
+    let crashes = if program.has(Feature::Durations) { program.faults.crashes } else { 0 };
+    let faults = FaultLimits { omissions: 0, crashes, ..program.faults.clone() };
+    if faults == program.faults || !program.is_supported_by(supports) {
         return None;
     }
-    let faults = FaultLimits { omissions: 0, crashes: 0, ..program.faults.clone() };
     Some(Program { faults, ..program.clone() })
 }

@@ -14,10 +14,16 @@
 //!
 //! **Why restrictions can be dropped.** Ordered channels, `serial` and `drift` only remove runs,
 //! and some fair run always remains: in rounds, each node in turn receives what is in flight to it.
-//! So a fact that is in every outcome without the restrictions is in every outcome with them, and a
-//! property that holds without them holds with them. If the program has a single ultimate model
-//! without them, this is the model of all runs. All this is also true if only the order of channels
-//! is removed.
+//! (`serial` also suspends `must` rules during a recovery, but that makes no unfair run fair, since
+//! restarts are finitely many.) So a fact that is in every outcome without the restrictions is in
+//! every outcome with them, and a property that holds without them holds with them. If the program
+//! has a single ultimate model without them, this is the model of all runs. All this is also true
+//! if only the order of channels is removed.
+//!
+//! **Causal order and durations** are such restrictions too, and the first that we drop, because
+//! the liveness search does not support them. For properties, that works even with inputs and
+//! `timely`: each run with these restrictions is a run without them, and so is each of its waiting
+//! loops.
 //!
 //! **Why rules can be dropped.** Take the slice of a program that its outputs and properties depend
 //! on ([`super::slice`]). A fair run of the program, without the other messages, is a fair run
@@ -26,7 +32,7 @@
 //! not deliver the other messages.
 
 use super::slice::slice_for;
-use dedalus::program::{Delivery, DeliveryOrder, Feature, Program, RuleKind};
+use dedalus::program::{DeliveryOrder, Feature, Program, RuleKind};
 use explorer::liveness::monotonicity::treatments;
 use explorer::reduction::Reductions;
 
@@ -34,6 +40,7 @@ use explorer::reduction::Reductions;
 pub(super) fn supports(feature: Feature) -> bool {
     use Feature::*;
     match feature {
+        SortedSends | Causal | Durations => true,
         Serial | Fifo | Drift | Omissions | Crashes | Restarts | Duplications => true,
         Outcome | LocalNever | GlobalNever | Finally | Lattices => true,
         // The argument is about a single model. [`super::choice`] removes the declaration first.
@@ -51,8 +58,51 @@ pub(super) fn supports(feature: Feature) -> bool {
 
 /// Returns the program without the order of its channels, and without `drift`.
 pub fn unordered(program: &Program) -> Program {
-    let delivery = Delivery { serial: program.delivery.serial.clone(), ..Delivery::default() };
-    Program { order: DeliveryOrder::Any, delivery, ..program.clone() }
+    let mut relaxed = program.clone();
+    relaxed.replace_order(DeliveryOrder::Any);
+    relaxed.delivery.drift = None;
+    relaxed
+}
+
+/// Returns whether the program orders messages or timers in a way that the liveness search does not
+/// support.
+pub fn has_precedence(program: &Program) -> bool {
+    program.has(Feature::Causal)
+        || program.has(Feature::Durations)
+        || program.has_partly_sorted_connection()
+}
+
+/// Returns the program without such orders, so that causal messages just travel on FIFO channels.
+/// Returns `None` if it has none.
+fn without_precedence(program: &Program) -> Option<Program> {
+    if !has_precedence(program) {
+        return None;
+    }
+
+    let mut relaxed = program.clone();
+    relaxed.order = program.order.min(DeliveryOrder::Fifo);
+    relaxed.delivery.causal.clear();
+    relaxed.delivery.durations.clear();
+    if program.has_partly_sorted_connection() {
+        relaxed.delivery.sorted_sends.clear();
+    }
+    Some(relaxed)
+}
+
+/// Returns the relaxed programs that have a chance in a race against a safety search. That search
+/// skips a state if another has the same messages in flight and more, which does not work for
+/// ordered channels and timers.
+pub fn candidates_for_safety(program: &Program) -> Vec<Program> {
+    let with_plain_channels = without_precedence(program);
+    let mut candidates = Vec::new();
+    if program.has(Feature::Fifo) {
+        candidates.push(unordered(with_plain_channels.as_ref().unwrap_or(program)));
+    }
+    if program.has(Feature::Fifo) && program.has(Feature::Durations) {
+        candidates.push(unordered(program));
+    }
+    candidates.extend(with_plain_channels);
+    candidates
 }
 
 /// Returns the slice of the program that its goals depend on. Returns `None` if that drops no rule
@@ -67,12 +117,22 @@ fn count_stateful_rules(program: &Program) -> usize {
     program.rules.iter().filter(|rule| rule.kind != RuleKind::Deductive).count()
 }
 
-/// Returns the relaxed programs in the order in which to try them: with only `serial` left, with no
-/// restriction left, and with all restrictions but fewer rules.
+/// Returns the relaxed programs in the order in which to try them: without causal order and
+/// durations, with only `serial` left, with no restriction left, and with fewer rules.
 pub fn candidates(program: &Program) -> Vec<Program> {
-    if !program.is_supported_by(supports) {
+    let is_supported = program.is_supported_by(supports);
+    if let Some(relaxed) = without_precedence(program) {
+        if !is_supported && program.has(Feature::Outcome) {
+            return Vec::new();
+        }
+        let mut all = candidates(&relaxed);
+        all.insert(0, relaxed);
+        return all;
+    }
+    if !is_supported {
         return Vec::new();
     }
+
     let slice = slice_with_less_state(program);
     let base = slice.as_ref().unwrap_or(program);
 

@@ -28,7 +28,8 @@
 //! Confluence and `finally` are about fair runs, which deliver all messages, so a program with such
 //! a goal is not reduced.
 //!
-//! Rules and merges that can fail remain, because a program with an error has no answer.
+//! Rules and merges that can fail remain, because a program with an error has no answer. So do
+//! timers that are shorter or longer than others, because they decide when those can fire.
 
 use analysis::faultless::{is_faultless, relations_with_fallible_facts};
 use dedalus::program::{Feature, Program, RelationId};
@@ -44,7 +45,9 @@ pub(super) fn supports(feature: Feature) -> bool {
         // These are about fair runs, which deliver all messages.
         Outcome | Choice | Finally => false,
         // A message in flight holds up others.
-        Fifo => false,
+        Fifo | SortedSends | Causal => false,
+        // All ordered timers remain.
+        Durations => true,
         // History rules are observer rules, and the `delete` rules of a timer remain with it.
         Timers | Timely | Inputs | Must | History | SeenCrashes | Reachable => true,
     }
@@ -69,6 +72,9 @@ pub fn slice_for(program: &Program, wanted: impl Iterator<Item = RelationId>) ->
         roots.extend(rules.filter(|rule| rule.can_err).map(|rule| rule.head.relation));
         roots.extend(relations_with_fallible_facts(program));
     }
+    roots.extend(
+        program.environment.timers.iter().filter(|&&timer| program.is_ordered_timer(timer)),
+    );
     let cone = program.cone_of_influence(roots.into_iter());
     let is_needed = |relation: RelationId| cone[relation];
 

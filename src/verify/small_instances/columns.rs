@@ -412,6 +412,12 @@ impl Inference<'_> {
                 let map_parts = self.sorts.parts_slot(operands);
                 self.sorts.unify(pair_parts, map_parts);
             }
+            Function::ToMap => {
+                let pairs = self.sorts.parts_slot(operands);
+                let pair_parts = self.sorts.parts_slot(pairs);
+                let map_parts = self.sorts.parts_slot(slot);
+                self.sorts.unify(pair_parts, map_parts);
+            }
             Function::Above(lattice) => {
                 self.visit_lattice(operands, lattice);
                 self.sorts.mark_integer(slot);

@@ -69,13 +69,29 @@ impl Iterator for FactChoices {
     }
 }
 
+/// Returns whether, with a feature, only the relations that a verdict reads can change it.
+fn ignores_unread_relations(feature: Feature) -> bool {
+    use Feature::*;
+    match feature {
+        // Any rule can keep the system busy.
+        Timely => false,
+        // Any message takes up a step, and so does any `must` rule.
+        Serial | Must => false,
+        // A message can pass an order on from one message to another, and a timer can hold up a
+        // longer one.
+        Causal | SortedSends | Durations => false,
+        // Whatever is ahead of a message on its channel can arrive in the same step.
+        Fifo => true,
+        Drift | Omissions | Crashes | Restarts | Duplications | Timers | Inputs => true,
+        Outcome | Choice | LocalNever | GlobalNever | Finally | Reachable => true,
+        Lattices | History | SeenCrashes => true,
+    }
+}
+
 /// Returns the relations that a verdict reads, or that can cause a runtime error.
 fn decisive_relations(program: &Program) -> Vec<RelationId> {
-    // With these features, even a relation that nothing reads affects the schedule. With `timely`,
-    // any rule can keep the system busy. With `serial`, any message takes up a step, and so does
-    // any `must` rule.
     let all = RelationId::range(program.relations.len());
-    if program.is_timely() || program.has(Feature::Serial) || program.has(Feature::Must) {
+    if !program.is_supported_by(ignores_unread_relations) {
         return all.collect();
     }
 

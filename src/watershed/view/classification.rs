@@ -7,6 +7,7 @@ use crate::keywords::OutputStanding;
 use analysis::{Analysis, Class, strata};
 use dedalus::program::{Program, RelationKind};
 use dedalus::source::SourceMap;
+use itertools::Itertools;
 use report::document::{Block, Document, DocumentPart, Headline, LabeledRow, PartVisibility, Text};
 use report::style::Tone;
 use report::words::{counted, listed};
@@ -119,8 +120,9 @@ pub fn details<'a>(
         parts.extend(list("class", heading, reasons));
     }
 
-    let points =
-        analysis.points_of_order.iter().map(|point| located(point.span).and(point.message.clone()));
+    // A comprehension is written out as two literals, which the user knows as one.
+    let points = analysis.points_of_order.iter().unique_by(|point| (point.span, &point.message));
+    let points = points.map(|point| located(point.span).and(point.message.clone()));
     parts.extend(list("points of order", "Points of order", points.collect()));
 
     // The rules that apply writes to a table are generated, and already listed as points of order.

@@ -4,6 +4,7 @@
 //! A restriction is something that the evidence took for granted, such as FIFO channels or the
 //! limit of a `may` rule. The verdict says nothing about the runs that it excludes.
 
+use super::relation_names;
 use crate::view::labeled;
 use dedalus::program::{Premise, Program, RelationId};
 use dedalus::source::{SourceMap, Span};
@@ -129,6 +130,17 @@ pub fn sentences(
 fn describe(program: &Program, sources: &SourceMap, restriction: &Restriction) -> String {
     match restriction {
         Restriction::Assumed(assumption) => describe_assumption(program, sources, assumption),
+        Restriction::SortedSends(index) => {
+            let sorted = &program.delivery.sorted_sends[*index];
+            format!("fifo {} by {}", relation_names(program, &sorted.relations()), sorted.name)
+        }
+        Restriction::Causal => {
+            let names = relation_names(program, &program.delivery.causal);
+            format!("causal {names}").trim_end().to_string()
+        }
+        Restriction::Shorter(short, long) => {
+            format!("timer {} < {}", program.relation(*short).name, program.relation(*long).name)
+        }
         Restriction::Drift(steps) => format!("drift {steps}"),
         Restriction::Timely => "timely".to_string(),
         Restriction::FaultFreeInputs => {
@@ -205,7 +217,7 @@ fn describe_assumption(
         ProofAssumption::Fifo if program.delivery.connections.is_empty() => "fifo".to_string(),
         ProofAssumption::Fifo => {
             let declaration = |relations: &Vec<RelationId>| {
-                format!("fifo {}", relations.iter().copied().map(name).join(", "))
+                format!("fifo {}", relation_names(program, relations))
             };
             program.delivery.connections.iter().map(declaration).join("; ")
         }

@@ -292,7 +292,7 @@ impl<'a> Reader<'a> {
     /// Reads the senders of the deliveries of a step. Without ordered channels, they are ignored.
     fn senders(&mut self, raw: &RawStep<'a>) -> Option<Vec<Sender>> {
         let from = match &raw.from {
-            Some(from) if self.program.order == DeliveryOrder::Fifo => from,
+            Some(from) if self.program.order != DeliveryOrder::Any => from,
             _ => return Some(vec![None; raw.deliver.len()]),
         };
         if from.len() != raw.deliver.len() {

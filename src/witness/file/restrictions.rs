@@ -70,8 +70,8 @@ impl WitnessRestrictions {
         {
             ignored.push("drift");
         }
-        if program.order == DeliveryOrder::Fifo && self.order() == Some(DeliveryOrder::Any) {
-            ignored.push("fifo");
+        if self.order().is_some_and(|order| order < program.order) {
+            ignored.push(program.order.name());
         }
         ignored
     }

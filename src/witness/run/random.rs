@@ -1,11 +1,11 @@
 //! Chooses the first steps of a run at random. A seed gives the same run on every machine.
 
 use super::{Chooser, NodeChoices, SchedulingChoice};
-use dedalus::program::{DeliveryOrder, Fact, NodeId, Program};
+use dedalus::program::Program;
 use dedalus::schedule::{Delivered, ScheduledStep};
 use rand::rngs::ChaCha8Rng;
 use rand::{RngExt, SeedableRng};
-use std::collections::BTreeSet;
+use semantics::channels::MessageCopy;
 
 /// A run has at most this many random steps, times the number of nodes.
 const MAX_STEPS_PER_NODE: usize = 12;
@@ -32,7 +32,7 @@ impl RandomChooser {
         &items[self.generator.random_range(0..items.len())]
     }
 
-    fn draw_deliveries(&mut self, order: DeliveryOrder, choices: &NodeChoices) -> Vec<Delivered> {
+    fn draw_deliveries(&mut self, choices: &NodeChoices) -> Vec<Delivered> {
         // Some steps deliver nothing, so that messages are delayed.
         if self.one_in(3) {
             return Vec::new();
@@ -41,12 +41,7 @@ impl RandomChooser {
             return self.pick(&choices.deliver_together()).deliver.clone();
         }
 
-        let mut deliveries = Vec::new();
-        if order == DeliveryOrder::Fifo {
-            for (sender, batches) in &choices.channels {
-                deliveries.extend(self.draw_channel_prefix(*sender, batches));
-            }
-        }
+        let mut deliveries = self.draw_ordered(&choices.queue);
         for message in choices.unordered() {
             let is_delayed = self.one_in(2);
             if !is_delayed {
@@ -57,31 +52,24 @@ impl RandomChooser {
         deliveries
     }
 
-    /// Draws a prefix of an ordered channel. A batch has the messages of one step, which have no
-    /// order among themselves, so a prefix is some whole batches and any subset of the next.
-    fn draw_channel_prefix(
-        &mut self,
-        sender: NodeId,
-        batches: &[BTreeSet<Fact>],
-    ) -> Vec<Delivered> {
-        let whole_batches = self.generator.random_range(0..=batches.len());
-        let mut facts: Vec<&Fact> = batches[..whole_batches].iter().flatten().collect();
-        if let Some(next_batch) = batches.get(whole_batches) {
-            for fact in next_batch {
-                if self.one_in(2) {
-                    facts.push(fact);
-                }
+    /// Draws some of the copies on ordered channels. Those behind a delayed copy are delayed too.
+    fn draw_ordered(&mut self, queue: &[MessageCopy]) -> Vec<Delivered> {
+        let mut deliveries = Vec::new();
+        let mut delayed: Vec<&MessageCopy> = Vec::new();
+        for copy in queue {
+            let has_to_wait = delayed.iter().any(|other| other.order_ahead_of(copy).is_some());
+            if has_to_wait || self.one_in(3) {
+                delayed.push(copy);
+            } else {
+                deliveries.push(copy.delivery());
             }
         }
-        facts
-            .into_iter()
-            .map(|fact| Delivered { fact: fact.clone(), from: Some(sender), copies: 1 })
-            .collect()
+        deliveries
     }
 }
 
 impl Chooser for RandomChooser {
-    fn choose(&mut self, program: &Program, choices: &[NodeChoices]) -> SchedulingChoice {
+    fn choose(&mut self, _: &Program, choices: &[NodeChoices]) -> SchedulingChoice {
         if self.steps_left == 0 || choices.is_empty() {
             return SchedulingChoice::Finish;
         }
@@ -94,7 +82,7 @@ impl Chooser for RandomChooser {
                 ScheduledStep::new(chosen.node, []).with_input(Some(input)),
             );
         }
-        let deliveries = self.draw_deliveries(program.order, chosen);
+        let deliveries = self.draw_deliveries(chosen);
         SchedulingChoice::Step(ScheduledStep::new(chosen.node, deliveries))
     }
 }

@@ -1,7 +1,8 @@
 //! Completes a finite run to a fair lasso by round-robin scheduling.
 //!
 //! In each *round*, every node in turn receives everything in flight to it, and takes the steps
-//! that its `must` rules offer. It takes no inputs from `may` rules.
+//! that its `must` rules offer. It takes no inputs from `may` rules. A `serial` node that has just
+//! restarted recovers instead, and gets its messages in the next round.
 //!
 //! Rounds contain no choices. So once all timed events are over, two round boundaries with equal
 //! carried facts and messages in flight enclose a loop. The run is fair, because every node takes a
@@ -186,6 +187,8 @@ impl RoundRobin<'_> {
                 // An earlier step of the turn has cancelled the timer.
                 Err(StepFailure::Refused(StepError::NotInFlight { fact, .. }))
                     if self.program.is_timer(fact.relation) => {}
+                // Or it has also set the timer again, which now waits for a shorter one.
+                Err(StepFailure::Refused(StepError::TimerWaits { .. })) => {}
                 Err(StepFailure::Refused(_)) => {
                     unreachable!("internal error: what is in flight cannot be delivered")
                 }
@@ -246,8 +249,9 @@ impl RoundRobin<'_> {
         }
 
         let stays_set = |timer: &LocatedFact| !cycle.iter().any(|record| cancels(record, timer));
+        let can_fire = |timer: &LocatedFact| stays_set(timer) && !self.waits_for_shorter(timer);
         let oldest =
-            self.timers.iter().position(stays_set).ok_or(SimulationEnd::Stopped(Bound::Timely))?;
+            self.timers.iter().position(can_fire).ok_or(SimulationEnd::Stopped(Bound::Timely))?;
         let timer = self.timers.remove(oldest);
 
         // With `drift`, the timer's node may be too far ahead, so follow the loop until it can
@@ -275,13 +279,17 @@ impl RoundRobin<'_> {
         }
     }
 
+    fn waits_for_shorter(&self, timer: &LocatedFact) -> bool {
+        self.runner.simulation.awaited_timer(timer.node, &timer.fact).is_some()
+    }
+
     fn fire_timer_if_quiet(&mut self) -> Result<(), SimulationEnd> {
-        if let Some(oldest) = self.timers.first()
+        if let Some(oldest) = self.timers.iter().position(|timer| !self.waits_for_shorter(timer))
             && self.runner.simulation.is_quiet()
         {
-            let has_fired = self.runner.try_step(&timer_step(oldest))?;
+            let has_fired = self.runner.try_step(&timer_step(&self.timers[oldest]))?;
             if has_fired {
-                self.timers.remove(0);
+                self.timers.remove(oldest);
             }
         }
         Ok(())

@@ -25,6 +25,9 @@ use semantics::snapshot::located;
 /// The index of the run that violates a property. Only a divergence has a second one.
 pub const ONLY_RUN: usize = 0;
 
+/// The number of matches of a comprehension that a claim lists.
+const MAX_ELEMENTS: usize = 3;
+
 /// What the runs of a trace show.
 #[derive(Default)]
 pub(crate) struct Claim {
@@ -324,6 +327,9 @@ impl<'a> ClaimBuilder<'_, 'a> {
                 continue;
             }
             match fact {
+                Some(fact) if clauses.program.is_comprehension_value(relation) => {
+                    self.add_elements(fact, literal.span());
+                }
                 Some(fact) if is_generated => {
                     if let Some((scope, derivation)) = self.derivation(fact) {
                         self.add_body(scope, &derivation);
@@ -336,13 +342,40 @@ impl<'a> ClaimBuilder<'_, 'a> {
         }
     }
 
+    /// Adds the conditions that give a comprehension its first elements. `value` is the generated
+    /// fact with its value, and `span` its position.
+    fn add_elements(&mut self, value: &Fact, span: Span) {
+        let clauses = self.clauses;
+        // Even an empty comprehension decides which relations the trace watches.
+        self.claim.patterns.push(FactPattern::from_fact(value));
+
+        let Some((scope, derivation)) = self.derivation(value) else { return };
+        let mut atoms = derivation.clause.positive_atoms();
+        let elements = atoms.find_map(|atom| {
+            let pattern = atom.pattern(&derivation.bindings[0])?;
+            if !clauses.program.collects_elements(pattern.relation) {
+                return None;
+            }
+            clauses.deduction(scope, first_match(scope.facts, &pattern)?)
+        });
+        let Some(Derivation { clause, bindings }) = elements else { return };
+
+        // The other literals repeat those of the enclosing body.
+        let is_inside = |literal: &&Literal| literal.span().starts_within(span);
+        for binding in bindings.iter().take(MAX_ELEMENTS) {
+            for atom in clause.positive_atoms().filter(is_inside) {
+                self.add_literals(scope, clause, std::slice::from_ref(atom), binding);
+            }
+        }
+    }
+
     /// Adds a condition such as `T > U with T = 2, U = 1`.
     fn add_test(&mut self, clause: &Clause, test: &Literal, binding: &Binding) {
         self.record_compared(test, binding);
         let text = self.clauses.quote(test.span()).text;
         let operands = self.clauses.show_operands(clause, test, binding);
         // A test that `converge` generates has the span of a relation's name.
-        let shows_variable = text.contains(char::is_uppercase);
+        let shows_variable = text.contains(char::is_uppercase) || text.contains(" for ");
         if has_own_text(clause, test) && shows_variable && !operands.is_empty() {
             self.claim.conditions.push(format!("{text} with {operands}"));
         }

@@ -143,7 +143,7 @@ impl<'a> Clauses<'a> {
         for clause in
             self.ordinary.iter_mut().chain(&mut self.offers).chain(&mut self.cancellations)
         {
-            clause.sort_body(&self.events);
+            clause.sort_body(self.program, &self.events);
         }
     }
 

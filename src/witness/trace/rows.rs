@@ -197,7 +197,25 @@ impl<'w> TraceWriter<'w> {
             };
             texts.push(text);
         }
-        if texts.is_empty() { "no message".to_string() } else { texts.join(" + ") }
+
+        if !texts.is_empty() {
+            texts.join(" + ")
+        } else if self.is_recovery_step(run_index, step) {
+            "recovers".to_string()
+        } else {
+            "no message".to_string()
+        }
+    }
+
+    /// Whether a step is the first one of a `serial` node after a restart. It has `restarted()` as
+    /// a trigger only if some rule reads that.
+    fn is_recovery_step(&self, run_index: usize, step: &Step<'_>) -> bool {
+        let node = step.record.node;
+        let is_previous = |other: &&Step<'_>| {
+            other.record.node == node && other.record.step + 1 == step.record.step
+        };
+        self.clauses.program.is_serial(node)
+            && self.runs[run_index].steps.iter().find(is_previous).is_some_and(Step::restarts)
     }
 
     fn describe_received(&self, run_index: usize, received: &Received) -> String {

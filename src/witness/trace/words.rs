@@ -10,7 +10,7 @@ use super::facts::{Facts, Located, first_match, matching};
 use super::refusal::Refusal;
 use super::steps::Step;
 use crate::provenance::FactPattern;
-use dedalus::program::{Fact, RelationId, Value};
+use dedalus::program::{Fact, RelationId, Term, Value, VariableId};
 use dedalus::source::Span;
 use dedalus::syntax::lexer::lex;
 use itertools::Itertools;
@@ -215,8 +215,16 @@ impl Clauses<'_> {
     /// Returns `T = 1, U = 2` for the variables of a test, apart from anonymous ones.
     pub fn show_operands(&self, clause: &Clause, test: &Literal, binding: &Binding) -> String {
         let mut texts = Vec::new();
-        for variable in distinct(test.variables()) {
-            let name = &clause.variables[variable];
+        let variables = distinct(test.variables());
+        for &variable in &variables {
+            let is_copy =
+                |&other: &VariableId| other != variable && binding[other] == binding[variable];
+            let name = match self.comprehension_binding(clause, variable) {
+                // If `S == {…}` holds, the value of `S` says it all.
+                Some(_) if test.is_binding_test() && variables.iter().any(is_copy) => continue,
+                Some(span) => &self.quote(span).text,
+                None => &clause.variables[variable],
+            };
             if !name.starts_with('_')
                 && let Some(value) = binding[variable]
             {
@@ -224,6 +232,16 @@ impl Clauses<'_> {
             }
         }
         texts.join(", ")
+    }
+
+    /// Returns the position of the comprehension for whose value a generated variable stands.
+    fn comprehension_binding(&self, clause: &Clause, variable: VariableId) -> Option<Span> {
+        clause.body.iter().find_map(|literal| {
+            let Literal::Positive(atom) = literal else { return None };
+            let binds_value = self.program.is_comprehension_value(atom.relation)
+                && atom.terms.last() == Some(&Term::Variable(variable));
+            if binds_value { Some(atom.span) } else { None }
+        })
     }
 
     /// Returns `sends ask(1) to b`, or `sets the timer retry`.

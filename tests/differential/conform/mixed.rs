@@ -187,6 +187,7 @@ fn state(simulation: &mut Simulation<'_>) -> String {
             nodes,
             simulation.buffer(),
             simulation.channels(),
+            simulation.precedence(),
             simulation.history(),
             simulation.inputs_taken()
         )

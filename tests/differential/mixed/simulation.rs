@@ -24,8 +24,7 @@ fn options(arguments: &[String]) -> resolve::ResolveOptions {
         ["omissions", "crashes", "restarts", "duplications"].map(|name| number(name).unwrap_or(0));
     let nodes = value("faulty").map(|node| vec![node.to_string()]);
     resolve::ResolveOptions {
-        order: value("network")
-            .map(|order| if order == "fifo" { DeliveryOrder::Fifo } else { DeliveryOrder::Any }),
+        order: value("network").and_then(DeliveryOrder::named),
         serial: value("delivery").map(|delivery| delivery == "one"),
         drift: number("drift"),
         faults: resolve::FaultOptions { omissions, crashes, restarts, duplications, nodes },
@@ -57,7 +56,7 @@ fn replay_outcomes(program: &Program, seed: u64) {
 
 /// Returns for each goal that some run refutes or shows whether random runs find one.
 fn check(seed: u64) -> Option<Vec<bool>> {
-    let generated = mixed::program(seed, None);
+    let generated = mixed::program(seed, mixed::focus());
     if generated.has_unknown_constant()
         || generated.maybe().is_some()
         || generated.maybe_rule.is_some()
@@ -95,7 +94,7 @@ fn check(seed: u64) -> Option<Vec<bool>> {
 
 #[test]
 fn random_runs_are_real_and_find_most_counterexamples() {
-    let count = seeds::count(seeds::size(20, 200));
+    let count = seeds::count(seeds::size(40, 200));
     let goals: Vec<bool> =
         seeds::range(count).into_par_iter().filter_map(check).flatten().collect();
     let found = goals.iter().filter(|&&is_found| is_found).count();

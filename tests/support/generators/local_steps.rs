@@ -120,6 +120,7 @@ pub fn program(choices: &mut Choices, fragment: Fragment) -> Program {
         columns: Default::default(),
         table_writes: Default::default(),
         convergences: Vec::new(),
+        comprehensions: Vec::new(),
         premises: Default::default(),
         strata: RELATIONS.iter().map(|&(_, _, stratum)| stratum).collect(),
         observer_strata: vec![0; RELATIONS.len()],

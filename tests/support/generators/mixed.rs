@@ -3,10 +3,14 @@
 //! A program grows by blocks. Each block adds a relation, and its deductive rules read earlier
 //! relations. So the program is stratified.
 
+mod comprehensions;
 mod environment;
 mod fairness;
 mod network_wide;
+mod orders;
+mod own_node;
 mod questions;
+mod recovery;
 mod shorthands;
 mod snapshots;
 
@@ -17,6 +21,7 @@ use crate::oracles::mixed::program::{
 use rand::rngs::ChaCha8Rng;
 use rand::seq::{IndexedRandom, SliceRandom};
 use rand::{RngExt, SeedableRng};
+use std::collections::BTreeMap;
 
 const X: Term = Term::Variable(1);
 const Y: Term = Term::Variable(2);
@@ -46,9 +51,19 @@ pub enum Feature {
     Forall,
     Maybe,
     Converge,
+    /// Serial nodes that restart, with rules that notice what arrives right after that.
+    Recovery,
+    Causal,
+    Durations,
+    /// A declaration `fifo … by`.
+    Sorted,
+    /// `self`.
+    OwnNode,
+    Comprehensions,
 }
 
 impl Feature {
+    /// The features that are drawn at random. [`Feature::Recovery`] is a variant of restarts.
     pub const ALL: [Feature; 15] = {
         use Feature::*;
         [
@@ -69,10 +84,31 @@ impl Feature {
             Converge,
         ]
     };
+
+    /// Further features. They are drawn from a random stream of their own, so that the seeds
+    /// without them keep their programs, for which quotas and deliberate bugs are tuned.
+    pub const EXTRA: [Feature; 5] = [
+        Feature::OwnNode,
+        Feature::Comprehensions,
+        Feature::Causal,
+        Feature::Durations,
+        Feature::Sorted,
+    ];
 }
 
 /// Features with another one that affects them in a special way. Programs often have both.
-const PARTNERS: [(Feature, Feature); 9] = [
+const PARTNERS: [(Feature, Feature); 23] = [
+    (Feature::OwnNode, Feature::Forall),
+    (Feature::OwnNode, Feature::Maybe),
+    (Feature::Comprehensions, Feature::Forall),
+    (Feature::Comprehensions, Feature::Snapshots),
+    (Feature::Comprehensions, Feature::History),
+    (Feature::Causal, Feature::Omissions),
+    (Feature::Causal, Feature::Duplications),
+    (Feature::Sorted, Feature::Duplications),
+    (Feature::Durations, Feature::Crashes),
+    (Feature::Durations, Feature::Restarts),
+    (Feature::Durations, Feature::Timely),
     (Feature::Forall, Feature::Snapshots),
     (Feature::Forall, Feature::History),
     (Feature::Converge, Feature::Crashes),
@@ -82,7 +118,18 @@ const PARTNERS: [(Feature, Feature); 9] = [
     (Feature::Timely, Feature::Omissions),
     (Feature::History, Feature::Crashes),
     (Feature::May, Feature::Restarts),
+    (Feature::Recovery, Feature::Timers),
+    (Feature::Recovery, Feature::May),
+    (Feature::Recovery, Feature::Must),
 ];
+
+/// Returns the feature that `WATERSHED_FOCUS` names, if that variable is set.
+pub fn focus() -> Option<Feature> {
+    let name = std::env::var("WATERSHED_FOCUS").ok()?;
+    let is_named = |feature: &Feature| format!("{feature:?}").eq_ignore_ascii_case(&name);
+    let mut all = Feature::ALL.into_iter().chain([Feature::Recovery]).chain(Feature::EXTRA);
+    Some(all.find(is_named).expect("a feature"))
+}
 
 /// Returns the program of a seed. It has the feature in focus and few others, or without a focus
 /// any features.
@@ -93,11 +140,19 @@ pub fn program(seed: u64, focus: Option<Feature>) -> Program {
     while features.is_empty() || rng.random_ratio(if focus.is_some() { 45 } else { 55 }, 100) {
         features.extend(Feature::ALL.choose(&mut rng));
     }
+    let mut extra_rng = ChaCha8Rng::seed_from_u64(seed);
+    extra_rng.set_stream(u64::MAX);
+    features.extend(Feature::EXTRA.into_iter().filter(|_| extra_rng.random_ratio(8, 100)));
     for (feature, partner) in PARTNERS {
         if features.contains(&feature) && !features.contains(&partner) && rng.random_ratio(20, 100)
         {
             features.push(partner);
         }
+    }
+    if features.contains(&Feature::Recovery) {
+        features.push(Feature::Restarts);
+    } else if features.contains(&Feature::Restarts) && seed % 4 == 3 {
+        features.push(Feature::Recovery);
     }
     let mut generator = Generator {
         rng,
@@ -105,8 +160,10 @@ pub fn program(seed: u64, focus: Option<Feature>) -> Program {
         program: Program::default(),
         readable: Vec::new(),
         global: Vec::new(),
+        durability: BTreeMap::new(),
     };
-    generator.program.nodes = if generator.chance(20) { 3 } else { 2 };
+    let percent_with_three = if generator.has(Feature::Causal) { 75 } else { 20 };
+    generator.program.nodes = if generator.chance(percent_with_three) { 3 } else { 2 };
     for (name, columns) in [("node", 1), ("restarted", 0), ("crashed", 0)] {
         generator.program.relations.push(Relation {
             name: name.to_string(),
@@ -120,15 +177,22 @@ pub fn program(seed: u64, focus: Option<Feature>) -> Program {
     if generator.has(Feature::Forall) {
         generator.add_foralls();
     }
+    if generator.has(Feature::Comprehensions) {
+        generator.add_comprehensions();
+    }
     if generator.has(Feature::Converge) {
         generator.add_convergence();
     }
     generator.add_restrictions();
+    generator.add_orders();
     generator.add_faults();
     if generator.has(Feature::Maybe) && cfg!(feature = "z3") {
         generator.add_maybe_with_body();
     } else {
         generator.add_unknowns();
+    }
+    if generator.has(Feature::OwnNode) {
+        generator.add_own_node();
     }
     generator.choose_spelling();
     generator.program
@@ -154,6 +218,8 @@ struct Generator {
     readable: Vec<Readable>,
     /// The relations of integers that have no location.
     global: Vec<RelationId>,
+    /// Whether a relation is durable, if that is not left to chance.
+    durability: BTreeMap<RelationId, bool>,
 }
 
 impl Generator {
@@ -258,9 +324,14 @@ impl Generator {
     /// Adds the operational rules. Timers and inputs multiply the states, so programs with them
     /// have fewer messages.
     fn add_protocol(&mut self) {
-        let has_timers = self.has(Feature::Timers) || self.has(Feature::Timely);
+        let has_timers = [Feature::Timers, Feature::Timely, Feature::Durations]
+            .iter()
+            .any(|&feature| self.has(feature));
         let is_small = has_timers || self.has(Feature::May) || self.has(Feature::Must);
-        let values = if (is_small || self.has(Feature::Maybe)) && self.chance(65) { 1 } else { 2 };
+        let has_relays = self.has(Feature::Causal) || self.has(Feature::Durations);
+        let wants_one_value =
+            (is_small || has_relays || self.has(Feature::Maybe)) && !self.has(Feature::Sorted);
+        let values = if wants_one_value && self.chance(65) { 1 } else { 2 };
         self.add_events(values);
         if self.has(Feature::Restarts) && self.chance(35) {
             self.add_recovery();
@@ -271,6 +342,8 @@ impl Generator {
         let has_rounds = is_small && self.chance(if self.has(Feature::Timely) { 55 } else { 15 });
         if has_rounds {
             self.add_rounds(has_timers);
+        } else if has_relays {
+            self.add_relays();
         } else {
             let is_early = has_timers && self.chance(50);
             if is_early {
@@ -278,6 +351,13 @@ impl Generator {
             }
             if self.has(Feature::Converge) && self.chance(80) {
                 self.add_broadcast();
+            } else if self.has(Feature::History) {
+                // Some history rules need a message of integers.
+                self.add_message(1);
+            } else if self.has(Feature::OwnNode) && self.chance(40) {
+                self.add_signed_message();
+            } else if self.has(Feature::Comprehensions) && self.chance(40) {
+                self.add_whole_set_message();
             } else {
                 self.add_message(1);
             }
@@ -290,6 +370,9 @@ impl Generator {
         }
         if has_timers && !has_rounds && self.chance(12) {
             self.add_brief_timer();
+        }
+        if has_relays || self.has(Feature::Sorted) {
+            self.add_overtaking();
         }
         self.add_fairness();
         for _ in 0..self.rng.random_range(1..=2) {
@@ -307,6 +390,9 @@ impl Generator {
             for _ in 0..self.rng.random_range(1..=2) {
                 self.add_fleeting();
             }
+        }
+        if self.has(Feature::Recovery) && self.chance(80) {
+            self.add_race_with_recovery();
         }
         self.add_feedback();
     }
@@ -520,7 +606,8 @@ impl Generator {
 
     fn add_restrictions(&mut self) {
         self.program.timely = self.has(Feature::Timely);
-        if self.chance(if self.has(Feature::Duplications) { 60 } else { 35 }) {
+        let percent = if self.has(Feature::Duplications) { 60 } else { 35 };
+        if self.has(Feature::Recovery) || self.chance(percent) {
             self.program.serial =
                 if self.chance(60) { (0..self.program.nodes).collect() } else { vec![1] };
         }
@@ -561,6 +648,9 @@ impl Generator {
             self.program.relations[id].durable =
                 faults.restarts > 0 && self.program.is_derived(id) && self.chance(percent);
         }
+        for (&id, &is_durable) in &self.durability {
+            self.program.relations[id].durable = is_durable;
+        }
     }
 
     fn add_unknowns(&mut self) {
@@ -577,9 +667,10 @@ impl Generator {
         if constant {
             self.program.facts[second].atom.terms = vec![Term::Unknown];
             self.program.least = self.pick(&[None, None, Some(1), Some(2)]);
-            // A `forall` can order `?v` against a count. That is an error for a symbol, which the
-            // enumeration does not try.
-            self.program.excludes_symbols = self.has(Feature::Forall);
+            // A nested body can order `?v` against a count. That is an error for a symbol, which
+            // the enumeration does not try.
+            self.program.excludes_symbols =
+                self.has(Feature::Forall) || self.has(Feature::Comprehensions);
         }
         if self.chance(20) {
             self.program.valuation = Some(self.pick(&self.program.valuations()));
@@ -600,9 +691,9 @@ impl Generator {
     }
 }
 
-/// Returns the text of the program of a seed, and its limits on faults.
+/// Returns the text of the program of a seed with the current [`focus`], and its limits on faults.
 pub fn text_and_faults(seed: u64) -> (String, dedalus::program::resolve::FaultOptions) {
-    let program = program(seed, None);
+    let program = program(seed, focus());
     let Faults { omissions, crashes, restarts, duplications } = program.faults;
     let [omissions, crashes, restarts, duplications] =
         [omissions, crashes, restarts, duplications].map(u32::from);

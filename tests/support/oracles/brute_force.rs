@@ -72,6 +72,7 @@ impl NodeState {
         let buffer = match program.order {
             DeliveryOrder::Any => Held::Any(BTreeMap::new()),
             DeliveryOrder::Fifo => Held::Fifo(BTreeMap::new()),
+            DeliveryOrder::Causal => panic!("only the oracle `mixed` knows causal delivery"),
         };
         NodeState {
             carried: BTreeSet::new(),
@@ -114,7 +115,8 @@ impl NodeState {
         self.steps = (self.steps + 1).min(program.last_event(node));
         self.carried = step.next.clone();
         self.ahead += 1;
-        self.boots = restarts && boot_facts(program, node).next().is_some();
+        self.boots =
+            restarts && (program.is_serial(node) || boot_facts(program, node).next().is_some());
         if restarts {
             self.carried.retain(|fact| program.durable.contains(&fact.relation));
         }
@@ -330,7 +332,9 @@ pub fn explore(program: &Program, limits: Limits) -> Result<Explored, Refused> {
                 continue;
             }
             for delivery in deliveries(&before.buffer, limits.copies) {
-                if delivery.copies > 1 && program.is_serial(node) {
+                // A serial node recovers from a restart in a step of its own.
+                let most = if before.boots { 0 } else { 1 };
+                if delivery.copies > most && program.is_serial(node) {
                     continue;
                 }
                 let mut input = before.input(program, node);

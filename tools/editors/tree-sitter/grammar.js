@@ -3,14 +3,14 @@
 const list = (rule) => seq(rule, repeat(seq(",", rule)));
 
 const declarations = [
-  "nodes", "output", "input", "event", "choice", "never", "finally", "durable", "serial", "fifo", "drift", "assume",
-  "key", "const", "keep", "timer", "timely", "history", "reachable", "lemma",
+  "nodes", "output", "input", "event", "choice", "never", "finally", "durable", "serial", "causal", "drift", "assume",
+  "key", "const", "keep", "timely", "history", "reachable", "lemma",
 ];
 
 // All words that start an item. They are also names of relations and symbols.
 const words = [
   ...declarations, "include", "table", "message", "lattice", "join", "function", "monotone", "morphism", "seal", "maybe", "once",
-  "delete", "may", "must", "converge", "shared", "ring", "forall",
+  "delete", "may", "must", "converge", "fifo", "timer", "shared", "ring", "forall",
 ];
 
 module.exports = grammar({
@@ -26,7 +26,7 @@ module.exports = grammar({
     program: ($) => repeat(seq($._item, choice(";", "."))),
 
     _item: ($) =>
-      choice($.include, $.declaration, $.converge, $.table, $.message, $.lattice, $.clause, $.seal, $.may, $.must, $.rule, $.fact),
+      choice($.include, $.declaration, $.converge, $.fifo, $.timer, $.table, $.message, $.lattice, $.clause, $.seal, $.may, $.must, $.rule, $.fact),
 
     include: ($) => seq("include", $.string),
 
@@ -38,6 +38,10 @@ module.exports = grammar({
     _declared: ($) => choice($._expression, $.comparison, $.role, $.negation, $.member),
 
     converge: ($) => seq("converge", list($._name), optional(seq("among", field("role", $._name)))),
+
+    fifo: ($) => seq("fifo", optional(seq(list($._name), optional(seq("by", field("column", $._name)))))),
+
+    timer: ($) => seq("timer", list(seq($._name, repeat(seq("<", $._name))))),
 
     role: ($) => seq(field("name", $._name), "[", field("size", $._constant), "]"),
 
@@ -111,7 +115,7 @@ module.exports = grammar({
 
     aggregate: ($) => seq($.identifier, "<", $.identifier, optional(seq(";", list($.identifier))), ">"),
 
-    _expression: ($) => choice($._name, $.unknown, $.integer, $.string, $.atom, $.operation, $.tuple, $.set),
+    _expression: ($) => choice($._name, $.unknown, $.integer, $.string, $.atom, $.operation, $.tuple, $.set, $.comprehension),
 
     operation: ($) =>
       choice(
@@ -124,6 +128,8 @@ module.exports = grammar({
     tuple: ($) => seq("(", list($._expression), ")"),
 
     set: ($) => seq("{", optional(list(seq($._expression, optional(seq(":", $._expression))))), "}"),
+
+    comprehension: ($) => seq("{", $._expression, optional(seq(":", $._expression)), "for", $._literals, "}"),
 
     _constant: ($) => choice($._name, $.string, seq(optional("-"), $.integer)),
 

@@ -243,7 +243,7 @@ fn malformed(span: Span, message: &str, help: &str) -> Box<Diagnostic> {
 struct ExpectationOptions {
     #[command(flatten)]
     faults: FaultArguments,
-    #[arg(long, value_parser = ["any", "fifo"])]
+    #[arg(long, value_parser = ["any", "fifo", "causal"])]
     network: Option<String>,
     #[arg(long, value_parser = ["any", "one"])]
     delivery: Option<String>,

@@ -101,6 +101,16 @@ impl LogGuide<'_> {
                     }
                 }
             }
+
+            // The same attempt is also made after the recovery. So this one is only worth showing
+            // if the line would fit a step that recovers and receives at once.
+            if self.system.is_recovering(state, step.node) && !step.receives_nothing() {
+                if mismatches > 0 {
+                    continue;
+                }
+                mismatches += 1;
+            }
+
             let signature = Signature { stored_before: node.stored, stored_after, obstacles };
             attempts.push(RatedAttempt { state: number, step, mismatches, signature });
         }

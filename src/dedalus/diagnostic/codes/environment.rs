@@ -14,6 +14,12 @@ codes! {
          The error comes with a run whose last step sets a timer at\n\
          another node. To start a timer there, send a message, and set the timer when it arrives.";
 
+    TIMER_CYCLE = "E2142", "a timer that is shorter than itself",
+        "`timer a < b;` says that `a` is shorter than `b`. The order is transitive, \
+         so no durations satisfy a cycle.\n\n\
+         wrong: timer x < y, y < x; go(#a)@1; x()@async :- go(); y()@async :- go();\n\
+         right: timer x < y; go(#a)@1; x()@async :- go(); y()@async :- go();";
+
     WRONG_HISTORY = "E2106", "a misused history relation",
         "A history relation starts empty. Its rules have no `@`, \
          and read one step of one node, `crashed`, and the\n\
@@ -205,7 +211,7 @@ codes! {
          write `node(N), notin crashed(#N)`. If this `forall` has the\n\
          rule's only `#`, it already skips crashed nodes.";
 
-    NO_EFFECT = "W2140", "a `choice`, `fifo` or `durable` declaration without an effect",
+    NO_EFFECT = "W2140", "a `choice`, `fifo`, `causal` or `durable` declaration without an effect",
         "`choice` applies only if the program asks for confluence, \
          `fifo` only to messages, and `durable` only to timers and\n\
          to what a node keeps for its next step. \

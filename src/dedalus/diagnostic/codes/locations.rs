@@ -59,6 +59,16 @@ codes! {
          wrong:  never differ;   output differ;   differ(#X) :- val(#X, A), val(#Y, B), A != B;\n\
          right:  never differ;   output val;      differ(#X) :- val(#X, A), val(#Y, B), A != B;";
 
+    MISPLACED_SELF = "E0308", "`self` outside the rules of the protocol",
+        "`self` is the node that runs a rule, or at which the body of a fact is evaluated. \
+         No node runs an observer rule,\n\
+         a history rule, a lemma, an assumption or a fact without a body, so these name a node \
+         with a variable instead.\n\
+         The symbol is written `\"self\"`, except in a program without `#`, where `self` is \
+         always a symbol.\n\n\
+         wrong:  never two;   two() :- leader(self), leader(#M, M), leader(#N, N), M != N;\n\
+         right:  never two;   two() :- leader(#M, M), leader(#N, N), M != N;";
+
     EVERY_NODE = "W0301", "a message to every node",
         "If the body does not bind the location of an `@async` head, \
          the message goes to every node of the\n\

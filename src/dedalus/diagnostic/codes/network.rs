@@ -87,6 +87,15 @@ codes! {
          right:  nodes a, b;   fifo p, q;             w(#a, x);   \
          p(#b, V)@async :- w(V);   q(#b, V)@async :- w(V);";
 
+    NO_SORT_COLUMN = "E0512", "an unknown column after `by`",
+        "`fifo r, s by index;` sorts the messages that one step sends to one node by a column. \
+         A `message` declaration\n\
+         must name that column, for each of the relations.\n\n\
+         wrong:  nodes a, b;   fifo p by index;                       w(#a, 1);   \
+         p(#b, V)@async :- w(V);\n\
+         right:  nodes a, b;   fifo p by index;   message p(index);   w(#a, 1);   \
+         p(#b, V)@async :- w(V);";
+
     EMPTY_NETWORK = "W0501", "a network without nodes",
         "Nothing says which nodes there are, so the program cannot run. \
          Questions about all instances can still be\n\

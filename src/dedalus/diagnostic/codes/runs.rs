@@ -91,7 +91,10 @@ codes! {
          arrive in the order in which they were sent. A\n\
          message is delivered together with, or after, \
          all messages that its sender sent to the same node in\n\
-         earlier steps. Messages that are sent in one step have no order.\n\n\
+         earlier steps. Messages that are sent in one step have no order, \
+         unless `fifo … by` gives them one. With\n\
+         `causal`, a message also waits for those of other senders \
+         that were sent causally before it.\n\n\
          wrong: n1 ; n1 ; s{m(#s, b)}   where n1 sends m(#s, \
          a) in its first step and m(#s, b) in its second\n\
          right: n1 ; n1 ; s{m(#s, a), m(#s, b)}";
@@ -115,7 +118,9 @@ codes! {
     IMPOSSIBLE_STEP = "E0713", "a step that a node cannot take",
         "The node has crashed in an earlier step, it receives one message \
          at a time (`serial`), or another node is too many\n\
-         steps behind (`drift`).\n\n\
+         steps behind (`drift`). A `serial` node also recovers in a step of its own, \
+         so its first step after a restart\n\
+         receives no message or timer and takes no input.\n\n\
          wrong: n1 crash ; n1\n\
          right: n1 ; n1 crash";
 

@@ -31,8 +31,9 @@ codes! {
         "In a reachable step, a rule reads the elements of a value that \
          is neither a set nor a map, merges a value into a\n\
          column of another type, adds up a set with a negative element, \
-         or gives two values to one key of a map. The\n\
-         report names the rule and a shortest run that leads there.\n\n\
+         gives two values to one key of a map, or applies\n\
+         `to_map` to something other than pairs. \
+         The report names the rule and a shortest run that leads there.\n\n\
          wrong: count(size(S)) :- heard(S);   heard(#a, ann);\n\
          right: count(size(S)) :- heard(S);   heard(#a, {ann});";
 }

@@ -75,4 +75,15 @@ codes! {
          an event.\n\n\
          wrong: peer(#a, b); acked(#b); done()@next :- forall (peer(M) => acked(#M));\n\
          right: peer(#a, b); acked(#a, b); done()@next :- forall (peer(M) => acked(M));";
+
+    MISPLACED_COMPREHENSION = "E1809", "a misplaced comprehension",
+        "A comprehension such as `{X for member(X)}` is allowed in a rule, but not in a fact, \
+         a lemma, an assumption\n\
+         or a function. As in a `forall`, only the rules of properties can range over locations, \
+         history and\n\
+         `crashed`. A variable that the rest of the body binds keeps its value in the \
+         comprehension, so that\n\
+         value must not come from the comprehension itself, or only from recursion or history.\n\n\
+         wrong: member(#a, x); listed(X) :- S == {X for member(X)}, X in S;\n\
+         right: member(#a, x); listed(Y) :- S == {X for member(X)}, Y in S;";
 }

@@ -6,7 +6,7 @@
 //! in one negated atom is existential there, so `notin p(X, Y)` then means `notin p(X, _)`.
 
 use super::constants::{Constants, symbol_operand};
-use super::drafts::{AtomDraft, LiteralDraft, LocationTerm, RuleDraft};
+use super::drafts::{AtomDraft, LiteralDraft, LocationTerm, RuleDraft, misplaced_comprehension};
 use super::location::BodyLocation;
 use super::observers::RuleRole;
 use super::occurrences::{Occurrences, visit_variables};
@@ -15,10 +15,11 @@ use super::suggest::nearest;
 use crate::diagnostic::{Diagnostic, codes};
 use crate::function::Function;
 use crate::program::{
-    Atom, Expr, Head, NegatedAtom, NegatedTerm, Pattern, Rule, Spelling, Term, VariableId,
+    Atom, Expr, Head, NegatedAtom, NegatedTerm, Pattern, Rule, Spelling, Term, Value, VariableId,
 };
 use crate::source::Span;
 use crate::syntax::ast::{self, Argument, Comparator, ExprKind, TermKind, Time};
+use crate::syntax::expand::own_node;
 use rustc_hash::FxHashMap;
 use std::collections::BTreeMap;
 
@@ -39,6 +40,16 @@ pub fn resolve_rule<'a>(
     role: RuleRole,
     diagnostics: &mut Vec<Diagnostic>,
 ) -> Option<Rule> {
+    if let Some(span) = draft.own_node
+        && role != RuleRole::Operational
+    {
+        // Mending another error may make this a rule of the protocol.
+        if draft.is_valid {
+            diagnostics.push(misplaced_self(role, span));
+        }
+        return None;
+    }
+
     let mut resolver = RuleResolver {
         context,
         body_location,
@@ -89,11 +100,21 @@ pub fn resolve_rule<'a>(
     })
 }
 
-/// Returns whether the checked atoms need a location that the rule does not name.
+/// Returns whether `self` or the checked atoms need a location that the rule does not name.
 fn needs_implicit_node(draft: &RuleDraft<'_>, body: &BodyLocation<'_>, role: RuleRole) -> bool {
     let omits_location = draft.atoms().chain([&draft.head]).any(|atom| !atom.location.is_written());
     let is_unnamed = matches!(body.term, LocationTerm::Unwritten | LocationTerm::Anonymous);
-    role.has_located_body() && omits_location && is_unnamed
+    is_unnamed && (draft.own_node.is_some() || (role.has_located_body() && omits_location))
+}
+
+/// The error for `self` in a rule that is not operational.
+fn misplaced_self(role: RuleRole, span: Span) -> Diagnostic {
+    let place = match role {
+        RuleRole::History => "a history rule",
+        RuleRole::Observer => "an observer rule, which reads a snapshot of all nodes",
+        RuleRole::Operational | RuleRole::Synchronous => "a rule that needs synchronous rounds",
+    };
+    own_node::misplaced(place, span, Some("name the node with a variable, as in `leader(#N, N)`"))
 }
 
 /// The state of resolving one rule. The methods for its head are in [`super::head`].
@@ -104,7 +125,8 @@ pub struct RuleResolver<'b, 'c, 'a> {
     pub context: &'b RuleContext<'c, 'a>,
     pub body_location: &'b BodyLocation<'a>,
     pub role: RuleRole,
-    /// A generated variable for the node of the atoms without `#`, if the rule does not name it.
+    /// A generated variable for `self`, or for the node of the atoms without `#`, if the rule does
+    /// not name that node.
     pub implicit_node: Option<VariableId>,
     pub diagnostics: &'b mut Vec<Diagnostic>,
     pub occurrences: Occurrences<'a>,
@@ -260,6 +282,7 @@ impl<'a> RuleResolver<'_, '_, 'a> {
         match &expr.kind {
             ExprKind::Term(TermKind::Variable(name)) => Term::Variable(self.variable(name)),
             ExprKind::Term(TermKind::Anonymous) => Term::Anonymous,
+            ExprKind::Term(TermKind::OwnNode) => self.location().unwrap_or(Term::Anonymous),
             ExprKind::Term(constant) => match self.context.constants.value(constant) {
                 Some(value) => Term::Constant(value),
                 None => Term::Anonymous,
@@ -394,6 +417,16 @@ impl<'a> RuleResolver<'_, '_, 'a> {
     fn expr(&mut self, expr: &'a ast::Expr) -> Option<Expr> {
         match &expr.kind {
             ExprKind::Term(TermKind::Variable(name)) => Some(Expr::Variable(self.variable(name))),
+            ExprKind::Term(TermKind::OwnNode) => match self.location()? {
+                Term::Variable(node) => Some(Expr::Variable(node)),
+                Term::Constant(node) => Some(Expr::Constant(node)),
+                Term::Anonymous => None,
+            },
+            ExprKind::Comprehension(_) => {
+                self.reject(misplaced_comprehension(expr.span));
+                // With a stand-in, `S == {…}` still binds `S`, which avoids a second error.
+                Some(Expr::Constant(Value::Int(0)))
+            }
             ExprKind::Term(term) => {
                 let Some(value) = self.context.constants.value(term) else {
                     self.reject(anonymous_value(expr.span));
@@ -444,8 +477,8 @@ impl<'a> RuleResolver<'_, '_, 'a> {
     /// - No body atom has a location, so the variable comes from the head or is generated.
     /// - The program has no `#` (the first-column spelling), and the body has no positive atom.
     ///
-    /// Even then, a rule whose only condition is `N == N` is accepted, because that is the idiom
-    /// for "at every node N".
+    /// Even then, a rule is accepted if it has `self`, or if its only condition is `N == N`,
+    /// because that is the idiom for "at every node N".
     fn bind_location(
         &mut self,
         draft: &RuleDraft<'a>,
@@ -466,6 +499,7 @@ impl<'a> RuleResolver<'_, '_, 'a> {
 
         if needs_binding
             && !is_at_every_node
+            && draft.own_node.is_none()
             && !ConditionOrder::new(&self.bound, pending).binds(node)
         {
             self.require_bound(node, self.body_location.span);

@@ -2,6 +2,7 @@
 //!
 //! Rules cannot create symbols, so one pass over the syntax trees and `--nodes` finds all of them.
 
+use super::drafts::misplaced_comprehension;
 use crate::diagnostic::{Diagnostic, codes};
 use crate::program::{SymbolId, Symbols, Value};
 use crate::syntax::ast::{Argument, Ast, BinaryOperator, Expr, ExprKind, TermKind};
@@ -46,14 +47,17 @@ impl<'a> Constants<'a> {
         Value::Symbol(self.ids[name])
     }
 
-    /// Returns the value of a constant term, or `None` for variables, `_` and unknown constants.
+    /// Returns the value of a constant term, or `None` for any other term.
     pub fn value(&self, term: &TermKind) -> Option<Value> {
         match term {
             TermKind::Constant(constant) => match constant.symbol() {
                 Some(name) => Some(self.symbol(name)),
                 None => self.symbols.value(constant),
             },
-            TermKind::Variable(_) | TermKind::Anonymous | TermKind::Unknown(_) => None,
+            TermKind::Variable(_)
+            | TermKind::Anonymous
+            | TermKind::Unknown(_)
+            | TermKind::OwnNode => None,
         }
     }
 
@@ -72,6 +76,7 @@ impl<'a> Constants<'a> {
                     .apply(&values)
                     .map_err(|error| undefined(expr, &format!("a fact {error}")).into())
             }
+            ExprKind::Comprehension(_) => Err(misplaced_comprehension(expr.span).into()),
             ExprKind::Negate(operand) => {
                 let value = self.integer(operand)?;
                 value.checked_neg().map(Value::Int).ok_or_else(|| overflow(expr))

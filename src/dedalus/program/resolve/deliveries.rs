@@ -1,4 +1,5 @@
-//! Checks the declarations `serial`, `fifo`, `drift` and `durable`, and the limits on faults.
+//! Checks the declarations `serial`, `fifo`, `causal`, `drift` and `durable`, the durations of
+//! timers, and the limits on faults.
 
 use super::constants::Constants;
 use super::declarations::find_relation;
@@ -7,9 +8,12 @@ use super::network::parse_node_name;
 use super::suggest::Suggestions;
 use super::{FaultOptions, ResolveOptions, nearest};
 use crate::diagnostic::{Diagnostic, codes};
-use crate::program::{Constant, Delivery, DeliveryOrder, FaultLimits, NodeId, RelationId, Value};
-use crate::syntax::ast::{Declaration, Name, Term, TermKind};
+use crate::program::{
+    Constant, Delivery, DeliveryOrder, FaultLimits, NodeId, Program, RelationId, SortedSends, Value,
+};
+use crate::syntax::ast::{Ast, Declaration, ItemKind, Name, Term, TermKind};
 use crate::syntax::expand::ConstDefinitions;
+use itertools::{Itertools, iproduct};
 
 /// The maximum number after `drift`.
 const MAX_DRIFT: i64 = u16::MAX as i64;
@@ -23,7 +27,7 @@ pub struct RunRestrictions {
 }
 
 /// Checks the declarations against the network and the relations. Options replace what the program
-/// declares.
+/// declares. [`read_sorted_sends`] adds what needs the names of columns.
 pub fn read(
     drafts: &Drafts<'_>,
     nodes: &[Value],
@@ -36,6 +40,7 @@ pub fn read(
     let mut delivery = Delivery::default();
     let mut durable = Vec::new();
     let mut has_global_fifo = false;
+    let mut is_all_causal = false;
     for declaration in &drafts.declarations {
         match declaration {
             Declaration::Durable(names) => {
@@ -49,12 +54,27 @@ pub fn read(
                     ));
                 }
             }
-            Declaration::Fifo(names) => {
-                order = DeliveryOrder::Fifo;
+            Declaration::Fifo(names, _) => {
+                order = order.max(DeliveryOrder::Fifo);
                 if names.is_empty() {
                     has_global_fifo = true;
                 }
                 add_connection(&mut delivery, names, drafts, suggestions, diagnostics);
+            }
+            Declaration::Causal(names) => {
+                order = DeliveryOrder::Causal;
+                if names.is_empty() {
+                    is_all_causal = true;
+                }
+                for name in names {
+                    let relation = find_relation(drafts, name, "causal", suggestions, diagnostics);
+                    delivery.causal.extend(relation);
+                }
+            }
+            Declaration::Timer(chains) => {
+                for (short, long) in chains.iter().flat_map(|chain| chain.iter().tuple_windows()) {
+                    add_duration(&mut delivery, short, long, drafts, diagnostics);
+                }
             }
             Declaration::Serial(names) => {
                 mark_serial(&mut delivery, names, nodes, constants, diagnostics)
@@ -64,8 +84,12 @@ pub fn read(
         }
     }
 
-    // `fifo;` and `--network` apply to all messages, so they supersede separate connections.
-    if has_global_fifo || options.order.is_some() {
+    // `fifo;`, `causal;` and `--network` apply to all messages, so they supersede lists.
+    connect_causal_relations(&mut delivery);
+    if is_all_causal || options.order.is_some() {
+        delivery.causal.clear();
+    }
+    if has_global_fifo || is_all_causal || options.order.is_some() {
         delivery.connections.clear();
     }
     if let Some(is_serial) = options.serial {
@@ -103,6 +127,96 @@ fn add_connection(
         diagnostics.push(error.help("name each relation in one `fifo` declaration"));
     }
     delivery.connections.push(connection);
+}
+
+/// Puts the causal relations that are on no connection so far on one of their own.
+fn connect_causal_relations(delivery: &mut Delivery) {
+    delivery.causal = delivery.causal.iter().copied().unique().collect();
+    let mut unconnected = delivery.causal.clone();
+    unconnected.retain(|relation| !delivery.connections.iter().flatten().contains(relation));
+    if !unconnected.is_empty() {
+        delivery.connections.push(unconnected);
+    }
+}
+
+/// Reads `short < long` in a `timer` declaration, and keeps the order transitive.
+fn add_duration(
+    delivery: &mut Delivery,
+    short_name: &Name,
+    long_name: &Name,
+    drafts: &Drafts<'_>,
+    diagnostics: &mut Vec<Diagnostic>,
+) {
+    // `super::environment` has reported unknown timers.
+    let Some(short) = drafts.named(&short_name.text) else { return };
+    let Some(long) = drafts.named(&long_name.text) else { return };
+    let durations = &mut delivery.durations;
+
+    if short == long || durations.contains(&(long, short)) {
+        let message = format!("the timer `{short_name}` would be shorter than itself");
+        let span = short_name.span.to(long_name.span);
+        let error = Diagnostic::at(codes::TIMER_CYCLE, span, message, "closes a cycle");
+        diagnostics.push(error.help("remove one `<`; timers without one can have any durations"));
+        return;
+    }
+
+    let mut at_most_short = vec![short];
+    let mut at_least_long = vec![long];
+    for &(lesser, greater) in &*durations {
+        if greater == short {
+            at_most_short.push(lesser);
+        }
+        if lesser == long {
+            at_least_long.push(greater);
+        }
+    }
+    durations.extend(iproduct!(at_most_short, at_least_long));
+}
+
+/// Reads the column of each declaration `fifo r, s by index;`. The program must have no errors, and
+/// know the names of its columns.
+pub fn read_sorted_sends(program: &mut Program, trees: &[Ast], diagnostics: &mut Vec<Diagnostic>) {
+    for item in trees.iter().flat_map(|tree| &tree.items) {
+        let ItemKind::Declaration(Declaration::Fifo(names, Some(column))) = &item.kind else {
+            continue;
+        };
+
+        let mut columns = Vec::new();
+        for relation in names.iter().filter_map(|name| program.relation_named(&name.text)) {
+            match find_column(program, relation, column) {
+                // A timer is on no connection, and neither is anything under `--network any`.
+                Ok(_) if program.connection(relation).is_none() => {}
+                Ok(index) => columns.push((relation, index)),
+                Err(error) => diagnostics.push(*error),
+            }
+        }
+        if !columns.is_empty() {
+            let sorted = SortedSends { columns, name: column.text.clone(), span: column.span };
+            program.delivery.sorted_sends.push(sorted);
+        }
+    }
+}
+
+/// Returns the index of the column after `by` among the values of a message.
+fn find_column(
+    program: &Program,
+    relation: RelationId,
+    column: &Name,
+) -> Result<usize, Box<Diagnostic>> {
+    let declared = program.columns.get(&relation).map(|columns| &columns.names);
+    if let Some(index) = declared.into_iter().flatten().position(|name| *name == column.text) {
+        return Ok(index);
+    }
+
+    let name = &program.relation(relation).name;
+    let help = match declared {
+        Some(names) if names.is_empty() => format!("add a column `{column}`, or remove `by`"),
+        Some(names) => format!("the columns of `{name}` are: {}", names.join(", ")),
+        None => format!("name its columns, as in `message {name}(…, {column}, …);`"),
+    };
+    let message = format!("`{name}` has no column `{column}` by which to sort it");
+    let error = Diagnostic::at(codes::NO_SORT_COLUMN, column.span, message, "unknown column");
+    Err(Box::new(error.help(help)))
 }
 
 /// Reads `serial a, b;`, or `serial;` for all nodes.

@@ -16,6 +16,7 @@ use crate::syntax::ast::{
     self, Argument, Ast, Comparator, Declaration, Expr, ExprKind, ItemKind, LiteralKind, TermKind,
     Time,
 };
+use crate::syntax::expand::own_node;
 use rustc_hash::FxHashMap;
 
 /// What the program text says about a relation, with positions for diagnostics.
@@ -64,7 +65,7 @@ impl RelationEntry<'_> {
 /// The location that an atom names.
 #[derive(Clone, Copy)]
 pub enum LocationTerm<'a> {
-    /// An atom without `#` in the hash spelling.
+    /// An atom without `#` in the hash spelling, or with `#self`.
     Unwritten,
     Anonymous,
     Variable(&'a str),
@@ -137,6 +138,8 @@ pub struct RuleDraft<'a> {
     pub head: AtomDraft<'a>,
     pub body: Vec<LiteralDraft<'a>>,
     pub span: Span,
+    /// The position of its first `self`.
+    pub own_node: Option<Span>,
     /// Whether no error was found in it so far.
     pub is_valid: bool,
 }
@@ -398,7 +401,8 @@ impl<'a> Drafts<'a> {
                 }
             }
         }
-        self.rules.push(RuleDraft { kind, head, body, span, is_valid });
+        let own_node = own_node::first_use(rule);
+        self.rules.push(RuleDraft { kind, head, body, span, own_node, is_valid });
     }
 
     /// Returns an error or a warning if a body atom has a suffix other than a step number.
@@ -451,8 +455,9 @@ impl<'a> Drafts<'a> {
         let has_right_arity =
             self.check_arity(relation, &atom.name, atom.arguments.len(), diagnostics);
         // One column too many suggests a forgotten `#`, so extend the error from `check_arity`.
-        let may_lack_hash =
-            !location.is_written() && columns.len() == self.entry(relation).arity + 1;
+        let may_lack_hash = !location.is_written()
+            && atom.location.is_none()
+            && columns.len() == self.entry(relation).arity + 1;
         if !has_right_arity
             && may_lack_hash
             && let Some(error) = diagnostics.last_mut()
@@ -480,7 +485,7 @@ impl<'a> Drafts<'a> {
         atom: &'a ast::Atom,
         constants: &Constants<'a>,
     ) -> (LocationTerm<'a>, Span) {
-        match (self.spelling, &atom.location, atom.arguments.first()) {
+        match (self.spelling, own_node::named_location(atom), atom.arguments.first()) {
             (Spelling::Hash, Some(term), _) => (location_term(&term.kind, constants), term.span),
             (Spelling::FirstColumn, _, Some(first)) => match first {
                 Argument::Expr(Expr { kind: ExprKind::Term(term), span }) => {
@@ -591,6 +596,13 @@ fn misplaced_forall(span: Span) -> Diagnostic {
     let message = "a lemma, an assumption or the body of a fact cannot have a `forall`";
     Diagnostic::at(codes::MISPLACED_FORALL, span, message, "only for rules")
         .help("move the `forall` into a rule, whose head a lemma or an assumption can read")
+}
+
+/// The error for a comprehension that [`super::forall::write_out`] has not replaced.
+pub fn misplaced_comprehension(span: Span) -> Diagnostic {
+    let message = "a fact, a lemma, an assumption or a function cannot have a comprehension";
+    Diagnostic::at(codes::MISPLACED_COMPREHENSION, span, message, "only for rules")
+        .help("move it into a rule, such as `members({X for member(X)}) :- node(self);`")
 }
 
 fn no_location_column(name: &ast::Name) -> Diagnostic {

@@ -30,8 +30,8 @@ pub fn read(
     let mut timely = None;
     for declaration in &drafts.declarations {
         match declaration {
-            Declaration::Timer(names) => {
-                for name in names {
+            Declaration::Timer(chains) => {
+                for name in chains.iter().flatten() {
                     let Some(timer) = find_relation(
                         drafts,
                         name,
@@ -41,6 +41,10 @@ pub fn read(
                     ) else {
                         continue;
                     };
+                    // A timer can be in several chains.
+                    if environment.timers.contains(&timer) {
+                        continue;
+                    }
                     diagnostics.extend(check_timer(drafts, timer, name));
                     environment.timers.push(timer);
                     environment.words.push((EnvironmentKeyword::Timer, name.span));

@@ -1,4 +1,5 @@
-//! Writes out `forall` as a double negation (semantics §1, *Shorthands*):
+//! Writes out the two shorthands that have a *nested* body, `forall` and comprehensions (semantics
+//! §1, *Shorthands*). A `forall` becomes a double negation:
 //!
 //! ```text
 //! done(K) :- sent(K), forall (peer(M) => acked(M, N), N >= K);
@@ -8,35 +9,40 @@
 //! done_match(K, M) :- sent(K), peer(M), acked(M, N), N >= K;
 //! ```
 //!
-//! The atoms of a `forall` belong to the enclosing rule, so they must be read at the same node and
-//! the same moment after they have moved to other rules. That depends on the whole program, which
-//! is why this shorthand is not in `syntax::expand`. We first resolve an *outline*, in which each
-//! `forall` is replaced by the negations of its atoms. The outline tells which rules are observer
-//! rules and which relations are events, and its errors about locations and strata have no
-//! generated names.
+//! A comprehension first gets a literal of its own (`comprehensions`), and then becomes a column
+//! that merges (`writer::comprehension`).
+//!
+//! The atoms of a nested body belong to the enclosing rule, so they must be read at the same node
+//! and the same moment after they have moved to other rules. That depends on the whole program,
+//! which is why these shorthands are not in `syntax::expand`. We first resolve an *outline*, in
+//! which each nested body is replaced by the negations of its atoms. The outline tells which rules
+//! are observer rules and which relations are events, and its errors about locations and strata
+//! have no generated names.
 
+mod comprehensions;
 mod writer;
 
-use super::drafts::location_arguments;
+use super::drafts::{Drafts, location_arguments};
 use super::{ResolveOptions, resolve};
 use crate::diagnostic::Diagnostic;
-use crate::program::{Program, RelationId, Spelling};
+use crate::program::{ComprehensionHelpers, Program, RelationId, Spelling};
 use crate::source::{SourceMap, Span};
 use crate::syntax::ast::{
-    Argument, Ast, Atom, Comparator, Expr, ExprKind, Item, ItemKind, Literal, LiteralKind, Rule,
-    TermKind,
+    Argument, Ast, Atom, Comparator, Expr, ExprKind, Function, Item, ItemKind, Literal,
+    LiteralKind, Rule, TermKind,
 };
 use crate::syntax::expand::{
-    RelationCatalog, VariableNames, as_term, numbered_variables, parse_generated,
+    RelationCatalog, VariableNames, as_term, numbered_variables, own_node, parse_generated,
 };
 use crate::syntax::unknowns::Unknowns;
 use crate::syntax::visit::change;
 use crate::syntax::visit::read::{Part, Visitor};
+use comprehensions::as_comprehension;
 use std::collections::BTreeSet;
 use writer::ForallWriter;
 
-/// Replaces each `forall` in a rule by plain rules. All other shorthands, and facts with a body,
-/// must already be written out.
+/// Replaces each `forall` and each comprehension in a rule by plain rules. All other shorthands,
+/// and facts with a body, must already be written out.
 ///
 /// If the program has errors, the trees become its outline. Then either `diagnostics` has an error,
 /// or [`resolve`] will report one.
@@ -46,6 +52,11 @@ pub fn write_out(
     options: &ResolveOptions,
     diagnostics: &mut Vec<Diagnostic>,
 ) {
+    for item in trees.iter_mut().flat_map(|tree| &mut tree.items) {
+        if let ItemKind::Rule(rule) = &mut item.kind {
+            comprehensions::isolate(rule);
+        }
+    }
     if quantified_rules(trees).next().is_none() {
         return;
     }
@@ -71,6 +82,19 @@ pub fn write_out(
     }
 }
 
+/// Returns [`Program::comprehensions`].
+pub(super) fn comprehension_helpers(
+    trees: &[Ast],
+    drafts: &Drafts<'_>,
+) -> Vec<ComprehensionHelpers> {
+    let names = trees.iter().flat_map(|tree| &tree.comprehensions);
+    let helpers = names.filter_map(|names| {
+        let elements = drafts.named(&names.elements)?;
+        Some(ComprehensionHelpers { elements, value: drafts.named(&names.value)? })
+    });
+    helpers.collect()
+}
+
 /// Returns the derived relations that are event relations only if some `maybe` facts are absent.
 /// `program` has all of these facts. An absent fact can only make more relations events, so it is
 /// enough to compare with the program that has none.
@@ -92,25 +116,30 @@ fn quantified_rules(trees: &mut [Ast]) -> impl Iterator<Item = &mut Rule> {
     trees.iter_mut().flat_map(|tree| &mut tree.items).filter_map(quantified_rule)
 }
 
-/// Returns the rule of an item if its body has a `forall`.
+/// Returns the rule of an item if it has a nested body.
 fn quantified_rule(item: &mut Item) -> Option<&mut Rule> {
     let ItemKind::Rule(rule) = &mut item.kind else { return None };
-    if rule.body.iter().any(is_forall) { Some(rule) } else { None }
+    if rule.body.iter().any(is_nested) { Some(rule) } else { None }
 }
 
-fn is_forall(literal: &Literal) -> bool {
-    matches!(literal.kind, LiteralKind::Forall(..))
+/// Returns whether a literal is a `forall`, or binds the value of a comprehension.
+fn is_nested(literal: &Literal) -> bool {
+    matches!(literal.kind, LiteralKind::Forall(..)) || as_comprehension(literal).is_some()
 }
 
-fn outside_foralls(body: &[Literal]) -> impl Iterator<Item = &Literal> {
-    body.iter().filter(|literal| !is_forall(literal))
+fn nested_literals(body: &[Literal]) -> impl Iterator<Item = &Literal> {
+    body.iter().filter(|literal| is_nested(literal))
+}
+
+fn plain_literals(body: &[Literal]) -> impl Iterator<Item = &Literal> {
+    body.iter().filter(|literal| !is_nested(literal))
 }
 
 fn is_deductive(rule: &Rule) -> bool {
     rule.head.time.is_none() && rule.shorthand.is_none()
 }
 
-/// Renames location variables that are local to a `forall`, so that no two `forall`s share one.
+/// Renames location variables that are local to a nested body, so that no two bodies share one.
 /// Otherwise the outline of `forall (p(#N) => q(#N)), forall (r(#N) => s(#N))` would seem to be at
 /// a single node.
 fn rename_local_locations(rule: &mut Rule, spelling: Spelling) {
@@ -118,13 +147,13 @@ fn rename_local_locations(rule: &mut Rule, spelling: Spelling) {
     let head = literal(LiteralKind::Positive(rule.head.clone()), rule.head.span);
     let mut kept = &variables(&rule.body) - &location_variables(&rule.body, spelling);
     kept.extend(variables([&head]));
-    kept.extend(location_variables(outside_foralls(&rule.body), spelling));
+    kept.extend(location_variables(plain_literals(&rule.body), spelling));
 
     let mut names = VariableNames::of_rule(rule);
     rename_apart(&mut rule.body, &kept, BTreeSet::new(), &mut names);
 }
 
-/// Renames the local variables of each `forall` in a body if they clash with others. `kept` has the
+/// Renames the local variables of each nested body if they clash with others. `kept` has the
 /// variables that keep their names, and `taken` the names that are in use elsewhere.
 fn rename_apart(
     body: &mut [Literal],
@@ -134,9 +163,9 @@ fn rename_apart(
 ) {
     let kept = kept | &bound_variables(body);
     // A variable that occurs only under `notin` is local to its atom.
-    taken.extend(variables(outside_foralls(body)));
+    taken.extend(variables(plain_literals(body)));
 
-    for quantifier in body.iter_mut().filter(|literal| is_forall(literal)) {
+    for quantifier in body.iter_mut().filter(|literal| is_nested(literal)) {
         for name in &variables([&*quantifier]) - &kept {
             if taken.contains(&name) {
                 rename(std::slice::from_mut(quantifier), &name, names);
@@ -145,6 +174,11 @@ fn rename_apart(
             }
         }
 
+        if let LiteralKind::Comparison(_, _, value) = &mut quantifier.kind
+            && let ExprKind::Comprehension(comprehension) = &mut value.kind
+        {
+            rename_apart(&mut comprehension.body, &kept, BTreeSet::new(), names);
+        }
         let LiteralKind::Forall(left, right) = &mut quantifier.kind else { continue };
         rename_apart(left, &kept, variables(&*right), names);
         // A name on both sides of `=>` is one variable only if it is bound by then.
@@ -191,7 +225,10 @@ fn outline(trees: &[Ast]) -> Vec<Ast> {
     let everywhere = relations.fresh("everywhere");
     let mut trees = trees.to_vec();
     let mut added = Vec::new();
+    let mut comprehensions = Vec::new();
     for rule in quantified_rules(&mut trees) {
+        let collecting = rule.body.iter().filter(|literal| as_comprehension(literal).is_some());
+        comprehensions.extend(collecting.map(|literal| literal.span));
         outline_body(&mut rule.body, spelling);
         if spelling == Spelling::FirstColumn {
             continue;
@@ -212,15 +249,31 @@ fn outline(trees: &[Ast]) -> Vec<Ast> {
         }
     }
     trees[0].items.extend(added);
+    trees[0].outlined_comprehensions = comprehensions;
     trees
 }
 
-/// Replaces each `forall` by `notin p(#N, _)` for each of its atoms `p(#N, X)`. If `N` is not
-/// bound, the dummy equation `N == 0` binds it.
+/// Replaces each nested body by `notin p(#N, _)` for each of its atoms `p(#N, X)`. If `N` is not
+/// bound, the dummy equation `N == 0` binds it. The value of a comprehension is `{}`.
 fn outline_body(body: &mut Vec<Literal>, spelling: Spelling) {
     let bound = bound_variables(body);
-    let (quantifiers, rest): (Vec<_>, Vec<_>) = body.drain(..).partition(is_forall);
+    let (quantifiers, rest): (Vec<_>, Vec<_>) = body.drain(..).partition(is_nested);
     *body = rest;
+
+    for (name, _, span) in quantifiers.iter().filter_map(as_comprehension) {
+        let value = expr(TermKind::Variable(name.to_string()), span);
+        let empty = Expr { kind: ExprKind::Apply(Function::Set, Vec::new()), span };
+        body.push(literal(LiteralKind::Comparison(value, Comparator::Eq, empty), span));
+    }
+
+    // A `self` must stay, because it is an error if this turns out to be an observer rule.
+    let mut keep_self = Visitor(|part: Part<'_>| {
+        if let Part::Term(TermKind::OwnNode, span) = part {
+            let node = expr(TermKind::OwnNode, span);
+            body.push(literal(LiteralKind::Comparison(node.clone(), Comparator::Eq, node), span));
+        }
+    });
+    keep_self.literals(&quantifiers);
 
     for atom in quantifiers.iter().flat_map(Literal::atoms) {
         let span = atom.span;
@@ -244,18 +297,20 @@ fn outline_body(body: &mut Vec<Literal>, spelling: Spelling) {
 fn location(atom: &Atom, spelling: Spelling) -> Option<&TermKind> {
     match spelling {
         Spelling::FirstColumn => atom.arguments.first().and_then(as_term),
-        Spelling::Hash => atom.location.as_ref().map(|location| &location.kind),
+        Spelling::Hash => own_node::named_location(atom).map(|location| &location.kind),
     }
 }
 
-/// Returns whether a literal is evaluated before the negations of its body, so that its variables
-/// have values.
+/// Returns whether all variables of a literal have values when the negations of its body are
+/// evaluated.
 fn is_binding(literal: &&Literal) -> bool {
-    !matches!(literal.kind, LiteralKind::Negative(_) | LiteralKind::Forall(..))
+    !matches!(literal.kind, LiteralKind::Negative(_)) && !is_nested(literal)
 }
 
 fn bound_variables(body: &[Literal]) -> BTreeSet<String> {
-    variables(body.iter().filter(is_binding))
+    let mut names = variables(body.iter().filter(is_binding));
+    names.extend(body.iter().filter_map(as_comprehension).map(|(name, ..)| name.to_string()));
+    names
 }
 
 fn variables<'a>(literals: impl IntoIterator<Item = &'a Literal>) -> BTreeSet<String> {
@@ -264,6 +319,12 @@ fn variables<'a>(literals: impl IntoIterator<Item = &'a Literal>) -> BTreeSet<St
         Visitor(|part: Part<'_>| names.extend(part.variable().map(str::to_string)))
             .literal(&literal.kind);
     }
+    names
+}
+
+fn expr_variables(expr: &Expr) -> BTreeSet<String> {
+    let mut names = BTreeSet::new();
+    Visitor(|part: Part<'_>| names.extend(part.variable().map(str::to_string))).expr(expr);
     names
 }
 

@@ -258,7 +258,10 @@ fn contains_set(value: &Value) -> bool {
 
 fn reads_elements(rule: &Rule) -> bool {
     let is_set_function = |expr: &Expr| {
-        matches!(expr, Expr::Apply(Function::Size | Function::Sum | Function::Entries, _))
+        matches!(
+            expr,
+            Expr::Apply(Function::Size | Function::Sum | Function::Entries | Function::ToMap, _)
+        )
     };
     let is_membership =
         |condition: &Condition| matches!(condition, Condition::Member { each: true, .. });

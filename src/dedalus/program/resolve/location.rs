@@ -205,7 +205,7 @@ fn body_mentions(draft: &RuleDraft<'_>, name: &str) -> bool {
 fn expr_mentions(expr: &Expr, name: &str) -> bool {
     match &expr.kind {
         ExprKind::Term(TermKind::Variable(variable)) => variable == name,
-        ExprKind::Term(_) => false,
+        ExprKind::Term(_) | ExprKind::Comprehension(_) => false,
         ExprKind::Negate(operand) => expr_mentions(operand, name),
         ExprKind::Apply(_, parts) => parts.iter().any(|part| expr_mentions(part, name)),
         ExprKind::Binary(_, left, right) => expr_mentions(left, name) || expr_mentions(right, name),

@@ -196,7 +196,8 @@ impl<'h, 'a> HelperAnalysis<'h, 'a> {
     /// If no rule reads the helper, all that matters is whether it has a fact. Its body normally
     /// matches in the whole network exactly if the body matches at some node. This equivalence
     /// fails for an aggregate, and for `notin p(#_)`. It also fails for `finally` with several
-    /// rules, because a snapshot can show each body at a different moment.
+    /// rules, because a snapshot can show each body at a different moment. And a rule with `self`
+    /// must not escape the error that it gets as an observer rule.
     fn can_stay_at_nodes(&self, relation: RelationId) -> bool {
         let is_eventual = self.properties[relation].iter().any(|kind| kind.is_eventual());
         let spans_nodes =
@@ -205,6 +206,7 @@ impl<'h, 'a> HelperAnalysis<'h, 'a> {
         self.drafts.entry(relation).first_read.is_none()
             && !mixes_moments
             && !self.rules(relation).any(spans_nodes)
+            && self.rules(relation).all(|(draft, _)| draft.own_node.is_none())
     }
 
     /// Warns if the rule of a property reads a relation as if it were about the whole network, but

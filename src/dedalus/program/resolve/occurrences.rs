@@ -138,7 +138,8 @@ impl<'a> Occurrences<'a> {
 pub fn visit_variables<'a>(expr: &'a Expr, visit: &mut impl FnMut(&'a str, Span)) {
     match &expr.kind {
         ExprKind::Term(TermKind::Variable(name)) => visit(name, expr.span),
-        ExprKind::Term(_) => {}
+        // A comprehension is an error by now, and its variables would only cause more.
+        ExprKind::Term(_) | ExprKind::Comprehension(_) => {}
         ExprKind::Negate(operand) => visit_variables(operand, visit),
         ExprKind::Apply(_, arguments) => {
             for argument in arguments {

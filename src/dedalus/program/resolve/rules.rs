@@ -9,7 +9,7 @@ use super::observers::{Roles, RuleRole};
 use super::{lattices, lints};
 use crate::diagnostic::Diagnostic;
 use crate::lattice::Lattice;
-use crate::program::{Relation, RelationId, RelationKind, Rule, RuleKind};
+use crate::program::{ComprehensionHelpers, Relation, RelationId, RelationKind, Rule, RuleKind};
 
 /// The rules without errors, grouped by [`RuleRole`].
 #[derive(Default)]
@@ -64,6 +64,7 @@ impl RulesByRole {
         &mut self,
         relations: &[Relation],
         lemma_helpers: &[(RelationId, RelationId)],
+        comprehensions: &[ComprehensionHelpers],
         integers: &IntegerColumns,
         diagnostics: &mut Vec<Diagnostic>,
     ) {
@@ -82,7 +83,7 @@ impl RulesByRole {
                 {
                     rule.can_err = true;
                 }
-                lints::projection::check(rule, diagnostics);
+                lints::projection::check(rule, comprehensions, diagnostics);
             }
         }
     }

@@ -37,13 +37,15 @@ enum Strict {
 }
 
 /// Returns the stratum of each relation for the deductive rules among `rules`. The lowest stratum
-/// is 0. Reports one cycle for each component with a strict edge.
+/// is 0. Reports one cycle for each component with a strict edge. A negated atom within one of the
+/// `comprehensions` stands in for an atom of that comprehension, and is reported as aggregated.
 pub fn stratify<'r>(
     relations: &[RelationEntry<'_>],
     rules: impl IntoIterator<Item = &'r Rule>,
+    comprehensions: &[Span],
     diagnostics: &mut Vec<Diagnostic>,
 ) -> Vec<usize> {
-    let graph = dependency_graph(relations.len(), rules);
+    let graph = dependency_graph(relations.len(), rules, comprehensions);
     // `kosaraju_scc` returns components in reverse topological order, but bodies must come first.
     let mut components = kosaraju_scc(&graph);
     components.reverse();
@@ -88,6 +90,7 @@ pub fn stratify<'r>(
 fn dependency_graph<'r>(
     relation_count: usize,
     rules: impl IntoIterator<Item = &'r Rule>,
+    comprehensions: &[Span],
 ) -> DiGraph<(), Edge> {
     let mut graph = DiGraph::with_capacity(relation_count, relation_count);
     for _ in 0..relation_count {
@@ -109,7 +112,8 @@ fn dependency_graph<'r>(
             graph.add_edge(vertex(atom.relation), head, Edge { strict, literal: atom.span });
         }
         for atom in &rule.negative {
-            let strict = Some(Strict::Negation);
+            let is_collected = comprehensions.iter().any(|&span| atom.span.starts_within(span));
+            let strict = Some(if is_collected { Strict::Aggregation } else { Strict::Negation });
             graph.add_edge(vertex(atom.relation), head, Edge { strict, literal: atom.span });
         }
     }

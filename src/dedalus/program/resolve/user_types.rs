@@ -437,6 +437,7 @@ fn clause_as_rule<'a>(clause: &'a Clause, diagnostics: &mut Vec<Diagnostic>) -> 
         head: atom(&clause.value[..]),
         body,
         span,
+        own_node: None,
         is_valid: true,
     }
 }

@@ -3,7 +3,7 @@
 //! If several files declare a name, the one with the greatest [`ConstPrecedence`] wins, and
 //! `--const` overrides them all. A value can be the name of another constant.
 
-use super::{ConstPrecedence, DeclaredRole};
+use super::{ConstPrecedence, DeclaredRole, own_node};
 use crate::diagnostic::{Diagnostic, codes};
 use crate::source::{SourceMap, Span};
 use crate::syntax::ast::{Ast, Declaration, ItemKind, Name, TermKind, Time, all_items};
@@ -227,7 +227,10 @@ fn parse_override(text: &str) -> Option<(String, TermKind)> {
     let [item] = &tree.items[..] else { return None };
     let ItemKind::Declaration(Declaration::Const(list)) = &item.kind else { return None };
     let [(name, value)] = &list[..] else { return None };
-    Some((name.text.clone(), value.kind.clone()))
+    // As in all options, `self` is a symbol.
+    let value =
+        if value.kind == TermKind::OwnNode { own_node::symbol() } else { value.kind.clone() };
+    Some((name.text.clone(), value))
 }
 
 fn malformed_override(text: &str) -> Diagnostic {

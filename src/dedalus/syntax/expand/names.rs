@@ -5,7 +5,7 @@
 
 use super::{has_update_syntax, parse_generated};
 use crate::source::Span;
-use crate::syntax::ast::{Ast, Atom, Declaration, Item, ItemKind, Literal, Name, Rule, all_items};
+use crate::syntax::ast::{Ast, Atom, Declaration, Item, ItemKind, Name, Rule, all_items};
 use crate::syntax::visit::read::{Part, Visitor, parts};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -56,7 +56,7 @@ impl RelationCatalog {
                 if !has_update_syntax(rule) {
                     self.record_arity(&rule.head.name, rule.head.arguments.len());
                 }
-                for atom in rule.body.iter().flat_map(Literal::atoms) {
+                for atom in rule.atoms_read() {
                     self.record_arity(&atom.name, atom.arguments.len());
                 }
             }

@@ -16,7 +16,7 @@
 
 use super::names::distinct_variables;
 use super::{
-    RelationCatalog, VariableNames, generated_item, numbered_variables, parse_generated,
+    RelationCatalog, VariableNames, generated_item, numbered_variables, own_node, parse_generated,
     plain_atom, term_argument,
 };
 use crate::diagnostic::{Diagnostic, codes};
@@ -314,13 +314,13 @@ impl<'t> Generator<'t> {
     }
 }
 
-/// Writes the same location in each atom of a rule, and requires it to be a node. For example,
-/// `p(X)@1 :- q(X);` becomes `p(#Node, X)@1 :- q(#Node, X), node(Node);`.
+/// Writes the same location in each atom of a rule and for each `self`, and requires it to be a
+/// node. For example, `p(X)@1 :- q(X);` becomes `p(#Node, X)@1 :- q(#Node, X), node(Node);`.
 fn make_location_explicit(rule: &mut Rule) {
     let span = rule.head.span;
     let first_location =
-        std::iter::once(&rule.head).chain(atoms(&rule.body)).find_map(|atom| atom.location.clone());
-    let location = match first_location {
+        std::iter::once(&rule.head).chain(atoms(&rule.body)).find_map(own_node::named_location);
+    let location = match first_location.cloned() {
         Some(location) if location.kind != TermKind::Anonymous => location,
         _ => Term { kind: TermKind::Variable(VariableNames::of_rule(rule).fresh("Node")), span },
     };
@@ -337,5 +337,6 @@ fn make_location_explicit(rule: &mut Rule) {
     let name = Name { text: "node".to_string(), span };
     let is_node = plain_atom(name, vec![term_argument(location.kind.clone(), span)], span);
     rule.body.push(Literal { kind: LiteralKind::Positive(is_node), span, leading: Vec::new() });
+    own_node::substitute(rule, &location.kind);
     rule.head.location = Some(location);
 }

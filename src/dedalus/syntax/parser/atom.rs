@@ -12,8 +12,7 @@ use crate::syntax::token::TokenKind;
 
 const ATOM_HELP: &str = "an atom is a name with its arguments: `p(X, a)`, or `p()` without any";
 const TIME_HELP: &str = "a head takes `@next` or `@async`, a fact `@k` with a local step k";
-const SET_HELP: &str =
-    "to collect values, declare `lattice all(S: set);` and write `all({X}) :- p(X);`";
+const SET_HELP: &str = "to collect values, write a comprehension: `{X for p(X)}`";
 const AGGREGATE_HELP: &str = "an aggregate has variables only, such as `count<X>` or `sum<X; K>`";
 
 pub(super) fn aggregate_function(word: &str) -> Option<AggregateFunction> {

@@ -20,14 +20,16 @@ impl Parser<'_> {
             "event" => self.relation_names().map(Declaration::Event),
             "choice" => self.relation_names().map(Declaration::Choice),
             "durable" => self.relation_names().map(Declaration::Durable),
-            "timer" => self.relation_names().map(Declaration::Timer),
+            "timer" => self.list(Self::timer_chain).map(Declaration::Timer),
             "history" => self.relation_names().map(Declaration::History),
             "keep" => self.relation_names().map(Declaration::Keep),
             "timely" => self.timely(),
             "serial" if self.at_end_mark() => Ok(Declaration::Serial(Vec::new())),
             "serial" => self.node_names().map(Declaration::Serial),
-            "fifo" if self.at_end_mark() => Ok(Declaration::Fifo(Vec::new())),
-            "fifo" => self.relation_names().map(Declaration::Fifo),
+            "fifo" if self.at_end_mark() => Ok(Declaration::Fifo(Vec::new(), None)),
+            "fifo" => self.connection(),
+            "causal" if self.at_end_mark() => Ok(Declaration::Causal(Vec::new())),
+            "causal" => self.relation_names().map(Declaration::Causal),
             "drift" => self.drift(),
             "never" | "finally" | "reachable" => self.property(keyword),
             "converge" => self.convergence(),
@@ -107,6 +109,36 @@ impl Parser<'_> {
             Ok((relation, parser.parenthesized_columns(HELP)?))
         })?;
         Ok(Declaration::Input(inputs))
+    }
+
+    /// Parses `retry`, or `trust < hold`.
+    fn timer_chain(&mut self) -> Parsed<Vec<Name>> {
+        const HELP: &str = "name timers without their columns, and put a shorter one before `<`: \
+                            `timer retry, trust < hold;`";
+        let mut chain = vec![self.name("the name of a timer", HELP)?];
+        while self.accept(TokenKind::Less) {
+            chain.push(self.name("the name of a longer timer", HELP)?);
+        }
+        if self.kind() == TokenKind::Greater {
+            return Err(self.unexpected("`<`", HELP));
+        }
+        Ok(chain)
+    }
+
+    /// Parses `append, commit`, or `append by index`.
+    fn connection(&mut self) -> Parsed<Declaration> {
+        const HELP: &str = "name the messages and then their column: `fifo append by index;`";
+        if self.word() == "by" && self.kind_ahead(1) == TokenKind::Identifier {
+            return Err(self.unexpected("the name of a relation", HELP));
+        }
+
+        let relations = self.relation_names()?;
+        if self.word() != "by" {
+            return Ok(Declaration::Fifo(relations, None));
+        }
+        self.advance();
+        let column = self.name("the name of a column", HELP)?;
+        Ok(Declaration::Fifo(relations, Some(column)))
     }
 
     fn timely(&mut self) -> Parsed<Declaration> {

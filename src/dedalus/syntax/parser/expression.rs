@@ -5,12 +5,15 @@ use super::atom::is_variable;
 use super::{MAX_NESTING, Parsed, Parser, Reported};
 use crate::diagnostic::{Diagnostic, codes};
 use crate::source::Span;
-use crate::syntax::ast::{BinaryOperator, Expr, ExprKind, Function, Term, TermKind};
+use crate::syntax::ast::{BinaryOperator, Comprehension, Expr, ExprKind, Function, Term, TermKind};
 use crate::syntax::lexer::unescape;
 use crate::syntax::token::TokenKind;
+use crate::value::OWN_NODE;
 
 const TERM: &str = "a term";
 const TERM_HELP: &str = "a term is a variable, a number, a symbol, a string in quotes or `_`";
+const COMPREHENSION_HELP: &str =
+    "a comprehension has a body after `for`, like a rule: `{X for member(X), X > 1}`";
 
 /// An expression and the height of its tree. The height is limited, because later stages traverse
 /// and drop trees recursively.
@@ -21,7 +24,9 @@ struct Subtree {
 
 impl Parser<'_> {
     pub(super) fn expression(&mut self) -> Parsed<Expr> {
-        self.join().map(|subtree| subtree.expr)
+        let Subtree { expr, height } = self.join()?;
+        self.tallest = self.tallest.max(height);
+        Ok(expr)
     }
 
     pub(super) fn peek_operator(&self) -> Option<BinaryOperator> {
@@ -156,21 +161,53 @@ impl Parser<'_> {
         Ok(inner)
     }
 
-    /// Parses the operands of a function call, a set or a map. The cursor is at the opening
-    /// parenthesis or brace.
+    /// Parses the operands of a function call, a set or a map, or else a comprehension. The cursor
+    /// is at the opening parenthesis or brace.
     fn operands(&mut self, mut function: Function, start: Span) -> Parsed<Subtree> {
         self.advance();
         self.enter_nesting(start)?;
         let mut operands = Vec::new();
         if !matches!(self.kind(), TokenKind::RightParen | TokenKind::RightBrace) {
-            operands.push(self.join()?);
-            // Only the `:` after its first key tells a map from a set.
-            if function == Function::Set && self.accept(TokenKind::Colon) {
-                function = Function::Map;
-                operands.push(self.join()?);
+            let first = self.join()?;
+            let mut value = None;
+            if function == Function::Set {
+                // Only the `:` after its first key tells a map from a set.
+                if self.accept(TokenKind::Colon) {
+                    function = Function::Map;
+                    value = Some(self.join()?);
+                }
+                if self.accept_word("for") {
+                    return self.comprehension(first, value, start);
+                }
             }
+            operands.push(first);
+            operands.extend(value);
         }
         self.remaining_operands(function, operands, start)
+    }
+
+    /// Parses the rest of a comprehension after `for`, and undoes the caller's `enter_nesting`. As
+    /// in a `forall`, the comments inside are left for the next literal or the end of the rule.
+    fn comprehension(
+        &mut self,
+        element: Subtree,
+        value: Option<Subtree>,
+        start: Span,
+    ) -> Parsed<Subtree> {
+        if self.kind() == TokenKind::RightBrace {
+            return Err(self.unexpected("a literal after `for`", COMPREHENSION_HELP));
+        }
+        let tallest_before = element.height.max(value.as_ref().map_or(0, |value| value.height));
+        let tallest_outside = std::mem::replace(&mut self.tallest, tallest_before);
+        let body = self.leaving_comments(|parser| parser.list(Self::literal_without_comments))?;
+        let height = std::mem::replace(&mut self.tallest, tallest_outside) + 1;
+        self.expect(TokenKind::RightBrace, "`,` or `}`", COMPREHENSION_HELP)?;
+        self.nesting -= 1;
+
+        let value = value.map(|value| value.expr);
+        let comprehension = Comprehension { element: element.expr, value, body };
+        let kind = ExprKind::Comprehension(Box::new(comprehension));
+        self.check_height(Expr { kind, span: start.to(self.previous_span()) }, height)
     }
 
     /// Parses the remaining operands and the closing parenthesis or brace. It also decrements
@@ -195,6 +232,11 @@ impl Parser<'_> {
         self.nesting -= 1;
 
         match function {
+            Function::Set | Function::Map if self.word() == "for" => {
+                let help = "a comprehension has one element before `for`, which can be a tuple: \
+                            `{(X, Y) for link(X, Y)}`";
+                return Err(self.unexpected("`,` or `}`", help));
+            }
             Function::Set | Function::Map | Function::Join => {
                 self.expect(TokenKind::RightBrace, "`,` or `}`", "close the set with `}`")?;
             }
@@ -234,6 +276,7 @@ impl Parser<'_> {
         let kind = match self.kind() {
             TokenKind::Identifier => match self.word() {
                 "_" => TermKind::Anonymous,
+                OWN_NODE if self.is_program => TermKind::OwnNode,
                 word if is_variable(word) => TermKind::Variable(word.to_string()),
                 word => word.to_string().into(),
             },

@@ -8,7 +8,7 @@ use crate::syntax::token::TokenKind;
 
 const ITEM: &str = "an include, a declaration, a fact or a rule";
 /// The keywords that can start an item.
-pub const ITEM_KEYWORDS: [&str; 35] = [
+pub const ITEM_KEYWORDS: [&str; 36] = [
     "include",
     "nodes",
     "output",
@@ -21,6 +21,7 @@ pub const ITEM_KEYWORDS: [&str; 35] = [
     "durable",
     "serial",
     "fifo",
+    "causal",
     "drift",
     "assume",
     "maybe",

@@ -45,7 +45,13 @@ fn constant() -> impl Strategy<Value = TermKind> {
 }
 
 fn term_kind() -> impl Strategy<Value = TermKind> {
-    prop_oneof![constant(), variable().prop_map(TermKind::Variable), Just(TermKind::Anonymous)]
+    prop_oneof![
+        constant(),
+        variable().prop_map(TermKind::Variable),
+        Just(TermKind::Anonymous),
+        Just(TermKind::OwnNode),
+        Just(TermKind::from("self".to_string()))
+    ]
 }
 
 fn term(kind: impl Strategy<Value = TermKind>) -> impl Strategy<Value = Term> {
@@ -138,7 +144,15 @@ fn literal() -> impl Strategy<Value = Literal> {
     let kind = kind.prop_recursive(2, 4, 2, |inner| {
         let side =
             vec(inner.prop_map(|kind| Literal { kind, span: NOWHERE, leading: Vec::new() }), 1..3);
-        (side.clone(), side).prop_map(|(left, right)| LiteralKind::Forall(left, right))
+        let comprehension =
+            (expr(), prop::option::of(expr()), side.clone()).prop_map(|(element, value, body)| {
+                let comprehension = Comprehension { element, value, body };
+                Expr { kind: ExprKind::Comprehension(Box::new(comprehension)), span: NOWHERE }
+            });
+        prop_oneof![
+            (side.clone(), side).prop_map(|(left, right)| LiteralKind::Forall(left, right)),
+            (expr(), comprehension).prop_map(|(left, right)| LiteralKind::Member(left, right)),
+        ]
     });
     (kind, prop_oneof![3 => Just(Vec::new()).boxed(), 1 => comments(3).boxed()])
         .prop_map(|(kind, leading)| Literal { kind, span: NOWHERE, leading })
@@ -191,7 +205,10 @@ fn environment() -> impl Strategy<Value = ItemKind> {
         (members(), role(), members()).prop_map(|(before, role, after)| Declaration::Roles(
             [before, vec![role], after].concat()
         )),
-        vec(relation(), 1..4).prop_map(Declaration::Timer),
+        vec(vec(relation(), 1..4), 1..4).prop_map(Declaration::Timer),
+        vec(relation(), 0..3).prop_map(Declaration::Causal),
+        (vec(relation(), 1..3), prop::option::of(relation()))
+            .prop_map(|(names, column)| Declaration::Fifo(names, column)),
         vec(relation(), 1..4).prop_map(Declaration::History),
         Just(Declaration::Timely(NOWHERE)),
         (vec(relation(), 1..3), prop::option::of(relation()))

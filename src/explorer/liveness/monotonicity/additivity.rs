@@ -27,7 +27,7 @@ pub fn additivity_supports(feature: Feature) -> bool {
     match feature {
         // These decide which batches arrive, and not what a batch derives.
         Serial | Fifo | Drift | Timely | Omissions | Duplications | Restarts | Crashes
-        | SeenCrashes => true,
+        | SeenCrashes | SortedSends | Causal | Durations => true,
         // Timers and inputs come from asynchronous rules, so they count as arrivals.
         Timers | Inputs | Must => true,
         // `is_additive` has separate conditions for snapshots and lattices.

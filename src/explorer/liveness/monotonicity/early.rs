@@ -54,7 +54,7 @@ pub fn early_facts_support(feature: Feature) -> bool {
         // tested separately.
         Timers | Inputs | Must | GlobalNever => true,
         // An additional copy takes a step of its own, holds up others, or keeps the system busy.
-        Serial | Fifo | Drift | Timely => false,
+        Serial | Fifo | SortedSends | Causal | Durations | Drift | Timely => false,
         // A node may stop sending, or the time of a step is recorded.
         Crashes | SeenCrashes | Restarts | History => false,
     }

@@ -40,7 +40,9 @@ pub fn staging_supports(feature: Feature) -> bool {
         Outcome | Choice | LocalNever | Finally | Timers | Timely | Inputs | Must | Omissions
         | Duplications => true,
         // Messages to a `serial` node, and those on an ordered channel, are not staged.
-        Serial | Fifo => true,
+        Serial | Fifo | SortedSends => true,
+        // Staging would not update which messages and timers wait.
+        Causal | Durations => false,
         // If nodes can restart, a message is staged only as a durable relation. It is never staged
         // through a rule that copies from or into a lattice.
         Restarts | Crashes | SeenCrashes | Lattices => true,

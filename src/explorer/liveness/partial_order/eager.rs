@@ -36,6 +36,8 @@
 //! fair run receives it. If it arrives in a batch, that batch equals the eager step followed by the
 //! rest. We can then move the eager step to the front, one exchange at a time: past the steps of
 //! its own node because they commute, and past those of others because it needs nothing from them.
+//! None of these steps is a recovery step, which nothing may precede: a node that is recovering has
+//! no transition that receives a message, and by the third condition it does not restart later.
 
 use super::commutation::Commutation;
 use super::look_ahead::LookAhead;

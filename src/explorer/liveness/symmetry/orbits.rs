@@ -44,8 +44,10 @@ pub fn orbits_support(feature: Feature) -> bool {
         }
         // Timers and inputs are messages here, so getting them forever counts as communicating.
         Timers | Timely | Inputs | Must => true,
-        // No step is silent.
-        Drift => false,
+        // No renaming changes the column by which messages are sorted.
+        SortedSends => true,
+        // The liveness search does not support these.
+        Drift | Causal | Durations => false,
     }
 }
 

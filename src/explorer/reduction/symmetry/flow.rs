@@ -53,6 +53,7 @@ pub fn asymmetric_uses(
     let mut analysis = Dataflow::from_facts(program, classes, overlooked);
     analysis.apply_rules_until_fixpoint(program);
     analysis.check_lattice_columns(program);
+    analysis.check_sorted_columns(program);
     analysis.first_uses
 }
 
@@ -147,6 +148,16 @@ impl Dataflow {
                     SymbolDifference::Merged,
                     relation.span,
                 );
+            }
+        }
+    }
+
+    /// Notes the classes in the columns by which `fifo … by` sorts messages.
+    fn check_sorted_columns(&mut self, program: &Program) {
+        for sorted in &program.delivery.sorted_sends {
+            for &(relation, column) in &sorted.columns {
+                let classes = self.rows[relation][1 + column].classes();
+                self.note_use(classes, SymbolDifference::Compared, sorted.span);
             }
         }
     }
@@ -355,6 +366,11 @@ impl Dataflow {
                 let key_and_value = [any_argument.part(MEMBERS), any_argument.part(MAP_VALUES)];
                 let entry = AbstractValue::compound(CompoundShape::Tuple, key_and_value);
                 AbstractValue::compound(CompoundShape::Set, [entry])
+            }
+            Function::ToMap => {
+                let pair = any_argument.part(MEMBERS);
+                let key_and_value = [pair.part(FIRST_FIELD), pair.part(FIRST_FIELD + 1)];
+                AbstractValue::compound(CompoundShape::Map, key_and_value)
             }
             Function::Values => AbstractValue::containing(any_argument.part(MAP_VALUES).classes()),
             Function::Above(lattice) => {

@@ -3,7 +3,7 @@
 
 use super::*;
 use dedalus::program::{Fact, LocatedFact, NodeId, When, resolve};
-use dedalus::syntax::load::{SourceInput, load};
+use dedalus::syntax::load::{LoadedSources, SourceInput, load};
 use itertools::Itertools;
 use semantics::eval::naive::Naive;
 use semantics::eval::{LocalStep, StepResult};
@@ -15,9 +15,12 @@ const BASE: &str = "nodes hub, worker[2]; item(u)@1; item(v)@1; me(#N, N) :- wor
     got(#hub, N, X)@async :- me(N), item(X); keep got;";
 
 fn parse(text: &str) -> Program {
-    let loaded = load(&[SourceInput::Text { name: "test.ded".into(), text: text.into() }]);
-    let (program, diagnostics) =
-        resolve::resolve(&loaded.sources, &loaded.trees, &resolve::ResolveOptions::default());
+    let mut loaded = load(&[SourceInput::Text { name: "test.ded".into(), text: text.into() }]);
+    let options = resolve::ResolveOptions::default();
+    let LoadedSources { sources, trees, diagnostics } = &mut loaded;
+    resolve::forall::write_out(sources, trees, &options, diagnostics);
+
+    let (program, diagnostics) = resolve::resolve(&loaded.sources, &loaded.trees, &options);
     assert!(!dedalus::diagnostic::any_error(&loaded.diagnostics), "{text}");
     program.unwrap_or_else(|| panic!("{text}\n{diagnostics:?}"))
 }

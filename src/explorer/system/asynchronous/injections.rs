@@ -7,7 +7,8 @@
 //!
 //! **Faults** are part of a step. Omissions and crashes drop some of what the step sends, and
 //! duplications send some of it twice. A restart drops the carried facts and timers that are not
-//! durable. After a crash, the node takes no further step, and messages to it vanish.
+//! durable, and leaves a `serial` node no choice but its idle step, which can have faults again.
+//! After a crash, the node takes no further step, and messages to it vanish.
 
 use super::adversary::{Adversary, InjectedInput, Injections, NO_INJECTIONS};
 use super::layout::{adversary_index, adversary_state};
@@ -56,13 +57,13 @@ struct InjectionKey {
 
 /// What injections make of a step.
 #[derive(Debug, Clone, Copy)]
-struct InjectionEffects {
+pub(super) struct InjectionEffects {
     /// The set of sent facts that are neither lost nor addressed to a crashed node.
-    surviving: u32,
+    pub surviving: u32,
     /// The set of those that are sent a second time.
-    duplicated: u32,
+    pub duplicated: u32,
     restarts: bool,
-    crashes: bool,
+    pub crashes: bool,
     /// Whether the node crashes, takes no input, and nothing that it sends survives.
     is_bare_crash: bool,
 }
@@ -76,16 +77,25 @@ impl AsynchronousSystem<'_> {
         self.adversary.as_mut().expect("internal error: injections without an adversary")
     }
 
+    /// Whether a `serial` node has just restarted, so that it can only take its idle step.
+    pub(crate) fn is_recovering(&self, state: &[u32], node: NodeId) -> bool {
+        self.steps.is_recovering(node, local(state, node))
+    }
+
     /// Appends the choices of a node that have an input or faults. Its other choices must be
-    /// `choices[first_choice..]`, starting with the idle step.
+    /// `choices[first_choice..]`, starting with the idle step. If the node is recovering from a
+    /// restart, all but that step are removed first.
     pub(super) fn add_injection_choices(
         &mut self,
         state: &[u32],
         first_choice: usize,
         choices: &mut Vec<TransitionChoice>,
     ) -> Result<(), TransitionError> {
-        if self.expect_adversary().has_inputs_left(adversary_state(state)) {
-            self.add_input_choices(state, choices[first_choice].node, choices);
+        let node = choices[first_choice].node;
+        if self.is_recovering(state, node) {
+            choices.truncate(first_choice + 1);
+        } else if self.expect_adversary().has_inputs_left(adversary_state(state)) {
+            self.add_input_choices(state, node, choices);
         }
         if self.expect_adversary().has_faults_left(adversary_state(state)) {
             self.add_fault_choices(state, first_choice, choices)?;
@@ -206,6 +216,22 @@ impl AsynchronousSystem<'_> {
             message.to != sender && !adversary.has_crashed(adversary_state, message.to)
         };
         self.steps.sent(sent).iter().copied().filter(is_exposed).collect()
+    }
+
+    /// Returns what the injections of a choice make of its local step. The system must have an
+    /// adversary.
+    pub(super) fn effects_of_choice(
+        &mut self,
+        state: &[u32],
+        choice: TransitionChoice,
+        transition: LocalTransition,
+    ) -> InjectionEffects {
+        self.injection_effects(InjectionKey {
+            adversary: adversary_state(state),
+            node: choice.node,
+            sent: transition.sent,
+            injections: choice.injections,
+        })
     }
 
     fn injection_effects(&mut self, key: InjectionKey) -> InjectionEffects {

@@ -3,6 +3,7 @@
 //! | Words | Contents | Present |
 //! |---|---|---|
 //! | 2n | for each node, its local state and then its buffer | always |
+//! | 1 | the [precedence](super::precedence) | with causal messages or ordered timers |
 //! | n | each node's part of the [snapshot](super::snapshots) | with a global property |
 //! | 1 | the [history](super::history) | with a global property and history |
 //! | 1 | the state of the [adversary](super::adversary) | with faults, `may`, `must` or `drift` |
@@ -59,10 +60,16 @@ impl AsynchronousSystem<'_> {
         local(state, node)
     }
 
-    /// The position after all local states and buffers.
+    /// The position of the precedence, which the system must have.
+    #[inline]
+    pub(super) fn precedence_index(&self) -> usize {
+        WORDS_PER_NODE * self.program.nodes.len()
+    }
+
+    /// The position after all local states and buffers, and their precedence.
     #[inline]
     pub(super) fn end_of_buffers(&self) -> usize {
-        WORDS_PER_NODE * self.program.nodes.len()
+        self.precedence_index() + usize::from(self.precedences.is_some())
     }
 
     /// The positions of the snapshot words. The range is empty if states have none.

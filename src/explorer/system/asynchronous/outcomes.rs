@@ -67,10 +67,11 @@ impl SystemOutcomes for AsynchronousSystem<'_> {
             return Ok(Vec::new());
         }
 
-        // A `must` step is possible if the idle step of a running node offers it.
+        // A `must` step is possible if the idle step of a running node offers it, unless that node
+        // has to recover first.
         let mut obligations = Vec::new();
         for node in self.program.node_ids() {
-            if self.has_stopped(state, node) {
+            if self.has_stopped(state, node) || self.is_recovering(state, node) {
                 continue;
             }
             let idle = self.steps.idle_step(node, local(state, node))?;

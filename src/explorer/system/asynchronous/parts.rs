@@ -10,6 +10,8 @@ use super::AsynchronousSystem;
 use super::layout::WORDS_PER_NODE;
 use crate::eval::store::FactId;
 use crate::system::local::{LocalId, LocalSteps, UNDEFINED_SNAPSHOT};
+use crate::system::network::AddressedFact;
+use crate::system::network::causal::CausalMessage;
 use crate::system::network::lanes::link_sender;
 use dedalus::program::{Fact, NodeId, Program};
 use search::system::{BufferId, System as _};
@@ -21,6 +23,8 @@ pub(crate) enum StatePart {
     Local(NodeId),
     /// The messages in flight to this node, and its timers.
     Buffer(NodeId),
+    /// Which timers and causal messages wait for which others.
+    Precedence,
     /// What observers see of this node.
     Snapshot(NodeId),
     History,
@@ -34,7 +38,7 @@ impl StatePart {
         let (node, stride) = match self {
             Self::Local(node) | Self::Buffer(node) => (node, WORDS_PER_NODE),
             Self::Snapshot(node) => (node, 1),
-            Self::History | Self::Adversary => return position,
+            Self::Precedence | Self::History | Self::Adversary => return position,
         };
         let position_for_first_node = position - stride * node.index();
         position_for_first_node + stride * node_images[node].index()
@@ -47,7 +51,7 @@ impl StatePart {
 pub(crate) struct StateItem<'f> {
     /// The node that it belongs to, or `None` for history.
     pub node: Option<NodeId>,
-    /// The sender of an ordered message.
+    /// The sender of an ordered message, or the node of a timer that this one waits for.
     pub sender: Option<NodeId>,
     pub fact: Option<&'f Fact>,
     /// A number that no renaming changes, such as a count of copies or a clock. Otherwise 0.
@@ -91,6 +95,9 @@ impl Parts for AsynchronousSystem<'_> {
         for node in self.program.node_ids() {
             parts.extend([StatePart::Local(node), StatePart::Buffer(node)]);
         }
+        if self.precedences.is_some() {
+            parts.push(StatePart::Precedence);
+        }
         if self.has_snapshots {
             parts.extend(self.program.node_ids().map(StatePart::Snapshot));
         }
@@ -121,6 +128,18 @@ impl Parts for AsynchronousSystem<'_> {
                     let sender = link_sender(link, self.nodes());
                     visitor(StateItem { sender, amount: copies, ..fact_item(node, fact) });
                 });
+            }
+            StatePart::Precedence => {
+                let Some(precedences) = &self.precedences else { return };
+                let precedence = precedences.get(word);
+                for &(long, short) in precedence.timers.waits() {
+                    let sender = Some(short.to);
+                    visitor(StateItem { sender, ..fact_item(long.to, long.fact) });
+                }
+                for (CausalMessage { sender, message }, depth) in precedence.causal.copies() {
+                    let item = fact_item(message.to, message.fact);
+                    visitor(StateItem { sender: Some(sender), amount: depth, ..item });
+                }
             }
             StatePart::Snapshot(_) if word == UNDEFINED_SNAPSHOT => {}
             StatePart::Snapshot(node) => {
@@ -169,6 +188,17 @@ impl Parts for AsynchronousSystem<'_> {
             }
             StatePart::Buffer(_) => {
                 self.traffic.renamed(BufferId(word), node_images, |fact| rename(steps, fact)).0
+            }
+            StatePart::Precedence => {
+                let Some(precedences) = &mut self.precedences else { return word };
+                let mut image = |AddressedFact { to, fact }| AddressedFact {
+                    to: node_images[to],
+                    fact: rename(steps, fact),
+                };
+                let mut precedence = precedences.get(word).clone();
+                precedence.timers.rename(&mut image);
+                precedence.causal.rename(node_images, &mut image);
+                precedences.intern(precedence)
             }
             StatePart::Snapshot(_) if word == UNDEFINED_SNAPSHOT => word,
             StatePart::Snapshot(_) => {

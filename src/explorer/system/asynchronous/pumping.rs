@@ -34,6 +34,11 @@ impl AsynchronousSystem<'_> {
     pub fn pumped_relations(&self) -> BTreeSet<RelationId> {
         self.pumped.iter().map(|&(_, fact)| self.steps.relation_of(fact)).collect()
     }
+
+    /// Whether some buffer of a state contains ω, or has overflowed.
+    pub(super) fn has_saturated_buffer(&self, state: &[u32]) -> bool {
+        self.program.node_ids().any(|node| self.traffic.is_saturated(buffer(state, node)))
+    }
 }
 
 impl CountsMessages for AsynchronousSystem<'_> {
@@ -52,7 +57,7 @@ impl CountsMessages for AsynchronousSystem<'_> {
     }
 
     fn saturated(&self, state: &[u32]) -> bool {
-        self.program.node_ids().any(|node| self.traffic.is_saturated(buffer(state, node)))
+        self.has_saturated_buffer(state) || self.has_approximate_precedence(state)
     }
 
     fn grew(&self, state: &[u32], next: &[u32]) -> bool {

@@ -64,7 +64,8 @@ impl AsynchronousSystem<'_> {
             return Ok(NodeChoices::CannotStep);
         }
 
-        let deliveries = self.traffic.deliveries(buffer(state, node), node)?;
+        let send_key = |fact| self.program.send_key(self.steps.fact(fact));
+        let deliveries = self.traffic.deliveries(buffer(state, node), node, &send_key)?;
         // Unless a buffer has overflowed, it at least allows delivering nothing.
         if deliveries.is_empty() {
             return Ok(NodeChoices::Overflowed);
@@ -78,6 +79,9 @@ impl AsynchronousSystem<'_> {
             injections: NO_INJECTIONS,
         };
         choices.extend(deliveries.iter().map(to_choice));
+        if self.precedences.is_some() {
+            self.remove_waiting_choices(state, first_choice, choices);
+        }
         if self.adversary.is_some() {
             self.add_injection_choices(state, first_choice, choices)?;
         }
@@ -96,12 +100,16 @@ impl AsynchronousSystem<'_> {
     }
 
     /// Whether a choice delivers something, and yet its local step has the same effects as the idle
-    /// step, which neither fails nor violates an invariant.
+    /// step, which neither fails nor violates an invariant. Ending an ordered timer or passing on a
+    /// causal past counts as an effect.
     pub(crate) fn is_like_idle(&mut self, state: &[u32], choice: TransitionChoice) -> bool {
         let Ok(idle) = self.steps.idle_step(choice.node, local(state, choice.node)) else {
             return false;
         };
         if choice.inbox == EMPTY_INBOX || idle.violates_invariant {
+            return false;
+        }
+        if self.receives_with_precedence(choice) {
             return false;
         }
         self.local_step(state, choice) == Ok(idle)
@@ -128,6 +136,9 @@ impl AsynchronousSystem<'_> {
             has_restarted = self.send_with_injections(node, transition, injections, next);
         } else if transition.sent != NOTHING_SENT {
             self.send(node, transition.sent, next);
+        }
+        if self.precedences.is_some() {
+            self.update_precedence(state, choice, transition, next);
         }
 
         if self.has_snapshots {

@@ -10,7 +10,9 @@
 //! In the first step after a restart, the node also gets its *boot facts*: `restarted()`, and the
 //! `@1` facts of derived relations that are not durable. To mark this step, a restart adds the
 //! value at which the clock stops. In the example that is 3, so 5 stands for step 2 right after a
-//! restart. If a node has neither events nor boot facts, its clock is always 0.
+//! restart. A `serial` node gets this mark even without boot facts, because it is then
+//! *recovering*: its next step must be idle (semantics §5). If a node has no events and needs no
+//! mark, its clock is always 0.
 
 use super::{LocalId, LocalSteps};
 use crate::eval::store::{FactId, FactTable};
@@ -32,11 +34,14 @@ pub(super) struct LocalStateTable {
     static_facts: Vec<FactId>,
     /// By step number.
     events: BTreeMap<u64, Vec<FactId>>,
-    /// The last step with an event, or 0 if the node needs no clock. With boot facts it needs one,
-    /// so this is at least 1.
+    /// The last step with an event, or 0 if the node needs no clock. With `marks_restarts` it needs
+    /// one, so this is at least 1.
     last_event: u64,
     /// Empty if no restarts are allowed.
     boot_facts: Vec<FactId>,
+    /// Whether the clock shows that the node has just restarted.
+    marks_restarts: bool,
+    is_serial: bool,
 
     /// Each state is a set of *dense numbers*, marked with its clock. Dense numbers count only the
     /// facts that this node has ever carried, because sets of small numbers take less space.
@@ -67,6 +72,10 @@ impl LocalStateTable {
             for (node, table) in NodeId::enumerate(&mut tables) {
                 for fact in program.boot_facts(node) {
                     table.boot_facts.push(facts.intern(&fact));
+                }
+                table.is_serial = program.is_serial(node);
+                table.marks_restarts = program.faults.allow_at(node) && program.has_boot_step(node);
+                if table.marks_restarts {
                     table.last_event = table.last_event.max(1);
                 }
             }
@@ -87,7 +96,7 @@ impl LocalStateTable {
         self.states.mark(local.0)
     }
 
-    /// Whether the next step gets the boot facts.
+    /// Whether the clock has the mark of a restart, so that the next step gets the boot facts.
     fn is_booting(&self, local: LocalId) -> bool {
         u64::from(self.clock(local)) > self.final_clock()
     }
@@ -136,7 +145,7 @@ impl LocalStateTable {
         self.scratch.retain(|&dense| is_durable(self.fact_by_dense[dense as usize]));
 
         let mut clock = u64::from(self.clock(local));
-        if !self.boot_facts.is_empty() && !self.is_booting(local) {
+        if self.marks_restarts && !self.is_booting(local) {
             clock += self.final_clock();
         }
         LocalId(self.states.intern_marked(clock as u32, &self.scratch))
@@ -187,6 +196,15 @@ impl LocalSteps {
         let facts = self.evaluator.facts();
         let is_durable = |fact| self.relation_uses[facts.get(fact).relation].is_durable;
         self.states[node].after_restart(local, is_durable)
+    }
+
+    /// Returns whether a `serial` node has just restarted, so that it can only take its idle step.
+    ///
+    /// [`Self::step`] does not check this. It is up to the caller to deliver nothing.
+    #[inline]
+    pub fn is_recovering(&self, node: NodeId, local: LocalId) -> bool {
+        let table = &self.states[node];
+        table.marks_restarts && table.is_serial && table.is_booting(local)
     }
 
     /// Returns the [clock](self) of a local state, including the offset for a restart.

@@ -5,7 +5,8 @@
 //! sends in one step have no order among themselves, so a channel is a queue of *sets* of facts,
 //! one for each step that sent something on it. A delivery must not leave a copy that was sent in
 //! an earlier step than a delivered one. So from each channel, it takes some whole sets from the
-//! front, and possibly a part of the next set.
+//! front, and possibly a part of the next set. With `fifo … by`, that part must not leave a fact
+//! with a lesser [key](SendKey) either.
 //!
 //! Channels are run-length encoded: a *segment* is a set with the number of times that it occurs in
 //! a row, which we write as in `{ping}×3`.
@@ -55,7 +56,7 @@ use super::lanes::Lane;
 use super::traffic::BufferEntry;
 use crate::eval::store::FactId;
 use bytemuck::{Pod, Zeroable, cast_slice};
-use dedalus::program::NodeId;
+use dedalus::program::{NodeId, SendKey};
 use rustc_hash::FxHashSet;
 use search::checkpoint::{CheckpointReader, CheckpointWriter};
 use search::system::{BufferId, CopyCount, OMEGA};
@@ -65,6 +66,9 @@ use std::io;
 
 /// Stands for all buffers with too many segments.
 pub const OVERFLOW: BufferId = BufferId(1);
+
+/// Returns the key by which `fifo … by` sorts a message among those of its step, if it has one.
+pub type SendKeys<'a> = &'a dyn Fn(FactId) -> Option<SendKey>;
 
 /// A number in [`FifoBuffers::sets`].
 type SetId = u32;

@@ -4,7 +4,7 @@
 //! Buffers are interned and never change, so an operation on one returns another [`BufferId`].
 
 use super::deliveries::BufferDelivery;
-use super::fifo::{FifoBuffers, LaneMessage, OVERFLOW};
+use super::fifo::{FifoBuffers, LaneMessage, OVERFLOW, SendKeys};
 use super::lanes::{Lane, Lanes, Link, unordered_link};
 use super::unordered::UnorderedBuffers;
 use crate::eval::store::FactId;
@@ -87,10 +87,11 @@ impl Traffic {
         &mut self,
         buffer: BufferId,
         addressee: NodeId,
+        send_key: SendKeys<'_>,
     ) -> Result<&[BufferDelivery], TransitionError> {
         match self {
             Traffic::Unordered(buffers) => buffers.deliveries(buffer, addressee),
-            Traffic::Fifo(buffers, _) => buffers.deliveries(buffer, addressee),
+            Traffic::Fifo(buffers, _) => buffers.deliveries(buffer, addressee, send_key),
         }
     }
 

@@ -142,11 +142,11 @@ impl CoordinateCase<'_> {
 
         for &index in &sealing.points {
             let point = &channels.points[index];
-            let names: Vec<String> = point
-                .reads
-                .iter()
-                .map(|(read, _)| format!("`{}`", self.program.relation(*read).name))
-                .collect();
+            let describe = |read| match self.program.collects_elements(read) {
+                true => "a comprehension".to_string(),
+                false => format!("`{}`", self.program.relation(read).name),
+            };
+            let names: Vec<String> = point.reads.iter().map(|&(read, _)| describe(read)).collect();
             let mut description = format!("waits until {} is complete", listed(&names, 4));
             if sealing.by_sender.contains(&index) {
                 description.push_str(" for the sender that the rule names");

@@ -32,7 +32,7 @@ use dedalus::syntax::print::print;
 use editor::RuleEditor;
 use std::collections::BTreeSet;
 use watershed::rewrite::names::UsedNames;
-use watershed::rewrite::{format_rewritten, merged_items};
+use watershed::rewrite::{drop_stale_sorting, format_rewritten, merged_items};
 use writer::{CoordinationWriter, column_variables};
 
 /// A rewritten program.
@@ -75,6 +75,7 @@ pub fn rewrite(
         }
     }
 
+    drop_stale_sorting(&mut tree.items);
     let generated = writer.finish(&tree);
     let text = format!("{}{}", print(&tree), generated.text);
     Rewritten { text: format_rewritten(text), rules_added: generated.rule_count }

@@ -88,8 +88,8 @@ impl SymbolicSystem {
         self.delivered.keys().copied().filter(|&predicate| !predicates[predicate].is_part).collect()
     }
 
-    /// Returns the bodies in which the actor receives a second message or timer, although one of
-    /// the `serial_cases` is true.
+    /// Returns the bodies in which the actor receives a second message or timer, or anything at
+    /// all in its recovery step, although one of the `serial_cases` is true.
     fn serial_violations(&mut self, serial_cases: &[ClauseLiteral]) -> Vec<Vec<ClauseLiteral>> {
         let mut violations = Vec::new();
         for predicate in self.single_row_deliveries() {
@@ -100,7 +100,33 @@ impl SymbolicSystem {
                 violations.push(vec![is_delivered.clone(), is_second.clone(), is_serial.clone()]);
             }
         }
+        for body in self.arrivals_during_recovery() {
+            for is_serial in serial_cases {
+                violations.push([body.as_slice(), std::slice::from_ref(is_serial)].concat());
+            }
+        }
         violations
+    }
+
+    /// Returns the bodies in which a message, timer or input arrives in the actor's first step
+    /// after a restart. There are none if the system does not track `restarted`.
+    fn arrivals_during_recovery(&self) -> Vec<Vec<ClauseLiteral>> {
+        let rules = &self.encoding.program;
+        let Some(restarted) = rules.restarted.filter(|restarted| self.local.contains(restarted))
+        else {
+            return Vec::new();
+        };
+
+        let actor = std::slice::from_ref(&self.actor);
+        let has_restarted = self.has_row((Aspect::Kept, restarted), Version::Before, actor);
+        let mut bodies = Vec::new();
+        for (&predicate, copy) in &self.batch {
+            if rules.predicates[predicate].arrival.is_some() {
+                let arrives = self.encoding.has(Some(copy), &self.encoding.row(predicate));
+                bodies.push(vec![arrives, has_restarted.clone()]);
+            }
+        }
+        bodies
     }
 
     fn fifo_violations(&self, program: &Program) -> Vec<Vec<ClauseLiteral>> {

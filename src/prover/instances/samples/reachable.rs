@@ -214,9 +214,9 @@ impl Recorder<'_> {
     fn add_kept(&self, state: &mut NumericFacts, simulation: &mut Simulation<'_>, node: NodeId) {
         // The next idle step has the views, and after a restart also the initial facts.
         let idle = simulation.idle_facts(node).unwrap_or_default();
-        let has_restarted = simulation.boots(node);
+        let has_boot_facts = simulation.boots(node) && !self.program.boot_facts(node).is_empty();
         for fact in idle.iter() {
-            if has_restarted || !self.rules.has_state(fact.relation.index()) {
+            if has_boot_facts || !self.rules.has_state(fact.relation.index()) {
                 self.add_fact(state, Aspect::Kept, node, fact);
             }
         }

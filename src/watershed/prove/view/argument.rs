@@ -2,7 +2,7 @@
 
 use crate::prove::proof::{ProveCase, covered_faults};
 use crate::view::{self, classification, scope};
-use dedalus::program::{Program, Promise, PropertyKind};
+use dedalus::program::{Feature, Program, Promise, PropertyKind};
 use itertools::{Itertools, chain};
 use prover::{ProofAssumption, THEOREM};
 use report::document::{Block, DocumentPart, PartVisibility, Text};
@@ -44,6 +44,9 @@ fn assumptions(proof: &ProveCase<'_>) -> Vec<Text> {
         let mut text = scope::with_place(proof.program, proof.sources, restriction);
         if matches!(restriction, Restriction::Assumed(ProofAssumption::Serial(..))) {
             text = text.and(": these nodes handle one message at a time");
+            if proof.program.has(Feature::Restarts) {
+                text = text.and(", and none during recovery");
+            }
         }
         assumptions.push(text);
     }

@@ -159,7 +159,7 @@ impl Clause {
     }
 
     /// Establishes the order that [`Clause::body`] describes.
-    pub(super) fn sort_body(&mut self, events: &Relations) {
+    pub(super) fn sort_body(&mut self, program: &Program, events: &Relations) {
         let mut remaining = std::mem::take(&mut self.body);
         remaining.sort_by_key(|literal| literal.span().start);
         move_to_front(&mut remaining, |literal| literal.needs(events));
@@ -169,7 +169,9 @@ impl Clause {
             bound.push(node);
         }
         while !remaining.is_empty() {
-            let first_ready = remaining.iter().position(|literal| literal.is_ready(&bound));
+            let first_ready = remaining.iter().position(|literal| {
+                literal.is_ready(&bound) && !is_early_comprehension(program, literal, &bound)
+            });
             let next = remaining.remove(first_ready.unwrap_or(0));
             bound.extend(next.binds());
             self.body.push(next);
@@ -272,10 +274,19 @@ impl Clause {
     }
 }
 
+/// Whether a literal reads the value of a comprehension, although the variables that it shares with
+/// the body are not all `bound` yet. It could then fail in place of the atom that binds them.
+fn is_early_comprehension(program: &Program, literal: &Literal, bound: &[VariableId]) -> bool {
+    let Literal::Positive(atom) = literal else { return false };
+    let is_unbound = |term: &Term| matches!(term, Term::Variable(id) if !bound.contains(id));
+    program.is_comprehension_value(atom.relation) && atom.terms.iter().rev().skip(1).any(is_unbound)
+}
+
 /// Whether this is the generated rule that sends the message of a `once` rule.
 pub(super) fn is_once(program: &Program, rule: &Rule) -> bool {
     rule.kind == RuleKind::Async
         && rule.positive.len() == 1
+        && !program.is_comprehension_value(rule.positive[0].relation)
         && rule.reads().all(|read| program.helpers.contains(&read))
 }
 

@@ -60,7 +60,7 @@ impl Generator {
         self.readable.push(Readable { relation: put, transient: !kept });
     }
 
-    fn timer(&mut self, columns: usize) -> RelationId {
+    pub(super) fn timer(&mut self, columns: usize) -> RelationId {
         let timer = self.relation("alarm", columns);
         self.program.relations[timer].storage = Storage::Timer;
         timer

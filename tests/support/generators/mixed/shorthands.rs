@@ -7,17 +7,17 @@ use crate::oracles::mixed::program::{
 };
 use rand::RngExt;
 
-/// The first variable that only `forall` uses. Each of its two levels has three.
-const LOCAL: usize = 5;
+/// The first variable that only `forall` and comprehensions use. Each of two levels has three.
+pub(super) const LOCAL: usize = 5;
 
-/// What the literals of a `forall` can refer to.
+/// What the literals of a `forall` or a comprehension can refer to.
 #[derive(Clone)]
-struct Scope {
-    relations: Vec<RelationId>,
-    values: Vec<Term>,
-    nodes: Vec<Term>,
+pub(super) struct Scope {
+    pub relations: Vec<RelationId>,
+    pub values: Vec<Term>,
+    pub nodes: Vec<Term>,
     /// Whether they can read further nodes.
-    observes: bool,
+    pub observes: bool,
 }
 
 impl Generator {
@@ -35,33 +35,42 @@ impl Generator {
             }
         }
         if !has_one || self.chance(40) {
-            let relations = self.readable.iter().map(|readable| readable.relation).collect();
-            let scope = Scope { relations, values: Vec::new(), nodes: Vec::new(), observes: true };
-            let body = vec![self.forall(scope, LOCAL, true)];
-            let all = self.relation("all", 0);
-            self.rule(RuleKind::Observer, unlocated(all, Vec::new()), body);
-            let mut subject = all;
-            if self.chance(60) {
-                subject = self.relation("p", 0);
-                self.rule(
-                    RuleKind::Observer,
-                    unlocated(subject, Vec::new()),
-                    vec![Literal::Negated(unlocated(all, Vec::new()))],
-                );
-            }
-            let property = self.pick(&[
-                Property::Never,
-                Property::Never,
-                Property::Finally,
-                Property::FinallyNever,
-            ]);
-            self.program.relations[subject].property = Some(property);
+            let body = vec![self.forall(self.network_scope(), LOCAL, true)];
+            self.add_property_with_body(body);
         }
+    }
+
+    /// Returns what the only literal of an observer rule can refer to.
+    pub(super) fn network_scope(&self) -> Scope {
+        let relations = self.readable.iter().map(|readable| readable.relation).collect();
+        Scope { relations, values: Vec::new(), nodes: Vec::new(), observes: true }
+    }
+
+    /// Adds a property about whether a body has a match in a snapshot.
+    pub(super) fn add_property_with_body(&mut self, body: Vec<Literal>) {
+        let all = self.relation("all", 0);
+        self.rule(RuleKind::Observer, unlocated(all, Vec::new()), body);
+        let mut subject = all;
+        if self.chance(60) {
+            subject = self.relation("p", 0);
+            self.rule(
+                RuleKind::Observer,
+                unlocated(subject, Vec::new()),
+                vec![Literal::Negated(unlocated(all, Vec::new()))],
+            );
+        }
+        let property = self.pick(&[
+            Property::Never,
+            Property::Never,
+            Property::Finally,
+            Property::FinallyNever,
+        ]);
+        self.program.relations[subject].property = Some(property);
     }
 
     /// Returns what a `forall` at the end of a rule can refer to, or `None` if the rule cannot have
     /// one.
-    fn scope(&self, index: usize) -> Option<Scope> {
+    pub(super) fn scope(&self, index: usize) -> Option<Scope> {
         let program = &self.program;
         let rule = &program.rules[index];
         let observes = rule.kind == RuleKind::Observer;
@@ -122,7 +131,7 @@ impl Generator {
         Literal::Forall(left, right)
     }
 
-    fn inner_atom(&mut self, scope: &Scope, term: Term) -> Atom {
+    pub(super) fn inner_atom(&mut self, scope: &Scope, term: Term) -> Atom {
         let relation = self.pick(&scope.relations);
         let location = if self.program.is_global(relation) {
             Term::Node(NOWHERE)
@@ -134,7 +143,7 @@ impl Generator {
         Atom { location, ..self.reading(relation, term) }
     }
 
-    fn inner_condition(&mut self, scope: &Scope, first: usize) -> Literal {
+    pub(super) fn inner_condition(&mut self, scope: &Scope, first: usize) -> Literal {
         let value = self.pick(&scope.values);
         match self.rng.random_range(0..8) {
             0 if first == LOCAL => {

@@ -5,9 +5,12 @@
 //! the transitions that lead to many copies of a message. Each run of such a graph is still a run
 //! of the program.
 
+mod order;
+
 use super::evaluate::{Facts, Instance, Local, of};
 use super::program::{CRASHED, Fact, Faults, Node, Program, Property, RelationId, RuleKind};
-use std::collections::{BTreeMap, HashMap};
+use order::{Causality, StartedTimers};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::hash::Hash;
 use std::rc::Rc;
 
@@ -20,6 +23,9 @@ const MAX_WAITING: usize = 7;
 
 /// The addressee of messages. If they are ordered, also their sender and their connection.
 type Channel = (Node, Option<(Node, usize)>);
+
+/// The connection of the causal messages that are on no other. Fairness needs their senders.
+const CAUSAL_CONNECTION: usize = usize::MAX;
 
 /// A message or a timer that can arrive now, or a fact that a `must` rule offers.
 pub type Waiting = (Channel, usize);
@@ -116,6 +122,8 @@ struct State {
     lead: [u8; 3],
     crashed: Vec<Node>,
     in_flight: InFlight,
+    causality: Causality,
+    started: StartedTimers,
     /// The faults that can still happen.
     left: Faults,
     history: usize,
@@ -153,7 +161,7 @@ struct Enumeration<'p> {
     messages: Numbering<Fact>,
     histories: Numbering<Facts>,
     states: Numbering<State>,
-    representatives: HashMap<State, usize>,
+    representatives: HashMap<(State, Vec<Vec<usize>>), usize>,
     steps: HashMap<(usize, Vec<usize>), Rc<NumberedStep>>,
     /// The history after a step, by the step, the history before it and the crashed nodes.
     memories: HashMap<(usize, usize, Vec<Node>), usize>,
@@ -191,6 +199,8 @@ impl Enumeration<'_> {
                             self.graph.is_cut = true;
                             continue;
                         }
+                        next.causality.end_step(node, next.crashed.contains(&node));
+                        self.update_started_timers(&mut next, &arrived);
                         next.history = self.remember(&step, &next);
                         let (to, arrived, outputs) =
                             (self.states.number(next), Rc::clone(&arrived), step.outputs.clone());
@@ -295,9 +305,39 @@ impl Enumeration<'_> {
         timers.iter().map(|timer| ((node, None), self.messages.number(timer.clone()))).collect()
     }
 
+    fn update_started_timers(&mut self, state: &mut State, arrived: &[Waiting]) {
+        let program = self.program;
+        let mut set = BTreeSet::new();
+        for node in running(program, state) {
+            set.extend(self.timers(state, node).into_iter().map(|(_, timer)| timer));
+        }
+        let chains = program.timer_chains.concat();
+        set.retain(|&timer| chains.contains(&self.messages.values[timer].relation));
+        state.started.step(&Vec::from_iter(arrived.iter().map(|&(_, fired)| fired)), set);
+    }
+
+    /// Returns the timers that have to end before this one can fire, sorted.
+    fn awaited_timers(&self, state: &State, timer: usize) -> Vec<usize> {
+        let relation = |timer: usize| self.messages.values[timer].relation;
+        let mut awaited = Vec::from_iter(state.started.not_after(timer));
+        awaited.retain(|&other| self.program.is_shorter(relation(other), relation(timer)));
+        awaited.sort_unstable();
+        awaited
+    }
+
+    /// Returns whether the next step of a node is the first one of a serial node after a restart.
+    fn is_recovering(&self, state: &State, node: Node) -> bool {
+        self.program.serial.contains(&node)
+            && self.locals.values[state.locals[node]].has_restarted()
+            && !self.program.skips_recovery
+    }
+
     /// Returns the facts that the `must` rules of a node offer. Each rule has a channel of its own,
     /// without a sender.
     fn obligations(&mut self, state: &State, node: Node) -> Vec<Waiting> {
+        if self.is_recovering(state, node) {
+            return Vec::new();
+        }
         let idle = self.step(state.locals[node], Vec::new());
         let fair = idle
             .offers
@@ -316,10 +356,17 @@ impl Enumeration<'_> {
             local.latest = None;
             self.locals.number(local)
         });
-        *self
-            .representatives
-            .entry(State { locals, history: 0, ..state.clone() })
-            .or_insert(self.graph.states.len())
+
+        // Of the order in which timers started, a state has only which of them wait for which.
+        let mut waits = Vec::new();
+        for node in running(self.program, state) {
+            for (_, timer) in self.timers(state, node) {
+                waits.push(self.awaited_timers(state, timer));
+            }
+        }
+        let plain =
+            State { locals, history: 0, started: StartedTimers::default(), ..state.clone() };
+        *self.representatives.entry((plain, waits)).or_insert(self.graph.states.len())
     }
 
     /// Returns whether no message is in flight, no `must` step is possible, and no idle step would
@@ -338,8 +385,12 @@ impl Enumeration<'_> {
     /// Returns all that a node can get in one step: messages and timers, or an input. Returns
     /// `None` if it is too much.
     fn choices(&mut self, state: &State, node: Node) -> Option<Vec<Choice>> {
+        if self.is_recovering(state, node) {
+            return Some(vec![Choice { arrived: Vec::new(), input: None, rest: state.clone() }]);
+        }
         let program = self.program;
-        let timers = self.timers(state, node);
+        let mut timers = self.timers(state, node);
+        timers.retain(|&(_, timer)| self.awaited_timers(state, timer).is_empty());
         let channels = state.in_flight.iter().filter(|((to, _), _)| *to == node);
         let waiting =
             timers.len() + channels.flat_map(|(_, sequence)| sequence).map(Vec::len).sum::<usize>();
@@ -348,11 +399,26 @@ impl Enumeration<'_> {
         }
         let most = if program.serial.contains(&node) { 1 } else { waiting };
         let mut choices = Vec::new();
-        for (messages, in_flight) in deliveries(&state.in_flight, node, most) {
+        let facts = &self.messages.values;
+        let is_queued_before =
+            |first: usize, second: usize| program.is_queued_before(&facts[first], &facts[second]);
+        for (messages, in_flight) in deliveries(&state.in_flight, node, most, &is_queued_before) {
+            let mut causal = Vec::new();
+            for &((_, sender_and_connection), message) in &messages {
+                if program.is_causal(facts[message].relation) {
+                    causal.push((sender_and_connection.expect("a sender").0, message));
+                }
+            }
+            let mut causality = state.causality.clone();
+            if !causality.receive(node, &causal) {
+                continue;
+            }
+
             for fired in
                 subsets(&timers).into_iter().filter(|fired| messages.len() + fired.len() <= most)
             {
-                let rest = State { in_flight: in_flight.clone(), ..state.clone() };
+                let (in_flight, causality) = (in_flight.clone(), causality.clone());
+                let rest = State { in_flight, causality, ..state.clone() };
                 choices.push(Choice {
                     arrived: [messages.clone(), fired].concat(),
                     input: None,
@@ -472,6 +538,13 @@ impl Enumeration<'_> {
                 state.left.duplications -= u8::from(!doubled.is_empty());
                 self.send(&mut state.in_flight, from, &kept);
                 self.send(&mut state.in_flight, from, &doubled);
+                for (copies, are_duplicates) in [(&kept, false), (&doubled, true)] {
+                    for &message in copies {
+                        if self.program.is_causal(self.messages.values[message].relation) {
+                            state.causality.send(from, to, message, are_duplicates);
+                        }
+                    }
+                }
                 all.push(state);
             }
         }
@@ -486,7 +559,10 @@ impl Enumeration<'_> {
             let carries = |relations: &Vec<RelationId>| {
                 relations.is_empty() || relations.contains(&message.relation)
             };
-            let connection = self.program.connections.iter().position(carries);
+            let mut connection = self.program.connections.iter().position(carries);
+            if connection.is_none() && self.program.is_causal(message.relation) {
+                connection = Some(CAUSAL_CONNECTION);
+            }
             by_channel
                 .entry((message.node, connection.map(|connection| (from, connection))))
                 .or_default()
@@ -536,7 +612,12 @@ fn subsets<T: Copy>(items: &[T]) -> Vec<Vec<T>> {
 
 /// Returns each multiset of at most `most` messages that a node can receive, with what remains in
 /// flight.
-fn deliveries(in_flight: &InFlight, node: Node, most: usize) -> Vec<(Vec<Waiting>, InFlight)> {
+fn deliveries(
+    in_flight: &InFlight,
+    node: Node,
+    most: usize,
+    is_queued_before: &dyn Fn(usize, usize) -> bool,
+) -> Vec<(Vec<Waiting>, InFlight)> {
     let mut all = vec![(Vec::new(), in_flight.clone())];
     let mut smaller = 0..1;
     // A delivery is a smaller delivery and one more copy from the first multiset of some channel.
@@ -545,6 +626,9 @@ fn deliveries(in_flight: &InFlight, node: Node, most: usize) -> Vec<(Vec<Waiting
         for (received, rest) in &all[smaller] {
             for (&channel, sequence) in rest.iter().filter(|((to, _), _)| *to == node) {
                 for (index, &message) in sequence[0].iter().enumerate() {
+                    if sequence[0].iter().any(|&other| is_queued_before(other, message)) {
+                        continue;
+                    }
                     let mut received = [received.as_slice(), &[(channel, message)]].concat();
                     received.sort_unstable();
                     larger.entry(received).or_insert_with(|| without(rest, &channel, index));

@@ -5,8 +5,8 @@ mod shorthands;
 mod snapshot;
 
 use super::program::{
-    Atom, Comparison, Fact, HERE, LAST_EVENT, Literal, NODE, NOWHERE, Node, Program, Property,
-    RESTARTED, RelationId, Rule, RuleKind, Storage, Term, VARIABLES, Valuation, Value,
+    Atom, Comparison, Fact, HERE, LAST_EVENT, Literal, NODE, NOWHERE, Node, OWN_NODE, Program,
+    Property, RESTARTED, RelationId, Rule, RuleKind, Storage, Term, Valuation, Value,
 };
 use shorthands::extensions;
 use snapshot::Observers;
@@ -14,8 +14,8 @@ use std::collections::BTreeSet;
 
 pub type Facts = BTreeSet<Fact>;
 
-/// The values of the variables of a rule.
-type Binding = [Option<Value>; VARIABLES];
+/// The values of the variables of a rule, and of `self`.
+type Binding = [Option<Value>; OWN_NODE + 1];
 
 /// The state of one node.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Hash)]
@@ -60,6 +60,11 @@ pub struct Instance<'p> {
 impl Local {
     pub fn initial(node: Node) -> Self {
         Self { node, ..Self::default() }
+    }
+
+    /// Returns whether the next step is the first one after a restart.
+    pub fn has_restarted(&self) -> bool {
+        of(&self.carried, RESTARTED).next().is_some()
     }
 
     /// Returns whether two states differ only in what properties remember.
@@ -330,13 +335,15 @@ fn witnesses(relation: RelationId, property: &Property, derived: &Facts, past: &
 }
 
 /// Returns the bindings that satisfy the body of a rule. A rule without a body applies at the node
-/// of the facts.
+/// of the facts, which is also what `self` means.
 fn bindings(rule: &Rule, facts: &Facts) -> Vec<Binding> {
     if rule.body.is_empty() {
         let itself = Atom { relation: NODE, location: HERE, terms: vec![HERE] };
         return satisfy(&Literal::Positive(itself), Binding::default(), facts);
     }
-    extensions(&rule.body, Binding::default(), facts)
+    let mut start = Binding::default();
+    start[OWN_NODE] = facts.first().map(|fact| Value::Node(fact.node));
+    extensions(&rule.body, start, facts)
 }
 
 /// Returns the heads that a rule derives from these facts.
@@ -379,13 +386,24 @@ fn satisfy(literal: &Literal, binding: Binding, facts: &Facts) -> Vec<Binding> {
     let holds = match literal {
         Literal::Positive(atom) | Literal::Exact(atom) => return matches(atom),
         Literal::Element(element, set) => {
-            let Value::Set(elements) = evaluate(set, &binding) else { panic!("{set:?} is no set") };
+            let elements = members(evaluate(set, &binding));
             let extend = |value: &Value| {
                 let mut binding = binding.clone();
                 bind(element, value, &mut binding).then_some(binding)
             };
             return elements.iter().filter_map(extend).collect();
         }
+        Literal::Collect(comprehension) => {
+            let mut extended = binding.clone();
+            extended[comprehension.variable] = Some(comprehension.collect(&binding, facts));
+            return vec![extended];
+        }
+        Literal::Lookup(map, key, value) => match evaluate(map, &binding) {
+            Value::Map(map) => {
+                map.get(&evaluate(key, &binding)) == Some(&evaluate(value, &binding))
+            }
+            _ => false,
+        },
         Literal::Forall(left, right) => extensions(left, binding.clone(), facts)
             .into_iter()
             .all(|one| !extensions(right, one, facts).is_empty()),
@@ -425,11 +443,17 @@ fn evaluate(term: &Term, binding: &Binding) -> Value {
             Value::Pair(Box::new((evaluate(&pair.0, binding), evaluate(&pair.1, binding))))
         }
         Term::Singleton(element) => Value::Set(BTreeSet::from([evaluate(element, binding)])),
-        Term::Size(set) => match evaluate(set, binding) {
-            Value::Set(elements) => Value::Integer(elements.len() as i64),
-            other => panic!("{other:?} is no set"),
-        },
+        Term::Size(set) => Value::Integer(members(evaluate(set, binding)).len() as i64),
         Term::Anonymous | Term::Unknown | Term::Count(_) => panic!("{term:?} has no value"),
+    }
+}
+
+/// Returns the elements of a set, or the keys of a map.
+fn members(collection: Value) -> BTreeSet<Value> {
+    match collection {
+        Value::Set(elements) => elements,
+        Value::Map(entries) => entries.into_keys().collect(),
+        other => panic!("{other:?} is no set"),
     }
 }
 

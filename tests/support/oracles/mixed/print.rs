@@ -1,12 +1,14 @@
 //! Writes the text and the options of a program that the test checks.
 
 use super::program::{
-    Atom, Comparison, Fact, Given, HERE, Literal, NOWHERE, Node, Program, Property, Relation, Rule,
-    RuleKind, Storage, Term, Value,
+    Atom, COLLECTED, Comparison, Comprehension, Fact, Given, HERE, Literal, NOWHERE, Node,
+    OWN_NODE, Program, Property, Relation, Rule, RuleKind, Storage, Term, Value,
 };
 
 const NODES: [&str; 3] = ["n1", "n2", "n3"];
 const COLUMNS: [&str; 3] = ["k", "v", "w"];
+/// The names of the variables in [`COLLECTED`]. The expansion would like to use the second.
+const COLLECTIONS: [&str; 2] = ["Whole", "_Set"];
 
 fn list(items: impl IntoIterator<Item = impl AsRef<str>>) -> String {
     items.into_iter().map(|item| item.as_ref().to_string()).collect::<Vec<_>>().join(", ")
@@ -26,6 +28,10 @@ fn value(shown: &Value) -> String {
         Value::Node(node) => NODES[*node].to_string(),
         Value::Pair(pair) => format!("({}, {})", value(&pair.0), value(&pair.1)),
         Value::Set(elements) => format!("{{{}}}", list(elements.iter().map(value))),
+        Value::Map(entries) => {
+            let entries = entries.iter().map(|(key, of)| format!("{}: {}", value(key), value(of)));
+            format!("{{{}}}", list(entries))
+        }
     }
 }
 
@@ -110,12 +116,33 @@ impl Program {
         } else if !self.serial.is_empty() {
             add(format!("serial {}", nodes(self.serial.iter().copied())), None);
         }
+        let names = |relations: &[usize]| {
+            list(relations.iter().map(|&relation| &self.relations[relation].name))
+        };
+        let sorted = Vec::from_iter(self.sorted.iter().map(|&(relation, _)| relation));
         for connection in &self.connections {
-            let names = list(connection.iter().map(|&relation| &self.relations[relation].name));
-            add(
-                format!("fifo {names}"),
-                connection.is_empty().then(|| "--network=fifo".to_string()),
-            );
+            // The option would replace `causal`.
+            let has_option = connection.is_empty() && self.causal.is_none();
+            if connection.is_empty() || *connection != sorted {
+                let option = has_option.then(|| "--network=fifo".to_string());
+                add(format!("fifo {}", names(connection)), option);
+            }
+        }
+        if !sorted.is_empty() {
+            add(format!("fifo {} by index", names(&sorted)), None);
+        }
+        for &(relation, column) in &self.sorted {
+            let Relation { name, columns, .. } = &self.relations[relation];
+            let mut columns = COLUMNS[..*columns].to_vec();
+            columns[column] = "index";
+            add(format!("message {name}({})", list(columns)), None);
+        }
+        if let Some(causal) = &self.causal {
+            let option = causal.is_empty().then(|| "--network=causal".to_string());
+            add(format!("causal {}", names(causal)), option);
+        }
+        for chain in &self.timer_chains {
+            add(format!("timer {}", names(chain).replace(", ", " < ")), None);
         }
         if let Some(drift) = self.drift {
             add(format!("drift {drift}"), Some(format!("--drift={drift}")));
@@ -209,10 +236,33 @@ impl Program {
         if rule.body.is_empty() {
             return head;
         }
-        format!(
-            "{head} :- {}",
-            list(rule.body.iter().map(|literal| self.literal(literal, located)))
-        )
+        self.with_body(format!("{head} :- "), &rule.body, located)
+    }
+
+    /// Returns `prefix` followed by a body. Inline comprehensions replace their variables in both.
+    fn with_body(&self, prefix: String, body: &[Literal], located: bool) -> String {
+        let mut inline = Vec::new();
+        let mut written = Vec::new();
+        for literal in body {
+            match literal {
+                Literal::Collect(inner) if inner.is_inline => inline.push(inner),
+                _ => written.push(self.literal(literal, located)),
+            }
+        }
+        let mut text = prefix + &list(written);
+        for inner in inline {
+            let name = self.term(&Term::Variable(inner.variable));
+            text = text.replace(&name, &self.comprehension(inner, located));
+        }
+        text
+    }
+
+    fn comprehension(&self, inner: &Comprehension, located: bool) -> String {
+        let mut element = self.term(&inner.element);
+        if let Some(value) = &inner.value {
+            element += &format!(": {}", self.term(value));
+        }
+        self.with_body(format!("{{{element} for "), &inner.body, located) + "}"
     }
 
     fn literal(&self, literal: &Literal, located: bool) -> String {
@@ -221,9 +271,16 @@ impl Program {
             Literal::Exact(atom) => format!("exact {}", self.atom(atom, located)),
             Literal::Negated(atom) => format!("notin {}", self.atom(atom, located)),
             Literal::Forall(left, right) => {
-                let [left, right] = [left, right]
-                    .map(|side| list(side.iter().map(|inner| self.literal(inner, located))));
+                let [left, right] =
+                    [left, right].map(|side| self.with_body(String::new(), side, located));
                 format!("forall ({left} => {right})")
+            }
+            Literal::Collect(inner) => {
+                let variable = self.term(&Term::Variable(inner.variable));
+                format!("{variable} == {}", self.comprehension(inner, located))
+            }
+            Literal::Lookup(map, key, value) => {
+                format!("at({}, {}) == {}", self.term(map), self.term(key), self.term(value))
             }
             Literal::Element(element, set) => {
                 format!("{} in {}", self.term(element), self.term(set))
@@ -257,6 +314,10 @@ impl Program {
         match term {
             Term::Integer(1) if self.spelling.constants => "one".to_string(),
             Term::Node(1) if self.spelling.constants => "boss".to_string(),
+            Term::Variable(OWN_NODE) => "self".to_string(),
+            Term::Variable(variable) if COLLECTED.contains(variable) => {
+                COLLECTIONS[variable - COLLECTED[0]].to_string()
+            }
             Term::Variable(variable) => self.spelling.variables[*variable].to_string(),
             Term::Anonymous => "_".to_string(),
             Term::Integer(integer) => integer.to_string(),

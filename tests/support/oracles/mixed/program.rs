@@ -1,6 +1,6 @@
 //! The programs that the test checks, as plain data. Nothing here is shared with Watershed.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The index of a node in the network.
 pub type Node = usize;
@@ -29,6 +29,8 @@ pub enum Value {
     Node(Node),
     Pair(Box<(Value, Value)>),
     Set(BTreeSet<Value>),
+    /// A map with at least one key. The empty map is the empty set.
+    Map(BTreeMap<Value, Value>),
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -49,7 +51,7 @@ pub enum Term {
     Pair(Box<(Term, Term)>),
     /// The set with one element.
     Singleton(Box<Term>),
-    /// The number of elements of a set.
+    /// The number of elements of a set, or of keys of a map.
     Size(Box<Term>),
     /// The aggregate `count`. It is the only argument of a head without a location.
     Count(Box<Term>),
@@ -60,6 +62,15 @@ pub const HERE: Term = Term::Variable(0);
 
 /// The number of different variables that a rule can have.
 pub const VARIABLES: usize = 11;
+
+/// Two further variables, which only get the values of comprehensions.
+pub const COLLECTED: [usize; 2] = [VARIABLES, VARIABLES + 1];
+
+/// The place of `self` in a binding, which comes after all variables.
+pub const OWN_NODE: usize = VARIABLES + 2;
+
+/// `self`.
+pub const SELF: Term = Term::Variable(OWN_NODE);
 
 #[derive(Debug, Clone)]
 pub struct Atom {
@@ -84,6 +95,22 @@ pub enum Literal {
     Compare(Term, Comparison, Term),
     Element(Term, Term),
     Forall(Vec<Literal>, Vec<Literal>),
+    Collect(Comprehension),
+    /// `at(map, key) == value`, with the terms in this order.
+    Lookup(Term, Term, Term),
+}
+
+/// `S == {element for body}` or `S == {element: value for body}`.
+#[derive(Debug, Clone)]
+pub struct Comprehension {
+    /// The variable `S`, which is one of [`COLLECTED`].
+    pub variable: usize,
+    pub element: Term,
+    /// No two matches of the body give one key different values.
+    pub value: Option<Term>,
+    pub body: Vec<Literal>,
+    /// Whether the text has no `S`, but the comprehension itself wherever `S` is used.
+    pub is_inline: bool,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -201,8 +228,18 @@ pub struct Program {
     /// Whether the first two nodes are declared as a role.
     pub has_role: bool,
     pub serial: Vec<Node>,
+    /// A deliberate mistake of the enumeration: a serial node may receive something in its first
+    /// step after a restart.
+    pub skips_recovery: bool,
     /// The relations of each ordered connection. An empty list stands for all relations.
     pub connections: Vec<Vec<RelationId>>,
+    /// The relations after `causal`. An empty list stands for all relations.
+    pub causal: Option<Vec<RelationId>>,
+    /// The relations of a declaration `fifo … by`, each with its column of that name. They are also
+    /// among the `connections`, unless one of those has all relations.
+    pub sorted: Vec<(RelationId, usize)>,
+    /// Timers from the shortest to the longest.
+    pub timer_chains: Vec<Vec<RelationId>>,
     pub drift: Option<u8>,
     pub timely: bool,
     pub faults: Faults,
@@ -266,6 +303,25 @@ impl Program {
 
     pub fn is_timer(&self, relation: RelationId) -> bool {
         self.relations[relation].storage == Storage::Timer
+    }
+
+    pub fn is_causal(&self, relation: RelationId) -> bool {
+        self.causal.as_ref().is_some_and(|listed| listed.is_empty() || listed.contains(&relation))
+    }
+
+    /// Returns whether the chains of timers lead from `short` to `long`.
+    pub fn is_shorter(&self, short: RelationId, long: RelationId) -> bool {
+        let mut pairs = self.timer_chains.iter().flat_map(|chain| chain.windows(2));
+        pairs.any(|pair| pair[0] == short && (pair[1] == long || self.is_shorter(pair[1], long)))
+    }
+
+    /// Returns whether a step that sends both messages to one node queues `first` ahead.
+    pub fn is_queued_before(&self, first: &Fact, second: &Fact) -> bool {
+        let value = |fact: &Fact| {
+            let (_, column) = self.sorted.iter().find(|(sorted, _)| *sorted == fact.relation)?;
+            Some(fact.values[*column].clone())
+        };
+        value(first).zip(value(second)).is_some_and(|(first, second)| first < second)
     }
 
     pub fn declares_output(&self) -> bool {

@@ -4,6 +4,8 @@
   (#match? @variable "^[A-Z_]"))
 ((identifier) @constant
   (#match? @constant "^[a-z]"))
+((identifier) @variable.builtin
+  (#eq? @variable.builtin "self"))
 
 (comment) @comment
 (string) @string
@@ -20,15 +22,18 @@
 (may "may" @keyword)
 (must "must" @keyword)
 (converge ["converge" "among"] @keyword)
+(fifo ["fifo" "by"] @keyword)
+(timer "timer" @keyword)
 (rule ["once" "delete" "maybe"] @keyword)
 (clause ["join" "function" "monotone" "morphism"] @keyword)
 (declaration
   [
-    "nodes" "output" "input" "event" "choice" "never" "finally" "durable" "serial" "fifo" "drift" "assume" "key"
-    "const" "keep" "timer" "timely" "history" "reachable" "lemma" "shared" "once" "ring"
+    "nodes" "output" "input" "event" "choice" "never" "finally" "durable" "serial" "causal" "drift" "assume" "key"
+    "const" "keep" "timely" "history" "reachable" "lemma" "shared" "once" "ring"
   ] @keyword)
 (negation ["notin" "not"] @keyword.operator)
 (forall "forall" @keyword.operator)
+(comprehension "for" @keyword.operator)
 (exact "exact" @keyword.operator)
 (member "in" @keyword.operator)
 

@@ -1,5 +1,5 @@
-//! Generates the *helpers* for `forall`: relations such as `done_missing` and `done_match` in the
-//! example of the parent module.
+//! Generates the *helpers* for nested bodies: relations such as `done_missing` and `done_match` in
+//! the example of the parent module, and those for a [`comprehension`].
 //!
 //! If all atoms of a rule are at one node, that node derives its helpers by deductive rules, so
 //! they are evaluated in the same step as the rule. Otherwise the helpers are observer relations
@@ -12,20 +12,23 @@
 //!   `m(#N)` that is now in another rule. This matters because a body with an event at `N` reads
 //!   its other atoms at `N` as they were during that step, instead of after it.
 
+mod comprehension;
+
 use super::{
-    bound_variables, is_binding, is_deductive, is_forall, literal, location, outside_foralls,
-    parse_literal, quantified_rule, spelling_of, variables,
+    as_comprehension, bound_variables, expr_variables, is_binding, is_deductive, is_nested,
+    literal, location, nested_literals, parse_literal, plain_literals, quantified_rule,
+    spelling_of, variables,
 };
 use crate::diagnostic::{Diagnostic, codes};
 use crate::program::resolve::drafts::location_arguments;
 use crate::program::{Program, RelationId, RelationKind, RuleKind};
 use crate::source::Span;
 use crate::syntax::ast::{
-    Argument, Ast, Atom, Comparator, ExprKind, Item, ItemKind, Literal, LiteralKind, Rule, Term,
-    TermKind, Time,
+    Argument, Ast, Atom, Comparator, DesugaredComprehension, Expr, ExprKind, Item, ItemKind,
+    Literal, LiteralKind, Rule, Term, TermKind, Time,
 };
 use crate::syntax::expand::{
-    RelationCatalog, VariableNames, as_term, generated_item, parse_generated,
+    RelationCatalog, VariableNames, as_term, generated_item, own_node, parse_generated,
 };
 use itertools::Itertools;
 use std::collections::{BTreeMap, BTreeSet};
@@ -47,6 +50,63 @@ struct Scope {
     context: Vec<Literal>,
     /// The atoms of event relations whose location has a value.
     events: Vec<Atom>,
+    /// The relations that depend on the head of the enclosing rule within one step.
+    recursive: BTreeSet<String>,
+}
+
+impl Scope {
+    /// Returns the location of the helpers, if they have one with a name.
+    fn helper_node(&self) -> Option<&TermKind> {
+        if self.is_local { self.node.as_ref() } else { None }
+    }
+}
+
+/// A `forall` or a comprehension, as far as errors need to know it.
+#[derive(Clone, Copy)]
+enum Nested {
+    Forall(Span),
+    Comprehension(Span),
+}
+
+impl Nested {
+    fn of(literal: &Literal) -> Self {
+        match as_comprehension(literal) {
+            Some(_) => Nested::Comprehension(literal.span),
+            None => Nested::Forall(literal.span),
+        }
+    }
+
+    fn span(self) -> Span {
+        let (Nested::Forall(span) | Nested::Comprehension(span)) = self;
+        span
+    }
+
+    fn name(self) -> &'static str {
+        match self {
+            Nested::Forall(_) => "`forall`",
+            Nested::Comprehension(_) => "comprehension",
+        }
+    }
+
+    /// The error for a nested body that this rule cannot have. It points to `span`.
+    fn error_at(self, span: Span, message: &str, help: &str) -> Box<Diagnostic> {
+        let code = match self {
+            Nested::Forall(_) => codes::MISPLACED_FORALL,
+            Nested::Comprehension(_) => codes::MISPLACED_COMPREHENSION,
+        };
+        Box::new(Diagnostic::at(code, span, message, "not allowed in this rule").help(help))
+    }
+
+    fn error(self, message: &str, help: &str) -> Box<Diagnostic> {
+        self.error_at(self.span(), message, help)
+    }
+}
+
+/// The body of a helper, and the outer variables for which it is evaluated.
+struct HelperBody {
+    literals: Vec<Literal>,
+    /// The variables shared with the enclosing bodies, apart from the location of the helper.
+    columns: BTreeSet<String>,
 }
 
 pub struct ForallWriter<'p> {
@@ -60,6 +120,7 @@ pub struct ForallWriter<'p> {
     relations: RelationCatalog,
     /// The rules that were generated for the current item.
     generated: Vec<Item>,
+    comprehensions: Vec<DesugaredComprehension>,
 }
 
 impl<'p> ForallWriter<'p> {
@@ -74,6 +135,7 @@ impl<'p> ForallWriter<'p> {
             ids,
             relations: RelationCatalog::collect(trees),
             generated: Vec::new(),
+            comprehensions: Vec::new(),
         }
     }
 
@@ -107,76 +169,60 @@ impl<'p> ForallWriter<'p> {
             }
         }
         trees[0].helpers.append(&mut self.relations.added);
+        trees[0].comprehensions = self.comprehensions;
         errors
     }
 
     fn expand_rule(&mut self, rule: &mut Rule) -> Fallible<()> {
-        let first_forall = rule.body.iter().find(|literal| is_forall(literal));
-        let span = first_forall.map_or(rule.head.span, |literal| literal.span);
-        let outermost = self.outermost_scope(rule, span)?;
+        let first = nested_literals(&rule.body).next();
+        let first = Nested::of(first.expect("a rule with a nested body"));
+        let outermost = self.outermost_scope(rule, first)?;
         if !outermost.is_local {
-            self.check_events_are_certain(rule, span)?;
+            self.check_events_are_certain(rule, first)?;
         }
-        let mut scope = self.enter(&outermost, &mut rule.body);
+        check_shared_variables_are_bound(&rule.body)?;
 
-        let inside = variables(rule.body.iter().filter(|literal| is_forall(literal)));
-        let outside = variables(outside_foralls(&rule.body));
-        if let Some(name) =
-            inside.intersection(&outside).find(|&name| !scope.variables.contains(name))
-        {
-            let message = format!(
-                "this `forall` shares `{name}` with a negated atom, which does not bind it"
-            );
-            let help = "bind the variable with a positive atom, or use two names";
-            return Err(misplaced_forall(span, &message, help));
-        }
-
-        self.restrict_context(rule, &mut scope);
+        let mut scope = self.enter(&outermost, &mut rule.body)?;
+        scope.context = self.stratified_context(&scope, &scope.context);
         self.replace_quantifiers(&scope, &mut rule.body)?;
-        self.preserve_moments(&scope, &mut rule.body, span);
+        self.preserve_moments(&scope, &mut rule.body, first.span());
         Ok(())
     }
 
     /// The expansion of an observer rule depends on which of its atoms are events. All valuations
     /// share one expansion, so they must agree on that.
-    fn check_events_are_certain(&self, rule: &Rule, span: Span) -> Fallible<()> {
+    fn check_events_are_certain(&self, rule: &Rule, nested: Nested) -> Fallible<()> {
         let mut atoms = rule.body.iter().flat_map(Literal::atoms);
         let Some(atom) = atoms.find(|atom| self.is_among(atom, &self.uncertain_events)) else {
             return Ok(());
         };
         let message = format!(
-            "a `maybe` fact decides whether `{}` is an event, and so at which moment this `forall` \
+            "a `maybe` fact decides whether `{}` is an event, and so at which moment this {} \
              is read",
-            atom.name
+            atom.name,
+            nested.name()
         );
         let help = "give the `maybe` fact a step, such as `@1`, or check with and without the fact";
-        Err(misplaced_forall(span, &message, help))
+        Err(nested.error(&message, help))
     }
 
-    /// Removes from `scope.context` the literals that helpers must not repeat. The rule negates its
-    /// helpers, so a helper that depended on the rule's head would not be stratified. Also, a
-    /// helper that a node evaluates cannot read history.
-    fn restrict_context(&self, rule: &Rule, scope: &mut Scope) {
-        let recursive = self.depending_on_head(rule);
-        let is_forbidden =
-            |id| recursive.contains(&id) || (scope.is_local && self.outline.relation(id).observer);
-        let is_repeatable = |literal: &Literal| {
-            let mut reads = literal.atoms().into_iter().filter_map(|atom| self.id(atom));
-            !reads.any(is_forbidden)
-        };
-        if scope.context.iter().all(is_repeatable) {
-            return;
-        }
+    /// Returns the part of a context that a helper can repeat if it is negated. A helper that
+    /// depended on the rule's head would then not be stratified.
+    fn stratified_context(&self, scope: &Scope, context: &[Literal]) -> Vec<Literal> {
+        let is_recursive = |atom: &Atom| scope.recursive.contains(&atom.name.text);
+        without_atoms(context, |atom| is_recursive(atom) || self.is_out_of_reach(scope, atom))
+    }
 
-        scope.context.retain(is_repeatable);
-        // Other literals may have relied on the removed ones to bind their variables.
-        let matched = matched_variables(&scope.context);
-        scope.context.retain(|literal| variables([literal]).is_subset(&matched));
+    /// Returns whether helpers cannot read an atom of their rule, because a node evaluates them and
+    /// the atom reads history.
+    fn is_out_of_reach(&self, scope: &Scope, atom: &Atom) -> bool {
+        scope.is_local && self.id(atom).is_some_and(|id| self.outline.relation(id).observer)
     }
 
     /// Finds out where a rule is evaluated. If helpers need its node, the body gets a literal that
     /// binds it.
-    fn outermost_scope(&mut self, rule: &mut Rule, span: Span) -> Fallible<Scope> {
+    fn outermost_scope(&mut self, rule: &mut Rule, first: Nested) -> Fallible<Scope> {
+        let span = first.span();
         let environment = &self.outline.environment;
         let is_observer =
             self.is_global(&rule.head) && !self.is_among(&rule.head, &environment.history);
@@ -193,9 +239,8 @@ impl<'p> ForallWriter<'p> {
         let binds_node_implicitly = matches!(locations[..], [TermKind::Variable(_)])
             && positive_atoms(&rule.body).any(|atom| self.omits_location(atom));
         let can_fix_node = |literal: &Literal| match literal.kind {
-            LiteralKind::Forall(..) => false,
             LiteralKind::Negative(_) => !is_observer || binds_node_implicitly,
-            _ => true,
+            _ => !is_nested(literal),
         };
 
         // Give the node a name if it has none, so that helpers can refer to it.
@@ -217,7 +262,8 @@ impl<'p> ForallWriter<'p> {
             locations.push(fresh_node.clone());
         }
 
-        // A location is *fixed* if it is chosen outside the `forall`s, which do not range over it.
+        // A location is *fixed* if it is chosen outside the nested bodies, which do not range over
+        // it.
         let outer_variables = variables(rule.body.iter().filter(|literal| can_fix_node(literal)));
         let is_async = matches!(rule.head.time, Some((Time::Async, _)));
         let head_location = if is_async { None } else { self.location(&rule.head) };
@@ -228,7 +274,12 @@ impl<'p> ForallWriter<'p> {
         };
         let is_at_one_node = locations.len() <= 1 && locations.iter().all(is_fixed);
         if !is_observer && !is_at_one_node {
-            return Err(ranges_over_locations(span));
+            let ranges = |literal: &&Literal| {
+                let mut named = literal.atoms().into_iter().filter_map(|atom| self.location(atom));
+                !named.all(is_fixed)
+            };
+            let culprit = nested_literals(&rule.body).find(ranges).map_or(first, Nested::of);
+            return Err(ranges_over_locations(culprit));
         }
 
         let bound = bound_variables(&rule.body);
@@ -246,29 +297,35 @@ impl<'p> ForallWriter<'p> {
             _ => None,
         };
         let is_local = !is_observer || (is_at_one_node && !reads_global);
-        Ok(Scope { head: rule.head.name.text.clone(), is_local, node, ..Scope::default() })
+        let head = rule.head.name.text.clone();
+        let recursive = self.depending_on_head(rule);
+        Ok(Scope { head, is_local, node, recursive, ..Scope::default() })
     }
 
-    /// Checks that the `forall`s of a rule read only what a node has in a step.
+    /// Checks that the nested bodies of a rule read only what a node has in a step.
     fn check_reads_one_step(&self, rule: &Rule) -> Fallible<()> {
-        let mut atoms =
-            rule.body.iter().filter(|literal| is_forall(literal)).flat_map(Literal::atoms);
-        let Some(atom) = atoms.find(|atom| self.is_global(atom)) else { return Ok(()) };
-        let message = format!(
-            "this `forall` can read only the facts of one step, but it reads `{}`",
-            atom.name
-        );
-        let help = "move the `forall` into the rule of the property";
-        Err(misplaced_forall(atom.span, &message, help))
+        for literal in nested_literals(&rule.body) {
+            if let Some(atom) = literal.atoms().into_iter().find(|atom| self.is_global(atom)) {
+                let nested = Nested::of(literal);
+                let name = nested.name();
+                let message = format!(
+                    "this {name} can read only the facts of one step, but it reads `{}`",
+                    atom.name
+                );
+                let help = format!("move the {name} into the rule of the property");
+                return Err(nested.error_at(atom.span, &message, &help));
+            }
+        }
+        Ok(())
     }
 
     /// Returns the relations that depend on the head of a deductive rule within one step, including
     /// the head. For other rules, there are none.
-    fn depending_on_head(&self, rule: &Rule) -> BTreeSet<RelationId> {
-        let mut dependents = BTreeSet::new();
+    fn depending_on_head(&self, rule: &Rule) -> BTreeSet<String> {
         if !is_deductive(rule) {
-            return dependents;
+            return BTreeSet::new();
         }
+        let mut dependents = BTreeSet::new();
         let mut worklist = Vec::from_iter(self.id(&rule.head));
         while let Some(relation) = worklist.pop() {
             if !dependents.insert(relation) {
@@ -280,12 +337,13 @@ impl<'p> ForallWriter<'p> {
                 }
             }
         }
-        dependents
+        dependents.into_iter().map(|id| self.outline.relation(id).name.clone()).collect()
     }
 
-    /// Returns the scope inside a body. As soon as the node of the rule has a value, it is written
-    /// into the atoms that omit their location.
-    fn enter(&mut self, outer: &Scope, body: &mut Vec<Literal>) -> Scope {
+    /// Returns the scope inside a body, and writes out its comprehensions, whose values belong to
+    /// that scope. As soon as the node of the rule has a value, it is written into the atoms that
+    /// omit their location.
+    fn enter(&mut self, outer: &Scope, body: &mut Vec<Literal>) -> Fallible<Scope> {
         let mut scope = outer.clone();
         scope.variables.extend(bound_variables(body));
 
@@ -316,11 +374,13 @@ impl<'p> ForallWriter<'p> {
                 scope.events.push(atom.clone());
             }
         }
+        self.replace_comprehensions(&mut scope, &outer.variables, body)?;
+
         for binder in body.iter().filter(is_binding) {
             // The copy leaves the comments behind.
             scope.context.push(literal(binder.kind.clone(), binder.span));
         }
-        scope
+        Ok(scope)
     }
 
     /// Replaces each `forall (L => R)` by the negation of a helper for "L, and not R".
@@ -364,10 +424,26 @@ impl<'p> ForallWriter<'p> {
         &mut self,
         outer: &Scope,
         name: &str,
-        mut body: Vec<Literal>,
+        body: Vec<Literal>,
         span: Span,
     ) -> Fallible<Atom> {
-        // A `forall` reads the final values of lattice columns.
+        let results = &[];
+        let body = self.helper_body(outer, body, results, Nested::Forall(span))?;
+        let [head, reader] = self.helper_atoms(outer, name, &body.columns, span);
+        self.add_rule(head, body.literals);
+        Ok(reader)
+    }
+
+    /// Turns a nested body into one that can stand in a rule of its own, whose head also computes
+    /// the expressions in `results`.
+    fn helper_body(
+        &mut self,
+        outer: &Scope,
+        mut body: Vec<Literal>,
+        results: &[&Expr],
+        nested: Nested,
+    ) -> Fallible<HelperBody> {
+        // A nested body reads the final values of lattice columns.
         for literal in &mut body {
             if let LiteralKind::Positive(atom) = &mut literal.kind
                 && self.relations.merges(&atom.name.text)
@@ -375,51 +451,65 @@ impl<'p> ForallWriter<'p> {
                 atom.exact = true;
             }
         }
-        let scope = self.enter(outer, &mut body);
+        let scope = self.enter(outer, &mut body)?;
         self.replace_quantifiers(&scope, &mut body)?;
 
-        // The columns are the variables shared with the enclosing bodies, apart from the location.
-        let node = if scope.is_local { scope.node.as_ref() } else { None };
-        let mut columns = &variables(&body) & &outer.variables;
-        if let Some(TermKind::Variable(location)) = node {
+        let mut used = variables(&body);
+        used.extend(results.iter().flat_map(|result| expr_variables(result)));
+        let mut columns = &used & &outer.variables;
+        if let Some(TermKind::Variable(location)) = scope.helper_node() {
             columns.remove(location);
         }
 
         // The context must bind those columns that the body does not. It also supplies the types of
         // lattice values, and the conditions that guard a division.
         let unmatched = &columns - &matched_variables(&body);
-        if let Some(variable) = unmatched.difference(&variables(&outer.context)).next() {
-            let message =
-                format!("`forall` cannot use `{variable}`, which only recursion or history binds");
-            let help = "add an atom that lists its possible values to the enclosing body";
-            return Err(misplaced_forall(span, &message, help));
-        }
-        if !unmatched.is_empty() || body.iter().any(computes) {
+        check_context_binds(&outer.context, &unmatched, nested)?;
+        let has_computed_result =
+            results.iter().any(|result| !matches!(result.kind, ExprKind::Term(_)));
+        if !unmatched.is_empty() || has_computed_result || body.iter().any(computes) {
             body = [outer.context.clone(), body].concat();
         }
-        if let Some(node) = node
-            && positive_atoms(&body).all(|atom| self.location(atom).is_none())
+        self.place_helper(&scope, &mut body, nested.span());
+        Ok(HelperBody { literals: body, columns })
+    }
+
+    /// Adds the literals that make a helper's body read the same node and moment as its rule.
+    fn place_helper(&mut self, scope: &Scope, body: &mut Vec<Literal>, span: Span) {
+        if let Some(node) = scope.helper_node()
+            && positive_atoms(body).all(|atom| self.location(atom).is_none())
         {
             body.extend(self.running_literal(node, span));
         }
-        self.preserve_moments(&scope, &mut body, span);
+        self.preserve_moments(scope, body, span);
+    }
 
+    /// Returns the atom of a helper with these columns, as a head and as a body writes it.
+    fn helper_atoms(
+        &self,
+        scope: &Scope,
+        name: &str,
+        columns: &BTreeSet<String>,
+        span: Span,
+    ) -> [Atom; 2] {
         // In the first-column spelling, a relation without a location is derived at 0, and read at
         // `_`.
-        let helper_atom = |dummy_location: &str| {
-            let location = match node {
+        ["0", "_"].map(|dummy_location| {
+            let location = match scope.helper_node() {
                 Some(node) => Some(format!("{}{node}", self.relations.location_mark())),
                 None if self.relations.first_column => Some(dummy_location.to_string()),
                 None => None,
             };
-            let arguments = location.iter().chain(&columns).join(", ");
+            let arguments = location.iter().chain(columns).join(", ");
             let parsed = parse_literal(&format!("{name}({arguments})"), span);
             parsed.expect("a generated atom").atoms()[0].clone()
-        };
-        let rule =
-            Rule { shorthand: None, head: helper_atom("0"), body, closing_comments: Vec::new() };
+        })
+    }
+
+    fn add_rule(&mut self, head: Atom, body: Vec<Literal>) {
+        let span = head.span;
+        let rule = Rule { shorthand: None, head, body, closing_comments: Vec::new() };
         self.generated.push(generated_item(ItemKind::Rule(Box::new(rule)), span));
-        Ok(helper_atom("_"))
     }
 
     /// Adds the literals that make a part of an observer rule read each atom at the same moment as
@@ -505,7 +595,7 @@ impl<'p> ForallWriter<'p> {
 
     /// Returns whether an atom is at a node that it does not name.
     fn omits_location(&self, atom: &Atom) -> bool {
-        let is_unwritten = !self.relations.first_column && atom.location.is_none();
+        let is_unwritten = !self.relations.first_column && own_node::named_location(atom).is_none();
         is_unwritten && !self.is_among(atom, &self.outline.environment.unlocated)
     }
 
@@ -537,18 +627,62 @@ impl<'p> ForallWriter<'p> {
     }
 }
 
-fn ranges_over_locations(span: Span) -> Box<Diagnostic> {
-    let message = "this `forall` ranges over locations, but a node can read only its own facts";
-    let help = "let the other nodes send their facts; if you mean this node, name it outside the \
-                `forall` too";
-    misplaced_forall(span, message, help)
+fn ranges_over_locations(nested: Nested) -> Box<Diagnostic> {
+    let name = nested.name();
+    let message =
+        format!("this {name} ranges over locations, but a node can read only its own facts");
+    let help = format!(
+        "let the other nodes send their facts; if you mean this node, name it outside the \
+         {name} too"
+    );
+    nested.error(&message, &help)
 }
 
-fn misplaced_forall(span: Span, message: &str, help: &str) -> Box<Diagnostic> {
-    Box::new(
-        Diagnostic::at(codes::MISPLACED_FORALL, span, message, "not allowed in this rule")
-            .help(help),
-    )
+/// Checks that no variable occurs only in a nested body and a negated atom beside it.
+fn check_shared_variables_are_bound(body: &[Literal]) -> Fallible<()> {
+    let unbound = &variables(plain_literals(body)) - &bound_variables(body);
+    for literal in nested_literals(body) {
+        if let Some(name) = variables([literal]).intersection(&unbound).next() {
+            let nested = Nested::of(literal);
+            let message = format!(
+                "this {} shares `{name}` with a negated atom, which does not bind it",
+                nested.name()
+            );
+            let help = "bind the variable with a positive atom, or use two names";
+            return Err(nested.error(&message, help));
+        }
+    }
+    Ok(())
+}
+
+/// Checks that the literals which a helper can repeat give values to these variables.
+fn check_context_binds(
+    context: &[Literal],
+    names: &BTreeSet<String>,
+    nested: Nested,
+) -> Fallible<()> {
+    let bound = variables(context);
+    let Some(variable) = names.difference(&bound).next() else { return Ok(()) };
+    let subject = match nested {
+        Nested::Forall(_) => "`forall`",
+        Nested::Comprehension(_) => "this comprehension",
+    };
+    let message =
+        format!("{subject} cannot use `{variable}`, which only recursion or history binds");
+    let help = "add an atom that lists its possible values to the enclosing body";
+    Err(nested.error(&message, help))
+}
+
+/// Returns a context without the literals that have a forbidden atom.
+fn without_atoms(context: &[Literal], is_forbidden: impl Fn(&Atom) -> bool) -> Vec<Literal> {
+    let mut remaining = context.to_vec();
+    remaining.retain(|literal| !literal.atoms().into_iter().any(&is_forbidden));
+    if remaining.len() < context.len() {
+        // Other literals may have relied on the removed ones to bind their variables.
+        let matched = matched_variables(&remaining);
+        remaining.retain(|literal| variables([literal]).is_subset(&matched));
+    }
+    remaining
 }
 
 /// Returns whether a term is a constant or one of these bound variables.
@@ -583,12 +717,14 @@ fn computes(literal: &Literal) -> bool {
     }
 }
 
-/// Returns the atoms of a body that are written without `notin`, including those inside a `forall`.
+/// Returns the atoms of a body that are written without `notin`, including those of nested bodies.
 fn unnegated_atoms(body: &[Literal]) -> Vec<&Atom> {
     let mut atoms: Vec<&Atom> = positive_atoms(body).collect();
     for literal in body {
         if let LiteralKind::Forall(left, right) = &literal.kind {
             atoms.extend([unnegated_atoms(left), unnegated_atoms(right)].concat());
+        } else if let Some((_, comprehension, _)) = as_comprehension(literal) {
+            atoms.extend(unnegated_atoms(&comprehension.body));
         }
     }
     atoms

@@ -198,7 +198,9 @@ fn shape_fits_column(expr: &Expr, column: &Lattice) -> bool {
         (Expr::Apply(Function::Set, _), Lattice::Set) => true,
         // `{}` need not mean a set: it is also the empty map.
         (Expr::Apply(Function::Set, elements), _) => elements.is_empty() && !column.is_total(),
-        (Expr::Apply(Function::Map, _), _) => matches!(column, Lattice::Map(_) | Lattice::Dom(_)),
+        (Expr::Apply(Function::Map | Function::ToMap, _), _) => {
+            matches!(column, Lattice::Map(_) | Lattice::Dom(_))
+        }
         (Expr::Apply(Function::Tuple, fields), Lattice::UserDefined(declared)) => {
             fields.len() == declared.definition.fields.len()
         }

@@ -1,5 +1,5 @@
-//! Warns about `choice`, `fifo` and `durable` declarations that have no effect, since their author
-//! probably relies on one.
+//! Warns about `choice`, `fifo`, `causal` and `durable` declarations that have no effect, since
+//! their author probably relies on one.
 
 use crate::diagnostic::{Diagnostic, codes};
 use crate::program::resolve::drafts::Drafts;
@@ -19,7 +19,8 @@ pub fn check(program: &Program, drafts: &Drafts<'_>, diagnostics: &mut Vec<Diagn
     for declaration in &drafts.declarations {
         let (keyword, names, find_reason): (_, _, FindReason) = match declaration {
             Declaration::Choice(names) => ("choice", names, ineffective_choice),
-            Declaration::Fifo(names) => ("fifo", names, ineffective_fifo),
+            Declaration::Fifo(names, _) => ("fifo", names, ineffective_order),
+            Declaration::Causal(names) => ("causal", names, ineffective_order),
             Declaration::Durable(names) => ("durable", names, ineffective_durable),
             _ => continue,
         };
@@ -44,11 +45,11 @@ fn ineffective_choice(program: &Program, _: RelationId) -> Option<Reason> {
     })
 }
 
-fn ineffective_fifo(program: &Program, relation: RelationId) -> Option<Reason> {
+fn ineffective_order(program: &Program, relation: RelationId) -> Option<Reason> {
     if program.is_timer(relation) {
         Some(Reason {
-            because: "timers fire in any order",
-            help: "to order two timers, set one when the other fires",
+            because: "timers do not use the network",
+            help: "to order two timers, say which is shorter: `timer short < long;`",
         })
     } else if has_rule(program, relation, RuleKind::Async) {
         None

@@ -5,20 +5,29 @@
 
 use crate::aggregate::AggregateBehavior;
 use crate::diagnostic::{Diagnostic, codes};
-use crate::program::{Aggregate, Condition, Destination, Expr, HeadTerm, Rule, Term, VariableId};
+use crate::program::{
+    Aggregate, Atom, ComprehensionHelpers, Condition, Destination, Expr, HeadTerm, Rule, Term,
+    VariableId,
+};
 use crate::source::Span;
 use crate::syntax::ast::Comparator;
 use rustc_hash::FxHashSet;
 
 /// Warns about each `sum<X>` whose body atoms contain `_` or an undetermined variable. A variable
 /// is determined if it belongs to the group, if it is X, or if an equation over such variables
-/// gives its value.
-pub fn check(rule: &Rule, diagnostics: &mut Vec<Diagnostic>) {
+/// gives its value. The atoms that stand for `comprehensions` do not count, because they only
+/// repeat other variables of the body, and add a value that these determine.
+pub fn check(
+    rule: &Rule,
+    comprehensions: &[ComprehensionHelpers],
+    diagnostics: &mut Vec<Diagnostic>,
+) {
     for term in &rule.head.terms {
         if let HeadTerm::Aggregate(aggregate) = term
             && aggregate.function.behavior() == AggregateBehavior::Arithmetic
             && aggregate.keys.is_empty()
-            && let Some((dropped, atom)) = first_undetermined_term(rule, aggregate.variable)
+            && let Some((dropped, atom)) =
+                first_undetermined_term(rule, comprehensions, aggregate.variable)
         {
             diagnostics.push(warning(rule, aggregate, dropped, atom));
         }
@@ -26,9 +35,15 @@ pub fn check(rule: &Rule, diagnostics: &mut Vec<Diagnostic>) {
 }
 
 /// Finds a term in which rows with the same summand can differ, and the position of its atom.
-fn first_undetermined_term(rule: &Rule, summed: VariableId) -> Option<(Term, Span)> {
+fn first_undetermined_term(
+    rule: &Rule,
+    comprehensions: &[ComprehensionHelpers],
+    summed: VariableId,
+) -> Option<(Term, Span)> {
     let determined = determined_variables(rule, summed);
-    rule.positive.iter().find_map(|atom| {
+    let is_written =
+        |atom: &&Atom| comprehensions.iter().all(|helpers| helpers.value != atom.relation);
+    rule.positive.iter().filter(is_written).find_map(|atom| {
         let term = atom.terms.iter().find(|term| match term {
             Term::Anonymous => true,
             Term::Variable(variable) => !determined.contains(variable),

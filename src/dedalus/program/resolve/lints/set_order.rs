@@ -79,7 +79,10 @@ fn may_be_set(rule: &Rule, expr: &Expr, columns: &SetColumns) -> bool {
         Expr::Apply(Function::Join(lattice), _) => {
             matches!(lattice, Lattice::Set | Lattice::Map(_))
         }
-        _ => matches!(expr, Expr::Apply(Function::Set | Function::Map | Function::Values, _)),
+        _ => matches!(
+            expr,
+            Expr::Apply(Function::Set | Function::Map | Function::ToMap | Function::Values, _)
+        ),
     }
 }
 

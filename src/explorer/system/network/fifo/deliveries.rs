@@ -6,13 +6,13 @@
 //! cuts, which deliver `{}`, `{p}`, `{q}`, `{p, q}` and `{p, q, r}`. The [parent module](super)
 //! explains the cases with ω.
 
-use super::{Channel, EMPTY_SET, FifoBuffers, OVERFLOW, Segment, SetId};
+use super::{Channel, EMPTY_SET, FifoBuffers, OVERFLOW, Segment, SendKeys, SetId};
 use crate::eval::store::FactId;
 use crate::system::network::EMPTY_INBOX;
 use crate::system::network::deliveries::{
     BufferDelivery, counts_after_taking_at_least, counts_after_taking_one, for_each_combination,
 };
-use dedalus::program::NodeId;
+use dedalus::program::{NodeId, SendKey};
 use search::system::{BufferId, CopyCount, OMEGA, TransitionError};
 use std::ops::Range;
 
@@ -42,10 +42,11 @@ impl FifoBuffers {
         &mut self,
         buffer: BufferId,
         addressee: NodeId,
+        send_key: SendKeys<'_>,
     ) -> Result<&[BufferDelivery], TransitionError> {
         let range = match self.deliveries.find(buffer, addressee) {
             Some(range) => range,
-            None => self.list_deliveries(buffer, addressee)?,
+            None => self.list_deliveries(buffer, addressee, send_key)?,
         };
         Ok(&self.deliveries.all[range])
     }
@@ -55,27 +56,37 @@ impl FifoBuffers {
         &mut self,
         buffer: BufferId,
         addressee: NodeId,
+        send_key: SendKeys<'_>,
     ) -> Result<Range<usize>, TransitionError> {
         let start = self.deliveries.all.len();
         if buffer != OVERFLOW {
             if self.deliveries.is_serial(addressee) {
-                self.push_serial_deliveries(buffer, addressee);
+                self.push_serial_deliveries(buffer, addressee, send_key);
             } else {
-                self.push_batch_deliveries(buffer, addressee)?;
+                self.push_batch_deliveries(buffer, addressee, send_key)?;
             }
         }
         Ok(self.deliveries.finish_list(buffer, addressee, start))
     }
 
     /// Appends the empty delivery, and those of a single fact from the first set of a channel.
-    fn push_serial_deliveries(&mut self, buffer: BufferId, addressee: NodeId) {
+    fn push_serial_deliveries(
+        &mut self,
+        buffer: BufferId,
+        addressee: NodeId,
+        send_key: SendKeys<'_>,
+    ) {
         self.deliveries.all.push(BufferDelivery { inbox: EMPTY_INBOX, rest: buffer });
 
         let channels = self.channels(buffer);
         for (index, channel) in channels.iter().enumerate() {
             let Segment { set, copies } = channel.segments[0];
             let remaining_counts = counts_after_taking_one(copies, self.cap);
-            for fact in self.sets.get(set).to_vec() {
+            let facts = self.sets.get(set).to_vec();
+            for &fact in &facts {
+                if facts.iter().any(|&other| SendKey::is_before(send_key(other), send_key(fact))) {
+                    continue;
+                }
                 let inbox = self.singleton_inbox(fact, Some(channel.lane));
                 let delivered = self.sets.intern(&[fact]);
                 let leftover = self.difference(set, delivered);
@@ -96,13 +107,14 @@ impl FifoBuffers {
         &mut self,
         buffer: BufferId,
         addressee: NodeId,
+        send_key: SendKeys<'_>,
     ) -> Result<(), TransitionError> {
         let channels = self.channels(buffer);
         self.deliveries
-            .check_combinations(channels.iter().map(|channel| self.max_cuts(channel)))?;
+            .check_combinations(channels.iter().map(|channel| self.max_cuts(channel, send_key)))?;
 
         let cuts_by_channel: Vec<Vec<Cut>> =
-            channels.iter().map(|channel| self.cuts(channel, addressee)).collect();
+            channels.iter().map(|channel| self.cuts(channel, addressee, send_key)).collect();
         for_each_combination(&cuts_by_channel, |cuts| {
             let inbox = self.intern_inbox(cuts.iter().map(|cut| (cut.rest.lane, cut.delivered)));
             let rest: Vec<Channel> = cuts.iter().map(|cut| cut.rest.clone()).collect();
@@ -112,22 +124,22 @@ impl FifoBuffers {
     }
 
     /// An upper bound on the length of [`Self::cuts`].
-    fn max_cuts(&self, channel: &Channel) -> u64 {
+    fn max_cuts(&self, channel: &Channel, send_key: SendKeys<'_>) -> u64 {
         // With ω copies and the cap K, the three cases in `cuts` can leave 2, K + 2 and K + 2
         // different counts.
         let counts_after_omega = 2 * u64::from(self.cap) + 6;
 
         let mut total: u64 = 1;
         for &Segment { set, copies } in &channel.segments {
-            let subsets = 2u64.saturating_pow(self.sets.get(set).len() as u32);
+            let parts = count_parts(self.sets.get(set), send_key);
             let counts = if copies == OMEGA { counts_after_omega } else { u64::from(copies) };
-            total = total.saturating_add(subsets.saturating_mul(counts));
+            total = total.saturating_add(parts.saturating_mul(counts));
         }
         total
     }
 
     /// Lists all cuts of a channel. The first one delivers nothing.
-    fn cuts(&mut self, channel: &Channel, addressee: NodeId) -> Vec<Cut> {
+    fn cuts(&mut self, channel: &Channel, addressee: NodeId, send_key: SendKeys<'_>) -> Vec<Cut> {
         let mut cuts = vec![Cut { delivered: EMPTY_SET, rest: channel.clone() }];
 
         // The facts of all segments before the one in which the delivery ends.
@@ -137,7 +149,7 @@ impl FifoBuffers {
             let counts_after_first_set = counts_after_taking_one(copies, self.cap);
             let counts_after_later_set = counts_after_taking_at_least(2, copies, self.cap);
 
-            for part in self.nonempty_proper_subsets(set) {
+            for part in self.nonempty_proper_parts(set, send_key) {
                 let leftover = self.difference(set, part);
 
                 // The delivery ends within the first set of the segment.
@@ -185,19 +197,30 @@ impl FifoBuffers {
         rest
     }
 
-    /// The set must be small, which the limit on [`Self::max_cuts`] ensures.
-    fn nonempty_proper_subsets(&mut self, set: SetId) -> Vec<SetId> {
-        let facts = self.sets.get(set).to_vec();
-        let full_mask = (1u64 << facts.len()) - 1;
+    /// Returns the subsets of a set that can arrive before the rest of it. There must be few, which
+    /// the limit on [`Self::max_cuts`] ensures.
+    fn nonempty_proper_parts(&mut self, set: SetId, send_key: SendKeys<'_>) -> Vec<SetId> {
+        let mut facts = self.sets.get(set).to_vec();
+        facts.sort_by_key(|&fact| send_key(fact));
 
-        let mut subsets = Vec::new();
-        for mask in 1..full_mask {
-            let is_member = |&index: &usize| mask & (1 << index) != 0;
-            let subset: Vec<FactId> =
-                (0..facts.len()).filter(is_member).map(|index| facts[index]).collect();
-            subsets.push(self.sets.intern(&subset));
+        // Each fact in turn extends the parts that have all facts ahead of it.
+        let mut parts: Vec<Vec<FactId>> = vec![Vec::new()];
+        for &fact in &facts {
+            let mut ahead = facts.clone();
+            ahead.retain(|&other| SendKey::is_before(send_key(other), send_key(fact)));
+            for index in 0..parts.len() {
+                if ahead.iter().all(|other| parts[index].contains(other)) {
+                    parts.push([&parts[index][..], &[fact]].concat());
+                }
+            }
         }
-        subsets
+
+        parts.retain(|part| !part.is_empty() && part.len() < facts.len());
+        let intern = |mut part: Vec<FactId>| {
+            part.sort_unstable();
+            self.sets.intern(&part)
+        };
+        parts.into_iter().map(intern).collect()
     }
 
     fn union(&mut self, left: SetId, right: SetId) -> SetId {
@@ -213,4 +236,23 @@ impl FifoBuffers {
         let facts: Vec<FactId> = self.sets.get(set).iter().copied().filter(stays).collect();
         self.sets.intern(&facts)
     }
+}
+
+/// Returns the number of subsets of a set that can arrive before the rest of it, including the
+/// empty and the full one.
+fn count_parts(facts: &[FactId], send_key: SendKeys<'_>) -> u64 {
+    let mut keys = Vec::from_iter(facts.iter().map(|&fact| send_key(fact)));
+    keys.sort_unstable();
+
+    // Each declaration has a queue of its own. A part ends somewhere among its equal keys.
+    let declaration = |key: &Option<SendKey>| key.map(|key| key.declaration);
+    let mut count: u64 = 1;
+    for queue in keys.chunk_by(|a, b| declaration(a) == declaration(b)) {
+        let mut ends: u64 = 1;
+        for equals in queue.chunk_by(|a, b| a == b) {
+            ends = ends.saturating_add(2u64.saturating_pow(equals.len() as u32) - 1);
+        }
+        count = count.saturating_mul(ends);
+    }
+    count
 }

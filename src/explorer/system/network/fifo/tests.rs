@@ -31,7 +31,7 @@ fn send_all(buffers: &mut FifoBuffers, sets: &[&[u32]]) -> BufferId {
 }
 
 fn list_deliveries(buffers: &mut FifoBuffers, buffer: BufferId) -> Vec<BufferDelivery> {
-    buffers.deliveries(buffer, ADDRESSEE).expect("few deliveries").to_vec()
+    buffers.deliveries(buffer, ADDRESSEE, &|_| None).expect("few deliveries").to_vec()
 }
 
 /// Tries all subsets of the copies, and keeps those in which no copy overtakes another.

@@ -1,14 +1,22 @@
-//! The meaning of `forall`, `maybe` with a body, and `converge`, by their definitions (semantics
-//! §1).
+//! The meaning of `forall`, comprehensions, `maybe` with a body, and `converge`, by their
+//! definitions (semantics §1).
 
-use super::{Binding, Facts, apply, instantiate, of, satisfy};
-use crate::oracles::mixed::program::{Atom, CRASHED, Fact, Literal, Program, RelationId};
+use super::{Binding, Facts, apply, evaluate, instantiate, of, satisfy};
+use crate::oracles::mixed::program::{
+    Atom, CRASHED, Comprehension, Fact, Literal, Program, RelationId, Value,
+};
+use std::collections::BTreeMap;
 
 impl Literal {
-    /// Returns the atom of the literal, or all atoms inside a `forall`.
+    /// Returns the atom of the literal, or all atoms inside a `forall` or a comprehension.
     pub fn atoms(&self) -> Vec<&Atom> {
-        let Literal::Forall(left, right) = self else { return Vec::from_iter(self.atom()) };
-        left.iter().chain(right).flat_map(Literal::atoms).collect()
+        match self {
+            Literal::Forall(left, right) => {
+                left.iter().chain(right).flat_map(Literal::atoms).collect()
+            }
+            Literal::Collect(inner) => inner.body.iter().flat_map(Literal::atoms).collect(),
+            other => Vec::from_iter(other.atom()),
+        }
     }
 
     /// Returns the atoms that are written without `notin`.
@@ -17,6 +25,7 @@ impl Literal {
             Literal::Forall(left, right) => {
                 left.iter().chain(right).flat_map(Literal::unnegated).collect()
             }
+            Literal::Collect(inner) => inner.body.iter().flat_map(Literal::unnegated).collect(),
             Literal::Negated(_) => Vec::new(),
             other => other.atoms(),
         }
@@ -27,8 +36,27 @@ impl Literal {
             Literal::Forall(left, right) => {
                 left.iter_mut().chain(right).flat_map(Literal::atoms_mut).collect()
             }
+            Literal::Collect(inner) => inner.body.iter_mut().flat_map(Literal::atoms_mut).collect(),
             other => Vec::from_iter(other.atom_mut()),
         }
+    }
+}
+
+impl Comprehension {
+    /// Returns the set or the map, given the variables of the enclosing bodies.
+    pub(super) fn collect(&self, outer: &Binding, facts: &Facts) -> Value {
+        let matches = extensions(&self.body, outer.clone(), facts);
+        let elements = matches.iter().map(|binding| evaluate(&self.element, binding));
+        let Some(value) = self.value.as_ref().filter(|_| !matches.is_empty()) else {
+            return Value::Set(elements.collect());
+        };
+        let mut entries = BTreeMap::new();
+        for (key, binding) in elements.zip(&matches) {
+            let value = evaluate(value, binding);
+            let earlier = entries.insert(key, value.clone());
+            assert!(earlier.is_none_or(|earlier| earlier == value), "two values for one key");
+        }
+        Value::Map(entries)
     }
 }
 
@@ -48,8 +76,12 @@ impl Program {
     pub fn possible_facts(&self) -> Vec<(Fact, Option<u8>)> {
         let Some((rule, step)) = &self.maybe_rule else { return Vec::new() };
         let given = self.facts.iter().filter(|given| given.step.is_none());
-        let given = given.map(|given| instantiate(&given.atom, &Binding::default())).collect();
-        Facts::from_iter(apply(rule, &given)).into_iter().map(|fact| (fact, *step)).collect()
+        let given = given.map(|given| instantiate(&given.atom, &Binding::default()));
+        let mut facts = Facts::new();
+        for node in 0..self.nodes {
+            facts.extend(apply(rule, &given.clone().filter(|fact| fact.node == node).collect()));
+        }
+        facts.into_iter().map(|fact| (fact, *step)).collect()
     }
 
     /// Returns whether all running replicas have the same facts of a relation in a snapshot.

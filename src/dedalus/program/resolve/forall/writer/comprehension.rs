@@ -1,0 +1,178 @@
+//! Generates the two helpers of a comprehension. One merges its elements into a set, and the other
+//! adds `{}` for the matches of the enclosing body that have no element:
+//!
+//! ```text
+//! reply(#C, S)@async :- ask(C, K), _Set == {X for member(K, X)}, S == _Set;
+//!
+//! reply(#C, S)@async :- ask(C, K), reply_set(K, _Set), S == _Set;
+//! reply_set(K, _Set) :- exact reply_elements(K, _Set);
+//! reply_set(K, {}) :- ask(C, K), notin reply_elements(K, _);
+//! lattice reply_elements(Key1, Elements: set);
+//! reply_elements(K, {X}) :- member(K, X);
+//! ```
+//!
+//! A map is collected as a set of pairs, which `to_map` converts. A column of type `map` would not
+//! do, because it merges two values of one key, and drops a key whose value is `{}`.
+//!
+//! The *context* of a comprehension consists of the literals that are evaluated before it. Three
+//! things keep the meaning of the rule:
+//!
+//! - `reply_set` has exactly one value for each match of the context, so reading it loses no match.
+//! - A helper that can raise a runtime error repeats the context, so it fails only if the
+//!   comprehension would be evaluated.
+//! - `reply_set` binds the shared variables earlier than an equation of the body might. The body is
+//!   therefore sorted into its order of evaluation, so that no condition overtakes its guard.
+
+use super::{
+    Fallible, ForallWriter, HelperBody, Nested, Scope, check_context_binds, without_atoms,
+};
+use crate::diagnostic::Diagnostic;
+use crate::program::resolve::forall::comprehensions::{
+    CircularVariable, as_comprehension, sort_for_evaluation, without_expressions,
+};
+use crate::program::resolve::forall::{expr, is_binding, literal};
+use crate::source::Span;
+use crate::syntax::ast::{
+    Argument, Atom, Comprehension, DesugaredComprehension, Expr, ExprKind, Function, Literal,
+    LiteralKind, Name, TermKind,
+};
+use crate::syntax::expand::parse_generated;
+use std::collections::BTreeSet;
+
+impl ForallWriter<'_> {
+    /// Replaces each `_Set == {… for …}` of a body by an atom that binds `_Set`. `scope` is that of
+    /// the body, but has only the context of the enclosing bodies, which bind `outer_variables`.
+    pub(super) fn replace_comprehensions(
+        &mut self,
+        scope: &mut Scope,
+        outer_variables: &BTreeSet<String>,
+        body: &mut Vec<Literal>,
+    ) -> Fallible<()> {
+        if body.iter().all(|literal| as_comprehension(literal).is_none()) {
+            return Ok(());
+        }
+        let mut given = outer_variables.clone();
+        if let Some(TermKind::Variable(node)) = scope.helper_node() {
+            given.insert(node.clone());
+        }
+        sort_for_evaluation(body, &given, &scope.variables).map_err(circular_variable)?;
+
+        for index in 0..body.len() {
+            let Some((variable, comprehension, span)) = as_comprehension(&body[index]) else {
+                continue;
+            };
+            let mut context = scope.context.clone();
+            let earlier = body[..index].iter().filter(is_binding);
+            context.extend(earlier.map(|binder| literal(binder.kind.clone(), binder.span)));
+            context.extend(body[index..].iter().filter_map(without_expressions));
+
+            let value = expr(TermKind::Variable(variable.to_string()), span);
+            let reader = self.add_comprehension(scope, &context, comprehension, value)?;
+            body[index].kind = LiteralKind::Positive(reader);
+        }
+        Ok(())
+    }
+
+    /// Adds the helpers of a comprehension, and returns the atom that binds the variable `value`.
+    fn add_comprehension(
+        &mut self,
+        scope: &mut Scope,
+        context: &[Literal],
+        comprehension: &Comprehension,
+        value: Expr,
+    ) -> Fallible<Atom> {
+        let span = value.span;
+        let is_map = comprehension.value.is_some();
+        let suffix = if is_map { "map" } else { "set" };
+        let names = DesugaredComprehension {
+            elements: self.relations.fresh(&format!("{}_elements", scope.head)),
+            value: self.relations.fresh(&format!("{}_{suffix}", scope.head)),
+        };
+        let columns = self.add_elements(scope, context, comprehension, &names.elements, span)?;
+        let [_, elements] = self.helper_atoms(scope, &names.elements, &columns, span);
+        let [head, reader] = self.helper_atoms(scope, &names.value, &columns, span);
+
+        // The rule reads the value positively, so that may depend on its head.
+        let context = without_atoms(context, |atom| self.is_out_of_reach(scope, atom));
+        check_context_binds(&context, &columns, Nested::Comprehension(span))?;
+        let mut read = context.iter().flat_map(Literal::atoms);
+        let is_recursive = read.any(|atom| scope.recursive.contains(&atom.name.text));
+        if is_recursive && (is_map || !columns.is_empty()) {
+            scope.recursive.insert(names.value.clone());
+        }
+
+        let mut without_elements = if columns.is_empty() { Vec::new() } else { context.clone() };
+        let none = with_column(&elements, expr(TermKind::Anonymous, span));
+        without_elements.push(literal(LiteralKind::Negative(none), span));
+        let empty = apply(Function::Set, Vec::new(), span);
+
+        // Only `to_map` can fail here, so a set needs no context.
+        let mut with_elements = if is_map { context } else { Vec::new() };
+        let all = Atom { exact: true, ..with_column(&elements, value.clone()) };
+        with_elements.push(literal(LiteralKind::Positive(all), span));
+        let to_map = Function::Named(Name { text: "to_map".to_string(), span });
+        let collected =
+            if is_map { apply(to_map, vec![value.clone()], span) } else { value.clone() };
+
+        // Other modules identify a rule by the span of its head, so each gets a different one.
+        let rules = [(empty, without_elements), (collected, with_elements)];
+        for (shortened_by, (result, mut body)) in (1..).zip(rules) {
+            self.place_helper(scope, &mut body, span);
+            let span = Span { end: span.end - shortened_by, ..span };
+            self.add_rule(Atom { span, ..with_column(&head, result) }, body);
+        }
+        self.comprehensions.push(names);
+        Ok(with_column(&reader, value))
+    }
+
+    /// Declares and defines the helper `name`, which merges the elements of a comprehension.
+    /// Returns the variables of its other columns.
+    fn add_elements(
+        &mut self,
+        scope: &Scope,
+        context: &[Literal],
+        comprehension: &Comprehension,
+        name: &str,
+        span: Span,
+    ) -> Fallible<BTreeSet<String>> {
+        let outer = Scope { context: self.stratified_context(scope, context), ..scope.clone() };
+        let results: Vec<&Expr> = comprehension.exprs().collect();
+        let body = comprehension.body.clone();
+        let HelperBody { literals, columns } =
+            self.helper_body(&outer, body, &results, Nested::Comprehension(span))?;
+
+        let element = match comprehension.value {
+            Some(_) => apply(Function::Tuple, comprehension.exprs().cloned().collect(), span),
+            None => comprehension.element.clone(),
+        };
+        let [head, _] = self.helper_atoms(scope, name, &columns, span);
+        self.add_rule(with_column(&head, apply(Function::Set, vec![element], span)), literals);
+
+        let keys: String = (1..=head.arguments.len()).map(|key| format!("Key{key}, ")).collect();
+        let declaration = format!("lattice {name}({keys}Elements: set);");
+        self.generated.extend(parse_generated(&declaration, span));
+        Ok(columns)
+    }
+}
+
+fn circular_variable(CircularVariable { name, span }: CircularVariable) -> Box<Diagnostic> {
+    let message = format!(
+        "this comprehension uses `{name}`, which gets its value only after the comprehension"
+    );
+    let help = format!(
+        "a variable of the enclosing body is not local to the comprehension, so if you mean two \
+         variables, rename `{name}` in one place"
+    );
+    Nested::Comprehension(span).error(&message, &help)
+}
+
+fn apply(function: Function, operands: Vec<Expr>, span: Span) -> Expr {
+    Expr { kind: ExprKind::Apply(function, operands), span }
+}
+
+/// Returns an atom with one more column at its end.
+fn with_column(atom: &Atom, column: Expr) -> Atom {
+    let mut atom = atom.clone();
+    atom.arguments.push(Argument::Expr(column));
+    atom
+}
