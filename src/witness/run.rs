@@ -7,7 +7,7 @@
 mod random;
 mod round_robin;
 
-use dedalus::program::{DeliveryOrder, Fact, NodeId, Program};
+use dedalus::program::{DeliveryOrder, Fact, Feature, NodeId, Program};
 use dedalus::schedule::{Delivered, Schedule, ScheduledStep};
 use random::RandomChooser;
 use semantics::budget::{Bound, Budget};
@@ -230,11 +230,25 @@ impl<'p> Runner<'p> {
         choices
     }
 
+    /// Returns the copies on the ordered channels to a node. They are listed channel by channel,
+    /// unless causal order ties the channels together.
+    fn queue(&self, node: NodeId) -> Vec<MessageCopy> {
+        let program = self.simulation.program();
+        let mut queue = Vec::from_iter(self.simulation.queue(node).into_iter().cloned());
+        if !program.has(Feature::Causal) {
+            queue.sort_by_cached_key(|copy| {
+                let Delivered { fact, from, .. } = copy.delivery();
+                (from, program.connection(fact.relation))
+            });
+        }
+        queue
+    }
+
     fn choices_without_inputs(&self, node: NodeId) -> NodeChoices {
         NodeChoices {
             node,
             in_flight: self.simulation.receivable(node),
-            queue: self.simulation.queue(node).into_iter().cloned().collect(),
+            queue: self.queue(node),
             inputs: Vec::new(),
             serial: self.simulation.program().is_serial(node),
             recovering: self.simulation.is_recovering(node),
