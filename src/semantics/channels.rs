@@ -132,6 +132,7 @@ impl Channels {
         let first_new = self.copies.len();
         for &(LocatedFact { node, fact }, copies) in messages {
             let Some(connection) = program.connection(fact.relation) else { continue };
+            let clock = if program.is_causal(fact.relation) { Some(&clock) } else { None };
             for copy in 0..copies {
                 self.copies.push(MessageCopy {
                     from,
@@ -139,11 +140,7 @@ impl Channels {
                     connection,
                     position: Position { step, is_duplicate: copy > 0 },
                     key: program.send_key(fact),
-                    clock: if program.is_causal(fact.relation) {
-                        Some(clock.clone())
-                    } else {
-                        None
-                    },
+                    clock: clock.cloned(),
                     fact: fact.clone(),
                 });
             }

@@ -483,8 +483,8 @@ impl Network<'_> {
             .retain(|packet| !packet.originals.is_empty() || !packet.duplicates.is_empty());
 
         for packet in &mut inbox.packets {
-            if !packet.originals.iter().chain(&packet.duplicates).any(|&fact| self.is_causal(fact))
-            {
+            let mut copies = packet.originals.iter().chain(&packet.duplicates);
+            if !copies.any(|&fact| self.is_causal(fact)) {
                 packet.past.clear();
             }
         }

@@ -168,10 +168,8 @@ impl RoundRobin<'_, '_> {
 
         let copies = envelopes.iter().map(|envelope| envelope.copies).collect();
         run.scheduling_work += 4 + run.envelopes.len() / 2;
-        (
-            (key, run.precedence.clone()),
-            Boundary { log_len: run.log.len(), clock: run.clock, copies },
-        )
+        let boundary = Boundary { log_len: run.log.len(), clock: run.clock, copies };
+        ((key, run.precedence.clone()), boundary)
     }
 
     /// Whether the steps between two boundaries with the same key leave enough copies to repeat.

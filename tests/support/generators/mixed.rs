@@ -142,7 +142,11 @@ pub fn program(seed: u64, focus: Option<Feature>) -> Program {
     }
     let mut extra_rng = ChaCha8Rng::seed_from_u64(seed);
     extra_rng.set_stream(u64::MAX);
-    features.extend(Feature::EXTRA.into_iter().filter(|_| extra_rng.random_ratio(8, 100)));
+    for feature in Feature::EXTRA {
+        if extra_rng.random_ratio(8, 100) {
+            features.push(feature);
+        }
+    }
     for (feature, partner) in PARTNERS {
         if features.contains(&feature) && !features.contains(&partner) && rng.random_ratio(20, 100)
         {

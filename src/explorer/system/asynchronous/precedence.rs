@@ -23,7 +23,7 @@ use crate::system::network::deliveries::BufferDelivery;
 use crate::system::network::durations::TimerOrder;
 use crate::system::network::lanes::Lanes;
 use crate::system::network::traffic::TakenCopies;
-use dedalus::program::{Feature, NodeId, Program, RelationId};
+use dedalus::program::{Feature, Program, RelationId};
 use indexmap::IndexSet;
 use rustc_hash::FxBuildHasher;
 use search::system::TransitionChoice;
@@ -213,7 +213,7 @@ impl AsynchronousSystem<'_> {
             precedence.causal.receive(causal);
         }
 
-        let sender: NodeId = choice.node;
+        let sender = choice.node;
         let (originals, duplicates, crashes) = if self.adversary.is_some() {
             let effects = self.effects_of_choice(state, choice, transition);
             (effects.surviving, effects.duplicated, effects.crashes)

@@ -142,9 +142,12 @@ impl CoordinateCase<'_> {
 
         for &index in &sealing.points {
             let point = &channels.points[index];
-            let describe = |read| match self.program.collects_elements(read) {
-                true => "a comprehension".to_string(),
-                false => format!("`{}`", self.program.relation(read).name),
+            let describe = |read| {
+                if self.program.collects_elements(read) {
+                    "a comprehension".to_string()
+                } else {
+                    format!("`{}`", self.program.relation(read).name)
+                }
             };
             let names: Vec<String> = point.reads.iter().map(|&(read, _)| describe(read)).collect();
             let mut description = format!("waits until {} is complete", listed(&names, 4));

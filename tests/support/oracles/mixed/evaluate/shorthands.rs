@@ -5,7 +5,7 @@ use super::{Binding, Facts, apply, evaluate, instantiate, of, satisfy};
 use crate::oracles::mixed::program::{
     Atom, CRASHED, Comprehension, Fact, Literal, Program, RelationId, Value,
 };
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 impl Literal {
     /// Returns the atom of the literal, or all atoms inside a `forall` or a comprehension.
@@ -46,10 +46,13 @@ impl Comprehension {
     /// Returns the set or the map, given the variables of the enclosing bodies.
     pub(super) fn collect(&self, outer: &Binding, facts: &Facts) -> Value {
         let matches = extensions(&self.body, outer.clone(), facts);
+        // The empty map is the same value as the empty set.
+        if matches.is_empty() {
+            return Value::Set(BTreeSet::new());
+        }
+
         let elements = matches.iter().map(|binding| evaluate(&self.element, binding));
-        let Some(value) = self.value.as_ref().filter(|_| !matches.is_empty()) else {
-            return Value::Set(elements.collect());
-        };
+        let Some(value) = &self.value else { return Value::Set(elements.collect()) };
         let mut entries = BTreeMap::new();
         for (key, binding) in elements.zip(&matches) {
             let value = evaluate(value, binding);
