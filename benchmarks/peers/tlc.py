@@ -59,7 +59,7 @@ def or_set():
     configuration = "INIT Init NEXT Next SYMMETRY Renamings INVARIANT Outcome"
     configuration += " CONSTANTS Replica = {r1, r2, r3} Operations = 2"
     model = Model(TWINS / "ORSet", configuration, "Renamings == Permutations(Replica)")
-    return Row("OR-set†", "confluence", "TLC is told the outcome", "protocols/or-set.ded", model)
+    return Row("OR-set†", "confluence", "TLC is told the outcome", "peers/twins/or-set-with-clocks.ded", model)
 
 
 def transfers():

@@ -1,5 +1,5 @@
 ---- MODULE ORSet ----
-\* Our twin of ../../protocols/or-set.ded: an observed-remove set with one element, which each replica adds and removes
+\* Our twin of or-set-with-clocks.ded: an observed-remove set with one element, which each replica adds and removes
 \* in turn. The program queues early operations at the receiver, but here they stay in flight, which saves states.
 EXTENDS Naturals
 CONSTANTS Replica, Operations
