@@ -243,7 +243,8 @@ impl Display for Table {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         write!(f, "table {}({}", self.name, commas(&self.keys))?;
         if !self.columns.is_empty() {
-            write!(f, " -> {}", commas(&self.columns))?;
+            let space = if self.keys.is_empty() { "" } else { " " };
+            write!(f, "{space}-> {}", commas(&self.columns))?;
         }
         f.write_str(")")
     }

@@ -168,7 +168,8 @@ codes! {
         "The body of such a rule is evaluated in a step that receives nothing, \
          so it never sees a message, a timer or another\n\
          input. To make a choice in response to a message, \
-         store the message and choose in a later step.\n\n\
+         store the message and choose in a later step. The same goes\n\
+         for `restarted()` at a `serial` node, which takes no input in the step in which it recovers.\n\n\
          unsure: go(#a)@1; m(#b)@async :- go(); must pick() :- m();\n\
          sure:   go(#a)@1; m(#b)@async :- go(); got()@next :- m(); keep got; must pick() :- got();";
 

@@ -173,4 +173,11 @@ codes! {
          and so are programs without `#`, such as those for Molly.\n\n\
          wrong:  put(#a, 1);   fence(#a, 2);   accept(T) :- put(T), fence(F);\n\
          right:  put(#a, 1);   fence(#a, 2);   accept(T) :- put(T), fence(F), T >= F;";
+
+    TUPLE_IN_MAP = "W0215", "a tuple pattern for the keys of a map",
+        "`X in M` ranges over the keys of a map, and not over its entries. \
+         So `(K, V) in M` matches nothing\n\
+         unless the keys are pairs. Use `at` to get the value of each key.\n\n\
+         wrong:  clock(#a, {x: 1});   ahead(K) :- clock(M), (K, V) in M, V > 0;\n\
+         right:  clock(#a, {x: 1});   ahead(K) :- clock(M), K in M, at(M, K) > 0;";
 }

@@ -19,9 +19,11 @@
 mod constants;
 mod empty_counts;
 mod ineffective;
+mod map_entries;
 mod one_node;
 mod receivers;
 mod set_order;
+mod shapes;
 mod static_state;
 
 // Run by earlier stages, whose data they need. They also warn about programs with errors.
@@ -38,11 +40,16 @@ pub mod unread;
 use super::drafts::Drafts;
 use crate::diagnostic::Diagnostic;
 use crate::program::Program;
+use shapes::Shapes;
 
 /// Runs the lints for a program without errors. Their order matters only among warnings at the same
 /// position. [`Program::is_event`] is not available yet.
 pub fn check_program(program: &Program, drafts: &Drafts<'_>, diagnostics: &mut Vec<Diagnostic>) {
-    set_order::check(program, diagnostics);
+    if program.first_compound().is_some() {
+        let shapes = Shapes::infer(program);
+        set_order::check(program, &shapes, diagnostics);
+        map_entries::check(program, &shapes, diagnostics);
+    }
 
     // These judge the rules by the program's facts and nodes, so they skip a program without any.
     if !program.facts.is_empty() && !program.nodes.is_empty() {

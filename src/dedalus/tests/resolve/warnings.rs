@@ -73,3 +73,33 @@ fn large_declarations_are_one_error() {
     assert_eq!(chain(functions, 2_000, "function fTHIS(X) = fLAST(X);"), ["E1710"]);
     assert_eq!(chain(functions, 60, "function fTHIS(X) = Y + Y :- Y == fLAST(X);"), [""; 0]);
 }
+
+#[test]
+fn a_map_has_no_entries_to_match() {
+    for (rules, expected) in [
+        ("p(K) :- M == {R: C for go(R, C)}, (K, 1) in M;", &["W0215"][..]),
+        (
+            "m({R: C}) :- go(R, C); lattice m(M: map<max>); p(K) :- exact m(M), (K, 1) in M;",
+            &["W0215"],
+        ),
+        ("p(K) :- M == {R: C for go(R, C)}, K in M, at(M, K) == 1;", &[]),
+        ("p(K) :- M == {(R, C): 0 for go(R, C)}, (K, 1) in M;", &[]),
+        ("id((R, C)) :- go(R, C); p(K) :- id(I), (K, 1) in {I: 0};", &[]),
+        ("p(K) :- S == {(R, C) for go(R, C)}, (K, 1) in S;", &[]),
+    ] {
+        assert_eq!(codes(&format!("nodes a; go(#a, x, 1)@1; {rules}")), expected, "{rules}");
+    }
+}
+
+#[test]
+fn a_serial_node_takes_no_input_while_it_recovers() {
+    for (rules, expected) in [
+        ("serial; may 1 join() :- restarted();", &["W2119"][..]),
+        ("serial; back() :- restarted(); must join() :- back();", &["W2119"]),
+        ("serial; back()@next :- restarted(); may 1 join() :- back();", &[]),
+        ("serial; back() :- restarted(); back() :- go(); may 1 join() :- back();", &[]),
+        ("may 1 join() :- restarted();", &[]),
+    ] {
+        assert_eq!(codes(&format!("nodes a; go(#a)@1; {rules}")), expected, "{rules}");
+    }
+}
