@@ -196,6 +196,17 @@ pub trait SystemOutcomes: System {
         state.to_vec()
     }
 
+    /// Whether a state has forgotten a part of the order in which messages must arrive. It then
+    /// stands for the same states of the program as some states that remember more, or less.
+    fn has_approximate_order(&self, _state: &[u32]) -> bool {
+        false
+    }
+
+    /// Like [`Self::without_observations`], but also without the order that a state may forget.
+    fn without_order(&self, state: &[u32]) -> Vec<u32> {
+        self.without_observations(state)
+    }
+
     /// Identifies the inputs that led to a state, if ultimate models are grouped by their inputs.
     /// The result is the same in all states of a cycle. A system returns `None` for all its states
     /// or for none.

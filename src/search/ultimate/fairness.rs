@@ -43,6 +43,7 @@ use crate::words::SetInterner;
 use bitvec::vec::BitVec;
 use rustc_hash::FxHashMap;
 use semantics::budget::Budget;
+use std::cell::OnceCell;
 use std::rc::Rc;
 
 /// The limits on time and memory are checked once for this many states.
@@ -100,9 +101,11 @@ pub struct GraphRegion<'a> {
     pub message_sets: SetInterner,
     /// The weakly fair steps of the states analyzed so far, if they have any.
     obligations: FxHashMap<u32, Vec<MessageNumber>>,
-    /// The waiting parts of the whole region, once a system with history has needed them. In a
-    /// *waiting part*, the system can stay busy forever while a timer stays set.
+    /// The waiting parts of the whole region, once they were needed. In a *waiting part*, the
+    /// system can stay busy forever while a timer stays set.
     pub(super) waiting: Option<Rc<WaitingParts>>,
+    /// The result of [`Self::has_approximate_order`].
+    has_approximate_order: OnceCell<bool>,
 }
 
 impl<'a> GraphRegion<'a> {
@@ -122,12 +125,22 @@ impl<'a> GraphRegion<'a> {
             message_sets: SetInterner::default(),
             obligations: FxHashMap::default(),
             waiting: None,
+            has_approximate_order: OnceCell::new(),
         }
     }
 
     /// Whether a state belongs to the region.
     pub fn contains(&self, state: u32) -> bool {
         self.graph.is_expanded(state) && self.within.is_none_or(|within| within[state as usize])
+    }
+
+    /// Whether some state of the region has forgotten a part of the order of its messages.
+    pub(super) fn has_approximate_order(&self) -> bool {
+        *self.has_approximate_order.get_or_init(|| {
+            let mut states =
+                (0..self.graph.expanded() as u32).filter(|&state| self.contains(state));
+            states.any(|state| self.system.has_approximate_order(self.graph.states.get(state)))
+        })
     }
 
     /// Returns the strongly connected components that might contain a fair component. The

@@ -33,6 +33,13 @@
 //! **Approximated counts.** The count ω stands for any large number of copies. A graph with ω
 //! contains every waiting loop of the program, so it keeps all timely runs. Its part without ω has
 //! only real loops, so its runs are timely.
+//!
+//! **Approximated order.** Once a causal message has ω, states forget a part of the causal order,
+//! and what they forget depends on the path. The image of a waiting loop then need not return to
+//! its start. But it returns to the same local states and buffers, so some repetition of it is a
+//! waiting loop of the graph, perhaps in another component. In a region with such states, we
+//! therefore collect the waiting parts of all components, and ignore the order when we look them
+//! up. This can only keep more runs, and the part without ω has no such states.
 
 use super::fairness::{ComponentEdge, GraphComponent, GraphRegion};
 use super::lasso::{ChoicePath, LoopClaim, cycle};
@@ -54,7 +61,7 @@ pub(super) struct LoopStart {
 #[derive(Default)]
 pub(super) struct WaitingParts {
     parts: Vec<GraphComponent>,
-    /// For each state without its snapshot and history, the timers for which it has a waiting loop.
+    /// For the [`loop_key`] of each state, the timers for which it has a waiting loop.
     starts: FxHashMap<Vec<u32>, BTreeMap<MessageNumber, LoopStart>>,
 }
 
@@ -69,12 +76,12 @@ impl WaitingParts {
         }
 
         let mut waiting = WaitingParts::default();
-        if !region.system.has_history() {
+        if !region.system.has_history() && !region.has_approximate_order() {
             waiting.add_component(region, component.clone())?;
             return Ok(Rc::new(waiting));
         }
 
-        // With history, the result is the same for all components, so it is cached.
+        // Otherwise the result is the same for all components, so it is cached.
         for states in region.strongly_connected() {
             let (component, _early) = region.transitions(states)?;
             waiting.add_component(region, component)?;
@@ -106,8 +113,7 @@ impl WaitingParts {
     /// Records that each state of `part` has a waiting loop for `timer`.
     fn add_part(&mut self, region: &GraphRegion<'_>, timer: MessageNumber, part: GraphComponent) {
         for &state in &part.states {
-            let key = region.system.without_observations(region.graph.states.get(state));
-            let starts = self.starts.entry(key).or_default();
+            let starts = self.starts.entry(loop_key(region, state)).or_default();
             starts.entry(timer).or_insert(LoopStart { part: self.parts.len(), state });
         }
         self.parts.push(part);
@@ -121,9 +127,18 @@ impl WaitingParts {
         state: u32,
         edge: &ComponentEdge,
     ) -> Option<Vec<LoopStart>> {
-        let key = region.system.without_observations(region.graph.states.get(state));
-        let starts = self.starts.get(&key)?;
+        let starts = self.starts.get(&loop_key(region, state))?;
         fired_timers(region, edge).map(|timer| starts.get(&timer).copied()).collect()
+    }
+}
+
+/// Returns the words of a state in which the start of its waiting loop must agree with it.
+fn loop_key(region: &GraphRegion<'_>, state: u32) -> Vec<u32> {
+    let words = region.graph.states.get(state);
+    if region.has_approximate_order() {
+        region.system.without_order(words)
+    } else {
+        region.system.without_observations(words)
     }
 }
 

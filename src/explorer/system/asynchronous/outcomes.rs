@@ -113,6 +113,18 @@ impl SystemOutcomes for AsynchronousSystem<'_> {
         }
     }
 
+    fn has_approximate_order(&self, state: &[u32]) -> bool {
+        self.has_approximate_precedence(state)
+    }
+
+    fn without_order(&self, state: &[u32]) -> Vec<u32> {
+        let mut words = self.without_observations(state);
+        if self.precedences.is_some() {
+            words.remove(self.precedence_index());
+        }
+        words
+    }
+
     fn inputs(&mut self, state: &[u32]) -> Option<u32> {
         let adversary = self.adversary.as_mut()?;
         adversary.intern_input_log(adversary_state(state))

@@ -12,6 +12,9 @@
 //! [pumped](super::pumping) messages. They then hold up nothing, wait only for their own channel,
 //! and pass on no past. Pasts only shrink by this, so every run of the program remains. An
 //! approximate state counts as saturated, which keeps counterexamples out of it.
+//!
+//! Unlike ω, this makes the image of a state depend on the path to it, so the image of a loop need
+//! not be a loop. [`search::ultimate::timely`] has to allow for that.
 
 use super::adversary::NO_INJECTIONS;
 use super::{AsynchronousSystem, buffer};
