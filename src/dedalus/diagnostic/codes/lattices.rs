@@ -28,7 +28,8 @@ codes! {
     UNKNOWN_LATTICE = "E1704", "an unknown type or function",
         "The types of lattice columns are `max`, `min`, `bool`, \
          `set`, `map<…>` and `dom<…>`. The functions are\n\
-         `size`, `sum`, `min`, `max`, `at`, `versions` and `values`. \
+         `size`, `sum`, `min`, `max`, `at`, `to_map`, `versions` and `values`. \
+         Your own types and functions need other names.\n\
          A relation has one `lattice` declaration.\n\n\
          wrong: lattice votes(Who: sett);   votes({ann});\n\
          right: lattice votes(Who: set);    votes({ann});";

@@ -106,6 +106,7 @@ impl<'a> UserTypes<'a> {
                 }
             }
             Declaration::Clause(clause) => {
+                diagnostics.extend(redefines_built_in(clause));
                 let callee = match clause.kind {
                     ClauseKind::Join => Callee::Join(&clause.name.text),
                     _ => Callee::Function(&clause.name.text),
@@ -396,6 +397,17 @@ fn order_type(
         Ok(order) => Ok(Lattice::Finite(declared(&name.text, order))),
         Err(problem) => Err(invalid_order(name, &problem, constants)),
     }
+}
+
+/// Returns an error if a function has the name of a built-in one, which shorthands rely on.
+fn redefines_built_in(clause: &Clause) -> Option<Diagnostic> {
+    let name = &clause.name;
+    if clause.kind == ClauseKind::Join || !Function::is_name(&name.text) {
+        return None;
+    }
+    let message = format!("`{name}` is a built-in function");
+    let error = Diagnostic::at(codes::UNKNOWN_LATTICE, name.span, message, "expected a new name");
+    Some(error.help("rename your function"))
 }
 
 fn declared<T>(name: &str, definition: T) -> Declared<T> {

@@ -169,6 +169,21 @@ pub fn sort_for_evaluation(
     Ok(())
 }
 
+/// Removes the literals whose operands get no value from the others. The body must consist of
+/// positive atoms and conditions, without a nested body.
+pub fn retain_evaluable(body: &mut Vec<Literal>) {
+    let shared = BTreeSet::new();
+    let mut bound = BTreeSet::new();
+    loop {
+        let now_bound = variables(body.iter().filter(|next| is_ready(next, &bound, &shared)));
+        if now_bound == bound {
+            break;
+        }
+        bound = now_bound;
+    }
+    body.retain(|literal| is_ready(literal, &bound, &shared));
+}
+
 /// Returns a positive atom with `_` in place of each expression. That is the part of the atom which
 /// is evaluated before all conditions.
 pub fn without_expressions(original: &Literal) -> Option<Literal> {

@@ -14,6 +14,7 @@
 
 mod comprehension;
 
+use super::comprehensions::retain_evaluable;
 use super::{
     as_comprehension, bound_variables, expr_variables, is_binding, is_deductive, is_nested,
     literal, location, nested_literals, parse_literal, plain_literals, quantified_rule,
@@ -181,6 +182,7 @@ impl<'p> ForallWriter<'p> {
             self.check_events_are_certain(rule, first)?;
         }
         check_shared_variables_are_bound(&rule.body)?;
+        self.check_destination_is_not_local(rule)?;
 
         let mut scope = self.enter(&outermost, &mut rule.body)?;
         scope.context = self.stratified_context(&scope, &scope.context);
@@ -265,8 +267,7 @@ impl<'p> ForallWriter<'p> {
         // A location is *fixed* if it is chosen outside the nested bodies, which do not range over
         // it.
         let outer_variables = variables(rule.body.iter().filter(|literal| can_fix_node(literal)));
-        let is_async = matches!(rule.head.time, Some((Time::Async, _)));
-        let head_location = if is_async { None } else { self.location(&rule.head) };
+        let head_location = if is_async(rule) { None } else { self.location(&rule.head) };
         let is_fixed = |location: &TermKind| {
             has_value(location, &outer_variables)
                 || Some(location) == head_location
@@ -292,14 +293,61 @@ impl<'p> ForallWriter<'p> {
         // If the outline reads the atoms without `#` at an arbitrary node, they get no location.
         let is_read_anywhere =
             |atom: &Atom| environment.anywhere.iter().any(|&(_, span)| span == atom.span);
+        let lacks_default_node = atoms.iter().any(is_read_anywhere)
+            || (is_observer && self.asks_about_crash(&rule.body, &BTreeSet::new()));
         let node = match &locations[..] {
-            [only] if !atoms.iter().any(is_read_anywhere) => Some(only.clone()),
+            [only] if !lacks_default_node => Some(only.clone()),
             _ => None,
         };
         let is_local = !is_observer || (is_at_one_node && !reads_global);
         let head = rule.head.name.text.clone();
         let recursive = self.depending_on_head(rule);
         Ok(Scope { head, is_local, node, recursive, ..Scope::default() })
+    }
+
+    /// Returns whether some body tests if a node has crashed. Atoms without `#` are then not read
+    /// at that node, where `finally` would not see them. The outline cannot tell this, because it
+    /// negates all nested atoms.
+    ///
+    /// `notin crashed(#N)` counts only if `N` is among the `outer` variables, which have values
+    /// before this body is evaluated. Otherwise it merely skips the matches at crashed nodes.
+    fn asks_about_crash(&self, body: &[Literal], outer: &BTreeSet<String>) -> bool {
+        let crashed = self.outline.environment.crashed.as_slice();
+        let bound = outer | &bound_variables(body);
+        body.iter().any(|literal| match &literal.kind {
+            LiteralKind::Positive(atom) => self.is_among(atom, crashed),
+            LiteralKind::Negative(atom) => {
+                self.is_among(atom, crashed)
+                    && self.location(atom).is_some_and(|node| has_value(node, outer))
+            }
+            LiteralKind::Forall(left, right) => {
+                self.asks_about_crash(left, &bound)
+                    || self.asks_about_crash(right, &(&bound | &bound_variables(left)))
+            }
+            LiteralKind::Comparison(..) | LiteralKind::Member(..) => as_comprehension(literal)
+                .is_some_and(|(_, nested, _)| self.asks_about_crash(&nested.body, &bound)),
+        })
+    }
+
+    /// Checks that no nested body uses the destination of a broadcast. That variable has no value
+    /// in the body, so it would be local there, and all nodes would get the same message.
+    fn check_destination_is_not_local(&self, rule: &Rule) -> Fallible<()> {
+        let Some(TermKind::Variable(name)) = self.location(&rule.head) else { return Ok(()) };
+        if !is_async(rule) || bound_variables(&rule.body).contains(name) {
+            return Ok(());
+        }
+
+        let mut nested = nested_literals(&rule.body);
+        let Some(user) = nested.find(|&literal| variables([literal]).contains(name)) else {
+            return Ok(());
+        };
+        let nested = Nested::of(user);
+        let message = format!(
+            "this {} shares `{name}` with the destination, which does not bind it",
+            nested.name()
+        );
+        let help = format!("add `node({name})` to evaluate it for each node, or use two names");
+        Err(nested.error(&message, &help))
     }
 
     /// Checks that the nested bodies of a rule read only what a node has in a step.
@@ -627,6 +675,10 @@ impl<'p> ForallWriter<'p> {
     }
 }
 
+fn is_async(rule: &Rule) -> bool {
+    matches!(rule.head.time, Some((Time::Async, _)))
+}
+
 fn ranges_over_locations(nested: Nested) -> Box<Diagnostic> {
     let name = nested.name();
     let message =
@@ -679,8 +731,7 @@ fn without_atoms(context: &[Literal], is_forbidden: impl Fn(&Atom) -> bool) -> V
     remaining.retain(|literal| !literal.atoms().into_iter().any(&is_forbidden));
     if remaining.len() < context.len() {
         // Other literals may have relied on the removed ones to bind their variables.
-        let matched = matched_variables(&remaining);
-        remaining.retain(|literal| variables([literal]).is_subset(&matched));
+        retain_evaluable(&mut remaining);
     }
     remaining
 }
