@@ -169,10 +169,11 @@ impl Clause {
             bound.push(node);
         }
         while !remaining.is_empty() {
-            let first_ready = remaining.iter().position(|literal| {
-                literal.is_ready(&bound) && !is_early_comprehension(program, literal, &bound)
-            });
-            let next = remaining.remove(first_ready.unwrap_or(0));
+            // A comprehension goes early only if a condition needs the variables that it binds.
+            let ready = (0..remaining.len()).filter(|&index| remaining[index].is_ready(&bound));
+            let best = ready
+                .min_by_key(|&index| is_early_comprehension(program, &remaining[index], &bound));
+            let next = remaining.remove(best.unwrap_or(0));
             bound.extend(next.binds());
             self.body.push(next);
         }

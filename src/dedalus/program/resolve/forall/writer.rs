@@ -14,7 +14,7 @@
 
 mod comprehension;
 
-use super::comprehensions::retain_evaluable;
+use super::comprehensions::{retain_evaluable, sort_for_evaluation};
 use super::{
     as_comprehension, bound_variables, expr_variables, is_binding, is_deductive, is_nested,
     literal, location, nested_literals, parse_literal, plain_literals, quantified_rule,
@@ -31,6 +31,7 @@ use crate::syntax::ast::{
 use crate::syntax::expand::{
     RelationCatalog, VariableNames, as_term, generated_item, own_node, parse_generated,
 };
+use comprehension::circular_variable;
 use itertools::Itertools;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -422,7 +423,15 @@ impl<'p> ForallWriter<'p> {
                 scope.events.push(atom.clone());
             }
         }
-        self.replace_comprehensions(&mut scope, &outer.variables, body)?;
+
+        // A helper may bind a variable earlier than the body does. Its conditions must be in their
+        // order of evaluation, or one could then overtake its guard.
+        let mut given = outer.variables.clone();
+        if let Some(TermKind::Variable(node)) = scope.helper_node() {
+            given.insert(node.clone());
+        }
+        sort_for_evaluation(body, &given, &scope.variables).map_err(circular_variable)?;
+        self.replace_comprehensions(&mut scope, body)?;
 
         for binder in body.iter().filter(is_binding) {
             // The copy leaves the comments behind.

@@ -28,7 +28,7 @@ use super::{
 };
 use crate::diagnostic::Diagnostic;
 use crate::program::resolve::forall::comprehensions::{
-    CircularVariable, as_comprehension, sort_for_evaluation, without_expressions,
+    CircularVariable, as_comprehension, without_expressions,
 };
 use crate::program::resolve::forall::{expr, is_binding, literal};
 use crate::source::Span;
@@ -40,23 +40,14 @@ use crate::syntax::expand::parse_generated;
 use std::collections::BTreeSet;
 
 impl ForallWriter<'_> {
-    /// Replaces each `_Set == {… for …}` of a body by an atom that binds `_Set`. `scope` is that of
-    /// the body, but has only the context of the enclosing bodies, which bind `outer_variables`.
+    /// Replaces each `_Set == {… for …}` of a body by an atom that binds `_Set`. The body must be
+    /// in its order of evaluation. `scope` is that of the body, but has only the context of the
+    /// enclosing bodies.
     pub(super) fn replace_comprehensions(
         &mut self,
         scope: &mut Scope,
-        outer_variables: &BTreeSet<String>,
-        body: &mut Vec<Literal>,
+        body: &mut [Literal],
     ) -> Fallible<()> {
-        if body.iter().all(|literal| as_comprehension(literal).is_none()) {
-            return Ok(());
-        }
-        let mut given = outer_variables.clone();
-        if let Some(TermKind::Variable(node)) = scope.helper_node() {
-            given.insert(node.clone());
-        }
-        sort_for_evaluation(body, &given, &scope.variables).map_err(circular_variable)?;
-
         for index in 0..body.len() {
             let Some((variable, comprehension, span)) = as_comprehension(&body[index]) else {
                 continue;
@@ -155,7 +146,9 @@ impl ForallWriter<'_> {
     }
 }
 
-fn circular_variable(CircularVariable { name, span }: CircularVariable) -> Box<Diagnostic> {
+pub(super) fn circular_variable(
+    CircularVariable { name, span }: CircularVariable,
+) -> Box<Diagnostic> {
     let message = format!(
         "this comprehension uses `{name}`, which gets its value only after the comprehension"
     );
