@@ -169,7 +169,8 @@ codes! {
          so it never sees a message, a timer or another\n\
          input. To make a choice in response to a message, \
          store the message and choose in a later step. The same goes\n\
-         for `restarted()` at a `serial` node, which takes no input in the step in which it recovers.\n\n\
+         for `restarted()` at a `serial` node, \
+         which takes no input in the step in which it recovers.\n\n\
          unsure: go(#a)@1; m(#b)@async :- go(); must pick() :- m();\n\
          sure:   go(#a)@1; m(#b)@async :- go(); got()@next :- m(); keep got; must pick() :- got();";
 
