@@ -102,4 +102,7 @@ fn a_serial_node_takes_no_input_while_it_recovers() {
     ] {
         assert_eq!(codes(&format!("nodes a; go(#a)@1; {rules}")), expected, "{rules}");
     }
+
+    // A program without a network has no serial node either.
+    assert!(!codes("may 1 join(#N) :- restarted(#N);").contains(&"W2119"));
 }

@@ -5,7 +5,7 @@
 //! needs `restarted()` at a `serial` node, whose recovery step takes no input.
 
 use crate::diagnostic::{Diagnostic, codes};
-use crate::program::{Atom, Program, RelationId, Rule, RuleKind};
+use crate::program::{Atom, Feature, Program, RelationId, Rule, RuleKind};
 use std::collections::BTreeSet;
 
 pub fn check(program: &Program, diagnostics: &mut Vec<Diagnostic>) {
@@ -16,7 +16,7 @@ pub fn check(program: &Program, diagnostics: &mut Vec<Diagnostic>) {
     let arrivals = arrival_relations(program);
     let empty_when_idle = empty_without(program, arrivals.clone());
     let mut unseen = arrivals;
-    if program.node_ids().all(|node| program.is_serial(node)) {
+    if program.has(Feature::Serial) && program.node_ids().all(|node| program.is_serial(node)) {
         unseen.extend(program.environment.restarted);
     }
     let empty_unless_recovering = empty_without(program, unseen);
