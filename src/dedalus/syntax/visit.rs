@@ -256,7 +256,8 @@ macro_rules! traversal {
                     self.visit_all(arguments, Self::merge_type);
                 }
 
-                fn argument(&mut self, argument: &'a $($mutable)? Argument) {
+                /// Visits an argument of an atom.
+                pub fn argument(&mut self, argument: &'a $($mutable)? Argument) {
                     match argument {
                         Argument::Expr(expr) => self.expr(expr),
                         Argument::Aggregate(aggregate) => self.aggregate(aggregate),

@@ -105,8 +105,9 @@ fn column_patterns(arguments: &[Argument], variables: &mut VariableNames) -> Vec
     patterns
 }
 
-/// Returns whether the body binds a destination. Any occurrence of the variable in the body counts,
-/// because if none of them binds it, the rule is rejected with or without `once`.
+/// Returns whether the body binds a destination. Any other occurrence of the variable counts,
+/// because if none of them binds it, the rule is rejected with or without `once`. In particular, it
+/// must not become local to a comprehension in the head.
 fn is_bound(destination: &Term, rule: &Rule) -> bool {
     let TermKind::Variable(name) = &destination.kind else { return false };
     let mut occurs = false;
@@ -116,6 +117,9 @@ fn is_bound(destination: &Term, rule: &Rule) -> bool {
         }
     });
     visitor.literals(&rule.body);
+    for argument in &rule.head.arguments {
+        visitor.argument(argument);
+    }
     occurs
 }
 

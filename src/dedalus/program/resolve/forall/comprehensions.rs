@@ -11,7 +11,7 @@
 //! [`sort_for_evaluation`] then finds out which literals come before it. They give values to the
 //! variables that it shares with the body, and protect it from runtime errors.
 
-use super::{expr, expr_variables, is_binding, literal, variables};
+use super::{expr, expr_variables, is_binding, is_nested, literal, variables};
 use crate::source::Span;
 use crate::syntax::ast::{
     Argument, Comparator, Comprehension, Expr, ExprKind, Function, Literal, LiteralKind, Rule,
@@ -32,11 +32,19 @@ pub fn as_comprehension(literal: &Literal) -> Option<(&str, &Comprehension, Span
 /// Replaces each comprehension of a rule by a fresh variable, and adds an equation that binds it.
 /// The equation precedes the condition in which the comprehension stood. For the head and for a
 /// negated atom, which are evaluated after all conditions, it goes to the end of the body.
+///
+/// An atom with several expressions also gets an equation for each, because they may have to be
+/// evaluated at different times. A rule without a nested body stays as it is.
 pub fn isolate(rule: &mut Rule) {
+    let mut isolated = rule.clone();
     let mut isolator = Isolator { names: VariableNames::of_rule(rule) };
-    isolator.body(&mut rule.body);
-    for argument in expressions(&mut rule.head.arguments) {
-        isolator.expr(argument, &mut rule.body);
+    isolator.body(&mut isolated.body);
+    for argument in expressions(&mut isolated.head.arguments) {
+        isolator.expr(argument, &mut isolated.body);
+    }
+
+    if isolated.body.iter().any(is_nested) {
+        *rule = isolated;
     }
 }
 
@@ -45,6 +53,15 @@ fn expressions(arguments: &mut [Argument]) -> impl Iterator<Item = &mut Expr> {
         Argument::Expr(expr) => Some(expr),
         Argument::Aggregate(_) => None,
     })
+}
+
+/// Returns whether an argument only takes tuples apart. It then waits for nothing and cannot fail.
+fn is_pattern(expr: &Expr) -> bool {
+    match &expr.kind {
+        ExprKind::Term(_) => true,
+        ExprKind::Apply(Function::Tuple, fields) => fields.iter().all(is_pattern),
+        _ => false,
+    }
 }
 
 struct Isolator {
@@ -62,9 +79,7 @@ impl Isolator {
                     self.expr(right, body);
                 }
                 LiteralKind::Positive(atom) => {
-                    for argument in expressions(&mut atom.arguments) {
-                        self.positive_argument(argument, &mut following);
-                    }
+                    self.positive_arguments(&mut atom.arguments, &mut following);
                 }
                 LiteralKind::Negative(atom) => {
                     for argument in expressions(&mut atom.arguments) {
@@ -84,11 +99,34 @@ impl Isolator {
 
     /// Turns `p(K, {X for q(K, X)})` into `p(K, _Column)` and a comparison, because the atom may
     /// have to bind variables of the comprehension.
-    fn positive_argument(&mut self, argument: &mut Expr, equations: &mut Vec<Literal>) {
-        let earlier = equations.len();
-        self.expr(argument, equations);
-        if equations.len() > earlier {
-            self.bind_to_variable(argument, "_Column", equations);
+    /// Several expressions in one atom are taken out in the same way.
+    fn positive_arguments(&mut self, arguments: &mut [Argument], equations: &mut Vec<Literal>) {
+        let mut compound: Vec<&mut Expr> = expressions(arguments).collect();
+        compound.retain(|argument| !matches!(argument.kind, ExprKind::Term(_)));
+        let splits = compound.len() > 1 && !compound.iter().all(|argument| is_pattern(argument));
+
+        for argument in compound {
+            let earlier = equations.len();
+            self.expr(argument, equations);
+            if splits || equations.len() > earlier {
+                self.name_wildcards(argument);
+                self.bind_to_variable(argument, "_Column", equations);
+            }
+        }
+    }
+
+    /// Replaces each `_` in a tuple by a fresh variable, because an equation cannot have one.
+    fn name_wildcards(&mut self, pattern: &mut Expr) {
+        match &mut pattern.kind {
+            ExprKind::Term(term @ TermKind::Anonymous) => {
+                *term = TermKind::Variable(self.names.fresh("_Field"));
+            }
+            ExprKind::Apply(Function::Tuple, fields) => {
+                for field in fields {
+                    self.name_wildcards(field);
+                }
+            }
+            _ => {}
         }
     }
 
@@ -146,8 +184,7 @@ pub fn sort_for_evaluation(
     given: &BTreeSet<String>,
     shared: &BTreeSet<String>,
 ) -> Result<(), CircularVariable> {
-    let mut bound =
-        given | &variables(&Vec::from_iter(body.iter().filter_map(without_expressions)));
+    let mut bound = given | &column_variables(body);
     let mut waiting = std::mem::take(body);
     while let Some(index) = waiting.iter().position(|next| is_ready(next, &bound, shared)) {
         let next = waiting.remove(index);
@@ -169,19 +206,35 @@ pub fn sort_for_evaluation(
     Ok(())
 }
 
-/// Removes the literals whose operands get no value from the others. The body must consist of
-/// positive atoms and conditions, without a nested body.
-pub fn retain_evaluable(body: &mut Vec<Literal>) {
+/// Returns a body without the conditions and expressions whose operands get no value, either from
+/// the other literals or as `given` variables. The body must consist of positive atoms and
+/// conditions, without a nested body.
+pub fn evaluable_part(body: &[Literal], given: &BTreeSet<String>) -> Vec<Literal> {
     let shared = BTreeSet::new();
-    let mut bound = BTreeSet::new();
+    let mut bound = given | &column_variables(body);
     loop {
-        let now_bound = variables(body.iter().filter(|next| is_ready(next, &bound, &shared)));
-        if now_bound == bound {
+        let ready = body.iter().filter(|literal| is_ready(literal, &bound, &shared));
+        let now_bound = variables(ready);
+        if now_bound.is_subset(&bound) {
             break;
         }
-        bound = now_bound;
+        bound.extend(now_bound);
     }
-    body.retain(|literal| is_ready(literal, &bound, &shared));
+
+    let evaluable = |literal: &Literal| {
+        if is_ready(literal, &bound, &shared) {
+            Some(literal.clone())
+        } else {
+            without_expressions(literal)
+        }
+    };
+    body.iter().filter_map(evaluable).collect()
+}
+
+/// Returns the variables that are a whole column of a positive atom. They have values before any
+/// condition is evaluated.
+pub fn column_variables(body: &[Literal]) -> BTreeSet<String> {
+    variables(&Vec::from_iter(body.iter().filter_map(without_expressions)))
 }
 
 /// Returns a positive atom with `_` in place of each expression. That is the part of the atom which

@@ -14,7 +14,7 @@
 
 mod comprehension;
 
-use super::comprehensions::{retain_evaluable, sort_for_evaluation};
+use super::comprehensions::{column_variables, evaluable_part, sort_for_evaluation};
 use super::{
     as_comprehension, bound_variables, expr_variables, is_binding, is_deductive, is_nested,
     literal, location, nested_literals, parse_literal, plain_literals, quantified_rule,
@@ -48,7 +48,8 @@ struct Scope {
     node: Option<TermKind>,
     /// The variables that have values.
     variables: BTreeSet<String>,
-    /// The literals that a helper can repeat to get these values.
+    /// The literals that a helper can repeat to get these values. Atoms that it must not read are
+    /// missing, so it may be able to evaluate only a part of them.
     context: Vec<Literal>,
     /// The atoms of event relations whose location has a value.
     events: Vec<Atom>,
@@ -60,6 +61,14 @@ impl Scope {
     /// Returns the location of the helpers, if they have one with a name.
     fn helper_node(&self) -> Option<&TermKind> {
         if self.is_local { self.node.as_ref() } else { None }
+    }
+
+    /// Returns the variable for that location, if it has one. It has a value in every helper.
+    fn node_variables(&self) -> BTreeSet<String> {
+        match self.helper_node() {
+            Some(TermKind::Variable(name)) => BTreeSet::from([name.clone()]),
+            _ => BTreeSet::new(),
+        }
     }
 }
 
@@ -182,7 +191,7 @@ impl<'p> ForallWriter<'p> {
         if !outermost.is_local {
             self.check_events_are_certain(rule, first)?;
         }
-        check_shared_variables_are_bound(&rule.body)?;
+        check_shared_variables_are_bound(&rule.body, &BTreeSet::new())?;
         self.check_destination_is_not_local(rule)?;
 
         let mut scope = self.enter(&outermost, &mut rule.body)?;
@@ -426,10 +435,7 @@ impl<'p> ForallWriter<'p> {
 
         // A helper may bind a variable earlier than the body does. Its conditions must be in their
         // order of evaluation, or one could then overtake its guard.
-        let mut given = outer.variables.clone();
-        if let Some(TermKind::Variable(node)) = scope.helper_node() {
-            given.insert(node.clone());
-        }
+        let given = &outer.variables | &scope.node_variables();
         sort_for_evaluation(body, &given, &scope.variables).map_err(circular_variable)?;
         self.replace_comprehensions(&mut scope, body)?;
 
@@ -513,19 +519,18 @@ impl<'p> ForallWriter<'p> {
 
         let mut used = variables(&body);
         used.extend(results.iter().flat_map(|result| expr_variables(result)));
-        let mut columns = &used & &outer.variables;
-        if let Some(TermKind::Variable(location)) = scope.helper_node() {
-            columns.remove(location);
-        }
+        let columns = &(&used & &outer.variables) - &scope.node_variables();
 
         // The context must bind those columns that the body does not. It also supplies the types of
         // lattice values, and the conditions that guard a division.
+        let given = &column_variables(&body) | &scope.node_variables();
+        let context = evaluable_part(&outer.context, &given);
         let unmatched = &columns - &matched_variables(&body);
-        check_context_binds(&outer.context, &unmatched, nested)?;
+        check_context_binds(&context, &(&unmatched - &given), nested)?;
         let has_computed_result =
             results.iter().any(|result| !matches!(result.kind, ExprKind::Term(_)));
         if !unmatched.is_empty() || has_computed_result || body.iter().any(computes) {
-            body = [outer.context.clone(), body].concat();
+            body = [context, body].concat();
         }
         self.place_helper(&scope, &mut body, nested.span());
         Ok(HelperBody { literals: body, columns })
@@ -699,9 +704,11 @@ fn ranges_over_locations(nested: Nested) -> Box<Diagnostic> {
     nested.error(&message, &help)
 }
 
-/// Checks that no variable occurs only in a nested body and a negated atom beside it.
-fn check_shared_variables_are_bound(body: &[Literal]) -> Fallible<()> {
-    let unbound = &variables(plain_literals(body)) - &bound_variables(body);
+/// Checks that no variable occurs only in a nested body and a negated atom beside it, at any
+/// depth. The `outer` variables have values before this body is evaluated.
+fn check_shared_variables_are_bound(body: &[Literal], outer: &BTreeSet<String>) -> Fallible<()> {
+    let bound = outer | &bound_variables(body);
+    let unbound = &variables(plain_literals(body)) - &bound;
     for literal in nested_literals(body) {
         if let Some(name) = variables([literal]).intersection(&unbound).next() {
             let nested = Nested::of(literal);
@@ -711,6 +718,13 @@ fn check_shared_variables_are_bound(body: &[Literal]) -> Fallible<()> {
             );
             let help = "bind the variable with a positive atom, or use two names";
             return Err(nested.error(&message, help));
+        }
+
+        if let LiteralKind::Forall(left, right) = &literal.kind {
+            check_shared_variables_are_bound(left, &bound)?;
+            check_shared_variables_are_bound(right, &(&bound | &bound_variables(left)))?;
+        } else if let Some((_, comprehension, _)) = as_comprehension(literal) {
+            check_shared_variables_are_bound(&comprehension.body, &bound)?;
         }
     }
     Ok(())
@@ -738,10 +752,6 @@ fn check_context_binds(
 fn without_atoms(context: &[Literal], is_forbidden: impl Fn(&Atom) -> bool) -> Vec<Literal> {
     let mut remaining = context.to_vec();
     remaining.retain(|literal| !literal.atoms().into_iter().any(&is_forbidden));
-    if remaining.len() < context.len() {
-        // Other literals may have relied on the removed ones to bind their variables.
-        retain_evaluable(&mut remaining);
-    }
     remaining
 }
 

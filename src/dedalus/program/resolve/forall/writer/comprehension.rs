@@ -28,7 +28,7 @@ use super::{
 };
 use crate::diagnostic::Diagnostic;
 use crate::program::resolve::forall::comprehensions::{
-    CircularVariable, as_comprehension, without_expressions,
+    CircularVariable, as_comprehension, column_variables, evaluable_part, without_expressions,
 };
 use crate::program::resolve::forall::{expr, is_binding, literal};
 use crate::source::Span;
@@ -83,8 +83,7 @@ impl ForallWriter<'_> {
         let [_, elements] = self.helper_atoms(scope, &names.elements, &columns, span);
         let [head, reader] = self.helper_atoms(scope, &names.value, &columns, span);
 
-        // The rule reads the value positively, so that may depend on its head.
-        let context = without_atoms(context, |atom| self.is_out_of_reach(scope, atom));
+        let context = self.context_of_value(scope, context, &columns, is_map);
         check_context_binds(&context, &columns, Nested::Comprehension(span))?;
         let mut read = context.iter().flat_map(Literal::atoms);
         let is_recursive = read.any(|atom| scope.recursive.contains(&atom.name.text));
@@ -114,6 +113,27 @@ impl ForallWriter<'_> {
         }
         self.comprehensions.push(names);
         Ok(with_column(&reader, value))
+    }
+
+    /// Returns the part of a context that the helper for the value repeats.
+    ///
+    /// The rule reads the value positively, so that may depend on its head. But then no later
+    /// `forall` can use the value, so we avoid it if other atoms bind the columns. The helper then
+    /// has values for more than the matches of the context, which only `to_map` could mind.
+    fn context_of_value(
+        &self,
+        scope: &Scope,
+        context: &[Literal],
+        columns: &BTreeSet<String>,
+        is_map: bool,
+    ) -> Vec<Literal> {
+        let readable = without_atoms(context, |atom| self.is_out_of_reach(scope, atom));
+        let stratified = self.stratified_context(scope, context);
+        let is_recursive = stratified.len() < readable.len();
+        if is_recursive && !is_map && columns.is_subset(&column_variables(&stratified)) {
+            return stratified.iter().filter_map(without_expressions).collect();
+        }
+        evaluable_part(&readable, &scope.node_variables())
     }
 
     /// Declares and defines the helper `name`, which merges the elements of a comprehension.
