@@ -41,12 +41,16 @@ use prover::path_conditions::condition::PathCondition;
 use sampler::Sampler;
 use semantics::budget::{Bound, Budget};
 use std::collections::{BTreeMap, BTreeSet};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 use summary::Summary;
 
 /// The maximum number of excluded cases that [`first_allowed`] skips, since it delays the answer of
 /// a theorem.
 const MAX_SKIPPED: usize = 1 << 10;
+
+/// The time for simplifying conditions after a timeout. It is short because the command line soon
+/// gives up waiting for the answer, and printing long conditions takes time too.
+const LATE_SUMMARY: Duration = Duration::from_millis(150);
 
 /// A case and its result.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -292,8 +296,8 @@ fn conclude<'s>(
 
     // After a timeout, it is worth another moment to say what was covered.
     if budget.check().is_err() {
-        sampler.solver.budget =
-            Budget { deadline: Some(Instant::now()), ..budget.clone() }.with_grace_period();
+        let deadline = Some(Instant::now() + LATE_SUMMARY);
+        sampler.solver.budget = Budget { deadline, ..budget.with_grace_period() };
     }
     let mut summary =
         Summary { open, cases: &cases, excluded: BTreeMap::new(), sampler: &mut sampler };

@@ -10,6 +10,7 @@ use super::condition::BoundKind::{AtLeast, AtMost, Except};
 use super::condition::{Constraint, PathCondition};
 use super::domain::Domain;
 use super::term::LinearSum;
+use semantics::budget::Budget;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -54,16 +55,22 @@ impl Borders {
     }
 
     /// Returns a wide condition around the case of a point. `is_covered` says whether all values
-    /// that satisfy a condition are known to have the verdict of that case.
+    /// that satisfy a condition are known to have the verdict of that case. Once the budget is
+    /// spent, the remaining constraints stay as they are.
     pub fn widen(
         &self,
         case: &PathCondition,
         point: &[i128],
         domain: &Domain,
+        budget: &Budget,
         is_covered: &mut dyn FnMut(&PathCondition) -> bool,
     ) -> PathCondition {
         let mut kept: BTreeSet<Constraint> = case.0.iter().cloned().collect();
         for constraint in least_telling_first(case) {
+            if budget.check().is_err() {
+                break;
+            }
+
             kept.remove(constraint);
             let mut is_covered_with = |replacement: Option<&Constraint>| {
                 is_covered(&PathCondition::new(kept.iter().chain(replacement).cloned()))

@@ -112,17 +112,18 @@ impl Summary<'_, '_> {
         let mut alike = self.excluded.get(choice).cloned().unwrap_or_default();
         alike.extend(remaining.iter().map(|group| group.condition.clone()));
 
+        let domain = &self.open.domain;
         let solver = &mut self.sampler.solver;
+        let budget = solver.budget.clone();
         let mut groups = Vec::new();
-        while !remaining.is_empty() && solver.queries < last_query && solver.budget.check().is_ok()
-        {
+        while !remaining.is_empty() && solver.queries < last_query && budget.check().is_ok() {
             let mut implies = |inner: &PathCondition, outer: &[PathCondition]| {
                 solver.queries < last_query && solver.any_point(inner, outer) == Ok(None)
             };
             let mut group = remaining.remove(0);
             let point = &sample_of(&group).point;
             let is_covered = &mut |wider: &PathCondition| implies(wider, &alike);
-            let wide = [borders.widen(&group.condition, point, &self.open.domain, is_covered)];
+            let wide = [borders.widen(&group.condition, point, domain, &budget, is_covered)];
 
             let mut includes = |other: &mut Group| {
                 wide[0].holds_at(&sample_of(other).point) && implies(&other.condition, &wide)
@@ -189,11 +190,13 @@ impl Summary<'_, '_> {
 
         // The first round discovers the neighbors, whose borders help the second.
         let domain = &self.open.domain;
+        let budget = neighborhood.solver.budget.clone();
         for _ in 0..2 {
             let unlike = neighborhood.unlike.iter().map(|(_, condition)| condition);
             let borders = Borders::new(neighborhood.alike.iter().chain(unlike));
             let start = borders.enclose(&condition, point, domain);
-            let wide = borders.widen(&start, point, domain, &mut |wide| neighborhood.covers(wide));
+            let is_covered = &mut |wider: &PathCondition| neighborhood.covers(wider);
+            let wide = borders.widen(&start, point, domain, &budget, is_covered);
             if neighborhood.has_budget() {
                 condition = wide;
             }
