@@ -9,7 +9,7 @@
 
 pub mod names;
 
-use dedalus::program::{Delivery, Program, SortedSends, resolve};
+use dedalus::program::{Delivery, Program, resolve};
 use dedalus::source::{FileId, SourceMap, Span};
 use dedalus::syntax::ast::{
     Argument, Ast, Comment, Declaration, Expr, ExprKind, Item, ItemKind, Literal, Name, Rule,
@@ -101,7 +101,7 @@ pub fn merged_items(program: &Program, trees: &[Ast]) -> Vec<Item> {
         ItemKind::Include(_) => true,
         // A rewrite renames messages and adds columns to them, so the names of their columns would
         // no longer fit. But `fifo … by` needs them, so see `drop_stale_sorting`.
-        ItemKind::Declaration(Declaration::Message(name, _)) => !is_sorted(program, name),
+        ItemKind::Declaration(Declaration::Message(name, _)) => !is_sorted(&written, name),
         ItemKind::Rule(rule) => is_duplicate(program, &resolved_heads, rule),
         _ if declares_nodes(program, item) => replaces_network,
         _ if declares_outputs(item) => replaces_outputs,
@@ -133,10 +133,15 @@ pub fn merged_items(program: &Program, trees: &[Ast]) -> Vec<Item> {
     items
 }
 
-/// Returns whether `fifo … by` sorts the messages with this name.
-fn is_sorted(program: &Program, message: &Name) -> bool {
-    let mut sorted = program.delivery.sorted_sends.iter().flat_map(SortedSends::relations);
-    sorted.any(|relation| program.relation(relation).name == message.text)
+/// Returns whether a `fifo … by` names this message. That counts even if `--network any` has
+/// switched it off, because the rewritten file is used without that option too.
+fn is_sorted(items: &[&Item], message: &Name) -> bool {
+    items.iter().any(|item| match &item.kind {
+        ItemKind::Declaration(Declaration::Fifo(names, Some(_))) => {
+            names.iter().any(|name| name.text == message.text)
+        }
+        _ => false,
+    })
 }
 
 /// Removes the `message` declarations of the messages that a rewrite has replaced, and the `by` of
