@@ -153,7 +153,7 @@ pub struct CheckObject {
     /// The answer to the question of confluence alone. `null` if it is open, or if it was not
     /// asked.
     pub confluent: Option<bool>,
-    /// The order in which the network delivers messages: `any` or `fifo`.
+    /// The order in which the network delivers messages: `any`, `fifo` or `causal`.
     pub network: Network,
     /// The nodes that receive at most one message in each step. Only if there are any.
     #[serde(skip_serializing_if = "Vec::is_empty")]

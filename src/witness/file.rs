@@ -36,8 +36,8 @@ pub struct WitnessFile {
     pub program: Vec<String>,
     /// The nodes of the network.
     pub nodes: Vec<String>,
-    /// The order in which the network delivers messages: `any` or `fifo`.
-    #[schemars(extend("enum" = ["any", "fifo"]))]
+    /// The order in which the network delivers messages: `any`, `fifo` or `causal`.
+    #[schemars(extend("enum" = ["any", "fifo", "causal"]))]
     pub network: String,
     /// The nodes that receive at most one message in each step. Only if there are any.
     #[serde(skip_serializing_if = "Vec::is_empty")]

@@ -31,7 +31,7 @@ pub struct RunObject {
     pub diagnostics: Vec<DiagnosticObject>,
     /// The costs of the command.
     pub statistics: Statistics,
-    /// The order in which the network delivers messages: `any` or `fifo`.
+    /// The order in which the network delivers messages: `any`, `fifo` or `causal`.
     pub network: Network,
     /// The schedule of the run as text. `null` if there is no run.
     pub schedule: Option<String>,
@@ -80,7 +80,7 @@ pub struct ReplayObject {
     pub diagnostics: Vec<DiagnosticObject>,
     /// The costs of the command.
     pub statistics: Statistics,
-    /// The order in which the network delivers messages: `any` or `fifo`.
+    /// The order in which the network delivers messages: `any`, `fifo` or `causal`.
     pub network: Network,
     /// The runs that were replayed. Empty if a limit was reached.
     pub runs: Vec<ReplayedRun>,
