@@ -20,6 +20,7 @@
 //! have no generated names.
 
 mod comprehensions;
+mod types;
 mod writer;
 
 use super::drafts::{Drafts, location_arguments};
@@ -38,6 +39,7 @@ use crate::syntax::unknowns::Unknowns;
 use crate::syntax::visit::change;
 use crate::syntax::visit::read::{Part, Visitor};
 use comprehensions::as_comprehension;
+use itertools::Itertools;
 use std::collections::BTreeSet;
 use writer::ForallWriter;
 
@@ -65,21 +67,45 @@ pub fn write_out(
         rename_local_locations(rule, spelling);
     }
 
-    // Resolution needs values, so unknown constants such as `?x` get stand-ins.
     let outline = outline(trees);
-    let (unknowns, _) = Unknowns::collect(&outline);
-    let concrete = unknowns.placeholder_valuation(&outline).apply(&outline);
-    let (Some(program), _) = resolve(sources, &concrete, options) else {
+    let Some((program, unknowns)) = resolve_with_stand_ins(sources, &outline, options) else {
         *trees = outline;
         return;
     };
 
+    let spans = quantified_spans(trees);
     let uncertain_events = uncertain_events(&program, &unknowns.facts);
-    let errors = ForallWriter::new(&program, uncertain_events, trees).write(trees);
+    let mut errors = ForallWriter::new(&program, uncertain_events, trees).write(trees);
+    if errors.is_empty()
+        && types::has_lattice_types(&program)
+        && let Some((expansion, _)) = resolve_with_stand_ins(sources, trees, options)
+    {
+        errors = types::changed_orders(&program, &expansion, &spans);
+    }
     if !errors.is_empty() {
         *trees = outline;
         diagnostics.extend(errors);
     }
+}
+
+/// Resolves a program, or returns `None` if it has errors. That needs values, so unknown constants
+/// such as `?x` get stand-ins.
+fn resolve_with_stand_ins(
+    sources: &SourceMap,
+    trees: &[Ast],
+    options: &ResolveOptions,
+) -> Option<(Program, Unknowns)> {
+    let (unknowns, _) = Unknowns::collect(trees);
+    let concrete = unknowns.placeholder_valuation(trees).apply(trees);
+    let (program, _) = resolve(sources, &concrete, options);
+    Some((program?, unknowns))
+}
+
+/// Returns the positions of the rules that have a nested body.
+fn quantified_spans(trees: &mut [Ast]) -> Vec<Span> {
+    let items = trees.iter_mut().flat_map(|tree| &mut tree.items);
+    let spans = items.filter_map(|item| quantified_rule(item).is_some().then_some(item.span));
+    spans.dedup().collect()
 }
 
 /// Returns [`Program::comprehensions`].

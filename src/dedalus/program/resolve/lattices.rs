@@ -84,6 +84,15 @@ pub fn check_rule(
     rule.conditions.extend(guards);
 }
 
+/// Returns the lattice type of each variable of a rule that has passed [`check_rule`].
+pub fn variable_types(rule: &Rule, relations: &[Relation]) -> Vec<Option<Lattice>> {
+    let mut ignored = Vec::new();
+    let mut checker = Checker::new(rule, &mut ignored);
+    checker.check_positive_atoms(rule, relations);
+    checker.check_conditions(&mut rule.conditions.clone());
+    checker.types.into_iter().map(|variable| variable.lattice).collect()
+}
+
 /// The state of checking one rule.
 struct Checker<'a> {
     /// The type of each variable.

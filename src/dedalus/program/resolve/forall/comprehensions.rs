@@ -109,24 +109,27 @@ impl Isolator {
             let earlier = equations.len();
             self.expr(argument, equations);
             if splits || equations.len() > earlier {
-                self.name_wildcards(argument);
+                let mut fields = Vec::new();
+                self.name_fields(argument, &mut fields);
                 self.bind_to_variable(argument, "_Column", equations);
+                equations.append(&mut fields);
             }
         }
     }
 
-    /// Replaces each `_` in a tuple by a fresh variable, because an equation cannot have one.
-    fn name_wildcards(&mut self, pattern: &mut Expr) {
-        match &mut pattern.kind {
-            ExprKind::Term(term @ TermKind::Anonymous) => {
-                *term = TermKind::Variable(self.names.fresh("_Field"));
-            }
-            ExprKind::Apply(Function::Tuple, fields) => {
-                for field in fields {
-                    self.name_wildcards(field);
+    /// Replaces each `_` and each expression in a tuple by a fresh variable. An equation cannot
+    /// have a `_`, and would evaluate all fields before it compares the first.
+    fn name_fields(&mut self, tuple: &mut Expr, equations: &mut Vec<Literal>) {
+        let ExprKind::Apply(Function::Tuple, fields) = &mut tuple.kind else { return };
+        for field in fields {
+            match &mut field.kind {
+                ExprKind::Term(term @ TermKind::Anonymous) => {
+                    *term = TermKind::Variable(self.names.fresh("_Field"));
                 }
+                ExprKind::Term(_) => {}
+                ExprKind::Apply(Function::Tuple, _) => self.name_fields(field, equations),
+                _ => self.bind_to_variable(field, "_Field", equations),
             }
-            _ => {}
         }
     }
 
