@@ -39,8 +39,8 @@ use crate::syntax::unknowns::Unknowns;
 use crate::syntax::visit::change;
 use crate::syntax::visit::read::{Part, Visitor};
 use comprehensions::as_comprehension;
-use itertools::Itertools;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+use types::WrittenRule;
 use writer::ForallWriter;
 
 /// Replaces each `forall` and each comprehension in a rule by plain rules. All other shorthands,
@@ -73,14 +73,14 @@ pub fn write_out(
         return;
     };
 
-    let spans = quantified_spans(trees);
+    let written = written_rules(trees);
     let uncertain_events = uncertain_events(&program, &unknowns.facts);
     let mut errors = ForallWriter::new(&program, uncertain_events, trees).write(trees);
     if errors.is_empty()
-        && types::has_lattice_types(&program)
+        && has_lattice_types(&outline)
         && let Some((expansion, _)) = resolve_with_stand_ins(sources, trees, options)
     {
-        errors = types::changed_orders(&program, &expansion, &spans);
+        errors.extend(written.iter().filter_map(|rule| types::changed_order(rule, &expansion)));
     }
     if !errors.is_empty() {
         *trees = outline;
@@ -101,11 +101,26 @@ fn resolve_with_stand_ins(
     Some((program?, unknowns))
 }
 
-/// Returns the positions of the rules that have a nested body.
-fn quantified_spans(trees: &mut [Ast]) -> Vec<Span> {
-    let items = trees.iter_mut().flat_map(|tree| &mut tree.items);
-    let spans = items.filter_map(|item| quantified_rule(item).is_some().then_some(item.span));
-    spans.dedup().collect()
+/// Returns the rules that have a nested body. A shorthand may have turned one into several.
+fn written_rules(trees: &mut [Ast]) -> Vec<WrittenRule> {
+    let mut by_span: BTreeMap<Span, BTreeSet<String>> = BTreeMap::new();
+    for item in trees.iter_mut().flat_map(|tree| &mut tree.items) {
+        let span = item.span;
+        if let Some(rule) = quantified_rule(item) {
+            by_span.entry(span).or_default().extend(variables(&rule.body));
+        }
+    }
+    by_span.into_iter().map(|(span, variables)| WrittenRule { span, variables }).collect()
+}
+
+/// Returns whether a value can have a lattice type, from a column or as the result of a function.
+fn has_lattice_types(trees: &[Ast]) -> bool {
+    let mut has_type = false;
+    let mut visitor = Visitor(|part: Part<'_>| has_type |= matches!(part, Part::Type(_)));
+    for item in trees.iter().flat_map(|tree| &tree.items) {
+        visitor.item(item);
+    }
+    has_type
 }
 
 /// Returns [`Program::comprehensions`].

@@ -13,8 +13,10 @@ mod bottom;
 mod conditions;
 mod expressions;
 mod functions;
+mod variables;
 
 pub use functions::{check_clause, keeps_promise};
+pub use variables::{possible_types, variable_types};
 
 use super::all_rules;
 use crate::diagnostic::{Diagnostic, codes};
@@ -82,15 +84,6 @@ pub fn check_rule(
     // Add conditions `E != {}` where comparing an empty value would not be monotonic.
     let guards = checker.bottom_guards(rule, relations);
     rule.conditions.extend(guards);
-}
-
-/// Returns the lattice type of each variable of a rule that has passed [`check_rule`].
-pub fn variable_types(rule: &Rule, relations: &[Relation]) -> Vec<Option<Lattice>> {
-    let mut ignored = Vec::new();
-    let mut checker = Checker::new(rule, &mut ignored);
-    checker.check_positive_atoms(rule, relations);
-    checker.check_conditions(&mut rule.conditions.clone());
-    checker.types.into_iter().map(|variable| variable.lattice).collect()
 }
 
 /// The state of checking one rule.

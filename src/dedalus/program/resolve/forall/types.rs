@@ -9,134 +9,118 @@
 //! after:   ok() :- exact seen(S), T == S, T >= {2}, ok_set(T, _Set), size(_Set) == 1;
 //! ```
 //!
-//! Here `T` now comes from a plain column. Such rules are rare, so we refuse them.
+//! Here `T` now comes from a plain column. We therefore collect the type that each variable could
+//! get from *any* literal of the written rule. If a generated rule orders or joins the variable in
+//! another type, the written rule is refused.
 
 use crate::diagnostic::{Diagnostic, codes};
 use crate::function::Function;
 use crate::lattice::Lattice;
 use crate::program::resolve::all_rules;
-use crate::program::resolve::lattices::variable_types;
+use crate::program::resolve::lattices::{possible_types, variable_types};
 use crate::program::{Comparator, Condition, Expr, Program, Rule, VariableId};
 use crate::source::Span;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-/// For each variable whose type has changed, the name of the written variable that is the cause.
-type Retyped<'r> = BTreeMap<VariableId, &'r str>;
-
-/// Returns whether a value can have a lattice type, from a column or as the result of a function.
-pub fn has_lattice_types(program: &Program) -> bool {
-    let mut exprs = all_rules(program).flat_map(Rule::exprs).flat_map(Expr::subexpressions);
-    program.relations.iter().any(|relation| relation.lattice.is_some())
-        || exprs.any(|expr| matches!(expr, Expr::Apply(Function::UserDefined(_), _)))
+/// A rule with a nested body, before it is written out.
+pub struct WrittenRule {
+    pub span: Span,
+    /// The variables of its body. The resolver adds others, whose names it reuses in each rule.
+    pub variables: BTreeSet<String>,
 }
 
-/// Returns an error for each rule at one of these `spans` whose expansion orders or joins a
-/// variable in another type than its outline gives it.
-pub fn changed_orders(outline: &Program, expansion: &Program, spans: &[Span]) -> Vec<Diagnostic> {
-    let mut errors = Vec::new();
-    for &span in spans {
-        let written = written_types(outline, span);
-        let mut generated = all_rules(expansion).filter(|rule| rule.span == span);
-        let culprit = generated.find_map(|rule| {
-            let retyped = retyped_variables(rule, expansion, &written);
-            ordered_variable(rule, &retyped)
-        });
-        errors.extend(culprit.map(|name| changed_order(name, span)));
-    }
-    errors
+/// The possible types of the variables of a written rule, by name.
+type NamedTypes<'p> = BTreeMap<&'p str, Lattice>;
+
+/// Returns an error if the expansion of a rule orders or joins a variable in another type than some
+/// literal of the rule gives it.
+pub fn changed_order(written: &WrittenRule, expansion: &Program) -> Option<Diagnostic> {
+    let rules: Vec<&Rule> = all_rules(expansion).filter(|rule| rule.span == written.span).collect();
+    let types = named_types(written, &rules, expansion);
+    let name = rules.iter().find_map(|rule| mistyped_operand(rule, &types, expansion))?;
+
+    let subject =
+        if written.variables.contains(name) { format!("`{name}`") } else { "a value".to_string() };
+    let message = format!(
+        "{subject} is compared or joined, but its lattice type is not the same inside and outside \
+         a `forall` or a comprehension"
+    );
+    let help = "move the comparison or the join to a rule of its own; or if you mean two \
+                variables, use two names";
+    Some(Diagnostic::at(codes::OTHER_TYPE, written.span, message, "mismatched type").help(help))
 }
 
-/// Returns the lattice types of the variables of a written rule, which a shorthand may have turned
-/// into several rules.
-fn written_types(outline: &Program, span: Span) -> BTreeMap<&str, Option<Lattice>> {
-    let mut types: BTreeMap<&str, Option<Lattice>> = BTreeMap::new();
-    for rule in all_rules(outline).filter(|rule| rule.span == span) {
-        for (name, lattice) in rule.variables.iter().zip(variable_types(rule, &outline.relations)) {
-            let known = types.entry(name).or_default();
-            if known.is_none() {
-                *known = lattice;
+fn named_types<'p>(
+    written: &WrittenRule,
+    rules: &[&'p Rule],
+    expansion: &Program,
+) -> NamedTypes<'p> {
+    // The value of a comprehension is plain, although its helper reads it from a lattice column.
+    let is_value =
+        |rule: &Rule| expansion.comprehensions.iter().any(|one| one.value == rule.head.relation);
+
+    let mut types = NamedTypes::new();
+    loop {
+        let known = types.len();
+        for rule in rules.iter().filter(|rule| !is_value(rule)) {
+            for (name, lattice) in
+                rule.variables.iter().zip(expected_types(rule, &types, expansion))
+            {
+                if let Some(lattice) = lattice
+                    && written.variables.contains(name)
+                {
+                    types.entry(name).or_insert(lattice);
+                }
             }
         }
+        if types.len() == known {
+            return types;
+        }
     }
-    types
 }
 
-fn retyped_variables<'r>(
-    rule: &'r Rule,
+fn expected_types(rule: &Rule, types: &NamedTypes<'_>, program: &Program) -> Vec<Option<Lattice>> {
+    let known = rule.variables.iter().map(|name| types.get(name.as_str()).cloned());
+    possible_types(rule, &program.relations, known.collect())
+}
+
+/// Returns a variable that a rule orders or joins in another type than its possible one.
+fn mistyped_operand<'p>(
+    rule: &'p Rule,
+    types: &NamedTypes<'_>,
     expansion: &Program,
-    written: &BTreeMap<&str, Option<Lattice>>,
-) -> Retyped<'r> {
-    let types = variable_types(rule, &expansion.relations);
-    let mut retyped = Retyped::new();
-    for (variable, name) in VariableId::enumerate(&rule.variables) {
-        let Some(before) = written.get(name.as_str()) else { continue };
-        let differs = match (before, &types[variable]) {
-            (Some(before), Some(after)) => before != after,
-            // A total order is the same as that of plain values.
-            (Some(only), None) | (None, Some(only)) => !only.is_total(),
-            (None, None) => false,
-        };
-        // The resolver numbers its own variables anew in each rule.
-        if differs && !is_numbered(name) {
-            retyped.insert(variable, name);
-        }
-    }
+) -> Option<&'p str> {
+    let expected = expected_types(rule, types, expansion);
+    let actual = variable_types(rule, &expansion.relations);
 
-    // Equations and patterns pass a type on.
-    for condition in &rule.conditions {
-        let (targets, value) = match condition {
-            Condition::Bind { variable, value, .. } => (vec![*variable], value),
-            // The elements of a set have no type.
-            Condition::Member { value: Expr::Variable(_), each: true, .. } => continue,
-            Condition::Member { pattern, value, .. } => (pattern.binds(), value),
-            Condition::Compare { .. } => continue,
-        };
-        if let Some(cause) = source_of_type(value, &retyped) {
-            retyped.extend(targets.into_iter().map(|target| (target, cause)));
-        }
-    }
-    retyped
-}
-
-fn is_numbered(name: &str) -> bool {
-    name.strip_prefix('_').is_some_and(|rest| rest.parse::<usize>().is_ok())
-}
-
-/// Returns the cause of a changed type on which some comparison or join of a rule depends.
-fn ordered_variable<'r>(rule: &Rule, retyped: &Retyped<'r>) -> Option<&'r str> {
-    let mut operands = Vec::new();
+    // A total order is the same as that of plain values.
+    let mut ordered = Vec::new();
     for condition in &rule.conditions {
         if let Condition::Compare { comparator, left, right, .. } = condition
             && !matches!(comparator, Comparator::Eq | Comparator::Ne)
         {
-            operands.extend([left, right]);
+            ordered.extend([left, right].into_iter().flat_map(sources_of_type));
         }
     }
+    ordered.retain(|&variable| expected[variable].as_ref().is_some_and(|it| !it.is_total()));
+
+    // These operations are in the type of their first operand that has one.
     for expr in rule.exprs().flat_map(Expr::subexpressions) {
-        if let Expr::Apply(Function::Above(_) | Function::Join(_), arguments) = expr {
-            operands.extend(arguments);
+        if let Expr::Apply(Function::Above(_) | Function::Join(_), operands) = expr {
+            ordered.extend(operands.iter().flat_map(sources_of_type));
         }
     }
-    operands.into_iter().find_map(|operand| source_of_type(operand, retyped))
+
+    let variable = ordered.into_iter().find(|&variable| expected[variable] != actual[variable])?;
+    Some(&rule.variables[variable])
 }
 
-/// Returns the cause of a changed type that an expression may inherit. A number inherits none.
-fn source_of_type<'r>(expr: &Expr, retyped: &Retyped<'r>) -> Option<&'r str> {
+/// Returns the variables from which an expression may inherit a partial order. A number has none.
+fn sources_of_type(expr: &Expr) -> Vec<VariableId> {
     match expr {
-        Expr::Variable(variable) => retyped.get(variable).copied(),
-        Expr::Constant(_) | Expr::Negate(_) | Expr::Binary(..) => None,
-        Expr::Apply(Function::Size, _) => None,
-        Expr::Apply(_, arguments) => {
-            arguments.iter().find_map(|argument| source_of_type(argument, retyped))
-        }
+        Expr::Variable(variable) => vec![*variable],
+        Expr::Constant(_) | Expr::Negate(_) | Expr::Binary(..) => Vec::new(),
+        Expr::Apply(Function::Size, _) => Vec::new(),
+        Expr::Apply(_, arguments) => arguments.iter().flat_map(sources_of_type).collect(),
     }
-}
-
-fn changed_order(name: &str, span: Span) -> Diagnostic {
-    let message = format!(
-        "`{name}` is compared or joined, but its lattice type is not the same inside and outside \
-         a `forall` or a comprehension"
-    );
-    let help = format!("compare or join `{name}` in a rule of its own, and read that rule here");
-    Diagnostic::at(codes::OTHER_TYPE, span, message, "mismatched type").help(help)
 }
