@@ -73,14 +73,23 @@ pub fn write_out(
         return;
     };
 
-    let written = written_rules(trees);
     let uncertain_events = uncertain_events(&program, &unknowns.facts);
-    let mut errors = ForallWriter::new(&program, uncertain_events, trees).write(trees);
-    if errors.is_empty()
-        && has_lattice_types(&outline)
-        && let Some((expansion, _)) = resolve_with_stand_ins(sources, trees, options)
+    let write = |trees: &mut [Ast]| {
+        ForallWriter::new(&program, uncertain_events.clone(), trees).write(trees)
+    };
+    let typed_copy = has_lattice_types(trees).then(|| trees.clone());
+    let mut errors = write(trees);
+
+    // Types are checked on a copy, in which a name stands for one variable.
+    if let Some(mut copy) = typed_copy
+        && errors.is_empty()
     {
-        errors.extend(written.iter().filter_map(|rule| types::changed_order(rule, &expansion)));
+        quantified_rules(&mut copy).for_each(rename_local_variables);
+        let written = written_rules(&mut copy);
+        errors = write(&mut copy);
+        if let Some((expansion, _)) = resolve_with_stand_ins(sources, &copy, options) {
+            errors.extend(written.iter().filter_map(|rule| types::changed_order(rule, &expansion)));
+        }
     }
     if !errors.is_empty() {
         *trees = outline;
@@ -189,6 +198,16 @@ fn rename_local_locations(rule: &mut Rule, spelling: Spelling) {
     let mut kept = &variables(&rule.body) - &location_variables(&rule.body, spelling);
     kept.extend(variables([&head]));
     kept.extend(location_variables(plain_literals(&rule.body), spelling));
+
+    let mut names = VariableNames::of_rule(rule);
+    rename_apart(&mut rule.body, &kept, BTreeSet::new(), &mut names);
+}
+
+/// Renames all variables that are local to a nested body, so that no two bodies share one.
+fn rename_local_variables(rule: &mut Rule) {
+    // A negated atom or the head can bind the location.
+    let head = literal(LiteralKind::Positive(rule.head.clone()), rule.head.span);
+    let kept = variables(plain_literals(&rule.body).chain([&head]));
 
     let mut names = VariableNames::of_rule(rule);
     rename_apart(&mut rule.body, &kept, BTreeSet::new(), &mut names);

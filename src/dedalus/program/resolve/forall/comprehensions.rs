@@ -33,8 +33,8 @@ pub fn as_comprehension(literal: &Literal) -> Option<(&str, &Comprehension, Span
 /// The equation precedes the condition in which the comprehension stood. For the head and for a
 /// negated atom, which are evaluated after all conditions, it goes to the end of the body.
 ///
-/// An atom with several expressions also gets an equation for each, because they may have to be
-/// evaluated at different times. A rule without a nested body stays as it is.
+/// An atom with several expressions keeps only the last, because they may have to be evaluated at
+/// different times. A rule without a nested body stays as it is.
 pub fn isolate(rule: &mut Rule) {
     let mut isolated = rule.clone();
     let mut isolator = Isolator { names: VariableNames::of_rule(rule) };
@@ -79,7 +79,10 @@ impl Isolator {
                     self.expr(right, body);
                 }
                 LiteralKind::Positive(atom) => {
-                    self.positive_arguments(&mut atom.arguments, &mut following);
+                    self.split_atom(&mut atom.arguments, body);
+                    for argument in expressions(&mut atom.arguments) {
+                        self.positive_argument(argument, &mut following);
+                    }
                 }
                 LiteralKind::Negative(atom) => {
                     for argument in expressions(&mut atom.arguments) {
@@ -97,39 +100,40 @@ impl Isolator {
         body.append(&mut last);
     }
 
-    /// Turns `p(K, {X for q(K, X)})` into `p(K, _Column)` and a comparison, because the atom may
-    /// have to bind variables of the comprehension.
-    /// Several expressions in one atom are taken out in the same way.
-    fn positive_arguments(&mut self, arguments: &mut [Argument], equations: &mut Vec<Literal>) {
+    /// Turns `p(X + 1, (Y, _), Z + 1)` into `p(_Column, _Column2, Z + 1)`, and appends the
+    /// `conditions` `_Column == X + 1, (Y, _) in {_Column2}`. With `in`, a tuple is matched exactly
+    /// as in an atom. The last expression stays, since it may need the type of a lattice column.
+    fn split_atom(&mut self, arguments: &mut [Argument], conditions: &mut Vec<Literal>) {
         let mut compound: Vec<&mut Expr> = expressions(arguments).collect();
         compound.retain(|argument| !matches!(argument.kind, ExprKind::Term(_)));
-        let splits = compound.len() > 1 && !compound.iter().all(|argument| is_pattern(argument));
+        if compound.iter().all(|argument| is_pattern(argument)) {
+            return;
+        }
 
+        compound.pop();
         for argument in compound {
-            let earlier = equations.len();
-            self.expr(argument, equations);
-            if splits || equations.len() > earlier {
-                let mut fields = Vec::new();
-                self.name_fields(argument, &mut fields);
-                self.bind_to_variable(argument, "_Column", equations);
-                equations.append(&mut fields);
+            let is_tuple = matches!(argument.kind, ExprKind::Apply(Function::Tuple, _));
+            self.expr(argument, conditions);
+            if !is_tuple {
+                self.bind_to_variable(argument, "_Column", conditions);
+                continue;
             }
+
+            let span = argument.span;
+            let column = expr(TermKind::Variable(self.names.fresh("_Column")), span);
+            let pattern = std::mem::replace(argument, column.clone());
+            let singleton = Expr { kind: ExprKind::Apply(Function::Set, vec![column]), span };
+            conditions.push(literal(LiteralKind::Member(pattern, singleton), span));
         }
     }
 
-    /// Replaces each `_` and each expression in a tuple by a fresh variable. An equation cannot
-    /// have a `_`, and would evaluate all fields before it compares the first.
-    fn name_fields(&mut self, tuple: &mut Expr, equations: &mut Vec<Literal>) {
-        let ExprKind::Apply(Function::Tuple, fields) = &mut tuple.kind else { return };
-        for field in fields {
-            match &mut field.kind {
-                ExprKind::Term(term @ TermKind::Anonymous) => {
-                    *term = TermKind::Variable(self.names.fresh("_Field"));
-                }
-                ExprKind::Term(_) => {}
-                ExprKind::Apply(Function::Tuple, _) => self.name_fields(field, equations),
-                _ => self.bind_to_variable(field, "_Field", equations),
-            }
+    /// Turns `p(K, {X for q(K, X)})` into `p(K, _Column)` and a comparison, because the atom may
+    /// have to bind variables of the comprehension.
+    fn positive_argument(&mut self, argument: &mut Expr, equations: &mut Vec<Literal>) {
+        let earlier = equations.len();
+        self.expr(argument, equations);
+        if equations.len() > earlier {
+            self.bind_to_variable(argument, "_Column", equations);
         }
     }
 

@@ -17,12 +17,12 @@ use crate::diagnostic::{Diagnostic, codes};
 use crate::function::Function;
 use crate::lattice::Lattice;
 use crate::program::resolve::all_rules;
-use crate::program::resolve::lattices::{possible_types, variable_types};
-use crate::program::{Comparator, Condition, Expr, Program, Rule, VariableId};
+use crate::program::resolve::lattices::{expression_type, possible_types, variable_types};
+use crate::program::{Comparator, Condition, Expr, Program, Rule};
 use crate::source::Span;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// A rule with a nested body, before it is written out.
+/// A rule with a nested body, before it is written out. No two of its variables may share a name.
 pub struct WrittenRule {
     pub span: Span,
     /// The variables of its body. The resolver adds others, whose names it reuses in each rule.
@@ -37,17 +37,12 @@ type NamedTypes<'p> = BTreeMap<&'p str, Lattice>;
 pub fn changed_order(written: &WrittenRule, expansion: &Program) -> Option<Diagnostic> {
     let rules: Vec<&Rule> = all_rules(expansion).filter(|rule| rule.span == written.span).collect();
     let types = named_types(written, &rules, expansion);
-    let name = rules.iter().find_map(|rule| mistyped_operand(rule, &types, expansion))?;
+    let span = rules.iter().find_map(|rule| changed_operation(rule, &types, expansion))?;
 
-    let subject =
-        if written.variables.contains(name) { format!("`{name}`") } else { "a value".to_string() };
-    let message = format!(
-        "{subject} is compared or joined, but its lattice type is not the same inside and outside \
-         a `forall` or a comprehension"
-    );
-    let help = "move the comparison or the join to a rule of its own; or if you mean two \
-                variables, use two names";
-    Some(Diagnostic::at(codes::OTHER_TYPE, written.span, message, "mismatched type").help(help))
+    let message = "the lattice type of this comparison or join is not the same inside and outside \
+                   a `forall` or a comprehension";
+    let help = "move the comparison or the join to a rule of its own";
+    Some(Diagnostic::at(codes::OTHER_TYPE, span, message, "mismatched type").help(help))
 }
 
 fn named_types<'p>(
@@ -84,43 +79,33 @@ fn expected_types(rule: &Rule, types: &NamedTypes<'_>, program: &Program) -> Vec
     possible_types(rule, &program.relations, known.collect())
 }
 
-/// Returns a variable that a rule orders or joins in another type than its possible one.
-fn mistyped_operand<'p>(
-    rule: &'p Rule,
-    types: &NamedTypes<'_>,
-    expansion: &Program,
-) -> Option<&'p str> {
+/// Returns the position of a comparison or a join that would be in another lattice if the variables
+/// had their possible types. In a partial order or a join, it is that of the whole rule.
+fn changed_operation(rule: &Rule, types: &NamedTypes<'_>, expansion: &Program) -> Option<Span> {
     let expected = expected_types(rule, types, expansion);
     let actual = variable_types(rule, &expansion.relations);
+    let new_type = |operand: &Expr| {
+        let possible = expression_type(operand, &expected)?;
+        let is_new = expression_type(operand, &actual).as_ref() != Some(&possible);
+        is_new.then_some(possible)
+    };
 
-    // A total order is the same as that of plain values.
-    let mut ordered = Vec::new();
     for condition in &rule.conditions {
-        if let Condition::Compare { comparator, left, right, .. } = condition
-            && !matches!(comparator, Comparator::Eq | Comparator::Ne)
-        {
-            ordered.extend([left, right].into_iter().flat_map(sources_of_type));
-        }
-    }
-    ordered.retain(|&variable| expected[variable].as_ref().is_some_and(|it| !it.is_total()));
-
-    // These operations are in the type of their first operand that has one.
-    for expr in rule.exprs().flat_map(Expr::subexpressions) {
-        if let Expr::Apply(Function::Above(_) | Function::Join(_), operands) = expr {
-            ordered.extend(operands.iter().flat_map(sources_of_type));
+        let Condition::Compare { comparator, left, right, span, .. } = condition else { continue };
+        let is_ordering = !matches!(comparator, Comparator::Eq | Comparator::Ne);
+        // A total order is the same as that of plain values.
+        let mut new_types = [left, right].into_iter().filter_map(new_type);
+        if is_ordering && new_types.any(|lattice| !lattice.is_total()) {
+            return Some(*span);
         }
     }
 
-    let variable = ordered.into_iter().find(|&variable| expected[variable] != actual[variable])?;
-    Some(&rule.variables[variable])
-}
-
-/// Returns the variables from which an expression may inherit a partial order. A number has none.
-fn sources_of_type(expr: &Expr) -> Vec<VariableId> {
-    match expr {
-        Expr::Variable(variable) => vec![*variable],
-        Expr::Constant(_) | Expr::Negate(_) | Expr::Binary(..) => Vec::new(),
-        Expr::Apply(Function::Size, _) => Vec::new(),
-        Expr::Apply(_, arguments) => arguments.iter().flat_map(sources_of_type).collect(),
-    }
+    // The resolver has turned each comparison in a partial order into `Above`.
+    let changes_lattice = |expr: &Expr| {
+        let Expr::Apply(Function::Above(lattice) | Function::Join(lattice), operands) = expr else {
+            return false;
+        };
+        operands.iter().filter_map(new_type).any(|new| new != *lattice)
+    };
+    rule.exprs().flat_map(Expr::subexpressions).any(changes_lattice).then_some(rule.span)
 }

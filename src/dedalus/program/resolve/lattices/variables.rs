@@ -25,12 +25,21 @@ pub fn possible_types(
 
     let mut ignored = Vec::new();
     for binding in rule.conditions.iter().flat_map(as_bindings) {
-        let types = known.iter().cloned().map(|lattice| ValueType { lattice, grows: false });
-        let mut checker = Checker { types: types.collect(), diagnostics: &mut ignored };
+        let mut checker = Checker { types: final_types(&known), diagnostics: &mut ignored };
         checker.check_conditions(&mut [binding]);
         complete(&mut known, checker.types.into_iter().map(|variable| variable.lattice));
     }
     known
+}
+
+/// Returns the type of an expression whose variables have these types.
+pub fn expression_type(expr: &Expr, variables: &[Option<Lattice>]) -> Option<Lattice> {
+    let checker = Checker { types: final_types(variables), diagnostics: &mut Vec::new() };
+    checker.infer(expr).ok()?.lattice
+}
+
+fn final_types(lattices: &[Option<Lattice>]) -> Vec<ValueType> {
+    lattices.iter().cloned().map(|lattice| ValueType { lattice, grows: false }).collect()
 }
 
 fn complete(known: &mut [Option<Lattice>], more: impl IntoIterator<Item = Option<Lattice>>) {
