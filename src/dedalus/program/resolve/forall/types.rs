@@ -39,9 +39,9 @@ pub fn changed_order(written: &WrittenRule, expansion: &Program) -> Option<Diagn
     let types = named_types(written, &rules, expansion);
     let span = rules.iter().find_map(|rule| changed_operation(rule, &types, expansion))?;
 
-    let message = "the lattice type of this comparison or join is not the same inside and outside \
-                   a `forall` or a comprehension";
-    let help = "move the comparison or the join to a rule of its own";
+    let message = "a value here has another lattice type inside a `forall` or a comprehension \
+                   than outside";
+    let help = "compare or join the value in a rule of its own";
     Some(Diagnostic::at(codes::OTHER_TYPE, span, message, "mismatched type").help(help))
 }
 
@@ -79,8 +79,8 @@ fn expected_types(rule: &Rule, types: &NamedTypes<'_>, program: &Program) -> Vec
     possible_types(rule, &program.relations, known.collect())
 }
 
-/// Returns the position of a comparison or a join that would be in another lattice if the variables
-/// had their possible types. In a partial order or a join, it is that of the whole rule.
+/// Returns the position of an operation that would be in another lattice if the variables had their
+/// possible types. In a partial order or a join, it is that of the whole rule.
 fn changed_operation(rule: &Rule, types: &NamedTypes<'_>, expansion: &Program) -> Option<Span> {
     let expected = expected_types(rule, types, expansion);
     let actual = variable_types(rule, &expansion.relations);
@@ -91,11 +91,20 @@ fn changed_operation(rule: &Rule, types: &NamedTypes<'_>, expansion: &Program) -
     };
 
     for condition in &rule.conditions {
-        let Condition::Compare { comparator, left, right, span, .. } = condition else { continue };
-        let is_ordering = !matches!(comparator, Comparator::Eq | Comparator::Ne);
-        // A total order is the same as that of plain values.
-        let mut new_types = [left, right].into_iter().filter_map(new_type);
-        if is_ordering && new_types.any(|lattice| !lattice.is_total()) {
+        let (is_changed, span) = match condition {
+            Condition::Compare { comparator: Comparator::Eq | Comparator::Ne, .. } => continue,
+            // A total order is the same as that of plain values.
+            Condition::Compare { left, right, span, .. } => {
+                let mut new_types = [left, right].into_iter().filter_map(new_type);
+                (new_types.any(|lattice| !lattice.is_total()), span)
+            }
+            // A variable has only one possible type, so it must not pass from one to another.
+            Condition::Bind { value, span, .. } | Condition::Member { value, span, .. } => {
+                let has_type = expression_type(value, &actual).is_some();
+                (has_type && new_type(value).is_some(), span)
+            }
+        };
+        if is_changed {
             return Some(*span);
         }
     }
