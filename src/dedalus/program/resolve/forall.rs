@@ -88,7 +88,8 @@ pub fn write_out(
         let written = written_rules(&mut copy);
         errors = write(&mut copy);
         if let Some((expansion, _)) = resolve_with_stand_ins(sources, &copy, options) {
-            errors.extend(written.iter().filter_map(|rule| types::changed_order(rule, &expansion)));
+            let check = |rule| types::changed_order(rule, &program, &expansion);
+            errors.extend(written.iter().filter_map(check));
         }
     }
     if !errors.is_empty() {

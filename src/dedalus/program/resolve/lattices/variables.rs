@@ -3,14 +3,33 @@
 use super::{Checker, ValueType};
 use crate::function::Function;
 use crate::lattice::Lattice;
-use crate::program::{Comparator, Condition, Expr, Pattern, Relation, Rule};
+use crate::program::{Comparator, Condition, Expr, Pattern, Relation, Rule, VariableId};
 
 /// Returns the type that each variable gets from the literal that binds it.
 pub fn variable_types(rule: &Rule, relations: &[Relation]) -> Vec<Option<Lattice>> {
+    types_without(rule, relations, &[])
+}
+
+/// Like [`variable_types`], if the `plain` variables get no type and so pass none on.
+pub fn types_without(
+    rule: &Rule,
+    relations: &[Relation],
+    plain: &[VariableId],
+) -> Vec<Option<Lattice>> {
+    let forget = |checker: &mut Checker<'_>| {
+        for &variable in plain {
+            checker.types[variable] = ValueType::default();
+        }
+    };
+
     let mut ignored = Vec::new();
     let mut checker = Checker::new(rule, &mut ignored);
     checker.check_positive_atoms(rule, relations);
-    checker.check_conditions(&mut rule.conditions.clone());
+    forget(&mut checker);
+    for condition in &rule.conditions {
+        checker.check_conditions(&mut [condition.clone()]);
+        forget(&mut checker);
+    }
     checker.types.into_iter().map(|variable| variable.lattice).collect()
 }
 
