@@ -88,7 +88,7 @@ pub fn write_out(
         let written = written_rules(&mut copy);
         errors = write(&mut copy);
         if let Some((expansion, _)) = resolve_with_stand_ins(sources, &copy, options) {
-            let check = |rule| types::changed_order(rule, &program, &expansion);
+            let check = |rule| types::ambiguous_order(rule, &expansion);
             errors.extend(written.iter().filter_map(check));
         }
     }

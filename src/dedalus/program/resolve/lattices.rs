@@ -16,7 +16,7 @@ mod functions;
 mod variables;
 
 pub use functions::{check_clause, keeps_promise};
-pub use variables::{expression_type, possible_types, types_without, variable_types};
+pub use variables::{bindings, expression_type, variable_types};
 
 use super::all_rules;
 use crate::diagnostic::{Diagnostic, codes};

@@ -1,4 +1,4 @@
-//! Checks that writing out nested bodies has not changed what a comparison means.
+//! Refuses the rules in which writing out a nested body could change what an operator means.
 //!
 //! `>=` tests inclusion on a set from a lattice column, and the order of all values on any other
 //! set (lattices §2). So its meaning depends on which literal binds a variable first, and that can
@@ -10,20 +10,22 @@
 //! ```
 //!
 //! Here `T` has lost its type. It can also gain one, if a helper cannot repeat the plain atom that
-//! binds it. So we test each generated rule against two extremes: each variable has a type if *any*
-//! literal could give it one, or those that the enclosing body leaves plain have none. If an
-//! ordering or a join would then be in another lattice, the written rule is refused.
+//! binds it. We do not try to follow this. Instead, we collect for each variable the types that it
+//! gets from *any* literal that could bind it. These include both the type that the user means and
+//! the one in the expansion. So an operator keeps its meaning if that is the same for all of them.
 
 use crate::diagnostic::{Diagnostic, codes};
 use crate::function::Function;
 use crate::lattice::Lattice;
 use crate::program::resolve::all_rules;
-use crate::program::resolve::lattices::{
-    expression_type, possible_types, types_without, variable_types,
-};
-use crate::program::{Comparator, Condition, Expr, Program, Rule, VariableId};
+use crate::program::resolve::lattices::{bindings, expression_type, variable_types};
+use crate::program::{Comparator, Condition, Expr, Program, Rule, Term, VariableId};
 use crate::source::Span;
+use itertools::Itertools;
 use std::collections::{BTreeMap, BTreeSet};
+
+/// The maximum number of ways to type the variables of one literal. With more, we refuse the rule.
+const MAX_TYPINGS: usize = 256;
 
 /// A rule with a nested body, before it is written out. No two of its variables may share a name.
 pub struct WrittenRule {
@@ -32,145 +34,158 @@ pub struct WrittenRule {
     pub variables: BTreeSet<String>,
 }
 
-/// The possible types of the variables of a written rule, by name.
-type NamedTypes<'p> = BTreeMap<&'p str, Lattice>;
+/// A type for each variable of a rule. `None` is that of a plain value.
+type Typing = Vec<Option<Lattice>>;
 
-/// Returns an error if the expansion of a rule orders or joins a variable in another type than some
-/// literal of the rule gives it.
-pub fn changed_order(
-    written: &WrittenRule,
-    outline: &Program,
-    expansion: &Program,
-) -> Option<Diagnostic> {
-    let rules: Vec<&Rule> = all_rules(expansion).filter(|rule| rule.span == written.span).collect();
-    let types = named_types(written, &rules, expansion);
-    let plain = plain_variables(written, outline);
-    let span = rules.iter().find_map(|rule| {
-        let needs_type = needs_gained_type(rule, &plain, expansion);
-        changed_operation(rule, &types, expansion).or(needs_type.then_some(rule.span))
-    })?;
+/// Returns an error if the lattice of some operator in a rule depends on which literal binds a
+/// variable. `expansion` is the program without nested bodies.
+pub fn ambiguous_order(written: &WrittenRule, expansion: &Program) -> Option<Diagnostic> {
+    let mut rules: Vec<Rule> = Vec::new();
+    for rule in all_rules(expansion).filter(|rule| rule.span == written.span) {
+        rules.push(with_own_names(rule, rules.len(), written));
+    }
 
-    let message = "a value here has another lattice type inside a `forall` or a comprehension \
-                   than outside";
-    let help = "compare or join the value in a rule of its own";
-    Some(Diagnostic::at(codes::OTHER_TYPE, span, message, "mismatched type").help(help))
+    let mut possible = PossibleTypes::default();
+    for rule in &rules {
+        possible.add_atoms(rule, expansion);
+    }
+
+    let is_complete = possible.add_conditions(&rules).is_some();
+    if is_complete && rules.iter().all(|rule| possible.is_unambiguous(rule)) {
+        return None;
+    }
+    let message = "this rule orders or joins a value whose lattice type depends on which literal \
+                   binds it";
+    let help = "beside a `forall` or a comprehension, that is ambiguous: compare or join the value \
+                in a rule of its own";
+    Some(Diagnostic::at(codes::OTHER_TYPE, written.span, message, "ambiguous type").help(help))
 }
 
-/// Returns the variables that the outermost body binds without a type. The rules of a shorthand
-/// such as `once` reuse their names, so a type in any of those counts.
-fn plain_variables<'p>(written: &WrittenRule, outline: &'p Program) -> BTreeSet<&'p str> {
-    let mut plain = BTreeSet::new();
-    let mut typed = BTreeSet::new();
-    for rule in all_rules(outline).filter(|rule| rule.span == written.span) {
-        for (name, lattice) in rule.variables.iter().zip(variable_types(rule, &outline.relations)) {
-            if lattice.is_some() {
-                typed.insert(name.as_str());
-            } else if written.variables.contains(name) {
-                plain.insert(name.as_str());
+/// Appends a number to the variables that the resolver has added to a rule.
+fn with_own_names(rule: &Rule, number: usize, written: &WrittenRule) -> Rule {
+    let mut rule = rule.clone();
+    for name in rule.variables.iter_mut().filter(|name| !written.variables.contains(*name)) {
+        *name = format!("{name} {number}");
+    }
+    rule
+}
+
+/// The types that the variables of a written rule can get, in all the rules that it has become.
+#[derive(Default)]
+struct PossibleTypes(BTreeMap<String, BTreeSet<Option<Lattice>>>);
+
+impl PossibleTypes {
+    /// Returns whether the type is new.
+    fn add(&mut self, rule: &Rule, variable: VariableId, lattice: Option<Lattice>) -> bool {
+        self.0.entry(rule.variables[variable].clone()).or_default().insert(lattice)
+    }
+
+    /// Adds the types from the columns of the user's atoms.
+    fn add_atoms(&mut self, rule: &Rule, program: &Program) {
+        for atom in &rule.positive {
+            let is_copy = program.original(atom.relation) != atom.relation;
+            if program.helpers.contains(&atom.relation) && !is_copy {
+                continue;
+            }
+            let lattice = &program.relation(atom.relation).lattice;
+            for (index, term) in atom.terms.iter().enumerate() {
+                let Term::Variable(variable) = *term else { continue };
+                let is_last = index + 1 == atom.terms.len();
+                self.add(rule, variable, if is_last { lattice.clone() } else { None });
             }
         }
-    }
-    &plain - &typed
-}
 
-/// Returns whether a partial order or a join of a rule owes its lattice to `plain` variables.
-fn needs_gained_type(rule: &Rule, plain: &BTreeSet<&str>, expansion: &Program) -> bool {
-    let mut ids = Vec::new();
-    for (variable, name) in VariableId::enumerate(&rule.variables) {
-        if plain.contains(name.as_str()) {
-            ids.push(variable);
-        }
-    }
-    let actual = variable_types(rule, &expansion.relations);
-    let without = types_without(rule, &expansion.relations, &ids);
-
-    typed_operations(rule).any(|(lattice, operands)| {
-        let remaining = operands.iter().filter_map(|operand| expression_type(operand, &without));
-        let remaining: Vec<Lattice> = remaining.collect();
-        let is_unchanged = |operand: &Expr| {
-            expression_type(operand, &without) == expression_type(operand, &actual)
-        };
-        let keeps_lattice = !remaining.is_empty() && remaining.iter().all(|one| one == lattice);
-        !keeps_lattice && !operands.iter().all(is_unchanged)
-    })
-}
-
-/// Returns the lattice and the operands of each join, and of each comparison in a partial order.
-fn typed_operations(rule: &Rule) -> impl Iterator<Item = (&Lattice, &[Expr])> {
-    rule.exprs().flat_map(Expr::subexpressions).filter_map(|expr| match expr {
-        Expr::Apply(Function::Above(lattice) | Function::Join(lattice), operands) => {
-            Some((lattice, &operands[..]))
-        }
-        _ => None,
-    })
-}
-
-fn named_types<'p>(
-    written: &WrittenRule,
-    rules: &[&'p Rule],
-    expansion: &Program,
-) -> NamedTypes<'p> {
-    // The value of a comprehension is plain, although its helper reads it from a lattice column.
-    let is_value =
-        |rule: &Rule| expansion.comprehensions.iter().any(|one| one.value == rule.head.relation);
-
-    let mut types = NamedTypes::new();
-    loop {
-        let known = types.len();
-        for rule in rules.iter().filter(|rule| !is_value(rule)) {
-            for (name, lattice) in
-                rule.variables.iter().zip(expected_types(rule, &types, expansion))
-            {
-                if let Some(lattice) = lattice
-                    && written.variables.contains(name)
-                {
-                    types.entry(name).or_insert(lattice);
+        // A generated atom or the location can bind a variable too. That makes no difference in a
+        // rule that only passes values on, as those for `once` do.
+        if !rule.conditions.is_empty() || !operations(rule).is_empty() {
+            let actual = variable_types(rule, &program.relations);
+            for (variable, lattice) in VariableId::enumerate(&actual) {
+                if lattice.is_none() {
+                    self.add(rule, variable, None);
                 }
             }
         }
-        if types.len() == known {
-            return types;
+    }
+
+    /// Adds the types from equations and patterns, until there are no new ones. Returns `None` if
+    /// there are too many combinations.
+    fn add_conditions(&mut self, rules: &[Rule]) -> Option<()> {
+        loop {
+            let mut has_grown = false;
+            for rule in rules {
+                for binding in rule.conditions.iter().flat_map(bindings) {
+                    for typing in self.typings(rule, &[binding.value])? {
+                        for (variable, lattice) in binding.types(&typing) {
+                            has_grown |= self.add(rule, variable, lattice);
+                        }
+                    }
+                }
+            }
+            if !has_grown {
+                return Some(());
+            }
         }
+    }
+
+    /// Returns all ways to type the variables of some expressions, unless there are too many.
+    fn typings(&self, rule: &Rule, exprs: &[&Expr]) -> Option<Vec<Typing>> {
+        let mut typings = vec![vec![None; rule.variables.len()]];
+        for variable in exprs.iter().flat_map(|expr| expr.variables()).unique() {
+            let types = self.0.get(&rule.variables[variable]).into_iter().flatten();
+            let with_type = |(mut typing, lattice): (Typing, &Option<Lattice>)| {
+                typing[variable].clone_from(lattice);
+                typing
+            };
+            typings = typings.into_iter().cartesian_product(types).map(with_type).collect();
+            if typings.len() > MAX_TYPINGS {
+                return None;
+            }
+        }
+        Some(typings)
+    }
+
+    fn is_unambiguous(&self, rule: &Rule) -> bool {
+        operations(rule).iter().all(|operation| {
+            let typings = self.typings(rule, &operation.operands);
+            typings.is_some_and(|all| all.iter().map(|one| operation.lattices(one)).all_equal())
+        })
     }
 }
 
-fn expected_types(rule: &Rule, types: &NamedTypes<'_>, program: &Program) -> Vec<Option<Lattice>> {
-    let known = rule.variables.iter().map(|name| types.get(name.as_str()).cloned());
-    possible_types(rule, &program.relations, known.collect())
+/// An operator whose meaning depends on the lattice of its operands.
+struct Operation<'r> {
+    operands: Vec<&'r Expr>,
+    is_ordering: bool,
 }
 
-/// Returns the position of an operation that would be in another lattice if the variables had their
-/// possible types. In a partial order or a join, it is that of the whole rule.
-fn changed_operation(rule: &Rule, types: &NamedTypes<'_>, expansion: &Program) -> Option<Span> {
-    let expected = expected_types(rule, types, expansion);
-    let actual = variable_types(rule, &expansion.relations);
-    let new_type = |operand: &Expr| {
-        let possible = expression_type(operand, &expected)?;
-        let is_new = expression_type(operand, &actual).as_ref() != Some(&possible);
-        is_new.then_some(possible)
-    };
+impl Operation<'_> {
+    /// Returns what decides the meaning: the types of the operands that have one, in their order.
+    fn lattices(&self, typing: &Typing) -> Vec<Lattice> {
+        let types = self.operands.iter().filter_map(|operand| expression_type(operand, typing));
+        let lattices: Vec<Lattice> = types.dedup().collect();
+        // A total order is the same as that of plain values.
+        let is_plain = self.is_ordering && lattices.iter().all(Lattice::is_total);
+        if is_plain { Vec::new() } else { lattices }
+    }
+}
 
+fn operations(rule: &Rule) -> Vec<Operation<'_>> {
+    let mut operations = Vec::new();
     for condition in &rule.conditions {
-        let (is_changed, span) = match condition {
-            Condition::Compare { comparator: Comparator::Eq | Comparator::Ne, .. } => continue,
-            // A total order is the same as that of plain values.
-            Condition::Compare { left, right, span, .. } => {
-                let mut new_types = [left, right].into_iter().filter_map(new_type);
-                (new_types.any(|lattice| !lattice.is_total()), span)
-            }
-            // A variable has only one possible type, so it must not pass from one to another.
-            Condition::Bind { value, span, .. } | Condition::Member { value, span, .. } => {
-                let has_type = expression_type(value, &actual).is_some();
-                (has_type && new_type(value).is_some(), span)
-            }
-        };
-        if is_changed {
-            return Some(*span);
+        if let Condition::Compare { comparator, left, right, .. } = condition
+            && !matches!(comparator, Comparator::Eq | Comparator::Ne)
+        {
+            operations.push(Operation { operands: vec![left, right], is_ordering: true });
         }
     }
 
-    let mut operations = typed_operations(rule);
-    let is_changed = operations
-        .any(|(lattice, operands)| operands.iter().filter_map(new_type).any(|new| new != *lattice));
-    is_changed.then_some(rule.span)
+    // The resolver has turned each comparison in a partial order into `Above`.
+    for expr in rule.exprs().flat_map(Expr::subexpressions) {
+        let Expr::Apply(function, operands) = expr else { continue };
+        let is_ordering = matches!(function, Function::Above(_));
+        if is_ordering || matches!(function, Function::Join(_) | Function::Versions(_)) {
+            operations.push(Operation { operands: operands.iter().collect(), is_ordering });
+        }
+    }
+    operations
 }
