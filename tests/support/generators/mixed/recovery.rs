@@ -12,7 +12,7 @@ impl Generator {
     /// at a serial node is nothing. It may also record a constant for what arrives later, so that a
     /// search which loses those steps gets it wrong too.
     pub(super) fn add_race_with_recovery(&mut self) {
-        let arrival = self.pick_arrival();
+        let Some(arrival) = self.pick_arrival() else { return };
         let has_restarted = self.add_sign_of_restart();
 
         let mut later = None;
@@ -37,8 +37,8 @@ impl Generator {
         self.readable.push(Readable { relation: raced, transient: false });
     }
 
-    /// Picks a message, a timer or an input.
-    fn pick_arrival(&mut self) -> RelationId {
+    /// Picks a message, a timer or an input, if later blocks can read one.
+    fn pick_arrival(&mut self) -> Option<RelationId> {
         let arrives = |&id: &RelationId| {
             let mut rules = self.program.rules.iter().filter(|rule| rule.head.relation == id);
             rules.any(|rule| {
@@ -47,7 +47,7 @@ impl Generator {
         };
         let readable = self.readable.iter().map(|readable| readable.relation);
         let arrivals: Vec<RelationId> = readable.filter(arrives).collect();
-        self.pick(&arrivals)
+        if arrivals.is_empty() { None } else { Some(self.pick(&arrivals)) }
     }
 
     /// Returns literals that are true exactly in the first step after a restart. Two of the three

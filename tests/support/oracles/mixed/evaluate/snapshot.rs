@@ -102,22 +102,49 @@ impl Observers {
                 body = vec![Literal::Positive(head.clone())];
                 observers.views.push(Rule { head, ..rule.clone() });
             } else {
-                for atom in body.iter_mut().flat_map(Literal::atoms_mut) {
-                    let has_event =
-                        rule.body.iter().flat_map(Literal::unnegated).any(|one| {
-                            one.location == atom.location && program.is_event(one.relation)
-                        });
-                    if has_event
-                        && atom.location != Term::Anonymous
-                        && !program.is_global(atom.relation)
-                    {
-                        atom.relation += DURING;
-                    }
-                }
+                let constants = rule.atoms().map(|atom| &atom.location);
+                let constants = constants.filter(|location| matches!(location, Term::Node(_)));
+                let mut literals = Vec::from_iter(&mut body);
+                read_during(program, &mut literals, constants.cloned().collect(), &[]);
             }
             observers.rules.push(Rule { body, ..rule.clone() });
         }
         observers
+    }
+}
+
+/// Lets the atoms of a body read *during* at each location where it has an event.
+///
+/// A location belongs to the outermost body that mentions it outside a nested one, so two nested
+/// bodies do not share a local one. `own` has further locations of this body, and `outer` those of
+/// the enclosing bodies.
+fn read_during(program: &Program, body: &mut [&mut Literal], mut own: Vec<Term>, outer: &[Term]) {
+    for atom in body.iter().filter_map(|literal| literal.atom()) {
+        own.push(atom.location.clone());
+        own.extend(atom.terms.iter().cloned());
+    }
+    own.retain(|term| *term != Term::Anonymous && !outer.contains(term));
+
+    let mut with_event = Vec::new();
+    for atom in body.iter().flat_map(|literal| literal.unnegated()) {
+        if own.contains(&atom.location) && program.is_event(atom.relation) {
+            with_event.push(atom.location.clone());
+        }
+    }
+    for atom in body.iter_mut().flat_map(|literal| literal.atoms_mut()) {
+        if with_event.contains(&atom.location) && !program.is_global(atom.relation) {
+            atom.relation += DURING;
+        }
+    }
+
+    own.extend_from_slice(outer);
+    for literal in body {
+        let mut nested: Vec<&mut Literal> = match literal {
+            Literal::Forall(left, right) => left.iter_mut().chain(right).collect(),
+            Literal::Collect(inner) => inner.body.iter_mut().collect(),
+            _ => continue,
+        };
+        read_during(program, &mut nested, Vec::new(), &own);
     }
 }
 
