@@ -314,6 +314,19 @@ fn an_input_that_cancels_a_timer_gets_its_values() {
     );
 }
 
+/// Equal values give only one message, so each program fails for just one order of two values.
+#[test]
+fn values_that_sort_messages_are_tried_in_both_orders() {
+    for (first, second) in [("p", "q"), ("q", "p")] {
+        let text = format!(
+            "nodes a; serial; message m(index); fifo m by index; input p(x), q(x); keep seen;
+             go(#a)@1; m(#a, X)@async :- go(), p(X); m(#a, X)@async :- go(), q(X);
+             seen(X)@next :- m(X); bad() :- seen(X), {first}(X), m(Y), {second}(Y), X != Y;"
+        );
+        assert_eq!(verdict_within(&text, 3), Ok(Verdict::Violated), "{text}");
+    }
+}
+
 #[test]
 fn a_violation_counts_although_a_rule_fails_later() {
     let text = "nodes a; never other; go(#a); c(0)@1; bad() :- go();

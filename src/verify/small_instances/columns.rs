@@ -234,6 +234,7 @@ impl Inference<'_> {
             self.visit_rule(rule);
         }
         self.visit_cancellations();
+        self.visit_sorted_sends();
         self.visit_assumptions();
     }
 
@@ -244,6 +245,17 @@ impl Inference<'_> {
                 let helper = self.sorts.column_slot(cancellation.helper, helper_column);
                 let timer = self.sorts.column_slot(cancellation.timer, timer_column);
                 self.sorts.unify(helper, timer);
+            }
+        }
+    }
+
+    /// `fifo r, s by index;` compares the values in that column of all its relations.
+    fn visit_sorted_sends(&mut self) {
+        for sorted in &self.program.delivery.sorted_sends {
+            let keys = self.sorts.new_slot();
+            self.sorts.mark_ordered(keys);
+            for &(relation, column) in &sorted.columns {
+                self.sorts.unify(keys, self.sorts.column_slot(relation, column));
             }
         }
     }
