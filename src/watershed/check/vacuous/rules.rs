@@ -12,11 +12,12 @@ use std::collections::{BTreeSet, VecDeque};
 /// rules of ready-made properties, and rules that derive or need a forbidden relation.
 pub fn protocol_rules(program: &Program) -> Vec<&Rule> {
     let forbidden = forbidden_relations(program, &program.properties);
-    written_rules(program.visible_rules().filter(|rule| {
+    let meant_to_fire = program.visible_rules().filter(|rule| {
         is_in_user_file(program, rule)
             && !forbidden.contains(&rule.head.relation)
             && !needs_any(program, rule, &forbidden)
-    }))
+    });
+    written_rules(program, meant_to_fire)
 }
 
 /// Returns the written rules with several positive atoms that can violate these properties, each
@@ -33,16 +34,16 @@ pub fn violating_joins<'p>(
         let deductive = program.observers.iter().filter(|rule| rule.kind == RuleKind::Deductive);
         exempt.extend(deductive.map(|rule| rule.head.relation));
     }
-    let joins = written_rules(program.rules_and_observers().filter(|rule| {
+    let joins = program.rules_and_observers().filter(|rule| {
         rule.positive.len() > 1
             && is_in_user_file(program, rule)
             && !needs_any(program, rule, &exempt)
-    }));
+    });
 
     let forbidden_by: Vec<_> =
         properties.iter().map(|&property| forbidden_relations(program, [property])).collect();
     let mut violating = Vec::new();
-    for rule in joins {
+    for rule in written_rules(program, joins) {
         let head = rule.head.relation;
         if let Some(index) = forbidden_by.iter().position(|forbidden| forbidden.contains(&head)) {
             violating.push((properties[index], rule));
@@ -53,11 +54,14 @@ pub fn violating_joins<'p>(
 
 /// Keeps the rules whose body the user wrote, except for those that only persist facts. A rule that
 /// changes several columns of a table counts once.
-pub fn written_rules<'p>(rules: impl IntoIterator<Item = &'p Rule>) -> Vec<&'p Rule> {
+pub fn written_rules<'p>(
+    program: &Program,
+    rules: impl IntoIterator<Item = &'p Rule>,
+) -> Vec<&'p Rule> {
     let mut spans = BTreeSet::new();
     let mut written = Vec::new();
     for rule in rules {
-        if is_generated(rule) || rule.is_exact_persistence() {
+        if is_generated(program, rule) || rule.is_exact_persistence() {
             continue;
         }
         if spans.insert(rule.span) {
@@ -68,12 +72,32 @@ pub fn written_rules<'p>(rules: impl IntoIterator<Item = &'p Rule>) -> Vec<&'p R
 }
 
 /// All parts of a generated rule have the span of its shorthand, so we recognize it by a body that
-/// does not follow its head in the text.
-fn is_generated(rule: &Rule) -> bool {
+/// does not follow its head in the text. Atoms that read a comprehension do not count, because the
+/// user may have written that in the head.
+fn is_generated(program: &Program, rule: &Rule) -> bool {
+    if evaluates_nested_body(program, rule) {
+        return true;
+    }
+
     let head = rule.head.span;
-    let positive = rule.positive.iter().map(|atom| atom.span);
+    let is_written = |atom: &&Atom| !program.is_comprehension_value(atom.relation);
+    let positive = rule.positive.iter().filter(is_written).map(|atom| atom.span);
     let negative = rule.negative.iter().map(|atom| atom.span);
     positive.chain(negative).any(|atom| atom.start <= head.start || atom.end <= head.end)
+}
+
+/// Returns whether a rule is a helper of a comprehension or a `forall`. The head of the latter has
+/// the same span as the negated atom that replaces the `forall`.
+fn evaluates_nested_body(program: &Program, rule: &Rule) -> bool {
+    let head = &rule.head;
+    if !program.helpers.contains(&head.relation) {
+        return false;
+    }
+
+    let mut negated = program.rules_and_observers().flat_map(|reader| &reader.negative);
+    program.collects_elements(head.relation)
+        || program.is_comprehension_value(head.relation)
+        || negated.any(|atom| atom.span == head.span)
 }
 
 fn is_in_user_file(program: &Program, rule: &Rule) -> bool {
