@@ -38,6 +38,7 @@ const SLOW: &[&str] = &[
     "side-conditions/history-counter.out",
     "side-conditions/unknown-duplicated.out",
     "unknowns/proof-before-large-cases.out",
+    "unknowns/tumbling-windows.out",
     "verdicts/stamped-writers.out",
 ];
 

@@ -13,6 +13,7 @@ use dedalus::program::{Constant, Program, SymbolId};
 use dedalus::syntax::ast::{Assumption, Expr, ExprKind, TermKind};
 use dedalus::syntax::unknowns::{Unknowns, Valuation};
 use std::collections::{BTreeMap, BTreeSet};
+use std::num::NonZeroU64;
 
 /// The place of the first symbol: the greatest integer plus 1.
 pub const FIRST_SYMBOL_PLACE: i128 = 1 << 63;
@@ -315,6 +316,9 @@ fn encode_comparison(comparator: Comparator, left: &str, right: &str) -> String 
 /// Translates an arithmetic operation. Division in Dedalus truncates toward zero, whereas `div` and
 /// `mod` in SMT-LIB are Euclidean. They agree unless the dividend is negative, so that case is
 /// mirrored. Division by zero gives 0, as in [`super::term::compute`].
+///
+/// A remainder by a positive numeral is written with the quotient, which keeps it linear. Z3 then
+/// sees that `T - T % 1000` is a multiple of 1000, whereas `mod` can cost it seconds per query.
 pub(super) fn encode_arithmetic(operator: BinaryOperator, left: &str, right: &str) -> String {
     let truncating = |euclidean: &str| {
         let mirrored = format!("(ite (>= a 0) ({euclidean} a b) (- ({euclidean} (- a) b)))");
@@ -325,6 +329,10 @@ pub(super) fn encode_arithmetic(operator: BinaryOperator, left: &str, right: &st
         BinaryOperator::Subtract => format!("(- {left} {right})"),
         BinaryOperator::Multiply => format!("(* {left} {right})"),
         BinaryOperator::Divide => truncating("div"),
+        BinaryOperator::Remainder if right.parse::<NonZeroU64>().is_ok() => {
+            let quotient = encode_arithmetic(BinaryOperator::Divide, "a", right);
+            format!("(let ((a {left})) (- a (* {right} {quotient})))")
+        }
         BinaryOperator::Remainder => truncating("mod"),
     }
 }
