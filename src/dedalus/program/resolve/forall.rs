@@ -41,7 +41,7 @@ use crate::syntax::visit::read::{Part, Visitor};
 use comprehensions::as_comprehension;
 use std::collections::{BTreeMap, BTreeSet};
 use types::WrittenRule;
-use writer::ForallWriter;
+use writer::{ForallWriter, positive_atoms};
 
 /// Replaces each `forall` and each comprehension in a rule by plain rules. All other shorthands,
 /// and facts with a body, must already be written out.
@@ -113,14 +113,21 @@ fn resolve_with_stand_ins(
 
 /// Returns the rules that have a nested body. A shorthand may have turned one into several.
 fn written_rules(trees: &mut [Ast]) -> Vec<WrittenRule> {
-    let mut by_span: BTreeMap<Span, BTreeSet<String>> = BTreeMap::new();
+    let mut by_span: BTreeMap<Span, WrittenRule> = BTreeMap::new();
     for item in trees.iter_mut().flat_map(|tree| &mut tree.items) {
         let span = item.span;
-        if let Some(rule) = quantified_rule(item) {
-            by_span.entry(span).or_default().extend(variables(&rule.body));
-        }
+        let Some(rule) = quantified_rule(item) else { continue };
+        let outer_atoms: BTreeSet<Span> =
+            positive_atoms(&rule.body).map(|atom| atom.span).collect();
+        let written = by_span.entry(span).or_insert_with(|| WrittenRule {
+            span,
+            variables: BTreeSet::new(),
+            outer_atoms: outer_atoms.clone(),
+        });
+        written.variables.extend(variables(&rule.body));
+        written.outer_atoms.retain(|atom| outer_atoms.contains(atom));
     }
-    by_span.into_iter().map(|(span, variables)| WrittenRule { span, variables }).collect()
+    by_span.into_values().collect()
 }
 
 /// Returns whether a value can have a lattice type, from a column or as the result of a function.

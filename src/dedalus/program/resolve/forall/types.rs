@@ -11,15 +11,18 @@
 //!
 //! Here `T` has lost its type. It can also gain one, if a helper cannot repeat the plain atom that
 //! binds it. We do not try to follow this. Instead, we collect for each variable the types that it
-//! gets from *any* literal that could bind it. These include both the type that the user means and
-//! the one in the expansion. So an operator keeps its meaning if that is the same for all of them.
+//! gets from *any* written literal that could bind it, which include the type that the user means.
+//! An operator keeps its meaning if all of them give it the lattice that it has in the expansion.
+//!
+//! Positive atoms bind their variables before any condition or nested body is evaluated. So if a
+//! variable is a column of such an atom in the outermost body, only those atoms could bind it.
 
 use crate::diagnostic::{Diagnostic, codes};
 use crate::function::Function;
 use crate::lattice::Lattice;
 use crate::program::resolve::all_rules;
 use crate::program::resolve::lattices::{bindings, expression_type, variable_types};
-use crate::program::{Comparator, Condition, Expr, Program, Rule, Term, VariableId};
+use crate::program::{Atom, Comparator, Condition, Expr, Program, Rule, Term, VariableId};
 use crate::source::Span;
 use itertools::Itertools;
 use std::collections::{BTreeMap, BTreeSet};
@@ -32,6 +35,8 @@ pub struct WrittenRule {
     pub span: Span,
     /// The variables of its body. The resolver adds others, whose names it reuses in each rule.
     pub variables: BTreeSet<String>,
+    /// The positive atoms outside its nested bodies.
+    pub outer_atoms: BTreeSet<Span>,
 }
 
 /// A type for each variable of a rule. `None` is that of a plain value.
@@ -47,11 +52,21 @@ pub fn ambiguous_order(written: &WrittenRule, expansion: &Program) -> Option<Dia
 
     let mut possible = PossibleTypes::default();
     for rule in &rules {
-        possible.add_atoms(rule, expansion);
+        for atom in rule.positive.iter().filter(|atom| written.outer_atoms.contains(&atom.span)) {
+            possible.add_written_atom(rule, atom, expansion);
+        }
+    }
+    possible.settled = possible.types.keys().cloned().collect();
+
+    for rule in &rules {
+        for atom in &rule.positive {
+            possible.add_written_atom(rule, atom, expansion);
+        }
+        possible.add_plain_values(rule, expansion);
     }
 
     let is_complete = possible.add_conditions(&rules).is_some();
-    if is_complete && rules.iter().all(|rule| possible.is_unambiguous(rule)) {
+    if is_complete && rules.iter().all(|rule| possible.is_unambiguous(rule, expansion)) {
         return None;
     }
     let message = "this rule orders or joins a value whose lattice type depends on which literal \
@@ -70,39 +85,57 @@ fn with_own_names(rule: &Rule, number: usize, written: &WrittenRule) -> Rule {
     rule
 }
 
-/// The types that the variables of a written rule can get, in all the rules that it has become.
+/// The types that the literals of a written rule can give to its variables.
 #[derive(Default)]
-struct PossibleTypes(BTreeMap<String, BTreeSet<Option<Lattice>>>);
+struct PossibleTypes {
+    types: BTreeMap<String, BTreeSet<Option<Lattice>>>,
+    /// The variables that no further literal can bind.
+    settled: BTreeSet<String>,
+}
 
 impl PossibleTypes {
-    /// Returns whether the type is new.
+    /// Returns whether the variable has gained a type.
     fn add(&mut self, rule: &Rule, variable: VariableId, lattice: Option<Lattice>) -> bool {
-        self.0.entry(rule.variables[variable].clone()).or_default().insert(lattice)
+        let name = &rule.variables[variable];
+        if self.settled.contains(name) {
+            return false;
+        }
+        self.types.entry(name.clone()).or_default().insert(lattice)
     }
 
-    /// Adds the types from the columns of the user's atoms.
-    fn add_atoms(&mut self, rule: &Rule, program: &Program) {
-        for atom in &rule.positive {
-            let is_copy = program.original(atom.relation) != atom.relation;
-            if program.helpers.contains(&atom.relation) && !is_copy {
-                continue;
-            }
-            let lattice = &program.relation(atom.relation).lattice;
-            for (index, term) in atom.terms.iter().enumerate() {
-                let Term::Variable(variable) = *term else { continue };
-                let is_last = index + 1 == atom.terms.len();
-                self.add(rule, variable, if is_last { lattice.clone() } else { None });
-            }
+    /// Adds the types from the columns of an atom, unless it is generated.
+    fn add_written_atom(&mut self, rule: &Rule, atom: &Atom, program: &Program) {
+        if is_generated(atom, program) {
+            return;
+        }
+        let lattice = &program.relation(atom.relation).lattice;
+        for (index, term) in atom.terms.iter().enumerate() {
+            let Term::Variable(variable) = *term else { continue };
+            let is_last = index + 1 == atom.terms.len();
+            self.add(rule, variable, if is_last { lattice.clone() } else { None });
+        }
+    }
+
+    /// Adds that the location and the columns of generated atoms are plain. The variables that a
+    /// comprehension shares do not count, because a written literal has bound them.
+    fn add_plain_values(&mut self, rule: &Rule, program: &Program) {
+        // Such a rule only passes values on, as those for `once` do.
+        if rule.conditions.is_empty() && operations(rule).is_empty() {
+            return;
         }
 
-        // A generated atom or the location can bind a variable too. That makes no difference in a
-        // rule that only passes values on, as those for `once` do.
-        if !rule.conditions.is_empty() || !operations(rule).is_empty() {
-            let actual = variable_types(rule, &program.relations);
-            for (variable, lattice) in VariableId::enumerate(&actual) {
-                if lattice.is_none() {
-                    self.add(rule, variable, None);
-                }
+        let mut terms = Vec::from_iter(&rule.location);
+        for atom in rule.positive.iter().filter(|atom| is_generated(atom, program)) {
+            let relation = program.original(atom.relation);
+            if program.is_comprehension_value(relation) || program.collects_elements(relation) {
+                terms.extend(atom.terms.last());
+            } else {
+                terms.extend(&atom.terms);
+            }
+        }
+        for term in terms {
+            if let Term::Variable(variable) = *term {
+                self.add(rule, variable, None);
             }
         }
     }
@@ -131,7 +164,7 @@ impl PossibleTypes {
     fn typings(&self, rule: &Rule, exprs: &[&Expr]) -> Option<Vec<Typing>> {
         let mut typings = vec![vec![None; rule.variables.len()]];
         for variable in exprs.iter().flat_map(|expr| expr.variables()).unique() {
-            let types = self.0.get(&rule.variables[variable]).into_iter().flatten();
+            let types = self.types.get(&rule.variables[variable]).into_iter().flatten();
             let with_type = |(mut typing, lattice): (Typing, &Option<Lattice>)| {
                 typing[variable].clone_from(lattice);
                 typing
@@ -144,12 +177,19 @@ impl PossibleTypes {
         Some(typings)
     }
 
-    fn is_unambiguous(&self, rule: &Rule) -> bool {
+    /// Returns whether all possible types give each operator the lattice that it has in `rule`.
+    fn is_unambiguous(&self, rule: &Rule, program: &Program) -> bool {
+        let actual_types = variable_types(rule, &program.relations);
         operations(rule).iter().all(|operation| {
-            let typings = self.typings(rule, &operation.operands);
-            typings.is_some_and(|all| all.iter().map(|one| operation.lattices(one)).all_equal())
+            let Some(typings) = self.typings(rule, &operation.operands) else { return false };
+            let actual = operation.lattices(&actual_types);
+            !typings.is_empty() && typings.iter().all(|one| operation.lattices(one) == actual)
         })
     }
+}
+
+fn is_generated(atom: &Atom, program: &Program) -> bool {
+    program.helpers.contains(&program.original(atom.relation))
 }
 
 /// An operator whose meaning depends on the lattice of its operands.

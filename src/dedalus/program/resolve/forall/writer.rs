@@ -760,7 +760,7 @@ fn has_value(term: &TermKind, variables: &BTreeSet<String>) -> bool {
     term.is_constant() || matches!(term, TermKind::Variable(name) if variables.contains(name))
 }
 
-fn positive_atoms(body: &[Literal]) -> impl Iterator<Item = &Atom> {
+pub(super) fn positive_atoms(body: &[Literal]) -> impl Iterator<Item = &Atom> {
     body.iter().filter(is_binding).flat_map(Literal::atoms)
 }
 
