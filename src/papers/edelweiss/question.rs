@@ -183,6 +183,8 @@ pub fn write(
     let rules_before = count_rules(&items);
     if !plan.freed.is_empty() {
         items = LogRewriter::new(&relations, &plan, &names, mutation).rewrite(items);
+        // Under `--network any`, the rewrite may rename a message that a `fifo … by` names.
+        watershed::rewrite::drop_stale_sorting(&mut items);
     }
 
     let mut written = ReclaimedProgram {
