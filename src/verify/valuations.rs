@@ -52,6 +52,10 @@ const MAX_SKIPPED: usize = 1 << 10;
 /// gives up waiting for the answer, and printing long conditions takes time too.
 const LATE_SUMMARY: Duration = Duration::from_millis(150);
 
+/// The maximum [work](prover::smt) for a query that only simplifies a condition. The verdict is
+/// known by then, and should not wait for hard arithmetic.
+const SUMMARY_WORK: u32 = 500_000;
+
 /// A case and its result.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct DecidedCase {
@@ -299,6 +303,7 @@ fn conclude<'s>(
         let deadline = Some(Instant::now() + LATE_SUMMARY);
         sampler.solver.budget = Budget { deadline, ..budget.with_grace_period() };
     }
+    sampler.solver.work_limit = SUMMARY_WORK;
     let mut summary =
         Summary { open, cases: &cases, excluded: BTreeMap::new(), sampler: &mut sampler };
     for (is_present, condition) in excluded {

@@ -19,6 +19,9 @@ const NATURAL_RADIUS: i128 = 8;
 /// If Z3 gives up on a nonlinear query, it gets another try within this much more radius.
 const FALLBACK_RADIUS: i128 = 64;
 
+/// The default of [`CaseSolver::work_limit`], which takes a few seconds.
+const WORK_LIMIT: u32 = 10_000_000;
+
 /// We stop asking after Z3 has given up this often, because each time takes it seconds.
 const MAX_FAILURES: usize = 4;
 
@@ -46,6 +49,8 @@ pub struct CaseSolver<'d> {
     domain: &'d Domain,
     /// The limits on time and memory.
     pub budget: Budget,
+    /// The maximum [work](crate::smt) for one query.
+    pub work_limit: u32,
     /// The number of queries to Z3 so far.
     pub queries: u64,
     /// How many of them were left open.
@@ -59,7 +64,15 @@ pub struct CaseSolver<'d> {
 impl<'d> CaseSolver<'d> {
     /// Creates a solver that knows the types and the assumptions of `domain`.
     pub fn new(domain: &'d Domain, budget: Budget) -> Self {
-        CaseSolver { domain, budget, queries: 0, failures: 0, solver: None, excluded: Vec::new() }
+        CaseSolver {
+            domain,
+            budget,
+            work_limit: WORK_LIMIT,
+            queries: 0,
+            failures: 0,
+            solver: None,
+            excluded: Vec::new(),
+        }
     }
 
     /// Returns a point that satisfies `inside` and none of `outside`, or `None` if there is none.
@@ -99,7 +112,7 @@ impl<'d> CaseSolver<'d> {
         }
 
         self.queries += 1;
-        let solution = solver.solve(encode(inside), &self.budget);
+        let solution = solver.solve(encode(inside), self.work_limit, &self.budget);
         if solution.is_err() {
             self.failures += 1;
             self.solver = None;

@@ -14,7 +14,12 @@ impl StackSolver {
 
     pub fn pop(&mut self, _count: usize) {}
 
-    pub fn solve(&mut self, _: Vec<String>, _: &Budget) -> Result<Option<Vec<i128>>, Bound> {
+    pub fn solve(
+        &mut self,
+        _: Vec<String>,
+        _: u32,
+        _: &Budget,
+    ) -> Result<Option<Vec<i128>>, Bound> {
         Err(Bound::Solver)
     }
 }

@@ -17,20 +17,30 @@ thread_local! {
     static SOLVER: Solver = Solver::new();
 }
 
-/// Returns Z3's settings for one query, or `None` if the budget is used up.
-pub(super) fn query_params(work: u32, budget: &Budget) -> Option<Params> {
+/// Returns the settings of Z3 that are the same for all queries.
+pub(super) fn fixed_params() -> Params {
+    let mut params = Params::new();
+    params.set_u32("random_seed", 0);
+    // Otherwise, Z3 handles Ctrl-C itself, which ends one query instead of the command.
+    params.set_bool("ctrl_c", false);
+    params
+}
+
+/// Returns the time for one query in milliseconds, or `None` if the budget is used up.
+pub(super) fn query_timeout(budget: &Budget) -> Option<u32> {
     budget.check().ok()?;
     let timeout = match budget.deadline {
         Some(deadline) => deadline.saturating_duration_since(Instant::now()).min(MAX_QUERY_TIME),
         None => MAX_QUERY_TIME,
     };
+    Some(u32::try_from(timeout.as_millis()).unwrap_or(u32::MAX).max(1))
+}
 
-    let mut params = Params::new();
-    params.set_u32("random_seed", 0);
-    // Otherwise, Z3 handles Ctrl-C itself, which ends one query instead of the command.
-    params.set_bool("ctrl_c", false);
+/// Returns Z3's settings for one query, or `None` if the budget is used up.
+fn query_params(work: u32, budget: &Budget) -> Option<Params> {
+    let mut params = fixed_params();
     params.set_u32("rlimit", work);
-    params.set_u32("timeout", u32::try_from(timeout.as_millis()).unwrap_or(u32::MAX).max(1));
+    params.set_u32("timeout", query_timeout(budget)?);
     Some(params)
 }
 

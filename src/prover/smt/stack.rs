@@ -8,22 +8,15 @@
 //! contexts to threads. So each solver has a thread of its own, and the same queries get the same
 //! answers.
 
-use crate::smt::script::query_params;
+use crate::smt::script::{fixed_params, query_timeout};
 use rustc_hash::FxHashMap;
 use semantics::budget::{Bound, Budget};
 use semantics::threads::STACK_BYTES;
 use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
 use std::thread::JoinHandle;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 use z3::ast::{Bool, Int};
-use z3::{SatResult, Solver};
-
-/// The maximum [work](super) for one query.
-const WORK_LIMIT: u32 = 10_000_000;
-
-/// Setting Z3's timeout is slow, so it is renewed only this often. A query can overrun the deadline
-/// by that much.
-const TIMEOUT_PRECISION: Duration = Duration::from_millis(50);
+use z3::{Context, SatResult, Solver};
 
 /// How often a caller checks its budget while it waits for an answer.
 const POLLING_INTERVAL: Duration = Duration::from_millis(100);
@@ -35,7 +28,7 @@ type Solution = Result<Option<Vec<i128>>, Bound>;
 enum Request {
     PushNegation(Vec<String>),
     Pop(usize),
-    Solve(Vec<String>, Budget),
+    Solve { conjuncts: Vec<String>, work: u32, budget: Budget },
     Quit,
 }
 
@@ -69,13 +62,13 @@ impl StackSolver {
         self.pending.push(Request::Pop(count));
     }
 
-    /// Looks for values that satisfy the assertions and `conjuncts`. After an error, the solver may
-    /// leave all further queries open.
-    pub fn solve(&mut self, conjuncts: Vec<String>, budget: &Budget) -> Solution {
+    /// Looks for values that satisfy the assertions and `conjuncts`, within this much
+    /// [work](super). After an error, the solver may leave all further queries open.
+    pub fn solve(&mut self, conjuncts: Vec<String>, work: u32, budget: &Budget) -> Solution {
         if self.thread.is_none() {
             return Err(Bound::Solver);
         }
-        self.pending.push(Request::Solve(conjuncts, budget.clone()));
+        self.pending.push(Request::Solve { conjuncts, work, budget: budget.clone() });
         self.requests.send(std::mem::take(&mut self.pending)).map_err(|_| Bound::Solver)?;
         loop {
             let limit = budget.check();
@@ -113,7 +106,6 @@ struct AssertionStack {
     parser: Solver,
     constants: Vec<String>,
     parsed: FxHashMap<String, Bool>,
-    timeout_set_at: Option<Instant>,
 }
 
 impl AssertionStack {
@@ -123,8 +115,8 @@ impl AssertionStack {
             parser: Solver::new(),
             constants,
             parsed: FxHashMap::default(),
-            timeout_set_at: None,
         };
+        stack.solver.set_params(&fixed_params());
         let shared = stack.conjunction(assertions);
         stack.solver.assert(shared);
         stack
@@ -139,20 +131,23 @@ impl AssertionStack {
                     self.solver.assert(negation);
                 }
                 Request::Pop(count) => self.solver.pop(count as u32),
-                Request::Solve(conjuncts, budget) => {
-                    let _ = solutions.send(self.solve(&conjuncts, &budget));
+                Request::Solve { conjuncts, work, budget } => {
+                    let _ = solutions.send(self.solve(&conjuncts, work, &budget));
                 }
                 Request::Quit => return,
             }
         }
     }
 
-    fn solve(&mut self, conjuncts: &[String], budget: &Budget) -> Solution {
+    fn solve(&mut self, conjuncts: &[String], work: u32, budget: &Budget) -> Solution {
         let limit = || budget.check().err().unwrap_or(Bound::Solver);
-        if self.timeout_set_at.is_none_or(|time| time.elapsed() > TIMEOUT_PRECISION) {
-            self.solver.set_params(&query_params(WORK_LIMIT, budget).ok_or_else(limit)?);
-            self.timeout_set_at = Some(Instant::now());
-        }
+        let timeout = query_timeout(budget).ok_or_else(limit)?;
+
+        // The limits go to the context, because changing the settings of the solver is slow, and
+        // affects which models it finds.
+        let mut context = Context::thread_local();
+        context.update_param_value("timeout", &timeout.to_string());
+        context.update_param_value("rlimit", &work.to_string());
 
         let conjunction = self.conjunction(conjuncts);
         self.solver.push();
@@ -201,6 +196,8 @@ impl AssertionStack {
 mod tests {
     use super::*;
 
+    const WORK: u32 = 1_000_000;
+
     fn texts(list: &[&str]) -> Vec<String> {
         list.iter().map(ToString::to_string).collect()
     }
@@ -213,10 +210,20 @@ mod tests {
         let large = texts(&["(= b 9223372036854775809)"]);
 
         solver.push_negation(texts(&["(< a 0)", "(< b 0)"]));
-        assert_eq!(solver.solve(small.clone(), &budget), Ok(None));
-        assert_eq!(solver.solve(large, &budget), Ok(Some(vec![1 << 63, (1 << 63) + 1])));
+        assert_eq!(solver.solve(small.clone(), WORK, &budget), Ok(None));
+        assert_eq!(solver.solve(large, WORK, &budget), Ok(Some(vec![1 << 63, (1 << 63) + 1])));
 
         solver.pop(1);
-        assert_eq!(solver.solve(small, &budget), Ok(Some(vec![-8, -7])));
+        assert_eq!(solver.solve(small, WORK, &budget), Ok(Some(vec![-8, -7])));
+    }
+
+    #[test]
+    fn a_query_stops_at_its_work_limit() {
+        let solve = |work| {
+            let mut solver = StackSolver::new(texts(&["a", "b"]), texts(&["(< 0 a b)"]));
+            solver.solve(texts(&["(= (+ (* 7 a) (* 11 b)) 47)"]), work, &Budget::default())
+        };
+        assert_eq!(solve(1), Err(Bound::Solver));
+        assert_eq!(solve(WORK), Ok(Some(vec![2, 3])));
     }
 }
