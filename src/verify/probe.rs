@@ -78,6 +78,9 @@ pub enum BodyTruth {
 pub enum SamplingGoal {
     /// Whether each body can be true. The runs end as soon as each one has been.
     FirstHits,
+    /// The same, for bodies that earlier runs have missed. A search will probably follow, so these
+    /// runs take only one step for each transition of the main search.
+    EasyHits,
     /// How often each body is true. The runs use their whole budget.
     Counts,
 }
@@ -108,7 +111,12 @@ impl Prober<'_> {
     /// Finds out whether the bodies of `rules` are ever true. Their heads are ignored, except to
     /// tell which of them are observer rules.
     pub fn probe(&self, rules: &[Rule]) -> Vec<BodyTruth> {
-        let mut truths = self.sample(rules, SamplingGoal::FirstHits).truths;
+        self.probe_with(rules, SamplingGoal::FirstHits)
+    }
+
+    /// Like [`Self::probe`], with this goal for the random runs that precede the search.
+    pub fn probe_with(&self, rules: &[Rule], goal: SamplingGoal) -> Vec<BodyTruth> {
+        let mut truths = self.sample(rules, goal).truths;
         let unknown: Vec<usize> =
             truths.iter().positions(|truth| *truth == BodyTruth::Unknown).collect();
         if unknown.is_empty() {
@@ -136,9 +144,9 @@ impl Prober<'_> {
         }
 
         let program = with_probes(self.program, rules);
-        let mut sampler = self.sampler(&program);
+        let mut sampler = self.sampler(&program, goal);
         while sampler.can_go_on() && sampler.error.is_none() {
-            if goal == SamplingGoal::FirstHits && sampler.hits().iter().all(Option::is_some) {
+            if goal != SamplingGoal::Counts && sampler.hits().iter().all(Option::is_some) {
                 break;
             }
             sampler.take_run();
@@ -200,7 +208,7 @@ impl Prober<'_> {
         program: &Program,
         budget: &mut Budget,
     ) -> Option<Vec<(usize, Schedule)>> {
-        let mut sampler = self.sampler(program);
+        let mut sampler = self.sampler(program, SamplingGoal::FirstHits);
         sampler.seeks_violation.fill(true);
         let mut runs = sampler.sample(usize::MAX);
         if !runs.is_empty() {
@@ -227,9 +235,9 @@ impl Prober<'_> {
         }
     }
 
-    fn sampler<'p>(&self, program: &'p Program) -> Sampler<'p> {
-        let steps =
-            self.transitions.saturating_mul(STEPS_PER_TRANSITION).clamp(MIN_STEPS, MAX_STEPS);
+    fn sampler<'p>(&self, program: &'p Program, goal: SamplingGoal) -> Sampler<'p> {
+        let factor = if goal == SamplingGoal::EasyHits { 1 } else { STEPS_PER_TRANSITION };
+        let steps = self.transitions.saturating_mul(factor).clamp(MIN_STEPS, MAX_STEPS);
         let steps = steps.max(self.transitions / TRANSITIONS_PER_STEP);
         let budget = Budget { max_states: steps, max_transitions: steps, ..self.limits() };
         Sampler::new(program, &budget)
@@ -239,6 +247,8 @@ impl Prober<'_> {
     fn search(&self, program: &Program, until: StopCondition, budget: &mut Budget) -> Evidence {
         let plan = Plan::CHECK.until(until).with_search_options(ExhaustiveOptions {
             reductions: self.reductions,
+            // Only a caller that stops at a violation looks at its run.
+            shortens_runs: until == StopCondition::Refuted,
             ..ExhaustiveOptions::DEFAULT
         });
         let analysis = analysis::analyze(program);

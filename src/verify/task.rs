@@ -19,6 +19,8 @@ pub struct ExhaustiveOptions {
     pub reductions: Reductions,
     /// How much to find out about outcomes. For a verdict, two different ones are enough.
     pub detail: OutcomeDetail,
+    /// Whether a second search looks for shorter counterexamples than a reduced one has found.
+    pub shortens_runs: bool,
     /// For tests: a number of transitions that the lead search pretends to have taken already. The
     /// lead search is the one whose transitions are the scheduler's clock, so a head start lets the
     /// searches that race it run even on small programs.
@@ -39,6 +41,7 @@ impl ExhaustiveOptions {
         max_models: 1000,
         reductions: Reductions::ALL,
         detail: OutcomeDetail::Verdict,
+        shortens_runs: true,
         head_start: 0,
         is_large: false,
     };

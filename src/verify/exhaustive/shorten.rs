@@ -26,7 +26,7 @@ pub fn shorten_violations(task: &Task<'_>, mut evidence: Evidence) -> Evidence {
     let mut properties = task.program.properties.iter().zip(&evidence.properties);
     let violates_never =
         properties.any(|(property, status)| status.fails() && !property.kind.is_eventual());
-    if !violates_never {
+    if !violates_never || !task.options.shortens_runs {
         return evidence;
     }
 

@@ -116,6 +116,7 @@ fn compare_somehow(
     }
     let reductions = [Reductions::NONE, Reductions::ALL];
     let options = ExhaustiveOptions {
+        shortens_runs: true,
         head_start: 0,
         max_models: *[1, 2, 64].choose(rng).expect("not empty"),
         reductions: *reductions.choose(rng).expect("not empty"),

@@ -36,7 +36,7 @@ pub fn find<'p>(
             missed.push((hypotheses, body_truth));
         }
     }
-    let mut results = prober.probe(&probes).into_iter();
+    let mut results = prober.probe_with(&probes, SamplingGoal::EasyHits).into_iter();
 
     let mut dead = Vec::new();
     for (hypotheses, body_truth) in missed {
