@@ -13,6 +13,10 @@ pub const DEFAULT_WORK_LIMIT: u32 = 20_000_000;
 
 const MAX_QUERY_TIME: Duration = Duration::from_secs(20);
 
+/// Z3 stops this long after the deadline. If it stopped a moment before, the budget would not be
+/// used up yet, and the answer would blame the solver instead of `--timeout`.
+const DEADLINE_MARGIN: Duration = Duration::from_millis(5);
+
 thread_local! {
     static SOLVER: Solver = Solver::new();
 }
@@ -30,10 +34,10 @@ pub(super) fn fixed_params() -> Params {
 pub(super) fn query_timeout(budget: &Budget) -> Option<u32> {
     budget.check().ok()?;
     let timeout = match budget.deadline {
-        Some(deadline) => deadline.saturating_duration_since(Instant::now()).min(MAX_QUERY_TIME),
+        Some(deadline) => deadline.saturating_duration_since(Instant::now()) + DEADLINE_MARGIN,
         None => MAX_QUERY_TIME,
     };
-    Some(u32::try_from(timeout.as_millis()).unwrap_or(u32::MAX).max(1))
+    u32::try_from(timeout.min(MAX_QUERY_TIME).as_millis()).ok()
 }
 
 /// Returns Z3's settings for one query, or `None` if the budget is used up.
